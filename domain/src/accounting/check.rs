@@ -79,6 +79,8 @@ pub(crate) fn parties(books: &Books, lines: &ClearingRows) -> Vec<Comparison> {
     for (_, party) in lines.parties.iter() {
         if let Counterparty::Province(peer) = party.counterparty {
             credits.add(LedgerAccount::ProvinceClearing(peer), party.carried + party.returned - party.expected);
+        } else if party.counterparty.is_sender() {
+            credits.add(LedgerAccount::ReceiptsReturning, party.carried + party.returned);
         }
     }
     use LedgerAccount::*;

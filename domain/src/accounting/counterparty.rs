@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
 use crate::base::bank_name::BankName;
-use crate::base::ids::{IssuedId, ProvinceId, RailName, SpId};
+use crate::base::ids::{DifferenceId, IssuedId, ProvinceId, RailName, SpId};
 use crate::base::time::IdError;
 use crate::ledger::LedgerAccount;
 
@@ -58,6 +58,8 @@ pub enum Counterparty {
     NamedCustody(BankName),
     /// The company's own bank account, the payee of fee sweeps.
     OwnFunds,
+    /// The sender of the stray receipt with this statement entry, `sender:ID`, as the payee of its return.
+    Sender(DifferenceId),
 }
 
 /// The table key of a counterparty, which is also the id of the journal stream of its clearing entries.
@@ -103,7 +105,7 @@ impl Counterparty {
         PartyKey(match self {
             Self::Sp(sp) => sp.bits() & !(0x7f << 16) | (SPS << 16),
             Self::Province(province) => stream(NAMED, 256 + u64::from(province.code())),
-            Self::Agent(_) | Self::NamedBank(_) | Self::NamedCustody(_) => {
+            Self::Agent(_) | Self::NamedBank(_) | Self::NamedCustody(_) | Self::Sender(_) => {
                 let digest = Sha256::digest(self.to_string());
                 stream(HASHED, u64::from_be_bytes(std::array::from_fn(|index| digest[index])) >> 7)
             }
@@ -121,7 +123,7 @@ impl Counterparty {
         }
     }
 
-    /// Returns the primary ledger account; `None` for provinces, which have two, for billing, own funds and classes.
+    /// Returns the primary ledger account; `None` for provinces, which have two, and for those without trade.
     #[must_use]
     pub const fn account(&self) -> Option<LedgerAccount> {
         Some(match self {
@@ -135,7 +137,9 @@ impl Counterparty {
             Self::Custody => LedgerAccount::SettlementAccount,
             Self::NamedBank(bank) => LedgerAccount::BankClearing(*bank),
             Self::NamedCustody(bank) => LedgerAccount::CustodyAccount(*bank),
-            Self::Province(_) | Self::Billing | Self::EverySp | Self::EveryAgent | Self::OwnFunds => return None,
+            Self::Province(_) | Self::Billing | Self::EverySp | Self::EveryAgent | Self::OwnFunds | Self::Sender(_) => {
+                return None;
+            }
         })
     }
 
@@ -145,6 +149,7 @@ impl Counterparty {
         match self {
             Self::Province(province) => Some(LedgerAccount::ProvinceClearing(*province)),
             Self::OwnFunds => Some(LedgerAccount::OwnFunds),
+            Self::Sender(_) => Some(LedgerAccount::ReceiptsReturning),
             _ if self.is_settled() => self.account(),
             _ => None,
         }
@@ -180,6 +185,12 @@ impl Counterparty {
         matches!(self, Self::Bank | Self::NamedBank(_))
     }
 
+    /// Returns `true` for the sender of a stray receipt.
+    #[must_use]
+    pub const fn is_sender(&self) -> bool {
+        matches!(self, Self::Sender(_))
+    }
+
     /// Returns `true` for a custody account.
     #[must_use]
     pub const fn is_custody(&self) -> bool {
@@ -195,6 +206,7 @@ impl fmt::Display for Counterparty {
             Self::Agent(name) => write!(f, "agent:{name}"),
             Self::NamedBank(bank) => write!(f, "bank:{bank}"),
             Self::NamedCustody(bank) => write!(f, "custody:{bank}"),
+            Self::Sender(entry) => write!(f, "sender:{entry}"),
             named => f.write_str(NAMES.iter().find(|(_, known)| known == named).map_or("", |(label, _)| label)),
         }
     }
@@ -213,13 +225,14 @@ impl FromStr for Counterparty {
             Some(("bank", name)) => name.parse().map(Self::NamedBank),
             None if matches!(text, "wechat" | "alipay") => text.parse().map(Self::NamedBank),
             Some(("custody", name)) => name.parse().map(Self::NamedCustody),
+            Some(("sender", id)) => id.parse().map(Self::Sender),
             Some(("agent", name))
                 if (1..=AGENT_BYTES_MAX).contains(&name.len()) && !name.contains(char::is_control) =>
             {
                 Ok(Self::agent(name))
             }
             _ => Err(IdError(
-                "a counterparty is sp:ID, province:CODE, agent:NAME, bank, bank:NAME, wechat, alipay, ismp, recharge, upp, upp_accounts, billing, own_funds, custody or custody:NAME",
+                "a counterparty is sp:ID, province:CODE, agent:NAME, bank, bank:NAME, wechat, alipay, ismp, recharge, upp, upp_accounts, billing, own_funds, sender:ID, custody or custody:NAME",
             )),
         }
     }

@@ -674,6 +674,12 @@ refusals! {
     /// An execution date of the payout file has passed, and nothing shows that the bank has the file.
     PayoutFileExpired = 11620 "payout_file_expired" never "出款文件的执行日已过。如已提交银行，请导入对账单；否则请撤销后重新出款"
         "An execution date has passed. If the bank has the file, import its statement; otherwise cancel the file and instruct again.";
+    /// The statement entry is not a receipt, or the amount is not its unapplied part.
+    ReceiptNotReturnable = 11640 "receipt_not_returnable" never "只能全额退回来款的未认款部分，请重新核对该笔流水"
+        "Only the whole unapplied part of a receipt can be returned. Check the entry again.";
+    /// A return has reached the bank, but its receipt was withdrawn or undone, or it was paid twice.
+    ReturnWithoutReceipt = 11641 "return_without_receipt" never "此前一笔退回已无对应来款，请先认款结清该汇款人的未达项"
+        "An earlier return has no receipt any more. First clear its open item, on_account:sender:ID.";
 }
 
 impl Refusal {

@@ -71,6 +71,8 @@ pub enum LedgerAccount {
     OwnFunds,
     /// 未分配利润: the result of past years. Only manual entries and the year-end closing post to it.
     RetainedEarnings,
+    /// 待退误入款: stray receipts that are owed to their senders.
+    ReceiptsReturning,
 }
 
 impl LedgerAccount {
@@ -118,6 +120,7 @@ impl std::fmt::Display for LedgerAccount {
             Self::InputVat => f.write_str("input_vat"),
             Self::OwnFunds => f.write_str("own_funds"),
             Self::RetainedEarnings => f.write_str("retained_earnings"),
+            Self::ReceiptsReturning => f.write_str("receipts_returning"),
         }
     }
 }

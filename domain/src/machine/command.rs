@@ -17,6 +17,7 @@ use serde::{Deserialize, Serialize};
 
 pub use crate::accounting::balancing::adjust::{Adjust, ReverseAdjustment};
 pub use crate::accounting::cash::manual::ApplyCash;
+pub use crate::accounting::cash::returns::ReturnReceipt;
 pub use crate::accounting::cdrs::files::{CloseCdrFile, RecordCdrFiles};
 pub use crate::accounting::cdrs::receipt::RecordCdrReceipt;
 pub use crate::accounting::days::Netting;
@@ -323,6 +324,7 @@ commands! {
     plain RecordLineEvent(RecordLineEvent) => accounts::lines::events::record_line_event;
     staff ClaimBalance(ClaimBalance) => accounts::lines::claim::claim_balance;
     plain CountReplay(CountReplay) => accounts::password_check::count_replay;
+    staff ReturnReceipt(Box<ReturnReceipt>) => accounting::cash::returns::return_receipt;
     plain NoOp since TEST => machine::raise_version::no_op;
 }
 

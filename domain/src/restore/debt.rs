@@ -12,13 +12,16 @@ use crate::state::journal::PostingReason;
 /// Reduces a returned payout that was instructed before a restore. The lost group may have seen the return and paid
 /// again under a new reference, which the release could not deduct from an instructed settlement.
 pub(crate) fn deduct_from_returned(state: &mut State, row: Settlement, instructed_on: BusinessDay) {
-    if state.restore.released.iter().any(|hold| instructed_on <= hold.until.business_day()) {
+    // A sender has no later settlement that could take its debt.
+    if row.counterparty.is_sender()
+        || state.restore.released.iter().any(|hold| instructed_on <= hold.until.business_day())
+    {
         deduct(state, row);
     }
 }
 
 /// Reduces the payout of a settlement that was drawn before its counterparty's debt was known.
-pub(super) fn deduct(state: &mut State, mut row: Settlement) {
+pub(crate) fn deduct(state: &mut State, mut row: Settlement) {
     #[cfg(feature = "mutants")]
     if state.is_mutant(crate::base::mutant::Mutant::LostPayoutNotDeducted) {
         return;

@@ -98,8 +98,19 @@ pub(super) fn origin(step: &ScriptStep<'_>) -> Result<mpss_domain::Origin, Strin
     Ok(mpss_domain::Origin::Province { note, evidence: None })
 }
 
+pub(super) fn payout_account(holder: &str) -> PayoutAccount {
+    let account =
+        SettlementAccount { bank: "ICBC".into(), last_four: "1234".into(), number: EncryptedBankAccount::new(vec![1]) };
+    PayoutAccount { holder: holder.to_owned(), account }
+}
+
 impl Runner {
     pub(super) fn counterparty(&self, name: &str) -> Result<Counterparty, String> {
+        if let Some(entry) = name.strip_prefix("sender:") {
+            // The entry may have been withdrawn.
+            let found = self.state.statement_entries().find(|row| row.line.their_id == entry);
+            return found.map(|row| Counterparty::Sender(row.id)).ok_or_else(|| format!("there is no entry {entry}"));
+        }
         self.sps
             .get(name)
             .map_or_else(|| name.parse().map_err(|error| format!("{name}: {error}")), |sp| Ok(Counterparty::Sp(*sp)))
@@ -177,12 +188,7 @@ impl Runner {
                 super::staff::decision(row.and_then(|row| row.approval), approved)
             }
             "payout-account" => {
-                let account = SettlementAccount {
-                    bank: "ICBC".into(),
-                    last_four: "1234".into(),
-                    number: EncryptedBankAccount::new(vec![1]),
-                };
-                let account = PayoutAccount { holder: step.name(0)?.to_owned(), account };
+                let account = payout_account(step.name(0)?);
                 Command::SetPayoutAccount(Box::new(SetPayoutAccount {
                     counterparty: self.counterparty(step.name(0)?)?,
                     account,

@@ -3,14 +3,16 @@
 //!
 //! ```text
 //! apply-cash x1 [undo] [settlement:n1/40.00 payout:n1/-1.00 entry:x2/1.00 bank_charges/-0.01 …]
+//! return-receipt x1 amount=88.00
 //! ```
 
 use mpss_domain::accounting::cash::CashTarget;
 use mpss_domain::base::ids::IssuedId;
-use mpss_domain::command::ApplyCash;
+use mpss_domain::command::{ApplyCash, ReturnReceipt};
 use mpss_domain::{Command, DifferenceId, Money, SettlementId};
 
 use super::Runner;
+use super::accounting::payout_account;
 use super::step::{ScriptStep, money};
 
 impl Runner {
@@ -33,6 +35,12 @@ impl Runner {
         text.split(' ').map(expand).collect::<Vec<_>>().join(" ")
     }
 
+    pub(super) fn return_command(&self, step: &ScriptStep<'_>) -> Result<Command, String> {
+        let (entry, amount) = (self.entry_id(step.name(0)?), money(step.need("amount")?)?);
+        let account = payout_account("sender");
+        Ok(Command::ReturnReceipt(Box::new(ReturnReceipt { entry, amount, account, note: String::new() })))
+    }
+
     pub(super) fn cash_command(&self, step: &ScriptStep<'_>) -> Result<Command, String> {
         let (entry, mut allocations) = (self.entry_id(step.name(0)?), Vec::new());
         for (target, amount) in step.names.iter().filter_map(|name| name.split_once('/')) {
@@ -42,6 +50,7 @@ impl Runner {
                 ),
                 Some(("payout", name)) => CashTarget::Payout(self.payout_reference(name)),
                 Some(("entry", name)) => CashTarget::Entry(self.entry_id(name)),
+                Some(("on_account", name)) => CashTarget::OnAccount(self.counterparty(name)?),
                 _ => target.parse::<CashTarget>().map_err(|error| error.to_string())?,
             };
             allocations.push((target, money(amount)?));

@@ -360,6 +360,7 @@ impl Runner {
             "bill-policy" => self.bill_policy_command(step)?,
             "release-payouts" => self.release_command(step)?,
             "apply-cash" => self.cash_command(step)?,
+            "return-receipt" => self.return_command(step)?,
             "chart" => self.chart_command(step)?,
             "journal-entry" => self.journal_entry_command(step)?,
             "no-op" => Command::NoOp,

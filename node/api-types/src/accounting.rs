@@ -59,6 +59,29 @@ pub struct PayoutAccountRequest<'a> {
     pub number: Secret<'a>,
 }
 
+/// A request to return a stray receipt to its sender.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = ReturnReceipt)]
+pub struct ReturnReceiptRequest<'a> {
+    /// The entry's whole unapplied amount, in fen.
+    #[schema(minimum = 1, maximum = 1000000000000.0, example = 8800)]
+    pub amount_fen: i64,
+    /// Holder of the account that the money came from.
+    #[schema(min_length = 1, max_length = 64, example = "张三")]
+    pub name: String,
+    /// Name of the bank.
+    #[schema(min_length = 1, max_length = 64, example = "中国工商银行广州分行")]
+    pub bank: String,
+    /// Account number. It is stored encrypted.
+    #[serde(borrow)]
+    #[schema(value_type = String, required = true, format = Password, pattern = "^([0-9][ -]?){8,32}$", example = "440100012345")]
+    pub number: Secret<'a>,
+    /// Reason, shown to the checker and kept for audit.
+    #[schema(min_length = 1, max_length = 200, example = "sent to the wrong account")]
+    pub note: String,
+}
+
 /// Result of importing a file.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[schema(as = ReconciliationFileImported)]

@@ -121,6 +121,7 @@ const fn needs_two_users(command: &Command) -> bool {
             | Command::TopUpCash(_)
             | Command::ClaimBalance(_)
             | Command::SetPayoutAccount(_)
+            | Command::ReturnReceipt(_)
             | Command::SetSpKey(_)
             | Command::SetFeePlan(_)
             | Command::SetAgreement(_)

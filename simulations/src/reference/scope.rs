@@ -152,6 +152,7 @@ impl Reference {
             | Command::RecordPayoutFile(_)
             | Command::RecordPayout(_)
             | Command::ApplyCash(_)
+            | Command::ReturnReceipt(_)
             | Command::ReleasePayouts(_)
             | Command::RepairClearing(_)
             | Command::SetColdPolicy(_)

@@ -12,7 +12,7 @@ use crate::base::ids::{DifferenceId, SettlementId};
 use crate::base::money::Money;
 use crate::base::time::BusinessDay;
 use crate::ledger::LedgerAccount;
-use crate::restore::hold;
+use crate::restore::{debt, hold};
 use crate::state::State;
 use crate::state::journal::PostingReason;
 
@@ -50,7 +50,8 @@ fn exists(state: &State, target: &CashTarget) -> bool {
         CashTarget::Movement(number) => state.accounting.settlements.expected.get(number).is_some(),
         CashTarget::Entry(id) => state.statement_entry(*id).is_some(),
         CashTarget::OnAccount(party) => {
-            (party.is_settled() || matches!(party, Counterparty::Province(_))) && state.party(party).is_some()
+            (party.is_settled() || matches!(party, Counterparty::Province(_) | Counterparty::Sender(_)))
+                && state.party(party).is_some()
         }
         _ => true,
     }
@@ -70,6 +71,7 @@ pub(super) fn fits(state: &State, id: DifferenceId, target: &CashTarget, amount:
             let booked_on = if amount.is_positive() { payout.returned_on } else { payout.paid_on };
             amount.abs() == payout.amount && booked_on.is_none()
         }),
+        CashTarget::OnAccount(party) if party.is_sender() => is_part_of(amount, open),
         CashTarget::Entry(other) => *other != id && is_applicable(state, *other) && is_part_of(amount, open),
         _ => true,
     };
@@ -152,6 +154,9 @@ fn post(state: &mut State, id: DifferenceId, target: &CashTarget, amount: Money,
         CashTarget::OnAccount(owner) => {
             party.clone_from(owner);
             write::party_mut(state, owner).carried += credit;
+            if owner.is_sender() {
+                reduce_unsent_returns(state, owner);
+            }
             vec![(owner.settlement_account().expect("the target was validated"), credit)]
         }
         CashTarget::BankCharges => vec![(LedgerAccount::BankCharges, credit)],
@@ -164,6 +169,15 @@ fn post(state: &mut State, id: DifferenceId, target: &CashTarget, amount: Money,
         value_dates::record(state, day, &party, account, credit);
     }
     add_to_item(state, id, -credit);
+}
+
+/// Deducts a sender's debt from the returns that the bank does not have, which stops the return of an undone receipt.
+fn reduce_unsent_returns(state: &mut State, sender: &Counterparty) {
+    let mut unsent: Vec<_> = state.settlements_of(sender).cloned().collect();
+    unsent.retain(|row| matches!(row.status, SettlementStatus::Approved | SettlementStatus::Returned));
+    for row in unsent {
+        debt::deduct(state, row);
+    }
 }
 
 /// Adds to what an expected movement has received. Returns the bank day of the last receipt if it is now complete.

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use crate::accounting::cash::{ALLOCATION_AMOUNT_MAX, ALLOCATIONS_MAX, Allocation, allocate, schedule};
+use crate::accounting::cash::{ALLOCATION_AMOUNT_MAX, ALLOCATIONS_MAX, Allocation, StatementEntry, allocate, schedule};
 use crate::base::ids::DifferenceId;
 use crate::base::refusal::Refusal;
 use crate::staff::Permission;
@@ -32,7 +32,7 @@ impl StaffCommand for ApplyCash {
             allocations.iter().map(|(target, amount)| format!("{target} {amount}")).collect()
         };
         let entry = state.statement_entry(self.entry);
-        let line = entry.map(|row| format!("{} {} {} {}", row.custody, row.day, row.amount, row.line.note));
+        let line = entry.map(StatementEntry::summary);
         let undone = entry.filter(|_| self.undo).map(|row| describe(&row.allocations));
         Case { reason: Some(self.note.clone()), ..Case::new(Permission::CashApply, self.entry) }
             .after(json!({ "allocations": describe(&self.allocations), "statement_entry": line, "undone": undone }))

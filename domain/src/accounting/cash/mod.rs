@@ -17,6 +17,7 @@ mod open_items;
 pub(crate) mod payouts;
 pub mod queries;
 pub(crate) mod remittance;
+pub mod returns;
 mod rules;
 pub(crate) mod schedule;
 
@@ -137,6 +138,13 @@ pub struct StatementEntry {
     pub(crate) charged: Money,
     /// The identity of the line in all versions of its statement.
     pub(crate) key: u128,
+}
+
+impl StatementEntry {
+    /// Describes the entry to a checker.
+    fn summary(&self) -> String {
+        format!("{} {} {} {}", self.custody, self.day, self.amount, self.line.note)
+    }
 }
 
 /// Money that a statement is expected to show.

@@ -4,10 +4,12 @@ use std::ops::RangeInclusive;
 
 use crate::accounting::balancing::Resolution;
 use crate::accounting::cash::{CHARGE_MAX, CashTarget, OpenItem, StatementEntry};
+use crate::accounting::clearing::Party;
 use crate::accounting::counterparty::Counterparty;
 use crate::accounting::settlement::{ExpectedMovement, Payout, SettlementStatus};
 use crate::base::ids::{DifferenceId, IssuedId, RunId, SettlementId};
 use crate::base::money::Money;
+use crate::base::refusal::Refusal;
 use crate::base::time::BusinessDay;
 use crate::state::State;
 
@@ -91,8 +93,19 @@ impl State {
             .chain(rows.deductible.iter().map(|(id, ())| CashTarget::Settlement(*id)))
             .chain(rows.fees_due.iter().map(|(id, _)| CashTarget::Fees(*id)))
             .chain(rows.open_payouts.iter().map(|(reference, ())| CashTarget::Payout(*reference)))
+            .chain(senders(self).map(|party| CashTarget::OnAccount(party.counterparty.clone())))
             .filter_map(|target| open_item(self, target))
     }
+}
+
+fn senders(state: &State) -> impl Iterator<Item = &Party> {
+    state.parties().filter(|party| party.counterparty.is_sender())
+}
+
+/// Checks that no return has lost its receipt. A corrected statement may show that receipt again with any text, day or
+/// amount, so no other return is safe until staff have cleared the debt.
+pub(crate) fn check_returns_backed(state: &State) -> Result<(), Refusal> {
+    if senders(state).any(|party| party.carried.is_negative()) { Err(Refusal::ReturnWithoutReceipt) } else { Ok(()) }
 }
 
 fn open_item(state: &State, target: CashTarget) -> Option<OpenItem> {
@@ -107,10 +120,11 @@ fn open_item(state: &State, target: CashTarget) -> Option<OpenItem> {
         CashTarget::Movement(number) => {
             state.accounting.settlements.expected.get(number).map(|row| (&row.payer, row.day))?
         }
+        CashTarget::OnAccount(party @ Counterparty::Sender(entry)) => (party, entry.issued_at().business_day()),
         _ => return None,
     };
-    let amount = open_amount(state, &target);
-    (amount != Money::ZERO).then(|| OpenItem { target, counterparty: counterparty.clone(), amount, since })
+    let (counterparty, amount) = (counterparty.clone(), open_amount(state, &target));
+    (amount != Money::ZERO).then_some(OpenItem { target, counterparty, amount, since })
 }
 
 /// Returns the allocation that would clear `target`, in fen; zero if nothing is open.
@@ -128,6 +142,7 @@ pub(super) fn open_amount(state: &State, target: &CashTarget) -> Money {
             row.filter(|row| row.settlement.is_none()).map(ExpectedMovement::outstanding)
         }
         CashTarget::Entry(id) => state.statement_entry(*id).map(|_| -state.unapplied(*id)),
+        CashTarget::OnAccount(party) if party.is_sender() => state.party(party).map(|row| -row.carried),
         _ => None,
     };
     amount.unwrap_or_default()

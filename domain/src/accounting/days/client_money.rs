@@ -63,6 +63,11 @@ pub(super) fn at_cut(state: &State, row: &Day) -> Option<CutFunds> {
     }
     let rows = &inputs.clearing;
     for (key, party) in rows.parties.iter().filter(|(_, party)| !party.counterparty.is_seller()) {
+        if party.counterparty.is_sender() {
+            // A sender's debt is no cover, and must not offset the payouts to others.
+            *liabilities.entry(Liability::Payouts).or_default() -= wide(party.carried).min(0);
+            continue;
+        }
         let debtor = debtors.entry(*key).or_insert_with(|| blank(&party.counterparty));
         if matches!(party.counterparty, Counterparty::Agent(_)) {
             debtor.debt = -wide(rows.owed_to(party));

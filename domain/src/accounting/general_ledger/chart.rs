@@ -44,6 +44,7 @@ const DEFAULTS: &[(&str, &str, &str, AccountClass)] = &[
     ("prize_pool", "224107", "其他应付款-奖池", AccountClass::Liability),
     ("awards_pending", "224108", "其他应付款-在途奖金", AccountClass::Liability),
     ("awards_waiting", "224109", "其他应付款-待派奖金", AccountClass::Liability),
+    ("receipts_returning", "224110", "其他应付款-待退误入款", AccountClass::Liability),
     ("retained_earnings", "410401", "利润分配-未分配利润", AccountClass::Equity),
     ("fee_income", "600101", "主营业务收入-手续费收入", AccountClass::Income),
     ("channel_fees", "640101", "主营业务成本-通道手续费", AccountClass::Expense),

@@ -39,7 +39,7 @@ pub(crate) fn store(state: &mut State, row: Settlement) {
     if let Some(reference) = row.payout_reference.filter(|_| row.status == SettlementStatus::Instructed) {
         state.accounting.cash.open_payouts.insert(reference, ());
     }
-    let may_pay = !matches!(row.counterparty, Counterparty::Sp(_));
+    let may_pay = !matches!(row.counterparty, Counterparty::Sp(_) | Counterparty::Sender(_));
     if may_pay && row.status == SettlementStatus::Approved && row.payout.is_positive() {
         state.accounting.cash.deductible.insert(row.id, ());
     } else {

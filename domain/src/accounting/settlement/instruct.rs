@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
+use crate::accounting::cash::queries::check_returns_backed;
 use crate::accounting::clearing::{ClearingEntry, ClearingKind, write};
 use crate::accounting::counterparty::Counterparty;
 use crate::accounting::settlement::{
@@ -57,8 +58,8 @@ impl StaffCommand for InstructPayouts {
 /// In this order: [`Refusal::PayoutsHeld`]; [`Refusal::AmountOutOfRange`]
 /// for too many settlements; for each one,
 /// [`Refusal::SettlementNotFound`], [`Refusal::SettlementInvalidStatus`], [`Refusal::SettlementAccountMissing`] if there is
-/// no account or a payout to it was returned, [`Refusal::PayoutDebited`] and [`Refusal::SweepExceedsSurplus`];
-/// [`Refusal::NothingToSettle`]; [`Refusal::CustodyAccountMissing`].
+/// no account or a payout to it was returned, [`Refusal::PayoutDebited`], [`Refusal::SweepExceedsSurplus`] and
+/// [`Refusal::ReturnWithoutReceipt`]; [`Refusal::NothingToSettle`]; [`Refusal::CustodyAccountMissing`].
 pub(crate) fn instruct_payouts(state: &mut State, command: &InstructPayouts) -> Result<Outcome, Refusal> {
     state.check_payouts_released()?;
     if command.settlements.len() > PAYOUTS_MAX {
@@ -78,11 +79,16 @@ pub(crate) fn instruct_payouts(state: &mut State, command: &InstructPayouts) -> 
             {
                 return Err(Refusal::SettlementAccountMissing);
             }
-            if debited.contains(id) {
+            // A return that was undone and requested again has a new settlement.
+            let is_return = |id: &SettlementId| state.settlement(*id).is_some_and(|one| one.counterparty.is_sender());
+            if debited.contains(id) || is_return(id) && debited.iter().any(is_return) {
                 return Err(Refusal::PayoutDebited);
             }
             if row.kind == SettlementKind::Sweep {
                 sweep::check_covered(state, row)?;
+            }
+            if row.kind == SettlementKind::ReceiptReturn {
+                check_returns_backed(state)?;
             }
             paying.push((row.clone(), version));
         }

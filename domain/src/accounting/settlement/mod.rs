@@ -67,6 +67,8 @@ named_enum! {
         Positions "positions",
         /// A transfer of earned fees from custody to the company's own account.
         Sweep "sweep",
+        /// The return of a stray receipt to its sender.
+        ReceiptReturn "receipt_return",
     }
 }
 

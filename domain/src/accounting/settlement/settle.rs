@@ -259,6 +259,30 @@ pub(super) fn approve(state: &mut State, row: Settlement) {
     expected::store(state, Settlement { status: SettlementStatus::Approved, ..row });
 }
 
+/// Creates and posts a settlement that a checker has just approved, due on the first working day from today.
+pub(crate) fn pay(
+    state: &mut State,
+    payee: &Counterparty,
+    kind: SettlementKind,
+    payout: Money,
+    carried_in: Money,
+) -> SettlementId {
+    let party = write::party_mut(state, payee).clone();
+    let (id, today) = (state.ids.issue(state.now, state.province), state.open_day());
+    let row = Settlement {
+        id,
+        carried_in,
+        payout,
+        due_on: state.accounting_policy().first_working_day_from(today),
+        by: state.entry.actor_name(),
+        decided_by: state.entry.approval.map(|(_, checker)| checker.to_string()).unwrap_or_default(),
+        approval: state.entry.approval.map(|(approval, _)| approval),
+        ..blank(state, &party, kind, today)
+    };
+    approve(state, row);
+    id
+}
+
 /// Schedules the automatic drawing of a counterparty's next settlement.
 pub(super) fn schedule_draw(state: &mut State, counterparty: &Counterparty) {
     state.timers.insert(Timer::new(state.now, TimerKind::SettlementDraw(counterparty.key().0)), ());

@@ -3,7 +3,6 @@
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use crate::accounting::clearing::write;
 use crate::accounting::counterparty::Counterparty;
 use crate::accounting::days::surplus::{Surplus, SweepConstraint};
 use crate::accounting::general_ledger::entries::turnover_without_entries;
@@ -107,21 +106,8 @@ pub(crate) fn sweep_fees(state: &mut State, &SweepFees { amount }: &SweepFees) -
         return Err(Refusal::SweepExceedsSurplus);
     }
     // No refusal is possible after this point.
-    let party = write::party_mut(state, &Counterparty::OwnFunds).clone();
-    let (id, today) = (state.ids.issue(state.now, state.province), state.open_day());
-    let row = Settlement {
-        id,
-        carried_in: Money::ZERO,
-        payout: amount,
-        due_on: state.accounting_policy().first_working_day_from(today),
-        by: state.entry.actor_name(),
-        decided_by: state.entry.approval.map(|(_, checker)| checker.to_string()).unwrap_or_default(),
-        approval: state.entry.approval.map(|(approval, _)| approval),
-        ..settle::blank(state, &party, SettlementKind::Sweep, today)
-    };
     state.accounting.settlements.swept += amount;
-    settle::approve(state, row);
-    Ok(Outcome::Settlement(id))
+    Ok(Outcome::Settlement(settle::pay(state, &Counterparty::OwnFunds, SettlementKind::Sweep, amount, Money::ZERO)))
 }
 
 /// Checks that client money is still covered when a sweep is instructed, which may be days after its approval.

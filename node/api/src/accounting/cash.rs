@@ -6,9 +6,10 @@ use axum::extract::State;
 use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
+use mpss_api_types::ReturnReceiptRequest;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::cash::{ALLOCATION_AMOUNT_MAX, ALLOCATIONS_MAX, StatementEntry};
-use mpss_domain::command::ApplyCash;
+use mpss_domain::command::{ApplyCash, ReturnReceipt};
 use mpss_domain::{Command, DifferenceId, Money, Refusal, RunId, State as ProvinceState};
 use mpss_http::validation::{field, text};
 use mpss_http::{Problem, response};
@@ -16,6 +17,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::rows;
+use super::terms::payout_accounts;
 
 /// Maximum number of open items in a response.
 const ITEMS_MAX: usize = 5_000;
@@ -25,6 +27,7 @@ pub(super) fn routes() -> Vec<Route> {
         route!(list, AccountingRead).unmasked(),
         route!(show, AccountingRead).forward_by_id::<DifferenceId>().unmasked(),
         route!(apply, CashApply).forward_by_id::<DifferenceId>(),
+        route!(return_receipt, CashApply).forward_by_id::<DifferenceId>(),
         route!(open_items, AccountingRead).unmasked(),
     ]
 }
@@ -205,6 +208,28 @@ async fn apply(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     };
     let command = ApplyCash { entry, version, undo: request.undo, allocations, note };
     crate::staff::submit(&api, call.request(key, &request), Command::ApplyCash(Box::new(command)), None).await
+}
+
+/// Return a stray receipt to its sender.
+///
+/// After approval, the return is a settlement of the counterparty `sender:ID`, and is instructed like any payout.
+#[utoipa::path(
+    post, path = "/v1/statement-entries/{id}/return", tag = "accounting", operation_id = "return_receipt",
+    params(("id" = String, Path, description = "The entry or its difference", example = "D20260101120000000-44-00001")),
+    request_body = ReturnReceiptRequest<'_>, responses(),
+)]
+async fn return_receipt(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let (_, key) = (call.staff()?, call.key()?);
+    let (entry, request): (DifferenceId, ReturnReceiptRequest<'_>) = (call.id()?, call.json()?);
+    let amount = Money::fen(field::within("amount_fen", request.amount_fen, 1..=ALLOCATION_AMOUNT_MAX.as_fen())?);
+    let note = text::text("note", &request.note, text::REASON_CHARS_MAX)?;
+    let bank = text::text("bank", &request.bank, text::NAME_CHARS_MAX)?;
+    let number = field::bank_account("number", request.number.reveal())?;
+    let account = payout_accounts::encrypted(&api, &request.name, bank, number.as_str())?;
+    // The keyed digest stands in for the account number, so that a repeated request is recognized.
+    let content = (&request, api.card_cipher()?.digest([entry.to_string().as_str(), number.as_str()]));
+    let command = Command::ReturnReceipt(Box::new(ReturnReceipt { entry, amount, account, note }));
+    crate::staff::submit(&api, call.request(key, &content), command, None).await
 }
 
 /// Money that a custody statement has yet to show.

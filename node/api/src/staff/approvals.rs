@@ -196,12 +196,16 @@ impl ApprovalChange {
 
 /// Returns the full account numbers if the request changes a payout account. The state has them only encrypted.
 fn account_number_change(api: &ApiState, state: &ProvinceState, row: &ApprovalRequest) -> Option<ApprovalChange> {
-    let Command::SetPayoutAccount(new) = row.command()? else { return None };
-    let current = state.payout_account(&new.counterparty, state.payout_account_version(&new.counterparty));
+    let (new, payee) = match row.command()? {
+        Command::SetPayoutAccount(change) => (&change.account, Some(&change.counterparty)),
+        Command::ReturnReceipt(receipt) => (&receipt.account, None),
+        _ => return None,
+    };
+    let current = payee.and_then(|payee| state.payout_account(payee, state.payout_account_version(payee)));
     Some(ApprovalChange {
         field: ACCOUNT_NUMBER.to_owned(),
         before: current.map(|(holder, account)| api.account_number(holder, account)).unwrap_or_default(),
-        after: api.account_number(&new.account.holder, &new.account.account),
+        after: api.account_number(&new.holder, &new.account),
     })
 }
 

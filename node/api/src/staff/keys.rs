@@ -131,7 +131,10 @@ async fn reencrypt(State(api): State<ApiState>, call: ApiRequest) -> HandlerResu
     let work = move || {
         let waiting = state.approval_requests().filter(|row| {
             row.status == ApprovalStatus::Pending
-                && matches!(row.command(), Some(Command::SetSpKey(_) | Command::SetPayoutAccount(_)))
+                && matches!(
+                    row.command(),
+                    Some(Command::SetSpKey(_) | Command::SetPayoutAccount(_) | Command::ReturnReceipt(_))
+                )
         });
         let (mut result, mut values) =
             (ReencryptionResult { waiting: waiting.count(), ..ReencryptionResult::default() }, Vec::new());

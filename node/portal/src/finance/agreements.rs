@@ -65,6 +65,7 @@ const FIELDS: &[(&str, &str, &str)] = &[
     ("name", "户名", "Account holder"),
     ("bank", "开户行", "Bank"),
     ("number", "账号", "Account number"),
+    ("return_to", "退回至", "Return to"),
     ("statement_entry", "银行流水", "Statement entry"),
     ("allocations", "认款", "Allocation"),
     ("undone", "撤销的认款", "Undone allocation"),

@@ -113,6 +113,7 @@ impl<'a> Console<'a> {
             Counterparty::EverySp => ("所有商户", "All merchants"),
             Counterparty::EveryAgent => ("所有代理点", "All agents"),
             Counterparty::OwnFunds => ("自有资金", "Own funds"),
+            Counterparty::Sender(entry) => return format!("{} {entry}", self.t("误入款汇款人", "Sender of receipt")),
         };
         self.t(zh, en).to_owned()
     }

@@ -56,6 +56,7 @@ pub(crate) fn pages() -> Pages {
         ("/finance/differences/orders/{id}", get(order::show), GET),
         (CASH, get(cash::list), GET),
         ("/finance/cash/{id}", get(cash::show).post(cash::apply), BOTH),
+        ("/finance/cash/{id}/return", post(cash::return_receipt), POST),
         (SUSPENSE, get(suspense::show), GET),
         (SETTLEMENTS, get(settlements::show), GET),
         ("/finance/settlements/with/{id}", get(balance::show).post(balance::create_settlement), BOTH),

@@ -247,7 +247,7 @@ async fn approval_request_beyond_the_first_page_opens_by_id() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn statement_entry_is_applied_and_undone_with_a_checker() {
+async fn statement_entry_is_applied_undone_and_returned_with_a_checker() {
     use mpss_domain::accounting::terms::{AccountingPolicy, CustodyAccount};
     let fixture = Box::pin(Fixture::open()).await;
     let (site, day) = (&fixture.site, fixture.day.to_string());
@@ -274,6 +274,15 @@ async fn statement_entry_is_applied_and_undone_with_a_checker() {
     maker.submit(&page, &page, &[("undo", "yes"), ("note", "not ours")]).await;
     checker.approve(&site.pending_requests()[0]).await;
     assert_eq!(fixture.suspense(), 700);
+
+    let path = format!("{page}/return");
+    maker.assert_contains(&page, &[&path]).await;
+    let fields =
+        [("unapplied", "700"), ("name", "Li"), ("bank", "ICBC"), ("number", "622200005678"), ("note", "stray")];
+    maker.submit(&page, &path, &fields).await;
+    checker.assert_contains(QUEUE, &["Li ICBC 5678"]).await;
+    checker.approve(&site.pending_requests()[0]).await;
+    assert_eq!(fixture.suspense(), 0);
 }
 
 #[tokio::test(start_paused = true)]

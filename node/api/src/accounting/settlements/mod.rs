@@ -47,7 +47,8 @@ struct SettlementResponse {
     /// The counterparty.
     #[schema(example = "sp:S20260101120000000-44-00001")]
     counterparty: String,
-    /// `period`, `reserve` (the release of a reserve), `positions` (between provinces) or `sweep` (of fee income).
+    /// `period`, `reserve` (the release of a reserve), `positions` (between provinces), `sweep` (of fee income) or
+    /// `receipt_return` (of a stray receipt).
     #[schema(example = "period")]
     kind: &'static str,
     /// First day covered.

@@ -70,6 +70,14 @@ async fn show_of(api: &ApiState, call: &ApiRequest, counterparty: Counterparty) 
     Terms::PayoutAccount(counterparty.clone()).show(api, call, read).await
 }
 
+/// Checks the holder's name, and encrypts a validated account number for that holder.
+pub(crate) fn encrypted(api: &ApiState, holder: &str, bank: String, number: &str) -> Result<PayoutAccount, Problem> {
+    let (holder, last_four) =
+        (text::text("name", holder, text::NAME_CHARS_MAX)?, number[number.len() - 4..].to_owned());
+    let number = api.card_cipher()?.encrypt_bank_account(&holder, number, &*api.context.env.random);
+    Ok(PayoutAccount { holder, account: SettlementAccount { bank, last_four, number } })
+}
+
 async fn set_of(api: &ApiState, call: &ApiRequest, counterparty: Counterparty) -> HandlerResult {
     let request: PayoutAccountRequest<'_> = call.json()?;
     let name = request.name.as_deref().map(|name| text::text("name", name, text::NAME_CHARS_MAX)).transpose()?;
@@ -90,13 +98,7 @@ async fn set_of(api: &ApiState, call: &ApiRequest, counterparty: Counterparty) -
             .as_deref()
             .or(known)
             .ok_or_else(|| Problem::field(ErrorCode::MissingField, "name", "the account holder is required"))?;
-        let holder = text::text("name", holder, text::NAME_CHARS_MAX)?;
-        let account = SettlementAccount {
-            bank,
-            last_four: number[number.len() - 4..].to_owned(),
-            number: vault.encrypt_bank_account(&holder, number, &*api.context.env.random),
-        };
-        let new = SetPayoutAccount { counterparty, account: PayoutAccount { holder, account } };
+        let new = SetPayoutAccount { counterparty, account: encrypted(api, holder, bank, number)? };
         Ok(Command::SetPayoutAccount(Box::new(new)))
     };
     terms.change(api, call, &content, make).await

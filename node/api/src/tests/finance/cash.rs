@@ -117,3 +117,24 @@ async fn custody_difference_names_the_path_that_applies_it() {
     api.decide(&pending, true, CHECKER).await.is(200);
     assert_eq!(api.get(&difference).await.of_schema("Difference")["item_fen"], 0);
 }
+
+#[tokio::test(start_paused = true)]
+async fn stray_receipt_once_approved_is_paid_to_the_account_that_the_checker_saw() {
+    let api = TestApi::open_for_finance().await;
+    set_account(&api).await;
+    let day = api.next_day().await;
+    let _actors = api.node.actors().await;
+    import(&api, day, &message(day, "0,", &["C88,NTRFNONREF//B1"], "88,")).await;
+    let path = format!("/v1/statement-entries/{}/return", api.state().statement_entries().next().unwrap().id);
+    let body =
+        json!({"amount_fen": 8800, "name": "张三", "bank": "工商银行", "number": "622200005678", "note": "not ours"});
+    let pending = api.execute(change("POST", &path, body).token(MAKER)).await.is(202).json();
+    let approval = TestRequest::get("/v1/approvals");
+    assert!(api.execute(approval.token(CHECKER)).await.json().to_string().contains("622200005678"));
+    api.decide(&pending, true, CHECKER).await.is(200);
+    let id = api.state().settlements().next().unwrap().id.to_string();
+    assert_eq!(api.get(&format!("/v1/settlements/{id}")).await.text("kind"), "receipt_return");
+    let file = api.send("/v1/payout-files", json!({"settlement_ids": [id]})).await.is(201);
+    let download = api.get(file.header("location").unwrap()).await;
+    assert!(String::from_utf8_lossy(&download.bytes).contains("622200005678"));
+}

@@ -210,6 +210,7 @@ fn suspense_label(postings: &[(LedgerAccount, Money)]) -> &'static str {
         Some(LedgerAccount::BankCharges) => "bank_charges",
         Some(LedgerAccount::InterestIncome) => "interest",
         Some(LedgerAccount::OwnFunds) => "own_funds",
+        Some(LedgerAccount::ReceiptsReturning) => "receipt_return",
         Some(LedgerAccount::WrittenOff) => "write_off",
         _ => "parked",
     }
@@ -230,6 +231,7 @@ fn chinese(reason: &str) -> &str {
         "prize_pool" => "奖池划转",
         "parked" => "挂账",
         "statement_entry" => "银行流水",
+        "receipt_return" => "误入款退回",
         "bank_charges" => "银行手续费",
         "interest" => "存款利息",
         "own_funds" => "自有资金",
