@@ -1,7 +1,7 @@
 //! Matching of a statement entry with open items, by payer and sum.
 
 use std::collections::BTreeMap;
-use std::ops::Range;
+use std::ops::{Range, RangeInclusive};
 
 use crate::accounting::cash::batches::{Batches, open_batches};
 use crate::accounting::cash::queries::open_amount;
@@ -15,6 +15,10 @@ use crate::state::State;
 
 /// Maximum number of candidates that one search examines.
 pub(super) const CANDIDATES_MAX: usize = 500;
+/// Largest shortfall of a credit that is recognized by its amount alone.
+const SHORTFALL_MAX: Money = Money::yuan(1);
+/// Such a shortfall is also at most the credit divided by this number.
+const SHORTFALL_DIVISOR: i64 = 1_000;
 
 /// Returns the item if there is exactly one.
 pub(super) fn only<T>(items: impl IntoIterator<Item = T>) -> Option<T> {
@@ -138,7 +142,8 @@ impl OpenItems {
             .map(CashTarget::Settlement)
             .collect();
         if rest.is_positive()
-            && let Some(allocations) = oldest_first(state, quoted.iter(), rest)
+            && let Some(allocations) =
+                self.quoted_less_fees(state, &quoted, rest).or_else(|| oldest_first(state, quoted.iter(), rest))
         {
             return Some(allocations);
         }
@@ -152,12 +157,62 @@ impl OpenItems {
             group.named_by.is_some_and(|key| payers.binary_search(&key).is_ok())
                 && (!is_charge || group.series == Series::Fees)
         });
-        let exact = only(groups.filter_map(|group| group.exact(state, rest, BusinessDay(u32::MAX))));
+        let exact = only(groups.filter_map(|group| self.exact(state, group, rest, BusinessDay(u32::MAX))));
         exact.map(|(allocations, _)| allocations).or_else(|| {
             let series = if rest.is_positive() { Series::Settlements } else { Series::Fees };
             let group = self.groups.get(&(only(payers.iter().copied())?, series))?;
             oldest_first(state, group.targets.iter().map(|(_, target)| target), rest)
         })
+    }
+
+    /// Returns what a payer may have deducted for the fees of earlier gross payments: all of them, or the oldest. Each
+    /// choice has its positive total and its allocations.
+    fn fee_deductions(&self, state: &State, payer: &Counterparty) -> Vec<(Money, Vec<Allocation>)> {
+        let Some(group) = self.groups.get(&(payer.key(), Series::Fees)) else { return Vec::new() };
+        let mut fees = group.open(state, BusinessDay(u32::MAX));
+        fees.retain(|(_, amount)| amount.is_negative());
+        let Some(oldest) = fees.first().cloned() else { return Vec::new() };
+        let total: Money = fees.iter().map(|(_, amount)| *amount).sum();
+        vec![(-total, fees), (-oldest.1, vec![oldest])]
+    }
+
+    /// Like [`Group::exact`], but a credit may also be net of the fees of earlier gross payments.
+    fn exact(&self, state: &State, group: &Group, sum: Money, day: BusinessDay) -> Option<(Vec<Allocation>, usize)> {
+        let plain = group.exact(state, sum, day);
+        if plain.is_some() || group.series != Series::Settlements || !sum.is_positive() {
+            return plain;
+        }
+        self.fee_deductions(state, &group.party).into_iter().find_map(|(total, fees)| {
+            let (paid, ways) = group.exact(state, sum + total, day)?;
+            Some(([paid, fees].concat(), ways))
+        })
+    }
+
+    /// Pays the quoted settlements in full, if only the fees of earlier gross payments are missing.
+    fn quoted_less_fees(&self, state: &State, quoted: &[CashTarget], credit: Money) -> Option<Vec<Allocation>> {
+        let CashTarget::Settlement(id) = quoted.first()? else { return None };
+        let open: Money = quoted.iter().map(|target| open_amount(state, target).max(Money::ZERO)).sum();
+        let deductions = self.fee_deductions(state, &state.settlement(*id)?.counterparty);
+        let (_, fees) = deductions.into_iter().find(|(total, _)| credit + *total == open)?;
+        Some([oldest_first(state, quoted.iter(), open)?, fees].concat())
+    }
+
+    /// Applies a credit that is slightly short of what only one counterparty owes, unless another credit is as close.
+    fn slightly_short(&self, state: &State, entry: &StatementEntry) -> Option<Vec<Allocation>> {
+        if !entry.amount.is_positive() || remittance::is_coded(&entry.line) {
+            return None;
+        }
+        let margin = SHORTFALL_MAX.min(Money::fen(entry.amount.as_fen() / SHORTFALL_DIVISOR));
+        let sums = entry.amount..=entry.amount + margin;
+        let (group, items) =
+            only(self.groups.values().filter_map(|group| Some((group, group.within(state, &sums, entry.day)?))))?;
+        if group.series != Series::Settlements || group.named_by.is_some() {
+            return None;
+        }
+        let has_rival = state.suspense_items().any(|other| {
+            other.id != entry.id && other.counterparty.is_custody() && (other.item - entry.amount).abs() <= margin
+        });
+        if has_rival { None } else { oldest_first(state, items.iter().map(|(target, _)| target), entry.amount) }
     }
 
     /// Applies an entry that names no payer, if only one counterparty expects the sum and no other entry competes.
@@ -173,8 +228,12 @@ impl OpenItems {
             .groups
             .values()
             .filter(|group| if is_charge { group.series == Series::Fees } else { group.named_by.is_none() });
-        let found: Vec<_> =
-            groups.filter_map(|group| Some((&group.party, group.exact(state, entry.amount, entry.day)?))).collect();
+        let found: Vec<_> = groups
+            .filter_map(|group| Some((&group.party, self.exact(state, group, entry.amount, entry.day)?)))
+            .collect();
+        if found.is_empty() {
+            return self.slightly_short(state, entry);
+        }
         let is_named = |party: &Counterparty| match party {
             Counterparty::Agent(name) => remittance::mentions(&entry.line, name),
             Counterparty::Sp(sp) => state.sp(*sp).is_some_and(|row| remittance::mentions(&entry.line, &row.name)),
@@ -192,6 +251,26 @@ impl OpenItems {
 }
 
 impl Group {
+    /// Returns the items that can be paid on `day`, with their open amounts.
+    fn open(&self, state: &State, day: BusinessDay) -> Vec<Allocation> {
+        let targets = self.targets.iter().filter(|(since, _)| *since <= day);
+        let items = targets.map(|(_, target)| (target.clone(), open_amount(state, target)));
+        items.filter(|(_, amount)| *amount != Money::ZERO).collect()
+    }
+
+    /// Returns the oldest receivables whose total is in `sums`, or else the first single one that is.
+    fn within(&self, state: &State, sums: &RangeInclusive<Money>, day: BusinessDay) -> Option<Vec<Allocation>> {
+        let (mut items, mut total) = (self.open(state, day), Money::ZERO);
+        items.retain(|(_, amount)| amount.is_positive());
+        for (index, (_, amount)) in items.iter().enumerate() {
+            total += *amount;
+            if sums.contains(&total) {
+                return Some(items[..=index].to_vec());
+            }
+        }
+        items.into_iter().find(|(_, amount)| sums.contains(amount)).map(|item| vec![item])
+    }
+
     /// Returns the oldest consecutive items that add up to `sum`, and the number of such sequences. Settlements are
     /// tried net of fees, then gross, then less what we owe the payer.
     fn exact(&self, state: &State, sum: Money, day: BusinessDay) -> Option<(Vec<Allocation>, usize)> {
@@ -199,10 +278,7 @@ impl Group {
         if is_settlements && sum.is_negative() {
             return None;
         }
-        let targets = self.targets.iter().filter(|(since, _)| *since <= day);
-        let mut all: Vec<Allocation> =
-            targets.map(|(_, target)| (target.clone(), open_amount(state, target))).collect();
-        all.retain(|(_, amount)| *amount != Money::ZERO);
+        let all = self.open(state, day);
         let alike: Vec<_> =
             all.iter().filter(|(_, amount)| amount.is_positive() == sum.is_positive()).cloned().collect();
         let search = |items: &[Allocation], is_gross: bool| {
