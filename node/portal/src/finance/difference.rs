@@ -47,6 +47,12 @@ fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Result<Respons
     }
     page.table(sides(console, row));
     if console.state.statement_entry(row.id).is_some() {
+        if row.fen != Money::ZERO && !row.status.is_final() {
+            page.note(console.t(
+"银行流水通常通过认款处理，非本公司款项应退回汇款人。确实无法查明的，方可核销。",
+"Normally you apply a statement entry, or return it to its sender if it is not ours. Write it off only as a last resort.",
+));
+        }
         let label = console.t("认款：结算单、出款或科目", "Apply to a settlement, a payout or an account");
         page.links(vec![Cell::text(label).link(format!("{CASH}/{}", row.id))]);
     }

@@ -265,6 +265,7 @@ async fn statement_entry_is_applied_undone_and_returned_with_a_checker() {
     let id = site.node.until("the entry is posted", |state| Some(state.statement_entries().next()?.id)).await;
     let page = format!("/finance/cash/{id}");
     maker.assert_contains("/finance/cash", &[&page, "capital"]).await;
+    maker.assert_contains(&format!("/finance/differences/{id}"), &[&page, "Normally you apply"]).await;
 
     maker.submit(&page, &page, &[("unapplied", "700"), ("rest", "own_funds"), ("note", "paid in")]).await;
     assert_eq!(fixture.suspense(), 700);

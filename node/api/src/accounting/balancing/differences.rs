@@ -71,7 +71,10 @@ struct DifferenceResponse<'a> {
     /// Due date of a claim.
     #[schema(format = Date)]
     claim_due: Option<String>,
-    /// The resolutions that are currently allowed.
+    /// For an unapplied entry of a custody statement, the normal way to clear it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    advice: Option<&'static str>,
+    /// The resolutions that an adjustment can currently use. Cash application is not an adjustment.
     possible_resolutions: Vec<&'static str>,
     /// For an entry of a custody statement, the path to POST its allocations to. Prefer that to a write-off;
     /// /v1/open-items lists what it can pay.
@@ -144,6 +147,9 @@ impl<'a> DifferenceResponse<'a> {
             sp_id: row.sp.map(|id| id.to_string()),
             adjustment_id: row.adjustment.map(|id| id.to_string()),
             claim_due: row.claim_due.map(|day| day.to_string()),
+advice: (state.statement_entry(row.id).is_some() && row.fen.as_fen() != 0 && !row.status.is_final()).then_some(
+"Apply this entry: POST to cash_application. Return it if it is not ours. Write off only as a last resort.",
+),
             possible_resolutions: resolutions_of(state, row).into_iter().map(Resolution::name).collect(),
             cash_application: state
                 .statement_entry(row.id)

@@ -112,6 +112,7 @@ async fn custody_difference_names_the_path_that_applies_it() {
     let page = api.get("/v1/statement-entries?status=unapplied").await.json();
     let difference = format!("/v1/differences/{}", page["entries"][0]["entry_id"].as_str().unwrap());
     let path = api.get(&difference).await.text("cash_application");
+    assert!(api.get(&difference).await.text("advice").starts_with("Apply this entry"));
     let body = json!({"allocations": [{"target": "own_funds", "amount_fen": 100}], "note": "paid in"});
     let pending = api.execute(change("POST", &path, body).token(MAKER)).await.is(202).json();
     api.decide(&pending, true, CHECKER).await.is(200);
