@@ -104,7 +104,7 @@ pub(crate) fn instruct_payouts(state: &mut State, command: &InstructPayouts) -> 
     if state.is_mutant(crate::base::mutant::Mutant::PayoutInstructedTwice) {
         paying.extend_from_within(..1);
     }
-    let payouts = paying.into_iter().map(|(row, account)| instruct(state, row, account)).collect();
+    let payouts = paying.into_iter().map(|(row, account)| instruct(state, row, account, id)).collect();
     let file = PayoutFile {
         id,
         format: command.format,
@@ -134,7 +134,7 @@ pub(super) fn reinstate(state: &mut State, row: &Settlement) {
     state.accounting.settlements.in_flight += row.payout;
 }
 
-fn instruct(state: &mut State, mut row: Settlement, account: u32) -> u64 {
+fn instruct(state: &mut State, mut row: Settlement, account: u32, file: PayoutFileId) -> u64 {
     let (settlement, amount, day) = (row.id, row.payout, state.open_day());
     if row.status == SettlementStatus::Returned {
         reinstate(state, &row);
@@ -158,6 +158,7 @@ fn instruct(state: &mut State, mut row: Settlement, account: u32) -> u64 {
         paid_on: None,
         returned_on: None,
         evidence: Default::default(),
+        file,
     };
     state.accounting.settlements.payouts.insert(reference, payout);
     let line = write::plain(state, Counterparty::Custody, ClearingKind::Payout, Some(AnyId::of(settlement)), amount);

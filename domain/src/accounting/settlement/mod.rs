@@ -194,6 +194,8 @@ pub struct Payout {
     pub returned_on: Option<BusinessDay>,
     /// The other facts from which `is_paid` and `is_returned` follow.
     pub(crate) evidence: PayoutEvidence,
+    /// The file that instructs it.
+    pub file: PayoutFileId,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]

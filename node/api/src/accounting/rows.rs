@@ -52,7 +52,17 @@ pub(super) fn page<R, I: FromStr<Err = IdError> + Ord + ToString>(
     rows: impl Iterator<Item = R>,
     id: impl Fn(&R) -> I,
 ) -> Result<(Vec<R>, Option<String>), Problem> {
-    let (after, limit) = (optional(query, "cursor", field::id::<I>)?, query.limit("limit", PAGE.0, PAGE.1)?);
+    sized_page(query, PAGE, rows, id)
+}
+
+/// Like [`page`], with another default and maximum page size.
+pub(super) fn sized_page<R, I: FromStr<Err = IdError> + Ord + ToString>(
+    query: &Query,
+    size: (usize, usize),
+    rows: impl Iterator<Item = R>,
+    id: impl Fn(&R) -> I,
+) -> Result<(Vec<R>, Option<String>), Problem> {
+    let (after, limit) = (optional(query, "cursor", field::id::<I>)?, query.limit("limit", size.0, size.1)?);
     let mut rows = rows.skip_while(|row| Some(id(row)) <= after);
     let page: Vec<R> = rows.by_ref().take(limit).collect();
     let next = rows.next().and(page.last()).map(|last| id(last).to_string());

@@ -97,6 +97,10 @@ struct SettlementResponse {
     /// Reference of its newest payout: 16 digits.
     #[schema(example = "4426112400000001")]
     payout_reference: Option<String>,
+    /// The payout file that has this payout, if any. Hidden from SPs.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(example = "I20260101120000000-44-00001")]
+    payout_file_id: Option<String>,
     /// Staff user who made it, or `node`; empty for `reserve` and `positions`. Hidden from SPs.
     #[serde(skip_serializing_if = "Option::is_none")]
     by: Option<String>,
@@ -111,8 +115,9 @@ struct SettlementResponse {
 
 impl SettlementResponse {
     /// Describes `row` as the caller of `call` may see it.
-    fn of(call: &ApiRequest, row: &Settlement) -> Self {
+    fn of(call: &ApiRequest, state: &ProvinceState, row: &Settlement) -> Self {
         let is_sp = call.sp().is_ok() || call.caller.principal().is_some_and(|principal| principal.sp.is_some());
+        let payout = row.payout_reference.and_then(|reference| state.payout(reference));
         Self {
             settlement_id: row.id.to_string(),
             counterparty: row.counterparty.to_string(),
@@ -132,6 +137,7 @@ impl SettlementResponse {
             due_on: row.due_on.to_string(),
             paid_on: row.paid_on.map(|day| day.to_string()),
             payout_reference: row.payout_reference.map(|reference| format!("{reference:016}")),
+            payout_file_id: payout.filter(|_| !is_sp).map(|payout| payout.file.to_string()),
             by: (!is_sp).then(|| row.by.clone()),
             decided_by: (!is_sp).then(|| row.decided_by.clone()),
             approval_id: row.approval.filter(|_| !is_sp).map(|id| id.to_string()),
@@ -140,20 +146,22 @@ impl SettlementResponse {
 
     /// Resets it to `status` before any payout, so that a repeated request gets the first response.
     fn before_payout(self, status: SettlementStatus) -> Self {
-        Self { status: status.name(), paid_on: None, payout_reference: None, ..self }
+        Self { status: status.name(), paid_on: None, payout_reference: None, payout_file_id: None, ..self }
     }
 }
 
 /// Proposes `command` and returns the resulting settlement.
 async fn propose_settlement(
     api: &ApiState,
+    call: &ApiRequest,
     request: CallerRequest,
     command: Command,
-) -> Result<(Settlement, Reply), Problem> {
+) -> Result<(SettlementResponse, Reply), Problem> {
     let reply = api.propose(request, command).await?;
     let Outcome::Settlement(id) = reply.outcome else { return Err(unexpected(&reply)) };
-    let row = rows::after(api, &reply).await?.settlement(id).cloned().ok_or_else(|| unexpected(&reply))?;
-    Ok((row, reply))
+    let state = rows::after(api, &reply).await?;
+    let row = state.settlement(id).ok_or_else(|| unexpected(&reply))?;
+    Ok((SettlementResponse::of(call, &state, row), reply))
 }
 
 fn found(state: &ProvinceState, id: SettlementId) -> Result<&Settlement, Problem> {
@@ -193,11 +201,10 @@ async fn create(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult 
         EntryReader::numbered(&api.context, &settle.counterparty, first.max(1)..=last).count_lost().await?;
     }
     let command = Command::Settle(settle);
-    let (mut row, reply) = propose_settlement(&api, call.request(key, &request), command).await?;
-    row.decided_by.clear();
-    let status = if row.approval.is_some() { SettlementStatus::Drawn } else { SettlementStatus::Approved };
-    let body = SettlementResponse::of(&call, &row).before_payout(status);
-    Ok(response::created(&body, &reply, &format!("/v1/settlements/{}", row.id)))
+    let (body, reply) = propose_settlement(&api, &call, call.request(key, &request), command).await?;
+    let status = if body.approval_id.is_some() { SettlementStatus::Drawn } else { SettlementStatus::Approved };
+    let body = SettlementResponse { decided_by: Some(String::new()), ..body.before_payout(status) };
+    Ok(response::created(&body, &reply, &format!("/v1/settlements/{}", body.settlement_id)))
 }
 
 /// A page of settlements.
@@ -236,7 +243,7 @@ async fn page(api: &ApiState, call: &ApiRequest, query: &Query, counterparty: Op
     };
     let wanted = all.filter(|row| status.is_none_or(|status| row.status == status));
     let (page, next_cursor) = rows::page(query, wanted, |row| row.id)?;
-    let settlements = page.into_iter().map(|row| SettlementResponse::of(call, row)).collect();
+    let settlements = page.into_iter().map(|row| SettlementResponse::of(call, &state, row)).collect();
     Ok(response::found(&SettlementPage { settlements, next_cursor }))
 }
 
@@ -259,5 +266,6 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (id, _): (SettlementId, _) = (call.id()?, call.query(&[])?);
-    Ok(response::found(&SettlementResponse::of(&call, found(&rows::newest(&api).await?, id)?)))
+    let state = rows::newest(&api).await?;
+    Ok(response::found(&SettlementResponse::of(&call, &state, found(&state, id)?)))
 }

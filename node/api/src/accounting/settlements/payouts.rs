@@ -10,7 +10,7 @@ use mpss_api_base::errors::unexpected;
 use mpss_core::accounting::payout_files;
 use mpss_core::request_error::RequestError;
 use mpss_domain::accounting::Counterparty;
-use mpss_domain::accounting::settlement::{PAYOUTS_MAX, PayoutFormat, SettlementStatus};
+use mpss_domain::accounting::settlement::{PAYOUTS_MAX, PayoutFile, PayoutFormat, SettlementStatus};
 use mpss_domain::command::{CancelPayouts, InstructPayouts, RecordPayout};
 use mpss_domain::{Command, Outcome, PayoutFileId, Refusal, Reply, SettlementId, State as ProvinceState};
 use mpss_http::validation::{field, text};
@@ -25,6 +25,7 @@ use crate::accounting::{download, rows};
 pub(super) fn routes() -> Vec<Route> {
     vec![
         route!(instruct, PayoutRelease | PayoutRepeat).unmasked(),
+        route!(list, AccountingRead).unmasked(),
         route!(show, PayoutRelease).unmasked(),
         route!(cancel, PayoutRepeat),
         route!(record, PayoutRelease).forward_by_id::<SettlementId>().unmasked(),
@@ -33,6 +34,9 @@ pub(super) fn routes() -> Vec<Route> {
 
 /// Header with the id of the file in the response body.
 const FILE_ID: HeaderName = HeaderName::from_static("mpss-payout-file-id");
+
+/// Default and maximum page size, which are small because a file has up to [`PAYOUTS_MAX`] payouts.
+const PAGE: (usize, usize) = (20, 100);
 
 const FORMATS: [(&str, PayoutFormat); 3] = [
     (PayoutFormat::Pain001.name(), PayoutFormat::Pain001),
@@ -59,25 +63,46 @@ struct InstructPayoutsRequest {
 /// A payout file, without its account numbers.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = PayoutFile)]
-struct PayoutFileResponse<'a> {
+struct PayoutFileResponse {
     /// Id of the file.
     #[schema(example = "I20260101120000000-44-00001")]
     payout_file_id: String,
     /// `pain.001.001.09` or `csv`.
     #[schema(example = "csv")]
     format: &'static str,
-    /// SHA-256 of the file, as recorded in the log.
-    sha256: String,
+    /// SHA-256 of the file, as recorded in the log; null if it has not been rendered yet.
+    sha256: Option<String>,
     /// The paying account.
     #[schema(example = "custody")]
     from: String,
     /// Its payouts.
     payouts: Vec<PayoutLine>,
     /// Staff user who released it.
-    by: &'a str,
+    by: String,
     /// Time of the release.
     #[schema(format = DateTime)]
     at: String,
+}
+
+impl PayoutFileResponse {
+    fn of(state: &ProvinceState, file: &PayoutFile) -> Self {
+        let payouts = file.payouts.iter().filter_map(|reference| state.payout(*reference)).map(|payout| PayoutLine {
+            settlement_id: payout.settlement.to_string(),
+            payout_reference: format!("{:016}", payout.reference),
+            amount_fen: payout.amount.as_fen(),
+            pay_on: payout.execute_on.to_string(),
+            cancelled: payout.is_cancelled,
+        });
+        Self {
+            payout_file_id: file.id.to_string(),
+            format: file.format.name(),
+            sha256: file.sha256.map(hex::encode),
+            from: file.custody.to_string(),
+            payouts: payouts.collect(),
+            by: file.by.clone(),
+            at: file.at.to_string(),
+        }
+    }
 }
 
 /// One transfer in a payout file.
@@ -125,22 +150,8 @@ async fn file_response(
         ),
         None => Problem::from(error).for_path_resource(),
     })?;
-    let payouts = file.payouts.iter().filter_map(|reference| state.payout(*reference)).map(|payout| PayoutLine {
-        settlement_id: payout.settlement.to_string(),
-        payout_reference: format!("{:016}", payout.reference),
-        amount_fen: payout.amount.as_fen(),
-        pay_on: payout.execute_on.to_string(),
-        cancelled: payout.is_cancelled,
-    });
-    let body = PayoutFileResponse {
-        payout_file_id: id.to_string(),
-        format: file.format.name(),
-        sha256: hex::encode(Sha256::digest(&bytes)),
-        from: file.custody.to_string(),
-        payouts: payouts.collect(),
-        by: &file.by,
-        at: file.at.to_string(),
-    };
+    let sha256 = hex::encode(Sha256::digest(&bytes));
+    let body = PayoutFileResponse { sha256: Some(sha256.clone()), ..PayoutFileResponse::of(state, file) };
     let mut response = match created {
         Some(reply) => response::created(&body, reply, &format!("/v1/payout-files/{id}")),
         None => response::found(&body),
@@ -150,7 +161,7 @@ async fn file_response(
     if is_description {
         return Ok(response);
     }
-    response.headers_mut().insert(ETAG, header(format!("\"{}\"", body.sha256)));
+    response.headers_mut().insert(ETAG, header(format!("\"{sha256}\"")));
     response.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
     let (media_type, ending) = match file.format {
         PayoutFormat::Pain001 => ("application/xml", "xml"),
@@ -165,7 +176,7 @@ async fn file_response(
 /// is accepted. The settlements then count as sent. A file with a returned payout needs approval.
 #[utoipa::path(
     post, path = "/v1/payout-files", tag = "accounting", operation_id = "instruct_payouts", request_body = InstructPayoutsRequest,
-    responses((status = 201, description = "Instructed", content((PayoutFileResponse<'_> = "application/json"), (String = "application/xml"), (String = "text/csv")))),
+    responses((status = 201, description = "Instructed", content((PayoutFileResponse = "application/json"), (String = "application/xml"), (String = "text/csv")))),
 )]
 async fn instruct(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, request) = (call.key()?, call.json::<InstructPayoutsRequest>()?);
@@ -193,6 +204,35 @@ async fn instruct(State(api): State<ApiState>, call: ApiRequest) -> HandlerResul
     file_response(&api, &call, &rows::after(&api, &reply).await?, id, Some(&reply)).await
 }
 
+/// A page of payout files.
+#[derive(Debug, Serialize, ToSchema)]
+struct PayoutFilePage {
+    /// Payout files, oldest first.
+    payout_files: Vec<PayoutFileResponse>,
+    /// Cursor of the next page; absent on the last one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    next_cursor: Option<String>,
+}
+
+/// List payout files.
+///
+/// Returns their descriptions, also while payouts are held.
+#[utoipa::path(
+    get, path = "/v1/payout-files", tag = "accounting", operation_id = "list_payout_files",
+    params(
+        ("cursor" = Option<String>, Query, description = "`next_cursor` of the previous page", example = "I20260101120000000-44-00001"),
+        ("limit" = Option<u32>, Query, description = "Page size, 1 to 100; default 20"),
+    ),
+    responses((status = 200, description = "A page", body = PayoutFilePage)),
+)]
+async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let query = call.query(&["cursor", "limit"])?;
+    let state = rows::newest(&api).await?;
+    let (page, next_cursor) = rows::sized_page(&query, PAGE, state.payout_files(), |file| file.id)?;
+    let payout_files = page.into_iter().map(|file| PayoutFileResponse::of(&state, file)).collect();
+    Ok(response::found(&PayoutFilePage { payout_files, next_cursor }))
+}
+
 /// Get a payout file.
 ///
 /// Every node returns the same bytes, or a description if only JSON is accepted. Once a payout is cancelled, only the
@@ -200,7 +240,7 @@ async fn instruct(State(api): State<ApiState>, call: ApiRequest) -> HandlerResul
 #[utoipa::path(
     get, path = "/v1/payout-files/{id}", tag = "accounting", operation_id = "get_payout_file",
     params(("id" = String, Path, description = "The payout file", example = "I20260101120000000-44-00001")),
-    responses((status = 200, description = "The file", content((PayoutFileResponse<'_> = "application/json"), (String = "application/xml"), (String = "text/csv")))),
+    responses((status = 200, description = "The file", content((PayoutFileResponse = "application/json"), (String = "application/xml"), (String = "text/csv")))),
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     // Never forwarded: account numbers must not travel between provinces.
@@ -269,12 +309,8 @@ async fn record(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult 
     let results = [SettlementStatus::Paid, SettlementStatus::Returned];
     let status = rows::by_name("result", &request.result, &results, SettlementStatus::name)?;
     let command = Command::RecordPayout(RecordPayout { settlement, paid: status == SettlementStatus::Paid });
-    let (row, reply) = super::propose_settlement(&api, call.request(key, &request), command)
+    let (body, reply) = super::propose_settlement(&api, &call, call.request(key, &request), command)
         .await
         .map_err(Problem::for_path_resource)?;
-    Ok(response::changed(
-        StatusCode::OK,
-        &SettlementResponse { status: status.name(), ..SettlementResponse::of(&call, &row) },
-        &reply,
-    ))
+    Ok(response::changed(StatusCode::OK, &SettlementResponse { status: status.name(), ..body }, &reply))
 }

@@ -138,6 +138,12 @@ async fn pay_twice(api: &TestApi, sp: &str, id: &str) {
     assert_eq!([&rows[0]["account"], &rows[0]["amount_fen"]], ["0044010001", "13243"]);
     assert_eq!(api.send(&result, json!({"result": "paid"})).await.is(200).text("status"), "paid");
     assert_eq!(api.get(file.header("location").unwrap()).await.bytes, file.bytes, "it names the account of its time");
+
+    let first = api.get("/v1/payout-files?limit=1").await.of_schema("PayoutFilePage");
+    assert_eq!(first["payout_files"][0]["payout_file_id"], file.header("mpss-payout-file-id").unwrap());
+    let rest = api.get(&format!("/v1/payout-files?cursor={}", first["next_cursor"].as_str().unwrap())).await.json();
+    assert_eq!(rest, json!({"payout_files": [again]}));
+    assert_eq!(api.get(&format!("/v1/settlements/{id}")).await.json()["payout_file_id"], again["payout_file_id"]);
 }
 
 #[tokio::test(start_paused = true)]
