@@ -50,7 +50,7 @@ pub struct PayoutAccountRequest<'a> {
     /// Account holder. Defaults to the previous holder, or else the name of the SP or agent.
     #[schema(max_length = 64, example = "南粤彩票")]
     pub name: Option<String>,
-    /// Name of the bank.
+    /// The bank's 12-digit CNAPS code, its BIC, or its name.
     #[schema(max_length = 64, example = "中国工商银行广州分行")]
     pub bank: String,
     /// Account number. Only its last four digits are ever shown.

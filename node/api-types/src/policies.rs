@@ -138,7 +138,7 @@ pub struct AccountingPolicyDocument {
 pub struct CustodyAccountDocument {
     /// Account holder.
     pub name: String,
-    /// Name of the bank.
+    /// The bank's 12-digit CNAPS code, its BIC, or its name.
     pub bank: String,
     /// Account number.
     pub number: String,

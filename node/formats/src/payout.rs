@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use mpss_domain::{BusinessDay, LogTime};
+use mpss_domain::{BusinessDay, LogTime, without_grouping};
 
 use crate::amount::{FEN_MAX, yuan};
 use crate::csv::{Cell, Writer};
@@ -17,7 +17,7 @@ use crate::{WriteError, china_time};
 pub struct Account<'a> {
     /// Account holder, up to 140 characters.
     pub name: &'a str,
-    /// Bank name or code, up to 140 characters.
+    /// A CNAPS bank code (联行号), a BIC, or a name of up to 140 characters.
     pub bank: &'a str,
     /// Account number, up to 34 characters.
     pub number: &'a str,
@@ -95,7 +95,7 @@ pub fn pain001(batch: &Batch<'_>) -> Result<Vec<u8>, WriteError> {
                 xml.leaf("ReqdExctnDt/Dt", &pay_on.to_string());
                 xml.leaf("Dbtr/Nm", batch.from.name);
                 xml.leaf("DbtrAcct/Id/Othr/Id", batch.from.number);
-                xml.leaf("DbtrAgt/FinInstnId/Nm", batch.from.bank);
+                agent(xml, "DbtrAgt", batch.from.bank);
                 for payout in payouts {
                     xml.element("CdtTrfTxInf", |xml| transfer(xml, payout));
                 }
@@ -128,10 +128,33 @@ fn validate_account(account: &Account<'_>) -> Result<(), WriteError> {
     WriteError::check_length("number", account.number, 34)
 }
 
+/// Writes a bank as the element `role`. Banks route by code, and do not look for one in the name.
+fn agent(xml: &mut Xml, role: &str, bank: &str) {
+    let code = without_grouping(bank);
+    if code.len() == 12 && code.bytes().all(|byte| byte.is_ascii_digit()) {
+        xml.element(role, |xml| {
+            xml.element("FinInstnId", |xml| {
+                xml.element("ClrSysMmbId", |xml| {
+                    xml.leaf("ClrSysId/Cd", "CNAPS");
+                    xml.leaf("MmbId", &code);
+                });
+            });
+        });
+    } else {
+        xml.leaf(&format!("{role}/FinInstnId/{}", if is_bic(bank) { "BICFI" } else { "Nm" }), bank);
+    }
+}
+
+/// Tests the pattern of ISO 9362, in which the fifth and sixth characters are a country code.
+fn is_bic(text: &str) -> bool {
+    let fits = |(at, byte): (usize, u8)| byte.is_ascii_uppercase() || (byte.is_ascii_digit() && !matches!(at, 4 | 5));
+    matches!(text.len(), 8 | 11) && text.bytes().enumerate().all(fits)
+}
+
 fn transfer(xml: &mut Xml, payout: &Payout<'_>) {
     xml.leaf("PmtId/EndToEndId", payout.reference);
     xml.element("Amt", |xml| xml.amount("InstdAmt", payout.amount_fen));
-    xml.leaf("CdtrAgt/FinInstnId/Nm", payout.to.bank);
+    agent(xml, "CdtrAgt", payout.to.bank);
     xml.leaf("Cdtr/Nm", payout.to.name);
     xml.leaf("CdtrAcct/Id/Othr/Id", payout.to.number);
     // Some banks report only the remittance information, so it repeats the reference.

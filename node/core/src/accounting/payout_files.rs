@@ -60,10 +60,12 @@ fn encode(context: &Context, state: &State, file: &PayoutFile) -> Result<Vec<u8>
         reference,
         note,
     });
+    // The policy keeps the number as it was typed.
+    let number = file.from.number.replace(char::is_whitespace, "");
     let batch = Batch {
         id: &file.id.to_string(),
         created_at: file.at,
-        from: Account { name: &file.from.name, bank: &file.from.bank, number: &file.from.number },
+        from: Account { name: &file.from.name, bank: &file.from.bank, number: &number },
         payouts: &payouts.collect::<Vec<_>>(),
     };
     match file.format {

@@ -52,6 +52,27 @@ fn payouts_with_two_dates_form_two_groups_with_own_ids_and_totals() {
 }
 
 #[test]
+fn bank_given_by_code_is_written_as_clearing_member_or_bic() {
+    let member = "<ClrSysMmbId><ClrSysId><Cd>CNAPS</Cd></ClrSysId><MmbId>102100099996</MmbId></ClrSysMmbId>";
+    for (bank, expected) in [
+        ("102100099996", member),
+        ("1021 0009 9996", member),
+        ("ICBKCNBJ", "<BICFI>ICBKCNBJ</BICFI>"),
+        ("BKCHCNBJ400", "<BICFI>BKCHCNBJ400</BICFI>"),
+        ("10210009999", "<Nm>10210009999</Nm>"),
+        ("Citibank", "<Nm>Citibank</Nm>"),
+    ] {
+        let to = Account { name: "彩票", bank, number: "6222020200112233445" };
+        let payouts = &[Payout { to, amount_fen: 100, pay_on: day(), reference: "1", note: "" }];
+        let file = text(payout::pain001(&Batch { id: "I1", created_at: at(10), from: to, payouts }).expect("fits"));
+        let file: String = file.lines().map(str::trim).collect();
+        for role in ["DbtrAgt", "CdtrAgt"] {
+            assert!(file.contains(&format!("<{role}><FinInstnId>{expected}</FinInstnId></{role}>")), "{file}");
+        }
+    }
+}
+
+#[test]
 fn payout_file_matches_golden_bytes() {
     let to = Account { name: "彩票 <A&B>", bank: "中国银行", number: "0062220001" };
     let payout = Payout { to, amount_fen: 13_243, pay_on: day(), reference: "4426112300000001", note: "=结算" };

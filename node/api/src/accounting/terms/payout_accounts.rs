@@ -39,7 +39,7 @@ struct PayoutAccountResponse<'a> {
     counterparty: String,
     /// Account holder.
     name: &'a str,
-    /// Name of the bank.
+    /// The bank's 12-digit CNAPS code, its BIC, or its name.
     bank: &'a str,
     /// The last four digits of its number.
     #[schema(example = "2345")]

@@ -117,7 +117,7 @@ async fn pay_twice(api: &TestApi, sp: &str, id: &str) {
         api.execute(instruct(format)).await.problem(422, "custody_account_missing");
     }
     assert_eq!(api.get(&format!("/v1/settlements/{id}")).await.text("status"), "approved");
-    let custody = json!({"name": "移动支付平台", "bank": "工商银行", "number": "3602000001"});
+    let custody = json!({"name": "移动支付平台", "bank": "工商银行", "number": "3602 0000 01"});
     api.agree("/v1/accounting-policy", json!({"custody_account": custody})).await;
 
     let file = api.execute(instruct("pain.001")).await.is(201);
