@@ -51,7 +51,11 @@ impl<'a> FileExpectations<'a> {
             return "the file does not name its account".to_owned();
         }
         let end = |text: &str| text.chars().skip(text.chars().count().saturating_sub(4)).collect::<String>();
-        format!("the file is for the account that ends in {:?}, not {:?}", end(stated), end(self.account.unwrap_or("")))
+        let (theirs, ours) = (end(stated), end(self.account.unwrap_or("")));
+        if theirs == ours {
+            return format!("the file is for another account that also ends in {ours:?}; compare the full numbers");
+        }
+        format!("the file is for the account that ends in {theirs:?}, not {ours:?}")
     }
 
     pub(crate) fn is_currency(&self, stated: &str) -> bool {
@@ -178,5 +182,18 @@ impl<'a> LineValidator<'a> {
             }
             _ => Ok(()),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn other_account_with_the_same_ending_is_not_contrasted_with_itself() {
+        let expected =
+            FileExpectations { account: Some("3602440001"), ..FileExpectations::new("custody", BusinessDay(0)) };
+        assert!(expected.other_account("3602510001").contains(r#"another account that also ends in "0001""#));
+        assert!(expected.other_account("3602440002").ends_with(r#""0002", not "0001""#));
     }
 }
