@@ -83,6 +83,7 @@ struct NodeStatus {
     /// Whether the ledger balances, for a node that was polled through another and so reports no sums.
     balanced: Option<bool>,
     payouts_held: bool,
+    sps_with_failing_webhooks: u64,
     log_index: Option<u64>,
     digest: Option<String>,
     storage: Option<StorageResponse>,
@@ -236,6 +237,7 @@ fn read_cluster(body: &Value) -> NodeStatus {
         log_index: checks["log_index"].as_u64(),
         digest: checks["digest"].as_str().map(str::to_owned),
         payouts_held: body["payouts_held"] == true,
+        sps_with_failing_webhooks: number(&body["sps_with_failing_webhooks"]),
         group: replicas
             .iter()
             .filter_map(|replica| Some((replica["node"].as_u64()?, replica["http_url"].as_str()?.to_owned())))
@@ -302,6 +304,11 @@ fn find_warnings(nodes: &[NodeStatus]) -> Vec<String> {
         if group.iter().any(|node| node.payouts_held) {
             warnings.push(format!(
                 "province {province}: payouts are held after a restore until finance releases them (docs/RESTORE.md)"
+            ));
+        }
+        if let Some(count @ 1..) = group.iter().map(|node| node.sps_with_failing_webhooks).max() {
+            warnings.push(format!(
+                "province {province}: webhook_failing for {count} of its SPs; the leader's log names the orders"
             ));
         }
         if group.iter().all(|node| node.storage.as_ref().is_some_and(|storage| storage.backup.is_none())) {
@@ -494,6 +501,13 @@ mod tests {
         assert!(held.len() == 2 && held[0].contains("payouts") && held[1].contains("backup"), "{held:?}");
         let storage = Some(StorageResponse { backup: Some(Default::default()), ..StorageResponse::default() });
         assert_eq!(find_warnings(&[node(1), NodeStatus { storage, ..node(2) }]), Vec::<String>::new());
+    }
+
+    #[test]
+    fn failing_webhooks_on_one_node_are_one_warning() {
+        let leader = read_cluster(&json!({ "province": "44", "sps_with_failing_webhooks": 2 }));
+        let warnings = find_warnings(&[node(2), leader]);
+        assert!(warnings.len() == 1 && warnings[0].contains("webhook_failing for 2 "), "{warnings:?}");
     }
 
     #[test]

@@ -36,6 +36,12 @@ pub fn of_storage(context: &Context) -> Vec<Alarm> {
     context.accounting.alarms().into_iter().filter(|alarm| codes.contains(&alarm.code)).collect()
 }
 
+/// Returns the number of SPs for which this node has raised [`AlarmCode::WebhookFailing`].
+#[must_use]
+pub fn sps_with_failing_webhooks(context: &Context) -> usize {
+    context.accounting.alarms().iter().filter(|alarm| alarm.code == AlarmCode::WebhookFailing).count()
+}
+
 /// Derives the storage alarms from the replica. Every read does this, so that none waits for a poll.
 fn update_storage(context: &Context) {
     let replica = &context.replica;

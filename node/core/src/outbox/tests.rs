@@ -288,6 +288,7 @@ async fn webhook_that_always_fails_raises_an_alarm_and_costs_no_other_order() {
     let alarm = || alarms::active(&node.context).into_iter().find(|alarm| alarm.code == AlarmCode::WebhookFailing);
     eventually("the alarm", || alarm().is_some_and(|alarm| alarm.about.contains(&bad.to_string()))).await;
     until(&node, buy(&node, product).await, OrderStatus::Delivered).await;
+    assert_eq!(alarms::sps_with_failing_webhooks(&node.context), 1);
     fails_on.lock().clear();
     until(&node, bad, OrderStatus::Delivered).await;
     eventually("the end of the alarm", || alarm().is_none()).await;
