@@ -4,18 +4,20 @@ use std::collections::BTreeSet;
 
 use mpss_api::ApiProblem;
 use mpss_core::accounting::alarms;
-use mpss_domain::BusinessDay;
-use mpss_domain::accounting::balancing::DifferenceStatus;
+use mpss_domain::accounting::balancing::{Difference, DifferenceStatus};
 use mpss_domain::accounting::reconciliation::RunStatus;
 use mpss_domain::accounting::{Alarm, AlarmCode, Counterparty};
 use mpss_domain::staff::{ApprovalRequest, ApprovalStatus, Permission, Role};
+use mpss_domain::{BusinessDay, Money, State};
 
 use super::console::Console;
 use super::labels::Labelled;
 use super::{days, payouts, run, settlements, upload};
 use crate::builder::{Cell, PageBuilder, Table, Tone};
 use crate::request::{PageRequest, PageResult};
-use crate::routes::{CDR_FILES, CUSTODY, DAYS, DIFFERENCES, OVERVIEW, PENDING_APPROVALS, RUNS, SETTLEMENTS, SUSPENSE};
+use crate::routes::{
+    CASH, CDR_FILES, CUSTODY, DAYS, DIFFERENCES, OVERVIEW, PENDING_APPROVALS, RUNS, SETTLEMENTS, SUSPENSE,
+};
 
 /// Number of days in the grid, including the open day.
 const GRID_DAYS: u32 = 7;
@@ -32,11 +34,13 @@ pub(super) fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> axu
         |row: &&ApprovalRequest| row.status == ApprovalStatus::Pending && row.approvers.contains(&Role::Finance);
     let makers: Vec<_> = state.approval_requests().filter(is_pending).map(|row| row.maker.to_string()).collect();
     let payable = payouts::payable(state).map(|row| row.payout).sum();
+    let unapplied = state.open_differences().filter(|row| is_unapplied_entry(state, row)).count();
     page.figures(vec![
         (
             console.t("未平账差错", "Unresolved differences"),
-            Cell::count(state.open_differences().count()).link(DIFFERENCES),
+            Cell::count(state.open_differences().count() - unapplied).link(DIFFERENCES),
         ),
+        (console.t("未认款流水", "Unapplied entries"), Cell::count(unapplied).link(CASH)),
         (console.t("挂账余额", "Suspense balance"), super::suspense::balance(console).link(SUSPENSE)),
         (console.t("待复核", "Pending approval"), Cell::count(makers.len()).link(PENDING_APPROVALS)),
         (console.t("待出款", "Pending payouts"), Cell::money(payable).link(SETTLEMENTS)),
@@ -50,6 +54,11 @@ pub(super) fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> axu
         page.form(upload::form(console));
     }
     page.render(problem)
+}
+
+/// Returns true for the remainder of an entry that *Cash application* lists, which omits withdrawn entries.
+fn is_unapplied_entry(state: &State, row: &Difference) -> bool {
+    state.statement_entry(row.id).is_some_and(|entry| entry.amount != Money::ZERO)
 }
 
 /// Adds one row per alarm code, with its three oldest instances.
@@ -102,6 +111,7 @@ fn add_tasks(console: &Console<'_>, page: &mut PageBuilder<'_>, makers: &[String
     let own = makers.iter().filter(|by| console.is_maker(by)).count();
     let undecided =
         state.open_differences().filter(|row| row.status != DifferenceStatus::Proposed && row.claim_due.is_none());
+    let (unapplied, undecided): (Vec<_>, Vec<_>) = undecided.partition(|row| is_unapplied_entry(state, row));
     let claims = state.open_differences().filter(|row| row.claim_due.is_some()).count();
     let due = state.parties().filter(|party| settlements::is_due(console, &party.counterparty)).count();
     let lines = [
@@ -111,7 +121,8 @@ fn add_tasks(console: &Console<'_>, page: &mut PageBuilder<'_>, makers: &[String
             PENDING_APPROVALS,
             makers.len() - own,
         ),
-        (Some(Permission::ReconAdjust), console.t("处理差错", "Resolve differences"), DIFFERENCES, undecided.count()),
+        (Some(Permission::ReconAdjust), console.t("处理差错", "Resolve differences"), DIFFERENCES, undecided.len()),
+        (Some(Permission::CashApply), console.t("认领银行流水", "Apply statement entries"), CASH, unapplied.len()),
         (Some(Permission::SettlementCreate), console.t("生成到期的结算单", "Create due settlements"), SETTLEMENTS, due),
         (
             Some(Permission::PayoutRelease),

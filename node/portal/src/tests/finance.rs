@@ -266,6 +266,8 @@ async fn statement_entry_is_applied_undone_and_returned_with_a_checker() {
     let page = format!("/finance/cash/{id}");
     maker.assert_contains("/finance/cash", &[&page, "capital"]).await;
     maker.assert_contains(&format!("/finance/differences/{id}"), &[&page, "Normally you apply"]).await;
+    let overview = maker.assert_contains("/finance", &["href=\"/finance/cash\">Apply statement entries"]).await;
+    assert!(!overview.contains("Resolve differences"), "{overview}");
 
     maker.submit(&page, &page, &[("unapplied", "700"), ("rest", "own_funds"), ("note", "paid in")]).await;
     assert_eq!(fixture.suspense(), 700);
