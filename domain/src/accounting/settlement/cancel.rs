@@ -33,7 +33,9 @@ pub struct CancelPayouts {
 }
 
 impl CancelPayouts {
-    fn selected<'a>(&self, state: &'a State) -> Vec<&'a Payout> {
+    /// Returns the payouts that the command would cancel.
+    #[must_use]
+    pub fn selected<'a>(&self, state: &'a State) -> Vec<&'a Payout> {
         let wanted: BTreeSet<_> = self.settlements.iter().copied().collect();
         let references = state.payout_file(self.file).into_iter().flat_map(|file| &file.payouts);
         references

@@ -15,7 +15,7 @@ use crate::request::{PageRequest, PageResult};
 use crate::routes::{ADJUSTMENTS, DIFFERENCES};
 
 /// Summarizes the resolutions in an adjustment.
-fn title(console: &Console<'_>, row: &Adjustment) -> String {
+pub(super) fn title(console: &Console<'_>, row: &Adjustment) -> String {
     let resolutions: BTreeSet<_> = row.decisions.iter().map(|(decision, _)| decision.resolution).collect();
     let resolutions = resolutions
         .into_iter()

@@ -4,7 +4,7 @@ use axum::response::Response;
 use mpss_api::ApiProblem;
 use mpss_domain::Money;
 use mpss_domain::accounting::Counterparty;
-use mpss_domain::accounting::cash::{CashTarget, OpenItem, StatementEntry};
+use mpss_domain::accounting::cash::{Allocation, CashTarget, OpenItem, StatementEntry};
 use mpss_domain::staff::Permission;
 use serde::de::IgnoredAny;
 use serde_json::{Value, json};
@@ -104,6 +104,26 @@ fn label(console: &Console<'_>, target: &CashTarget) -> String {
     }
 }
 
+/// Returns a table of allocations, with the counterparty of each settlement or payout.
+pub(super) fn allocations(console: &Console<'_>, all: &[Allocation]) -> Table {
+    let mut table = Table::new([console.t("认款对象", "Applied to"), console.t("金额", "Amount")]);
+    for (target, amount) in all {
+        let name = Cell::text(label(console, target));
+        let settlement = match target {
+            CashTarget::Settlement(id) | CashTarget::Fees(id) => Some(*id),
+            CashTarget::Payout(reference) => console.state.payout(*reference).map(|payout| payout.settlement),
+            _ => None,
+        };
+        let name = match (settlement.and_then(|id| console.state.settlement(id)), target) {
+            (Some(row), _) => name.link(format!("{SETTLEMENTS}/{}", row.id)).caption(console.party(&row.counterparty)),
+            (None, CashTarget::Entry(id)) => name.link(format!("{CASH}/{id}")),
+            (None, _) => name,
+        };
+        table.row([name, Cell::money(*amount)]);
+    }
+    table
+}
+
 fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Result<Response, ErrorPage> {
     let entry = console.lookup(|state, id| state.statement_entry(id))?;
     let here = format!("{CASH}/{}", entry.id);
@@ -120,21 +140,7 @@ fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Result<Respons
         (console.t("对方流水号", "Their reference"), Cell::text(&entry.line.their_id)),
         (console.t("认款人", "Applied by"), Cell::maybe(entry.applied_by.as_ref())),
     ]);
-    let mut table = Table::new([console.t("认款对象", "Applied to"), console.t("金额", "Amount")]);
-    for (target, amount) in &entry.allocations {
-        let name = Cell::text(label(console, target));
-        let name = match target {
-            CashTarget::Settlement(id) | CashTarget::Fees(id) => name.link(format!("{SETTLEMENTS}/{id}")),
-            CashTarget::Entry(id) => name.link(format!("{CASH}/{id}")),
-            CashTarget::OnAccount(party) if party.is_sender() => match console.state.settlements_of(party).last() {
-                Some(row) => name.link(format!("{SETTLEMENTS}/{}", row.id)),
-                None => name,
-            },
-            _ => name,
-        };
-        table.row([name, Cell::money(*amount)]);
-    }
-    page.section(console.t("认款记录", "Allocations"), table);
+    page.section(console.t("认款记录", "Allocations"), allocations(console, &entry.allocations));
     if entry.amount == Money::ZERO {
         page.note(console.t("更正后的对账单已无此笔流水。", "The corrected statement no longer has this entry."));
     } else if console.request.can(Permission::CashApply) {

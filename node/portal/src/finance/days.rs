@@ -146,7 +146,7 @@ fn add_close(console: &Console<'_>, page: &mut PageBuilder<'_>, row: &Day) {
 }
 
 /// Returns the label of a ledger account, including its owner.
-pub(super) fn account(console: &Console<'_>, name: &str) -> String {
+pub(crate) fn account(console: &Console<'_>, name: &str) -> String {
     let Some((kind, owner)) = name.split_once(':') else { return labels::account(name, console.lang).to_owned() };
     if let Some((rail, bank)) = owner.split_once(':') {
         return format!("{} · {bank}", account(console, &format!("{kind}:{rail}")));

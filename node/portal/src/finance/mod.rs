@@ -13,12 +13,13 @@ use crate::routes::{
 
 mod adjustment;
 pub(crate) mod agreements;
+pub(crate) mod approval;
 pub(crate) mod balance;
 mod cash;
 mod cdr_files;
 pub(crate) mod console;
 mod custody;
-mod days;
+pub(crate) mod days;
 mod difference;
 pub(crate) mod differences;
 mod import;

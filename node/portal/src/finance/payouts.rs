@@ -16,7 +16,7 @@ use crate::builder::{Cell, Field, Form, PageBuilder, ROWS, Table, Tone};
 use crate::request::{PageRequest, PageResult};
 use crate::routes::PENDING_APPROVALS;
 
-const PAYOUTS: &str = "/finance/settlements/payouts";
+pub(super) const PAYOUTS: &str = "/finance/settlements/payouts";
 
 #[derive(Deserialize)]
 struct PayoutFileResponse {

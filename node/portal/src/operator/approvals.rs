@@ -3,16 +3,17 @@
 use mpss_api::{ApiProblem, ApprovalResponse};
 use mpss_api_types::Request;
 use mpss_domain::staff::Permission;
-use mpss_domain::{Command, Money, State};
+use mpss_domain::{Money, State};
 use serde::de::IgnoredAny;
 use serde_json::json;
 
 use crate::builder::{Cell, Form, PageBuilder, Table};
-use crate::finance::agreements;
+use crate::finance::approval::{Description, changed_term, describe};
 use crate::finance::console::{Console, selected_ids};
+use crate::finance::days;
 use crate::labels::label;
 use crate::request::{PageRequest, PageResult};
-use crate::routes::{ADJUSTMENTS, PENDING_APPROVALS, SETTLEMENTS};
+use crate::routes::PENDING_APPROVALS;
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
     render(&request, None).await
@@ -54,26 +55,22 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
     if approvals.is_empty() {
         page.empty_state(request.t("暂无待复核事项。", "Nothing is awaiting approval."));
     }
-    let is_of_terms = |approval: &ApprovalResponse| approval.permission == Permission::AgreementSet.rule().name;
-    let console = match approvals.iter().any(|approval| is_of_terms(approval) || finance_page(approval).is_some()) {
-        true => Console::open(request, Permission::AccountingRead).await.ok(),
-        false => None,
-    };
+    let console = Console::open(request, Permission::AccountingRead).await.ok();
     for approval in &approvals {
-        let console = console.as_ref().filter(|_| is_of_terms(approval));
-        page.card(&approval.approval_id, |page| add_request(request, console, page, approval));
+        page.card(&approval.approval_id, |page| add_request(request, console.as_ref(), page, approval));
     }
     // The form carries the ids, so that requests made after rendering are not approved.
-    let (ids, amounts): (Vec<&String>, Vec<Money>) = approvals
+    let (ids, amounts): (Vec<&String>, Vec<[Money; 2]>) = approvals
         .iter()
         .filter(|approval| approval.refusal.is_none())
         .filter_map(|approval| Some((&approval.approval_id, finance_amount(&console.as_ref()?.state, approval)?)))
         .unzip();
     if ids.len() > 1 {
-        let (count, total) = (ids.len(), Cell::money(amounts.into_iter().sum()).plain_text());
+        let sum = |part: usize| Cell::money(amounts.iter().map(|parts| parts[part]).sum()).plain_text();
+        let (count, total, fees) = (ids.len(), sum(0), sum(1));
         let label = request.t(
-            format!("通过本页全部 {count} 项调账和结算单，合计 {total}"),
-            format!("Approve all {count} adjustments and settlements on this page: {total}"),
+            format!("通过本页全部 {count} 项调账和结算单，合计 {total}，另有手续费 {fees}"),
+            format!("Approve all {count} adjustments and settlements on this page: {total}, and {fees} in fees"),
         );
         page.form(Form::post(PENDING_APPROVALS).hidden("id", ids).approving(&label));
     }
@@ -90,40 +87,21 @@ fn title<'a>(request: &PageRequest, approval: &'a ApprovalResponse) -> &'a str {
         .map_or(&approval.permission, |permission| request.t(permission.rule().zh, permission.rule().en))
 }
 
-/// Returns the page of the adjustment or settlement that awaits this approval.
-fn finance_page(approval: &ApprovalResponse) -> Option<String> {
+/// Returns the amount and the fees of the adjustment or settlement that awaits this approval, without signs.
+fn finance_amount(state: &State, approval: &ApprovalResponse) -> Option<[Money; 2]> {
     let id = approval.about.first()?;
     // The format of the subject proves nothing: for other permissions it can be a name that the maker chose.
-    let pages = match Permission::from_name(&approval.permission)? {
-        Permission::ReconAdjust => ADJUSTMENTS,
-        Permission::SettlementCreate => SETTLEMENTS,
-        _ => return None,
-    };
-    Some(format!("{pages}/{id}"))
-}
-
-/// Returns the amount of the adjustment or settlement that awaits this approval.
-fn finance_amount(state: &State, approval: &ApprovalResponse) -> Option<Money> {
-    let id = approval.about.first()?;
     match Permission::from_name(&approval.permission)? {
-        Permission::ReconAdjust => Some(state.adjustment(id.parse().ok()?)?.fen()),
-        Permission::SettlementCreate => state.settlement(id.parse().ok()?).map(|row| row.payout + row.expected),
+        Permission::ReconAdjust => Some([state.adjustment(id.parse().ok()?)?.fen(), Money::ZERO]),
+        Permission::SettlementCreate => {
+            state.settlement(id.parse().ok()?).map(|row| [row.payout + row.expected, row.sums.fees.abs()])
+        }
         _ => None,
     }
 }
 
-/// Returns the name of the counterparty whose terms the request changes.
-fn counterparty_name(console: &Console<'_>, approval: &ApprovalResponse) -> Option<String> {
-    match console.state.approval_request(approval.approval_id.parse().ok()?)?.command()? {
-        Command::SetAgreement(agreement) => Some(console.party(&agreement.counterparty)),
-        Command::SetFeePlan(plan) => Some(console.sp_name(plan.sp)),
-        Command::SetPayoutAccount(account) => Some(console.party(&account.counterparty)),
-        _ => None,
-    }
-}
-
-/// Adds one approval request: its changes, postings and SMS messages, and the decision forms. With a `console`, the
-/// changes are formatted as terms of an agreement.
+/// Adds one approval request: its changes, postings and SMS messages, and the decision forms. There is a `console` if
+/// the user may read accounting data.
 fn add_request(
     request: &PageRequest,
     console: Option<&Console<'_>>,
@@ -131,19 +109,20 @@ fn add_request(
     approval: &ApprovalResponse,
 ) {
     page.heading(title(request, approval));
-    let about = approval.about.join(" · ");
-    let subject = match console.and_then(|console| counterparty_name(console, approval)) {
-        Some(name) => Cell::text(name).caption(about),
-        None => Cell::text(about),
-    };
+    let plain = || Description { subject: Cell::text(approval.about.join(" · ")), ..Description::default() };
+    let Description { subject, facts: details, tables, covered } =
+        console.and_then(|console| describe(console, approval)).unwrap_or_else(plain);
     let mut facts = vec![
         (request.t("发起人", "Requested by"), Cell::text(&approval.maker)),
         (request.t("事由", "Reason"), Cell::text(&approval.reason)),
-        (request.t("操作对象", "Subject"), finance_page(approval).into_iter().fold(subject, Cell::link)),
+        (request.t("操作对象", "Subject"), subject),
     ];
+    facts.extend(details);
     for posting in &approval.postings {
         let side = if posting.amount.starts_with('-') { request.t("贷", "Credit") } else { request.t("借", "Debit") };
-        facts.push((side, Cell::yuan(posting.amount.trim_start_matches('-')).caption(&posting.account)));
+        let account =
+            console.map_or_else(|| posting.account.clone(), |console| days::account(console, &posting.account));
+        facts.push((side, Cell::yuan(posting.amount.trim_start_matches('-')).caption(account)));
     }
     facts.extend(approval.sms.iter().map(|text| (request.t("短信", "SMS"), Cell::text(text))));
     facts.extend(
@@ -154,18 +133,17 @@ fn add_request(
     );
     facts.push((request.t("申请编号", "Approval ID"), Cell::text(&approval.approval_id)));
     page.facts(facts);
-    if !approval.changes.is_empty() {
+    for (heading, table) in tables {
+        page.section(heading, table);
+    }
+    let changes: Vec<_> = approval.changes.iter().filter(|change| !covered.contains(&change.field.as_str())).collect();
+    if !changes.is_empty() {
         let headings = [request.t("字段", "Field"), request.t("变更前", "Current"), request.t("变更后", "Proposed")];
         let mut table = Table::new(headings).side_by_side();
-        for change in &approval.changes {
-            let (field, before, after) = (&change.field, &change.before, &change.after);
-            table.row(match console {
-                Some(console) => [
-                    agreements::name(console, field),
-                    agreements::value(console, field, before),
-                    agreements::value(console, field, after),
-                ],
-                None => [field, before, after].map(Cell::text),
+        for change in changes {
+            table.row(match console.filter(|_| approval.permission == Permission::AgreementSet.rule().name) {
+                Some(console) => changed_term(console, approval, change),
+                None => [&change.field, &change.before, &change.after].map(Cell::text),
             });
         }
         page.table(table);

@@ -213,7 +213,7 @@ async fn difference_shows_both_sides_and_resolution_needs_checker() {
     let balance = format!("/finance/settlements/with/{}", encoded(&fixture.counterparty.to_string()));
     maker.submit(&balance, &balance, &[("upto_day", &fixture.day.to_string())]).await;
     let payout: Money = fixture.read(|state| state.settlements().map(|row| row.payout).sum());
-    let total = format!("on this page: ¥{}", payout + Money::fen(250));
+    let total = format!("on this page: ¥{}, and ¥0.00 in fees", payout + Money::fen(250));
     checker.assert_contains(QUEUE, &["Approve all 2 ", &total]).await;
     let requests = fixture.site.pending_requests();
     checker.submit(QUEUE, QUEUE, &[("id", &requests[0]), ("id", &requests[1])]).await;
@@ -271,10 +271,12 @@ async fn statement_entry_is_applied_undone_and_returned_with_a_checker() {
 
     maker.submit(&page, &page, &[("unapplied", "700"), ("rest", "own_funds"), ("note", "paid in")]).await;
     assert_eq!(fixture.suspense(), 700);
-    checker.assert_contains(QUEUE, &["own_funds 7.00"]).await;
+    let shown = checker.assert_contains(QUEUE, &["New allocations", "¥7.00</span><small>Own funds", "capital"]).await;
+    assert!(!shown.contains("own_funds") && !shown.contains("statement_entry"), "{shown}");
     checker.approve(&site.pending_requests()[0]).await;
     assert_eq!(fixture.suspense(), 0);
     maker.submit(&page, &page, &[("undo", "yes"), ("note", "not ours")]).await;
+    checker.assert_contains(QUEUE, &["Allocations to undo"]).await;
     checker.approve(&site.pending_requests()[0]).await;
     assert_eq!(fixture.suspense(), 700);
 
@@ -358,6 +360,8 @@ async fn manual_entry_and_chart_change_reach_the_vouchers_after_approval() {
     maker.submit(entries, entries, &entry("1")).await.assert_error(422, "journal_entry_unbalanced");
     maker.submit(entries, entries, &entry("1200.5")).await;
     maker.submit(chart, chart, &[("account", "fee_income"), ("ledger_code", "6021"), ("name", "Fees")]).await;
+    let shown = checker.assert_contains(QUEUE, &["¥1,200.50</span><small>Output VAT", "Fee income · Code"]).await;
+    assert!(!shown.contains("fee_income"), "{shown}");
     for request in site.pending_requests() {
         checker.approve(&request).await;
     }

@@ -1,0 +1,198 @@
+//! Describes accounting requests to their checker, with names instead of ids and amounts in yuan.
+
+use std::collections::BTreeSet;
+
+use mpss_api::{ApprovalChange, ApprovalResponse};
+use mpss_domain::accounting::Counterparty;
+use mpss_domain::accounting::cash::manual::ApplyCash;
+use mpss_domain::accounting::settlement::Settlement;
+use mpss_domain::command::{CancelPayouts, InstructPayouts, ReleasePayouts};
+use mpss_domain::staff::Permission;
+use mpss_domain::{Command, Money};
+
+use super::console::Console;
+use super::{adjustment, agreements, cash, days, payouts, statement};
+use crate::builder::{Cell, Table};
+use crate::routes::{ADJUSTMENTS, CASH};
+
+/// What an approval request will change.
+#[derive(Default)]
+pub(crate) struct Description {
+    pub(crate) subject: Cell,
+    pub(crate) facts: Vec<(&'static str, Cell)>,
+    /// Tables with their headings.
+    pub(crate) tables: Vec<(&'static str, Table)>,
+    /// The fields of the request's changes that this covers. All others must still be shown.
+    pub(crate) covered: &'static [&'static str],
+}
+
+/// Returns `None` for a request that is not about accounting, or whose subject no longer exists.
+pub(crate) fn describe(console: &Console<'_>, approval: &ApprovalResponse) -> Option<Description> {
+    let state = &console.state;
+    let Some(command) = state.approval_request(approval.approval_id.parse().ok()?)?.command() else {
+        return pending_row(console, approval);
+    };
+    let about = |subject: Cell| Description { subject, ..Description::default() };
+    let named = |name: String| about(Cell::text(name).caption(approval.about.join(" · ")));
+    let titled = |zh: &'static str, en: &'static str| about(Cell::text(console.t(zh, en)));
+    Some(match command {
+        Command::SetAgreement(agreement) => named(console.party(&agreement.counterparty)),
+        Command::SetFeePlan(plan) => named(console.sp_name(plan.sp)),
+        Command::SetPayoutAccount(account) => named(console.party(&account.counterparty)),
+        Command::SetAccountingPolicy(_) => titled("账务策略", "Accounting policy"),
+        Command::SetChart(_) => titled("会计科目表", "Chart of accounts"),
+        // The postings of the request are the lines.
+        Command::PostJournalEntry(_) => {
+            Description { covered: &["lines"], ..titled("手工凭证", "Manual journal entry") }
+        }
+        Command::ReverseJournalEntry(reversal) => {
+            let original = Cell::text(&state.journal_entry(reversal.entry)?.memo).caption(reversal.entry);
+            let facts = vec![(console.t("原凭证", "Reverses"), original)];
+            Description { facts, covered: &[""], ..titled("冲销手工凭证", "Reversal of a manual journal entry") }
+        }
+        Command::SweepFees(sweep) => {
+            let facts = vec![
+                (console.t("金额", "Amount"), Cell::money(sweep.amount)),
+                (console.t("自有资金账户", "Company account"), payout_account(console, &Counterparty::OwnFunds)),
+            ];
+            Description { facts, covered: &["account", "amount"], ..titled("手续费结转", "Fee sweep") }
+        }
+        Command::ApplyCash(command) => cash_application(console, &command)?,
+        Command::CancelPayouts(command) => cancellation(console, &command),
+        Command::InstructPayouts(command) => instruction(console, &command),
+        Command::ReleasePayouts(command) => release(console, &command),
+        _ => return None,
+    })
+}
+
+/// Returns the label, the current value and the proposed value of a change of terms.
+pub(crate) fn changed_term(console: &Console<'_>, approval: &ApprovalResponse, change: &ApprovalChange) -> [Cell; 3] {
+    let ApprovalChange { field, before, after } = change;
+    let chart = |account: &str, label: &str| Cell::text(format!("{} · {label}", days::account(console, account)));
+    let name = match field.rsplit_once('.').filter(|_| approval.about == ["chart-of-accounts"]) {
+        Some((account, "code")) => chart(account, console.t("科目编码", "Code")),
+        Some((account, "name")) => chart(account, console.t("科目名称", "Name")),
+        Some((account, "class")) => chart(account, console.t("科目类别", "Class")),
+        _ => agreements::name(console, field),
+    };
+    [name, agreements::value(console, field, before), agreements::value(console, field, after)]
+}
+
+/// Describes the adjustment or settlement that awaits this approval.
+fn pending_row(console: &Console<'_>, approval: &ApprovalResponse) -> Option<Description> {
+    let id = approval.about.first()?;
+    match Permission::from_name(&approval.permission)? {
+        Permission::ReconAdjust => {
+            let row = console.state.adjustment(id.parse().ok()?)?;
+            let subject = Cell::text(adjustment::title(console, row)).caption(approval.about.join(" · "));
+            Some(Description {
+                subject: subject.link(format!("{ADJUSTMENTS}/{id}")),
+                facts: vec![
+                    (console.t("金额", "Amount"), Cell::money(row.fen())),
+                    (console.t("差错笔数", "Differences"), Cell::count(row.decisions.len())),
+                    (console.t("原调账单", "Reverses"), Cell::maybe(row.reverses)),
+                ],
+                tables: Vec::new(),
+                covered: &["amount", "differences", "resolutions", "reverses"],
+            })
+        }
+        Permission::SettlementCreate => {
+            let row = console.state.settlement(id.parse().ok()?)?;
+            Some(Description {
+                subject: statement::link(console, row),
+                facts: vec![
+                    (console.t("应付", "We pay"), Cell::money(row.payout)),
+                    (console.t("应收", "We receive"), Cell::money_if_any(row.expected)),
+                    (console.t("手续费", "Fees"), Cell::money(row.sums.fees)),
+                ],
+                tables: Vec::new(),
+                covered: &["expected", "fees", "from_day", "payout", "upto_day"],
+            })
+        }
+        _ => None,
+    }
+}
+
+fn cash_application(console: &Console<'_>, command: &ApplyCash) -> Option<Description> {
+    let entry = console.state.statement_entry(command.entry)?;
+    let undone = if command.undo { cash::allocations(console, &entry.allocations) } else { Table::default() };
+    let subject = Cell::text(format!("{} · {}", console.party(&entry.custody), entry.day));
+    Some(Description {
+        subject: subject.link(format!("{CASH}/{}", entry.id)),
+        facts: vec![(console.t("银行流水", "Statement entry"), Cell::money(entry.amount).caption(&entry.line.note))],
+        tables: vec![
+            (console.t("拟撤销的认款", "Allocations to undo"), undone),
+            (console.t("拟新增的认款", "New allocations"), cash::allocations(console, &command.allocations)),
+        ],
+        covered: &["allocations", "statement_entry", "undone"],
+    })
+}
+
+fn payout_account(console: &Console<'_>, payee: &Counterparty) -> Cell {
+    Cell::maybe(agreements::account(console, payee, console.state.payout_account_version(payee)))
+}
+
+/// Returns a table of payouts with their total. Each row has the payee, a value under `heading`, and the amount.
+fn payout_table(console: &Console<'_>, heading: &str, rows: impl Iterator<Item = (Cell, Cell, Money)>) -> Table {
+    let mut table = Table::new([console.t("收款方", "Payee"), heading, console.t("金额", "Amount")]);
+    let mut total = 0_i128;
+    for (payee, value, amount) in rows {
+        table.row([payee, value, Cell::money(amount)]);
+        total += i128::from(amount.as_fen());
+    }
+    table.total([Cell::text(console.t("合计", "Total")), Cell::default(), Cell::fen(total)]);
+    table
+}
+
+fn cancellation(console: &Console<'_>, command: &CancelPayouts) -> Description {
+    let rows = command.selected(&console.state).into_iter().map(|payout| {
+        let payee = console.state.settlement(payout.settlement).map(|row| statement::link(console, row));
+        (payee.unwrap_or_default(), Cell::text(format!("{:016}", payout.reference)), payout.amount)
+    });
+    let table = payout_table(console, console.t("出款参考号", "Payout reference"), rows);
+    let file = Cell::text(console.t("出款文件", "Payout file")).caption(command.file);
+    Description {
+        subject: file.link(format!("{}/{}", payouts::PAYOUTS, command.file)),
+        facts: Vec::new(),
+        tables: vec![(
+            console.t("拟撤销的出款（撤销后可重新出款）", "Payouts to cancel, which can then be paid again"),
+            table,
+        )],
+        covered: &["amount", "cancelled", "settlements"],
+    }
+}
+
+fn instruction(console: &Console<'_>, command: &InstructPayouts) -> Description {
+    let ids: BTreeSet<_> = command.settlements.iter().copied().collect();
+    let line =
+        |row: &Settlement| (statement::link(console, row), payout_account(console, &row.counterparty), row.payout);
+    let table = |is_repeated: bool| {
+        let rows = ids.iter().filter_map(|id| console.state.settlement(*id));
+        let rows = rows.filter(|row| row.payout_reference.is_some() == is_repeated);
+        payout_table(console, console.t("收款账户", "Payout account"), rows.map(line))
+    };
+    Description {
+        subject: Cell::text(console.t("生成出款文件", "New payout file")),
+        facts: vec![(console.t("付款账户", "Paying account"), Cell::text(console.party(&command.from)))],
+        tables: vec![
+            (console.t("退票后重新出款", "Returned payouts to pay again"), table(true)),
+            (console.t("其他出款", "Other payouts"), table(false)),
+        ],
+        covered: &["from", "repeated", "settlements"],
+    }
+}
+
+fn release(console: &Console<'_>, command: &ReleasePayouts) -> Description {
+    let rows = command.lost_payouts.iter().map(|lost| {
+        let payee = Cell::text(console.party(&lost.payee)).caption(&lost.payee);
+        (payee, Cell::text(format!("{:016}", lost.reference)), lost.amount)
+    });
+    let table = payout_table(console, console.t("出款参考号", "Payout reference"), rows);
+    let waived: Vec<_> = command.days_without_statement.iter().map(ToString::to_string).collect();
+    Description {
+        subject: Cell::text(console.t("暂停的出款", "Held payouts")),
+        facts: vec![(console.t("无对账单的日期", "Days without a statement"), Cell::text(waived.join(", ")))],
+        tables: vec![(console.t("拟从应付款中扣除的丢失出款", "Lost payouts to deduct"), table)],
+        covered: &["days_without_statement", "lost_payouts"],
+    }
+}
