@@ -70,7 +70,7 @@ pub(super) fn payouts_held_since(state: &State) -> Option<LogTime> {
     match state.restore.hold {
         Some(hold) => Some(hold.from),
         None if state.restore.released.is_empty() => None,
-        None => lost_payout_lines(state).map(|(_, row)| row.since).min(),
+        None => lost_payout_lines(state).map(|(_, row)| row.since).chain(state.restore.partly_released).min(),
     }
 }
 

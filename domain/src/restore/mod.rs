@@ -102,6 +102,8 @@ pub(crate) struct RestoreRows {
     pub(crate) cdr_files: SkippedNumbers,
     pub(crate) product_changes: SkippedNumbers,
     pub(crate) sp_events: Table<SpId, SkippedNumbers, 32>,
+    /// The start of the hold, while a release has begun and has not deducted all debts.
+    pub(crate) partly_released: Option<LogTime>,
 }
 
 #[cfg(test)]

@@ -64,7 +64,7 @@ impl StaffCommand for ReleasePayouts {
 /// In this order: [`Refusal::PayoutsNotHeld`]; [`Refusal::LostPeriodUnreconciled`]; [`Refusal::SpNotFound`];
 /// [`Refusal::LostPayoutsDiffer`].
 pub(crate) fn release_payouts(state: &mut State, command: &ReleasePayouts) -> Result<Outcome, Refusal> {
-    hold::payouts_held_since(state).ok_or(Refusal::PayoutsNotHeld)?;
+    let since = hold::payouts_held_since(state).ok_or(Refusal::PayoutsNotHeld)?;
     let hold = state.restore.hold;
     // A statement that was imported after the restore cannot be declared missing.
     let is_waived = |day: &BusinessDay| {
@@ -90,6 +90,8 @@ pub(crate) fn release_payouts(state: &mut State, command: &ReleasePayouts) -> Re
     }
     // No refusal is possible after this point.
     state.entry.digest.feed(command);
+    // After an earlier release only the open lines hold the payouts, and they can be gone before the debts are deducted.
+    state.restore.partly_released = Some(since);
     let lines: Vec<_> = hold::lost_payout_lines(state).map(|(reference, row)| (reference, row.id)).collect();
     for (reference, id) in lines {
         if let Some(payee) = payees.get(&reference)
@@ -107,13 +109,11 @@ pub(crate) fn release_payouts(state: &mut State, command: &ReleasePayouts) -> Re
     });
     for row in unpaid.cloned().collect::<Vec<_>>() {
         if !state.entry.has_capacity() {
-            // After an earlier release, only the lines that were just charged have held the payouts.
-            state.restore.hold = hold.or(state.restore.released.last().copied());
             return Ok(Outcome::Done);
         }
         debt::deduct(state, row);
     }
-    state.restore.hold = None;
+    (state.restore.hold, state.restore.partly_released) = (None, None);
     state.restore.released.extend(hold);
     Ok(Outcome::Done)
 }

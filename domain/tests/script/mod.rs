@@ -185,6 +185,7 @@ impl Runner {
             }
             "advance" => self.at = self.at.plus_ms(duration_ms(parsed.name(0)?)?),
             "backup" => self.back_up(),
+            "crowd" => self.backup.crowding = Some(restore::filler(accounting::number(parsed.name(0)?)?)),
             "restore" => self.restore()?,
             #[cfg(feature = "mutants")]
             "mutant" => self.state.set_mutant(mpss_domain::base::mutant::Mutant::from_name(parsed.name(0)?)),
@@ -249,8 +250,9 @@ impl Runner {
 
     fn apply(&mut self, command: CommandEnvelope) -> ApplyResult {
         self.index += 1;
-        let batch = Batch { at: self.at, commands: vec![command] };
-        let applied = self.state.apply(self.index, &batch);
+        let batch = Batch { at: self.at, commands: self.backup.crowding.take().into_iter().chain([command]).collect() };
+        let mut applied = self.state.apply(self.index, &batch);
+        applied.replies.drain(..batch.commands.len() - 1);
         self.journal.extend_from_slice(&applied.journal);
         // The log ends with the lost group, because later entries do not continue it.
         if !self.backup.is_restored {

@@ -3,11 +3,13 @@
 //! ```text
 //! backup     restore     fenced      the newest numbers are above those of every lost group
 //! release-payouts [4426112400000001/shop/10.00 …] [without=1,2]
+//! crowd 24000                        the next command follows this many records in its log entry
 //! ```
 
+use mpss_domain::audit::events::{AuditEvent, RecordAuditEvents};
 use mpss_domain::restore::fence::prepare_restore;
 use mpss_domain::restore::release::{LostPayout, ReleasePayouts};
-use mpss_domain::{Command, EffectId, State};
+use mpss_domain::{Command, CommandEnvelope, EffectId, State};
 
 use super::Runner;
 use super::accounting::{day, number};
@@ -20,6 +22,18 @@ pub(super) struct Backup {
     /// The newest numbers of each lost group.
     lost: Vec<[u64; 6]>,
     pub(super) is_restored: bool,
+    /// The command that precedes the next one in its log entry.
+    pub(super) crowding: Option<CommandEnvelope>,
+}
+
+/// Returns a command that only writes `records` audit records.
+pub(super) fn filler(records: usize) -> CommandEnvelope {
+    let (action, actor) = ("filler".to_owned(), "node".to_owned());
+    let event = AuditEvent { action, actor, about: Vec::new(), customer: None, reason: String::new(), refused: None };
+    CommandEnvelope::internal(Command::RecordAuditEvents(RecordAuditEvents {
+        events: vec![event; records],
+        ..Default::default()
+    }))
 }
 
 /// Returns the newest CDR, CDR file, effect id, SP event, call serial and payout reference.
