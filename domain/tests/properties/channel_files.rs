@@ -175,6 +175,21 @@ fn lines_without_money_beyond_the_limit_of_differences_do_not_flood() {
 }
 
 #[test]
+fn scattered_waiting_and_wrong_day_entries_do_not_flood() {
+    const ENTRIES: u64 = 200_000;
+    let (world, tomorrow) = (before_matching("agreement bank"), START.business_day().next());
+    let mut matcher = Matcher::new(&world.state, world.state.next_to_match().expect("imported"));
+    for number in 1..=ENTRIES {
+        let at = if number <= ENTRIES / 2 { START } else { tomorrow.start() };
+        matcher.our_entry(at, &ClearingEntry { day: at.business_day(), ..debit_entry(number) });
+    }
+    for number in (1..=ENTRIES).step_by(2) {
+        matcher.their_line(&line("debit", &number.to_string()));
+    }
+    assert!(matcher.finish().iter().all(|part| !part.flooded));
+}
+
+#[test]
 fn wrong_fees_beyond_the_limit_of_differences_become_one_item() {
     const LINES: u64 = 100_001;
     let mut world = before_matching("agreement bank fee_ppm=0");

@@ -1,9 +1,12 @@
 //! Sets of clearing entry numbers, stored as ranges: a million entries with 50 gaps need 51 ranges.
+//!
+//! A set is serialized as the alternating lengths of its gaps and ranges in Elias gamma code. However scattered it is,
+//! that takes at most 1.5 bits for each number that it spans.
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 /// A set of clearing entry numbers of one counterparty.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct EntrySet(Vec<(u64, u64)>);
 
 impl EntrySet {
@@ -63,6 +66,45 @@ impl EntrySet {
     }
 }
 
+impl Serialize for EntrySet {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let (mut bytes, mut bits, mut lowest) = (Vec::<u8>::new(), 0_usize, 0_u64);
+        for &(first, last) in &self.0 {
+            for length in [first - lowest + 1, last - first + 1] {
+                // One zero for each binary digit after the first, then the digits.
+                for place in (0..=2 * length.ilog2()).rev() {
+                    bytes.resize(bits / 8 + 1, 0);
+                    bytes[bits / 8] |= u8::from((u128::from(length) >> place) & 1 == 1) << (bits % 8);
+                    bits += 1;
+                }
+            }
+            lowest = last + 2;
+        }
+        bytes.serialize(serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for EntrySet {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let bytes = Vec::<u8>::deserialize(deserializer)?;
+        let mut bits = bytes.into_iter().flat_map(|byte| (0..8_u8).map(move |place| (byte >> place) & 1 == 1));
+        let mut lowest = 0_u64;
+        let ranges = std::iter::from_fn(|| {
+            let first = lowest.checked_add(next_length(&mut bits)? - 1)?;
+            let last = first.checked_add(next_length(&mut bits)? - 1)?;
+            lowest = last.checked_add(2)?;
+            Some((first, last))
+        });
+        Ok(Self(ranges.collect()))
+    }
+}
+
+/// Decodes one length, which is at least 1. Returns `None` in the padding of the last byte.
+fn next_length(bits: &mut impl Iterator<Item = bool>) -> Option<u64> {
+    let zeros = bits.position(|bit| bit)?;
+    (0..zeros).try_fold(1_u64, |length, _| Some(length.checked_mul(2)? + u64::from(bits.next()?)))
+}
+
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeSet;
@@ -70,8 +112,17 @@ mod tests {
     use proptest::prelude::*;
 
     use super::EntrySet;
+    use crate::base::encoding::{decode_prefix, encode_onto};
 
     proptest! {
+        #[test]
+        fn encoded_set_is_small_and_decodes_equal(shift in 0..63_u32, numbers in prop::collection::btree_set(0..800_u64, 0..400)) {
+            let (set, mut bytes) = (EntrySet::of_ascending(numbers.iter().map(|number| (1_u64 << shift) - 1 + number)), Vec::new());
+            encode_onto(&set, &mut bytes);
+            prop_assert!(bytes.len() <= 170);
+            prop_assert_eq!(decode_prefix::<EntrySet>(&bytes).expect("just encoded").0, set);
+        }
+
         #[test]
         fn range_set_agrees_with_btree_set(one in prop::collection::vec((1..60_u64, 0..5_u64), 0..12), other in prop::collection::btree_set(1..70_u64, 0..50)) {
             let numbers: BTreeSet<u64> = one.iter().flat_map(|(first, more)| *first..=first + more).collect();

@@ -25,6 +25,7 @@ use crate::accounting::reconciliation::unmatched::{Halves, UnmatchedLine};
 use crate::accounting::reconciliation::{Class, Count, MatchResult, Run, custody, disputes, unmatched};
 use crate::accounting::terms::{Agreement, Authority};
 use crate::base::digest::ContentDigest;
+use crate::base::encoding::encode_onto;
 use crate::base::money::Money;
 use crate::base::time::{BusinessDay, LogTime};
 use crate::cold::ColdRef;
@@ -38,8 +39,8 @@ const DIFFERENCES_MAX: usize = 100_000;
 const MONEYLESS_MAX: usize = 10_000;
 /// Maximum number of differences shown for a flooded run.
 const LISTED_MAX: usize = 1_000;
-/// Maximum number of ranges in a result, which must fit into one command.
-const RANGES_MAX: usize = 40_000;
+/// Maximum size of an encoded result, in bytes. It must fit into one command of 1 MiB.
+const RESULT_BYTES_MAX: usize = 960 << 10;
 /// Maximum number of findings per command. Each has up to 2 KiB of file content and produces a few journal records.
 const PART_FINDINGS: usize = 400;
 
@@ -582,13 +583,15 @@ impl<'a> Matcher<'a> {
         let is_blocked = run.counterparty.is_custody() && !custody::is_postable(run, &self.findings);
         let Findings { counts, mut all, mut open_calls, halves } = self.findings;
         let counts: Vec<_> = Class::ALL.iter().copied().zip(counts).filter(|(_, count)| count.lines > 0).collect();
+        open_calls.truncate(LISTED_MAX);
+        let mut result = MatchResult { halves, open_calls, disputes: disputes::digest(&all), repeats_disputes, ..ours };
+        let mut encoded = Vec::new();
+        encode_onto(&result, &mut encoded);
         let flooded = differing > DIFFERING_ALWAYS
             && differing * 1_000_000 > u64::from(self.terms.differences_max_ppm) * self.theirs
             || is_blocked
             || self.unmatched.1.max(all.len()) > capacity
-            || ours.listed.ranges().len() + ours.depends.ranges().len() + halves.len() > RANGES_MAX;
-        open_calls.truncate(LISTED_MAX);
-        let mut result = MatchResult { halves, open_calls, disputes: disputes::digest(&all), repeats_disputes, ..ours };
+            || encoded.len() > RESULT_BYTES_MAX;
         if flooded {
             all.retain(|finding| matches!(finding, Finding::Differs(found) if found.class != Class::OursOnly));
             all.truncate(LISTED_MAX);
