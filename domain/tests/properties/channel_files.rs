@@ -112,6 +112,31 @@ fn short_amount_among_lines_with_fees_is_parked() {
     }
 }
 
+#[test]
+fn excessive_fee_on_a_line_that_differs_otherwise_is_parked() {
+    for (terms, edit, books) in [
+        ("fee_ppm=6000", "o0 amount=9.00 fee=3.00", "suspense=-3.95 channel_fees=-0.05"),
+        ("fee_ppm=6000", "o0 twice fee=3.00", "suspense=7.06 channel_fees=-0.12"),
+        ("fee_ppm=6000", "x1 new amount=20.00 fee=3.00", "suspense=17.12 channel_fees=-0.18"),
+        ("fee_ppm=6000", "x1 new kind=refund amount=5.00", "suspense=-5.03 channel_fees=-0.03"),
+        ("fee_ppm=6000", "x1 new kind=chargeback_reversal amount=10.00 fee=3.00", "channel_fees=-0.06"),
+        ("", "x1 new amount=20.00 fee=50.00", "suspense=-30.00 channel_fees=0.00"),
+    ] {
+        let steps = format!(
+            "later 24h
+            file bank day=0
+            their {edit}
+            import-file
+            see-run bank day=0 fee_differs=1
+            books {books}
+            file bank day=0
+            import-file
+            books suspense=0.00"
+        );
+        run_script(edit, &format!("{}{steps}", card_sales(terms, 1, "10.00")));
+    }
+}
+
 /// Returns the province after `steps` and the import of a bank file, which is not matched yet.
 fn before_matching(steps: &str) -> World {
     let (mut world, run) = (World::new(44), run_script("setup", &format!("{steps}\nfile bank day=0\nimport-file")));

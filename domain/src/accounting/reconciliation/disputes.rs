@@ -111,7 +111,7 @@ pub(super) fn count_fees(plan: Option<&ChannelFees>, findings: &mut Findings, fe
         }
         let fee = match ClearingKind::from_name(&line.kind) {
             Some(ClearingKind::Chargeback) => accepted_fee(plan, line),
-            Some(ClearingKind::ChargebackReversal) => Some(line.fee),
+            Some(ClearingKind::ChargebackReversal) => accepted_fee(plan, line).and(Some(line.fee)),
             _ => continue,
         };
         if let Some(fee) = fee {

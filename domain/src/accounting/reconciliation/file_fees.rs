@@ -1,8 +1,8 @@
 //! The fees in a counterparty's file, compared with those agreed and accrued (accounting 5.8).
 
 use crate::accounting::balancing::Side;
+use crate::accounting::clearing::ClearingKind;
 use crate::accounting::counterparty::Counterparty;
-use crate::accounting::reconciliation::our_entries::OurEntry;
 use crate::accounting::reconciliation::their_line::FoundDifference;
 use crate::accounting::reconciliation::{Class, Count};
 use crate::base::money::Money;
@@ -27,7 +27,7 @@ impl FeeSum {
     }
 }
 
-/// The lines that differ only in their fee.
+/// The lines with a wrong fee.
 #[derive(Debug, Default)]
 pub(super) struct WrongFees {
     seen: u64,
@@ -43,10 +43,10 @@ impl WrongFees {
         self.seen <= SEPARATE_MAX
     }
 
-    pub(super) fn count(&mut self, ours: &OurEntry, agreed: Money, charged: Money) {
-        self.count.add(ours.amount);
-        self.agreed.count(ours.kind.signed_fee(agreed));
-        self.charged.count(ours.kind.signed_fee(charged));
+    pub(super) fn count(&mut self, kind: ClearingKind, amount: Money, agreed: Money, charged: Money) {
+        self.count.add(amount);
+        self.agreed.count(kind.signed_fee(agreed));
+        self.charged.count(kind.signed_fee(charged));
     }
 
     /// Returns the overcharge, in fen; negative for an undercharge.

@@ -222,7 +222,7 @@ impl<'a> Matcher<'a> {
         self.ours.entries[index].matched = true;
         self.findings.count(class, amount);
         if let Some(agreed) = agreed {
-            self.wrong_fees.count(&ours, agreed, fee);
+            self.wrong_fees.count(ours.kind, ours.amount, agreed, fee);
         }
     }
 
@@ -319,6 +319,9 @@ impl<'a> Matcher<'a> {
         let in_dispute_file = self.dispute_lines.get(key).copied().unwrap_or(0);
         let distinct = in_dispute_file.max((sides.len() as u64).saturating_sub(in_dispute_file));
         for (ordinal, side) in (u64::from(!is_free)..).zip(sides) {
+            if ordinal > 0 || ours.is_none_or(|ours| (side.amount - ours.amount).abs() > self.terms.tolerance) {
+                self.check_fee_of_differing_line(key, ordinal, ours.as_ref(), &side);
+            }
             let found = match (key, ours) {
                 (_, Some(ours)) if ordinal == 0 => self.compare(&ours, side),
                 (_, Some(ours)) => FoundDifference {
@@ -386,6 +389,31 @@ impl<'a> Matcher<'a> {
         }
     }
 
+    /// Adds a separate difference for an excessive fee, so that the line's own difference can be refunded in full.
+    fn check_fee_of_differing_line(&mut self, key: &Key, ordinal: u64, ours: Option<&OurEntry>, theirs: &Side) {
+        let kind = match (key, ours) {
+            (_, Some(ours)) if self.agreed_fee_unless(ours, theirs.fee).is_some() => ours.kind,
+            (Key::Unmatched(kind, ..), None) if !kind.is_dispute() => *kind,
+            _ => return,
+        };
+        let (agreed, tolerance) = match &self.terms.channel_fees {
+            Some(plan) => (plan.fee(kind, theirs.amount), plan.tolerance),
+            None => (Money::ZERO, theirs.amount.max(FIXED_FEE_MAX)),
+        };
+        let excess = kind.signed_fee(theirs.fee - agreed);
+        // A channel may waive the fee of a transaction that went wrong.
+        if !self.run.counterparty.is_channel() || !theirs.is_done() || excess.max(theirs.fee - agreed) <= tolerance {
+            return;
+        }
+        self.wrong_fees.count(kind, theirs.amount, agreed, theirs.fee);
+        let found = FoundDifference {
+            ours: Some(Side { fee: agreed, ..theirs.clone() }),
+            fen: effect_of_excess(&self.run.counterparty, excess),
+            ..FoundDifference::theirs(Class::FeeDiffers, kind, theirs.clone(), ours.and_then(OurEntry::id))
+        };
+        self.findings.add(&(Key::WrongFees, key, ordinal), found);
+    }
+
     fn compare(&mut self, ours: &OurEntry, theirs: Side) -> FoundDifference {
         let more = theirs.done_amount() - ours.amount;
         if theirs.is_done() && more.abs() <= self.terms.tolerance {
@@ -397,7 +425,7 @@ impl<'a> Matcher<'a> {
             _ if more.abs() > self.terms.tolerance => (Class::AmountDiffers, ours.kind.signed(more)),
             Some(agreed) => {
                 side.fee = agreed;
-                self.wrong_fees.count(ours, agreed, theirs.fee);
+                self.wrong_fees.count(ours.kind, ours.amount, agreed, theirs.fee);
                 (Class::FeeDiffers, effect_of_excess(&self.run.counterparty, ours.kind.signed_fee(theirs.fee - agreed)))
             }
             None if !ours.belongs_to(self.run.day) => (Class::WrongDay, Money::ZERO),
