@@ -31,7 +31,7 @@ pub use canonical::CanonicalWriter;
 pub use fault::{Fault, LayoutError, ReadError, WriteError};
 pub use layout::Layout;
 pub use line::{KINDS, Line, Status};
-pub use reader::{CheckReport, check, pages, read, statement_days};
+pub use reader::{CheckReport, check, pages, read, statement_days, statement_layout};
 pub use time::china_time;
 pub use validation::{FileExpectations, FileLimits, Summary};
 

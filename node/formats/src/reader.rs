@@ -10,6 +10,9 @@ use crate::layout::Format;
 use crate::validation::{FaultList, LineValidator};
 use crate::{Fault, FileExpectations, FileLimits, Layout, Line, ReadError, Summary, canonical, statement, table};
 
+/// Number of bytes from which the format of a statement is recognized. It allows for a signed envelope.
+const HEAD_BYTES: u64 = 64 << 10;
+
 /// Result of a dry-run import (accounting 3.4).
 #[derive(Debug)]
 pub struct CheckReport {
@@ -92,6 +95,38 @@ pub fn statement_days(
     let mut validator = LineValidator::new(*expected, limits, &mut each);
     let pages = statement::scan(syntax, &mut file, Vec::new(), &mut validator)?;
     statement::days(&pages, expected)
+}
+
+/// Returns the name of the built-in layout for an MT940 or `camt.053` file, which may be packed. Returns `None` for
+/// other content, and if `assumed` already has the file's format.
+///
+/// # Errors
+/// Only I/O errors from `file`.
+pub fn statement_layout(
+    assumed: &Layout,
+    mut file: impl Read + Seek,
+    limits: FileLimits,
+) -> io::Result<Option<&'static str>> {
+    let mut head = Vec::<u8>::new();
+    let mut keep = |content: &mut dyn Read| -> Result<(), ReadError> {
+        content.take(HEAD_BYTES - head.len() as u64).read_to_end(&mut head)?;
+        Ok(())
+    };
+    if let Err(ReadError::Io(error)) = archive::unpack(&mut file, Members::All, limits, &mut keep) {
+        return Err(error);
+    }
+    // The markup is ASCII in every encoding, apart from the zero bytes of UTF-16.
+    head.retain(|byte| byte.is_ascii_graphic() || b"\r\n".contains(byte));
+    let text = String::from_utf8_lossy(&head);
+    let text = text.trim_start();
+    if text.starts_with('<') && text.contains("BkToCstmrStmt") {
+        let is_assumed = matches!(assumed.format, Format::Statement(statement::Syntax::Camt053));
+        return Ok((!is_assumed).then_some("camt053"));
+    }
+    // In a table, `@@` could come from a payer's text.
+    let endings: &[char] = if text.starts_with([':', '{', '@']) { &['\r', '\n', '@'] } else { &['\r', '\n'] };
+    let is_mt940 = text.split(endings).any(|line| line.starts_with(":60"));
+    Ok((is_mt940 && !assumed.is_mt940()).then_some("mt940"))
 }
 
 fn by_format(layout: &Layout, file: &mut dyn File, validator: &mut LineValidator<'_>) -> Result<(), ReadError> {

@@ -30,7 +30,7 @@ pub struct FileMetadata {
     pub counterparty: Counterparty,
     /// The business day that the file covers.
     pub day: BusinessDay,
-    /// The file's layout. `None` selects the agreement's layout, or else the canonical one.
+    /// The file's layout. `None` selects that of a recognized custody statement, the agreement's, or the canonical one.
     pub layout: Option<LayoutName>,
 }
 
@@ -149,11 +149,30 @@ impl PendingImport {
         Ok(work.await.ok_or_else(|| RequestError::Unavailable("the node is shutting down".to_owned()))??)
     }
 
+    /// Switches to the layout of a custody statement's format, unless the sender has named one.
+    async fn recognize(&mut self, context: &Context, blob: &StagedBlob) -> Result<(), ImportError> {
+        if self.metadata.layout.is_some() || !self.metadata.counterparty.is_custody() {
+            return Ok(());
+        }
+        let read = self.read(context, blob, |layout, file, _, limits| {
+            mpss_formats::statement_layout(layout, file, limits).map_err(ReadError::Io)
+        });
+        let Some(name) = read.await? else { return Ok(()) };
+        let found = context.replica.read(|state| {
+            let name = name.parse::<LayoutName>().ok()?;
+            let version = state.layout_versions(name).len() as u32;
+            Some((layout_of(state, name, version)?, (name, version)))
+        });
+        (self.layout, self.version) = found.ok_or_else(|| RequestError::refused(Refusal::LayoutUnknown))?;
+        Ok(())
+    }
+
     /// Parses the file as a dry run, without storing anything.
     ///
     /// # Errors
     /// Fails if this node cannot read the file.
-    pub async fn check(&self, context: &Context, blob: StagedBlob) -> Result<CheckReport, ImportError> {
+    pub async fn check(mut self, context: &Context, blob: StagedBlob) -> Result<CheckReport, ImportError> {
+        self.recognize(context, &blob).await?;
         let read = self.read(context, &blob, |layout, file, expected, limits| {
             mpss_formats::check(layout, file, expected, limits).map_err(ReadError::Io)
         });
@@ -264,11 +283,12 @@ impl PendingImport {
     /// [`Refusal::FileIncomplete`] and [`Refusal::FileMismatch`] with the position; [`Refusal::DayOpen`] for a future
     /// day; [`Refusal::CustodyAccountMissing`]. Nothing is stored in these cases.
     pub async fn import(
-        self,
+        mut self,
         context: &Context,
         request: &CallerRequest,
         blob: StagedBlob,
     ) -> Result<Reply, ImportError> {
+        self.recognize(context, &blob).await?;
         let sha256 = blob.id();
         let (known, now) = context.replica.read(|state| {
             let files =

@@ -1,6 +1,8 @@
 //! Statements as banks write them: dialects, charges, and several accounts, days and pages in one file.
 
-use super::{Reader, day, edited, golden, gzip, outcomes, zip};
+use std::io::Cursor;
+
+use super::{GOLDEN, Reader, day, edited, golden, gzip, outcomes, zip};
 
 /// Returns an MT940 message for a day in November 2026.
 fn message(account: &str, day: u8, opening: &str, entries: &str, closing: &str) -> String {
@@ -189,4 +191,19 @@ fn camt_entry_is_split_into_transactions_and_charges() {
         let lines: Vec<_> = Reader::of("camt053").lines(file.as_bytes()).iter().map(short).collect();
         assert_eq!(lines.join(", "), expected, "{content}");
     }
+}
+
+#[test]
+fn statement_format_is_recognized_from_plain_or_packed_content() {
+    let recognized = |assumed: &str, file: &[u8]| {
+        let Reader { layout, limits, .. } = Reader::of(assumed);
+        crate::statement_layout(&layout, Cursor::new(file), limits).expect("memory")
+    };
+    for &(name, file) in GOLDEN {
+        for file in [file.to_vec(), gzip(file), zip(&[("1", file)])] {
+            assert_eq!(recognized("canonical", &file), matches!(name, "mt940" | "camt053").then_some(name));
+            assert_eq!(recognized(name, &file), None);
+        }
+    }
+    assert_eq!(recognized("canonical", &edited("canonical", "sale", "<BkToCstmrStmt>@@:60F:")), None);
 }

@@ -15,7 +15,7 @@ fn statement(account: &str, [first, last]: [BusinessDay; 2], debits: &[BusinessD
     let text = format!(
         ":20:S\n:25:{account}\n:28C:1\n:60F:C{opened}CNY100000,00\n{entries}:62F:C{closed}CNY{closing},00\n-\n"
     );
-    let path = format!("/v1/reconciliations/custody/files?layout=mt940&day={last}");
+    let path = format!("/v1/reconciliations/custody/files?day={last}");
     TestRequest { method: "POST", ..TestRequest::get(path) }.body(text.as_str())
 }
 
