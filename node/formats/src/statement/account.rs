@@ -48,13 +48,29 @@ pub struct Page {
     pub(super) closing_at: Position,
 }
 
-/// A line number, and the name of a field or element.
+/// The position of a value in a file.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Position(pub(super) u64, pub(super) &'static str);
+pub(super) enum Position {
+    /// The line number and name of an XML element.
+    Element(u64, &'static str),
+    /// An MT940 field. `column` is the one-based byte position of its value in the line.
+    Field { line: u64, column: usize, tag: &'static str },
+}
 
 impl Position {
     pub(super) fn fault(self, reason: impl Into<String>) -> Fault {
-        Fault::new(self.0, self.1, reason)
+        let reason: String = reason.into();
+        match self {
+            Self::Element(line, name) => Fault::new(line, name, reason),
+            Self::Field { line, column, tag } => {
+                Fault::new(line, column.to_string(), format!("{reason} (tag :{tag}:)"))
+            }
+        }
+    }
+
+    /// Creates the error "`found` is not `wanted`".
+    pub(super) fn expected(self, found: &str, wanted: &str) -> Fault {
+        self.fault(Fault::expected(0, "", found, wanted).reason)
     }
 }
 
@@ -172,7 +188,6 @@ impl<'a, 'b> PageReader<'a, 'b> {
         times: &[Option<LogTime>],
     ) -> Result<(), ReadError> {
         let Turnover { entries, credits_fen, debits_fen, checksum } = std::mem::take(&mut self.turnover);
-        let Position(at, column) = closing.at;
         if self.pages.len() == PAGES_MAX {
             return Err(closing.at.fault(format!("the file has more than {PAGES_MAX} pages")).into());
         }
@@ -184,7 +199,8 @@ impl<'a, 'b> PageReader<'a, 'b> {
         }
         if self.validator.is_valid() {
             let reached_fen = i128::from(opening.fen) + i128::from(credits_fen) - i128::from(debits_fen);
-            closes(reached_fen, closing.fen, at, column).or_else(|fault| self.validator.fault(fault))?;
+            closes(reached_fen, closing.fen, 0, "")
+                .or_else(|fault| self.validator.fault(closing.at.fault(fault.reason)))?;
         }
         self.pages.push(Page {
             account,

@@ -135,7 +135,7 @@ impl Statement {
     }
 
     fn balance(&mut self, at: u64) -> Result<(), Fault> {
-        let (item, at) = (take(&mut self.item), Position(at, "Bal"));
+        let (item, at) = (take(&mut self.item), Position::Element(at, "Bal"));
         let slot = match item.code.as_str() {
             "OPBD" => &mut self.opening,
             "CLBD" => &mut self.closing,
@@ -165,7 +165,7 @@ impl Statement {
         closing.is_intermediate |= self.is_continued.unwrap_or(is_message_continued);
         let (at, account) = self.account.unwrap_or((at, String::new()));
         reader.close(
-            (Position(at, "Acct"), account),
+            (Position::Element(at, "Acct"), account),
             opening,
             &closing,
             &[message_created_at, self.created_at, self.period_end],

@@ -20,17 +20,21 @@ pub(super) fn read(file: &mut dyn Read, encoding: Encoding, reader: &mut PageRea
     while let Some(line) = lines.next()? {
         // Some banks end lines with CR or `@@`. Within a page, those could come from a payer's text.
         let has_lines = message.opening.is_none();
+        let mut offset = 0;
         for part in line.bytes.split(|byte| has_lines && *byte == b'\r') {
             let mut rest = part;
             while has_lines && let Some(end) = rest.windows(2).position(|pair| pair == b"@@") {
-                message.line(line.number, &rest[..end], reader)?;
+                message.line(line.number, offset, &rest[..end], reader)?;
+                offset += end + 2;
                 rest = &rest[end + 2..];
             }
-            message.line(line.number, rest, reader)?;
+            message.line(line.number, offset, rest, reader)?;
+            offset += rest.len() + 1;
         }
     }
     if !message.is_complete {
-        return Err(Fault::new(lines.count + 1, "62F", "the file ends without a closing balance").into());
+        let end = Position::Field { line: lines.count + 1, column: 1, tag: "62F" };
+        return Err(end.fault("the file ends without a closing balance").into());
     }
     Ok(())
 }
@@ -50,30 +54,34 @@ struct Message {
 /// A field 61 with the text that follows it.
 struct Entry {
     at: u64,
+    position: Position,
     line: String,
     /// Supplementary details and fields 86. Lines are joined before decoding because banks wrap within a character.
     text: Vec<u8>,
 }
 
 impl Message {
-    fn line(&mut self, at: u64, line: &[u8], reader: &mut PageReader<'_, '_>) -> Result<(), ReadError> {
+    /// Reads a line of the message, which begins `offset` bytes into line `at` of the file.
+    fn line(&mut self, at: u64, offset: usize, line: &[u8], reader: &mut PageReader<'_, '_>) -> Result<(), ReadError> {
         let header_tags: &[&str] = if self.entry.is_some() { &[] } else { &HEADER_TAGS };
         let field = ENTRY_TAGS
             .iter()
             .chain(header_tags)
             .find_map(|tag| Some((*tag, line.strip_prefix(b":")?.strip_prefix(tag.as_bytes())?.strip_prefix(b":")?)));
         let (tag, value) = field.unwrap_or(("", line));
+        let column = offset + line.len() - value.len() + 1;
+        let position_of = |tag: &'static str| Position::Field { line: at, column, tag };
         if matches!(tag, "" | "86" | "NS") {
             let Some(Entry { text, .. }) = &mut self.entry else { return Ok(()) };
             text.extend(field.map(|_| b' '));
             text.extend(value);
             if text.len() > reader.validator.limits.line_bytes_max {
-                return Err(Fault::new(at, "86", "the field is longer than a line may be").into());
+                return Err(position_of("86").fault("the field is longer than a line may be").into());
             }
             return Ok(());
         }
         self.book(reader)?;
-        let (position, value) = (Position(at, tag), self.encoding.decode_free_text(value).trim().to_owned());
+        let (position, value) = (position_of(tag), self.encoding.decode_free_text(value).trim().to_owned());
         if tag.starts_with("13") {
             self.created_at = creation_time(&value);
             return Ok(());
@@ -84,18 +92,18 @@ impl Message {
             "60" if self.opening.is_some() => {
                 return Err(position.fault("the previous page has no closing balance").into());
             }
-            "60" => self.opening = Some(balance(position, &value)?),
+            "60" => self.opening = Some(balance(position, tag, &value)?),
             "61" if self.opening.is_none() => {
                 return Err(position.fault("an entry without an opening balance before it").into());
             }
-            "61" => self.entry = Some(Entry { at, line: value, text: Vec::new() }),
+            "61" => self.entry = Some(Entry { at, position, line: value, text: Vec::new() }),
             "62" => {
                 let opening =
                     self.opening.take().ok_or_else(|| position.fault("a closing balance without an opening one"))?;
                 let account = if tag == "62M" { self.account.clone() } else { self.account.take() };
-                let account = account.unwrap_or((Position(opening.at.0, "25"), String::new()));
+                let account = account.unwrap_or((Position::Field { line: at, column: 1, tag: "25" }, String::new()));
                 let created_at = if tag == "62M" { self.created_at } else { self.created_at.take() };
-                reader.close(account, opening, &balance(position, &value)?, &[created_at])?;
+                reader.close(account, opening, &balance(position, tag, &value)?, &[created_at])?;
             }
             _ => {}
         }
@@ -103,9 +111,9 @@ impl Message {
     }
 
     fn book(&mut self, reader: &mut PageReader<'_, '_>) -> Result<(), ReadError> {
-        let Some(Entry { at, line, text }) = self.entry.take() else { return Ok(()) };
+        let Some(Entry { at, position, line, text }) = self.entry.take() else { return Ok(()) };
         let Some(booking) = entry(&line) else {
-            return reader.validator.fault(Fault::expected(at, "61", &line, "date, mark, amount, type and reference"));
+            return reader.validator.fault(position.expected(&line, "date, mark, amount, type and reference"));
         };
         reader.add(at, booking.credit, booking.amount_fen)?;
         reader.emit(&Booking { at, text: &self.encoding.decode_free_text(&text), ..booking })
@@ -113,7 +121,7 @@ impl Message {
 }
 
 /// Parses a balance such as `C261123CNY100,50`. The end of the message may follow on the same line.
-fn balance(at: Position, text: &str) -> Result<Balance, Fault> {
+fn balance(at: Position, tag: &str, text: &str) -> Result<Balance, Fault> {
     let parse = || {
         let (day, rest) = date(text.strip_prefix(['C', 'D'])?)?;
         let (currency, rest) = rest.split_at(rest.bytes().take(3).take_while(u8::is_ascii_uppercase).count());
@@ -124,10 +132,10 @@ fn balance(at: Position, text: &str) -> Result<Balance, Fault> {
             fen: if text.starts_with('D') { -fen.cast_signed() } else { fen.cast_signed() },
             currency: currency.to_owned(),
             day,
-            is_intermediate: at.1.ends_with('M'),
+            is_intermediate: tag.ends_with('M'),
         })
     };
-    parse().ok_or_else(|| Fault::expected(at.0, at.1, text, "a balance"))
+    parse().ok_or_else(|| at.expected(text, "a balance"))
 }
 
 /// Parses field 13D, such as `2611231400+0800`. The older field 13 has no offset.

@@ -80,7 +80,7 @@ fn mt940_kinds_and_references_come_from_fields_only() {
 
 #[test]
 fn statement_of_another_account_or_currency_is_a_mismatch() {
-    for (layout, account, currency) in [("mt940", "3 25", "5 60F"), ("camt053", "4 Acct", "5 Bal")] {
+    for (layout, account, currency) in [("mt940", "3 5", "5 6"), ("camt053", "4 Acct", "5 Bal")] {
         let mut reader = Reader::of(layout);
         reader.expected.account = Some("4400000001");
         let outcome = |from, to| reader.outcome(String::from_utf8_lossy(golden(layout)).replace(from, to).as_bytes());
@@ -130,7 +130,7 @@ fn file_of_several_accounts_and_days_yields_the_new_statements_of_ours() {
     }
     for earlier in [21, 23] {
         let file = credit("1", earlier) + &credit("1", 23);
-        assert_eq!(Reader::of("mt940").outcome(file.as_bytes()), "incomplete 9 60F", "missing or repeated");
+        assert_eq!(Reader::of("mt940").outcome(file.as_bytes()), "incomplete 9 6", "missing or repeated");
     }
 }
 
@@ -138,7 +138,7 @@ fn file_of_several_accounts_and_days_yields_the_new_statements_of_ours() {
 fn statement_without_net_movement_is_refused_if_repeated() {
     let page = |id: &str| message("1", 23, "5,", &format!(":61:261123C1,NTRFR//{id}\n:61:261123D1,NTRF"), "5,");
     let reader = Reader::of("mt940");
-    assert_eq!(reader.outcome(page("A").repeat(2).as_bytes()), "incomplete 10 60F");
+    assert_eq!(reader.outcome(page("A").repeat(2).as_bytes()), "incomplete 10 6");
     assert_eq!(reader.lines([page("A"), page("B")].concat().as_bytes()).len(), 4);
 }
 
@@ -206,4 +206,13 @@ fn statement_format_is_recognized_from_plain_or_packed_content() {
         }
     }
     assert_eq!(recognized("canonical", &edited("canonical", "sale", "<BkToCstmrStmt>@@:60F:")), None);
+}
+
+#[test]
+fn mt940_fault_gives_the_column_and_names_the_tag() {
+    for (ending, position) in [("\n", "line 3, column 6"), ("\r", "line 1, column 18"), ("@@", "line 1, column 20")] {
+        let file = message("1", 23, "x", "", "1,").replace('\n', ending);
+        let error = Reader::of("mt940").read(file.as_bytes()).expect_err("refused").to_string();
+        assert!(error.ends_with(&format!("{position}: \"C261123CNYx\" is not a balance (tag :60F:)")), "{error}");
+    }
 }

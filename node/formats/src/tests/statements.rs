@@ -50,13 +50,13 @@ fn mt940_pages_become_lines_and_add_up() {
     outcomes(
         "mt940",
         &[
-            ("RD132", "RC132", "incomplete 20 62F"),
-            ("D10,N", "D10.0N", "incomplete 8 61"),
-            (":60M:C261123CNY857,57", ":60M:C261123CNY857,58", "incomplete 20 62F"),
-            (":60F:", ":60M:", "incomplete 5 60M"),
-            (":62F:", ":62M:", "incomplete 20 62M"),
-            ("CNY1000", "USD1000", "incomplete 5 60F"),
-            ("4400000001", "4400000002", "mismatch 14 25"),
+            ("RD132", "RC132", "incomplete 20 6"),
+            ("D10,N", "D10.0N", "incomplete 8 5"),
+            (":60M:C261123CNY857,57", ":60M:C261123CNY857,58", "incomplete 20 6"),
+            (":60F:", ":60M:", "incomplete 5 6"),
+            (":62F:", ":62M:", "incomplete 20 6"),
+            ("CNY1000", "USD1000", "incomplete 5 6"),
+            ("4400000001", "4400000002", "mismatch 14 5"),
         ],
     );
 }
