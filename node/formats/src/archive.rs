@@ -14,6 +14,9 @@ const FILES_MAX: usize = 64;
 /// Maximum ratio of unpacked to packed size, which bounds the work that a small upload causes.
 const RATIO_MAX: u64 = 200;
 
+/// Extensions of the checksums, signatures, markers and printable copies that senders pack with a file.
+const COMPANION_EXTENSIONS: [&str; 9] = ["md5", "sha1", "sha256", "sm3", "sig", "sign", "ok", "done", "pdf"];
+
 /// A file that can be read more than once.
 pub(crate) trait File: Read + Seek {}
 
@@ -25,7 +28,8 @@ pub(crate) enum Members<'a> {
     All,
     /// The only file.
     Single,
-    /// The only file whose name contains the first text and not the second.
+    /// The file whose name contains the first text and not the second, which names a summary. With a summary, whose
+    /// totals reveal a missing or repeated part, there may be several.
     Named(&'a str, Option<&'a str>),
 }
 
@@ -98,14 +102,17 @@ fn unzip(file: RecordingFile<'_>, members: Members<'_>, consume: Consumer<'_>) -
                 Members::Named(mark, other) => name.contains(mark) && !other.is_some_and(|other| name.contains(other)),
                 Members::All | Members::Single => true,
             };
-            is_named && !name.is_empty() && !name.starts_with('.')
+            let extension = name.rsplit_once('.').map_or("", |(_, extension)| extension);
+            let is_companion = COMPANION_EXTENSIONS.iter().any(|known| known.eq_ignore_ascii_case(extension));
+            is_named && !is_companion && !name.is_empty() && !name.starts_with('.')
         };
         if [Encoding::Utf8, Encoding::Gbk].iter().any(|encoding| is_wanted(&encoding.decode_free_text(path.as_bytes())))
         {
             found.push((entry.wayfinder(), entry.compression_method()));
         }
     }
-    if found.len() != 1 && !matches!(members, Members::All) {
+    let has_parts = found.len() > 1 && matches!(members, Members::Named(_, Some(_)));
+    if found.len() != 1 && !has_parts && !matches!(members, Members::All) {
         let named = if let Members::Named(mark, _) = members { format!(" named {mark}") } else { String::new() };
         return Err(Fault::new(0, "", format!("the archive has {} files{named}, not one", found.len())).into());
     }

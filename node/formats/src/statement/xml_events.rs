@@ -25,7 +25,8 @@ pub(super) struct Element<'a> {
     pub(super) currency: &'a str,
 }
 
-/// Calls `each` at the end of every element. If a `Document` declares namespaces, one of them must contain `message`.
+/// Calls `each` at the end of every element. If a `Document` declares namespaces other than the W3C's, one of them
+/// must contain `message`.
 pub(super) fn walk(
     file: &mut dyn Read,
     message: &str,
@@ -56,7 +57,10 @@ pub(super) fn walk(
         match event {
             Event::Start(start) => {
                 let attributes = attributes(&start).ok_or_else(|| fault("an attribute is not well-formed"))?;
-                let mut namespaces = attributes.iter().filter(|(name, _)| name.starts_with("xmlns")).peekable();
+                let mut namespaces = attributes
+                    .iter()
+                    .filter(|(name, value)| name.starts_with("xmlns") && !value.starts_with("http://www.w3.org/"))
+                    .peekable();
                 let is_declared = start.local_name().as_ref() == "Document" && namespaces.peek().is_some();
                 if is_declared && !namespaces.any(|(_, value)| value.contains(message)) {
                     return Err(fault(&format!("not a document of {message}")));

@@ -178,6 +178,15 @@ impl Table {
         self.fields.columns().chain(conditions.flat_map(RowCondition::keys)).chain(keys).chain(&self.currency)
     }
 
+    /// Returns `true` if the layout uses the detail column numbered `first`, or a later one.
+    pub(crate) fn reads_from(&self, first: usize) -> bool {
+        let of_kinds = self.kinds.iter().flat_map(|rule| rule.fields.columns());
+        let checks = self.totals.iter().flat_map(|totals| &totals.checks);
+        let of_checks = checks.flat_map(|check| check.when.keys().chain(&check.sum));
+        let mut columns = self.required_columns().chain(of_kinds).chain(of_checks).chain(&self.account.columns);
+        columns.any(|column| *column >= Column::Number(first))
+    }
+
     pub(crate) fn validate(&self) -> Result<(), LayoutError> {
         let count = match (self.delimiter, self.columns, &self.widths) {
             (Some(delimiter), columns, None) if columns.is_some() || self.has_names() => {

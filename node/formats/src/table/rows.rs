@@ -9,7 +9,7 @@ use super::description::{RowCondition, Table, Unit, fits};
 use crate::amount::{digits, fen_of_yuan, printed};
 use crate::archive::{self, File, Members};
 use crate::csv::fields::{Fields, StrayQuote};
-use crate::text_lines::{Ending, TextLine, TextLines};
+use crate::text_lines::{Encoding, Ending, TextLine, TextLines};
 use crate::{Fault, FileLimits, ReadError, time};
 
 /// The character with which DOS programs end a file.
@@ -82,7 +82,9 @@ impl Row<'_> {
 }
 
 fn trim<'a>(table: &Table, field: &'a str) -> &'a str {
-    field.trim_matches(|letter: char| letter.is_whitespace() || table.strip.contains(letter))
+    let field = field.trim_matches(|letter: char| letter.is_whitespace() || table.strip.contains(letter));
+    // Exports for spreadsheets write long numbers as `="0417"`.
+    field.strip_prefix("=\"").and_then(|rest| rest.strip_suffix('"')).unwrap_or(field)
 }
 
 /// Scans the details file and returns its number of lines.
@@ -98,6 +100,10 @@ pub(super) fn details(
     let members = table.zip.as_ref().map_or(Members::Single, |zip| Members::Named(&zip.details, table.summary_name()));
     let mut lines = 0;
     archive::unpack(file, members, limits, &mut |text| {
+        // Pairs are identified by their line numbers.
+        if lines > 0 && table.pairs.is_some() {
+            return Err(Fault::new(0, "", "a layout with pairs needs the details in one file").into());
+        }
         lines = walk(table, text, limits, Part::Head, each)?;
         Ok(())
     })?;
@@ -142,10 +148,15 @@ fn walk(
     if part == Part::Head && table.header.is_none() && !table.has_names() {
         part = Part::Details;
     }
+    let (mut encoding, has_names) = (table.encoding, table.has_names());
     while let Some(line) = lines.next()? {
         let at = line.number;
-        let Some(text) = table.encoding.decode(line.bytes) else {
-            each(ScannedLine::Fault(table.encoding.fault(at, "")))?;
+        // A file that was saved again may be in the other encoding. With a wrong guess, the names would not be found.
+        if has_names && header.fields == 0 && !line.bytes.is_ascii() {
+            encoding = if std::str::from_utf8(line.bytes).is_ok() { Encoding::Utf8 } else { Encoding::Gbk };
+        }
+        let Some(text) = encoding.decode(line.bytes) else {
+            each(ScannedLine::Fault(encoding.fault(at, "")))?;
             continue;
         };
         let begins = |mark: Option<&String>| mark.is_some_and(|mark| text.starts_with(mark));
@@ -230,6 +241,11 @@ fn split(table: &Table, line: &TextLine<'_>, text: &str, header: &Header, fields
                 fields.clear();
                 text.trim_end_matches(delimiter).split(&separator).for_each(|field| fields.push(field));
             }
+            // A sender that quotes nothing may pass on a product name that begins with a quote.
+            _ if split.is_err() && !text.starts_with('"') && text.split(delimiter).count() == columns => {
+                fields.clear();
+                text.split(delimiter).for_each(|field| fields.push(field));
+            }
             _ => split?,
         }
         // A spreadsheet pads the header too. In a single row, an extra field may come from a delimiter in a value.
@@ -251,6 +267,8 @@ fn split(table: &Table, line: &TextLine<'_>, text: &str, header: &Header, fields
             Some(parts) => parts,
             // The last field is reserved and often lacks its padding; truncation shows as a missing line ending.
             None if column == widths.len() && line.ending != Ending::Missing => (rest, &[][..]),
+            // Older versions have fewer fields, and transfers in text mode strip blank ones.
+            None if table.extensible && line.ending != Ending::Missing && !table.reads_from(column) => return Ok(()),
             None => return Err(fault("the line ends here")),
         };
         let (gap, behind) = behind.split_at(usize::from(table.gap).min(behind.len()));

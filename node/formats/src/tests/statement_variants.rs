@@ -155,6 +155,9 @@ fn camt_versions_and_encodings_yield_the_same_lines() {
     assert_eq!(reader.lines(&marked.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>()), lines);
     let enveloped = text.replace("<Document", "<Envelope><AppHdr/><Document") + "</Envelope>";
     assert_eq!(reader.lines(enveloped.as_bytes()), lines);
+    let inner = "><Document xmlns:xsi=\"http://www.w3.org/2001/XMLSchema-instance\"><BkToCstmrStmt>";
+    let inherited = text.replace("<Document", "<Envelope").replace(">\n<BkToCstmrStmt>", inner) + "</Envelope>";
+    assert_eq!(reader.lines(inherited.as_bytes()), lines);
     outcomes("camt053", &[("<Acct>", "<StmtPgntn><LastPgInd>false</LastPgInd></StmtPgntn><Acct>", "incomplete 6 Bal")]);
 }
 

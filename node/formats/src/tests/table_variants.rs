@@ -115,7 +115,7 @@ fn unionpay_rows_may_have_further_fields() {
 fn packed_file_is_read_unless_truncated() {
     for (layout, file) in GOLDEN.iter().filter(|(layout, _)| *layout != "alipay_trade") {
         let reader = Reader::of(layout);
-        for packed in [gzip(file), zip(&[("day/ZM_ZME_1", file), ("day/.DS_Store", b"x")])] {
+        for packed in [gzip(file), zip(&[("day/ZM_ZME_1", file), ("day/.DS_Store", b"x"), ("ZM_ZME_1.MD5", b"x")])] {
             assert_eq!(reader.lines(&packed), reader.lines(file), "{layout}");
             assert_eq!(reader.outcome(&packed[..packed.len() - 3]), "incomplete 0", "{layout}");
         }
@@ -139,4 +139,30 @@ fn alipay_archive_packed_again_on_macos_is_read() {
         ("汇总/1_业务明细(汇总).csv", &summary),
     ]);
     assert_eq!(reader.lines(&packed), reader.lines(file));
+
+    // The same bill in UTF-8 and in two parts, with an unescaped quote.
+    let text = encoding_rs::GBK.decode(&details).0.replace("\"电影票,两张\"", "\"电影票\"两张");
+    let [sales, refunds] = [",退款\t", ",交易\t"]
+        .map(|other| text.split_inclusive('\n').filter(|line| !line.contains(other)).collect::<String>());
+    let with = |second: &str| {
+        zip(&[("业务明细_1", sales.as_bytes()), ("业务明细_2", second.as_bytes()), ("汇总", summary.as_slice())])
+    };
+    assert_eq!(reader.lines(&with(&refunds)), reader.lines(file));
+    assert_eq!(reader.outcome(&with(&sales)), "incomplete 6 3");
+}
+
+#[test]
+fn wechat_bill_saved_for_a_spreadsheet_yields_the_same_lines() {
+    let reader = Reader::of("wechat_trade");
+    let text = wechat(0..27, 7).concat().replace("`C1", "=\"C1\"");
+    assert_eq!(reader.lines(&encoding_rs::GBK.encode(&text).0), reader.lines(golden("wechat_trade")));
+}
+
+#[test]
+fn unionpay_row_may_lack_only_unused_fields() {
+    let (reader, file) = (Reader::of("unionpay_com"), golden("unionpay_com"));
+    let first_row = |bytes: usize| [&file[..bytes], &b"\n"[..]].concat();
+    assert_eq!(reader.lines(&first_row(251)), reader.lines(file)[..1]);
+    assert_eq!(reader.outcome(&first_row(250)), "incomplete 1 28");
+    assert_eq!(reader.outcome(&file[..251]), "incomplete 1 29");
 }
