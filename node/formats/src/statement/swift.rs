@@ -74,7 +74,8 @@ impl Message {
         if matches!(tag, "" | "86" | "NS") {
             let Some(Entry { text, .. }) = &mut self.entry else { return Ok(()) };
             text.extend(field.map(|_| b' '));
-            text.extend(value);
+            // Line endings that were converted twice leave a CR, which would split a wrapped reference.
+            text.extend(value.strip_suffix(b"\r").unwrap_or(value));
             if text.len() > reader.validator.limits.line_bytes_max {
                 return Err(position_of("86").fault("the field is longer than a line may be").into());
             }
@@ -123,7 +124,8 @@ impl Message {
 /// Parses a balance such as `C261123CNY100,50`. The end of the message may follow on the same line.
 fn balance(at: Position, tag: &str, text: &str) -> Result<Balance, Fault> {
     let parse = || {
-        let (day, rest) = date(text.strip_prefix(['C', 'D'])?)?;
+        let (day, rest) = date(text.strip_prefix(['C', 'D'])?.trim_start())?;
+        let rest = rest.trim_start();
         let (currency, rest) = rest.split_at(rest.bytes().take(3).take_while(u8::is_ascii_uppercase).count());
         let (fen, rest) = amount(rest)?;
         let end = rest.trim_start_matches(|letter: char| letter.is_control() || " -$".contains(letter));
@@ -166,7 +168,8 @@ fn entry(text: &str) -> Option<Booking<'_>> {
     let reversal = rest.starts_with(['R', 'r']);
     let mark = &rest[usize::from(reversal)..];
     let rest = mark.strip_prefix(['C', 'D', 'c', 'd'])?;
-    let (amount_fen, rest) = amount(rest.strip_prefix(|funds: char| funds.is_ascii_alphabetic()).unwrap_or(rest))?;
+    let after_funds_code = rest.strip_prefix("CNY").or(rest.strip_prefix(|funds: char| funds.is_ascii_alphabetic()));
+    let (amount_fen, rest) = amount(after_funds_code.unwrap_or(rest))?;
     let rest = rest.trim_start();
     // Some banks leave out the type.
     let (code, references) = if rest.starts_with("NONREF") || rest.starts_with("//") {

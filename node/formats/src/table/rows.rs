@@ -268,7 +268,16 @@ fn split(table: &Table, line: &TextLine<'_>, text: &str, header: &Header, fields
             // The last field is reserved and often lacks its padding; truncation shows as a missing line ending.
             None if column == widths.len() && line.ending != Ending::Missing => (rest, &[][..]),
             // Older versions have fewer fields, and transfers in text mode strip blank ones.
-            None if table.extensible && line.ending != Ending::Missing && !table.reads_from(column) => return Ok(()),
+            None if table.extensible && line.ending != Ending::Missing && !table.reads_from(column) => {
+                // The padding of another format, such as ZME for ZM, can look like blank fields.
+                let is_blank =
+                    |account: &Column| header.position(account).is_none_or(|at| fields.get(at - 1).trim().is_empty());
+                return if table.account.columns.iter().all(is_blank) {
+                    Err(fault("the line ends here"))
+                } else {
+                    Ok(())
+                };
+            }
             None => return Err(fault("the line ends here")),
         };
         let (gap, behind) = behind.split_at(usize::from(table.gap).min(behind.len()));

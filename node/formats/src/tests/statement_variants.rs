@@ -219,3 +219,11 @@ fn mt940_fault_gives_the_column_and_names_the_tag() {
         assert!(error.ends_with(&format!("{position}: \"C261123CNYx\" is not a balance (tag :60F:)")), "{error}");
     }
 }
+
+#[test]
+fn mt940_with_doubled_cr_blanks_or_currency_yields_the_same_lines() {
+    let (reader, text) = (Reader::of("mt940"), String::from_utf8_lossy(golden("mt940")).replace('\r', ""));
+    for (from, to) in [("\n", "\r\r\n"), ("CNY", " CNY "), ("DY132", "DCNY132")] {
+        assert_eq!(reader.lines(text.replace(from, to).as_bytes()), reader.lines(golden("mt940")), "{to:?}");
+    }
+}
