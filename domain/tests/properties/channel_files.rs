@@ -58,7 +58,11 @@ fn lost_debit_is_refunded_with_any_fee_plan() {
             see-settlement n1 expected=362.78
             # The correct plan, agreed afterwards, clears the wrong fees.
             agreement bank version=2 fee_ppm=6000
-            books suspense=0.00 channel_fees=-2.22"
+            books suspense=0.00 channel_fees=-2.22
+            send
+            respond lost adjustment-refund approved
+            books rail_returning:bank_real_time=0.00
+            see-sms ann 35.00元已退回"
         );
         run_script(terms, &steps);
     }

@@ -50,6 +50,33 @@ def test_disagreeing_provinces_are_not_netted_or_certified(faulty_demo):
     expect("the day in 44, and its certificate", (here.request_ok(f"GET {path}")["status"], here.request(f"GET {path}/certificate").status // 100), ("cut", 4))
 
 
+def test_deferred_day_keeps_its_own_row_in_positions_and_certificates(demo):
+    here, north = demo.here, demo.provinces["11"]
+    film, visitor = here.product(here.sp("films"), 4400, scope="roaming"), north.subscriber(5000)
+    demo.set_clock(D)
+    order = here.buy(visitor, film)
+    # The clock of 11 stays in D, so that 11 misses positions_due.
+    for time_of_day in ("00:10:00", "07:00:00"):
+        for code in ("44", "51", "00"):
+            demo.set_clock(D1, time_of_day, province=code)
+        for province in (here, demo.away, demo.national):
+            province.wait_for_status(f"/v1/accounting/days/{D}", "checked", "netted", "certified")
+    here.wait_for_status(f"/v1/accounting/days/{D}", "certified")
+    demo.set_clock(D1)
+    here.refund(order, 1500)
+    demo.set_clock(D2, "00:10:00")
+
+    expected, rows = [(str(D), 4400), (str(D1), -1500)], lambda pairs, key: [(pair["from_day"], pair[key]) for pair in pairs]
+    for province, key in ((north, "due_to_fen"), (here, "due_from_fen")):
+        province.wait_for_status(f"/v1/accounting/days/{D1}", "certified")
+        payload = json.loads(decoded(province.request_ok(f"GET /v1/accounting/days/{D1}/certificate")["payload"]))
+        expect(f"the certified positions of {province.code}", rows(payload["positions"], key), expected)
+    for client in (demo.national, north, here):
+        first, second = (client.request_ok(f"GET /v1/positions/{day}") for day in (D, D1))
+        expect("the deferred day", (first["absent"], rows(first["netted_later"], "one_owes_fen")), (["11"], expected[:1]))
+        expect("the next day", rows(second["pairs"], "one_owes_fen"), expected)
+
+
 def line_queries(province):
     metrics = "".join(province.request_once(url, "GET /metrics").body.decode() for url in province.urls)
     return sum(map(int, re.findall(r'^mpss_http_requests_total.*/peer/v1/clearing/[^"]*/buckets/.* (\d+)$', metrics, re.MULTILINE)))

@@ -1,5 +1,6 @@
 """Reconciliation of a bank file with planted errors, and of missing or damaged files (accounting 9.6 and 9.8)."""
 
+import csv
 from pathlib import Path
 
 from accounting.demo import D1, D2, D3, EVE, D
@@ -34,6 +35,8 @@ def test_planted_errors_in_a_bank_file_are_classified(demo):
     expect("the classes", counts(run), first)
     expect("clearing, suspense and its items", balances(here), (200_503, 1703, 8))
     expect("the items", sorted(item["fen"] for item in here.request_ok("GET /v1/suspense")["items"]), [-1000, -100, 1, 1, 1, 566, 1000, 1234])
+    costs = csv.DictReader(here.request_ok(f"GET /v1/reports/channel-costs?period={D}").decode().splitlines())
+    expect("the channel costs", [(row["counterparty"], int(row["fees_fen"])) for row in costs], [("bank", 194 * 6 + 2 * 5)])
 
     demo.set_clock(D2, "00:10:00")
     second = counts(reconcile(here, "bank", D1, [moved_to_day(actual[199], D1)]))

@@ -27,6 +27,8 @@ fn mt940_dialects_yield_the_same_line() {
             assert_eq!(mt940(&format!(":61:{entry}"), closing), paid, "{entry} {closing}");
         }
     }
+    let ends_on_balance = message("1", 23, "1000,", ":61:261123D132,43NTRF", "867,57").replace("\n-\n", "-");
+    assert_eq!(Reader::of("mt940").lines(ends_on_balance.as_bytes()), paid);
     for ending in ["\r\n", "\r", "@@"] {
         let file = message("1", 23, "1000,", ":61:261123D132,43NTRF", "867,57").replace('\n', ending);
         assert_eq!(Reader::of("mt940").lines(file.as_bytes()), paid, "{ending:?}");

@@ -61,6 +61,17 @@ fn fixed_widths_count_bytes() {
 }
 
 #[test]
+fn unionpay_dispute_code_decides_the_direction() {
+    let layout = "unionpay_merchant_disputes";
+    for (codes, kind) in [("E23 E25 E32 E74", "chargeback|"), ("E22 E24", "chargeback_reversal|")] {
+        for code in codes.split(' ') {
+            let line = Reader::of(layout).lines(&edited(layout, "E23", code)).remove(0);
+            assert!(line.starts_with(kind) && line.ends_with("|1000|0|done|"), "{code}: {line}");
+        }
+    }
+}
+
+#[test]
 fn wechat_bill_must_match_its_totals() {
     assert_eq!(
         lines("wechat_trade"),
