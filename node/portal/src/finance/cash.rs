@@ -112,6 +112,9 @@ pub(super) fn allocations(console: &Console<'_>, all: &[Allocation]) -> Table {
         let settlement = match target {
             CashTarget::Settlement(id) | CashTarget::Fees(id) => Some(*id),
             CashTarget::Payout(reference) => console.state.payout(*reference).map(|payout| payout.settlement),
+            CashTarget::OnAccount(party) if party.is_sender() => {
+                console.state.settlements_of(party).last().map(|row| row.id)
+            }
             _ => None,
         };
         let name = match (settlement.and_then(|id| console.state.settlement(id)), target) {
