@@ -196,7 +196,8 @@ impl ApprovalChange {
 
 /// Returns the full account numbers if the request changes a payout account. The state has them only encrypted.
 fn account_number_change(api: &ApiState, state: &ProvinceState, row: &ApprovalRequest) -> Option<ApprovalChange> {
-    let (new, payee) = match row.command()? {
+    let command = row.command()?;
+    let (new, payee) = match &command {
         Command::SetPayoutAccount(change) => (&change.account, Some(&change.counterparty)),
         Command::ReturnReceipt(receipt) => (&receipt.account, None),
         _ => return None,

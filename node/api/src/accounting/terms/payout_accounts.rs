@@ -98,7 +98,7 @@ async fn set_of(api: &ApiState, call: &ApiRequest, counterparty: Counterparty) -
             .as_deref()
             .or(known)
             .ok_or_else(|| Problem::field(ErrorCode::MissingField, "name", "the account holder is required"))?;
-        let new = SetPayoutAccount { counterparty, account: encrypted(api, holder, bank, number)? };
+        let new = SetPayoutAccount { account: encrypted(api, holder, bank, number)?, counterparty };
         Ok(Command::SetPayoutAccount(Box::new(new)))
     };
     terms.change(api, call, &content, make).await

@@ -1,5 +1,6 @@
 //! Accounting 7.4: periods, vouchers, the chart of accounts and manual journal entries.
 
+use mpss_domain::sps::keys::SpKeyAlgorithm;
 use mpss_formats::amount::parse_yuan;
 
 use super::*;
