@@ -145,10 +145,11 @@ fn agent(xml: &mut Xml, role: &str, bank: &str) {
     }
 }
 
-/// Tests the pattern of ISO 9362, in which the fifth and sixth characters are a country code.
+/// Tests for the BIC (ISO 9362) of a bank in China. With any country code, names such as `CITIBANK` would pass.
 fn is_bic(text: &str) -> bool {
-    let fits = |(at, byte): (usize, u8)| byte.is_ascii_uppercase() || (byte.is_ascii_digit() && !matches!(at, 4 | 5));
-    matches!(text.len(), 8 | 11) && text.bytes().enumerate().all(fits)
+    matches!(text.len(), 8 | 11)
+        && matches!(text.get(4..6), Some("CN" | "HK" | "MO" | "TW"))
+        && text.bytes().all(|byte| byte.is_ascii_uppercase() || byte.is_ascii_digit())
 }
 
 fn transfer(xml: &mut Xml, payout: &Payout<'_>) {

@@ -60,6 +60,8 @@ fn bank_given_by_code_is_written_as_clearing_member_or_bic() {
         ("ICBKCNBJ", "<BICFI>ICBKCNBJ</BICFI>"),
         ("BKCHCNBJ400", "<BICFI>BKCHCNBJ400</BICFI>"),
         ("10210009999", "<Nm>10210009999</Nm>"),
+        ("CITIBANK", "<Nm>CITIBANK</Nm>"),
+        ("HSBCHKHH", "<BICFI>HSBCHKHH</BICFI>"),
         ("Citibank", "<Nm>Citibank</Nm>"),
     ] {
         let to = Account { name: "彩票", bank, number: "6222020200112233445" };
