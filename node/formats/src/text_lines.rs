@@ -1,7 +1,9 @@
 //! Line reader for text files, with size limits (accounting 8.2).
 
 use std::borrow::Cow;
-use std::io::{BufRead, BufReader, Read};
+use std::io::{self, BufRead, BufReader, Read};
+
+use encoding_rs::{Decoder, UTF_8};
 
 use crate::{Fault, FileLimits, ReadError};
 
@@ -26,13 +28,55 @@ impl Encoding {
         }
     }
 
-    /// Decodes text that a bank passes on from payers in any encoding: tries this one, then GBK, then Latin-1.
+    pub(crate) fn encode(self, text: &str) -> Cow<'_, [u8]> {
+        match self {
+            Self::Utf8 => Cow::Borrowed(text.as_bytes()),
+            Self::Gbk => encoding_rs::GB18030.encode(text).0,
+        }
+    }
+
+    /// Decodes text that a bank forwards from payers in any encoding: tries this one, then GBK, then Latin-1.
     pub(crate) fn decode_free_text(self, bytes: &[u8]) -> Cow<'_, str> {
         self.decode(bytes).or_else(|| Self::Gbk.decode(bytes)).unwrap_or_else(|| encoding_rs::mem::decode_latin1(bytes))
     }
 
     pub(crate) fn fault(self, line: u64, column: impl Into<String>) -> Fault {
         Fault::new(line, column, if self == Self::Utf8 { "not UTF-8" } else { "not GBK" })
+    }
+}
+
+/// Converts a file to UTF-8 if its byte order mark names another encoding, or `declared` finds one in its first bytes.
+/// Also returns whether the file is converted.
+pub(crate) fn utf8(
+    file: &mut dyn Read,
+    declared: fn(&[u8]) -> Option<&'static encoding_rs::Encoding>,
+) -> io::Result<(Box<dyn Read + '_>, bool)> {
+    let mut head = Vec::new();
+    file.take(128).read_to_end(&mut head)?;
+    let marked = encoding_rs::Encoding::for_bom(&head).map(|(encoding, _)| encoding);
+    let encoding = marked.or_else(|| declared(&head)).unwrap_or(UTF_8);
+    let file = io::Cursor::new(head).chain(file);
+    if encoding == UTF_8 {
+        return Ok((Box::new(file), false));
+    }
+    Ok((Box::new(DecodingReader { file: BufReader::new(file), decoder: encoding.new_decoder() }), true))
+}
+
+/// Reader that yields UTF-8. It must be read through a buffer, which has room for a whole character.
+struct DecodingReader<R> {
+    file: BufReader<R>,
+    decoder: Decoder,
+}
+
+impl<R: Read> Read for DecodingReader<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        loop {
+            let (_, read, written, _) = self.decoder.decode_to_utf8(self.file.fill_buf()?, buffer, false);
+            self.file.consume(read);
+            if written > 0 || read == 0 {
+                return Ok(written);
+            }
+        }
     }
 }
 

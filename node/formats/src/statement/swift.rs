@@ -7,7 +7,7 @@ use mpss_domain::{BusinessDay, LogTime};
 
 use super::account::{Balance, Booking, Category, PageReader, Position};
 use crate::amount::fen_of_yuan;
-use crate::text_lines::{Encoding, TextLines};
+use crate::text_lines::{Encoding, TextLines, utf8};
 use crate::{Fault, ReadError, time};
 
 /// The tags that may follow the text of an entry. There, anything else is text, such as the wrapped time `:20:15`.
@@ -15,7 +15,9 @@ const ENTRY_TAGS: [&str; 9] = ["60", "60F", "60M", "61", "62", "62F", "62M", "86
 const HEADER_TAGS: [&str; 5] = ["13", "13D", "20", "25", "25P"];
 
 pub(super) fn read(file: &mut dyn Read, encoding: Encoding, reader: &mut PageReader<'_, '_>) -> Result<(), ReadError> {
-    let mut lines = TextLines::new(file, reader.validator.limits);
+    let (mut file, is_converted) = utf8(file, |_| None)?;
+    let encoding = if is_converted { Encoding::Utf8 } else { encoding };
+    let mut lines = TextLines::new(&mut file, reader.validator.limits);
     let mut message = Message { encoding, ..Message::default() };
     while let Some(line) = lines.next()? {
         // Some banks end lines with CR or `@@`. Within a page, those could come from a payer's text.
@@ -47,6 +49,8 @@ struct Message {
     /// Present while a page is open.
     opening: Option<Balance>,
     entry: Option<Entry>,
+    /// Indentation of the page's first entry, in bytes. Deeper lines are text: banks escape a leading colon that way.
+    indent: usize,
     /// `true` between a closing balance and the next message.
     is_complete: bool,
 }
@@ -63,6 +67,15 @@ struct Entry {
 impl Message {
     /// Reads a line of the message, which begins `offset` bytes into line `at` of the file.
     fn line(&mut self, at: u64, offset: usize, line: &[u8], reader: &mut PageReader<'_, '_>) -> Result<(), ReadError> {
+        let blanks = line.len() - line.trim_ascii_start().len();
+        if self.entry.is_none() {
+            self.indent = blanks;
+        }
+        let indent = blanks.min(self.indent);
+        let (offset, line) = (offset + indent, &line[indent..]);
+        if is_total(line) {
+            return Ok(());
+        }
         let header_tags: &[&str] = if self.entry.is_some() { &[] } else { &HEADER_TAGS };
         let field = ENTRY_TAGS
             .iter()
@@ -119,6 +132,14 @@ impl Message {
         reader.add(at, booking.credit, booking.amount_fen)?;
         reader.emit(&Booking { at, text: &self.encoding.decode_free_text(&text), ..booking })
     }
+}
+
+/// Tests for the count and sum of entries, such as `:90D:2CNY142,43`, which some banks adopt from MT942.
+fn is_total(line: &[u8]) -> bool {
+    let Some(value) = line.strip_prefix(b":90D:").or_else(|| line.strip_prefix(b":90C:")) else { return false };
+    let value = String::from_utf8_lossy(value);
+    let currency = value.trim().trim_matches(|letter: char| letter.is_ascii_digit() || " ,.".contains(letter));
+    currency.len() <= 3 && currency.bytes().all(|byte| byte.is_ascii_uppercase())
 }
 
 /// Parses a balance such as `C261123CNY100,50`. The end of the message may follow on the same line.

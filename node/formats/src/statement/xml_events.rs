@@ -3,9 +3,10 @@
 
 use std::io::{self, BufRead, BufReader, Read};
 
-use encoding_rs::{Decoder, Encoding, UTF_8};
+use encoding_rs::Encoding;
 use quick_xml::events::{BytesStart, Event};
 
+use crate::text_lines::utf8;
 use crate::{Fault, FileLimits, ReadError};
 
 /// Maximum nesting depth.
@@ -33,7 +34,8 @@ pub(super) fn walk(
     limits: FileLimits,
     each: &mut dyn FnMut(Element<'_>) -> Result<(), ReadError>,
 ) -> Result<(), ReadError> {
-    let file: &mut dyn Read = &mut utf8(file)?;
+    let (mut file, _) = utf8(file, declared_encoding)?;
+    let file: &mut dyn Read = &mut file;
     let metered =
         MeteredReader { file: BufReader::new(file), line: 1, consumed: 0, consumed_max: limits.line_bytes_max };
     let mut reader = quick_xml::Reader::from_reader(metered);
@@ -101,39 +103,11 @@ pub(super) fn walk(
     }
 }
 
-/// Converts a document to UTF-8 from the encoding that its byte order mark or its declaration names.
-fn utf8(file: &mut dyn Read) -> io::Result<Box<dyn Read + '_>> {
-    let mut head = Vec::new();
-    file.take(128).read_to_end(&mut head)?;
-    let declared = || {
-        let text = String::from_utf8_lossy(&head);
-        let label = text.split_once("?>")?.0.split_once("encoding")?.1.split(['"', '\'']).nth(1)?;
-        Encoding::for_label(label.as_bytes()).map(Encoding::output_encoding)
-    };
-    let encoding = Encoding::for_bom(&head).map(|(encoding, _)| encoding).or_else(declared).unwrap_or(UTF_8);
-    let file = io::Cursor::new(head).chain(file);
-    if encoding == UTF_8 {
-        return Ok(Box::new(file));
-    }
-    Ok(Box::new(DecodingReader { file: BufReader::new(file), decoder: encoding.new_decoder() }))
-}
-
-/// Reader that yields UTF-8. It must be read through a buffer, which has room for a whole character.
-struct DecodingReader<R> {
-    file: BufReader<R>,
-    decoder: Decoder,
-}
-
-impl<R: Read> Read for DecodingReader<R> {
-    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        loop {
-            let (_, read, written, _) = self.decoder.decode_to_utf8(self.file.fill_buf()?, buffer, false);
-            self.file.consume(read);
-            if written > 0 || read == 0 {
-                return Ok(written);
-            }
-        }
-    }
+/// Returns the encoding that the XML declaration names.
+fn declared_encoding(head: &[u8]) -> Option<&'static Encoding> {
+    let text = String::from_utf8_lossy(head);
+    let label = text.split_once("?>")?.0.split_once("encoding")?.1.split(['"', '\'']).nth(1)?;
+    Encoding::for_label(label.as_bytes()).map(Encoding::output_encoding)
 }
 
 fn attributes(start: &BytesStart<'_>) -> Option<Vec<(String, String)>> {

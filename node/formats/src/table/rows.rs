@@ -9,7 +9,7 @@ use super::description::{RowCondition, Table, Unit, fits};
 use crate::amount::{digits, fen_of_yuan, printed};
 use crate::archive::{self, File, Members};
 use crate::csv::fields::{Fields, StrayQuote};
-use crate::text_lines::{Encoding, Ending, TextLine, TextLines};
+use crate::text_lines::{Encoding, Ending, TextLine, TextLines, utf8};
 use crate::{Fault, FileLimits, ReadError, time};
 
 /// The character with which DOS programs end a file.
@@ -141,14 +141,16 @@ fn walk(
     mut part: Part,
     each: LineCallback<'_>,
 ) -> Result<u64, ReadError> {
-    let mut lines = TextLines::new(file, limits);
+    let (mut file, is_converted) = utf8(file, |_| None)?;
+    let mut lines = TextLines::new(&mut file, limits);
     let mut fields = Fields::default();
     let mut header = Header::default();
     let skip_lines = if part == Part::Head { table.skip_lines } else { 0 };
     if part == Part::Head && table.header.is_none() && !table.has_names() {
         part = Part::Details;
     }
-    let (mut encoding, has_names) = (table.encoding, table.has_names());
+    let mut encoding = if is_converted { Encoding::Utf8 } else { table.encoding };
+    let has_names = table.has_names();
     while let Some(line) = lines.next()? {
         let at = line.number;
         // A file that was saved again may be in the other encoding. With a wrong guess, the names would not be found.
@@ -159,6 +161,9 @@ fn walk(
             each(ScannedLine::Fault(encoding.fault(at, "")))?;
             continue;
         };
+        // Widths count bytes in the layout's encoding.
+        let encoded = (is_converted && table.delimiter.is_none()).then(|| table.encoding.encode(&text));
+        let line = TextLine { bytes: encoded.as_deref().unwrap_or(line.bytes), ..line };
         let begins = |mark: Option<&String>| mark.is_some_and(|mark| text.starts_with(mark));
         // A heading may be quoted or padded like a field.
         let is_heading =
@@ -241,7 +246,7 @@ fn split(table: &Table, line: &TextLine<'_>, text: &str, header: &Header, fields
                 fields.clear();
                 text.trim_end_matches(delimiter).split(&separator).for_each(|field| fields.push(field));
             }
-            // A sender that quotes nothing may pass on a product name that begins with a quote.
+            // A sender that quotes nothing may forward a product name that begins with a quote.
             _ if split.is_err() && !text.starts_with('"') && text.split(delimiter).count() == columns => {
                 fields.clear();
                 text.split(delimiter).for_each(|field| fields.push(field));

@@ -229,3 +229,22 @@ fn mt940_with_doubled_cr_blanks_or_currency_yields_the_same_lines() {
         assert_eq!(reader.lines(text.replace(from, to).as_bytes()), reader.lines(golden("mt940")), "{to:?}");
     }
 }
+
+#[test]
+fn mt940_totals_are_not_text_of_the_last_entry() {
+    let entry = ":61:261123C1,NTRFNONREF\n:86:银联";
+    let expected = mt940(entry, "1001,");
+    assert_eq!(mt940(&format!("{entry}\n:90D:0CNY0,\n:90C:1CNY1,00"), "1001,"), expected);
+    assert_eq!(mt940(entry, "1001,\n:90C:1CNY1,00"), expected);
+    assert!(mt940(&format!("{entry}\n:90C:张三"), "1001,")[0].contains("张三"));
+}
+
+#[test]
+fn mt940_indented_tags_are_read_unless_deeper_than_the_entry() {
+    let (reader, file) = (Reader::of("mt940"), golden("mt940"));
+    for ending in ["\n  ", "\n\t"] {
+        let indented = String::from_utf8_lossy(file).replace('\n', ending);
+        assert_eq!(reader.lines(indented.as_bytes()), reader.lines(file), "{ending:?}");
+    }
+    assert_eq!(mt940(":61:261123C1,NTRF\n:86:x\n :61:261123C9,NTRF\n :61:261123D9,NTRF", "1001,").len(), 1);
+}

@@ -4,6 +4,7 @@ use std::io::Cursor;
 
 use super::{GOLDEN, Reader, edited, golden, gzip, outcomes, zip};
 use crate::archive::{self, Members};
+use crate::text_lines::Encoding;
 use crate::{FileLimits, Layout};
 
 fn custom() -> Reader {
@@ -165,4 +166,16 @@ fn unionpay_row_may_lack_only_unused_fields() {
     assert_eq!(reader.lines(&first_row(251)), reader.lines(file)[..1]);
     assert_eq!(reader.outcome(&first_row(250)), "incomplete 1 28");
     assert_eq!(reader.outcome(&file[..251]), "incomplete 1 29");
+}
+
+#[test]
+fn utf16_file_with_a_byte_order_mark_yields_the_same_lines() {
+    for name in ["wechat_trade", "unionpay_com", "unionpay_merchant", "mt940"] {
+        let (reader, text) = (Reader::of(name), Encoding::Utf8.decode_free_text(golden(name)));
+        let marked = format!("\u{feff}{}", text.trim_start_matches('\u{feff}'));
+        for order in [u16::to_le_bytes, u16::to_be_bytes] {
+            let file: Vec<u8> = marked.encode_utf16().flat_map(order).collect();
+            assert_eq!(reader.lines(&file), reader.lines(golden(name)), "{name}");
+        }
+    }
 }
