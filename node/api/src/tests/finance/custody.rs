@@ -67,3 +67,31 @@ async fn custody_statement_created_before_its_day_ended_does_not_pass() {
         assert_eq!((&figures["strict"], &figures["charges"][0]["fen"]), (&json!(strict), &json!(1500)));
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn camt_statement_in_the_inbox_is_imported_without_an_agreement() {
+    let node = TestNode::start_with(|settings| settings.accounting.inbox = "inbox".into()).await;
+    let api = TestApi::with_node(node, |_| {});
+    api.next_day().await;
+    set_account(&api).await;
+    let day = api.next_day().await;
+    let balances = ["OPBD", "CLBD"].map(|code| {
+        format!(
+            "<Bal><Tp><CdOrPrtry><Cd>{code}</Cd></CdOrPrtry></Tp><Amt Ccy='CNY'>12.34</Amt>\
+             <CdtDbtInd>CRDT</CdtDbtInd><Dt><Dt>{day}</Dt></Dt></Bal>"
+        )
+    });
+    let text = format!(
+        "<Document><BkToCstmrStmt><Stmt><Acct><Id><Othr><Id>{ACCOUNT}</Id></Othr></Id></Acct>{}\
+         </Stmt></BkToCstmrStmt></Document>",
+        balances.concat()
+    );
+    let inbox = api.node.dir.path().join("inbox");
+    std::fs::create_dir_all(&inbox).unwrap();
+    std::fs::write(inbox.join(format!("RECON-custody-{day}-1.xml")), text).unwrap();
+    std::fs::write(inbox.join(format!("RECON-custody-{day}-1.xml.ok")), "").unwrap();
+    let _actors = api.node.actors().await;
+    let run = api.node.until("the import", |state| state.runs().next().map(|run| run.id)).await;
+    api.execute(TestRequest::get(format!("/v1/reconciliations/{run}")).header("prefer", "wait=20")).await.is(200);
+    assert_eq!(api.get(&format!("/v1/custody/{day}")).await.of_schema("Custody")["balance_fen"], 1234);
+}
