@@ -392,6 +392,10 @@ pub(crate) struct BankArguments {
     #[arg(long, value_name = "ADDR", default_value = "127.0.0.1:0")]
     pub bank_listen: SocketAddr,
 
+    /// Simulate the additional bank of this name, with its own section of the settings
+    #[arg(long, value_name = "NAME")]
+    pub name: Option<String>,
+
     /// The node's settings; [rails] has the bank's wire format, the defaults when not given
     #[arg(long, value_name = "FILE")]
     pub config: Option<PathBuf>,

@@ -4,7 +4,10 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
 
+use mpss_config::RailSettings;
+use mpss_domain::accounting::Counterparty;
 use mpss_gateways::bank::wire::Wire;
+use mpss_runtime::MovableClock;
 use mpss_runtime::real::TokioClock;
 use mpss_simulators::bank::{BankHost, BankSimulator, BindingRequestSimulator, CustodySimulator};
 use mpss_simulators::ismp::IsmpSimulator;
@@ -19,11 +22,13 @@ use super::arguments::{BankArguments, SimulateArguments, Simulator, SmsArguments
 use super::stop_signal::StopSignal;
 use super::test_clock::with_test_offset;
 use super::{Failure, Printer, client_runtime, error_chain, ready_file};
+use crate::demo::control::simulator_clock;
 
 /// Runs the simulator until the process receives a stop signal.
 pub(super) fn run(arguments: &SimulateArguments, printer: &mut Printer) -> Result<(), Failure> {
     let runtime = client_runtime()?;
-    let clock = with_test_offset(Arc::new(runtime.block_on(async { TokioClock::new() })));
+    let clock = MovableClock::new(with_test_offset(Arc::new(runtime.block_on(async { TokioClock::new() }))), 0);
+    let control = simulator_clock(clock.clone());
     let (listen, ready, router, what) = match &arguments.simulator {
         Simulator::Sp(listen) => {
             (listen.listen, &listen.ready_file, SpSimulator::new().with_clock(clock).router(), "service providers")
@@ -39,9 +44,9 @@ pub(super) fn run(arguments: &SimulateArguments, printer: &mut Printer) -> Resul
         Simulator::Upp(upp) => {
             (upp.listen, &upp.ready_file, upp_of(upp)?.with_clock(clock).router(), "unified payment platform")
         }
-        Simulator::Bank(bank) => return runtime.block_on(serve_bank(bank, printer)),
+        Simulator::Bank(bank) => return runtime.block_on(serve_bank(bank, clock, printer)),
     };
-    runtime.block_on(serve(listen, ready.as_deref(), router, what, printer))
+    runtime.block_on(serve(listen, ready.as_deref(), router.merge(control), what, printer))
 }
 
 /// Creates the SMSC simulator. With `--node`, it forwards inbound SMS to that node, signed with the key in `--config`.
@@ -97,39 +102,50 @@ async fn serve(
     Ok(())
 }
 
+/// Returns the bank's section of `--config`, or the defaults without that option.
+fn rails_of(arguments: &BankArguments) -> Result<RailSettings, Failure> {
+    let Some(path) = &arguments.config else { return Ok(RailSettings::defaults()) };
+    let settings = mpss_config::Settings::load(Some(path), std::env::vars());
+    let settings = settings.map_err(|error| Failure::usage(error_chain(&error)))?;
+    let Some(name) = &arguments.name else { return Ok(settings.rails) };
+    let rails = settings.banks.get(name).map(|bank| bank.rails.clone());
+    rails.ok_or_else(|| Failure::usage(format!("--config: there is no section [banks.{name}]")))
+}
+
 /// Creates the handler of card binding requests, which signs its decisions with the key in `--config`.
-fn binding_handler_of(node: &str, arguments: &BankArguments) -> Result<BindingRequestSimulator, Failure> {
-    let settings = mpss_config::Settings::load(arguments.config.as_deref(), std::env::vars());
-    let rails = settings.map_err(|error| Failure::usage(error_chain(&error)))?.rails;
+fn binding_handler_of(
+    node: &str,
+    name: Option<&str>,
+    rails: &RailSettings,
+) -> Result<BindingRequestSimulator, Failure> {
     if rails.bank_inbound_key.is_empty() {
-        return Err(Failure::usage(
-            "--config: rails.bank_inbound_key is empty; the bank needs it to sign requests".to_owned(),
-        ));
+        let key = name.map_or_else(|| "rails.bank_inbound_key".to_owned(), |name| format!("banks.{name}.inbound_key"));
+        return Err(Failure::usage(format!("--config: {key} is empty; the bank needs it to sign requests")));
     }
     let key = hex::decode(&rails.bank_inbound_key).expect("loaded settings have a key in hex");
     Ok(BindingRequestSimulator::new(node, key))
 }
 
-async fn serve_bank(arguments: &BankArguments, printer: &mut Printer) -> Result<(), Failure> {
+async fn serve_bank(arguments: &BankArguments, clock: Arc<MovableClock>, printer: &mut Printer) -> Result<(), Failure> {
     let mut stop = StopSignal::listen()?;
-    let bindings = arguments.node.as_deref().map(|node| binding_handler_of(node, arguments)).transpose()?;
-    let rails = match &arguments.config {
-        Some(path) => {
-            let settings = mpss_config::Settings::load(Some(path), std::env::vars());
-            settings.map_err(|error| Failure::usage(error_chain(&error)))?.rails
-        }
-        None => mpss_config::RailSettings::defaults(),
-    };
+    let name = arguments.name.as_deref();
+    let counterparty = name.map_or_else(|| "bank".to_owned(), |name| format!("bank:{name}"));
+    if counterparty.parse::<Counterparty>().is_err() {
+        return Err(Failure::usage(format!("--name: {counterparty} is not a valid counterparty")));
+    }
+    let rails = rails_of(arguments)?;
+    let bindings = arguments.node.as_deref().map(|node| binding_handler_of(node, name, &rails)).transpose()?;
     let wire = Wire::of(&rails).map_err(|error| Failure::start(error.to_string()))?;
-    let clock = with_test_offset(Arc::new(TokioClock::new()));
-    let bank = BankSimulator::new(arguments.seed).with_clock(clock.clone());
-    let mut custody = CustodySimulator::new(arguments.seed, clock);
-    custody.add_payer("bank", &bank.host, BankHost::books);
+    let mut bank = BankSimulator::new(arguments.seed).with_clock(clock.clone());
+    bank.counterparty = counterparty;
+    let mut custody = CustodySimulator::new(arguments.seed, clock.clone());
+    custody.add_payer(&bank.counterparty, &bank.host, BankHost::books);
     let (listener, address) = bind(arguments.listen, "--listen")?;
     let (bank_listener, bank_address) = bind(arguments.bank_listen, "--bank-listen")?;
     let (end, ended) = watch::channel(false);
     let router = bindings.map_or_else(|| bank.router(), |bindings| bank.router().merge(bindings.router()));
-    let served = tokio::spawn(mpss_simulators::serve(listener, router.merge(custody.into_router()), ended.clone()));
+    let router = router.merge(custody.into_router()).merge(simulator_clock(clock));
+    let served = tokio::spawn(mpss_simulators::serve(listener, router, ended.clone()));
     let spoken = tokio::spawn(mpss_simulators::bank::serve(bank_listener, bank, Arc::new(wire), ended));
     if let Some(path) = &arguments.ready_file {
         ready_file::write(path, &json!({ "url": format!("http://{address}"), "bank": bank_address.to_string() }))?;

@@ -57,6 +57,39 @@ struct Setting {
     province: Option<String>,
 }
 
+fn invalid(detail: &str) -> ControlError {
+    refused(StatusCode::BAD_REQUEST, "invalid_request", detail)
+}
+
+fn parse_setting(body: &[u8]) -> Result<(LogTime, Option<String>), ControlError> {
+    let setting: Setting = serde_json::from_slice(body).map_err(|error| invalid(&error.to_string()))?;
+    Ok((parse_time(&setting.at).map_err(|what| invalid(&format!("at: {what}")))?, setting.province))
+}
+
+fn check_forward(clock: &MovableClock, at: LogTime) -> Result<(), ControlError> {
+    if at.0 < clock.wall_ms() {
+        let detail = format!("at: the clock only goes forward, and it is {}", shown(clock));
+        return Err(refused(StatusCode::CONFLICT, "clock_only_forward", &detail));
+    }
+    Ok(())
+}
+
+/// Returns `/simulator/clock` for a simulator in its own process.
+pub(crate) fn simulator_clock(clock: Arc<MovableClock>) -> Router {
+    Router::new().route("/simulator/clock", get(show_simulator_clock).put(set_simulator_clock)).with_state(clock)
+}
+
+async fn show_simulator_clock(State(clock): State<Arc<MovableClock>>) -> Json<Value> {
+    Json(json!({ "at": shown(&clock) }))
+}
+
+async fn set_simulator_clock(State(clock): State<Arc<MovableClock>>, body: Bytes) -> ControlResult {
+    let (at, None) = parse_setting(&body)? else { return Err(invalid("province: a simulator has only one clock")) };
+    check_forward(&clock, at)?;
+    clock.advance(clock.ahead_ms() + at.0.saturating_sub(clock.wall_ms()).cast_signed());
+    Ok(show_simulator_clock(State(clock)).await)
+}
+
 async fn show_clock(State(control): State<Control>) -> Json<Value> {
     let clocks = &control.cluster.clocks;
     let provinces: BTreeMap<_, _> =
@@ -65,22 +98,17 @@ async fn show_clock(State(control): State<Control>) -> Json<Value> {
 }
 
 async fn set_clock(State(control): State<Control>, body: Bytes) -> ControlResult {
-    let invalid = |detail: String| refused(StatusCode::BAD_REQUEST, "invalid_request", &detail);
-    let setting: Setting = serde_json::from_slice(&body).map_err(|error| invalid(error.to_string()))?;
-    let at = parse_time(&setting.at).map_err(|what| invalid(format!("at: {what}")))?;
+    let (at, province) = parse_setting(&body)?;
     let clocks = &control.cluster.clocks;
     let known = |code: String| {
         let province = code.parse().ok().filter(|province| clocks.provinces.contains_key(province));
-        province.ok_or_else(|| invalid(format!("province: there is no {code:?} here")))
+        province.ok_or_else(|| invalid(&format!("province: there is no {code:?} here")))
     };
-    let only: Option<ProvinceId> = setting.province.map(known).transpose()?;
+    let only: Option<ProvinceId> = province.map(known).transpose()?;
 
     let _turn = control.turn.lock().await;
     let clock = only.map_or_else(|| clocks.external.clone(), |province| clocks.of(province));
-    if at.0 < clock.wall_ms() {
-        let detail = format!("at: the clock only goes forward, and it is {}", shown(&clock));
-        return Err(refused(StatusCode::CONFLICT, "clock_only_forward", &detail));
-    }
+    check_forward(&clock, at)?;
     clocks.advance(only, at).map_err(failed)?;
     let moved = clocks.provinces.keys().filter(|province| only.is_none_or(|only| only == **province));
     futures::future::try_join_all(moved.map(|province| reach(&control.cluster, *province, at)))

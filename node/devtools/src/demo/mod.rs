@@ -14,7 +14,7 @@ use crate::command_line::{Breakage, DemoArguments, Failure, Paint, Printer, clie
 use crate::launcher::{DataDir, Mode, Plan, Runner};
 
 pub(crate) mod cluster;
-mod control;
+pub(crate) mod control;
 mod day;
 mod live;
 pub(crate) mod payout_account;

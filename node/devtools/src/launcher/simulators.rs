@@ -92,8 +92,8 @@ impl Simulators {
             tokio::spawn(mpss_simulators::bank::serve(bind(Simulator::BankHost)?, bank, wire.clone(), stopped.clone()));
 
             let mut second = BankSimulator::new(1).with_clock(clock.clone());
-            second.counterparty = "bank:icbc";
-            custody.add_payer(second.counterparty, &second.host, BankHost::books);
+            second.counterparty = "bank:icbc".into();
+            custody.add_payer(&second.counterparty, &second.host, BankHost::books);
             let provinces = plan.provinces.iter().map(|(province, _)| (*province, urls(province.code())));
             let pushes = TopUpSimulator::new(&second, provinces, |province| key(Secret::SecondBank(province)));
             serve(Simulator::SecondBank, second.router().merge(pushes.router()))?;

@@ -34,7 +34,7 @@ pub struct BankSimulator {
     /// Simulated faults and latency.
     pub faults: Arc<FaultInjector>,
     /// The counterparty that its daily files name; `bank` by default.
-    pub counterparty: &'static str,
+    pub counterparty: String,
     /// Crash counter; a change closes all existing connections.
     crashes: Arc<watch::Sender<u64>>,
     /// Late and duplicate responses for in-process callers.
@@ -48,7 +48,7 @@ impl BankSimulator {
         Self {
             host: Arc::new(Mutex::new(BankHost::new(seed))),
             faults: Arc::new(FaultInjector::new(seed)),
-            counterparty: "bank",
+            counterparty: "bank".to_owned(),
             crashes: Arc::new(watch::Sender::new(0)),
             late: Arc::default(),
         }
@@ -237,7 +237,7 @@ async fn file(
     DayParam(day): DayParam,
     ProvinceParam(province): ProvinceParam,
 ) -> Response {
-    bank.host.lock().books().served(bank.counterparty, &province.to_string(), day)
+    bank.host.lock().books().served(&bank.counterparty, &province.to_string(), day)
 }
 
 async fn get_status(State(bank): State<BankSimulator>) -> Json<serde_json::Value> {
