@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::accounting::alarms::PER_CODE_MAX;
 use crate::accounting::days::DayStatus;
+use crate::accounting::reconciliation::coverage;
 use crate::accounting::{Alarm, AlarmCode, Counterparty};
 use crate::base::money::Money;
 use crate::base::time::{BusinessDay, LogTime};
@@ -29,6 +30,7 @@ impl State {
             &mut self
                 .runs()
                 .filter(|run| run.files.is_empty() && self.is_file_needed(&run.counterparty, run.day))
+                .filter(|run| coverage::run_for(self, &run.counterparty, run.day).is_none())
                 .filter_map(|run| {
                     Some((
                         format!("{} {}", run.counterparty, run.day),

@@ -3,7 +3,7 @@
 use crate::accounting::balancing::{CallCase, Difference, DifferenceStatus, DoubtOutcome, Side};
 use crate::accounting::counterparty::Counterparty;
 use crate::accounting::posting;
-use crate::accounting::reconciliation::{Class, import};
+use crate::accounting::reconciliation::{Class, coverage, import};
 use crate::base::ids::{DifferenceId, IssuedId};
 use crate::base::money::Money;
 use crate::base::time::BusinessDay;
@@ -151,7 +151,8 @@ pub(crate) fn open_doubt(state: &mut State, call: &Call, credit: Money) {
     state.accounting.balancing.doubts.insert(call.id, id);
     // The files that resolve it may have arrived already.
     let (_, last) = call.days_at_peer(state.terms_on(&counterparty, day).files_to_wait());
-    if let Some(run) = state.run_of(&counterparty, last).map(|run| run.id) {
+    let run = coverage::run_for(state, &counterparty, last).or_else(|| state.run_of(&counterparty, last));
+    if let Some(run) = run.map(|run| run.id) {
         import::schedule_rematch(state, run);
     }
 }

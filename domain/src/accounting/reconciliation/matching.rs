@@ -22,7 +22,7 @@ use crate::accounting::reconciliation::our_entries::{OurEntries, OurEntry};
 use crate::accounting::reconciliation::record::RecordMatch;
 use crate::accounting::reconciliation::their_line::{Finding, Findings, FoundDifference, TheirLine, bare};
 use crate::accounting::reconciliation::unmatched::{Halves, UnmatchedLine};
-use crate::accounting::reconciliation::{Class, Count, MatchResult, Run, custody, disputes, unmatched};
+use crate::accounting::reconciliation::{Class, Count, MatchResult, Run, coverage, custody, disputes, unmatched};
 use crate::accounting::terms::{Agreement, Authority};
 use crate::base::digest::ContentDigest;
 use crate::base::encoding::encode_onto;
@@ -82,6 +82,8 @@ pub struct Matcher<'a> {
     terms: Cow<'a, Agreement>,
     /// The counterparty's other runs that have a trusted result.
     others: Vec<(BusinessDay, &'a MatchResult)>,
+    /// The first day that the file may cover, because no day from then on has a result of its own.
+    gap_start: BusinessDay,
     ours: OurEntries,
     /// Number of file lines read so far.
     theirs: u64,
@@ -115,6 +117,9 @@ impl<'a> Matcher<'a> {
             run,
             terms: state.terms_on(&run.counterparty, run.day),
             others: others.filter_map(|other| Some((other.day, other.trusted()?))).collect(),
+            gap_start: coverage::gap_start(run, |day| {
+                state.run_of(&run.counterparty, day).and_then(Run::trusted).is_none()
+            }),
             ours: OurEntries::default(),
             theirs: 0,
             fees: FeeSum::default(),
@@ -136,6 +141,11 @@ impl<'a> Matcher<'a> {
     #[must_use]
     pub fn days(&self) -> Option<RangeInclusive<BusinessDay>> {
         let first = BusinessDay(self.run.day.0.saturating_sub(self.terms.files_to_wait().max(1)));
+        // An empty file for one day of a holiday must not hide the days before it.
+        let is_gap = |day: BusinessDay| {
+            self.others.iter().all(|(known, result)| *known != day || result.listed.ranges().is_empty())
+        };
+        let first = first.min(coverage::gap_start(self.run, is_gap));
         (!self.run.counterparty.is_custody()).then_some(first..=self.run.day.next())
     }
 
@@ -144,7 +154,7 @@ impl<'a> Matcher<'a> {
     #[must_use]
     pub fn earlier_entries(&self) -> EntrySet {
         let first = self.days().map_or(BusinessDay(0), |days| *days.start());
-        let earlier = self.others.iter().filter(|(day, _)| *day < first);
+        let earlier = self.others.iter().filter(|(day, result)| day.0 < first.0 + result.earlier_days);
         EntrySet::of_ranges(earlier.flat_map(|(_, result)| result.own.without(&result.listed).ranges().to_vec()))
     }
 
@@ -210,7 +220,7 @@ impl<'a> Matcher<'a> {
         let agreed = self.agreed_fee_unless(&ours, fee);
         let class = match agreed {
             Some(_) => Class::FeeDiffers,
-            None if ours.belongs_to(self.run.day) => Class::Matched,
+            None if ours.belongs_to(self.gap_start, self.run.day) => Class::Matched,
             None => Class::WrongDay,
         };
         if !is_equal
@@ -428,26 +438,37 @@ impl<'a> Matcher<'a> {
                 self.wrong_fees.count(ours.kind, ours.amount, agreed, theirs.fee);
                 (Class::FeeDiffers, effect_of_excess(&self.run.counterparty, ours.kind.signed_fee(theirs.fee - agreed)))
             }
-            None if !ours.belongs_to(self.run.day) => (Class::WrongDay, Money::ZERO),
+            None if !ours.belongs_to(self.gap_start, self.run.day) => (Class::WrongDay, Money::ZERO),
             None => (Class::Matched, Money::ZERO),
         };
         FoundDifference { key: 0, class, ours: Some(side), theirs: Some(theirs), fen, about: ours.id() }
     }
 
-    /// Returns the days whose unmatched entries stop waiting with this file. An entry waits for the file of its own day
-    /// and for `wait_files` more.
-    fn expiring(&self) -> Vec<BusinessDay> {
+    /// Returns the day of the file that covers `day`, given that this file covers the days from `first`.
+    fn file_day(&self, first: BusinessDay, day: BusinessDay) -> Option<BusinessDay> {
+        if (first..=self.run.day).contains(&day) {
+            return Some(self.run.day);
+        }
+        let (next, result) = self.others.get(self.others.partition_point(|(known, _)| *known < day))?;
+        (next.0 <= day.0 + result.earlier_days).then_some(*next)
+    }
+
+    /// Returns the days of the runs whose unmatched entries stop waiting with this file. An entry waits for the file
+    /// that covers its day, and for those of `wait_files` more days.
+    fn expiring(&self, first: BusinessDay) -> Vec<BusinessDay> {
         let (today, wait) = (self.run.day, self.terms.files_to_wait());
-        let has_statement = |day: u32| day == today.0 || self.others.iter().any(|(known, _)| known.0 == day);
+        let has_statement = |day: u32| self.file_day(first, BusinessDay(day)).is_some();
         // If `wait_files` was changed, the last file may have been matched without ending the wait.
         let is_left = |last: u32| {
-            self.state.run_of(&self.run.counterparty, BusinessDay(last)).is_some_and(|run| !self.state.is_to_match(run))
+            coverage::run_for(self.state, &self.run.counterparty, BusinessDay(last))
+                .is_some_and(|run| !self.state.is_to_match(run))
         };
         let days = self.others.iter().map(|(day, _)| *day).chain([today]);
         days.filter(|day| {
             let last = day.0 + wait;
             today < self.state.open_day()
-                && (last == today.0 || last < today.0 && is_left(last))
+                && last <= today.0
+                && (last >= first.0 || is_left(last))
                 && (day.0..=last).all(has_statement)
                 && !self.others.iter().any(|(_, result)| result.expires.contains(day))
         })
@@ -455,24 +476,30 @@ impl<'a> Matcher<'a> {
     }
 
     /// Classifies our entries that the file does not list, and returns the sets of those that it does.
-    fn classify_ours(&mut self, repeated: &[u64]) -> MatchResult {
-        let (today, expires) = (self.run.day, self.expiring());
+    fn classify_ours(&mut self, first: BusinessDay, repeated: &[u64]) -> MatchResult {
+        let (today, expires) = (self.run.day, self.expiring(first));
+        let is_own = |ours: &OurEntry| (first..=today).contains(&ours.day());
+        let days_of = |last: BusinessDay| {
+            let days = (0..=last.0).rev().map(BusinessDay);
+            days.take_while(|day| self.file_day(first, *day) == Some(last)).collect::<Vec<_>>()
+        };
+        let expired: Vec<BusinessDay> = expires.iter().copied().flat_map(days_of).collect();
         let mut taken_by_day = BTreeMap::<BusinessDay, Count>::new();
         let mut deferred = BTreeMap::<BusinessDay, Money>::new();
         for ours in self.ours.entries.iter().filter(|ours| ours.is_expected()) {
             if ours.matched {
                 self.accrued_fees.count(ours.kind.signed_fee(ours.fee()));
             }
-            if ours.matched && ours.day() != today {
+            if ours.matched && !is_own(ours) {
                 taken_by_day.entry(ours.day()).or_default().add(ours.amount);
                 *deferred.entry(ours.day()).or_default() -= ours.owed_to(&self.run.counterparty);
             }
-            if !ours.matched && ours.day() == today {
+            if !ours.matched && is_own(ours) {
                 self.findings.count(Class::Waiting, ours.amount);
-                *deferred.entry(today).or_default() += ours.owed_to(&self.run.counterparty);
+                *deferred.entry(ours.day()).or_default() += ours.owed_to(&self.run.counterparty);
             }
             if !ours.matched
-                && expires.contains(&ours.day())
+                && expired.contains(&ours.day())
                 && !self.others.iter().any(|(_, result)| result.listed.contains(ours.number))
             {
                 self.accrued_fees.count(ours.kind.signed_fee(ours.fee()));
@@ -490,10 +517,11 @@ impl<'a> Matcher<'a> {
         };
         let is_repeated = |ours: &OurEntry| repeated.binary_search(&ours.number).is_ok();
         MatchResult {
-            own: select(&|ours| ours.day() == today),
-            listed: select(&|ours| ours.matched || ours.day() == today && !ours.is_expected()),
+            earlier_days: today.0 - first.0,
+            own: select(&is_own),
+            listed: select(&|ours| ours.matched || is_own(ours) && !ours.is_expected()),
             depends: select(&|ours| {
-                expires.contains(&ours.day()) || ours.day() != today && (ours.matched || is_repeated(ours))
+                expired.contains(&ours.day()) || ours.day() != today && (ours.matched || is_repeated(ours))
             }),
             from_other_days: taken_by_day.into_iter().collect(),
             deferred: deferred.into_iter().collect(),
@@ -595,13 +623,21 @@ impl<'a> Matcher<'a> {
         }
         unmatched::pair_halves(state, run, halves, &mut self.findings);
         let disputes_only = run.file().is_none();
+        let first = coverage::first_day(state, run, self.gap_start, &self.ours.entries);
         if !disputes_only {
-            unmatched::resolve_unlisted_doubts(state, run, self.terms.files_to_wait(), &doubts, &mut self.findings);
+            unmatched::resolve_unlisted_doubts(
+                state,
+                run,
+                first,
+                self.terms.files_to_wait(),
+                &doubts,
+                &mut self.findings,
+            );
         }
         if run.counterparty.is_custody() {
             custody::match_entries(state, run, std::mem::take(&mut self.entries), &mut self.findings);
         }
-        let ours = if disputes_only { MatchResult::default() } else { self.classify_ours(&repeated) };
+        let ours = if disputes_only { MatchResult::default() } else { self.classify_ours(first, &repeated) };
         let (ours, differing) = (self.with_fees(ours), self.suspicious_lines());
         if self.tolerated != Money::ZERO && self.terms.parks() {
             let fen = self.tolerated;

@@ -10,6 +10,7 @@
 //! an input changes, so files may arrive in any order.
 
 pub mod bank_statements;
+pub(crate) mod coverage;
 mod custody;
 mod disputes;
 pub mod entry_set;
@@ -212,7 +213,9 @@ pub struct MatchResult {
     pub(crate) disputes: Option<u128>,
     /// `true` if a chargeback or reversal is not booked because another line has reported it.
     pub(crate) repeats_disputes: bool,
-    /// Our entries of the run's own day.
+    /// Number of days before the run's own that a channel's file also covers.
+    pub(crate) earlier_days: u32,
+    /// Our entries of the days that the file covers.
     pub(crate) own: EntrySet,
     /// Our entries that the file accounts for.
     pub(crate) listed: EntrySet,
@@ -223,7 +226,7 @@ pub struct MatchResult {
     /// By day, the net that we owe for the own entries that the file omits, and the negated net of the other days'
     /// entries that it lists, in fen.
     pub(crate) deferred: Vec<(BusinessDay, Money)>,
-    /// Days whose entries stopped waiting with this file.
+    /// Days of the runs whose entries stopped waiting with this file.
     pub(crate) expires: Vec<BusinessDay>,
     /// Abandoned calls for which the file has either the debit (`false`) or its void (`true`), but not both.
     pub(crate) halves: Vec<(CallId, bool)>,
@@ -302,6 +305,11 @@ impl Run {
     #[must_use]
     pub fn bank_day(&self, booked_on: Option<BusinessDay>) -> BusinessDay {
         booked_on.zip(self.file()).map_or(self.day, |(day, file)| day.clamp(file.first_day(self.day), self.day))
+    }
+
+    /// Returns the first day whose clearing entries the result accounts for.
+    pub(crate) fn first_covered_day(&self) -> BusinessDay {
+        BusinessDay(self.day.0.saturating_sub(self.trusted().map_or(0, |result| result.earlier_days)))
     }
 
     /// Returns the result, unless it is flooded or lacks the transaction file.

@@ -13,6 +13,8 @@ use crate::base::time::{BusinessDay, LogTime};
 
 /// Average number of keys per bucket; they fill one cache line.
 const KEYS_IN_BUCKET: usize = 4;
+/// Time by which a counterparty may end its day earlier than agreed, in ms.
+const CUT_OFF_MARGIN_MS: u64 = 3_600_000;
 
 /// One of our clearing entries, in compact form.
 #[derive(Debug, Clone, Copy)]
@@ -50,10 +52,16 @@ impl OurEntry {
         BusinessDay(self.day.into())
     }
 
-    /// Returns `true` if the entry belongs in their file of `day`, according to our day, their cut-off time or their
-    /// response.
-    pub(super) fn belongs_to(&self, day: BusinessDay) -> bool {
-        day.0 == u32::from(self.day) || day.0 == u32::from(self.their_day)
+    /// Returns `true` if the entry belongs in their file of the days `first` to `last`, according to our day, their
+    /// cut-off time or their response.
+    pub(super) fn belongs_to(&self, first: BusinessDay, last: BusinessDay) -> bool {
+        [self.day, self.their_day].into_iter().any(|day| (first.0..=last.0).contains(&u32::from(day)))
+    }
+
+    /// Returns the last day whose daily file would normally list the entry.
+    pub(super) fn latest_file_day(&self, terms: &Agreement) -> BusinessDay {
+        let latest = LogTime(u64::from(self.at_s) * 1_000 + CUT_OFF_MARGIN_MS);
+        terms.their_day(latest).max(BusinessDay(self.their_day.into()))
     }
 
     /// Returns `false` for entries that exist only in our books: revenue shares, and entries without an id.

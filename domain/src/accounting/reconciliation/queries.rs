@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use crate::accounting::balancing::DifferenceStatus;
 use crate::accounting::cash::{OPENING, queries as cash};
 use crate::accounting::counterparty::Counterparty;
-use crate::accounting::reconciliation::{Class, Count, Run, RunStatus};
+use crate::accounting::reconciliation::{Class, Count, Run, RunStatus, coverage};
 use crate::base::ids::RunId;
 use crate::base::money::Money;
 use crate::base::time::BusinessDay;
@@ -75,8 +75,10 @@ impl State {
     /// here.
     #[must_use]
     pub fn run_status(&self, run: &Run) -> RunStatus {
+        let is_covered = || coverage::run_for(self, &run.counterparty, run.day).is_some();
         match &run.result {
             _ if self.is_to_match(run) => RunStatus::Matching,
+            None if is_covered() => RunStatus::Matched,
             None => RunStatus::WaitingForFile,
             Some(result) if result.flooded => RunStatus::Differs,
             Some(_)
@@ -84,7 +86,7 @@ impl State {
             {
                 RunStatus::Differs
             }
-            Some(result) if result.disputes_only => RunStatus::WaitingForFile,
+            Some(result) if result.disputes_only && !is_covered() => RunStatus::WaitingForFile,
             Some(_) if current_counts(self, run).iter().any(|(class, _)| class.differs()) => RunStatus::Closed,
             Some(_) => RunStatus::Matched,
         }
@@ -121,8 +123,9 @@ impl State {
             let unpaid = cash::open_payouts(self).filter(|row| !row.is_paid && !row.is_returned && row.day <= run.day);
             unpaid.for_each(|row| waiting.add(row.amount));
         }
+        let days = run.first_covered_day()..=run.day;
         for result in self.runs_of(&run.counterparty).filter_map(Run::trusted) {
-            let resolved = result.from_other_days.iter().filter(|(day, _)| *day == run.day).map(|(_, count)| *count);
+            let resolved = result.from_other_days.iter().filter(|(day, _)| days.contains(day)).map(|(_, count)| *count);
             for resolved in resolved.chain(result.expires.contains(&run.day).then_some(waiting)) {
                 waiting = Count {
                     lines: waiting.lines.saturating_sub(resolved.lines),

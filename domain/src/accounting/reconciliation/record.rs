@@ -208,8 +208,8 @@ fn finish(state: &mut State, run: &Run, result: &MatchResult) {
     let nothing = MatchResult::default();
     let before = run.trusted().unwrap_or(&nothing);
     let trust_changed = run.trusted().is_some() == (result.flooded || result.disputes_only);
-    let later = run.day.next()
-        ..=crate::base::time::BusinessDay(run.day.0 + 1 + state.terms_on(&run.counterparty, run.day).files_to_wait());
+    let days_changed = trust_changed || before.earlier_days != result.earlier_days;
+    let last_waiting = run.day.0 + 1 + state.terms_on(&run.counterparty, run.day).files_to_wait();
     let has_moved = |(call, half): &(CallId, bool)| {
         before.halves.contains(&(*call, !half)) != result.halves.contains(&(*call, !half))
     };
@@ -225,7 +225,7 @@ fn finish(state: &mut State, run: &Run, result: &MatchResult) {
         // A run that is being matched has read the result that is replaced here.
         state.is_to_match(other)
             || may_book_repeat(other)
-            || trust_changed && later.contains(&other.day)
+            || days_changed && run.day < other.day && other.first_covered_day().0 <= last_waiting
             || other.trusted().is_some_and(|theirs| {
                 theirs.depends.without(&before.listed) != theirs.depends.without(&result.listed)
                     || theirs.halves.iter().any(has_moved)

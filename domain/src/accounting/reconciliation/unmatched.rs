@@ -8,8 +8,9 @@ use crate::accounting::counterparty::Counterparty;
 use crate::accounting::events::kind_of;
 use crate::accounting::reconciliation::queries::is_returned_elsewhere;
 use crate::accounting::reconciliation::their_line::{Finding, Findings, FoundDifference};
-use crate::accounting::reconciliation::{Class, Run};
+use crate::accounting::reconciliation::{Class, Run, coverage};
 use crate::base::ids::{AnyId, AwardId, CallId, DifferenceId, OrderId, PaymentId};
+use crate::base::time::BusinessDay;
 use crate::orders::{OrderEvent, ReversalReason};
 use crate::rails::call::{Call, CallStep, Phase};
 use crate::state::State;
@@ -98,6 +99,7 @@ fn classify_call<'a>(state: &'a State, run: &Run, kind: ClearingKind, named: &'a
     let Some(call) = calls.find(|call| kind_of(call.step) == Some(kind)) else {
         return UnmatchedLine::Plain(Class::TheirsOnly, Some(AnyId::of(named.id)));
     };
+    let own_run = coverage::run_for(state, &run.counterparty, call.keys.at.business_day());
     let class = match (call.phase, state.doubt_of(call.id)) {
         (phase, _) if !phase.is_final() => return UnmatchedLine::Open(call.id),
         (Phase::Abandoned, Some(row)) if row.doubt_outcome == DoubtOutcome::Done && row.run != Some(run.id) => {
@@ -106,6 +108,8 @@ fn classify_call<'a>(state: &'a State, run: &Run, kind: ClearingKind, named: &'a
         // If the item was resolved differently meanwhile, the money is on none of the counterparty's accounts.
         (Phase::Abandoned, Some(row)) if !row.status.is_final() || row.is_booked() => return UnmatchedLine::Doubt(row),
         (Phase::Declined(_) | Phase::NotDone, _) => Class::StatusDiffers,
+        // If the earlier file had omitted the entry, it would be on our side of this run.
+        (Phase::Approved, _) if own_run.is_some_and(|own| own.day < run.day) => Class::RepeatedLine,
         _ => Class::TheirsOnly,
     };
     UnmatchedLine::Plain(class, Some(AnyId::of(call.id)))
@@ -144,10 +148,11 @@ pub(super) fn pair_halves(state: &State, run: &Run, halves: Halves, findings: &m
 }
 
 /// Marks the calls in doubt that the file does not list as not done, once every file that could list them has been
-/// matched.
+/// matched. The file covers the days from `covered_from`.
 pub(super) fn resolve_unlisted_doubts(
     state: &State,
     run: &Run,
+    covered_from: BusinessDay,
     wait_files: u32,
     named: &BTreeSet<DifferenceId>,
     findings: &mut Findings,
@@ -163,13 +168,11 @@ pub(super) fn resolve_unlisted_doubts(
         let Some(call) = row.case.as_ref().map(|case| &case.call) else { continue };
         let (first, last) = call.days_at_peer(wait_files);
         let is_in = |day| {
-            state
-                .run_of(&run.counterparty, crate::base::time::BusinessDay(day))
-                .is_some_and(|other| other.trusted().is_some() && !state.is_to_match(other))
+            coverage::run_for(state, &run.counterparty, BusinessDay(day)).is_some_and(|other| !state.is_to_match(other))
         };
         let is_final = last <= run.day
             && run.day < state.open_day()
-            && (first.0..=last.0).all(|day| day == run.day.0 || is_in(day));
+            && (first.0..=last.0).all(|day| day >= covered_from.0 || is_in(day));
         // A resolution based on a line of this file is reviewed if a corrected file removes the line.
         let password_check = if is_final && !row.is_booked() { DoubtOutcome::NotDone } else { DoubtOutcome::Unknown };
         if run.day >= first && (row.status != DifferenceStatus::Gone) {

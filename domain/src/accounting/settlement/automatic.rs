@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use crate::accounting::counterparty::{Counterparty, PartyKey};
 use crate::accounting::days::DayStatus;
-use crate::accounting::reconciliation::Run;
+use crate::accounting::reconciliation::{Run, coverage};
 use crate::accounting::settlement::settle::{self, Settle};
 use crate::accounting::settlement::{SettlementStatus, cut_off};
 use crate::accounting::terms::Authority;
@@ -79,7 +79,7 @@ fn needs_file(state: &State, counterparty: &Counterparty, day: BusinessDay) -> b
 /// Returns `true` if the counterparty's file of `day` is needed, but is missing or has no usable result.
 pub(super) fn awaits_file(state: &State, counterparty: &Counterparty, day: BusinessDay) -> bool {
     needs_file(state, counterparty, day)
-        && state.run_of(counterparty, day).is_none_or(|run| run.trusted().is_none() || state.is_to_match(run))
+        && coverage::run_for(state, counterparty, day).is_none_or(|run| state.is_to_match(run))
 }
 
 fn draw(state: &mut State, key: PartyKey, checked: BusinessDay) {
@@ -107,7 +107,10 @@ fn draw(state: &mut State, key: PartyKey, checked: BusinessDay) {
 fn due_settlement(state: &State, key: PartyKey, checked: BusinessDay, file_days: &[BusinessDay]) -> Option<Settle> {
     let counterparty = &state.accounting.clearing.parties.get(&key)?.counterparty;
     let terms = state.agreement_on(counterparty, state.open_day()).filter(|terms| terms.settle.automatic)?.settle;
-    let all: BTreeSet<_> = state.unsettled(counterparty).map(|(day, _)| day).chain(file_days.iter().copied()).collect();
+    // The days of one file are paid together.
+    let file_day = |day: BusinessDay| coverage::run_for(state, counterparty, day).map_or(day, |run| run.day);
+    let all: BTreeSet<_> =
+        state.unsettled(counterparty).map(|(day, _)| day).chain(file_days.iter().copied()).map(file_day).collect();
     let days = || all.iter().copied();
     let upto_day = match all.first().map(|first| state.accounting_policy().pay_day(&terms, *first)) {
         Some(due_on) => days()

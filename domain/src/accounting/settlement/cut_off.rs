@@ -1,7 +1,7 @@
 //! The difference between our days and a channel's files, by which it pays (accounting 5.8).
 
 use crate::accounting::counterparty::Counterparty;
-use crate::accounting::reconciliation::Run;
+use crate::accounting::reconciliation::{Run, coverage};
 use crate::accounting::settlement::Settlement;
 use crate::accounting::terms::Authority;
 use crate::base::money::Money;
@@ -21,7 +21,8 @@ pub(super) fn deferred(state: &State, party: &Counterparty, upto: BusinessDay) -
     // Older entries are listed or `ours_only`. A day without a file is settled according to our books.
     let wait = state.terms_on(party, upto).files_to_wait();
     let is_open = |day: BusinessDay| {
-        day > upto || day.0 + wait > upto.0 && state.run_of(party, day).and_then(Run::trusted).is_some()
+        day > upto
+            || coverage::run_for(state, party, day).is_some_and(|run| run.day <= upto && run.day.0 + wait > upto.0)
     };
     let results = state.runs_of(party).take_while(|run| run.day <= upto).filter_map(Run::trusted);
     results.flat_map(|result| &result.deferred).filter(|(day, _)| is_open(*day)).map(|(_, owed)| *owed).sum()
@@ -52,7 +53,7 @@ pub(super) fn charged_fees(state: &State, row: &Settlement) -> Money {
     let party = &row.counterparty;
     let mut days = state.unsettled(party).map(|(day, _)| day).take_while(|day| *day <= row.upto_day);
     if !pays_by_file(state, party, row.upto_day)
-        || days.any(|day| state.run_of(party, day).and_then(Run::trusted).is_none())
+        || days.any(|day| coverage::run_for(state, party, day).is_none_or(|run| run.day > row.upto_day))
     {
         return row.sums.fees;
     }
