@@ -52,10 +52,20 @@ fn is_withheld(row: &Difference) -> bool {
         && row.case.as_ref().is_some_and(|case| case.call.phase == Phase::Declined(Refusal::ChargedBack))
 }
 
+/// Returns `true` if a line names a debit, and not just a case.
+pub(crate) fn names_debit(theirs: &Side) -> bool {
+    !theirs.our_id.trim_matches(['0', '-']).is_empty()
+}
+
+/// Returns the name of a line's case, if it has a case number.
+pub(crate) fn case_in(theirs: &Side) -> Option<String> {
+    let number = theirs.their_id.trim_start_matches('0');
+    (!number.is_empty()).then(|| format!("case {number}"))
+}
+
 /// Returns the name by which a line refers to its dispute.
 pub(crate) fn name_in(theirs: &Side) -> String {
-    let is_blank = theirs.our_id.trim_matches(['0', '-']).is_empty();
-    if is_blank { format!("case {}", theirs.their_id) } else { theirs.our_id.clone() }
+    if names_debit(theirs) { theirs.our_id.clone() } else { case_in(theirs).unwrap_or_default() }
 }
 
 /// Returns a key for every name by which a later line may refer to the dispute of `row`; none if it is not part of one.
@@ -67,6 +77,7 @@ pub(crate) fn keys_of(row: &Difference) -> Vec<u128> {
     let mut names = debit.map_or_else(Vec::new, |debit| vec![debit.call.to_string(), debit.keys.serial.to_string()]);
     if let Some(theirs) = &row.theirs {
         names.push(name_in(theirs));
+        names.extend(case_in(theirs));
         // At UnionPay, each step of a dispute refers to the trace of the previous one, with which its id ends.
         let trace = theirs.their_id.get(theirs.their_id.len().saturating_sub("NNNNNN-MMDDhhmmss".len())..);
         names.extend(trace.filter(|text| Trace::parse(text).is_some()).map(str::to_owned));
@@ -101,8 +112,22 @@ pub(super) fn exceeds_debit(state: &State, row: &Difference) -> bool {
     earlier.is_positive() && earlier - row.fen > case.call.amount
 }
 
+/// Returns the id of a difference's debit, or else the name that its line has for it.
+pub(crate) fn debit_name(row: &Difference) -> Option<String> {
+    let known = row.case.as_ref().and_then(|case| debit_of(&case.call)).map(|debit| debit.call.to_string());
+    known.or_else(|| row.theirs.as_deref().filter(|theirs| names_debit(theirs)).map(name_in))
+}
+
 fn dispute_of(state: &State, id: DifferenceId) -> Vec<&Difference> {
-    rows_under(state, &state.difference(id).map(keys_of).unwrap_or_default())
+    let Some(row) = state.difference(id) else { return Vec::new() };
+    let mut keys = keys_of(row);
+    // A case about several debits identifies none of them.
+    if let Some(case) = row.theirs.as_deref().and_then(case_in).map(|name| key_of(&row.counterparty, &name))
+        && rows_under(state, &[case]).into_iter().filter_map(debit_name).collect::<BTreeSet<_>>().len() > 1
+    {
+        keys.retain(|key| *key != case);
+    }
+    rows_under(state, &keys)
 }
 
 fn index(state: &mut State, id: DifferenceId) {

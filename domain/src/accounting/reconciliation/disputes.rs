@@ -39,17 +39,31 @@ fn is_same_event(one: &Side, other: &Side, dispute: &[&Side]) -> bool {
 /// Returns the positions of the findings whose event is booked from another line. A line that is booked stays booked.
 fn repeats(state: &State, run: &Run, all: &[Finding]) -> Vec<usize> {
     let mut disputes = BTreeMap::<String, Vec<(usize, bool, &Side)>>::new();
+    let name_of = |found: &FoundDifference, side: &Side| {
+        found.about.map_or_else(|| chargebacks::name_in(side), |debit| debit.to_string())
+    };
+    let debits_by_case: BTreeMap<String, String> = booking(all)
+        .filter(|(.., side)| chargebacks::names_debit(side))
+        .filter_map(|(_, found, side)| Some((chargebacks::case_in(side)?, name_of(found, side))))
+        .collect();
     for (index, found, side) in booking(all) {
         let row = state.accounting.balancing.by_run.get(&(run.id, found.key)).and_then(|id| state.difference(*id));
-        let name = found.about.map_or_else(|| chargebacks::name_in(side), |debit| debit.to_string());
+        let name = name_of(found, side);
+        let name = debits_by_case.get(&name).cloned().unwrap_or(name);
         disputes.entry(name).or_default().push((index, row.is_none_or(|row| row.parked == Money::ZERO), side));
     }
     let mut repeats = Vec::new();
     for (name, mut lines) in disputes {
         lines.truncate(chargebacks::ROWS_MAX);
-        lines.sort_by_key(|(_, is_new, _)| *is_new);
+        lines.sort_by_key(|(_, is_new, side)| (*is_new, !chargebacks::names_debit(side)));
+        let by_case_only = lines
+            .iter()
+            .filter_map(|(.., side)| chargebacks::case_in(side))
+            .flat_map(|case| chargebacks::rows_named(state, &run.counterparty, &case))
+            .filter(|row| chargebacks::debit_name(row).is_none());
         let mut booked: Vec<&Side> = chargebacks::rows_named(state, &run.counterparty, &name)
             .into_iter()
+            .chain(by_case_only)
             .filter(|row| row.class == Class::Chargeback && row.run != Some(run.id) && row.parked != Money::ZERO)
             .filter_map(|row| row.theirs.as_deref())
             .collect();
