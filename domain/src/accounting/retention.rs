@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::accounting::alarms;
-use crate::accounting::balancing::{AdjustmentStatus, chargebacks};
+use crate::accounting::balancing::{AdjustmentStatus, chargebacks, related};
 use crate::accounting::cash::{AccountHistory, queries as cash};
 use crate::accounting::days::cut::DAYS_KEPT;
 use crate::accounting::reconciliation::{RUN_DAYS, import};
@@ -134,6 +134,7 @@ fn prune(state: &mut State) -> bool {
         for key in chargebacks::keys_of(row) {
             rows.balancing.disputes.remove(&(key, row.id));
         }
+        related::key_of(row).map(|key| rows.balancing.related.remove(&(key, row.id)));
         row.run.map(|run| rows.balancing.by_run.remove(&(run, row.key)));
         row.case
             .as_ref()

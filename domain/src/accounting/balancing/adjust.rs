@@ -7,7 +7,7 @@ use serde_json::json;
 
 use crate::accounting::balancing::{
     Adjustment, AdjustmentStatus, DECISIONS_MAX, Decision, Difference, DifferenceStatus, DoubtOutcome, Resolution,
-    chargebacks, resolutions, suspense,
+    chargebacks, related, resolutions, suspense,
 };
 use crate::accounting::reconciliation::Class;
 use crate::accounting::reconciliation::queries::is_returned_elsewhere;
@@ -193,6 +193,9 @@ pub(crate) fn decide_adjustment(
         resolutions::check_reversible(state, posted, &undone.decisions)?;
         for decided in &undone.decisions {
             resolutions::undo(state, posted, id, decided);
+        }
+        for (decision, _) in &undone.decisions {
+            related::offset(state, decision.difference);
         }
         store(state, Adjustment { status: AdjustmentStatus::Reversed, ..undone });
         store(state, Adjustment { status: AdjustmentStatus::Posted, ..row });

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use crate::accounting::balancing::{
-    AdjustmentStatus, Decision, Difference, DifferenceStatus, Resolution, Side, refunds, suspense,
+    AdjustmentStatus, Decision, Difference, Resolution, Side, refunds, related, suspense,
 };
 use crate::accounting::counterparty::Counterparty;
 use crate::accounting::reconciliation::Class;
@@ -109,7 +109,7 @@ pub(super) fn exceeds_debit(state: &State, row: &Difference) -> bool {
         .filter(|other| other.class == Class::Chargeback && (other.id < row.id || other.fen.is_positive()))
         .map(|other| -other.fen)
         .sum();
-    earlier.is_positive() && earlier - row.fen > case.call.amount
+    earlier.is_positive() && earlier - row.fen > case.call.amount + related::taken_back(state, &case.call)
 }
 
 /// Returns the id of a difference's debit, or else the name that its line has for it.
@@ -160,28 +160,21 @@ pub(crate) fn link(state: &mut State, id: DifferenceId) {
     }
 }
 
-/// Offsets an item against the opposite items of its dispute. Both are in `suspense`, so nothing is posted.
+/// Offsets an item against the opposite items of its dispute, and then against related items.
 pub(crate) fn offset(state: &mut State, id: DifferenceId) {
-    let item = |state: &State, id: DifferenceId| state.difference(id).map_or(Money::ZERO, |row| row.item);
     let others: Vec<_> = dispute_of(state, id).into_iter().map(|row| row.id).collect();
     for other in others {
-        let (credit, debit) = if item(state, id).is_positive() { (id, other) } else { (other, id) };
-        let amount = item(state, credit).min(-item(state, debit));
-        if !amount.is_positive() {
+        if !suspense::offset(state, id, other) {
             continue;
         }
-        for (id, more) in [(credit, -amount), (debit, amount)] {
-            let returned = suspense::change(state, id, |row| {
-                row.item += more;
-                // A pending proposal referred to the old amount.
-                row.status = if row.item == Money::ZERO { DifferenceStatus::Decided } else { DifferenceStatus::Open };
-                row.case.clone().filter(|_| row.item == Money::ZERO && is_withheld(row))
-            });
-            if let Some(case) = returned {
+        for id in [id, other] {
+            let returned = state.difference(id).filter(|row| row.item == Money::ZERO && is_withheld(row));
+            if let Some(case) = returned.and_then(|row| row.case.clone()) {
                 refunds::end_reversal(state, &case);
             }
         }
     }
+    related::offset(state, id);
 }
 
 /// Returns the net amount that the dispute of `row` has taken from the subscriber's wallet, in fen.
@@ -206,26 +199,39 @@ pub(super) fn decision_to_mirror<'a>(state: &'a State, reversal: &Difference) ->
     decisions.all(|other| (other.resolution, other.sp) == (first.resolution, first.sp)).then_some(first)
 }
 
-/// Returns `true` if the withheld refunds of a dispute, which a reversal makes due again, cover the item of `row`.
+/// Returns `true` if the withheld refunds and offset surpluses of a dispute, which a reversal makes due again, cover
+/// the item of `row`.
 pub(super) fn is_owed_to_subscriber(state: &State, row: &Difference) -> bool {
-    dispute_of(state, row.id).into_iter().filter(|row| is_withheld(row)).map(|row| row.fen).sum::<Money>() >= row.item
+    let withheld: Money = dispute_of(state, row.id).into_iter().filter(|row| is_withheld(row)).map(|row| row.fen).sum();
+    withheld + row.case.as_ref().map_or(Money::ZERO, |case| related::taken_back(state, &case.call)) >= row.item
 }
 
 /// Returns the dispute about the debit that `call` makes or returns, and the net amount charged back, in fen.
 fn charged_back<'a>(state: &'a State, call: &Call) -> (Vec<&'a Difference>, Money) {
     let key = debit_of(call).map(|debit| key_of(&Counterparty::of_rail(call.rail), &debit.call.to_string()));
     let rows = rows_under(state, key.as_slice());
-    let sum = rows.iter().filter(|row| row.class == Class::Chargeback).map(|row| -row.fen).sum();
-    (rows, sum)
+    let sum: Money = rows.iter().filter(|row| row.class == Class::Chargeback).map(|row| -row.fen).sum();
+    (rows, sum - related::taken_back(state, call))
 }
 
 /// Returns `true` if, because of chargebacks, returning `amount` would give the subscriber more than the debit that
-/// `call` makes or returns.
+/// `call` makes or returns, or if `call` refunds a surplus that a later file has taken back.
 pub(crate) fn would_pay_twice(state: &State, call: &Call, amount: Money) -> bool {
+    let (subject, is_correction) = state.purpose_of(call);
+    if is_correction && related::has_loss(state, call) {
+        return true;
+    }
     let (rows, disputed) = charged_back(state, call);
     let Some(debit) = debit_of(call).filter(|_| disputed.is_positive()) else { return false };
     let by_adjustments = rows.iter().flat_map(|row| &row.calls).filter_map(|id| state.call(*id));
-    let returns = state.calls_about(state.purpose_of(call).0).chain(by_adjustments).filter(|other| {
+    // A call that repeats an unexecuted return takes its place, so that return must not count as well.
+    let is_repeat = is_correction
+        && related::items(state, call).into_iter().any(|row| {
+            row.parked >= amount
+                && row.case.as_ref().is_some_and(|case| matches!(case.call.step, CallStep::Void | CallStep::Refund))
+        });
+    let amount = if is_repeat { Money::ZERO } else { amount };
+    let returns = state.calls_about(subject).chain(by_adjustments).filter(|other| {
         let may_be_done = !matches!(other.phase, Phase::Queued | Phase::Ready | Phase::Declined(_) | Phase::NotDone);
         other.id != call.id && matches!(other.step, CallStep::Void | CallStep::Refund) && may_be_done
     });

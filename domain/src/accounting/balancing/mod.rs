@@ -12,6 +12,7 @@ pub mod adjust;
 pub(crate) mod chargebacks;
 pub mod queries;
 pub(crate) mod refunds;
+pub(crate) mod related;
 mod resolutions;
 pub(crate) mod suspense;
 
@@ -38,7 +39,7 @@ named_enum! {
         /// Accepts the counterparty's outcome for a call in doubt, and posts it as if it had been the response.
         /// For a wrong fee, posts the deviation to `channel_fees`.
         AcceptCounterparty "accept_counterparty",
-        /// 退还: refunds the subscriber through the original channel.
+        /// 退还: refunds the subscriber through the original channel, or pays an unexecuted prize again.
         Refund "refund",
         /// Credits the subscriber's stored value, after the original channel has declined.
         CreditWallet "credit_wallet",
@@ -201,6 +202,8 @@ pub struct Difference {
     pub(crate) key: u128,
     /// The amount that `charge_wallet` has debited, in fen; negative if it has credited the wallet.
     pub(crate) recovered: Money,
+    /// The part of the item that was written off or posted to an SP, in fen; negative for a loss.
+    pub(crate) assigned: Money,
     /// Calls that refund the money.
     pub(crate) calls: Vec<CallId>,
 }
@@ -295,6 +298,8 @@ pub(crate) struct BalancingRows {
     pub(crate) doubts: Table<CallId, DifferenceId, 64>,
     /// Index of the differences of each dispute, under each of its keys.
     pub(crate) disputes: Table<(u128, DifferenceId), (), 64>,
+    /// Index of the differences about each payment, top-up or prize.
+    pub(crate) related: Table<(u128, DifferenceId), (), 64>,
     pub(crate) adjustments: Table<AdjustmentId, Adjustment, 16>,
     /// Sum of all items, in fen.
     pub(crate) items: Money,

@@ -1,11 +1,12 @@
 //! Rail engine callbacks for the refunds that adjustments make through the original channel.
 
-use crate::accounting::balancing::{CallCase, suspense};
+use crate::accounting::balancing::{CallCase, related, suspense};
 use crate::accounting::cdrs::write as cdrs;
 use crate::accounting::cdrs::{Cdr, CdrKind};
 use crate::accounting::events;
 use crate::accounts::movement;
 use crate::base::ids::{AdjustmentId, AnyId, DifferenceId, OrderId};
+use crate::base::money::Money;
 use crate::ledger::LedgerAccount;
 use crate::orders::payment::PaymentStatus;
 use crate::rails::call::{Call, Subject};
@@ -38,6 +39,19 @@ pub(crate) fn failed(state: &mut State, _: DifferenceId, call: &Call) {
     let returning = LedgerAccount::RailReturning(call.rail);
     movement::post(state, PostingReason::Settled(call.id), returning, LedgerAccount::Suspense, call.amount);
     suspense::open_doubt(state, call, call.amount);
+    if let Some(item) = state.doubt_of(call.id).map(|row| row.id) {
+        related::offset(state, item);
+    }
+}
+
+/// Offsets the CDR and the statement line of an approved call of which `amount` was not executed. The new payment
+/// writes its own.
+pub(super) fn retract(state: &mut State, case: &CallCase, order: Option<OrderId>, id: AdjustmentId, amount: Money) {
+    payment_calls::journal_with_statement(state, case.call.account, PostingReason::Adjustment(id), Vec::new(), -amount);
+    cdrs::charge(state, |state| {
+        let record = correction(state, CdrKind::CorrectionDebit, case, order, id).via_external(state, &case.call);
+        Cdr { amount, reason: "not_executed".to_owned(), ..record }
+    });
 }
 
 /// Completes a reversal, refund or correction that reached the subscriber: writes the CDR, queues the SMS, updates the

@@ -1,7 +1,7 @@
 //! Resolutions of a difference (accounting 4.3, 4.4): the preconditions, postings and reversal of each.
 
 use crate::accounting::balancing::{
-    CallCase, Decision, Difference, DifferenceStatus, DoubtOutcome, Resolution, chargebacks, refunds, suspense,
+    CallCase, Decision, Difference, DifferenceStatus, DoubtOutcome, Resolution, chargebacks, refunds, related, suspense,
 };
 use crate::accounting::cdrs::write as cdrs;
 use crate::accounting::cdrs::{Cdr, CdrKind};
@@ -15,7 +15,7 @@ use crate::base::ids::{AccountId, AdjustmentId, IssuedId, SpId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::BusinessDay;
-use crate::fulfilment::lottery::awards::credit;
+use crate::fulfilment::lottery::awards::{PrizeStatus, credit};
 use crate::ledger::LedgerAccount;
 use crate::rails::call::{CallStep, Phase, Subject};
 use crate::rails::{calls, payment_calls};
@@ -30,7 +30,7 @@ use crate::state::journal::PostingReason;
 enum Move {
     /// A call in doubt succeeded.
     Book,
-    /// A prize in doubt was not paid.
+    /// A prize was not paid.
     PayAgain,
     /// A fee is accepted as charged.
     ToChannelFees,
@@ -54,7 +54,7 @@ fn move_of(state: &State, row: &Difference, resolution: Resolution, sp: Option<S
     // The peer holds a subscriber's money for which we delivered nothing.
     let is_owed_back = case.is_some_and(|case| {
         let complete_return = match case.call.step {
-            CallStep::Void | CallStep::Refund => is_undone,
+            CallStep::Void | CallStep::Refund => is_undone || related::is_unexecuted(state, row),
             _ if row.class == Class::Chargeback => chargebacks::is_owed_to_subscriber(state, row),
             CallStep::Debit | CallStep::Capture => row.class != Class::InDoubt,
             _ => false,
@@ -64,6 +64,8 @@ fn move_of(state: &State, row: &Difference, resolution: Resolution, sp: Option<S
             && row.item.is_positive()
             && row.item <= Money::REQUEST_MAX
             && case.call.rail.has_accounts()
+            && !related::may_be_booked(row)
+            && (!case.is_correction || !related::has_loss(state, &case.call))
             && !chargebacks::would_pay_twice(state, &case.call, row.item)
     });
     let prize =
@@ -77,6 +79,7 @@ fn move_of(state: &State, row: &Difference, resolution: Resolution, sp: Option<S
             Some(Move::ToChannelFees)
         }
         Resolution::Refund if is_owed_back => Some(Move::Refund),
+        Resolution::Refund if is_unpaid_prize(state, row) => Some(Move::PayAgain),
         Resolution::CreditWallet if is_owed_back && row.doubt_outcome == DoubtOutcome::Declined => {
             let account = wallet_of(state, row)?;
             state.link(account.id).is_none().then_some(Move::CreditWallet(account.id))
@@ -92,6 +95,17 @@ fn move_of(state: &State, row: &Difference, resolution: Resolution, sp: Option<S
         Resolution::Explain if row.item == Money::ZERO => Some(Move::Nothing),
         _ => None,
     }
+}
+
+/// Returns `true` if a prize counts as paid only because of the unexecuted credit that `row` concerns.
+fn is_unpaid_prize(state: &State, row: &Difference) -> bool {
+    let Some(CallCase { call, subject: Subject::Award(award), .. }) = row.case.as_deref() else { return false };
+    matches!(row.class, Class::StatusDiffers | Class::OursOnly)
+        && (row.fen, row.item) == (call.amount, call.amount)
+        && state.prize(*award).is_some_and(|prize| prize.status == PrizeStatus::Paid(call.account))
+        && state.calls_about(call.subject).last().is_some_and(|last| last.id == call.id)
+        && related::is_unexecuted(state, row)
+        && !related::has_loss(state, call)
 }
 
 /// Returns the wallet whose top-up is disputed, and the part of the item that it can bear or is owed; never zero.
@@ -146,6 +160,9 @@ pub(super) fn post(state: &mut State, id: AdjustmentId, decision: &Decision, amo
     move_item(state, id, &row, effect, amount);
     let Some(case) = row.case.as_deref() else { return };
     let call = &case.call;
+    if matches!(effect, Move::Refund | Move::PayAgain) && call.phase == Phase::Approved && !call.step.is_debit() {
+        refunds::retract(state, case, row.order, id, amount);
+    }
     match (effect, case.subject) {
         (Move::Book, Subject::Award(award)) if call.step == CallStep::Credit => {
             payment_calls::journal_with_statement(
@@ -201,6 +218,9 @@ fn move_item(state: &mut State, id: AdjustmentId, row: &Difference, effect: Move
         }
         Move::Claim | Move::Nothing => return,
     };
+    if matches!(effect, Move::ToSp(_) | Move::WriteOff) {
+        suspense::change(state, row.id, |row| row.assigned += item);
+    }
     posting::post(state, PostingReason::Adjustment(id), LedgerAccount::Suspense, account, item);
     if let Some(run) = row.run.and_then(|run| state.run(run)).filter(|run| run.counterparty.is_custody()) {
         let bank_day = run.bank_day(row.theirs.as_ref().and_then(|side| side.day));

@@ -56,6 +56,7 @@ pub(crate) fn blank(
         claim_due: None,
         key: 0,
         recovered: Money::ZERO,
+        assigned: Money::ZERO,
         calls: Vec::new(),
     }
 }
@@ -122,6 +123,24 @@ pub(crate) fn park(state: &mut State, id: DifferenceId, credit: Money) {
             _ => DifferenceStatus::Open,
         };
     });
+}
+
+/// Offsets two items, and returns `true`, if their signs are opposite. Both are in `suspense`, so nothing is posted.
+pub(super) fn offset(state: &mut State, one: DifferenceId, other: DifferenceId) -> bool {
+    let item = |id: DifferenceId| state.difference(id).map_or(Money::ZERO, |row| row.item);
+    let (credit, debit) = if item(one).is_positive() { (one, other) } else { (other, one) };
+    let amount = item(credit).min(-item(debit));
+    if !amount.is_positive() {
+        return false;
+    }
+    for (id, more) in [(credit, -amount), (debit, amount)] {
+        change(state, id, |row| {
+            row.item += more;
+            // A pending proposal referred to the old amount.
+            row.status = if row.item == Money::ZERO { DifferenceStatus::Decided } else { DifferenceStatus::Open };
+        });
+    }
+    true
 }
 
 /// Opens an item for a mandatory call that was declined or timed out. `credit` (fen) is already posted to `suspense`.
