@@ -174,6 +174,7 @@ fn prune(state: &mut State) -> bool {
     );
     for row in &payouts {
         rows.cash.open_payouts.remove(&row.reference);
+        rows.cash.by_settlement.remove(&(row.settlement, row.reference));
         row.paid_on.map(|day| rows.cash.debited.remove(&(row.amount, day, row.reference)));
     }
     let cash_rows = prune_cash(state, final_day);

@@ -51,7 +51,7 @@ const ENTRIES: [(i64, &str); 12] = [
     (-13_243, "kind=payout our_id=@n1.0"),
     (-13_243, "kind=payout our_id=@n1"),
     (13_243, "kind=payout status=failed our_id=@n1.0"),
-    (12_743, "kind=expected_in text=@n1"),
+    (12_743, r#"kind=expected_in text="退票 @n1""#),
     (13_243, "kind=expected_in text=退汇"),
     (-14_243, "kind=payout"),
     (28_000, "kind=expected_in text=kiosk"),

@@ -1,5 +1,5 @@
 //! Script steps for cash application. In a line's `our_id` and `text`, `@n1` is the settlement's latest payout
-//! reference and `@n1.0` its first.
+//! reference and `@n1.0` its first; `@n1.id` is its id, and `@file` that of the latest payout file.
 //!
 //! ```text
 //! apply-cash x1 [undo] [settlement:n1/40.00 payout:n1/-1.00 entry:x2/1.00 bank_charges/-0.01 …]
@@ -29,8 +29,13 @@ impl Runner {
     }
 
     pub(super) fn with_references(&self, text: &str) -> String {
-        let expand = |word: &str| {
-            word.strip_prefix('@').map_or_else(|| word.to_owned(), |name| self.payout_reference(name).to_string())
+        let expand = |word: &str| match word.strip_prefix('@') {
+            None => word.to_owned(),
+            Some("file") => self.state.payout_files().last().expect("a payout file").id.to_string(),
+            Some(name) => match name.strip_suffix(".id") {
+                Some(name) => self.accounting_ids.settlements[name].to_string(),
+                None => self.payout_reference(name).to_string(),
+            },
         };
         text.split(' ').map(expand).collect::<Vec<_>>().join(" ")
     }

@@ -2,7 +2,9 @@
 
 use crate::accounting::balancing::{DifferenceStatus, adjust, suspense};
 use crate::accounting::cash::open_items::{self, OpenItems};
-use crate::accounting::cash::{ALLOCATIONS_MAX, Allocation, CashTarget, StatementEntry, allocate, rules, schedule};
+use crate::accounting::cash::{
+    ALLOCATIONS_MAX, Allocation, CashTarget, Pass, StatementEntry, allocate, rules, schedule,
+};
 use crate::base::ids::{DifferenceId, IssuedId};
 use crate::base::money::Money;
 use crate::state::State;
@@ -28,7 +30,8 @@ pub(super) fn run_passes(state: &mut State) {
         let rows = &mut state.accounting.cash;
         let from = match rows.cursor {
             Some(next) => next,
-            None if rows.needs_pass => {
+            None if rows.needs_pass || rows.pass == Pass::Deferred => {
+                rows.pass = if rows.needs_pass { Pass::Exact } else { Pass::Inexact };
                 (rows.needs_pass, items) = (false, None);
                 DifferenceId::from_bits(0)
             }
@@ -72,6 +75,10 @@ fn try_entry(state: &mut State, items: &OpenItems, id: DifferenceId) -> bool {
     let entry = state.statement_entry(id).expect("the caller has found it").clone();
     let proposal = if allocate::is_applicable(state, id) { rules::propose(state, items, &entry) } else { None };
     if let Some(allocations) = proposal {
+        if state.accounting.cash.pass != Pass::Inexact && open_items::is_inexact(state, &entry, &allocations) {
+            state.accounting.cash.pass = Pass::Deferred;
+            return false;
+        }
         // A reversal undoes the allocations of the original entry.
         if let [(CashTarget::Entry(original), _)] = allocations[..] {
             allocate::undo_all(state, original);
@@ -89,8 +96,9 @@ fn try_entry(state: &mut State, items: &OpenItems, id: DifferenceId) -> bool {
     }
     let (class, ours) = rules::classify(state, &entry);
     suspense::change(state, id, |row| (row.class, row.ours) = (class, ours.map(Box::new)));
+    let is_last_pass = !state.accounting.cash.needs_pass && state.accounting.cash.pass != Pass::Deferred;
     // The agreement's limits apply to each entry, so they would hide a theft in many small debits.
-    if !state.accounting.cash.needs_pass && state.unapplied(id).is_positive() {
+    if is_last_pass && state.unapplied(id).is_positive() {
         adjust::auto_resolve(state, id, entry.day);
     }
     false

@@ -1,7 +1,7 @@
 //! Posting and withdrawal of statement entries. No other code changes the balance of a custody account.
 
 use crate::accounting::balancing::{DifferenceStatus, Side, suspense};
-use crate::accounting::cash::{AccountHistory, OPENING, StatementEntry, allocate, automatic};
+use crate::accounting::cash::{AccountHistory, OPENING, Pass, StatementEntry, allocate, automatic};
 use crate::accounting::reconciliation::Run;
 use crate::base::ids::DifferenceId;
 use crate::base::money::Money;
@@ -72,5 +72,6 @@ pub(crate) fn finish_statement(state: &mut State, run: &Run) {
         history.opening = Some((run.day, entry));
     }
     state.accounting.cash.needs_pass = true;
+    state.accounting.cash.pass = Pass::Exact;
     automatic::run_passes(state);
 }

@@ -169,6 +169,18 @@ pub(crate) struct AccountHistory {
     pub(crate) pruned_upto: Option<BusinessDay>,
 }
 
+/// What the current pass of automatic application does with part payments and overpayments.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+enum Pass {
+    /// It defers them, because another entry may match their target exactly.
+    #[default]
+    Exact,
+    /// It has deferred one.
+    Deferred,
+    /// It applies them.
+    Inexact,
+}
+
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct CashRows {
     pub(crate) entries: Table<DifferenceId, StatementEntry, 16>,
@@ -195,4 +207,7 @@ pub(crate) struct CashRows {
     pub(crate) needs_pass: bool,
     /// `true` while the timer for automatic application is set.
     pub(crate) is_scheduled: bool,
+    /// The references of all payouts of each settlement.
+    pub(crate) by_settlement: Table<(SettlementId, u64), (), 128>,
+    pass: Pass,
 }

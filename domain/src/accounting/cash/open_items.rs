@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 use std::ops::{Range, RangeInclusive};
 
 use crate::accounting::cash::batches::{Batches, open_batches};
-use crate::accounting::cash::queries::open_amount;
+use crate::accounting::cash::queries::{open_amount, open_payouts};
 use crate::accounting::cash::{Allocation, CashTarget, StatementEntry, WINDOW_DAYS, remittance};
 use crate::accounting::clearing::ClearingKind;
 use crate::accounting::counterparty::{Counterparty, PartyKey};
+use crate::accounting::settlement::Payout;
 use crate::base::ids::{DifferenceId, IssuedId, SettlementId};
 use crate::base::money::Money;
 use crate::base::time::BusinessDay;
@@ -43,6 +44,29 @@ pub(super) fn early_fee_debit(state: &State, entry: &StatementEntry, fees: Money
     charges.min_by_key(|other| other.day.0.abs_diff(entry.day.0)).map(|other| other.id)
 }
 
+fn quoted_settlements(state: &State, entry: &StatementEntry) -> Vec<CashTarget> {
+    let ids = remittance::ids::<SettlementId>(&entry.line).into_iter();
+    ids.filter(|id| state.settlement(*id).is_some()).map(CashTarget::Settlement).collect()
+}
+
+/// Returns `true` if an entry would pay settlements that it neither quotes nor equals.
+pub(super) fn is_inexact(state: &State, entry: &StatementEntry, allocations: &[Allocation]) -> bool {
+    let paid = allocations.iter().filter(|(target, _)| *target != CashTarget::WrittenOff);
+    let is_whole = paid.map(|(_, amount)| *amount).sum::<Money>() == state.unapplied(entry.id);
+    let differs = allocations.iter().any(|(target, amount)| {
+        matches!(target, CashTarget::Settlement(_)) && (!is_whole || *amount != open_amount(state, target))
+    });
+    differs && quoted_settlements(state, entry).is_empty()
+}
+
+fn names_party(state: &State, entry: &StatementEntry, party: &Counterparty) -> bool {
+    match party {
+        Counterparty::Agent(name) => remittance::mentions(&entry.line, name),
+        Counterparty::Sp(sp) => state.sp(*sp).is_some_and(|row| remittance::mentions(&entry.line, &row.name)),
+        _ => false,
+    }
+}
+
 /// A kind of items that one transfer may combine.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Series {
@@ -66,6 +90,8 @@ pub(super) struct OpenItems {
     groups: BTreeMap<(PartyKey, Series), Group>,
     payers: Vec<(PartyKey, String)>,
     pub(super) batches: Batches,
+    /// The references of the payouts that no statement has debited, by amount.
+    undebited: BTreeMap<Money, Vec<u64>>,
     /// The number of rows that the search for one entry may visit.
     pub(super) rows: usize,
 }
@@ -101,7 +127,24 @@ impl OpenItems {
         let current = state.agreements().filter_map(|terms| state.agreement_on(&terms.counterparty, state.open_day()));
         let named = current.filter(|terms| !terms.payer.is_empty() && !terms.counterparty.is_custody());
         let payers: Vec<_> = named.map(|terms| (terms.counterparty.key(), terms.payer.clone())).collect();
-        Self { groups, rows: rows + payers.len(), payers, batches: open_batches(state) }
+        let mut undebited = BTreeMap::<Money, Vec<u64>>::new();
+        for payout in open_payouts(state).filter(|row| row.paid_on.is_none() && !row.is_cancelled) {
+            undebited.entry(payout.amount).or_default().push(payout.reference);
+        }
+        rows += payers.len() + undebited.values().map(Vec::len).max().unwrap_or_default();
+        Self { groups, payers, batches: open_batches(state), undebited, rows }
+    }
+
+    /// Returns the payouts of an entry's amount that were instructed by its day, and are neither debited nor cancelled.
+    pub(super) fn undebited<'a>(&self, state: &'a State, entry: &StatementEntry) -> Vec<&'a Payout> {
+        let references = self.undebited.get(&entry.amount.abs()).into_iter().flatten();
+        let payouts = references.filter_map(|reference| state.payout(*reference));
+        payouts.filter(|payout| payout.paid_on.is_none() && payout.day <= entry.day).collect()
+    }
+
+    /// Returns `true` if an entry names a payer or quotes a settlement.
+    pub(super) fn is_identified(&self, state: &State, entry: &StatementEntry) -> bool {
+        !self.payers_of(entry).is_empty() || !quoted_settlements(state, entry).is_empty()
     }
 
     /// Returns the agreements whose payer an entry names, other than as part of another payer's name.
@@ -136,33 +179,79 @@ impl OpenItems {
         if fees.iter().map(|(_, amount)| *amount).sum::<Money>() == rest {
             return Some(fees);
         }
-        let quoted: Vec<_> = remittance::ids::<SettlementId>(line)
-            .into_iter()
-            .filter(|id| state.settlement(*id).is_some())
-            .map(CashTarget::Settlement)
-            .collect();
+        let quoted = quoted_settlements(state, entry);
         if rest.is_positive()
             && let Some(allocations) =
-                self.quoted_less_fees(state, &quoted, rest).or_else(|| oldest_first(state, quoted.iter(), rest))
+                self.quoted_less_fees(state, entry, &quoted).or_else(|| oldest_first(state, entry, quoted.iter(), rest))
         {
             return Some(allocations);
         }
         let payers = self.payers_of(entry);
+        if let Some(allocations) = self.direct_debit(state, entry, &quoted, &payers) {
+            return Some(allocations);
+        }
         let is_charge = rest.is_negative() && remittance::is_charge(line);
         if payers.is_empty() {
             let is_plain = rest == entry.amount && (quoted.is_empty() || is_charge);
             return if is_plain { self.by_sum_alone(state, entry, is_charge) } else { None };
         }
+        // A payer's name may also be that of the sender's bank, so other named counterparties compete.
         let groups = self.groups.values().filter(|group| {
-            group.named_by.is_some_and(|key| payers.binary_search(&key).is_ok())
+            (group.is_of(&payers) || group.named_by.is_none() && names_party(state, entry, &group.party))
                 && (!is_charge || group.series == Series::Fees)
         });
-        let exact = only(groups.filter_map(|group| self.exact(state, group, rest, BusinessDay(u32::MAX))));
-        exact.map(|(allocations, _)| allocations).or_else(|| {
+        let exact: Vec<_> = groups.filter_map(|group| self.exact(state, group, rest, BusinessDay(u32::MAX))).collect();
+        if !exact.is_empty() {
+            return only(exact).map(|(allocations, _)| allocations);
+        }
+        self.combined(state, &payers, rest).or_else(|| {
             let series = if rest.is_positive() { Series::Settlements } else { Series::Fees };
             let group = self.groups.get(&(only(payers.iter().copied())?, series))?;
-            oldest_first(state, group.targets.iter().map(|(_, target)| target), rest)
+            oldest_first(state, entry, group.targets.iter().map(|(_, target)| target), rest)
         })
+    }
+
+    /// Applies one credit to all that the counterparties of `payers` owe for consecutive days.
+    fn combined(&self, state: &State, payers: &[PartyKey], credit: Money) -> Option<Vec<Allocation>> {
+        let groups = self.groups.values().filter(|group| group.series == Series::Settlements && group.is_of(payers));
+        let mut days = BTreeMap::<BusinessDay, Vec<Allocation>>::new();
+        for (since, target) in groups.flat_map(|group| &group.targets) {
+            let open = open_amount(state, target);
+            if open.is_positive() {
+                days.entry(*since).or_default().push((target.clone(), open));
+            }
+        }
+        let totals = days.values().map(|items| items.iter().map(|(_, amount)| *amount).sum::<Money>());
+        let paid = ranges_with_sum(totals, credit).into_iter().next()?;
+        Some(days.into_values().take(paid.end).skip(paid.start).flatten().collect())
+    }
+
+    /// Applies a debit with which a channel collects our approved settlements itself.
+    fn direct_debit(
+        &self,
+        state: &State,
+        entry: &StatementEntry,
+        quoted: &[CashTarget],
+        payers: &[PartyKey],
+    ) -> Option<Vec<Allocation>> {
+        if entry.amount.is_positive() || state.unapplied(entry.id) != entry.amount {
+            return None;
+        }
+        // A name alone does not tell it from a charge, or from a payout that has lost its reference.
+        if quoted.is_empty() && (remittance::is_charge(&entry.line) || !self.undebited(state, entry).is_empty()) {
+            return None;
+        }
+        let groups = self.groups.values().filter(|group| {
+            group.series == Series::Settlements
+                && group.party.is_channel()
+                && (!quoted.is_empty() || group.is_of(payers))
+        });
+        only(groups.filter_map(|group| {
+            let mut owed = group.open(state, entry.day);
+            owed.retain(|(target, amount)| amount.is_negative() && (quoted.is_empty() || quoted.contains(target)));
+            let paid = ranges_with_sum(owed.iter().map(|(_, amount)| *amount), entry.amount).into_iter().next()?;
+            Some(owed[paid].to_vec())
+        }))
     }
 
     /// Returns what a payer may have deducted for the fees of earlier gross payments: all of them, or the oldest. Each
@@ -189,12 +278,18 @@ impl OpenItems {
     }
 
     /// Pays the quoted settlements in full, if only the fees of earlier gross payments are missing.
-    fn quoted_less_fees(&self, state: &State, quoted: &[CashTarget], credit: Money) -> Option<Vec<Allocation>> {
+    fn quoted_less_fees(
+        &self,
+        state: &State,
+        entry: &StatementEntry,
+        quoted: &[CashTarget],
+    ) -> Option<Vec<Allocation>> {
+        let credit = state.unapplied(entry.id);
         let CashTarget::Settlement(id) = quoted.first()? else { return None };
         let open: Money = quoted.iter().map(|target| open_amount(state, target).max(Money::ZERO)).sum();
         let deductions = self.fee_deductions(state, &state.settlement(*id)?.counterparty);
         let (_, fees) = deductions.into_iter().find(|(total, _)| credit + *total == open)?;
-        Some([oldest_first(state, quoted.iter(), open)?, fees].concat())
+        Some([oldest_first(state, entry, quoted.iter(), open)?, fees].concat())
     }
 
     /// Applies a credit that is slightly short of what only one counterparty owes, unless another credit is as close.
@@ -212,7 +307,7 @@ impl OpenItems {
         let has_rival = state.suspense_items().any(|other| {
             other.id != entry.id && other.counterparty.is_custody() && (other.item - entry.amount).abs() <= margin
         });
-        if has_rival { None } else { oldest_first(state, items.iter().map(|(target, _)| target), entry.amount) }
+        if has_rival { None } else { oldest_first(state, entry, items.iter().map(|(target, _)| target), entry.amount) }
     }
 
     /// Applies an entry that names no payer, if only one counterparty expects the sum and no other entry competes.
@@ -234,12 +329,7 @@ impl OpenItems {
         if found.is_empty() {
             return self.slightly_short(state, entry);
         }
-        let is_named = |party: &Counterparty| match party {
-            Counterparty::Agent(name) => remittance::mentions(&entry.line, name),
-            Counterparty::Sp(sp) => state.sp(*sp).is_some_and(|row| remittance::mentions(&entry.line, &row.name)),
-            _ => false,
-        };
-        if let Some((_, (allocations, _))) = only(found.iter().filter(|(party, _)| is_named(party))) {
+        if let Some((_, (allocations, _))) = only(found.iter().filter(|(party, _)| names_party(state, entry, party))) {
             return Some(allocations.clone());
         }
         let (_, (allocations, ways)) = only(found)?;
@@ -251,6 +341,11 @@ impl OpenItems {
 }
 
 impl Group {
+    /// Returns `true` if the group's payer is among the sorted `payers`.
+    fn is_of(&self, payers: &[PartyKey]) -> bool {
+        self.named_by.is_some_and(|key| payers.binary_search(&key).is_ok())
+    }
+
     /// Returns the items that can be paid on `day`, with their open amounts.
     fn open(&self, state: &State, day: BusinessDay) -> Vec<Allocation> {
         let targets = self.targets.iter().filter(|(since, _)| *since <= day);
@@ -325,9 +420,24 @@ fn gross_fees(state: &State, entry: &StatementEntry) -> Vec<Allocation> {
     fees.into_values().collect()
 }
 
-/// Spreads `rest` over the targets in order. A shortfall within the payer's `write_off_auto` is written off.
+/// Returns `true` if a shortfall is within the payer's `write_off_auto`, and no other unapplied credit may pay it.
+fn may_write_off(state: &State, entry: &StatementEntry, target: &CashTarget, shortfall: Money) -> bool {
+    let CashTarget::Settlement(id) = target else { return false };
+    let Some(row) = state.settlement(*id) else { return false };
+    let terms = state.terms_on(&row.counterparty, state.open_day());
+    let may_pay = |other: &StatementEntry| {
+        let quoted = quoted_settlements(state, other);
+        let is_alike = remittance::mentions(&other.line, &terms.payer) || other.amount == shortfall;
+        other.applied_by.is_none() && (quoted.contains(target) || quoted.is_empty() && is_alike)
+    };
+    let credits = state.suspense_items().filter(|other| other.id != entry.id && other.item.is_positive());
+    shortfall <= terms.write_off_auto && !credits.filter_map(|other| state.statement_entry(other.id)).any(may_pay)
+}
+
+/// Spreads `rest` over the targets in order, and writes off a shortfall if [`may_write_off`] allows it.
 fn oldest_first<'a>(
     state: &State,
+    entry: &StatementEntry,
     targets: impl Iterator<Item = &'a CashTarget>,
     mut rest: Money,
 ) -> Option<Vec<Allocation>> {
@@ -338,9 +448,7 @@ fn oldest_first<'a>(
         if part == Money::ZERO {
             continue;
         }
-        let row = if let CashTarget::Settlement(id) = target { state.settlement(*id) } else { None };
-        let limit = row.map(|row| state.terms_on(&row.counterparty, state.open_day()).write_off_auto);
-        if part != open && Some(open - part) <= limit {
+        if part != open && may_write_off(state, entry, target, open - part) {
             allocations.extend([(target.clone(), open), (CashTarget::WrittenOff, part - open)]);
         } else {
             allocations.push((target.clone(), part));

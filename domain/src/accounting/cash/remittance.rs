@@ -66,10 +66,15 @@ pub(super) fn names_third_party(line: &Side, own_names: &[&str]) -> bool {
     words.any(|word| !ENGLISH_TERMS.split(' ').any(|term| term == word))
 }
 
-/// Returns `true` if the line is marked or described as undoing an earlier entry.
-pub(super) fn is_reversal(line: &Side) -> bool {
-    let words = ["退汇", "退票", "退回", "冲正", "冲账", "抹账", "return", "returned", "reversal"];
+/// Returns `true` if the line has the mark or a term with which banks undo an earlier entry.
+pub(super) fn is_bank_reversal(line: &Side) -> bool {
+    let words = ["退汇", "退票", "冲正", "冲账", "抹账", "return", "returned", "reversal"];
     !line.is_done() || mentions_any(line, &words)
+}
+
+/// Like [`is_bank_reversal`], but also accepts the everyday word for any repayment.
+pub(super) fn is_reversal(line: &Side) -> bool {
+    is_bank_reversal(line) || mentions(line, "退回")
 }
 
 /// Returns the reference field and the text. The text also comes without spaces, since banks wrap it anywhere.

@@ -4,11 +4,12 @@ use std::collections::BTreeSet;
 
 use crate::accounting::balancing::Side;
 use crate::accounting::cash::batches::expects_debit;
-use crate::accounting::cash::open_items::{CANDIDATES_MAX, OpenItems, entries_near, only};
+use crate::accounting::cash::open_items::{CANDIDATES_MAX, OpenItems, entries_near, is_inexact, only};
 use crate::accounting::cash::{
     Allocation, CHARGE_MAX, CashTarget, OPENING, StatementEntry, WINDOW_DAYS, allocate, remittance,
 };
 use crate::accounting::clearing::ClearingKind;
+use crate::accounting::counterparty::Counterparty;
 use crate::accounting::reconciliation::Class;
 use crate::accounting::settlement::Payout;
 use crate::base::ids::{PayoutFileId, SettlementId};
@@ -22,16 +23,70 @@ const SMALL_INCOME: Money = Money::yuan(1);
 const INTEREST_DAYS: u32 = 92;
 
 /// Returns the payouts that an entry quotes by reference, or else by settlement.
-fn quoted_payouts<'a>(state: &'a State, line: &Side) -> Vec<&'a Payout> {
-    if remittance::is_coded(line) {
+fn quoted_payouts<'a>(state: &'a State, entry: &StatementEntry) -> Vec<&'a Payout> {
+    if remittance::is_coded(&entry.line) {
         return Vec::new();
     }
-    let mut references = remittance::references(line);
+    let references = remittance::references(&entry.line);
     if references.is_empty() {
-        let settlements = remittance::ids::<SettlementId>(line).into_iter();
-        references.extend(settlements.filter_map(|id| state.settlement(id)?.payout_reference));
+        let settlements = remittance::ids::<SettlementId>(&entry.line).into_iter();
+        return settlements.filter_map(|id| payout_for(state, entry, id)).collect();
     }
     references.into_iter().filter_map(|reference| state.payout(reference)).collect()
+}
+
+/// Returns the payouts of a settlement that were instructed by `day`, oldest first.
+fn attempts(state: &State, settlement: SettlementId, day: BusinessDay) -> Vec<&Payout> {
+    let keys = state.accounting.cash.by_settlement.iter_from((settlement, 0)).map(|(key, ())| *key);
+    let payouts = keys.take_while(|(of, _)| *of == settlement).filter_map(|(_, reference)| state.payout(reference));
+    payouts.filter(|payout| payout.day <= day).collect()
+}
+
+/// Returns the payout of a settlement that awaits an entry, or else the latest one.
+fn payout_for<'a>(state: &'a State, entry: &StatementEntry, settlement: SettlementId) -> Option<&'a Payout> {
+    let mut payouts = attempts(state, settlement, entry.day);
+    let awaiting = if entry.amount.is_negative() {
+        payouts.iter().copied().rfind(|payout| expects_debit(state, payout))
+    } else {
+        payouts.retain(|payout| !payout.is_cancelled);
+        payouts.iter().copied().find(|payout| payout.in_transit().is_positive())
+    };
+    awaiting.or_else(|| payouts.pop()).or_else(|| state.payout(state.settlement(settlement)?.payout_reference?))
+}
+
+/// Returns the payouts that a debit has paid, or that a credit has returned.
+fn applied_payouts<'a>(state: &'a State, entry: &StatementEntry) -> Vec<&'a Payout> {
+    let payouts = entry.allocations.iter().filter_map(|(target, amount)| match target {
+        CashTarget::Payout(reference) if amount.is_negative() == entry.amount.is_negative() => state.payout(*reference),
+        _ => None,
+    });
+    payouts.collect()
+}
+
+fn names_payee(state: &State, entry: &StatementEntry, payout: &Payout) -> bool {
+    let row = state.settlement(payout.settlement);
+    let account = row.and_then(|row| state.payout_account(&row.counterparty, payout.account));
+    account.is_some_and(|(holder, _)| remittance::mentions(&entry.line, holder))
+}
+
+/// Returns `true` if a credit that quotes a payout is its return, and not another payment that refers to it.
+fn is_return_of(state: &State, entry: &StatementEntry, payout: &Payout) -> bool {
+    if payout.is_returned || payout.evidence.is_duplicate {
+        return true;
+    }
+    let (line, has_reference) = (&entry.line, remittance::references(&entry.line).contains(&payout.reference));
+    let is_rival = |other: &Payout| {
+        other.reference != payout.reference
+            && (payout.paid_on.is_none() || !other.is_cancelled && other.returned_on.is_none())
+    };
+    if !has_reference && attempts(state, payout.settlement, entry.day).into_iter().any(is_rival) {
+        return false;
+    }
+    let is_debtor = state
+        .settlement(payout.settlement)
+        .is_some_and(|row| matches!(row.counterparty, Counterparty::Sp(_)) && state.balance(row.account()) > 0);
+    let may_be_repayment = is_debtor || remittance::is_charge(line);
+    remittance::is_bank_reversal(line) || !may_be_repayment && (has_reference || remittance::is_reversal(line))
 }
 
 /// Applies an entry to all of `payouts`, as their debit or their return, if they add up to it.
@@ -46,7 +101,7 @@ pub(super) fn direct(state: &State, entry: &StatementEntry) -> Option<Vec<Alloca
     if entry.line.kind == OPENING {
         return Some(vec![(CashTarget::OwnFunds, entry.amount)]);
     }
-    let payout = *quoted_payouts(state, &entry.line).first()?;
+    let payout = *quoted_payouts(state, entry).first()?;
     to_payouts(&[payout], entry.amount).filter(|_| entry.amount.is_negative() && expects_debit(state, payout))
 }
 
@@ -56,17 +111,23 @@ pub(super) fn propose(state: &State, items: &OpenItems, entry: &StatementEntry) 
     if state.unapplied(entry.id) != entry.amount {
         return items.propose(state, entry);
     }
-    let payouts = quoted_payouts(state, &entry.line);
+    let payouts = quoted_payouts(state, entry);
     let proposal = if let Some(payout) = payouts.first() {
-        let are_expected = entry.amount.is_positive() || payouts.iter().all(|row| expects_debit(state, row));
+        let are_expected = payouts.iter().all(|row| {
+            if entry.amount.is_positive() { is_return_of(state, entry, row) } else { expects_debit(state, row) }
+        });
         direct(state, entry)
             .or_else(|| to_payouts(&payouts, entry.amount).filter(|_| payouts.len() > 1 && are_expected))
             .or_else(|| bulk_debit(state, items, entry, Some(payout.reference)))
             .or_else(|| by_reference(state, entry, payout))
     } else if remittance::is_reversal(&entry.line) {
-        reversal(state, entry).or_else(|| return_by_amount(state, entry))
+        reversal_or_payment(state, items, entry).or_else(|| rebooking(state, items, entry))
     } else {
-        transfer(state, entry).or_else(|| bulk_debit(state, items, entry, None)).or_else(|| items.propose(state, entry))
+        transfer(state, entry)
+            .or_else(|| bulk_debit(state, items, entry, None))
+            .or_else(|| rebooking(state, items, entry))
+            .or_else(|| debit_by_payee(state, items, entry))
+            .or_else(|| items.propose(state, entry))
     };
     proposal.or_else(|| charge_or_interest(state, items, entry))
 }
@@ -90,10 +151,13 @@ fn is_reversible(state: &State, entry: &StatementEntry) -> bool {
 
 /// Handles an entry that quotes a payout and is not its plain debit.
 fn by_reference(state: &State, entry: &StatementEntry, payout: &Payout) -> Option<Vec<Allocation>> {
-    // The correction of a duplicate entry says nothing about the payout.
+    // The correction of a duplicate entry or of a charge says nothing about the payout.
     let duplicate = entries_near(state, entry, -entry.amount).into_iter().find(|other| {
+        if other.charged == entry.amount && entry.amount != payout.amount {
+            return is_reversible(state, other) && remittance::references(&other.line).contains(&payout.reference);
+        }
         is_untouched(state, other)
-            && quoted_payouts(state, &other.line).first().is_some_and(|row| row.reference == payout.reference)
+            && quoted_payouts(state, other).first().is_some_and(|row| row.reference == payout.reference)
     });
     if let Some(other) = duplicate {
         return Some(offset(entry, other));
@@ -101,9 +165,12 @@ fn by_reference(state: &State, entry: &StatementEntry, payout: &Payout) -> Optio
     let target = CashTarget::Payout(payout.reference);
     if entry.amount.is_positive() {
         let charge = payout.amount - entry.amount;
+        let is_plausible = charge == Money::ZERO || remittance::is_bank_reversal(&entry.line);
+        if !(is_plausible && is_return_of(state, entry, payout)) {
+            return None;
+        }
         if !charge.is_positive() {
-            return (charge == Money::ZERO || remittance::is_reversal(&entry.line))
-                .then(|| vec![(target, payout.amount)]);
+            return Some(vec![(target, payout.amount)]);
         }
         let is_charge = charge < entry.amount && may_charge(state, entry, charge);
         return is_charge.then(|| vec![(target, payout.amount), (CashTarget::BankCharges, -charge)]);
@@ -112,11 +179,53 @@ fn by_reference(state: &State, entry: &StatementEntry, payout: &Payout) -> Optio
         return (-entry.amount > payout.amount && !remittance::is_charge(&entry.line))
             .then(|| vec![(target, -payout.amount)]);
     }
-    // The bank has taken its return back, or has executed the payout again. After a reissue, that would make the payee
-    // a debtor, which staff must confirm.
-    state.settlement(payout.settlement).filter(|row| row.payout_reference == Some(payout.reference))?;
-    let returned = state.statement_entry(payout.evidence.return_entry?)?;
-    (returned.amount == -entry.amount && is_reversible(state, returned)).then(|| offset(entry, returned))
+    undo_return(state, entry, state.statement_entry(payout.evidence.return_entry?)?)
+}
+
+/// Offsets a return that the bank has taken back, or whose payouts it has executed again. After a reissue, that would
+/// make a payee a debtor, which staff must confirm.
+fn undo_return(state: &State, entry: &StatementEntry, credit: &StatementEntry) -> Option<Vec<Allocation>> {
+    let are_latest = applied_payouts(state, credit).iter().all(|payout| {
+        state.settlement(payout.settlement).is_some_and(|row| row.payout_reference == Some(payout.reference))
+    });
+    (are_latest && credit.amount == -entry.amount && is_reversible(state, credit)).then(|| offset(entry, credit))
+}
+
+/// Returns `true` if a debit of the total of `payouts` repeats their bulk debit, on the evidence of [`bulk_debit`].
+fn repeats_debit(state: &State, items: &OpenItems, debit: &StatementEntry, payouts: &[&Payout]) -> bool {
+    let files = remittance::ids::<PayoutFileId>(&debit.line);
+    if files.is_empty() {
+        let has_other_purpose = remittance::is_coded(&debit.line)
+            || items.batches.contains_key(&debit.amount.abs())
+            || items.is_identified(state, debit);
+        return payouts.len() > 1 && !has_other_purpose;
+    }
+    payouts.first().is_some_and(|payout| files.contains(&payout.file))
+}
+
+/// Applies a bulk debit that the bank has booked again after reversing it.
+fn rebooking(state: &State, items: &OpenItems, entry: &StatementEntry) -> Option<Vec<Allocation>> {
+    if entry.amount.is_positive() {
+        return None;
+    }
+    let credits = entries_near(state, entry, -entry.amount).into_iter().filter(|other| {
+        let payouts = applied_payouts(state, other);
+        other.custody == entry.custody
+            && other.day <= entry.day
+            && !payouts.is_empty()
+            && repeats_debit(state, items, entry, &payouts)
+    });
+    undo_return(state, entry, only(credits)?)
+}
+
+/// Applies a debit that only names a payee, once the return of the payout proves that it was debited.
+fn debit_by_payee(state: &State, items: &OpenItems, entry: &StatementEntry) -> Option<Vec<Allocation>> {
+    if entry.amount.is_positive() || remittance::is_coded(&entry.line) {
+        return None;
+    }
+    let payouts = items.undebited(state, entry).into_iter();
+    let payout = only(payouts.filter(|row| Some(entry.day) <= row.returned_on && names_payee(state, entry, row)))?;
+    to_payouts(&[payout], entry.amount)
 }
 
 /// Applies one debit to a payout file, or to its payouts of one execution date.
@@ -147,19 +256,48 @@ fn bulk_debit(
     to_payouts(&payouts, entry.amount)
 }
 
-/// Offsets the earlier entry that a reversal undoes. The reversal of a debit of payouts is their return.
-fn reversal(state: &State, entry: &StatementEntry) -> Option<Vec<Allocation>> {
+/// Handles an entry that quotes no payout, and is marked or described as a reversal. Payers use the same words.
+fn reversal_or_payment(state: &State, items: &OpenItems, entry: &StatementEntry) -> Option<Vec<Allocation>> {
+    let is_unmarked = entry.line.is_done();
+    let payment = items.propose(state, entry).filter(|allocations| {
+        let is_return = allocations.iter().any(|(target, _)| matches!(target, CashTarget::Payout(_)));
+        is_unmarked && !is_return && !is_inexact(state, entry, allocations)
+    });
+    let is_from_payer = is_unmarked && items.is_identified(state, entry);
+    let mut named = items.undebited(state, entry);
+    named.retain(|payout| entry.amount.is_positive() && names_payee(state, entry, payout));
+    // With another possible explanation, the amount alone is too little evidence.
+    let needs_name = is_from_payer || payment.is_some() || !named.is_empty();
+    named.retain(|payout| !payout.is_returned && has_unapplied_debit(state, entry, payout));
+    let undone = if named.is_empty() {
+        reversal(state, items, entry, needs_name).or_else(|| return_by_amount(state, entry, needs_name))
+    } else {
+        named.extend(debited_payouts(state, entry)?.into_iter().filter(|payout| names_payee(state, entry, payout)));
+        to_payouts(&[only(named)?], entry.amount)
+    };
+    undone.xor(payment.filter(|_| is_from_payer))
+}
+
+/// Returns `true` if a credit follows an unapplied debit of its amount that only names the payee of `payout`.
+fn has_unapplied_debit(state: &State, credit: &StatementEntry, payout: &Payout) -> bool {
+    entries_near(state, credit, -credit.amount).into_iter().any(|debit| {
+        debit.custody == credit.custody
+            && (payout.day..=credit.day).contains(&debit.day)
+            && is_untouched(state, debit)
+            && names_payee(state, debit, payout)
+            && quoted_payouts(state, debit).is_empty()
+    })
+}
+
+/// Offsets the earlier entry that a reversal undoes. The reversal of a debit of payouts is their return, unless the
+/// debit is repeated. With `needs_name`, the reversal must quote the entry.
+fn reversal(state: &State, items: &OpenItems, entry: &StatementEntry, needs_name: bool) -> Option<Vec<Allocation>> {
     // The originator of a transfer chooses its text, so only the bank's mark explains a debit.
     if entry.amount.is_negative() && entry.line.is_done() {
         return None;
     }
-    let payouts_of = |other: &StatementEntry| {
-        let debits = other.allocations.iter().filter_map(|(target, amount)| match target {
-            CashTarget::Payout(reference) if amount.is_negative() => state.payout(*reference),
-            _ => None,
-        });
-        debits.collect::<Vec<_>>()
-    };
+    let payouts_of =
+        |other: &StatementEntry| if other.amount.is_negative() { applied_payouts(state, other) } else { Vec::new() };
     let mut originals = entries_near(state, entry, -entry.amount);
     originals.retain(|other| other.custody == entry.custody && other.day <= entry.day && is_reversible(state, other));
     let is_quoted = |other: &&StatementEntry| {
@@ -168,7 +306,7 @@ fn reversal(state: &State, entry: &StatementEntry) -> Option<Vec<Allocation>> {
     };
     if originals.iter().any(is_quoted) {
         originals.retain(is_quoted);
-    } else if originals.iter().any(|other| payouts_of(other).len() == 1) {
+    } else if needs_name || originals.iter().any(|other| payouts_of(other).len() == 1) {
         // A payout of the same amount may be part of a bulk debit.
         return None;
     }
@@ -176,26 +314,37 @@ fn reversal(state: &State, entry: &StatementEntry) -> Option<Vec<Allocation>> {
     let duplicate = originals.iter().copied().find(|other| notes.len() == 1 && is_untouched(state, other));
     let original = duplicate.or_else(|| only(originals.iter().copied()))?;
     let payouts = payouts_of(original);
-    if payouts.is_empty() { Some(offset(entry, original)) } else { to_payouts(&payouts, entry.amount) }
+    if payouts.is_empty() {
+        return Some(offset(entry, original));
+    }
+    // Offsetting the repeated debit at once spares the payees the notice of a return.
+    let repeated = entries_near(state, entry, -entry.amount).into_iter().find(|other| {
+        other.custody == entry.custody
+            && original.day <= other.day
+            && is_untouched(state, other)
+            && repeats_debit(state, items, other, &payouts)
+    });
+    repeated.map(|other| offset(entry, other)).or_else(|| to_payouts(&payouts, entry.amount))
 }
 
-/// Applies a return without a reference to the only recent payout that it can belong to.
-fn return_by_amount(state: &State, entry: &StatementEntry) -> Option<Vec<Allocation>> {
+/// Returns the recently debited payouts that a credit could return; `None` if it is coded or there are too many.
+fn debited_payouts<'a>(state: &'a State, entry: &StatementEntry) -> Option<Vec<&'a Payout>> {
     let from = BusinessDay(entry.day.0.saturating_sub(WINDOW_DAYS));
     let keys = state.accounting.cash.debited.iter_from((entry.amount, from, 0)).map(|(key, ())| *key);
     let keys = keys.take_while(|(amount, day, _)| *amount == entry.amount && *day <= entry.day);
     let payouts: Vec<_> = keys.take(CANDIDATES_MAX).filter_map(|(.., reference)| state.payout(reference)).collect();
-    if payouts.len() == CANDIDATES_MAX || remittance::is_coded(&entry.line) {
-        return None;
+    (payouts.len() < CANDIDATES_MAX && !remittance::is_coded(&entry.line)).then_some(payouts)
+}
+
+/// Applies a return without a reference to the only recent payout that it can belong to. With `needs_name`, it must
+/// name the payee.
+fn return_by_amount(state: &State, entry: &StatementEntry, needs_name: bool) -> Option<Vec<Allocation>> {
+    let mut payouts = debited_payouts(state, entry)?;
+    if needs_name || payouts.iter().any(|payout| names_payee(state, entry, payout)) {
+        payouts.retain(|payout| names_payee(state, entry, payout));
     }
-    let is_named = |payout: &&Payout| {
-        let row = state.settlement(payout.settlement);
-        let account = row.and_then(|row| state.payout_account(&row.counterparty, payout.account));
-        account.is_some_and(|(holder, _)| remittance::mentions(&entry.line, holder))
-    };
     // Payouts that were returned before remain candidates, because the entry may repeat their return.
     let payout = only(payouts.iter().copied())
-        .or_else(|| only(payouts.iter().copied().filter(is_named)))
         .or_else(|| only(payouts.iter().copied().filter(|payout| payout.in_transit().is_positive())))?;
     to_payouts(&[payout], entry.amount)
 }
@@ -272,7 +421,7 @@ fn charge_or_interest(state: &State, items: &OpenItems, entry: &StatementEntry) 
 
 /// Returns the class of an entry's remainder, and the payout that it disagrees with.
 pub(super) fn classify(state: &State, entry: &StatementEntry) -> (Class, Option<Side>) {
-    let Some(payout) = quoted_payouts(state, &entry.line).first().copied() else {
+    let Some(payout) = quoted_payouts(state, entry).first().copied() else {
         let has_reference = entry.amount.is_negative() && !entry.line.our_id.is_empty();
         let class = match () {
             () if !entry.allocations.is_empty() => Class::AmountDiffers,

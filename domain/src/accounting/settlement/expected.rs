@@ -38,6 +38,7 @@ pub(crate) fn store(state: &mut State, row: Settlement) {
     state.entry.record(None, JournalBody::SettledFor(Box::new(row.clone())));
     if let Some(reference) = row.payout_reference.filter(|_| row.status == SettlementStatus::Instructed) {
         state.accounting.cash.open_payouts.insert(reference, ());
+        state.accounting.cash.by_settlement.insert((row.id, reference), ());
     }
     let may_pay = !matches!(row.counterparty, Counterparty::Sp(_) | Counterparty::Sender(_));
     if may_pay && row.status == SettlementStatus::Approved && row.payout.is_positive() {
