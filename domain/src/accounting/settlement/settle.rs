@@ -310,7 +310,21 @@ pub(crate) fn settle_positions(state: &mut State, peer: ProvinceId, days: RangeI
     approve(state, row);
 }
 
-/// Releases the matured parts of a reserve in a separate settlement.
+/// Returns the refunds of the unsettled days that their sales do not cover, in fen.
+fn uncovered_refunds(state: &State, party: &Party, period: Period) -> Money {
+    let mut days = state.unsettled(&party.counterparty).peekable();
+    let mut balance = party.carried.max(Money::ZERO);
+    while let Some((day, sums)) = days.next() {
+        balance += sums.owed_to(&party.counterparty);
+        // The surplus of a period is paid out, so it covers no later refund.
+        if days.peek().is_some_and(|(next, _)| *next > period.end_of(day)) {
+            balance = balance.min(Money::ZERO);
+        }
+    }
+    (-balance).max(Money::ZERO)
+}
+
+/// Releases the matured parts of a reserve in a separate settlement, except for what unsettled refunds need.
 pub(crate) fn release_reserve(state: &mut State, timer: Timer, key: u64) {
     state.timers.remove(&timer);
     let (today, Some(party)) = (state.open_day(), state.accounting.clearing.parties.get(&PartyKey(key))) else {
@@ -327,11 +341,18 @@ pub(crate) fn release_reserve(state: &mut State, timer: Timer, key: u64) {
     let terms = state.terms_on(&party.counterparty, today).settle;
     // Only a debt is offset here. A positive carried amount waits for the settlement of a period.
     let debt = party.carried.min(Money::ZERO);
+    let withheld = uncovered_refunds(state, party, terms.period).min((due + debt).max(Money::ZERO));
     let row = paying(
-        Settlement { reserve: -due, carried_in: debt, ..blank(state, party, SettlementKind::Reserve, today) },
+        Settlement { reserve: withheld - due, carried_in: debt, ..blank(state, party, SettlementKind::Reserve, today) },
         debt,
         &terms,
     );
+    if withheld.is_positive() {
+        state.timers.insert(Timer::new(today.next().start(), timer.kind), ());
+    }
+    if withheld == due {
+        return;
+    }
     let id = state.ids.issue(state.now, state.province);
     approve(state, Settlement { id, ..row });
 }
