@@ -273,6 +273,7 @@ pub fn refusal_to_wire(refusal: Refusal) -> (u16, Option<String>) {
         | Refusal::RechargeLocked(at)
         | Refusal::PaymentCodesLocked(at) => Some(at.0.to_string()),
         Refusal::NotVisible(reason) => Some(reason.name().to_owned()),
+        Refusal::PayoutDebited(id) | Refusal::PayoutAccountFailed(id) => Some(id.to_string()),
         _ => None,
     };
     (refusal.number(), detail)
@@ -292,8 +293,11 @@ pub fn refusal_from_wire(number: u16, detail: Option<&str>) -> Option<Refusal> {
         let name = detail?;
         return HIDDEN_BECAUSE.into_iter().find(|reason| reason.name() == name).map(Refusal::NotVisible);
     }
-    if detail.is_some() {
-        return None;
+    if let Some(detail) = detail {
+        let id = detail.parse().ok()?;
+        return [Refusal::PayoutDebited(id), Refusal::PayoutAccountFailed(id)]
+            .into_iter()
+            .find(|one| one.number() == number);
     }
     Refusal::from_number(number)
 }
@@ -422,6 +426,8 @@ mod tests {
 
     /// Returns every refusal, with sample values for the variants that carry data.
     fn every_refusal() -> Vec<Refusal> {
+        let id = "N20260101120000000-44-00001".parse().expect("a settlement id");
+        let with_ids = [Refusal::PayoutDebited(id), Refusal::PayoutAccountFailed(id)];
         let mut all = Vec::new();
         for (number, _) in Refusal::TABLE {
             if *number == Refusal::PasswordLocked(LogTime(0)).number() {
@@ -434,6 +440,8 @@ mod tests {
                 all.extend(TIMES.map(|ms| Refusal::RechargeLocked(LogTime(ms))));
             } else if *number == Refusal::NotVisible(HiddenReason::NotVisiting).number() {
                 all.extend(HIDDEN_BECAUSE.map(Refusal::NotVisible));
+            } else if let Some(refusal) = with_ids.into_iter().find(|one| one.number() == *number) {
+                all.push(refusal);
             } else {
                 all.push(refusal_from_wire(*number, None).unwrap_or_else(|| panic!("{number} is not read back")));
             }

@@ -10,6 +10,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::base::ids::SettlementId;
 use crate::base::time::LogTime;
 
 macro_rules! refusals {
@@ -641,9 +642,9 @@ refusals! {
     /// The bank has debited the payout, or a later payout has replaced it.
     PayoutNotCancellable = 11501 "payout_not_cancellable" never "部分出款已扣款或已重新出款，请只选择银行未执行的出款"
         "A payout was debited or instructed again. Select only those that the bank has not executed.";
-    /// A statement has an unresolved debit for an earlier payout of the settlement.
-    PayoutDebited = 11502 "payout_debited" never "银行已对该结算单此前的出款扣款，请先处理该差错"
-        "The bank has debited an earlier payout of a settlement. Resolve that difference first.";
+    /// A statement has an unapplied debit that may be the payout of this settlement.
+    PayoutDebited(SettlementId) = 11502 "payout_debited" never "一笔未认款的银行支出可能就是该出款，请先认款或核销，或取消勾选该结算单"
+        "An unapplied debit may be this payout. Apply that statement entry or write it off, or leave the settlement out.";
     /// A fee sweep needs the payout account of `own_funds`.
     OwnAccountMissing = 11503 "own_account_missing" never "请先设置自有资金账户（own_funds 的收款账户）"
         "Set the company's account with PUT /v1/agreements/own_funds/payout-account.";
@@ -680,6 +681,9 @@ refusals! {
     /// A return has reached the bank, but its receipt was withdrawn or undone, or it was paid twice.
     ReturnWithoutReceipt = 11641 "return_without_receipt" never "此前一笔退回已无对应来款，请先认款结清该汇款人的未达项"
         "An earlier return has no receipt any more. First clear its open item, on_account:sender:ID.";
+    /// The bank has returned a payout to the current account of this settlement's payee.
+    PayoutAccountFailed(SettlementId) = 11710 "payout_account_failed" never "该收款账户曾被银行退汇，请先重新设置收款账户"
+        "A payout to the payee's account was returned. Set a new payout account, or leave the settlement out.";
 }
 
 impl Refusal {

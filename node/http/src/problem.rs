@@ -268,11 +268,17 @@ impl Problem {
             Cause::Refused(Refusal::TicketUsed(at)) => Some(at.to_string()),
             _ => None,
         };
+        let with_subject = match self.cause {
+            Cause::Refused(Refusal::PayoutDebited(id) | Refusal::PayoutAccountFailed(id)) => {
+                Some(format!("Settlement {id}: {title}"))
+            }
+            _ => None,
+        };
         let body = ProblemDocument {
             kind: ProblemType(self.code()),
             title,
             status: self.status,
-            detail: self.detail.as_deref().or(explained).unwrap_or(title),
+            detail: self.detail.as_deref().or(with_subject.as_deref()).or(explained).unwrap_or(title),
             detail_zh: zh,
             code: self.code(),
             number,

@@ -11,6 +11,7 @@
 mod allocate;
 pub(crate) mod automatic;
 mod batches;
+pub mod debits;
 pub(crate) mod entries;
 pub mod manual;
 mod open_items;

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
+use crate::accounting::cash::debits::UnappliedDebits;
 use crate::accounting::settlement::{Payout, PayoutFile, Settlement, SettlementStatus, expected, instruct};
 use crate::base::ids::{PayoutFileId, SettlementId};
 use crate::base::money::Money;
@@ -90,7 +91,7 @@ impl State {
 ///
 /// # Errors
 /// In this order: [`Refusal::SettlementNotFound`] for an unknown file or a settlement that is not in it;
-/// [`Refusal::PayoutCancelled`]; [`Refusal::PayoutNotCancellable`].
+/// [`Refusal::PayoutCancelled`]; [`Refusal::PayoutNotCancellable`]; [`Refusal::PayoutDebited`].
 pub(crate) fn cancel_payouts(state: &mut State, command: &CancelPayouts) -> Result<Outcome, Refusal> {
     let payouts = command.selected(state);
     if state.payout_file(command.file).is_none()
@@ -101,10 +102,11 @@ pub(crate) fn cancel_payouts(state: &mut State, command: &CancelPayouts) -> Resu
     if payouts.is_empty() || payouts.iter().any(|payout| payout.is_cancelled) {
         return Err(Refusal::PayoutCancelled);
     }
-    let debited: BTreeSet<_> = instruct::with_unapplied_debits(state).map(|payout| payout.reference).collect();
-    if payouts.iter().any(|payout| !state.is_cancellable(payout) || debited.contains(&payout.reference)) {
+    if payouts.iter().any(|payout| !state.is_cancellable(payout)) {
         return Err(Refusal::PayoutNotCancellable);
     }
+    let debits = UnappliedDebits::of(state);
+    payouts.iter().filter_map(|payout| state.settlement(payout.settlement)).try_for_each(|row| debits.check(row))?;
     // No refusal is possible after this point.
     let references: Vec<_> = payouts.iter().map(|payout| payout.reference).collect();
     for reference in references {

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
+use crate::accounting::cash::debits::UnappliedDebits;
 use crate::accounting::cash::queries::check_returns_backed;
 use crate::accounting::clearing::{ClearingEntry, ClearingKind, write};
 use crate::accounting::counterparty::Counterparty;
@@ -57,15 +58,15 @@ impl StaffCommand for InstructPayouts {
 /// # Errors
 /// In this order: [`Refusal::PayoutsHeld`]; [`Refusal::AmountOutOfRange`]
 /// for too many settlements; for each one,
-/// [`Refusal::SettlementNotFound`], [`Refusal::SettlementInvalidStatus`], [`Refusal::SettlementAccountMissing`] if there is
-/// no account or a payout to it was returned, [`Refusal::PayoutDebited`], [`Refusal::SweepExceedsSurplus`] and
+/// [`Refusal::SettlementNotFound`], [`Refusal::SettlementInvalidStatus`], [`Refusal::PayoutDebited`],
+/// [`Refusal::SettlementAccountMissing`], [`Refusal::PayoutAccountFailed`], [`Refusal::SweepExceedsSurplus`] and
 /// [`Refusal::ReturnWithoutReceipt`]; [`Refusal::NothingToSettle`]; [`Refusal::CustodyAccountMissing`].
 pub(crate) fn instruct_payouts(state: &mut State, command: &InstructPayouts) -> Result<Outcome, Refusal> {
     state.check_payouts_released()?;
     if command.settlements.len() > PAYOUTS_MAX {
         return Err(Refusal::AmountOutOfRange);
     }
-    let debited: BTreeSet<_> = with_unapplied_debits(state).map(|payout| payout.settlement).collect();
+    let debits = UnappliedDebits::of(state);
     let mut paying = Vec::new();
     for id in command.settlements.iter().collect::<BTreeSet<_>>() {
         let row = state.settlement(*id).ok_or(Refusal::SettlementNotFound)?;
@@ -73,16 +74,13 @@ pub(crate) fn instruct_payouts(state: &mut State, command: &InstructPayouts) -> 
             return Err(Refusal::SettlementInvalidStatus);
         }
         if row.payout.is_positive() {
+            debits.check(row)?;
             let version = state.payout_account_version(&row.counterparty);
-            if state.payout_account(&row.counterparty, version).is_none()
-                || state.payout_account_failed(&row.counterparty)
-            {
+            if state.payout_account(&row.counterparty, version).is_none() {
                 return Err(Refusal::SettlementAccountMissing);
             }
-            // A return that was undone and requested again has a new settlement.
-            let is_return = |id: &SettlementId| state.settlement(*id).is_some_and(|one| one.counterparty.is_sender());
-            if debited.contains(id) || is_return(id) && debited.iter().any(is_return) {
-                return Err(Refusal::PayoutDebited);
+            if state.payout_account_failed(&row.counterparty) {
+                return Err(Refusal::PayoutAccountFailed(row.id));
             }
             if row.kind == SettlementKind::Sweep {
                 sweep::check_covered(state, row)?;
@@ -118,13 +116,6 @@ pub(crate) fn instruct_payouts(state: &mut State, command: &InstructPayouts) -> 
     state.entry.digest.feed(&file);
     state.accounting.settlements.files.insert(id, file);
     Ok(Outcome::PayoutFile(id))
-}
-
-/// Returns the unpaid payouts for whose reference a statement has an unresolved debit.
-pub(super) fn with_unapplied_debits(state: &State) -> impl Iterator<Item = &Payout> {
-    let debits = state.open_differences().filter(|row| row.counterparty.is_custody() && row.fen.is_negative());
-    let payouts = debits.filter_map(|row| state.payout(row.ours.as_ref()?.our_id.parse().ok()?));
-    payouts.filter(|payout| !payout.is_paid)
 }
 
 /// Moves the amount of a returned settlement back to `payouts_in_flight`.

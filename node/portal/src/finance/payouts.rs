@@ -2,6 +2,7 @@
 
 use data_encoding::HEXLOWER;
 use mpss_api::ApiProblem;
+use mpss_domain::accounting::cash::debits::UnappliedDebits;
 use mpss_domain::accounting::settlement::{PayoutFile, PayoutFormat, Settlement, SettlementStatus};
 use mpss_domain::staff::Permission;
 use mpss_domain::{Money, State};
@@ -14,7 +15,7 @@ use super::labels::Labelled;
 use super::{agreements, settlements, statement};
 use crate::builder::{Cell, Field, Form, PageBuilder, ROWS, Table, Tone};
 use crate::request::{PageRequest, PageResult};
-use crate::routes::PENDING_APPROVALS;
+use crate::routes::{CASH, PENDING_APPROVALS};
 
 pub(super) const PAYOUTS: &str = "/finance/settlements/payouts";
 
@@ -57,14 +58,18 @@ pub(super) fn add_payable(console: &Console<'_>, page: &mut PageBuilder<'_>) {
         && rows.iter().any(|(_, account)| account.is_some());
 
     let mut table = headings(console, console.t("付款日", "Due date"));
+    let debits = UnappliedDebits::of(state);
     for (row, account) in rows.into_iter().take(ROWS) {
-        let link = statement::link(console, row);
+        let (link, debit) = (statement::link(console, row), debits.candidate_for(row));
         table.row([
-            if can_instruct && account.is_some() { link.selectable(row.id) } else { link },
+            if can_instruct && account.is_some() && debit.is_none() { link.selectable(row.id) } else { link },
             account.map_or_else(|| Cell::badge(console.t("无可用账户", "No usable account"), Tone::Bad), Cell::text),
             Cell::day(row.due_on).highlighted(row.due_on < console.today()),
             Cell::money(row.payout),
-            row.status.badge(console.lang),
+            debit.map_or_else(
+                || row.status.badge(console.lang),
+                |entry| Cell::text(console.t("疑似已扣款", "Possibly debited")).link(format!("{CASH}/{entry}")),
+            ),
         ]);
     }
     if can_instruct {

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use mpss_api_types::Request;
 use mpss_domain::accounting::Counterparty;
+use mpss_domain::accounting::cash::debits::UnappliedDebits;
 use mpss_domain::accounting::settlement::{PayoutFormat, SettlementKind, SettlementStatus};
 use mpss_domain::command::{CancelPayouts, SweepFees};
 use mpss_domain::{Command, State};
@@ -42,9 +43,12 @@ pub(super) async fn sweep_fees(client: &Client, random: &SeededRandom) -> Result
 pub(super) async fn pay(client: &Client, random: &SeededRandom) -> Result<(), Failure> {
     let state = client.idle_state().await?;
     let (mut ids, mut payees) = (Vec::new(), BTreeSet::new());
+    // A theft can look like a payout, which then waits until staff have resolved it.
+    let debits = UnappliedDebits::of(&state);
     for row in state.settlements() {
         if matches!(row.status, SettlementStatus::Approved | SettlementStatus::Returned)
             && row.payout.is_positive()
+            && debits.candidate_for(row).is_none()
             && (row.kind != SettlementKind::Sweep || state.sweepable_surplus().is_positive())
         {
             ids.push(row.id.to_string());

@@ -131,7 +131,9 @@ async fn pay_twice(api: &TestApi, sp: &str, id: &str) {
 
     api.send(&result, json!({"result": "returned"})).await.is(200);
     assert_eq!(api.get(&account).await.text("status"), "returned");
-    api.execute(instruct("csv")).await.problem(422, "settlement_account_missing");
+    let refused = api.execute(instruct("csv")).await;
+    assert!(refused.text("detail").starts_with("Settlement N"));
+    refused.problem(422, "payout_account_failed");
     api.agree(&account, json!({"bank": "建设银行", "number": "0044010001"})).await;
     let again = api.execute(instruct("csv").header("accept", "application/json")).await.is(201).of_schema("PayoutFile");
     let rows = api.get(&format!("/v1/payout-files/{}", again["payout_file_id"].as_str().unwrap())).await.rows();
