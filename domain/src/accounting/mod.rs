@@ -121,6 +121,8 @@ named_enum! {
         BackupStale "backup_stale",
         /// An SP keeps failing on a webhook that is sent alone.
         WebhookFailing "webhook_failing",
+        /// The sender of a returned receipt is in debt, which stops all returns.
+        ReturnWithoutReceipt "return_without_receipt",
     }
 }
 

@@ -46,10 +46,9 @@ pub(crate) fn post(
 /// Carries a debit of `account` that has no clearing entry forward to the counterparty's next settlement.
 pub(crate) fn carry(state: &mut State, counterparty: &Counterparty, account: LedgerAccount, debit: Money) {
     if counterparty.is_settled() || counterparty.settlement_account() == Some(account) {
-        let party = write::party_mut(state, counterparty);
-        party.carried -= debit;
+        write::add_carried(state, counterparty, -debit);
         if account == LedgerAccount::RailClearing(RailName::BankPreFreeze) {
-            party.carried_pre_freeze += debit;
+            write::party_mut(state, counterparty).carried_pre_freeze += debit;
         }
     }
 }

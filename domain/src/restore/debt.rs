@@ -37,13 +37,13 @@ pub(crate) fn deduct(state: &mut State, mut row: Settlement) {
     row.payout -= amount;
     row.carried_in -= amount;
     if row.status == SettlementStatus::Returned {
-        party.carried += amount;
         party.returned -= amount;
+        write::add_carried(state, &row.counterparty, amount);
         if row.payout == Money::ZERO {
             row.status = SettlementStatus::Approved;
         }
     } else if row.status == SettlementStatus::Approved {
-        party.carried += amount;
+        write::add_carried(state, &row.counterparty, amount);
         state.accounting.settlements.in_flight -= amount;
         let account = row.account();
         posting::post(state, PostingReason::Settlement(row.id), LedgerAccount::PayoutsInFlight, account, amount);

@@ -66,13 +66,11 @@ impl State {
             AlarmCode::SuspenseOld,
             &mut old.into_iter().map(|(party, (count, sum, since))| (format!("{party}: {count} × {sum}"), since)),
         );
-        add(
-            AlarmCode::SpOwes,
-            &mut self.parties().filter(|party| party.carried.is_negative()).filter_map(|party| {
-                let since = after(party.debt_since?, self.terms_on(&party.counterparty, today).settle.debt_days);
-                Some((format!("{} {}", party.counterparty, -party.carried), since))
-            }),
-        );
+        let sp_due = |party: &Counterparty, since: BusinessDay| {
+            matches!(party, Counterparty::Sp(_)).then(|| after(since, self.terms_on(party, today).settle.debt_days))
+        };
+        add(AlarmCode::SpOwes, &mut debts(self, sp_due));
+        add(AlarmCode::ReturnWithoutReceipt, &mut debts(self, |party, since| party.is_sender().then(|| since.start())));
         add(AlarmCode::SettlementLate, &mut crate::accounting::settlement::late::late_settlements(self, now));
         add(
             AlarmCode::CloseFailed,
@@ -121,4 +119,15 @@ impl State {
         all.sort_by_key(|alarm| (alarm.code, alarm.since));
         all
     }
+}
+
+/// Describes each carried debt for which `alarm_at` returns a time, given the debtor and the debt's first day.
+fn debts(
+    state: &State,
+    alarm_at: impl Fn(&Counterparty, BusinessDay) -> Option<LogTime>,
+) -> impl Iterator<Item = (String, LogTime)> {
+    state.parties().filter_map(move |party| {
+        let since = alarm_at(&party.counterparty, party.debt_since?)?;
+        Some((format!("{} {}", party.counterparty, -party.carried), since))
+    })
 }

@@ -153,7 +153,7 @@ fn post(state: &mut State, id: DifferenceId, target: &CashTarget, amount: Money,
         }
         CashTarget::OnAccount(owner) => {
             party.clone_from(owner);
-            write::party_mut(state, owner).carried += credit;
+            write::add_carried(state, owner, credit);
             if owner.is_sender() {
                 reduce_unsent_returns(state, owner);
             }

@@ -54,7 +54,7 @@ pub(crate) fn update(
     let (mut owed, mut in_flight) = (Money::ZERO, Money::ZERO);
     if is_superseded {
         owed = amount_if(old == Paid) - amount_if(new == Paid);
-        write::party_mut(state, &row.counterparty).carried += owed;
+        write::add_carried(state, &row.counterparty, owed);
     } else if old != new || new == Paid {
         owed = amount_if(new == Returned) - amount_if(row.status == Returned);
         in_flight = amount_if(new == Instructed) - amount_if(matches!(row.status, Approved | Instructed));

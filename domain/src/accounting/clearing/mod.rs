@@ -306,7 +306,7 @@ pub struct Party {
     pub settled_upto: Option<BusinessDay>,
     /// The latest settlement that was not rejected.
     pub last_settlement: Option<SettlementId>,
-    /// The day since which an SP is in debt.
+    /// The day since which `carried` is negative.
     pub debt_since: Option<BusinessDay>,
     /// The tranches of an SP's reserve with their release days, oldest first.
     pub reserves: Vec<(BusinessDay, Money)>,

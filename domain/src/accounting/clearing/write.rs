@@ -36,6 +36,14 @@ pub(crate) fn party_mut<'a>(state: &'a mut State, counterparty: &Counterparty) -
     state.accounting.clearing.parties.get_or_insert_with(counterparty.key(), || Party::new(counterparty.clone()))
 }
 
+/// Adds `credit` to what is carried to a counterparty's next settlement, and dates a resulting debt.
+pub(crate) fn add_carried(state: &mut State, counterparty: &Counterparty, credit: Money) {
+    let today = state.accounting.days.open.day;
+    let party = party_mut(state, counterparty);
+    party.carried += credit;
+    party.debt_since = party.carried.is_negative().then(|| party.debt_since.unwrap_or(today));
+}
+
 /// Prices a channel's entry, and posts the fee of any entry, so that income and costs fall on the transaction's day.
 fn accrue_fee(state: &mut State, entry: &mut ClearingEntry) {
     let is_channel = entry.counterparty.is_channel();

@@ -234,11 +234,10 @@ pub(super) fn approve(state: &mut State, row: Settlement) {
             .map_or(Money::ZERO, |sums| sums.pre_freeze);
     }
     let returns_on = BusinessDay(today.0 + u32::from(state.terms_on(counterparty, today).settle.reserve_days));
+    write::add_carried(state, counterparty, row.carried - row.carried_in - row.file_fees());
     let party = write::party_mut(state, counterparty);
-    party.carried += row.carried - row.carried_in - row.file_fees();
     party.carried_pre_freeze -= row.sums.pre_freeze - by_lines;
     party.expected += row.expected;
-    party.debt_since = row.debt().is_positive().then(|| party.debt_since.unwrap_or(today));
     party.last_settlement = Some(row.id);
     if is_period {
         party.settled_upto = Some(row.upto_day);

@@ -203,6 +203,7 @@ named! {
         PayoutsHeld "数据恢复后出款暂停" "Payouts held after a restore";
         BackupStale "备份已过时" "Backup out of date";
         WebhookFailing "商户通知持续失败" "Webhook keeps failing";
+        ReturnWithoutReceipt "退回款项无对应来款" "Return without a receipt";
     }
 }
 

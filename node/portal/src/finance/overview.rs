@@ -72,6 +72,7 @@ fn add_alarms(console: &Console<'_>, page: &mut PageBuilder<'_>) {
                 Some(CDR_FILES)
             }
             AlarmCode::SuspenseOld => Some(SUSPENSE),
+            AlarmCode::ReturnWithoutReceipt => Some(CASH),
             AlarmCode::SpOwes | AlarmCode::SettlementLate => Some(SETTLEMENTS),
             AlarmCode::CloseFailed | AlarmCode::ClearingDiffers | AlarmCode::ProvinceExposed => Some(DAYS),
             AlarmCode::CustodyShort
