@@ -7,6 +7,7 @@ use crate::accounting::balancing::{AdjustmentStatus, chargebacks, related};
 use crate::accounting::cash::{AccountHistory, queries as cash};
 use crate::accounting::days::cut::DAYS_KEPT;
 use crate::accounting::reconciliation::{RUN_DAYS, import};
+use crate::accounting::settlement::Settlement;
 use crate::base::ids::IssuedId;
 use crate::base::money::Money;
 use crate::base::table::Table;
@@ -148,12 +149,7 @@ fn prune(state: &mut State) -> bool {
         &mut rows.settlements.rows,
         ROWS_MAX,
         |id, _| id.issued_at() < before,
-        |row| {
-            row.is_final()
-                && !in_transit.contains(&row.id)
-                && row.at < before
-                && snapshot.party(&row.counterparty).is_none_or(|party| party.last_settlement != Some(row.id))
-        },
+        |row| row.is_final() && !in_transit.contains(&row.id) && row.at < before && !is_needed(&snapshot, row),
     );
     for row in &settlements {
         rows.settlements.by_party.remove(&(row.counterparty.key(), row.id));
@@ -177,12 +173,33 @@ fn prune(state: &mut State) -> bool {
         rows.cash.by_settlement.remove(&(row.settlement, row.reference));
         row.paid_on.map(|day| rows.cash.debited.remove(&(row.amount, day, row.reference)));
     }
+    prune_senders(state, &settlements);
     let cash_rows = prune_cash(state, final_day);
     for call in differences.iter().flat_map(|row| &row.calls).chain(settlements.iter().flat_map(|row| &row.calls)) {
         state.rails.calls.remove(call);
     }
     [files.len(), adjustments.len(), runs.len(), differences.len(), settlements.len(), payouts.len(), cash_rows]
         .contains(&ROWS_MAX)
+}
+
+/// Returns `true` for a counterparty's last settlement or, for a sender, while it has a balance.
+fn is_needed(state: &State, row: &Settlement) -> bool {
+    state.party(&row.counterparty).is_some_and(|party| {
+        if row.counterparty.is_sender() { party.carried != Money::ZERO } else { party.last_settlement == Some(row.id) }
+    })
+}
+
+/// Removes each sender that has no settlement left, with its bank accounts.
+fn prune_senders(state: &mut State, pruned: &[Settlement]) {
+    for sender in pruned.iter().map(|row| &row.counterparty).filter(|party| party.is_sender()) {
+        if state.settlements_of(sender).next().is_none() {
+            let (rows, key) = (&mut state.accounting, sender.key());
+            rows.clearing.parties.remove(&key);
+            rows.clearing.settled.remove(&key);
+            rows.settlements.accounts.remove(&key);
+            rows.settlements.failed_accounts.remove(&key);
+        }
+    }
 }
 
 /// Prunes the entries of pruned statements, and completed movements. Returns the larger number of rows.

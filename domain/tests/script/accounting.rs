@@ -339,6 +339,11 @@ impl Runner {
             if let Some(newest) = ids.last() {
                 self.accounting_ids.settlements.insert(step.name(0)?.to_owned(), *newest);
             }
+            if let Some(expected) = step.get("known") {
+                let known = (self.state.party(&party).is_some(), self.state.payout_account_version(&party) > 0);
+                same("the party is known", known.0, expected == "yes")?;
+                same("its account is known", known.1, expected == "yes")?;
+            }
             same("settlements", ids.len(), number(step.need("count")?)?)?;
             return Ok(true);
         }
