@@ -4,12 +4,23 @@ use std::collections::BTreeMap;
 
 use crate::accounting::alarms::PER_CODE_MAX;
 use crate::accounting::days::DayStatus;
+use crate::accounting::days::custody::Custody;
+use crate::accounting::reconciliation::bank_statements::BalanceStatus;
 use crate::accounting::reconciliation::coverage;
 use crate::accounting::{Alarm, AlarmCode, Counterparty};
 use crate::base::money::Money;
 use crate::base::time::{BusinessDay, LogTime};
 use crate::restore::hold;
 use crate::state::State;
+
+fn describe_shortfall(day: BusinessDay, custody: &Custody) -> String {
+    let mut parts = vec![format!("{day} -{}", custody.shortfall)];
+    let missing = custody.accounts.iter().filter(|one| one.status == BalanceStatus::Missing);
+    parts.extend(missing.map(|one| format!("{} has no statement", one.account)));
+    let largest = custody.money.receivables.iter().take(10);
+    parts.extend(largest.map(|row| format!("{} {} ({})", row.counterparty, row.amount, row.since)));
+    parts.join("; ")
+}
 
 impl State {
     /// Returns the alarms active at `now`, sorted by cause. Scans all open rows. `receipt_due_ms` is billing's deadline
@@ -98,12 +109,7 @@ impl State {
         let short = self.custody_shortfall();
         add(
             AlarmCode::CustodyShort,
-            &mut short.into_iter().map(|(day, custody)| {
-                let largest = custody.money.receivables.iter().take(10);
-                let owing: Vec<_> =
-                    largest.map(|row| format!("{} {} ({})", row.counterparty, row.amount, row.since)).collect();
-                (format!("{day} -{}; {}", custody.shortfall, owing.join(", ")), day.next().start())
-            }),
+            &mut short.into_iter().map(|(day, custody)| (describe_shortfall(day, &custody), day.next().start())),
         );
         // Newest first, so that old debits cannot keep a new one off the list.
         let mut debits: Vec<_> = self.unexplained_entries().filter(|entry| entry.amount.is_negative()).collect();
@@ -130,4 +136,28 @@ fn debts(
         let since = alarm_at(&party.counterparty, party.debt_since?)?;
         Some((format!("{} {}", party.counterparty, -party.carried), since))
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::accounting::days::custody::{ClientMoney, Coverage};
+
+    #[test]
+    fn shortfall_without_receivables_has_no_separator() {
+        let (day, client) = (BusinessDay(20_000), Money::fen(23_602));
+        let custody = Custody {
+            money: ClientMoney { client, liabilities: Vec::new(), due: Money::ZERO, receivables: Vec::new() },
+            accounts: Vec::new(),
+            balance: Some(Money::ZERO),
+            provisional: false,
+            strict: Coverage::Failed,
+            unverified_income: Money::ZERO,
+            with_due: Coverage::Failed,
+            shortfall: client,
+            unexplained: Money::ZERO,
+            unexplained_debits: Vec::new(),
+        };
+        assert_eq!(describe_shortfall(day, &custody), format!("{day} -236.02"));
+    }
 }

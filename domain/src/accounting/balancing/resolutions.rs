@@ -225,6 +225,12 @@ fn move_item(state: &mut State, id: AdjustmentId, row: &Difference, effect: Move
     if let Some(run) = row.run.and_then(|run| state.run(run)).filter(|run| run.counterparty.is_custody()) {
         let bank_day = run.bank_day(row.theirs.as_ref().and_then(|side| side.day));
         value_dates::record(state, bank_day, party.as_ref().unwrap_or(&row.counterparty), account, item);
+    } else if row.counterparty.is_channel()
+        && row.parked.is_negative()
+        && matches!(effect, Move::WriteOff | Move::ToChannelFees)
+    {
+        // The file has lowered the custody surplus of its day, so this is no later cost.
+        value_dates::record(state, row.day, &row.counterparty, account, item);
     }
     if let Some(party) = party {
         posting::carry(state, &party, account, -item);

@@ -2,6 +2,7 @@
 
 use crate::accounting::balancing::{CallCase, Difference, DifferenceStatus, DoubtOutcome, Side};
 use crate::accounting::counterparty::Counterparty;
+use crate::accounting::days::value_dates;
 use crate::accounting::posting;
 use crate::accounting::reconciliation::{Class, coverage, import};
 use crate::base::ids::{DifferenceId, IssuedId};
@@ -110,6 +111,8 @@ pub(crate) fn park(state: &mut State, id: DifferenceId, credit: Money) {
     let row = state.difference(id).expect("the caller has found it");
     let (more, counterparty) = (credit - row.parked, row.counterparty.clone());
     let Some(account) = row.account.filter(|_| more != Money::ZERO) else { return };
+    let (day, credit_items) = (row.day, (row.item + more).max(Money::ZERO) - row.item.max(Money::ZERO));
+    value_dates::record_file(state, day, &counterparty, more, credit_items);
     posting::post(state, PostingReason::Parked(id), account, LedgerAccount::Suspense, more);
     posting::carry(state, &counterparty, account, more);
     change(state, id, |row| {
@@ -132,6 +135,10 @@ pub(super) fn offset(state: &mut State, one: DifferenceId, other: DifferenceId) 
     let amount = item(credit).min(-item(debit));
     if !amount.is_positive() {
         return false;
+    }
+    let later = [credit, debit].into_iter().filter_map(|id| state.difference(id)).max_by_key(|row| row.day);
+    if let Some((day, party)) = later.map(|row| (row.day, row.counterparty.clone())) {
+        value_dates::record_file(state, day, &party, Money::ZERO, -amount);
     }
     for (id, more) in [(credit, -amount), (debit, amount)] {
         change(state, id, |row| {

@@ -149,6 +149,7 @@ fn post(state: &mut State, id: DifferenceId, target: &CashTarget, amount: Money,
         }
         CashTarget::Entry(other) => {
             add_to_item(state, *other, credit);
+            value_dates::record_offset(state, [id, *other], amount, is_undo);
             Vec::new()
         }
         CashTarget::OnAccount(owner) => {

@@ -40,14 +40,7 @@ pub(super) fn at_cut(state: &State, row: &Day) -> Option<CutFunds> {
     let mut liabilities =
         BTreeMap::from([(Liability::Wallets, books.wallets_total()), (Liability::Suspense, inputs.trade_credits)]);
     let mut debtors = BTreeMap::<PartyKey, Debtor>::new();
-    let blank = |counterparty: &Counterparty| Debtor {
-        counterparty: counterparty.clone(),
-        debt: 0,
-        unbilled: 0,
-        settlements: Vec::new(),
-        due_since: day,
-        overdue_since: day,
-    };
+    let blank = |counterparty: &Counterparty| Debtor::new(counterparty, day);
     for (account, balance) in books.balances() {
         match Holder::of(account) {
             Holder::Clients(liability) => *liabilities.entry(liability).or_default() -= balance,
@@ -81,6 +74,13 @@ pub(super) fn at_cut(state: &State, row: &Day) -> Option<CutFunds> {
             *liabilities.entry(Liability::Payables).or_default() += wide(party.returned);
         }
     }
+    for debtor in debtors.values_mut() {
+        if let Counterparty::Sp(sp) = debtor.counterparty {
+            let covered = debtor.debt.min(-books.balance(LedgerAccount::SpReserve(sp))).max(0);
+            debtor.debt -= covered;
+            liabilities.entry(Liability::Reserves).and_modify(|fen| *fen -= covered);
+        }
+    }
     for ((peer, since), _) in rows.pairs.iter() {
         if let Some(debtor) = debtors.get_mut(&Counterparty::Province(*peer).key()) {
             debtor.due_since = debtor.due_since.min(*since);
@@ -89,7 +89,11 @@ pub(super) fn at_cut(state: &State, row: &Day) -> Option<CutFunds> {
     *liabilities.entry(Liability::Payables).or_default() +=
         debtors.values().map(|one| (-one.debt).max(0)).sum::<i128>();
     let is_relevant = |one: &Debtor| {
-        if one.counterparty.is_seller() { one.debt > 0 } else { one.debt != 0 || !one.settlements.is_empty() }
+        if matches!(one.counterparty, Counterparty::Sp(_)) {
+            one.debt > 0
+        } else {
+            one.debt != 0 || !one.settlements.is_empty()
+        }
     };
     let mut debtors: Vec<_> = debtors.into_values().filter(is_relevant).collect();
     debtors.sort_by_key(|one| std::cmp::Reverse(one.debt));
@@ -106,9 +110,22 @@ pub(super) fn at_cut(state: &State, row: &Day) -> Option<CutFunds> {
 fn add_due_dates(state: &State, rows: &ClearingRows, party: &Party, day: BusinessDay, debtor: &mut Debtor) {
     let counterparty = &party.counterparty;
     let terms = state.terms_on(counterparty, day).settle;
-    debtor.unbilled -= wide(party.carried);
-    for (since, sums) in rows.unsettled_of(counterparty.key()) {
-        let amount = -sums.owed_to(counterparty);
+    let mut amounts: Vec<_> =
+        rows.unsettled_of(counterparty.key()).map(|(since, sums)| (since, -sums.owed_to(counterparty))).collect();
+    // A carried debt falls due with the next settlement. Those of a province never collect it.
+    let files = state
+        .runs_of(counterparty)
+        .filter(|run| Some(run.day) > party.settled_upto && run.day <= day && run.posted.carried.is_negative());
+    let first_unsettled = files.map(|run| run.day).chain(amounts.first().map(|(since, _)| *since)).min();
+    match first_unsettled.or(party.settled_upto.map(BusinessDay::next)) {
+        _ if !party.carried.is_negative() => debtor.unbilled -= wide(party.carried),
+        Some(since) if counterparty.is_settled() => amounts.push((since, -party.carried)),
+        _ => {
+            let settled_on = party.last_settlement.map_or(day, |id| id.issued_at().business_day());
+            debtor.overdue_since = party.debt_since.unwrap_or(settled_on);
+        }
+    }
+    for (since, amount) in amounts {
         if since < day && amount.is_positive() && state.accounting_policy().pay_day(&terms, since) <= day {
             debtor.overdue_since = debtor.overdue_since.min(since);
         } else {

@@ -1,7 +1,7 @@
 //! Coverage of client money by the custody accounts (备付金, accounting 6.5).
 //!
-//! A day's figures are the ledger at its cut plus the later postings for statement entries up to that day, so they do
-//! not depend on when the statements were imported.
+//! A day's figures are the ledger at its cut plus the later postings for statement entries and channels' files up to
+//! that day, so they do not depend on when those were imported.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -10,7 +10,7 @@ use crate::accounting::cash::queries::unverified_income;
 use crate::accounting::counterparty::{Counterparty, PartyKey};
 use crate::accounting::days::client_money::{self, narrow, wide};
 use crate::accounting::days::value_dates::Holder;
-use crate::accounting::days::{CutFunds, Day, Liability};
+use crate::accounting::days::{CutFunds, Day, Debtor, Liability};
 use crate::accounting::named_enum::named_enum;
 use crate::accounting::reconciliation::RUN_DAYS;
 use crate::accounting::reconciliation::bank_statements::{AccountBalance, BalanceStatus};
@@ -22,7 +22,7 @@ use crate::state::State;
 /// Maximum number of receivables, and of unexplained debits, listed for a day.
 const LISTED_MAX: usize = 50;
 /// The balances with which a check can fail, but not pass.
-const UNCONFIRMED: [BalanceStatus; 2] = [BalanceStatus::Provisional, BalanceStatus::Interim];
+const UNCONFIRMED: [BalanceStatus; 3] = [BalanceStatus::Provisional, BalanceStatus::Interim, BalanceStatus::Missing];
 
 named_enum! {
     /// The result of comparing client money with a balance.
@@ -84,7 +84,7 @@ pub struct Custody {
     pub accounts: Vec<AccountBalance>,
     /// Sum of those balances, in fen; `None` unless all are known.
     pub balance: Option<Money>,
-    /// `true` if a balance is interim or carried over a holiday, and no later statement confirms it yet.
+    /// `true` if a balance is interim or taken from an earlier day, and no statement confirms it yet.
     pub provisional: bool,
     /// Coverage by the balance alone.
     pub strict: Coverage,
@@ -112,7 +112,7 @@ impl State {
         let (mut money, unexplained) = (restate(self, row, &funds, total(&credits)), narrow(-total(&debits)));
         let accounts = balances(self, row);
         let balance = total_balance(&accounts);
-        let provisional = accounts.iter().any(|account| UNCONFIRMED.contains(&account.status));
+        let provisional = accounts.iter().any(|one| one.balance.is_some() && UNCONFIRMED.contains(&one.status));
         // A missing statement may hold the payment of a receivable, and a debit of the same amount.
         // So may the days before the first statement.
         let first_day =
@@ -152,17 +152,32 @@ impl State {
     /// Returns the newest cut day for which statements confirm every balance, with its figures.
     #[must_use]
     pub fn newest_custody(&self) -> Option<(BusinessDay, Custody)> {
-        newest_custody_without(self, &UNCONFIRMED)
+        let (row, _) = days_with_balances(self)
+            .find(|(_, accounts)| accounts.iter().all(|one| !UNCONFIRMED.contains(&one.status)))?;
+        Some((row.cut.day, self.custody(row.cut.day)?))
     }
 
-    /// Returns the day and the figures of the current shortfall. An interim statement can show one, but cannot end one.
+    /// Returns the day and the figures of the current shortfall. An interim or provisional balance can show one, but
+    /// cannot end one.
     #[must_use]
     pub fn custody_shortfall(&self) -> Option<(BusinessDay, Custody)> {
-        let mut newest = newest_custody_without(self, &[BalanceStatus::Provisional])?;
-        if newest.1.provisional && newest.1.with_due != Coverage::Failed {
-            newest = self.newest_custody()?;
+        for (row, accounts) in days_with_balances(self) {
+            let has = |status: BalanceStatus| accounts.iter().any(|one| one.status == status);
+            let figures = self.custody(row.cut.day)?;
+            // The next statement may show that overdue amounts were paid during the holiday.
+            let doubtful: i128 = if has(BalanceStatus::Provisional) {
+                receivables(self, row).iter().filter(|one| one.overdue).map(|one| wide(one.amount)).sum()
+            } else {
+                0
+            };
+            if wide(figures.shortfall) > doubtful {
+                return Some((row.cut.day, figures));
+            }
+            if !has(BalanceStatus::Provisional) && !has(BalanceStatus::Interim) {
+                break;
+            }
         }
-        (newest.1.with_due == Coverage::Failed).then_some(newest)
+        None
     }
 
     /// Returns the unexplained entries of all custody accounts.
@@ -203,7 +218,27 @@ fn balances(state: &State, row: &Day) -> Vec<AccountBalance> {
     let mut accounts: BTreeSet<_> = policy.custody_parties().filter(was_configured).collect();
     let with_statements = state.accounting.runs.custody_accounts.iter();
     accounts.extend(with_statements.filter(|account| state.is_in_use(account, row.cut.day)).cloned());
-    accounts.iter().map(|account| state.custody_balance(account, row.cut.day)).collect()
+    let mut all: Vec<_> = accounts.iter().map(|account| state.custody_balance(account, row.cut.day)).collect();
+    // An idle account may get no statements, which must not suspend the check of the others.
+    if all.iter().any(|one| one.balance.is_some()) {
+        for one in all.iter_mut().filter(|one| one.status == BalanceStatus::Missing) {
+            one.balance = last_known_balance(state, &one.account, row.cut.day);
+        }
+    }
+    all
+}
+
+/// Returns the balance to assume for `day`, once its statement is overdue.
+fn last_known_balance(state: &State, account: &Counterparty, day: BusinessDay) -> Option<Money> {
+    let due = state.agreement_on(account, day).and_then(|terms| terms.file_due_at(day));
+    if state.now < due.unwrap_or_else(|| day.next().next().start()) {
+        return None;
+    }
+    // It has never had a statement, or the last one is pruned.
+    if state.runs_of(account).all(|run| run.files.is_empty()) {
+        return Some(narrow(state.balance(account.account()?)));
+    }
+    state.statement_before(account, day).map(|(_, closing)| closing)
 }
 
 fn total_balance(accounts: &[AccountBalance]) -> Option<i128> {
@@ -215,9 +250,9 @@ fn restate(state: &State, row: &Day, funds: &CutFunds, unidentified: i128) -> Cl
     let day = row.cut.day;
     let mut liabilities: BTreeMap<_, _> = funds.liabilities.iter().copied().collect();
     let mut add = |liability: Liability, fen: i128| *liabilities.entry(liability).or_default() += fen;
-    add(Liability::Suspense, unidentified);
+    add(Liability::Suspense, unidentified + row.late.trade_credits);
     let mut received = BTreeMap::<PartyKey, i128>::new();
-    for (&(account, party), &credit) in row.late_credits.iter() {
+    for (&(account, party), &credit) in row.late.credits.iter() {
         match Holder::of(account) {
             Holder::Clients(liability) => add(liability, credit),
             Holder::Party(_) | Holder::Agents => *received.entry(party).or_default() += credit,
@@ -225,8 +260,16 @@ fn restate(state: &State, row: &Day, funds: &CutFunds, unidentified: i128) -> Cl
         }
     }
     let mut receivables = Vec::new();
-    for debtor in &funds.debtors {
-        let debt = debtor.debt - received.remove(&debtor.counterparty.key()).unwrap_or(0);
+    let mut debtors: BTreeMap<_, _> = funds.debtors.iter().map(|one| (one.counterparty.key(), one.clone())).collect();
+    for (key, late) in row.late.debtors.iter() {
+        let debtor = debtors.entry(*key).or_insert_with(|| Debtor::new(&late.counterparty, day));
+        debtor.unbilled += late.unbilled;
+        debtor.due_since = debtor.due_since.min(late.due_since);
+        debtor.overdue_since = debtor.overdue_since.min(late.overdue_since);
+        *received.entry(*key).or_default() -= late.debt;
+    }
+    for (key, debtor) in &debtors {
+        let debt = debtor.debt - received.remove(key).unwrap_or(0);
         add(Liability::Payables, (-debt).max(0) - (-debtor.debt).max(0));
         let due = debtor.due(state, day, debt);
         for (fen, since, overdue) in [(due, debtor.due_since, false), (debt - due, debtor.overdue_since, true)] {
@@ -256,13 +299,13 @@ fn restate(state: &State, row: &Day, funds: &CutFunds, unidentified: i128) -> Cl
     }
 }
 
-fn newest_custody_without(state: &State, excluded: &[BalanceStatus]) -> Option<(BusinessDay, Custody)> {
+/// Returns the recent days on which every account has a balance, newest first.
+fn days_with_balances(state: &State) -> impl Iterator<Item = (&Day, Vec<AccountBalance>)> {
     let today = state.open_day().0;
-    let mut days = (today.saturating_sub(RUN_DAYS)..today).rev().filter_map(|day| state.day(BusinessDay(day)));
-    state.accounting.runs.custody_accounts.first()?;
-    let row = days.find(|row| {
+    let count = if state.accounting.runs.custody_accounts.is_empty() { 0 } else { RUN_DAYS };
+    (today.saturating_sub(count)..today).rev().filter_map(move |day| {
+        let row = state.day(BusinessDay(day))?;
         let accounts = balances(state, row);
-        total_balance(&accounts).is_some() && accounts.iter().all(|one| !excluded.contains(&one.status))
-    })?;
-    Some((row.cut.day, state.custody(row.cut.day)?))
+        total_balance(&accounts).is_some().then_some((row, accounts))
+    })
 }

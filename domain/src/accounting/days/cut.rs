@@ -5,7 +5,9 @@ use std::sync::Arc;
 
 use crate::accounting::cdrs::{CloseReason, files};
 use crate::accounting::clearing::ClearingRows;
-use crate::accounting::days::{BooksSnapshot, CheckInputs, Day, DayCut, DayStatus, OpenDay, ends_statement};
+use crate::accounting::days::{
+    BooksSnapshot, CheckInputs, Day, DayCut, DayStatus, LatePostings, OpenDay, ends_statement,
+};
 use crate::accounting::general_ledger::{closing, periods};
 use crate::accounting::{AlarmCode, alarms};
 use crate::base::table::Table;
@@ -98,7 +100,7 @@ fn cut(state: &mut State) {
         disagreements: Vec::new(),
         certificate: None,
         suspense: rows.balancing.items,
-        late_credits: Table::default(),
+        late: LatePostings::default(),
         late_payments: Table::default(),
         month_end: None,
         books: Some(state.books.clone()),

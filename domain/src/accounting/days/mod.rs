@@ -114,6 +114,32 @@ pub(crate) struct Debtor {
     pub(crate) overdue_since: BusinessDay,
 }
 
+impl Debtor {
+    fn new(counterparty: &Counterparty, day: BusinessDay) -> Self {
+        Self {
+            counterparty: counterparty.clone(),
+            debt: 0,
+            unbilled: 0,
+            settlements: Vec::new(),
+            due_since: day,
+            overdue_since: day,
+        }
+    }
+}
+
+/// The postings after a day's cut for files and statement entries up to that day. Amounts are in fen.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub(crate) struct LatePostings {
+    /// Credits for statement entries, and for the costs in channels' files.
+    credits: Table<(LedgerAccount, PartyKey), i128, 32>,
+    /// Debts from channels' files, and money in transit between custody accounts.
+    debtors: Table<PartyKey, Debtor, 32>,
+    /// The change of the credit items in suspense.
+    trade_credits: i128,
+    /// Debits of `own_funds`.
+    withdrawals: i128,
+}
+
 /// Client money and receivables according to the ledger at a cut. Amounts are in fen.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CutFunds {
@@ -282,8 +308,7 @@ pub struct Day {
     pub certificate: Option<[u8; 32]>,
     /// Balance of `suspense` at the cut, in fen; credit is positive.
     pub suspense: Money,
-    /// Credits posted after the cut for statement entries up to this day, in fen.
-    pub(crate) late_credits: Table<(LedgerAccount, PartyKey), i128, 32>,
+    pub(crate) late: LatePostings,
     /// The payments that the bank and the ledger place on different sides of the cut, while the day ends a statement.
     pub(crate) late_payments: Table<PartyKey, LatePayments, 32>,
     /// Set once the day is checked, while it ends a statement.

@@ -122,10 +122,9 @@ fn newest(state: &State) -> Option<Surplus> {
         let then = turnover_without_entries(state, books, day, account);
         let now = turnover_without_entries(state, &state.books, state.open_day(), account);
         if account == LedgerAccount::OwnFunds {
-            return now.debit - then.debit;
+            return now.debit - then.debit - row.late.withdrawals;
         }
-        let late_credit = row.late_credits.get(&(account, PartyKey::default())).copied().unwrap_or(0);
-        ((now.debit - now.credit) - (then.debit - then.credit) + late_credit).max(0)
+        ((now.debit - now.credit) - (then.debit - then.credit) + late_credit(row, account)).max(0)
     });
     let (in_transit, uncollected_fees) = cover_in_transit(state, row, &figures).unwrap_or_default();
     Some(Surplus {
@@ -136,6 +135,10 @@ fn newest(state: &State) -> Option<Surplus> {
         uncollected_fees: narrow(uncollected_fees),
         spent_since: narrow(spent.sum()),
     })
+}
+
+fn late_credit(row: &Day, account: LedgerAccount) -> i128 {
+    row.late.credits.get(&(account, PartyKey::default())).copied().unwrap_or(0)
 }
 
 /// Returns the receivables that count and the fees that are withheld for them, in fen. An old receivable is left out if
@@ -172,8 +175,12 @@ fn net_fees(state: &State, day: BusinessDay) -> Option<i128> {
     if day < state.first_ledger_day() {
         return Some(0);
     }
-    let books = state.day(day)?.books.as_ref()?;
+    let row = state.day(day)?;
+    let books = row.books.as_ref()?;
     let turnovers = [LedgerAccount::FeeIncome, LedgerAccount::ChannelFees]
         .map(|account| turnover_without_entries(state, books, day, account));
-    Some(turnovers.iter().map(|turnover| turnover.credit - turnover.debit).sum())
+    Some(
+        turnovers.iter().map(|turnover| turnover.credit - turnover.debit).sum::<i128>()
+            + late_credit(row, LedgerAccount::ChannelFees),
+    )
 }

@@ -1,8 +1,9 @@
-//! Postings by the bank's day (accounting 6.5). A statement arrives after the cut of its day, so the ledger at that cut
-//! lacks its entries. Each day keeps their totals.
+//! Postings by value date (accounting 6.5). A statement or a channel's file arrives after the cut of its day, so the
+//! ledger at that cut lacks its postings. Each day keeps their totals.
 
 use crate::accounting::counterparty::{Counterparty, PartyKey};
-use crate::accounting::days::{LatePayments, Liability, ends_statement};
+use crate::accounting::days::{Debtor, LatePayments, LatePostings, Liability, ends_statement};
+use crate::base::ids::DifferenceId;
 use crate::base::money::Money;
 use crate::base::time::BusinessDay;
 use crate::ledger::LedgerAccount;
@@ -45,7 +46,7 @@ impl Holder {
     }
 }
 
-/// Notes that `account` has just been credited for a statement entry of `bank_day`; a debit is negative. `party`
+/// Notes that `account` has just been credited for a line of `bank_day`; a debit is negative. `party`
 /// identifies the agent if the account is `agent_cash`, and the payee if it is `payouts_in_flight`.
 pub(crate) fn record(
     state: &mut State,
@@ -65,10 +66,68 @@ pub(crate) fn record(
     } else if matches!(Holder::of(account), Holder::Party(_) | Holder::Agents) {
         change_late_payments(state, bank_day, key, |late| late.received += credit);
     }
+    let fen = i128::from(credit.as_fen());
+    change_days(state, bank_day, |_, late| {
+        *late.credits.get_or_insert_with((account, key), || 0) += fen;
+        if account == LedgerAccount::OwnFunds {
+            late.withdrawals -= fen.min(0);
+        }
+    });
+}
+
+/// Notes that the file of `file_day` has raised a channel's debt by `debit`, and the credit items in suspense by
+/// `credit_items`. Both may be negative. Has no effect for other counterparties.
+pub(crate) fn record_file(
+    state: &mut State,
+    file_day: BusinessDay,
+    party: &Counterparty,
+    debit: Money,
+    credit_items: Money,
+) {
+    if !party.is_channel() {
+        return;
+    }
+    let pay_day = state.accounting_policy().pay_day(&state.terms_on(party, file_day).settle, file_day);
+    change_days(state, file_day, |day, late| {
+        late.trade_credits += i128::from(credit_items.as_fen());
+        let debtor = late.debtors.get_or_insert_with(party.key(), || Debtor::new(party, day));
+        add_debt(debtor, debit, file_day, file_day < day && pay_day <= day);
+    });
+}
+
+/// Notes that `amount` of the first statement entry has been offset against the second, or that this is undone. Until
+/// the later one is booked, a transfer between custody accounts is a receivable, and a credit is owed.
+pub(crate) fn record_offset(state: &mut State, entries: [DifferenceId; 2], amount: Money, is_undo: bool) {
+    let Some((one, other)) = state.statement_entry(entries[0]).zip(state.statement_entry(entries[1])) else { return };
+    let (first, last, debit) = if one.day < other.day { (one, other, -amount) } else { (other, one, amount) };
+    // A debit that is made good later was missing meanwhile.
+    if debit.is_positive() && first.custody == last.custody {
+        return;
+    }
+    let (from, until, party) = (first.day, last.day, last.custody.clone());
+    change_days(state, from, |day, late| {
+        if day < until {
+            let debtor = late.debtors.get_or_insert_with(party.key(), || Debtor::new(&party, day));
+            add_debt(debtor, if is_undo { -debit } else { debit }, from, false);
+        }
+    });
+}
+
+fn add_debt(debtor: &mut Debtor, debit: Money, since: BusinessDay, is_overdue: bool) {
+    debtor.debt += i128::from(debit.as_fen());
+    if !is_overdue {
+        debtor.unbilled += i128::from(debit.as_fen());
+    }
+    if debit.is_positive() {
+        let oldest = if is_overdue { &mut debtor.overdue_since } else { &mut debtor.due_since };
+        *oldest = since.min(*oldest);
+    }
+}
+
+fn change_days(state: &mut State, from: BusinessDay, change: impl Fn(BusinessDay, &mut LatePostings)) {
     let days = &mut state.accounting.days.days;
-    for day in days.iter_from(bank_day).map(|(day, _)| *day).collect::<Vec<_>>() {
-        let row = days.get_mut(&day).expect("just listed");
-        *row.late_credits.get_or_insert_with((account, key), || 0) += i128::from(credit.as_fen());
+    for day in days.iter_from(from).map(|(day, _)| *day).collect::<Vec<_>>() {
+        change(day, &mut days.get_mut(&day).expect("just listed").late);
     }
 }
 

@@ -106,10 +106,16 @@ impl State {
             .find(|run| run.file().is_some_and(|file| (file.first_day(run.day)..=run.day).contains(&day)))
     }
 
-    /// Returns `false` for a custody account on a day when banks do not work, or that a statement covers already.
+    /// Returns `false` for a custody account on a day when banks do not work, that a statement covers already, or that
+    /// lies between two continuous statements. Many banks send none for a day without entries.
     #[must_use]
     pub fn is_file_needed(&self, party: &Counterparty, day: BusinessDay) -> bool {
-        !party.is_custody() || self.accounting_policy().is_working_day(day) && self.run_covering(party, day).is_none()
+        let is_idle = || {
+            let all = statements(self, party);
+            all.windows(2).any(|pair| (pair[0].day..pair[1].day).contains(&day) && pair[0].closing == pair[1].opening)
+        };
+        !party.is_custody()
+            || self.accounting_policy().is_working_day(day) && self.run_covering(party, day).is_none() && !is_idle()
     }
 
     /// Returns the refusal and its reason if `file` does not fit among the other statements of `account`.

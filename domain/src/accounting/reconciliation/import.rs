@@ -5,6 +5,7 @@ use serde_json::json;
 
 use crate::accounting::cash::{queries as cash, schedule};
 use crate::accounting::counterparty::Counterparty;
+use crate::accounting::reconciliation::their_line::Finding;
 use crate::accounting::reconciliation::{ImportedFile, Run};
 use crate::accounting::terms::Agreement;
 use crate::accounting::{AlarmCode, alarms};
@@ -76,8 +77,8 @@ pub(crate) fn import_file(
     state.entry.digest.feed(file);
     let mut file = file.clone();
     if counterparty.is_custody() {
-        report_replacement(state, counterparty, *day);
         place_statement(state, counterparty, *day, &mut file);
+        report_replacement(state, counterparty, *day, &file);
     }
     let run = state.accounting.runs.runs.get_mut(&id).expect("just made");
     let files = if file.is_dispute_file() { &mut run.dispute_files } else { &mut run.files };
@@ -89,15 +90,36 @@ pub(crate) fn import_file(
 
 /// Raises an alarm if a user replaces the statement of an ended day, or adds one before the earliest. Both can remove a
 /// debit or invent a receipt while all balances still agree with the bank's.
-fn report_replacement(state: &mut State, account: &Counterparty, day: BusinessDay) {
+fn report_replacement(state: &mut State, account: &Counterparty, day: BusinessDay, file: &ImportedFile) {
     let replaced = state.run_of(account, day).and_then(|run| run.files.last());
     let opening = state.accounting.cash.accounts.get(&account.key()).and_then(|history| history.opening);
-    let is_replacement =
-        replaced.is_some_and(|(_, at, _)| at.business_day() > day) || opening.is_some_and(|(first, _)| day < first);
+    let is_replacement = replaced.is_some_and(|(old, at, _)| at.business_day() > day && !has_same_summary(old, file))
+        || opening.is_some_and(|(first, _)| day < first);
     if is_replacement && state.entry.staff.is_some() {
         let about = format!("{account} {day} {}", state.entry.actor_name());
         alarms::raised::raise(state, AlarmCode::CustodyStatementReplaced, about);
     }
+}
+
+/// Raises the alarm for a replacement whose entries differ although its summary does not: a checksum can be forged.
+pub(super) fn report_changed_entries(state: &mut State, run: &Run, findings: &[Finding]) {
+    let is_change = |finding: &Finding| match finding {
+        Finding::Withdrawn(id, _) => state.statement_entry(*id).is_some_and(|entry| entry.amount != Money::ZERO),
+        Finding::Entry(key, ..) => state.accounting.cash.by_run.get(&(run.id, *key)).is_none(),
+        _ => false,
+    };
+    if let [.., (old, at, _), (new, _, by)] = run.files.as_slice()
+        && at.business_day() > run.day
+        && has_same_summary(old, new)
+        && findings.iter().any(is_change)
+    {
+        let about = format!("{} {} {by}", run.counterparty, run.day);
+        alarms::raised::raise(state, AlarmCode::CustodyStatementReplaced, about);
+    }
+}
+
+fn has_same_summary(old: &ImportedFile, new: &ImportedFile) -> bool {
+    *old == ImportedFile { sha256: old.sha256, ..new.clone() }
 }
 
 /// Starts a statement after the previous one, and stops waiting for the files of the other days that it covers.

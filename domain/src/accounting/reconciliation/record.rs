@@ -9,6 +9,7 @@ use crate::accounting::balancing::{
     CallCase, Difference, DifferenceStatus, DoubtOutcome, Side, adjust, chargebacks, suspense,
 };
 use crate::accounting::cash::entries;
+use crate::accounting::days::value_dates;
 use crate::accounting::reconciliation::their_line::{Finding, FoundDifference};
 use crate::accounting::reconciliation::{MatchResult, Run, RunPostings, import};
 use crate::accounting::{AlarmCode, Counterparty, alarms, posting};
@@ -61,6 +62,7 @@ pub(crate) fn record_match(state: &mut State, command: &RecordMatch) -> Result<O
     let parks = !command.flooded && state.agreement_on(&run.counterparty, run.day).is_some_and(|terms| terms.parks());
     let carried = |state: &State| state.party(&run.counterparty).map_or(Money::ZERO, |party| party.carried);
     let carried_before = carried(state);
+    import::report_changed_entries(state, &run, &command.findings);
     for finding in &command.findings {
         let changed = match finding {
             Finding::Differs(found) => Some(differs(state, &run, found, parks)),
@@ -97,6 +99,8 @@ pub(crate) fn record_match(state: &mut State, command: &RecordMatch) -> Result<O
         let more = fees - run.posted.fees;
         posting::post(state, PostingReason::FileFees(run.id), LedgerAccount::ChannelFees, account, more);
         posting::carry(state, &run.counterparty, account, -more);
+        value_dates::record_file(state, run.day, &run.counterparty, -more, Money::ZERO);
+        value_dates::record(state, run.day, &run.counterparty, LedgerAccount::ChannelFees, -more);
     }
     let posted = RunPostings { fees, carried: run.posted.carried + carried(state) - carried_before };
     if run.counterparty.is_custody() && command.result.as_ref().is_some_and(|result| !result.flooded) {

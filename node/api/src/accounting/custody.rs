@@ -30,7 +30,7 @@ struct CustodyResponse {
     balance_fen: Option<i64>,
     /// The balance of each account.
     accounts: Vec<AccountBalance>,
-    /// True if a balance is interim or carried over a holiday, and no later statement confirms it yet.
+    /// True if a balance is interim or taken from an earlier day, and no statement confirms it yet.
     /// No check passes until then.
     provisional: bool,
     /// Money that counterparties have collected for us and that is not overdue, in fen.
@@ -89,7 +89,7 @@ struct AccountBalance {
     /// Balance in fen; `null` if it is unknown.
     balance_fen: Option<i64>,
     /// `stated`, `carried`, `provisional` or `interim` with a balance;
-    /// otherwise `missing`, `gap`, `unmatched` or `other_account`.
+    /// otherwise `missing`, `gap`, `unmatched` or `other_account`. A `missing` account may show its last balance.
     #[schema(example = "stated")]
     status: &'static str,
     /// The last day whose statement is missing, or was created or imported before the day ended.

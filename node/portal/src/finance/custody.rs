@@ -21,8 +21,10 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
         (first.0..console.today().0).map(BusinessDay).map(|day| (day, console.state.custody(day))).collect();
     let known: Vec<_> = days.iter().rev().filter_map(|(day, custody)| Some((*day, custody.as_ref()?))).collect();
     // Yesterday's bank statement may not have arrived yet.
-    let Some(&(day, newest)) =
-        known.iter().find(|(_, custody)| custody.balance.is_some() && !custody.provisional).or(known.first())
+    let Some(&(day, newest)) = known
+        .iter()
+        .find(|(_, custody)| custody.shortfall.is_positive() || custody.balance.is_some() && !custody.provisional)
+        .or(known.first())
     else {
         page.empty_state(console.t("首次日切后显示。", "Data is available after the first daily cut-off."));
         return Ok(page.render(None));
