@@ -20,6 +20,8 @@ const SPS: u64 = 126;
 const NAMED: u64 = 125;
 const HASHED: u64 = 124;
 pub(super) const CERTIFICATES: u64 = 123;
+/// Memos use the values this far below those of clearing entries: 120 to 122.
+const MEMO_OFFSET: u64 = 4;
 
 pub(super) const fn stream(space: u64, number: u64) -> u64 {
     (number >> 16 << 23) | (space << 16) | (number & 0xffff)
@@ -111,6 +113,12 @@ impl Counterparty {
             }
             named => stream(NAMED, NAMES.iter().take_while(|(_, known)| known != named).count() as u64),
         })
+    }
+
+    /// Returns the id of the journal stream of the counterparty's memos.
+    #[must_use]
+    pub fn memo_stream(&self) -> u64 {
+        self.key().0 - stream(MEMO_OFFSET, 0)
     }
 
     /// Returns the class whose agreement applies if the counterparty has none of its own.

@@ -7,11 +7,13 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use crate::accounting::balancing::{DifferenceStatus, suspense};
+use crate::accounting::clearing::memos::{Memo, MemoKind};
+use crate::accounting::clearing::write;
 use crate::accounting::counterparty::Counterparty;
 use crate::accounting::days::value_dates;
 use crate::accounting::posting;
 use crate::accounting::settlement::SettlementStatus;
-use crate::base::ids::DifferenceId;
+use crate::base::ids::{AnyId, DifferenceId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::BusinessDay;
@@ -130,4 +132,5 @@ fn charge(state: &mut State, id: DifferenceId, payee: &Counterparty) {
     }
     posting::post(state, PostingReason::Parked(id), LedgerAccount::Suspense, account, item);
     posting::carry(state, payee, account, -item);
+    write::memo(state, Memo::new(payee.clone(), MemoKind::LostPayout, AnyId::of(id), item));
 }

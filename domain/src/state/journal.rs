@@ -7,6 +7,7 @@ use crate::accounting;
 use crate::accounting::balancing::Adjustment;
 use crate::accounting::cdrs::{Cdr, CdrFile};
 use crate::accounting::clearing::ClearingEntry;
+use crate::accounting::clearing::memos::Memo;
 use crate::accounting::days::DayCut;
 use crate::accounting::general_ledger::DayBalances;
 use crate::accounting::settlement::Settlement;
@@ -156,6 +157,8 @@ pub enum JournalBody {
         /// The user who approved it; empty if it needed no approval.
         checker: String,
     },
+    /// A debit or credit memo, with its number among those of its counterparty.
+    MemoIssued(u64, Box<Memo>),
 }
 
 /// A manual change that is recorded with its initiator or reason.
@@ -197,6 +200,7 @@ impl JournalBody {
             Self::Checkpointed { number, .. } => Some((audit::CHECKPOINTS, *number)),
             Self::Charged(cdr) => Some((accounting::CDRS, cdr.number)),
             Self::Cleared(line) => Some((line.counterparty.key().0, line.number)),
+            Self::MemoIssued(number, memo) => Some((memo.counterparty.memo_stream(), *number)),
             Self::CdrFileClosed(file) => Some((accounting::CDR_FILES, file.number)),
             Self::DayCertified(day, _) => Some((accounting::certificate_stream(*day), 1)),
             Self::Cold(record) => record.stream(),

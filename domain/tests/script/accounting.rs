@@ -10,6 +10,7 @@
 //! cancel-payouts n1 n2 | all     sweep amount=1.00     see-drawn n1 with=shop count=1   names the newest settlement
 //! cdr-policy accrue_vat=yes close_year=yes  see-month shop late 2026-11=1.00,0.00     late payouts and receipts
 //! cdr-policy holiday=4 second_account=2     see-month shop 2026-11=0.00,1.00     opening and closing balance, or a refusal
+//! lines shop memos chargeback=-1.00/0.00/order/c1     amount owed, fee, whether it names an order, reference
 //! check-day 0     positions 0 with=51 owes=1.00     certify 0     see-day 0 status=checked     alarms file_missing=1
 //! ```
 //!
@@ -68,6 +69,16 @@ pub(super) fn lines(journal: &[JournalRecord]) -> impl Iterator<Item = (LogTime,
     journal.iter().filter_map(|record| {
         if let JournalBody::Cleared(line) = &record.body { Some((record.at, &**line)) } else { None }
     })
+}
+
+fn memos(journal: &[JournalRecord], party: &Counterparty, kind: &str) -> String {
+    let rows = journal.iter().filter_map(|record| match &record.body {
+        JournalBody::MemoIssued(_, memo) if memo.counterparty == *party && memo.kind.name() == kind => {
+            Some(format!("{}/{}/{}/{}", memo.owed, memo.fee, memo.order.map_or("none", |_| "order"), memo.reference))
+        }
+        _ => None,
+    });
+    rows.collect::<Vec<_>>().join(",")
 }
 
 /// Returns the command with which the leader would record the digests of the closed CDR files.
@@ -350,6 +361,9 @@ impl Runner {
         for (key, expected) in &step.values {
             let is = match step.keyword {
                 "records" => self.records_of(key),
+                "lines" if step.names.contains(&"memos") => {
+                    memos(&self.journal, &self.counterparty(step.name(0)?)?, key)
+                }
                 "lines" => {
                     let (party, (kind, on)) =
                         (self.counterparty(step.name(0)?)?, key.split_once('@').unwrap_or((key, "")));

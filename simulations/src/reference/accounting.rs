@@ -26,6 +26,7 @@ impl Reference {
                 | JournalBody::Checkpointed { .. }
                 | JournalBody::Charged(_)
                 | JournalBody::Cleared(_)
+                | JournalBody::MemoIssued(..)
                 | JournalBody::DayCut(_)
                 | JournalBody::DayBalances(_)
                 | JournalBody::PostedBy { .. }

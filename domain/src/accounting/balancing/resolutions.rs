@@ -5,6 +5,8 @@ use crate::accounting::balancing::{
 };
 use crate::accounting::cdrs::write as cdrs;
 use crate::accounting::cdrs::{Cdr, CdrKind};
+use crate::accounting::clearing::memos::{Memo, MemoKind};
+use crate::accounting::clearing::write;
 use crate::accounting::counterparty::Counterparty;
 use crate::accounting::days::value_dates;
 use crate::accounting::reconciliation::Class;
@@ -234,6 +236,10 @@ fn move_item(state: &mut State, id: AdjustmentId, row: &Difference, effect: Move
     }
     if let Some(party) = party {
         posting::carry(state, &party, account, -item);
+        write::memo(state, suspense::memo_of(row, &party, item));
+    } else if effect == Move::ToChannelFees {
+        let memo = suspense::memo_of(row, &row.counterparty, Money::ZERO);
+        write::memo(state, Memo { kind: MemoKind::FeeAccepted, fee: -item, ..memo });
     }
 }
 

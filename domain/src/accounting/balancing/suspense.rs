@@ -1,11 +1,13 @@
 //! Storage of differences and their suspense items. Items change only through this module.
 
 use crate::accounting::balancing::{CallCase, Difference, DifferenceStatus, DoubtOutcome, Side};
+use crate::accounting::clearing::memos::{Memo, MemoKind};
+use crate::accounting::clearing::{ClearingKind, write};
 use crate::accounting::counterparty::Counterparty;
 use crate::accounting::days::value_dates;
 use crate::accounting::posting;
 use crate::accounting::reconciliation::{Class, coverage, import};
-use crate::base::ids::{DifferenceId, IssuedId};
+use crate::base::ids::{AnyId, DifferenceId, IssuedId};
 use crate::base::money::Money;
 use crate::base::time::BusinessDay;
 use crate::cold::pins;
@@ -106,6 +108,25 @@ pub(crate) fn change<R>(state: &mut State, id: DifferenceId, change: impl FnOnce
     result
 }
 
+/// Returns the memo for a difference that changes what we owe `party` by `owed`. It must be written directly after its
+/// posting, whose voucher it describes.
+pub(super) fn memo_of(row: &Difference, party: &Counterparty, owed: Money) -> Memo {
+    let (line, is_dispute) = (row.theirs.as_deref(), row.class == Class::Chargeback);
+    let reduces_trade = party.is_seller() == owed.is_negative();
+    let kind = match line.and_then(|line| ClearingKind::from_name(&line.kind)) {
+        Some(ClearingKind::Chargeback) if is_dispute && reduces_trade => MemoKind::Chargeback,
+        Some(ClearingKind::ChargebackReversal) if is_dispute && !reduces_trade => MemoKind::ChargebackReversal,
+        _ if is_dispute => MemoKind::ChargebackCorrection,
+        _ if row.class == Class::FeeDiffers => MemoKind::FeeDifference,
+        _ => MemoKind::Adjustment,
+    };
+    // Staff can charge an SP with a difference about someone else's order or bank transfer.
+    let order = row.order.filter(|_| party.is_channel() || row.sp.map(Counterparty::Sp).as_ref() == Some(party));
+    let line = line.filter(|_| *party == row.counterparty || is_dispute && order == row.order);
+    let reference = line.map(|line| line.their_id.clone()).unwrap_or_default();
+    Memo { order, reference, ..Memo::new(party.clone(), kind, AnyId::of(row.id), owed) }
+}
+
 /// Posts the change that brings a difference's parked amount to `credit`. No subscriber balance changes.
 pub(crate) fn park(state: &mut State, id: DifferenceId, credit: Money) {
     let row = state.difference(id).expect("the caller has found it");
@@ -113,8 +134,10 @@ pub(crate) fn park(state: &mut State, id: DifferenceId, credit: Money) {
     let Some(account) = row.account.filter(|_| more != Money::ZERO) else { return };
     let (day, credit_items) = (row.day, (row.item + more).max(Money::ZERO) - row.item.max(Money::ZERO));
     value_dates::record_file(state, day, &counterparty, more, credit_items);
+    let memo = memo_of(row, &counterparty, -more);
     posting::post(state, PostingReason::Parked(id), account, LedgerAccount::Suspense, more);
     posting::carry(state, &counterparty, account, more);
+    write::memo(state, memo);
     change(state, id, |row| {
         (row.parked, row.item) = (credit, row.item + more);
         row.status = match row.status {

@@ -2,13 +2,14 @@
 
 use crate::accounting::balancing::{Difference, DifferenceStatus, suspense};
 use crate::accounting::cash::{ALLOCATIONS_MAX, CashTarget, StatementEntry, payouts, queries};
+use crate::accounting::clearing::memos::{Memo, MemoKind};
 use crate::accounting::clearing::write;
 use crate::accounting::counterparty::Counterparty;
 use crate::accounting::days::value_dates;
 use crate::accounting::posting;
 use crate::accounting::reconciliation::Class;
 use crate::accounting::settlement::{Payout, Settlement, SettlementStatus, expected};
-use crate::base::ids::{DifferenceId, SettlementId};
+use crate::base::ids::{AnyId, DifferenceId, SettlementId};
 use crate::base::money::Money;
 use crate::base::time::BusinessDay;
 use crate::ledger::LedgerAccount;
@@ -155,6 +156,7 @@ fn post(state: &mut State, id: DifferenceId, target: &CashTarget, amount: Money,
         CashTarget::OnAccount(owner) => {
             party.clone_from(owner);
             write::add_carried(state, owner, credit);
+            write::memo(state, Memo::new(owner.clone(), MemoKind::OnAccount, AnyId::of(id), credit));
             if owner.is_sender() {
                 reduce_unsent_returns(state, owner);
             }

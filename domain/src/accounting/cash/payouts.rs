@@ -1,9 +1,11 @@
 //! The outcome of a payout, derived from the statements and from what staff have recorded. Each change posts only the
 //! difference between the old and the new outcome, so the order of the evidence does not matter.
 
+use crate::accounting::clearing::memos::{Memo, MemoKind};
 use crate::accounting::clearing::write;
 use crate::accounting::counterparty::Counterparty;
 use crate::accounting::settlement::{Payout, Settlement, SettlementStatus, expected};
+use crate::base::ids::AnyId;
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::ledger::LedgerAccount;
@@ -55,6 +57,8 @@ pub(crate) fn update(
     if is_superseded {
         owed = amount_if(old == Paid) - amount_if(new == Paid);
         write::add_carried(state, &row.counterparty, owed);
+        let memo = Memo::new(row.counterparty, MemoKind::DuplicatePayout, AnyId::of(row.id), owed);
+        write::memo(state, Memo { reference: format!("{reference:016}"), ..memo });
     } else if old != new || new == Paid {
         owed = amount_if(new == Returned) - amount_if(row.status == Returned);
         in_flight = amount_if(new == Instructed) - amount_if(matches!(row.status, Approved | Instructed));

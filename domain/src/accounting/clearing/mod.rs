@@ -2,6 +2,7 @@
 //! gapless numbers per counterparty. Reconciliation, statements, settlement and inter-province digests all read the
 //! same entries.
 
+pub mod memos;
 pub mod provinces;
 pub mod queries;
 pub(crate) mod write;
@@ -310,6 +311,10 @@ pub struct Party {
     pub debt_since: Option<BusinessDay>,
     /// The tranches of an SP's reserve with their release days, oldest first.
     pub reserves: Vec<(BusinessDay, Money)>,
+    /// Number of the last memo.
+    pub last_memo: u64,
+    /// Number of the last memo that an approved settlement lists.
+    pub(crate) last_settled_memo: u64,
 }
 
 impl Party {
@@ -318,6 +323,8 @@ impl Party {
         Self {
             counterparty,
             last_entry: 0,
+            last_memo: 0,
+            last_settled_memo: 0,
             newest_day: (BusinessDay(0), 0),
             pending: zero,
             carried: zero,

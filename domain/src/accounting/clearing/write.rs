@@ -1,5 +1,6 @@
 //! Writing of clearing entries. They are numbered and totalled only here.
 
+use crate::accounting::clearing::memos::Memo;
 use crate::accounting::clearing::{ClearingEntry, ClearingKind, Detail, Party, Sums};
 use crate::accounting::counterparty::Counterparty;
 use crate::accounts::movement;
@@ -42,6 +43,16 @@ pub(crate) fn add_carried(state: &mut State, counterparty: &Counterparty, credit
     let party = party_mut(state, counterparty);
     party.carried += credit;
     party.debt_since = party.carried.is_negative().then(|| party.debt_since.unwrap_or(today));
+}
+
+/// Numbers and journals a memo, unless it changes nothing or its counterparty has no monthly statement.
+pub(crate) fn memo(state: &mut State, memo: Memo) {
+    if memo.counterparty.is_settled() && (memo.owed, memo.fee) != (Money::ZERO, Money::ZERO) {
+        let party = party_mut(state, &memo.counterparty);
+        party.last_memo += 1;
+        let number = party.last_memo;
+        state.entry.record(None, JournalBody::MemoIssued(number, Box::new(memo)));
+    }
 }
 
 /// Prices a channel's entry, and posts the fee of any entry, so that income and costs fall on the transaction's day.

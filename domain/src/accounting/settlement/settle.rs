@@ -63,6 +63,7 @@ impl State {
             let wanted =
                 part_of((row.sums.sales - row.sums.returns).max(Money::ZERO), terms.reserve_ppm.into(), 1_000_000);
             row.reserve = wanted.min(net).max(-party.reserve());
+            row.memos = (party.last_settled_memo + 1, party.last_memo);
             return Some(paying(row, net, &terms));
         }
         let runs = self.runs_of(counterparty).take_while(|run| run.day <= upto_day);
@@ -106,6 +107,7 @@ pub(super) fn blank(state: &State, party: &Party, kind: SettlementKind, day: Bus
         calls: Vec::new(),
         charged_fees: Money::ZERO,
         run_fees: Vec::new(),
+        memos: (1, 0),
     }
 }
 
@@ -238,6 +240,7 @@ pub(super) fn approve(state: &mut State, row: Settlement) {
     let party = write::party_mut(state, counterparty);
     party.carried_pre_freeze -= row.sums.pre_freeze - by_lines;
     party.expected += row.expected;
+    party.last_settled_memo = party.last_settled_memo.max(row.memos.1);
     party.last_settlement = Some(row.id);
     if is_period {
         party.settled_upto = Some(row.upto_day);
@@ -346,6 +349,7 @@ pub(crate) fn release_reserve(state: &mut State, timer: Timer, key: u64) {
         debt,
         &terms,
     );
+    let memos = if debt.is_negative() { (party.last_settled_memo + 1, party.last_memo) } else { row.memos };
     if withheld.is_positive() {
         state.timers.insert(Timer::new(today.next().start(), timer.kind), ());
     }
@@ -353,5 +357,5 @@ pub(crate) fn release_reserve(state: &mut State, timer: Timer, key: u64) {
         return;
     }
     let id = state.ids.issue(state.now, state.province);
-    approve(state, Settlement { id, ..row });
+    approve(state, Settlement { id, memos, ..row });
 }

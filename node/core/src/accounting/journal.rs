@@ -11,6 +11,7 @@ use mpss_cluster::StreamStop;
 use mpss_cluster::journal::{JournalError as StoreError, JournalLoss, JournalStore};
 use mpss_domain::accounting::cdrs::{Cdr, CdrFile};
 use mpss_domain::accounting::clearing::ClearingEntry;
+use mpss_domain::accounting::clearing::memos::Memo;
 use mpss_domain::accounting::{CDR_FILES, CDRS, Counterparty};
 use mpss_domain::state::journal::JournalBody;
 use mpss_domain::{BusinessDay, JournalRecord, LogTime, State};
@@ -242,6 +243,30 @@ fn boundary(journal: &JournalStore, stream: u64, last: u64, time: LogTime) -> Re
 #[must_use]
 pub fn last_entry(state: &State, counterparty: &Counterparty) -> u64 {
     state.party(counterparty).map_or(0, |party| party.last_entry)
+}
+
+/// Removes the first 1,024 of `numbers`, and returns these memos with their log times, except those in an accepted loss.
+///
+/// # Errors
+/// Same as [`read`].
+pub async fn next_memos(
+    context: &Context,
+    counterparty: &Counterparty,
+    numbers: &mut RangeInclusive<u64>,
+) -> Result<Vec<(LogTime, Memo)>, RequestError> {
+    let (stream, first, end) = (counterparty.memo_stream(), *numbers.start(), *numbers.end());
+    let last = end.min(first + CHUNK_RECORDS - 1);
+    *numbers = last + 1..=end;
+    read(context, move |journal| {
+        let mut memos = Vec::new();
+        for_each_record(journal, stream, first..=last, |record| {
+            if let JournalBody::MemoIssued(_, memo) = record.body {
+                memos.push((record.at, *memo));
+            }
+        })?;
+        Ok(memos)
+    })
+    .await
 }
 
 /// An async reader that returns a counterparty's clearing entries in chunks.

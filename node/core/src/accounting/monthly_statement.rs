@@ -2,6 +2,7 @@
 //! order mark. A balance is positive if we owe it to a merchant, or if a channel owes it to us.
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 
 use futures::StreamExt as _;
 use mpss_domain::accounting::Counterparty;
@@ -11,19 +12,19 @@ use mpss_domain::accounting::settlement::SettlementStatus;
 use mpss_domain::{BusinessDay, Money, State};
 
 use super::csv_writer::{CsvWriter, Download, EMPTY, Field, optional, trusted, untrusted};
-use super::journal::EntryReader;
+use super::journal::{self, EntryReader};
 use super::statements::{Statement, StatementRow};
 use crate::context::Context;
 use crate::request_error::RequestError;
 
 const COLUMNS: &str = "日期 项目 流水号 订单号 说明 金额（元） 手续费（元） 净额（元） 余额（元）";
-/// A month with more entries gets one row per day and kind, because a worksheet has 1,048,576 rows.
+/// A month with more entries and memos sums its entries by day and kind, because a worksheet has 1,048,576 rows.
 const ENTRIES_MAX: u64 = 1_000_000;
 
 /// Exports the statement of the month that begins on `first_day` as CSV. That of the current month is provisional.
 ///
 /// # Errors
-/// The refusals of [`State::party_month`]; any error of [`super::journal::read`].
+/// The refusals of [`State::party_month`]; any error of [`journal::read`].
 pub async fn csv(
     context: &Context,
     state: &State,
@@ -31,11 +32,17 @@ pub async fn csv(
     first_day: BusinessDay,
 ) -> Result<Download, RequestError> {
     let month = state.party_month(party, first_day).map_err(RequestError::refused)?;
+    let (stream, last, days) =
+        (party.memo_stream(), state.party(party).map_or(0, |row| row.last_memo), month.days.clone());
+    let memos = journal::read(context, move |journal| journal::numbers_of_days(journal, stream, last, &days)).await?;
     let statement = Statement::of_days(context, state, party, month.days.clone()).await?;
     let mut writer = Box::new(MonthWriter {
         entries: EntryReader::numbered(context, party, statement.numbers.clone()),
+        is_itemized: statement.entries() + (memos.end() + 1).saturating_sub(*memos.start()) <= ENTRIES_MAX,
         statement,
         month,
+        memos,
+        fees: None,
         csv: CsvWriter::new(COLUMNS),
         sums: BTreeMap::new(),
         balance: Money::ZERO,
@@ -60,6 +67,11 @@ struct MonthWriter {
     statement: Statement,
     entries: EntryReader,
     month: PartyMonth,
+    is_itemized: bool,
+    /// Numbers of the memos that are left to write.
+    memos: RangeInclusive<u64>,
+    /// The fees written so far; `None` until the totals of the entries are written.
+    fees: Option<Money>,
     csv: CsvWriter,
     /// Count, amount and net amount of the entries read so far.
     sums: BTreeMap<(BusinessDay, ClearingKind), (u64, Money, Money)>,
@@ -72,14 +84,16 @@ impl MonthWriter {
         if self.statement.counterparty.is_seller() { owed } else { -owed }
     }
 
-    fn is_itemized(&self) -> bool {
-        self.statement.entries() <= ENTRIES_MAX
-    }
-
     /// Writes one chunk. Returns `false` after the last.
     async fn write_part(&mut self) -> Result<bool, RequestError> {
         let Some(part) = self.entries.next_part().await? else {
-            let fees = self.write_totals() + self.write_closing();
+            let mut fees = self.fees.unwrap_or_else(|| self.write_totals());
+            if !self.memos.is_empty() {
+                fees += self.write_memos().await?;
+                self.fees = Some(fees);
+                return Ok(true);
+            }
+            fees += self.write_closing();
             self.write_reconciliation();
             if !self.month.is_provisional {
                 self.write_invoice(fees);
@@ -94,7 +108,7 @@ impl MonthWriter {
             let (amount, net) = (entry.kind.signed(entry.amount), self.oriented(net));
             let sums = self.sums.entry((entry.day, entry.kind)).or_default();
             *sums = (sums.0 + 1, sums.1 + amount, sums.2 + net);
-            if self.is_itemized() {
+            if self.is_itemized {
                 let text = if title.is_empty() { untrusted(&entry.their_id()) } else { untrusted(&title) };
                 self.write_movement(
                     entry.day,
@@ -113,7 +127,7 @@ impl MonthWriter {
         let counted = |count: u64| [EMPTY, EMPTY, trusted(format!("{count} 笔"))];
         let mut totals = [(0, Money::ZERO, Money::ZERO); 3];
         for ((day, kind), (count, amount, net)) in std::mem::take(&mut self.sums) {
-            if !self.is_itemized() {
+            if !self.is_itemized {
                 self.write_movement(day, label(kind), counted(count), amount, net);
             }
             for index in [usize::from(amount.is_negative()), 2] {
@@ -129,7 +143,20 @@ impl MonthWriter {
         totals[2].1 - totals[2].2
     }
 
-    /// Writes the movements that have no clearing entry and the closing balance, and returns the fees among them.
+    /// Writes one chunk of memos, and returns their fees.
+    async fn write_memos(&mut self) -> Result<Money, RequestError> {
+        let memos = journal::next_memos(&self.entries.context, &self.statement.counterparty, &mut self.memos).await?;
+        let mut fees = Money::ZERO;
+        for (at, memo) in memos {
+            let (net, fee) = (self.oriented(memo.owed), self.oriented(-memo.fee));
+            let texts = [trusted(memo.about), optional(memo.order), untrusted(&memo.reference)];
+            self.write_movement(at.business_day(), memo.kind.labels().0, texts, net + fee, net);
+            fees += fee;
+        }
+        Ok(fees)
+    }
+
+    /// Writes the remaining movements and the closing balance, and returns the fees among them.
     fn write_closing(&mut self) -> Money {
         let (opening, closing, day) = (self.month.opening, self.month.closing, *self.month.days.end());
         let fees = self.oriented(opening.their_fees - closing.their_fees);

@@ -177,15 +177,15 @@ impl Statement {
 
     /// Returns the adjustments between the entries and the payout, in fen and signed by their effect on the payout:
     /// `their_fees`, `carried_in`, `reserve`, `carried`. Zero amounts are omitted. A daily statement has none.
-    #[must_use]
-    pub fn closing(&self) -> Vec<(&'static str, Money)> {
+    /// `itemized` is the part of `carried_in` that memos have shown.
+    fn closing(&self, itemized: Money) -> Vec<(&'static str, Money)> {
         let Some(row) = &self.settlement else { return Vec::new() };
         // These kinds have no clearing entries, so one row has their amount.
         let is_lump_sum = matches!(row.kind, SettlementKind::Positions | SettlementKind::Sweep);
         let all = [
             (row.kind.name(), if is_lump_sum { row.payout - row.expected - row.carried_in } else { Money::ZERO }),
             ("their_fees", row.file_fees()),
-            ("carried_in", row.carried_in),
+            ("carried_in", row.carried_in - itemized),
             ("reserve", -row.reserve),
             ("carried", -row.carried),
         ];
@@ -197,10 +197,13 @@ impl Statement {
     #[must_use]
     pub fn csv(self, context: &Context) -> Download {
         let entries = EntryReader::numbered(context, &self.counterparty, self.numbers.clone());
+        let (first, last) = self.settlement.as_ref().map_or((1, 0), |row| row.memos);
         let writer = StatementWriter {
             statement: self,
             entries,
             writer: CsvWriter::new(COLUMNS),
+            memos: first..=last,
+            itemized: Money::ZERO,
             rows: 0,
             net: Money::ZERO,
             amount: Money::ZERO,
@@ -219,6 +222,10 @@ struct StatementWriter {
     statement: Statement,
     entries: EntryReader,
     writer: CsvWriter,
+    /// Numbers of the memos that are left to write.
+    memos: RangeInclusive<u64>,
+    /// Net amount of the memos written so far.
+    itemized: Money,
     rows: u64,
     net: Money,
     /// Sales less refunds of the entries written so far.
@@ -229,13 +236,16 @@ impl StatementWriter {
     /// Writes one chunk. Returns `false` after the last.
     async fn write_part(&mut self) -> Result<bool, RequestError> {
         let Some(part) = self.entries.next_part().await? else {
+            if !self.memos.is_empty() {
+                return self.write_memos().await.map(|()| true);
+            }
             if self.entries.lost > 0 {
                 // A settlement's total is in the state, which gives the net amount of the lost entries.
-                let closing: Money = self.statement.closing().into_iter().map(|(_, net)| net).sum();
+                let closing: Money = self.statement.closing(Money::ZERO).into_iter().map(|(_, net)| net).sum();
                 let total = self.statement.settlement.as_ref().map_or(self.net, |row| row.payout - row.expected);
                 self.write_sum("lost_entries", total - closing - self.net);
             }
-            for (kind, net) in self.statement.closing() {
+            for (kind, net) in self.statement.closing(self.itemized) {
                 self.write_sum(kind, net);
             }
             let settlement = self.statement.settlement.as_ref();
@@ -262,6 +272,28 @@ impl StatementWriter {
             ]);
         }
         Ok(true)
+    }
+
+    async fn write_memos(&mut self) -> Result<(), RequestError> {
+        let memos = journal::next_memos(&self.entries.context, &self.statement.counterparty, &mut self.memos).await?;
+        for (at, memo) in memos {
+            self.itemized += memo.owed;
+            self.write([
+                trusted(memo.kind.name()),
+                trusted(memo.about),
+                optional(memo.order),
+                EMPTY,
+                untrusted(&memo.reference),
+                time(at),
+                trusted(at.business_day()),
+                EMPTY,
+                trusted("yes"),
+                fen(memo.owed.abs()),
+                fen(memo.fee),
+                fen(memo.owed),
+            ]);
+        }
+        Ok(())
     }
 
     fn write_sum(&mut self, kind: &str, net: Money) {

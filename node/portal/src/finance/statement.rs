@@ -4,6 +4,7 @@
 use axum::body::{Body, Bytes};
 use futures::StreamExt as _;
 use mpss_api::ApiProblem;
+use mpss_core::accounting::journal;
 use mpss_core::accounting::statements::{Statement, StatementRow};
 use mpss_domain::Money;
 use mpss_domain::OrderId;
@@ -146,12 +147,45 @@ fn sum(console: &Console<'_>, row: &Settlement) -> Vec<(&'static str, Cell)> {
     parts.chain([(last, Cell::money(row.payout + row.expected).highlighted(true))]).collect()
 }
 
+/// Adds the first chargebacks and adjustments of the amount brought forward, if there are any.
+async fn add_memos(console: &Console<'_>, page: &mut PageBuilder<'_>, row: &Settlement) -> Result<(), ErrorPage> {
+    let mut numbers = row.memos.0..=row.memos.1;
+    if numbers.is_empty() {
+        return Ok(());
+    }
+    let memos = journal::next_memos(&console.request.portal.context, &row.counterparty, &mut numbers).await;
+    let mut table = Table::new([
+        console.t("项目", "Item"),
+        console.t("时间", "Time"),
+        console.t("案件号或参考号", "Case or reference"),
+        console.t("净额", "Net"),
+    ]);
+    for (at, memo) in console.request.or_error_page(memos.map_err(ApiProblem::from))? {
+        let (zh, en) = memo.kind.labels();
+        let id = memo.order.map_or_else(|| memo.about.to_string(), |order| order.to_string());
+        table.row([
+            Cell::text(console.t(zh, en)).caption(id),
+            Cell::time(at),
+            Cell::text(memo.reference),
+            Cell::money(memo.owed),
+        ]);
+    }
+    if !numbers.is_empty() {
+        table.row(
+            [console.t("其余明细请下载结算单查看", "Download the statement for the rest"), "", "", ""].map(Cell::text),
+        );
+    }
+    page.section(console.t("退单与调账明细", "Chargebacks and adjustments"), table);
+    Ok(())
+}
+
 /// Adds the requested page of transactions, read from the journal, and the CSV download link.
 pub(crate) async fn add_lines(
     console: &Console<'_>,
     page: &mut PageBuilder<'_>,
     row: &Settlement,
 ) -> Result<(), ErrorPage> {
+    add_memos(console, page, row).await?;
     let (statement, (settlements, orders)) = (Statement::of_settlement(&console.state, row), parent_paths(console));
     // Zero-sized items stand in for the transactions, of which there may be millions.
     let (expected, paged) = page.paginate(vec![(); usize::try_from(statement.entries()).unwrap_or(usize::MAX)]);

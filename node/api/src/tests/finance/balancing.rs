@@ -4,6 +4,7 @@ use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::reconciliation::ImportedFile;
 use mpss_domain::accounting::reconciliation::matching::Matcher;
 use mpss_domain::accounting::reconciliation::their_line::TheirLine;
+use mpss_domain::sps::keys::SpKeyAlgorithm;
 use mpss_domain::{Command, command};
 
 use super::*;
@@ -11,6 +12,11 @@ use super::*;
 impl TestApi {
     /// Puts these amounts (fen) in suspense through a bank file with entries that we lack. Returns the differences.
     pub(super) async fn park(&self, amounts: &[u64]) -> Vec<String> {
+        self.park_lines("debit", 0, "theirs_only", amounts).await
+    }
+
+    /// Like [`Self::park`], for any kind of line and fee. Returns the differences of `class`.
+    async fn park_lines(&self, kind: &str, fee_fen: u64, class: &str, amounts: &[u64]) -> Vec<String> {
         self.agree("/v1/agreements/bank", json!({"differences_max_ppm": 1_000_000})).await;
         let day = self.next_day().await;
         let file = ImportedFile {
@@ -31,20 +37,62 @@ impl TestApi {
         for (number, &amount_fen) in (1..).zip(amounts) {
             let their_id = &format!("={number}");
             let line =
-                TheirLine { number, kind: "debit", their_id, amount_fen, status: "done", day, ..TheirLine::default() };
+                TheirLine { number, kind, their_id, amount_fen, fee_fen, status: "done", day, ..TheirLine::default() };
             matching.their_line(&line);
         }
         for part in matching.finish() {
             self.node.propose(Command::RecordMatch(Box::new(part))).await;
         }
         let page =
-            self.get(&format!("/v1/differences?run_id={}&class=theirs_only", run.id)).await.of_schema("DifferencePage");
+            self.get(&format!("/v1/differences?run_id={}&class={class}", run.id)).await.of_schema("DifferencePage");
         let rows = page["differences"].as_array().unwrap();
         rows.iter().map(|row| row["difference_id"].as_str().unwrap().to_owned()).collect()
     }
 
+    /// Returns the monthly statement of `party` that covers `day`.
+    async fn month_text(&self, party: &str, day: BusinessDay) -> String {
+        let file = self.get(&format!("/v1/agreements/{party}/monthly-statements/{}", &day.to_string()[..7])).await;
+        String::from_utf8_lossy(&file.bytes).into_owned()
+    }
+
     async fn suspense(&self) -> Value {
         self.get("/v1/suspense").await.of_schema("Suspense")["balance_fen"].clone()
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn chargeback_passed_to_sp_is_itemized_once_without_staff_note() {
+    let api = TestApi::open_for_finance().await;
+    let sp = api.partner(SpKeyAlgorithm::HmacSha256, 1).await.sp;
+    api.account(1, 500).await;
+    api.agree("/v1/agreements/sp:*", json!({"approval_from_fen": 100_000, "settle": {"automatic": false}})).await;
+    let ids = api.park_lines("chargeback", 0, "chargeback", &[3_325]).await;
+    let request = json!({"difference_ids": ids, "resolution": "charge_sp", "sp_id": sp, "note": "suspect"});
+    let proposed = api.send("/v1/adjustments", request).await.is(201).json();
+    api.decide(&proposed, true, CHECKER).await.is(200);
+    let day = api.state().open_day();
+    for kinds in ["sale chargeback total", "sale total"] {
+        api.sell(&sp, "100.00").await;
+        assert_eq!(column(&api.settle(&sp).await.1, "kind").join(" "), kinds);
+    }
+    for party in [format!("sp:{sp}"), "bank".to_owned()] {
+        let text = api.month_text(&party, day).await;
+        assert!(text.contains(&format!("{day},退单,{},,'=1,-33.25,0.00,-33.25,", ids[0])), "{text}");
+        assert!(!text.contains("调账") && !text.contains("suspect"), "{text}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn accepted_fee_is_in_invoice_figures() {
+    let api = TestApi::open_for_finance().await;
+    let ids = api.park_lines("debit", 1_060, "fee_differs", &[100]).await;
+    let request = json!({"difference_ids": ids, "resolution": "accept_counterparty", "note": "new tariff"});
+    assert_eq!(api.send("/v1/adjustments", request).await.is(201).text("status"), "posted");
+    let day = api.state().open_day();
+    while api.next_day().await.month() == day.month() {}
+    let text = api.month_text("bank", day).await;
+    for part in ["'=1,10.60,10.60,0.00,-9.60\n", "手续费价税合计,,,,10.60,", "增值税额,,,,0.60,"] {
+        assert!(text.contains(part), "{part}: {text}");
     }
 }
 
