@@ -80,6 +80,8 @@ async fn chargeback_passed_to_sp_is_itemized_once_without_staff_note() {
         assert!(text.contains(&format!("{day},退单,{},,'=1,-33.25,0.00,-33.25,", ids[0])), "{text}");
         assert!(!text.contains("调账") && !text.contains("suspect"), "{text}");
     }
+    let vouchers = api.get(&format!("/v1/vouchers?from={day}")).await.rows();
+    assert!(vouchers.iter().any(|row| row["description"] == format!("chargeback {} bank", ids[0])), "{vouchers:?}");
 }
 
 #[tokio::test(start_paused = true)]

@@ -5,6 +5,8 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures::{StreamExt as _, TryStreamExt as _};
+use mpss_domain::accounting::Counterparty;
+use mpss_domain::accounting::clearing::memos::MemoKind;
 use mpss_domain::state::journal::{JournalBody, PostingReason};
 use mpss_domain::{BusinessDay, JournalRecord, LedgerAccount, Money, RecordPosition, Refusal, State};
 use mpss_formats::voucher::{Voucher, VoucherLayout, VoucherWriter};
@@ -83,7 +85,11 @@ pub async fn export(context: &Context, state: Arc<State>, export: Export) -> Res
     }
     let positions = scan::positions(context, &state, period).await?;
     let unwritten = lines.into_iter().map(|line| (line.account.clone(), line)).collect();
-    Ok(scan::download(context, positions, DetailFile { file, period, unwritten, pending: Vec::new() }))
+    Ok(scan::download(
+        context,
+        positions,
+        DetailFile { file, period, unwritten, index: 0, pending: Vec::new(), settled_with: BTreeMap::new() },
+    ))
 }
 
 const fn movement(line: &PeriodLine) -> [i128; 2] {
@@ -132,13 +138,23 @@ struct DetailFile {
     period: Period,
     /// The movement of each account that no voucher has covered yet.
     unwritten: BTreeMap<String, PeriodLine>,
-    /// The vouchers of the current log entry, whose makers may follow.
-    pending: Vec<(RecordPosition, Voucher)>,
+    /// Index of the current log entry.
+    index: u64,
+    /// Its vouchers with their counterparties. Their makers, memos and settlements may follow.
+    pending: Vec<(RecordPosition, Voucher, Option<Counterparty>)>,
+    /// The counterparties of its settlements, by id. The state does not retain old settlements.
+    settled_with: BTreeMap<String, Counterparty>,
 }
 
 impl DetailFile {
     fn flush(&mut self) {
-        for (_, voucher) in self.pending.drain(..) {
+        let settled_with = std::mem::take(&mut self.settled_with);
+        for (_, mut voucher, party) in self.pending.drain(..) {
+            if let Some(party) = settled_with.get(&voucher.reference).or(party.as_ref()) {
+                let sp = if let Counterparty::Sp(sp) = party { self.file.state.sp(*sp) } else { None };
+                voucher.description.push(' ');
+                voucher.description.push_str(&sp.map_or_else(|| party.to_string(), |sp| sp.name.clone()));
+            }
             for (row, fen) in &voucher.lines {
                 if let Some(line) = self.unwritten.get_mut(&row.account) {
                     *(if *fen > 0 { &mut line.debit } else { &mut line.credit }) -= fen.abs();
@@ -152,7 +168,7 @@ impl DetailFile {
 impl RecordSink for DetailFile {
     fn add(&mut self, record: &JournalRecord) {
         let position = record.position;
-        if self.pending.first().is_some_and(|(first, _)| first.index() != position.index()) {
+        if std::mem::replace(&mut self.index, position.index()) != position.index() {
             self.flush();
         }
         let state = &self.file.state;
@@ -160,7 +176,11 @@ impl RecordSink for DetailFile {
             JournalBody::Posted { reason, postings, .. } => {
                 let manual = if let PostingReason::JournalEntry(id) = reason { state.journal_entry(*id) } else { None };
                 let (reason, Field::Trusted(reference) | Field::Untrusted(reference)) = describe(reason);
-                let label = if reason == "parked" { suspense_label(postings) } else { reason };
+                let label = match reason {
+                    "parked" | "adjustment" => suspense_label(postings).unwrap_or(reason),
+                    "settlement" => settlement_label(postings).unwrap_or(reason),
+                    _ => reason,
+                };
                 let lines = postings
                     .iter()
                     .map(|(account, amount)| (state.chart_account(&account.to_string()), i128::from(amount.as_fen())));
@@ -175,10 +195,24 @@ impl RecordSink for DetailFile {
                     checker: String::new(),
                     lines: lines.collect(),
                 };
-                self.pending.push((position, voucher));
+                let party = postings.iter().find_map(|(account, _)| owner_of(*account)).filter(|_| manual.is_none());
+                self.pending.push((position, voucher, party));
+            }
+            JournalBody::SettledFor(row) => {
+                self.settled_with.insert(row.id.to_string(), row.counterparty.clone());
+            }
+            // The memos of cash application precede their postings; all others directly follow theirs.
+            JournalBody::MemoIssued(_, memo)
+                if !matches!(memo.kind, MemoKind::OnAccount | MemoKind::DuplicatePayout) =>
+            {
+                if let Some((_, voucher, party)) = self.pending.last_mut() {
+                    let label = if self.file.is_chinese { memo.kind.labels().0 } else { memo.kind.name() };
+                    voucher.description = self.file.description(label, &voucher.reference);
+                    *party = Some(memo.counterparty.clone());
+                }
             }
             JournalBody::PostedBy { from, maker, checker } => {
-                for (_, voucher) in self.pending.iter_mut().rev().take_while(|(position, _)| *position >= *from) {
+                for (_, voucher, _) in self.pending.iter_mut().rev().take_while(|(position, ..)| *position >= *from) {
                     voucher.maker.clone_from(maker);
                     voucher.checker.clone_from(checker);
                 }
@@ -204,16 +238,51 @@ impl RecordSink for DetailFile {
 }
 
 /// Names a posting to or from suspense after its contra account, because every statement entry passes through suspense.
-fn suspense_label(postings: &[(LedgerAccount, Money)]) -> &'static str {
-    match postings.iter().map(|(account, _)| account).find(|account| **account != LedgerAccount::Suspense) {
+fn suspense_label(postings: &[(LedgerAccount, Money)]) -> Option<&'static str> {
+    Some(match postings.iter().map(|(account, _)| account).find(|account| **account != LedgerAccount::Suspense) {
         Some(LedgerAccount::SettlementAccount | LedgerAccount::CustodyAccount(_)) => "statement_entry",
         Some(LedgerAccount::BankCharges) => "bank_charges",
         Some(LedgerAccount::InterestIncome) => "interest",
         Some(LedgerAccount::OwnFunds) => "own_funds",
         Some(LedgerAccount::ReceiptsReturning) => "receipt_return",
         Some(LedgerAccount::WrittenOff) => "write_off",
-        _ => "parked",
-    }
+        _ => return None,
+    })
+}
+
+/// Names the step of a settlement after the accounts that it debits and credits.
+fn settlement_label(postings: &[(LedgerAccount, Money)]) -> Option<&'static str> {
+    use LedgerAccount::{CashInTransit, OwnFunds, PayoutsInFlight, ReceiptsReturning, SpPayable, SpReserve, Suspense};
+    let &[(first, amount), (second, _)] = postings else { return None };
+    let accounts = if amount.is_positive() { (first, second) } else { (second, first) };
+    Some(match accounts {
+        (_, SpReserve(_)) => "reserve_withheld",
+        (SpReserve(_), _) => "reserve_released",
+        (Suspense | CashInTransit, PayoutsInFlight) => "payout_undone",
+        (OwnFunds, PayoutsInFlight) => "fee_sweep",
+        (_, PayoutsInFlight) => "payout_approved",
+        (PayoutsInFlight, CashInTransit) => "payout_result_recorded",
+        (PayoutsInFlight, Suspense) => "payout_paid",
+        (PayoutsInFlight, _) => "debt_deducted",
+        (Suspense, CashInTransit) | (CashInTransit, Suspense) => "cash_in_transit",
+        (CashInTransit, _) | (Suspense, SpPayable(_) | OwnFunds | ReceiptsReturning) => "payout_returned",
+        (Suspense, _) => "settlement_received",
+        (_, Suspense | CashInTransit) => "payment_corrected",
+        _ => return None,
+    })
+}
+
+/// Returns the counterparty to which an account belongs.
+fn owner_of(account: LedgerAccount) -> Option<Counterparty> {
+    use LedgerAccount::{BankClearing, DueFrom, DueTo, DueToUpp, PrizePool, ProvinceClearing, RailClearing, SpPayable};
+    Some(match account {
+        SpPayable(sp) | PrizePool(sp) => Counterparty::Sp(sp),
+        DueTo(province) | DueFrom(province) | ProvinceClearing(province) => Counterparty::Province(province),
+        RailClearing(rail) => Counterparty::of_rail(rail),
+        BankClearing(bank) => Counterparty::NamedBank(bank),
+        DueToUpp => Counterparty::Upp,
+        _ => return None,
+    })
 }
 
 fn chinese(reason: &str) -> &str {
@@ -238,6 +307,18 @@ fn chinese(reason: &str) -> &str {
         "write_off" => "核销",
         "adjustment" => "调账",
         "settlement" => "结算",
+        "reserve_withheld" => "计提风险准备金",
+        "reserve_released" => "转出风险准备金",
+        "payout_undone" => "冲回付款",
+        "fee_sweep" => "手续费划转",
+        "payout_approved" => "结算款转待付",
+        "payout_result_recorded" => "登记出款结果",
+        "payout_paid" => "支付结算款",
+        "debt_deducted" => "抵扣欠款",
+        "cash_in_transit" => "结转在途资金",
+        "payout_returned" => "退汇",
+        "settlement_received" => "收到结算款",
+        "payment_corrected" => "收付款更正",
         "share" => "分成",
         "fee" => "计提手续费",
         "file_fees" => "通道手续费",
@@ -253,7 +334,21 @@ fn chinese(reason: &str) -> &str {
 
 #[cfg(test)]
 mod tests {
-    use super::{LedgerAccount, Money, chinese, suspense_label};
+    use super::{LedgerAccount, Money, chinese, settlement_label, suspense_label};
+
+    #[test]
+    fn settlement_posting_is_described_by_its_step() {
+        use LedgerAccount::{AgentCash, OwnFunds, PayoutsInFlight, Suspense};
+        for (first, second, fen, expected) in [
+            (AgentCash, PayoutsInFlight, 1, "结算款转待付"),
+            (OwnFunds, PayoutsInFlight, 1, "手续费划转"),
+            (Suspense, PayoutsInFlight, -1, "支付结算款"),
+            (Suspense, AgentCash, 1, "收到结算款"),
+        ] {
+            let postings = [(first, Money::fen(fen)), (second, Money::fen(-fen))];
+            assert_eq!(settlement_label(&postings).map(chinese), Some(expected));
+        }
+    }
 
     #[test]
     fn suspense_posting_is_described_by_its_contra_account() {
@@ -264,7 +359,8 @@ mod tests {
             (LedgerAccount::WrittenOff, "核销"),
             (LedgerAccount::AgentCash, "挂账"),
         ] {
-            assert_eq!(chinese(suspense_label(&[(LedgerAccount::Suspense, -amount), (account, amount)])), expected);
+            let label = suspense_label(&[(LedgerAccount::Suspense, -amount), (account, amount)]);
+            assert_eq!(chinese(label.unwrap_or("parked")), expected);
         }
     }
 }
