@@ -12,7 +12,7 @@ const SEPARATE_MAX: u64 = 100;
 /// Largest fee that is accepted without a plan although it exceeds the amount of its transaction.
 pub(super) const FIXED_FEE_MAX: Money = Money::yuan(5);
 
-/// A signed sum of untrusted fees, in fen.
+/// A signed sum of untrusted fees, or of the amounts on which they are charged, in fen.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct FeeSum(i128);
 

@@ -87,6 +87,8 @@ pub struct Matcher<'a> {
     ours: OurEntries,
     /// Number of file lines read so far.
     theirs: u64,
+    sales: FeeSum,
+    returns: FeeSum,
     fees: FeeSum,
     /// The fees that are already posted for the entries that the file accounts for.
     accrued_fees: FeeSum,
@@ -122,6 +124,8 @@ impl<'a> Matcher<'a> {
             }),
             ours: OurEntries::default(),
             theirs: 0,
+            sales: FeeSum::default(),
+            returns: FeeSum::default(),
             fees: FeeSum::default(),
             accrued_fees: FeeSum::default(),
             wrong_fees: WrongFees::default(),
@@ -199,6 +203,11 @@ impl<'a> Matcher<'a> {
         // The fee of a dispute is counted once the line is known not to be a repeat.
         if line.status == "done" && !kind.is_dispute() {
             self.fees.count(kind.signed_fee(fee));
+            match kind {
+                ClearingKind::Charge | ClearingKind::Interest => {}
+                _ if kind.signed(amount).is_negative() => self.returns.count(amount),
+                _ => self.sales.count(amount),
+            }
         }
         if self.run.counterparty.is_custody() && self.entries.len() <= DIFFERENCES_MAX {
             return self.entries.push((kind, line.side()));
@@ -579,7 +588,7 @@ impl<'a> Matcher<'a> {
         with_money.count() as u64 + lines(Class::Unreadable).min(hidden)
     }
 
-    /// Returns `result` with the totals of the fees.
+    /// Returns `result` with the totals of the fees and of the amounts on which they are charged.
     fn with_fees(&self, result: MatchResult) -> MatchResult {
         let (fees, accrued_fees, excess_fees) =
             (self.fees.total(), self.accrued_fees.total(), self.wrong_fees.excess());
@@ -588,7 +597,8 @@ impl<'a> Matcher<'a> {
             && self.state.agreement_on(party, self.run.day).is_some()
             && (fee_plan.is_none() || self.terms.authority == Authority::Theirs);
         let added_fees = if follows_file { fees - accrued_fees - excess_fees } else { Money::ZERO };
-        MatchResult { fees, accrued_fees, excess_fees, added_fees, fee_plan, ..result }
+        let (sales, returns) = (self.sales.total(), self.returns.total());
+        MatchResult { sales, returns, fees, accrued_fees, excess_fees, added_fees, fee_plan, ..result }
     }
 
     /// Returns the result as commands, which must be proposed in order.

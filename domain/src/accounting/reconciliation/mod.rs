@@ -197,6 +197,10 @@ pub struct MatchResult {
     pub no_agreement: bool,
     /// `true` if some of our entries or rows are in an accepted journal loss. One-sided lines are not posted.
     pub incomplete: bool,
+    /// Completed payments in the file, without disputes, charges and interest, in fen.
+    pub sales: Money,
+    /// The same for refunds, voids and other transactions in the opposite direction; not negative.
+    pub returns: Money,
     /// Fees charged in the file, net of returned fees, in fen.
     pub fees: Money,
     /// Fees that were posted with the entries that the file lists or stops waiting for, in fen.

@@ -136,7 +136,18 @@ async fn large_adjustment_and_its_reversal_each_need_approval() {
     assert_eq!(column(&journal, "credit_fen"), ["100000", "0", "100000"]);
     assert_eq!(column(&api.get("/v1/reports/ageing").await.rows(), "credit_fen"), ["100000"]);
     let costs = format!("/v1/reports/channel-costs?to={}", BusinessDay(api.state().open_day().0 - 1));
-    assert_eq!(column(&api.get(&costs).await.rows(), "sum_fen"), ["100000"]);
+    assert_eq!(column(&api.get(&costs).await.rows(), "sales_fen"), ["100000"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn channel_costs_keep_refunds_and_chargebacks_out_of_sales() {
+    for (kind, back) in [("refund", "1001"), ("chargeback", "0")] {
+        let api = TestApi::open_for_finance().await;
+        api.park_lines(kind, 0, "theirs_only", &[1_001]).await;
+        let day = BusinessDay(api.state().open_day().0 - 1);
+        let rows = api.get(&format!("/v1/reports/channel-costs?to={day}")).await.rows();
+        assert_eq!([&rows[0]["sales_fen"], &rows[0]["back_fen"]], ["0", back]);
+    }
 }
 
 #[tokio::test(start_paused = true)]

@@ -82,7 +82,7 @@ pub static REPORTS: &[Report] = &[
     report("bank-reconciliation", "银行存款余额调节表", "Bank reconciliation statement", Source::BankReconciliation, "day account item name amount_fen entry_id booked_on posted_on their_id note"),
     report("journal", "科目明细账", "Journal of an account", Source::Listed(from_journal::postings), "time day log_index account reason reference debit_fen credit_fen"),
     report("fees", "手续费收入", "Fees by SP and product", Source::Summed(from_journal::fees), "sp_id sp_name product_id title sales_fen back_fen fees_fen"),
-    report("channel-costs", "通道成本", "Channel costs", Source::Rows(from_state::channel_costs), "day counterparty run_id lines sum_fen fees_fen accrued_fen added_fen excess_fen"),
+    report("channel-costs", "通道成本", "Channel costs", Source::Rows(from_state::channel_costs), "day counterparty run_id lines sales_fen back_fen fees_fen accrued_fen added_fen excess_fen"),
     report("channel-fees", "渠道手续费（按入账日）", "Channel fees by posting day", Source::Summed(from_journal::channel_fees), "day contra_account accrued_fen corrections_fen fees_fen"),
     report("turnover", "交易额统计", "Turnover", Source::Summed(from_journal::turnover), "application channel home serving account_kind charges charged_fen back_fen"),
     report("settlement-time", "结算时限", "Settlement timeliness", Source::Rows(from_state::settlement_time), "settlement_id counterparty upto_day status payout_fen expected_fen due_on paid_on time_limit"),
