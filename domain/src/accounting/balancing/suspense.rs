@@ -133,8 +133,8 @@ pub(crate) fn park(state: &mut State, id: DifferenceId, credit: Money) {
     let (more, counterparty) = (credit - row.parked, row.counterparty.clone());
     let Some(account) = row.account.filter(|_| more != Money::ZERO) else { return };
     let (day, credit_items) = (row.day, (row.item + more).max(Money::ZERO) - row.item.max(Money::ZERO));
-    value_dates::record_file(state, day, &counterparty, more, credit_items);
     let memo = memo_of(row, &counterparty, -more);
+    value_dates::record_file(state, day, &counterparty, more, credit_items);
     posting::post(state, PostingReason::Parked(id), account, LedgerAccount::Suspense, more);
     posting::carry(state, &counterparty, account, more);
     write::memo(state, memo);
