@@ -216,7 +216,7 @@ async fn monthly_statement_has_balances_totals_and_vat() {
     let total = api.settle(sp).await.1.pop().unwrap();
     assert_eq!([&total["amount_fen"], &total["fee_fen"], &total["net_fen"]], ["119000", "714", "118286"]);
     let report = async |name: &str| api.get(&format!("/v1/reports/{name}?period={day}")).await.rows();
-    assert_eq!(column(&report("fees").await, "fees_fen"), ["714"]);
+    assert_eq!(column(&report("fees").await, "fees_fen"), ["420", "294"], "7.14, by product");
     let books = report("trial-balance").await;
     assert_eq!(books.iter().find(|row| row["account"] == "fee_income").unwrap()["closing_fen"], "-714");
     while api.next_day().await.month() == day.month() {}
