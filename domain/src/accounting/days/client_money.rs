@@ -125,6 +125,7 @@ fn add_due_dates(state: &State, rows: &ClearingRows, party: &Party, day: Busines
             debtor.overdue_since = party.debt_since.unwrap_or(settled_on);
         }
     }
+    debtor.unbilled += wide(deducted_credits(state, party, day, &amounts));
     for (since, amount) in amounts {
         if since < day && amount.is_positive() && state.accounting_policy().pay_day(&terms, since) <= day {
             debtor.overdue_since = debtor.overdue_since.min(since);
@@ -147,4 +148,25 @@ fn add_due_dates(state: &State, rows: &ClearingRows, party: &Party, day: Busines
             debtor.overdue_since = debtor.overdue_since.min(row.from_day);
         }
     }
+}
+
+/// Returns the credits that `party` may deduct from payments that were due by `day` but have no approved settlement, in
+/// fen. They do not reduce its later payments. `amounts` are its debts of the unsettled days.
+fn deducted_credits(state: &State, party: &Party, day: BusinessDay, amounts: &[(BusinessDay, Money)]) -> Money {
+    let Some(&(first, _)) = amounts.first().filter(|_| party.counterparty.is_settled()) else { return Money::ZERO };
+    let (mut amounts, mut carried) = (amounts.to_vec(), party.carried.max(Money::ZERO));
+    for run in state.runs_of(&party.counterparty).filter(|run| Some(run.day) > party.settled_upto && run.day <= day) {
+        let part = run.posted.carried.clamp(Money::ZERO, carried);
+        carried -= part;
+        amounts.push((run.day, -part));
+    }
+    amounts.push((first, -carried));
+    let terms = state.terms_on(&party.counterparty, day).settle;
+    let mut payments = BTreeMap::<BusinessDay, (Money, Money)>::new();
+    for (since, amount) in amounts.into_iter().filter(|(since, _)| *since < day) {
+        let (debts, credits) = payments.entry(state.accounting_policy().pay_day(&terms, since)).or_default();
+        *debts += amount.max(Money::ZERO);
+        *credits -= amount.min(Money::ZERO);
+    }
+    payments.range(..=day).map(|(_, &(debts, credits))| debts.min(credits)).sum()
 }
