@@ -6,7 +6,7 @@ use crate::accounting::reconciliation::Class;
 use crate::base::digest::ContentDigest;
 use crate::base::ids::{DifferenceId, IssuedId};
 use crate::base::money::Money;
-use crate::rails::call::{Call, Phase, Subject};
+use crate::rails::call::{Call, CallStep, Phase, Subject};
 use crate::state::State;
 
 /// Maximum number of related differences that are read. It bounds the work for a forged file.
@@ -53,12 +53,18 @@ pub(super) fn items<'a>(state: &'a State, call: &Call) -> Vec<&'a Difference> {
     rows_under(state, key(call, state.purpose_of(call).0)).filter(|row| is_member(row)).collect()
 }
 
-/// Returns `true` if a chargeback takes exactly the surplus of `other`. Any other amount may concern the purchase itself.
+/// Returns `true` if a chargeback takes exactly the surplus of `other`, or if `other` concerns the return of the whole
+/// debit. Any other chargeback may concern the purchase itself.
 fn takes_back(chargeback: &Difference, other: &Difference) -> bool {
+    let returns_all = other.case.as_ref().is_some_and(|case| {
+        matches!(case.call.step, CallStep::Void | CallStep::Refund)
+            && !matches!(case.call.subject, Subject::AdjustmentRefund(_))
+            && case.call.original.as_ref().is_some_and(|debit| debit.amount == case.call.amount)
+    });
     chargeback.class == Class::Chargeback
         && is_member(other)
         && other.parked.is_positive()
-        && chargeback.parked == -other.parked
+        && (chargeback.parked == -other.parked || returns_all && chargeback.parked.is_negative())
 }
 
 /// Indexes a difference, and offsets its item against the opposite related items.
