@@ -49,12 +49,14 @@ pub(super) fn is_interest(line: &Side) -> bool {
 const CHINESE_TERMS: &str = "手续 服务 管理 维护 工本 汇划 账户 帐户 对公 企业 单位 网上 网银 电子 银行 银企 直联 短信 通知 证书 回单 对账单 \
     询证函 支票 凭证 跨行 同城 异地 转账 汇款 汇兑 电汇 邮电 结算 支付 付款 代付 代发 出款 交易 业务 批量 大额 小额 加急 活期 协定 存款 \
     透支 结息 利息 计息 利率 积数 收入 支出 入账 收取 扣收 退回 退还 返还 冲正 备付金 存管 托管 监管 资金 头寸 内部 同名 调拨 划拨 划转 \
+    明细 扣款 扣划 扣除 代扣 自动 实时 超级 行内 他行 本行 汇出 汇入 退汇 套餐 增值税 应付 起息 止息 日期 期间 本期 上月 当月 含 \
     转入 转出 账号 户名 摘要 用途 附言 流水号 人民币 中国 费用 费 税 收 扣 退 年 季 月 日 度 笔 元 共 本 第 至 自 及 一 二 三 四";
 const ENGLISH_TERMS: &str = "account acct accrued and annual balance bank banking benm charge charges chg chrg cny comm commission \
     credit custody debit deposit earned eref fee fees for from funds handling int interest internal maintenance management \
     month monthly name of on online ordp overdraft own paid payment payout period quarter quarterly rate ref refund remi \
     reversal rmb service sms statement swift tax the to transaction transfer vat wire jan feb mar apr may jun jul aug sep oct \
-    nov dec january february march april june july august september october november december";
+    nov dec january february march april june july august september october november december \
+    capitalised capitalized domestic incl incoming outgoing processing received remittance";
 
 /// Returns `true` if the text has a word that is neither a banking term nor one of `own_names`. Many statements do not
 /// separate the other party from the remittance information, so any unknown word may be a name.
@@ -115,6 +117,15 @@ mod tests {
         }
         for note in ["张三手续费", "/BENM/ACME/REMI/FEE", "中国银联 结息"] {
             assert!(names(note), "{note}");
+        }
+    }
+
+    #[test]
+    fn usual_texts_of_charges_and_interest_name_nobody() {
+        let notes = "对公收费明细入账|手续费扣款|网银跨行实时转账手续费|代扣上月短信服务费(含增值税)|退汇手续费|\
+            结息 起息日期:20260921 止息日期:20261220|Outgoing remittance charges";
+        for note in notes.split('|') {
+            assert!(!names_third_party(&Side { note: note.to_owned(), ..Side::default() }, &[]), "{note}");
         }
     }
 
