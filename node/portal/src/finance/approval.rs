@@ -4,9 +4,10 @@ use std::collections::BTreeSet;
 
 use mpss_api::{ApprovalChange, ApprovalResponse};
 use mpss_domain::accounting::Counterparty;
+use mpss_domain::accounting::cash::StatementEntry;
 use mpss_domain::accounting::cash::manual::ApplyCash;
 use mpss_domain::accounting::settlement::Settlement;
-use mpss_domain::command::{CancelPayouts, InstructPayouts, ReleasePayouts};
+use mpss_domain::command::{CancelPayouts, InstructPayouts, ReleasePayouts, ReturnReceipt};
 use mpss_domain::staff::Permission;
 use mpss_domain::{Command, Money};
 
@@ -58,6 +59,7 @@ pub(crate) fn describe(console: &Console<'_>, approval: &ApprovalResponse) -> Op
             Description { facts, covered: &["account", "amount"], ..titled("手续费结转", "Fee sweep") }
         }
         Command::ApplyCash(command) => cash_application(console, &command)?,
+        Command::ReturnReceipt(command) => receipt_return(console, approval, &command)?,
         Command::CancelPayouts(command) => cancellation(console, &command),
         Command::InstructPayouts(command) => instruction(console, &command),
         Command::ReleasePayouts(command) => release(console, &command),
@@ -113,18 +115,41 @@ fn pending_row(console: &Console<'_>, approval: &ApprovalResponse) -> Option<Des
     }
 }
 
+fn statement_entry(console: &Console<'_>, entry: &StatementEntry) -> Description {
+    let subject = Cell::text(format!("{} · {}", console.party(&entry.custody), entry.day));
+    Description {
+        subject: subject.link(format!("{CASH}/{}", entry.id)),
+        facts: vec![(console.t("银行流水", "Statement entry"), Cell::money(entry.amount).caption(&entry.line.note))],
+        ..Description::default()
+    }
+}
+
+fn receipt_return(console: &Console<'_>, approval: &ApprovalResponse, command: &ReturnReceipt) -> Option<Description> {
+    let mut description = statement_entry(console, console.state.statement_entry(command.entry)?);
+    let payee = &command.account;
+    // The command has the full number only in encrypted form.
+    let decrypted = approval.changes.iter().find(|change| change.field == "number");
+    let number = decrypted.map_or_else(|| format!("****{}", payee.account.last_four), |change| change.after.clone());
+    let advice = console.t("请与银行回单核对汇款账户", "Compare the account with the bank's credit advice");
+    description.facts.extend([
+        (console.t("误入款退回", "Return to sender"), Cell::money(command.amount)),
+        (console.t("户名", "Account holder"), Cell::text(&payee.holder)),
+        (console.t("开户行", "Bank"), Cell::text(&payee.account.bank)),
+        (console.t("账号", "Account number"), Cell::text(number).caption(advice)),
+    ]);
+    Some(Description { covered: &["amount", "number", "return_to", "statement_entry"], ..description })
+}
+
 fn cash_application(console: &Console<'_>, command: &ApplyCash) -> Option<Description> {
     let entry = console.state.statement_entry(command.entry)?;
     let undone = if command.undo { cash::allocations(console, &entry.allocations) } else { Table::default() };
-    let subject = Cell::text(format!("{} · {}", console.party(&entry.custody), entry.day));
     Some(Description {
-        subject: subject.link(format!("{CASH}/{}", entry.id)),
-        facts: vec![(console.t("银行流水", "Statement entry"), Cell::money(entry.amount).caption(&entry.line.note))],
         tables: vec![
             (console.t("拟撤销的认款", "Allocations to undo"), undone),
             (console.t("拟新增的认款", "New allocations"), cash::allocations(console, &command.allocations)),
         ],
         covered: &["allocations", "statement_entry", "undone"],
+        ..statement_entry(console, entry)
     })
 }
 

@@ -285,7 +285,8 @@ async fn statement_entry_is_applied_undone_and_returned_with_a_checker() {
     let fields =
         [("unapplied", "700"), ("name", "Li"), ("bank", "ICBC"), ("number", "622200005678"), ("note", "stray")];
     maker.submit(&page, &path, &fields).await;
-    checker.assert_contains(QUEUE, &["Li ICBC 5678"]).await;
+    let shown = checker.assert_contains(QUEUE, &["Return to sender", ">Li<", ">ICBC<", "622200005678", &page]).await;
+    assert!(!shown.contains("return_to") && !shown.contains("statement_entry"), "{shown}");
     checker.approve(&site.pending_requests()[0]).await;
     assert_eq!(fixture.suspense(), 0);
 }
