@@ -68,10 +68,14 @@ pub(super) fn names_third_party(line: &Side, own_names: &[&str]) -> bool {
     words.any(|word| !ENGLISH_TERMS.split(' ').any(|term| term == word))
 }
 
+/// Returns `true` if the line has the mark of a reversal, or a term for it that only banks use.
+pub(super) fn is_certain_reversal(line: &Side) -> bool {
+    !line.is_done() || mentions_any(line, &["退汇", "冲正", "抹账"])
+}
+
 /// Returns `true` if the line has the mark or a term with which banks undo an earlier entry.
 pub(super) fn is_bank_reversal(line: &Side) -> bool {
-    let words = ["退汇", "退票", "冲正", "冲账", "抹账", "return", "returned", "reversal"];
-    !line.is_done() || mentions_any(line, &words)
+    is_certain_reversal(line) || mentions_any(line, &["退票", "冲账", "return", "returned", "reversal"])
 }
 
 /// Like [`is_bank_reversal`], but also accepts the everyday word for any repayment.

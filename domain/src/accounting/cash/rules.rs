@@ -82,11 +82,16 @@ fn is_return_of(state: &State, entry: &StatementEntry, payout: &Payout) -> bool 
     if !has_reference && attempts(state, payout.settlement, entry.day).into_iter().any(is_rival) {
         return false;
     }
+    let is_implied = !remittance::is_charge(line) && (has_reference || remittance::is_reversal(line));
+    (is_implied || remittance::is_bank_reversal(line)) && !may_be_repayment(state, entry, payout)
+}
+
+/// Returns `true` if a credit may instead repay the payee's debt. To a merchant, 退票 means a refunded ticket.
+fn may_be_repayment(state: &State, entry: &StatementEntry, payout: &Payout) -> bool {
     let is_debtor = state
         .settlement(payout.settlement)
         .is_some_and(|row| matches!(row.counterparty, Counterparty::Sp(_)) && state.balance(row.account()) > 0);
-    let may_be_repayment = is_debtor || remittance::is_charge(line);
-    remittance::is_bank_reversal(line) || !may_be_repayment && (has_reference || remittance::is_reversal(line))
+    is_debtor && !(payout.is_returned || payout.evidence.is_duplicate || remittance::is_certain_reversal(&entry.line))
 }
 
 /// Applies an entry to all of `payouts`, as their debit or their return, if they add up to it.
@@ -275,7 +280,13 @@ fn reversal_or_payment(state: &State, items: &OpenItems, entry: &StatementEntry)
         named.extend(debited_payouts(state, entry)?.into_iter().filter(|payout| names_payee(state, entry, payout)));
         to_payouts(&[only(named)?], entry.amount)
     };
-    undone.xor(payment.filter(|_| is_from_payer))
+    let is_doubtful = |(target, _): &Allocation| match target {
+        CashTarget::Payout(reference) => {
+            state.payout(*reference).is_some_and(|row| may_be_repayment(state, entry, row))
+        }
+        _ => false,
+    };
+    undone.xor(payment.filter(|_| is_from_payer)).filter(|allocations| !allocations.iter().any(is_doubtful))
 }
 
 /// Returns `true` if a credit follows an unapplied debit of its amount that only names the payee of `payout`.
