@@ -161,6 +161,9 @@ impl Days<'_, '_> {
             let entry = self.office.find(what, "statement-entries", is_wanted).await?;
             self.report(CUSTODY_BANK, what, Some(fen(&entry["amount_fen"])));
         }
+        let select = |body: &Value| rows(&body["items"]).first().map(|item| fen(&item["amount_fen"]));
+        let open = self.office.wait_for("the ISMP's remainder", "/v1/open-items?counterparty=ismp", select).await?;
+        self.report("ISMP", "pays short, in two transfers; the rest follows a day late", Some(open));
         self.wait_for_suspense().await?;
         self.report(CUSTODY_BANK, "an unidentified credit stays in suspense", Some(UNIDENTIFIED));
         let row = self.office.find("a returned payout", "settlements", |row| row["status"] == "returned").await?;

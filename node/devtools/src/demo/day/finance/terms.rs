@@ -58,8 +58,10 @@ pub(crate) async fn agree(runner: &mut DayRunner<'_>, products: &DemoProducts) -
 
     let started = Instant::now();
     for party in CHANNELS.into_iter().chain(["agent:counter"]) {
-        let punctual = Request::put(format!("/simulator/custody/payers/{party}"), PayerProfile::punctual());
-        let payer = office.simulate("custody", punctual).await?;
+        let rate = if party == "ismp" { 1_000_000 } else { 0 };
+        let profile = PayerProfile { short: rate, split: rate, late_days_max: 1, ..PayerProfile::punctual() };
+        let profile = Request::put(format!("/simulator/custody/payers/{party}"), profile);
+        let payer = office.simulate("custody", profile).await?;
         let mut terms = json!({ "payer": payer.text("name") });
         if party.starts_with("bank") {
             let cards = CardProfile { chargeback: 0, ..CardProfile::default() };
