@@ -9,7 +9,7 @@
 //! A file is taken once it has stopped changing, or has a marker. A file that stays in the directory raises an alarm.
 //! The first rename ensures that the file removed is the file that was read. Importing is idempotent.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::io;
 use std::path::Path;
 use std::sync::Arc;
@@ -36,7 +36,7 @@ const CLAIMED_PREFIX: &str = ".taking.";
 const TEMPORARY_SUFFIXES: [&str; 4] = [".tmp", ".part", ".partial", ".filepart"];
 /// Suffixes of the files with which a sender marks another file as complete.
 const MARKER_SUFFIXES: [&str; 2] = [".ok", ".done"];
-/// Multiple of `inbox_quiet_ms` after which an unchanged temporary file raises an alarm.
+/// Multiple of `inbox_quiet_ms` after which an unchanged file that is not imported raises an alarm.
 const STALE_FACTOR: u32 = 4;
 /// Maximum length of a name, in bytes. It leaves room for our prefixes and suffixes.
 const NAME_BYTES_MAX: usize = 230;
@@ -107,12 +107,15 @@ impl Listing {
             let order = parse_name(unclaimed(&entry.name)).map(|(_, day, serial)| (day, serial));
             (!entry.name.starts_with(CLAIMED_PREFIX), order)
         });
-        let (mut ready, mut waiting) = (Vec::new(), BTreeSet::new());
+        let (mut ready, mut changing) = (Vec::new(), BTreeMap::new());
         for (entry, is_complete) in files {
-            let party = parse_name(&entry.name).map(|(party, ..)| party);
+            let (name, party) = (&entry.name, parse_name(&entry.name).map(|(party, ..)| party));
             if !is_complete {
-                waiting.extend(party);
-            } else if party.is_none_or(|party| !waiting.contains(&party)) {
+                changing.extend(party.map(|party| (party, name)));
+            } else if let Some(earlier) = party.and_then(|party| changing.get(&party)) {
+                let is_stale = now.saturating_sub(self.0[name].1) >= quiet * STALE_FACTOR;
+                left.extend(is_stale.then(|| format!("{name:?} waits for {earlier:?}, which keeps changing")));
+            } else {
                 ready.push(entry.clone());
             }
         }
@@ -261,6 +264,15 @@ mod tests {
             assert_eq!(poll(&mut listing, now, &[(first, now.min(6)), (second, 9)]), (Vec::new(), 0), "{now}");
         }
         assert_eq!(poll(&mut listing, 36, &[(first, 6), (second, 9)]).0, [first, second]);
+    }
+
+    #[test]
+    fn file_that_waits_for_an_endless_transfer_raises_an_alarm() {
+        let (first, second) = ("RECON-recharge-2026-11-23-1.csv", "RECON-recharge-2026-11-24-1.csv");
+        let mut listing = Listing::default();
+        for (now, alarms) in [(0, 0), (119, 0), (120, 1)] {
+            assert_eq!(poll(&mut listing, now, &[(first, now), (second, 9)]), (Vec::new(), alarms), "{now}");
+        }
     }
 
     #[test]
