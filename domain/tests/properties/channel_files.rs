@@ -69,6 +69,23 @@ fn lost_debit_is_refunded_with_any_fee_plan() {
 }
 
 #[test]
+fn unreadable_lines_do_not_block_a_refund() {
+    let steps = "order lost buyer=ann product=ticket account=bank
+        send
+        respond lost debit no-response
+        send
+        later 25h
+        send
+        file bank day=0
+        their lost has step=debit
+        101 times: their x1 new kind=gift amount=1.00
+        import-file
+        books rail_returning:bank_real_time=35.00
+        alarms run_blocked=0";
+    run_script("unreadable", &format!("{}{steps}", card_sales("", 1, "35.00")));
+}
+
+#[test]
 fn lost_debit_in_two_files_is_refunded_once() {
     let steps = "order lost buyer=ann product=ticket account=bank
         send

@@ -73,8 +73,9 @@ def generate_csv_files(demo):
         # These SP endpoints return the same statements as the ones above.
         "/v1/sp/settlements/{id}/statement": [],
         "/v1/sp/statements/{day}": [],
-        # No month has ended yet; these files escape their cells like the other statements.
-        **{f"/v1/{owner}/monthly-statements/{{month}}": [] for owner in ("sp", "sps/{id}", "agreements/{counterparty}")},
+        "/v1/sp/monthly-statements/{month}": [],
+        "/v1/sps/{id}/monthly-statements/{month}": [f"/v1/sps/{sp}/monthly-statements/{D:%Y-%m}"],
+        "/v1/agreements/{counterparty}/monthly-statements/{month}": [f"/v1/agreements/bank/monthly-statements/{D:%Y-%m}"],
         "/v1/payout-files/{id}": [],
         "/v1/reports/{name}": [f"/v1/reports/{name}?from={D}&to={D1}" + ("&account=suspense" if name == "journal" else "") for name in reports],
         "/v1/vouchers": [f"/v1/vouchers?from={D}&to={D1}"],

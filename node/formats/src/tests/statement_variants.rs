@@ -176,6 +176,8 @@ fn camt_entry_is_split_into_transactions_and_charges() {
         ("DBIT", record(true) + &part("132.43", &record(true)) + &part("10", ""), batch),
         ("DBIT", part("132.43", &flat("1.5")) + &part("10", &flat(".5")), batch),
         ("DBIT", part("134.43", &record(true)) + &part("10", ""), batch),
+        ("DBIT", flat("2").replace("Amt", "TtlChrgsAndTaxAmt") + &part("132.43", "") + &part("10", ""), batch),
+        ("DBIT", format!("<Chrgs><Rcrd>{}</Rcrd></Chrgs>", amount("2")) + &part("132.43", "") + &part("10", ""), batch),
         ("DBIT", part("142.43", &flat("2")), "payout 14243, charge 200"),
         ("CRDT", record(true), "expected_in 14643, charge 200"),
         ("DBIT", record(false), "payout 14443"),

@@ -72,6 +72,13 @@ fn unionpay_dispute_code_decides_the_direction() {
 }
 
 #[test]
+fn unionpay_dispute_names_its_debit_by_trace_number_and_time() {
+    let mut file = golden("unionpay_merchant_disputes").to_vec();
+    file[90..107].copy_from_slice(b"000001 1123100000");
+    assert!(Reader::of("unionpay_merchant_disputes").lines(&file)[0].starts_with("chargeback|000001-1123100000|"));
+}
+
+#[test]
 fn wechat_bill_must_match_its_totals() {
     assert_eq!(
         lines("wechat_trade"),

@@ -387,7 +387,8 @@ async fn merchant_sees_only_own_settlements() {
     let shown =
         merchant.assert_contains(&own, &["tea &#60;b&#62;", &format!("/sp/orders/{}", fixture.orders[2])]).await;
     assert!(!shown.contains("/finance") && !shown.contains(">cai<"), "no staff details: {shown}");
-    merchant.assert_contains(&format!("{own}/file"), &[&fixture.orders[0].to_string()]).await;
+    let file = merchant.assert_contains(&format!("{own}/file"), &[&fixture.orders[0].to_string()]).await;
+    assert!(file.starts_with('\u{feff}'), "Excel needs the byte order mark");
     let day = fixture.day.to_string();
     merchant.upload("/sp/settlement", "/sp/settlement/upload", &[("day", &day)], &fixture.file([100, 100, 99])).await;
     fixture.differences().await;

@@ -192,3 +192,12 @@ async fn difference_file_resolves_valid_lines_together_and_refuses_others() {
     assert_eq!(api.suspense().await, 10_000);
     assert_eq!(api.execute(request).await.json(), result, "the same request gets the same response");
 }
+
+#[tokio::test(start_paused = true)]
+async fn channel_costs_list_fees_without_a_plan() {
+    let api = TestApi::open_for_finance().await;
+    api.park_lines("debit", 6, "theirs_only", &[1_000]).await;
+    let day = BusinessDay(api.state().open_day().0 - 1);
+    let rows = api.get(&format!("/v1/reports/channel-costs?to={day}")).await.rows();
+    assert_eq!([&rows[0]["fees_fen"], &rows[0]["accrued_fen"]], ["6", "0"]);
+}

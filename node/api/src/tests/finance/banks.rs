@@ -131,3 +131,16 @@ async fn bill_of_wechat_or_alipay_is_read_with_the_agreed_layout() {
         assert!(api.state().run_of(&format!("bank:{name}").parse().unwrap(), day).is_some());
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn zip_in_the_inbox_is_imported() {
+    let node = TestNode::start_with(|settings| settings.accounting.inbox = "inbox".into()).await;
+    let api = TestApi::with_node(node, |_| {});
+    api.agree("/v1/agreements/alipay", json!({"layout": "alipay_trade"})).await;
+    let (inbox, name) = (api.node.dir.path().join("inbox"), "RECON-alipay-2026-11-23-1.zip");
+    std::fs::create_dir_all(&inbox).unwrap();
+    std::fs::write(inbox.join(name), include_bytes!("../../../../formats/golden/alipay_trade.zip")).unwrap();
+    std::fs::write(inbox.join(format!("{name}.ok")), "").unwrap();
+    let _actors = api.node.actors().await;
+    assert_eq!(api.node.until("the import", |state| state.runs().find_map(|run| Some(run.file()?.lines))).await, 2);
+}

@@ -163,6 +163,7 @@ async fn period_end_entries_of_skipped_days_are_dated_inside_their_periods() {
     let (month, last) = (&day[..7], format!("{}-12-31", &day[..4]));
     assert_eq!(figures(&api, &format!("period={day}"), "fee_income").await, [0, 0, 1_060, -1_060]);
     assert_eq!(figures(&api, &format!("period={month}"), "output_vat").await, [0, 0, 60, -60]);
+    assert_eq!(figures(&api, &format!("period={}", &day[..4]), "retained_earnings").await, [0, 0, 1_000, -1_000]);
     let rows = api.get(&format!("/v1/vouchers?period={last}")).await.rows();
     let profit = rows.last().unwrap();
     assert_eq!(
