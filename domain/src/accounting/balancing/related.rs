@@ -53,18 +53,23 @@ pub(super) fn items<'a>(state: &'a State, call: &Call) -> Vec<&'a Difference> {
     rows_under(state, key(call, state.purpose_of(call).0)).filter(|row| is_member(row)).collect()
 }
 
-/// Returns `true` if a chargeback takes exactly the surplus of `other`, or if `other` concerns the return of the whole
-/// debit. Any other chargeback may concern the purchase itself.
-fn takes_back(chargeback: &Difference, other: &Difference) -> bool {
-    let returns_all = other.case.as_ref().is_some_and(|case| {
-        matches!(case.call.step, CallStep::Void | CallStep::Refund)
-            && !matches!(case.call.subject, Subject::AdjustmentRefund(_))
-            && case.call.original.as_ref().is_some_and(|debit| debit.amount == case.call.amount)
-    });
+/// Returns `true` if a chargeback takes exactly the surplus of `other`, if `other` is a duplicate debit, or if it is a
+/// return that would exceed the debit together with the chargeback. Any other chargeback may concern the purchase itself.
+fn takes_back(state: &State, chargeback: &Difference, other: &Difference) -> bool {
+    let is_return = |call: &Call| matches!(call.step, CallStep::Void | CallStep::Refund);
+    let overlaps = |call: &Call| {
+        let others = state.calls_about(call.subject).filter(|one| one.id != call.id && one.phase == Phase::Approved);
+        let returned = call.amount + others.filter(|one| is_return(one)).map(|one| one.amount).sum::<Money>();
+        is_return(call)
+            && !matches!(call.subject, Subject::AdjustmentRefund(_))
+            && call.original.as_ref().is_some_and(|debit| returned - chargeback.parked > debit.amount)
+    };
+    let is_concerned = |call: &Call| other.class == Class::RepeatedLine && call.step.is_debit() || overlaps(call);
     chargeback.class == Class::Chargeback
         && is_member(other)
         && other.parked.is_positive()
-        && (chargeback.parked == -other.parked || returns_all && chargeback.parked.is_negative())
+        && chargeback.parked.is_negative()
+        && (chargeback.parked == -other.parked || other.case.as_ref().is_some_and(|case| is_concerned(&case.call)))
 }
 
 /// Indexes a difference, and offsets its item against the opposite related items.
@@ -73,7 +78,9 @@ pub(crate) fn offset(state: &mut State, id: DifferenceId) {
     state.accounting.balancing.related.insert((key, id), ());
     let row = state.difference(id).expect("just found");
     let others: Vec<DifferenceId> = rows_under(state, key)
-        .filter(|other| is_member(row) && is_member(other) || takes_back(row, other) || takes_back(other, row))
+        .filter(|other| {
+            is_member(row) && is_member(other) || takes_back(state, row, other) || takes_back(state, other, row)
+        })
         .map(|other| other.id)
         .collect();
     for other in others {
