@@ -3,7 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::accounting::cash::{StatementEntry, queries, remittance};
+use crate::accounting::cash::{CHARGE_MAX, StatementEntry, queries, remittance};
+use crate::accounting::counterparty::Counterparty;
 use crate::accounting::settlement::{Payout, Settlement, SettlementKind};
 use crate::base::ids::{DifferenceId, PayoutFileId, SettlementId};
 use crate::base::money::Money;
@@ -20,8 +21,8 @@ pub struct UnappliedDebits<'a> {
     quoted: BTreeMap<SettlementId, DifferenceId>,
     /// The payouts that no statement has debited, including cancelled ones.
     undebited: BTreeMap<SettlementId, Vec<&'a Payout>>,
-    /// The sum of those payouts in each file, in fen.
-    file_totals: BTreeMap<PayoutFileId, Money>,
+    /// For each custody account, the largest debit that could pay all those payouts and their charges, in fen.
+    batch_limits: BTreeMap<&'a Counterparty, Money>,
 }
 
 impl<'a> UnappliedDebits<'a> {
@@ -41,12 +42,14 @@ impl<'a> UnappliedDebits<'a> {
             let settlements = payouts.map(|row| row.settlement).chain(remittance::ids::<SettlementId>(&entry.line));
             quoted.extend(settlements.map(|id| (id, entry.id)));
         }
-        let (mut undebited, mut file_totals) = (BTreeMap::<_, Vec<_>>::new(), BTreeMap::<_, Money>::new());
+        let (mut undebited, mut batch_limits) = (BTreeMap::<_, Vec<_>>::new(), BTreeMap::<_, Money>::new());
         for payout in queries::open_payouts(state).filter(|payout| payout.paid_on.is_none()) {
             undebited.entry(payout.settlement).or_default().push(payout);
-            *file_totals.entry(payout.file).or_default() += payout.amount;
+            if let Some(file) = state.payout_file(payout.file) {
+                *batch_limits.entry(&file.custody).or_default() += payout.amount + CHARGE_MAX;
+            }
         }
-        Self { state, debits, quoted, undebited, file_totals }
+        Self { state, debits, quoted, undebited, batch_limits }
     }
 
     /// Returns a statement entry that may be the payout of `row`.
@@ -85,11 +88,12 @@ impl<'a> UnappliedDebits<'a> {
         found.map(|(entry, _)| entry.id)
     }
 
-    /// Returns a debit that may be the sum of some payouts of a file, including one of `row`.
+    /// Returns a debit that may be the sum of some payouts, including one of `row`. A bank may debit several files at
+    /// once, and add its charges.
     fn containing(&self, row: &Settlement) -> Option<DifferenceId> {
         self.undebited.get(&row.id)?.iter().find_map(|payout| {
             let custody = &self.state.payout_file(payout.file)?.custody;
-            let sums = payout.amount..=*self.file_totals.get(&payout.file)?;
+            let sums = payout.amount..=*self.batch_limits.get(custody)?;
             let mut debits = self.debits.iter();
             let found = debits
                 .find(|(entry, rest)| entry.custody == *custody && entry.day >= payout.day && sums.contains(rest));

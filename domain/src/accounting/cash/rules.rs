@@ -419,7 +419,9 @@ fn charge_or_interest(state: &State, items: &OpenItems, entry: &StatementEntry) 
         return Some(vec![(CashTarget::BankCharges, amount)]);
     }
     let is_allowed = if amount.is_negative() {
-        (is_interest || remittance::is_charge(line)) && may_charge(state, entry, -amount)
+        // The purpose of a payout may be a fee too.
+        let may_be_payout = !remittance::is_coded(line) && !items.undebited(state, entry).is_empty();
+        (is_interest || remittance::is_charge(line)) && !may_be_payout && may_charge(state, entry, -amount)
     } else if !remittance::is_deposit_interest(line) && items.resembles_receipt(state, amount) {
         false
     } else {
