@@ -27,12 +27,13 @@ fn quoted_payouts<'a>(state: &'a State, entry: &StatementEntry) -> Vec<&'a Payou
     if remittance::is_coded(&entry.line) {
         return Vec::new();
     }
-    let references = remittance::references(&entry.line);
-    if references.is_empty() {
+    // Account numbers and serial numbers can also have 16 digits.
+    let payouts: Vec<_> = remittance::references(&entry.line).into_iter().filter_map(|one| state.payout(one)).collect();
+    if payouts.is_empty() {
         let settlements = remittance::ids::<SettlementId>(&entry.line).into_iter();
         return settlements.filter_map(|id| payout_for(state, entry, id)).collect();
     }
-    references.into_iter().filter_map(|reference| state.payout(reference)).collect()
+    payouts
 }
 
 /// Returns the payouts of a settlement that were instructed by `day`, oldest first.

@@ -86,7 +86,9 @@ impl Message {
         let position_of = |tag: &'static str| Position::Field { line: at, column, tag };
         if matches!(tag, "" | "86" | "NS") {
             let Some(Entry { text, .. }) = &mut self.entry else { return Ok(()) };
-            text.extend(field.map(|_| b' '));
+            if field.is_some() || joins_reference(text, value) {
+                text.push(b' ');
+            }
             // Line endings that were converted twice leave a CR, which would split a wrapped reference.
             text.extend(value.strip_suffix(b"\r").unwrap_or(value));
             if text.len() > reader.validator.limits.line_bytes_max {
@@ -132,6 +134,14 @@ impl Message {
         reader.add(at, booking.credit, booking.amount_fen)?;
         reader.emit(&Booking { at, text: &self.encoding.decode_free_text(&text), ..booking })
     }
+}
+
+/// Returns `true` if appending `line` to `text` would run a complete payout reference into another number.
+fn joins_reference(text: &[u8], line: &[u8]) -> bool {
+    const REFERENCE_DIGITS: usize = 16;
+    let before = text.iter().rev().take_while(|byte| byte.is_ascii_digit()).count();
+    let after = line.iter().take_while(|byte| byte.is_ascii_digit()).count();
+    before.min(after) > 0 && [before, after].contains(&REFERENCE_DIGITS)
 }
 
 /// Tests for the count and sum of entries, such as `:90D:2CNY142,43`, which some banks adopt from MT942.

@@ -233,6 +233,19 @@ fn mt940_with_doubled_cr_blanks_or_currency_yields_the_same_lines() {
 }
 
 #[test]
+fn mt940_reference_stays_whole_at_a_line_break() {
+    for (written, read) in [
+        ("4426112400000002\n20261124", "4426112400000002 20261124"),
+        ("20261124\n4426112400000002", "20261124 4426112400000002"),
+        ("44261124\n00000002", "4426112400000002"),
+    ] {
+        let lines = |text| mt940(&format!(":61:261123D132,43NTRF\n:86:{text}"), "867,57");
+        assert_eq!(lines(written), lines(read));
+        assert!(lines(written)[0].contains(read), "{:?}", lines(written));
+    }
+}
+
+#[test]
 fn mt940_totals_are_not_text_of_the_last_entry() {
     let entry = ":61:261123C1,NTRFNONREF\n:86:银联";
     let expected = mt940(entry, "1001,");
