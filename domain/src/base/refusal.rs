@@ -471,7 +471,8 @@ refusals! {
     /// The caller has no role with this permission.
     NotPermitted = 11001 "not_permitted" never "无权执行此操作" "The caller has no role with this permission.";
     /// The checker is the same user as the maker, even if the credentials differ.
-    DecidedByMaker = 11002 "decided_by_maker" never "发起人不能复核自己的操作" "The maker of a request cannot be its checker.";
+    DecidedByMaker = 11002 "decided_by_maker" never "发起人不能复核自己的操作（上传手续费文件者视同结算单发起人），请由他人复核"
+        "Another user must approve this: you made the request, or uploaded a file whose fees it settles.";
     /// The approval request does not exist or is more than a week old.
     ApprovalNotFound = 11003 "approval_not_found" missing "复核事项不存在" "There is no such approval request.";
     /// The approval request was already approved or rejected.
@@ -552,8 +553,8 @@ refusals! {
     NothingToSettle = 11116 "nothing_to_settle" retry "没有可结算的金额"
         "There is nothing to settle or to pay.";
     /// The settlement's status does not allow this step.
-    SettlementInvalidStatus = 11117 "settlement_invalid_status" never "结算单状态不允许该操作"
-        "The settlement's status does not allow this.";
+    SettlementInvalidStatus = 11117 "settlement_invalid_status" never "结算单状态不允许该操作；待复核的结算单须先通过复核"
+        "The settlement's status does not allow this. If it is drawn, a checker must approve it first.";
     /// The CDR file does not exist or is not closed yet.
     CdrFileNotFound = 11118 "cdr_file_not_found" missing "话单文件不存在"
         "There is no such CDR file.";

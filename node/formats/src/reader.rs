@@ -133,9 +133,12 @@ fn by_format(layout: &Layout, file: &mut dyn File, validator: &mut LineValidator
     let (bytes, bytes_max) = (file.seek(SeekFrom::End(0))?, validator.limits.file_bytes_max);
     file.rewind()?;
     if bytes == 0 {
-        return Err(
-            Fault::new(1, "", "the file is empty; a day without transactions still needs a complete file").into()
-        );
+        return Err(Fault::new(
+            1,
+            "",
+            "the file is empty; for a day without transactions, send the header and a total of 0",
+        )
+        .into());
     }
     if bytes > bytes_max {
         return Err(Fault::new(0, "", format!("the file is longer than {bytes_max} bytes")).into());

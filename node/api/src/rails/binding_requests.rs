@@ -85,7 +85,8 @@ pub(crate) async fn create(State(api): State<ApiState>, call: ApiRequest) -> Han
     }
     let rails = &api.context.rails;
     if rails.bank_webhook(rails.bank_of_card(number.digits())).is_none() {
-        return Err(Problem::refused(Refusal::RailUnavailable));
+        let detail = "this bank accepts no binding requests here; the operator must configure its webhook URL";
+        return Err(Problem::refused(Refusal::RailUnavailable).with_detail(detail));
     }
     let cipher = api.context.pins.as_ref().ok_or_else(|| Problem::new(ErrorCode::VaultNotConfigured))?;
     // The request id covers a keyed digest, because the card number must not be stored in plaintext.

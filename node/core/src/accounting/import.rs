@@ -146,7 +146,12 @@ impl PendingImport {
             let counterparty = metadata.counterparty.to_string();
             read(&layout, reader, &expectations(&counterparty, metadata.day, &scope), limits)
         });
-        Ok(work.await.ok_or_else(|| RequestError::Unavailable("the node is shutting down".to_owned()))??)
+        let mut result = work.await.ok_or_else(|| RequestError::Unavailable("the node is shutting down".to_owned()))?;
+        // A fault in the first line usually means that the file has another format.
+        if let Err(ReadError::Incomplete(Fault { line: 1, reason, .. })) = &mut result {
+            *reason = format!("{reason} (read with layout={})", self.version.0);
+        }
+        Ok(result?)
     }
 
     /// Switches to the layout of a custody statement's format, unless the sender has named one.
