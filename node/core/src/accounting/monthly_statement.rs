@@ -179,7 +179,9 @@ impl MonthWriter {
         self.write(day, title, [EMPTY, EMPTY, trusted(meaning)], [None, None, None, Some(self.balance)]);
         for (item, part) in [("其中：风险准备金", closing.reserve), ("其中：已结算未付款", closing.unpaid)]
         {
-            self.write(day, item, [EMPTY; 3], [None, None, None, Some(self.oriented(part))]);
+            if self.statement.counterparty.is_seller() || part != Money::ZERO {
+                self.write(day, item, [EMPTY; 3], [None, None, None, Some(self.oriented(part))]);
+            }
         }
         fees
     }
@@ -213,7 +215,8 @@ impl MonthWriter {
         let (policy, terms) = (state.accounting_policy(), state.terms_on(counterparty, state.open_day()).into_owned());
         let sp = if let Counterparty::Sp(sp) = counterparty { state.sp(*sp) } else { None };
         let name = |name: &str, default: &str| untrusted(if name.is_empty() { default } else { name });
-        let known_as = sp.map_or_else(|| counterparty.to_string(), |sp| sp.name.clone());
+        let payer = if terms.payer.is_empty() { counterparty.to_string() } else { terms.payer.clone() };
+        let known_as = sp.map_or(payer, |sp| sp.name.clone());
         let theirs = [name(&terms.invoice_name, &known_as), untrusted(&terms.tax_id)];
         let ours = [name(&policy.invoice_name, &policy.custody_account.name), untrusted(&policy.tax_id)];
         let (seller, buyer, fees) =

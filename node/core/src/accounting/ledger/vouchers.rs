@@ -213,7 +213,9 @@ impl RecordSink for DetailFile {
             }
             JournalBody::PostedBy { from, maker, checker } => {
                 for (_, voucher, _) in self.pending.iter_mut().rev().take_while(|(position, ..)| *position >= *from) {
-                    voucher.maker.clone_from(maker);
+                    if maker != "node" {
+                        voucher.maker.clone_from(maker);
+                    }
                     voucher.checker.clone_from(checker);
                 }
             }
