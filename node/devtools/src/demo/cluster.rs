@@ -102,9 +102,6 @@ impl DemoCluster {
         let others = provinces().into_iter().filter(|province| !province.is_national());
         let urls: Value = others.map(|province| (province.to_string(), self.urls(province))).collect();
         let portals: Value = provinces().into_iter().map(|code| (code.to_string(), portals(self, code))).collect();
-        let key = |secret: fn(ProvinceId) -> Secret| -> Value {
-            provinces().into_iter().map(|code| (code.to_string(), hex::encode(self.secret(secret(code))))).collect()
-        };
         json!({
             "national": self.urls(ProvinceId::NATIONAL),
             "provinces": urls,
@@ -112,10 +109,18 @@ impl DemoCluster {
             "inboxes": self.dirs(|settings| &settings.inbox),
             "portals": portals,
             "simulators": self.simulators(),
-            "inbound_keys": {
-                "bank": key(Secret::Bank), "ismp": key(Secret::Ismp), "upp": key(Secret::Upp), "sms": key(Secret::Sms),
-                "bank:icbc": key(Secret::SecondBank),
-            },
+            "inbound_keys": self.inbound_keys(),
+        })
+    }
+
+    /// Returns the keys with which partners sign their requests, in hex, by partner and province.
+    pub(crate) fn inbound_keys(&self) -> Value {
+        let key = |secret: fn(ProvinceId) -> Secret| -> Value {
+            provinces().into_iter().map(|code| (code.to_string(), hex::encode(self.secret(secret(code))))).collect()
+        };
+        json!({
+            "bank": key(Secret::Bank), "ismp": key(Secret::Ismp), "upp": key(Secret::Upp), "sms": key(Secret::Sms),
+            "bank:icbc": key(Secret::SecondBank),
         })
     }
 

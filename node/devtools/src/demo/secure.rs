@@ -29,7 +29,7 @@ const SP_NAME: &str = "珠江商户";
 /// Creates the staff users, and writes their credentials and the listeners' URLs to the ready file.
 pub(super) async fn open(cluster: &DemoCluster, file: &Path, printer: &mut Printer) -> Result<(), Failure> {
     let ca = cluster.root_certificate();
-    let mut ready = json!({ "ca": ca, "simulators": cluster.simulators() });
+    let mut ready = json!({ "ca": ca, "simulators": cluster.simulators(), "inbound_keys": cluster.inbound_keys() });
     printer.heading("MPSS: the national platform and 3 provinces, all listeners as in production");
     for province in provinces() {
         let (code, nodes) = (province.to_string(), cluster.nodes_of(province));
