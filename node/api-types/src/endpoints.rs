@@ -601,3 +601,13 @@ pub fn health() -> Request {
 pub fn readiness() -> Request {
     Request::get("/readyz")
 }
+
+/// Reads business statistics. `query` has the parameters, such as `("rows", "sp,day")`.
+pub fn statistics(query: &[(&str, &str)]) -> Request<StatisticsResponse> {
+    Request::at("GET", &["statistics"]).query(query)
+}
+
+/// Rebuilds the statistics of the node that receives the request.
+pub fn rebuild_statistics() -> Request<StatisticsRebuildResponse> {
+    Request::at("POST", &["statistics", "rebuild"])
+}

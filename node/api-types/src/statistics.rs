@@ -1,0 +1,107 @@
+//! Business statistics (业务统计, source §9.1.2).
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// Figures for a period, grouped by the requested dimensions. Groups in which nothing happened are omitted.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[schema(as = Statistics)]
+pub struct StatisticsResponse {
+    /// First accounting day of the period.
+    #[schema(format = Date)]
+    pub from: String,
+    /// Last accounting day of the period.
+    #[schema(format = Date)]
+    pub to: String,
+    /// The dimensions of the rows.
+    pub rows: Vec<String>,
+    /// The dimensions of the columns.
+    pub columns: Vec<String>,
+    /// One group for each combination of a row and a column, in ascending order of keys.
+    pub cells: Vec<StatisticsGroup>,
+    /// One group for each row, in ascending order of keys.
+    pub row_totals: Vec<StatisticsGroup>,
+    /// One group for each column, in ascending order of keys.
+    pub column_totals: Vec<StatisticsGroup>,
+    /// The total of all cells.
+    pub total: Figures,
+    /// Names of the SPs and titles of the products in the keys, by id.
+    pub names: BTreeMap<String, String>,
+    /// Codes of the provinces whose figures are included.
+    pub provinces: Vec<String>,
+    /// Codes of the provinces that did not respond. Their figures are missing from every total.
+    pub missing_provinces: Vec<String>,
+    /// Whether figures of the period may be missing because journal records are lost.
+    pub incomplete: bool,
+    /// The ledger check of each day that has ended, for each province. It ignores the filters. Empty for a merchant.
+    pub checks: Vec<LedgerCheck>,
+}
+
+/// The figures of one row, column or cell.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct StatisticsGroup {
+    /// One value for each dimension, those of the row first. A value is empty if it is unknown.
+    pub keys: Vec<String>,
+    /// The figures.
+    pub figures: Figures,
+}
+
+/// The measures of the statistics. Each event counts on the day on which it happened.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct Figures {
+    /// Number of delivered orders.
+    pub orders: u64,
+    /// Number of purchases that ended without a delivery.
+    pub rejected: u64,
+    /// Number of units in the delivered orders.
+    pub units: u64,
+    /// Amount of the delivered orders, in yuan.
+    pub amount: String,
+    /// Amount reversed after delivery, in yuan.
+    pub reversed: String,
+    /// Amount refunded, in yuan.
+    pub refunded: String,
+    /// Prizes awarded, before tax, in yuan.
+    pub prizes: String,
+    /// Fees charged to SPs less fees returned, in yuan.
+    pub fees: String,
+    /// Distinct buyers of each day and serving province, summed. Null if the group or a filter has a dimension other
+    /// than `day`, `sp`, `home` and `serving`.
+    pub buyers: Option<u64>,
+}
+
+/// The comparison of one province's statistics for one day with its ledger.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct LedgerCheck {
+    /// The province's code.
+    pub province: String,
+    /// The accounting day.
+    #[schema(format = Date)]
+    pub day: String,
+    /// Whether the net sales and the fees equal those in the ledger.
+    pub equal: bool,
+    /// Amount less reversals and refunds according to the statistics, in yuan.
+    pub net: String,
+    /// The same according to the ledger; null if that record is lost.
+    pub ledger_net: Option<String>,
+    /// Fees according to the statistics, in yuan.
+    pub fees: String,
+    /// The same according to the ledger; null if that record is lost.
+    pub ledger_fees: Option<String>,
+}
+
+/// The result of rebuilding one replica's statistics from its journal.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[schema(as = StatisticsRebuild)]
+pub struct StatisticsRebuildResponse {
+    /// The replica's number.
+    pub node: u64,
+    /// Number of the last batch of figures that was read from the journal.
+    pub batch: u64,
+    /// SHA-256 of all figures, in hexadecimal. Replicas that have counted the same purchases have the same digest.
+    pub digest: String,
+    /// The digest before the rebuild; null if the stored figures were unreadable.
+    pub previous_digest: Option<String>,
+}
