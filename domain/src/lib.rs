@@ -35,6 +35,7 @@ pub mod sms;
 pub mod sps;
 pub mod staff;
 pub mod state;
+pub mod statistics;
 #[cfg(test)]
 mod wire_format;
 

@@ -20,6 +20,7 @@ use crate::orders::{Order, OrderEvent, OrderStatus};
 use crate::rails::call::{Call, CallStep, Subject};
 use crate::state::State;
 use crate::state::outcome::Outcome;
+use crate::statistics::{PurchaseResult, count};
 
 /// Runs a command with its note, and stores the data that later CDRs need.
 pub(crate) fn with_note(state: &mut State, note: Note, run: impl FnOnce(&mut State) -> Outcome) -> Outcome {
@@ -205,6 +206,11 @@ pub(crate) fn order_moved(state: &mut State, order: &Order, event: OrderEvent) {
         OrderEvent::Reversed if order.was_delivered() => {
             accrue::returned(state, order, ClearingKind::Reversal, AnyId::of(order.id), order.amount);
         }
+        OrderEvent::Reversed => {
+            let (_, reason) = order.reversal().expect("a reversed order has a reversal request");
+            count::failed(state, order, PurchaseResult::Undelivered(reason));
+        }
+        OrderEvent::Declined(refusal) => count::failed(state, order, PurchaseResult::Refused(refusal.number())),
         _ => {}
     }
 }
@@ -331,6 +337,7 @@ pub(crate) fn award_accepted(state: &mut State, id: AwardId) {
         ClearingEntry { theirs, ..write::plain(state, Counterparty::Sp(sp), ClearingKind::Prize, Some(ours), prize) },
     );
     state.accounting.clearing.tax_withheld += tax;
+    count::awarded(state, id);
     if home != state.province {
         provinces::record_outbound(state, home, ClearingKind::Prize, ours, prize - tax, state.entry.notes.days.event);
     }

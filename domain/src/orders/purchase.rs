@@ -55,6 +55,7 @@ use crate::state::State;
 use crate::state::effect::Effect;
 use crate::state::outcome::Outcome;
 use crate::state::timer::{Timer, TimerKind};
+use crate::statistics::count;
 
 /// The product data that an order needs: version, SP, scope and total amount.
 #[derive(Clone, Copy)]
@@ -74,12 +75,9 @@ struct Quote {
 /// # Errors
 /// Those listed in the module documentation, in that order.
 pub(crate) fn place_order(state: &mut State, purchase: &Purchase) -> Result<Outcome, Refusal> {
-    let quote = check_purchase(state, purchase)?;
-    if purchase.home == state.province {
-        place_local(state, purchase, &quote)
-    } else {
-        place_remote(state, purchase, &quote)
-    }
+    let place = if purchase.home == state.province { place_local } else { place_remote };
+    let placed = check_purchase(state, purchase).and_then(|quote| place(state, purchase, &quote));
+    placed.inspect_err(|refusal| count::refused(state, purchase, *refusal))
 }
 
 /// Runs the serving province's checks (steps 1 to 6) and returns the quote.

@@ -182,6 +182,9 @@ permissions! {
     PayoutResume "payout.resume" [Finance] => [Finance] [] [] "恢复出款" "Release the payouts that are held after a restore";
     FeeSweep "fee.sweep" [Finance] => [Finance] [] [] "手续费结转" "Transfer earned fees from custody to the company's own account";
     SpOwn "sp.own" [Sp] => [] [] [] "查看本商户结算" "Read an SP's own statements and settlements";
+
+    StatisticsRead "statistics.read" [Operator, National, Finance, Auditor, Sp] => [] [] [] "查看业务统计" "Read business statistics";
+    StatisticsRebuild "statistics.rebuild" [Operator] => [] [] [] "重建业务统计" "Rebuild a node's statistics from its journal";
 }
 
 impl Permission {

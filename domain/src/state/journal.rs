@@ -24,6 +24,7 @@ use crate::ledger::LedgerAccount;
 use crate::orders::OrderEvent;
 use crate::rails::call::{CallStep, Phase};
 use crate::sps::events::SpEvent;
+use crate::statistics::{self, StatisticsBatch};
 
 /// One record of the journal.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -159,6 +160,8 @@ pub enum JournalBody {
     },
     /// A debit or credit memo, with its number among those of its counterparty.
     MemoIssued(u64, Box<Memo>),
+    /// A batch of business statistics.
+    Counted(Box<StatisticsBatch>),
 }
 
 /// A manual change that is recorded with its initiator or reason.
@@ -203,6 +206,7 @@ impl JournalBody {
             Self::MemoIssued(number, memo) => Some((memo.counterparty.memo_stream(), *number)),
             Self::CdrFileClosed(file) => Some((accounting::CDR_FILES, file.number)),
             Self::DayCertified(day, _) => Some((accounting::certificate_stream(*day), 1)),
+            Self::Counted(batch) => Some((statistics::BATCHES, batch.number)),
             Self::Cold(record) => record.stream(),
             _ => None,
         }

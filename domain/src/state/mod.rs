@@ -63,6 +63,7 @@ use crate::state::outcome::{Outcome, Reply};
 use crate::state::requests::{Request, RequestLookup, Requests};
 use crate::state::retention::Retention;
 use crate::state::timer::Timers;
+use crate::statistics::StatisticsRows;
 
 /// The replicated state of a province. Large tables are copy-on-write, so a clone is a cheap, consistent view that does
 /// not block `apply`.
@@ -123,6 +124,7 @@ pub struct State {
     pub(crate) directory: Arc<Directory>,
     pub(crate) cold: ColdRows,
     pub(crate) restore: RestoreRows,
+    pub(crate) statistics: StatisticsRows,
 
     #[serde(skip)]
     pub(crate) entry: Entry,
@@ -184,6 +186,7 @@ impl State {
             directory: Arc::default(),
             cold: ColdRows::default(),
             restore: RestoreRows::default(),
+            statistics: StatisticsRows::default(),
             entry: Entry::default(),
             #[cfg(feature = "mutants")]
             mutant: crate::base::mutant::global_mutant(),

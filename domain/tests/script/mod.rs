@@ -62,6 +62,7 @@ mod shipping;
 mod sms;
 mod sp_keys;
 mod staff;
+mod statistics;
 mod step;
 mod tickets;
 mod transfers;
@@ -132,6 +133,9 @@ pub(crate) fn run_script(name: &str, text: &str) -> ScriptRun {
     }
     if let Some(error) = first_failure {
         panic!("{name}: {error}");
+    }
+    for (province, log) in &runner.logs {
+        statistics::check(*province, log).unwrap_or_else(|error| panic!("{name}: statistics: {error}"));
     }
     ScriptRun { refused: runner.refused, logs: runner.logs }
 }

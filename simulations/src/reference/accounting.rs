@@ -27,6 +27,7 @@ impl Reference {
                 | JournalBody::Charged(_)
                 | JournalBody::Cleared(_)
                 | JournalBody::MemoIssued(..)
+                | JournalBody::Counted(_)
                 | JournalBody::DayCut(_)
                 | JournalBody::DayBalances(_)
                 | JournalBody::PostedBy { .. }

@@ -9,6 +9,7 @@ use crate::rails::call::Call;
 use crate::rails::funding::FundingSource;
 use crate::state::State;
 use crate::state::journal::JournalBody;
+use crate::statistics::count;
 
 impl State {
     /// Returns the product details for the CDRs of an order accepted by this province.
@@ -107,6 +108,7 @@ impl Cdr {
 /// Numbers and journals the CDR that `make` returns.
 pub(crate) fn charge(state: &mut State, make: impl FnOnce(&State) -> Cdr) {
     let cdr = make(state);
+    count::charged(state, &cdr);
     let rows = &mut state.accounting.cdrs;
     rows.last += 1;
     rows.wallets += i128::from(cdr.wallet_change().as_fen());

@@ -15,6 +15,7 @@ use crate::base::time::{BusinessDay, LogTime};
 use crate::state::State;
 use crate::state::journal::JournalBody;
 use crate::state::timer::{Timer, TimerKind};
+use crate::statistics::count;
 
 /// Retention of day and CDR file rows, in days. After a longer clock jump, empty days older than this are skipped.
 pub(crate) const DAYS_KEPT: u32 = 400;
@@ -70,6 +71,7 @@ pub(crate) fn begin_entry(state: &mut State) {
 }
 
 fn cut(state: &mut State) {
+    count::end_day(state);
     let has_file = state.last_cdr_file() >= state.accounting.days.open.first_file;
     if !state.province.is_national() && (state.accounting.cdrs.open.is_some() || !has_file) {
         files::close_file(state, CloseReason::DayCut);

@@ -15,6 +15,7 @@ use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::journal::PostingReason;
 use crate::state::outcome::Outcome;
+use crate::statistics::count;
 
 impl State {
     /// Returns all fee plans of an SP, in order of approval.
@@ -84,6 +85,7 @@ pub(crate) fn sold(state: &mut State, order: &Order) {
         ..write_entry(state, order, order.sp, ClearingKind::Sale, AnyId::of(order.id), order.amount)
     };
     write::write(state, sale);
+    count::sold(state, order, fee);
     if let Some(applied_fee) = applied_fee {
         state.accounting.fees.applied.insert(order.id, applied_fee);
         share(state, order, applied_fee, AnyId::of(order.id), (Money::ZERO, order.amount - fee));
@@ -106,6 +108,7 @@ pub(crate) fn returned(state: &mut State, order: &Order, kind: ClearingKind, id:
         fee: kept(left + amount) - kept(left),
         ..write_entry(state, order, order.sp, kind, id, amount)
     };
+    count::returned(state, order, kind, amount, return_entry.fee);
     write::write(state, return_entry);
     if let Some(applied_fee) = applied_fee {
         let shared = |left: Money| (left - kept(left)).max(Money::ZERO);

@@ -1,0 +1,163 @@
+//! Adds business events to the open batch.
+
+use crate::accounting::cdrs::{Cdr, CdrKind};
+use crate::accounting::clearing::ClearingKind;
+use crate::accounting::counterparty::Counterparty;
+use crate::accounts::{AccountKind, AccountSelector};
+use crate::base::ids::{AwardId, Msisdn};
+use crate::base::money::Money;
+use crate::base::refusal::Refusal;
+use crate::orders::{Order, Purchase};
+use crate::state::State;
+use crate::state::journal::JournalBody;
+use crate::statistics::Measure::{self, Amount, Fees, Orders, Prizes, Refunded, Rejected, Reversed, Units};
+use crate::statistics::{BATCH_EVENTS, BatchCell, CellKey, NetSales, PurchaseResult, StatisticsBatch, StatisticsRows};
+
+impl State {
+    /// Returns the number of the last statistics batch in the journal, or 0.
+    #[must_use]
+    pub fn last_statistics_batch(&self) -> u64 {
+        self.statistics.last_batch
+    }
+
+    /// Returns the events that are not in the journal yet.
+    #[must_use]
+    pub fn open_statistics_batch(&self) -> StatisticsBatch {
+        let cells = self.statistics.cells.iter().map(|(key, cell)| (*key, cell.clone())).collect();
+        StatisticsBatch { number: self.statistics.last_batch + 1, day: self.open_day(), cells, ledger: None }
+    }
+}
+
+/// Counts a delivered order and its fee.
+pub(crate) fn sold(state: &mut State, order: &Order, fee: Money) {
+    let amounts = [(Orders, 1), (Units, order.quantity.into()), (Amount, order.amount.as_fen()), (Fees, fee.as_fen())];
+    add(state, key_of(state, order), &amounts, Some(order.msisdn));
+}
+
+/// Counts a reversal or refund of a delivered order, and the fee that is returned with it.
+pub(crate) fn returned(state: &mut State, order: &Order, kind: ClearingKind, amount: Money, fee: Money) {
+    let measure = if kind == ClearingKind::Reversal { Reversed } else { Refunded };
+    add(state, key_of(state, order), &[(measure, amount.as_fen()), (Fees, -fee.as_fen())], None);
+}
+
+/// Counts an order that has ended without a delivery.
+pub(crate) fn failed(state: &mut State, order: &Order, result: PurchaseResult) {
+    add(state, CellKey { result, ..key_of(state, order) }, &[(Rejected, 1)], None);
+}
+
+/// Counts a purchase that was refused without an order, unless the node repeats it by itself.
+pub(crate) fn refused(state: &mut State, purchase: &Purchase, refusal: Refusal) {
+    if refusal.is_transient() && refusal != Refusal::SpBusy {
+        return;
+    }
+    // An unknown product is not recorded, so that a caller cannot create cells at will.
+    let terms = state.product(purchase.product).map(|product| product.terms());
+    let key = CellKey {
+        product: terms.map(|_| purchase.product),
+        sp: terms.map(|terms| terms.sp),
+        serving: state.province,
+        home: purchase.home,
+        scope: terms.map(|terms| terms.scope),
+        channel: Some(purchase.channel),
+        account: account_kind(state, purchase.msisdn, purchase.account),
+        application: terms.map(|terms| terms.application),
+        result: PurchaseResult::Refused(refusal.number()),
+        hour: hour(state),
+    };
+    add(state, key, &[(Rejected, 1)], None);
+}
+
+/// Counts a prize that the winner's home province has accepted.
+pub(crate) fn awarded(state: &mut State, id: AwardId) {
+    let award = state.award(id).expect("the caller has found it");
+    // An order stays in memory until its award is final.
+    if let Some(order) = state.order(award.order) {
+        let (key, prize) = (key_of(state, order), award.prize.as_fen());
+        add(state, key, &[(Prizes, prize)], None);
+    }
+}
+
+/// Counts the CDR of an order that another province took.
+pub(crate) fn charged(state: &mut State, cdr: &Cdr) {
+    if cdr.serving == state.province {
+        return;
+    }
+    let (details, amount) = (cdr.product_details, cdr.amount.as_fen());
+    let amounts: &[_] = match cdr.kind {
+        CdrKind::Charge => &[(Orders, 1), (Units, details.map_or(0, |of| of.quantity.into())), (Amount, amount)],
+        CdrKind::Reversal => &[(Reversed, amount)],
+        CdrKind::Refund => &[(Refunded, amount)],
+        CdrKind::Prize => &[(Prizes, amount + cdr.tax.as_fen())],
+        _ => return,
+    };
+    let key = CellKey {
+        product: details.map(|of| of.product),
+        sp: details.map(|of| of.sp),
+        serving: cdr.serving,
+        home: state.province,
+        scope: details.map(|of| of.scope),
+        channel: details.map(|of| of.channel),
+        account: Some(cdr.account),
+        application: details.map(|of| of.application),
+        result: PurchaseResult::Delivered,
+        hour: hour(state),
+    };
+    add(state, key, amounts, (cdr.kind == CdrKind::Charge).then_some(cdr.msisdn));
+}
+
+/// Journals the last batch of the open day, with the day's totals in the SPs' subledger.
+pub(crate) fn end_day(state: &mut State) {
+    let (rows, day, mut ledger) = (&state.accounting.clearing, state.open_day(), NetSales::default());
+    for (key, party) in rows.parties.iter() {
+        if let (Counterparty::Sp(_), Some(sums)) = (&party.counterparty, rows.unsettled.get(&(*key, day))) {
+            // Revenue shares are a sale of one SP and a return of another, so they cancel out.
+            ledger.net += sums.sales - sums.returns;
+            ledger.fees += sums.fees;
+        }
+    }
+    end_batch(state, Some(ledger));
+}
+
+fn key_of(state: &State, order: &Order) -> CellKey {
+    CellKey {
+        product: Some(order.product.id),
+        sp: Some(order.sp),
+        serving: state.province,
+        home: order.home,
+        scope: Some(order.scope),
+        channel: Some(order.channel),
+        account: account_kind(state, order.msisdn, order.account),
+        application: state.terms_of(order).map(|terms| terms.application),
+        result: PurchaseResult::Delivered,
+        hour: hour(state),
+    }
+}
+
+/// Returns `None` for an account that a visitor has named by its id.
+fn account_kind(state: &State, msisdn: Msisdn, selector: AccountSelector) -> Option<AccountKind> {
+    match selector {
+        AccountSelector::Kind(kind) => Some(kind),
+        AccountSelector::Id(_) => state.select_account(msisdn, selector).map(|account| account.kind),
+    }
+}
+
+fn hour(state: &State) -> u8 {
+    (state.now.ms_since(state.open_day().start()) / 3_600_000).min(23) as u8
+}
+
+fn add(state: &mut State, key: CellKey, amounts: &[(Measure, i64)], buyer: Option<Msisdn>) {
+    let rows = &mut state.statistics;
+    let cell = rows.cells.get_or_insert_with(key, BatchCell::default);
+    amounts.iter().for_each(|(measure, amount)| cell.measures[*measure] += amount);
+    cell.buyers.extend(buyer);
+    rows.events += 1;
+    if rows.events >= BATCH_EVENTS {
+        end_batch(state, None);
+    }
+}
+
+fn end_batch(state: &mut State, ledger: Option<NetSales>) {
+    let batch = StatisticsBatch { ledger, ..state.open_statistics_batch() };
+    state.statistics = StatisticsRows { last_batch: batch.number, ..StatisticsRows::default() };
+    state.entry.record(None, JournalBody::Counted(Box::new(batch)));
+}

@@ -1,0 +1,95 @@
+//! Compares the statistics of a script with its other journal records.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use mpss_domain::accounting::Counterparty;
+use mpss_domain::accounting::cdrs::CdrKind;
+use mpss_domain::accounting::clearing::{ClearingKind, Detail};
+use mpss_domain::orders::OrderEvent;
+use mpss_domain::state::journal::JournalBody;
+use mpss_domain::statistics::{Measure, Measures, PurchaseResult};
+use mpss_domain::{Batch, Command, CommandEnvelope, Outcome, ProvinceId, Refusal, State};
+
+/// Replays `log`. Each day's sums by SP and product must equal the clearing entries, those of other provinces the CDRs,
+/// and each purchase that has ended must count once.
+pub(super) fn check(province: ProvinceId, log: &[Batch]) -> Result<(), String> {
+    let (mut state, mut batches, mut ended) = (State::new(province), Vec::new(), BTreeSet::new());
+    let (mut expected, mut refused) = (BTreeMap::<_, Measures>::new(), 0);
+    for (index, batch) in (1..).zip(log) {
+        let applied = state.apply(index, batch);
+        for (CommandEnvelope { command, .. }, reply) in batch.commands.iter().zip(&applied.replies) {
+            use Refusal::{DuplicateRequest, NotHome, PasswordChanged, UpgradeInProgress};
+            if let (Command::PlaceOrder(_), Outcome::Refused(refusal), false) =
+                (command, &reply.outcome, reply.replayed)
+            {
+                refused +=
+                    i64::from(!matches!(refusal, DuplicateRequest | NotHome | PasswordChanged | UpgradeInProgress));
+            }
+        }
+        for record in applied.journal {
+            let day = record.at.business_day();
+            match record.body {
+                JournalBody::Counted(batch) => batches.push(*batch),
+                JournalBody::OrderMoved {
+                    order,
+                    event: OrderEvent::Delivered | OrderEvent::Declined(_) | OrderEvent::Reversed,
+                } => {
+                    ended.insert(order);
+                }
+                JournalBody::Cleared(entry) => {
+                    let Counterparty::Sp(sp) = entry.counterparty else { continue };
+                    let product = if let Detail::Order { product, .. } = entry.detail { Some(product) } else { None };
+                    let measure = match entry.kind {
+                        ClearingKind::Sale => Measure::Amount,
+                        ClearingKind::Reversal => Measure::Reversed,
+                        ClearingKind::Refund => Measure::Refunded,
+                        ClearingKind::Prize => Measure::Prizes,
+                        _ => continue,
+                    };
+                    let sums = expected.entry((day, province, Some(sp), product)).or_default();
+                    sums[measure] += entry.amount.as_fen();
+                    sums[Measure::Fees] += entry.kind.signed_fee(entry.fee).as_fen();
+                    sums[Measure::Orders] += i64::from(measure == Measure::Amount);
+                }
+                JournalBody::Charged(cdr) if cdr.serving != province && cdr.kind == CdrKind::Charge => {
+                    let sums = expected.entry((day, cdr.serving, None, None)).or_default();
+                    sums[Measure::Amount] += cdr.amount.as_fen();
+                    sums[Measure::Orders] += 1;
+                }
+                _ => {}
+            }
+        }
+    }
+
+    batches.push(state.open_statistics_batch());
+    let (mut found, mut purchases, mut of_day) = (BTreeMap::<_, Measures>::new(), 0, Measures::default());
+    for batch in batches {
+        for (key, cell) in &batch.cells {
+            let mut add = |sp, product, measures: &[Measure]| {
+                for &measure in measures.iter().filter(|measure| cell.measures[**measure] != 0) {
+                    found.entry((batch.day, key.serving, sp, product)).or_default()[measure] += cell.measures[measure];
+                }
+            };
+            if key.serving != province {
+                add(None, None, &[Measure::Orders, Measure::Amount]);
+                continue;
+            }
+            add(
+                key.sp,
+                key.product,
+                &[Measure::Orders, Measure::Amount, Measure::Reversed, Measure::Refunded, Measure::Fees],
+            );
+            add(key.sp, None, &[Measure::Prizes]);
+            purchases += cell.measures
+                [if key.result == PurchaseResult::Delivered { Measure::Orders } else { Measure::Rejected }];
+            of_day += &cell.measures;
+        }
+        if batch.ledger.is_some_and(|ledger| ledger != std::mem::take(&mut of_day).net_sales()) {
+            return Err(format!("{} differs from the ledger's {:?}", batch.day, batch.ledger));
+        }
+    }
+    if (&found, purchases) != (&expected, ended.len() as i64 + refused) {
+        return Err(format!("{purchases} purchases, {found:?}\nexpected {} + {refused}, {expected:?}", ended.len()));
+    }
+    Ok(())
+}
