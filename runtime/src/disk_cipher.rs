@@ -35,6 +35,8 @@ pub enum Place {
     Chunk(u64, u64),
     /// The CDR file with this number.
     CdrFile(u64),
+    /// The value of the journal's projection that has this key.
+    Projection(u64),
 }
 
 impl Place {
@@ -44,6 +46,7 @@ impl Place {
             Self::Record(offset) => (2, offset, 0),
             Self::Chunk(index, chunk) => (3, index, chunk),
             Self::CdrFile(number) => (4, number, 0),
+            Self::Projection(key) => (5, key, 0),
         };
         let mut nonce = [kind; 12];
         nonce[1..9].copy_from_slice(&number.to_le_bytes());

@@ -20,7 +20,7 @@ const POSITION_INTERVAL: u64 = 16 << 10;
 /// stream number, so a run of consecutive numbers is stored under the first.
 const RUN_MAX: usize = 64;
 
-fn key(kind: u8, high: u64, low: u64) -> Key {
+pub(super) fn key(kind: u8, high: u64, low: u64) -> Key {
     let mut key = [kind; 17];
     key[1..9].copy_from_slice(&high.to_be_bytes());
     key[9..].copy_from_slice(&low.to_be_bytes());

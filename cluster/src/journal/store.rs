@@ -191,6 +191,10 @@ impl JournalStore {
         self.inner.backup.get()
     }
 
+    pub(super) fn disk(&self) -> &dyn Disk {
+        self.inner.disk.as_ref()
+    }
+
     pub(super) fn files(&self) -> &RecordFiles {
         &self.inner.files
     }

@@ -178,7 +178,17 @@ impl Tree {
             *kept_map(disk).write() = map.clone();
             return Ok(Self::Memory(map));
         };
-        let generation = newest_generation(&dir) + 1;
+        Self::create_in(&dir)
+    }
+
+    /// Opens the newest store in `dir`, without waiting for its lock.
+    pub(super) fn open_in(dir: &Path) -> io::Result<Self> {
+        SledTree::open(&dir.join(newest_generation(dir).to_string())).map(Self::Sled)
+    }
+
+    /// Replaces the stores in `dir` with an empty one.
+    pub(super) fn create_in(dir: &Path) -> io::Result<Self> {
+        let generation = newest_generation(dir) + 1;
         let path = dir.join(generation.to_string());
         // Created first, so that the next start does not open a partly removed store.
         fs::create_dir_all(&path)?;
