@@ -26,6 +26,7 @@ use crate::external::{Certificates, ExternalSystems, Rails};
 use crate::home_keys::HomeKeys;
 use crate::isag_sps::IsagSpRegistry;
 use crate::request_error::RequestError;
+use crate::statistics::projection::SharedProjection;
 
 /// An error building a node's [`Context`].
 #[derive(Debug, thiserror::Error)]
@@ -85,6 +86,8 @@ pub struct Context {
     pub certificates: Option<Arc<dyn Certificates>>,
     /// Progress and alarms of this node's accounting jobs.
     pub accounting: LocalAccountingState,
+    /// This node's business statistics.
+    pub statistics: SharedProjection,
     /// Clock, randomness and task spawner.
     pub env: Env,
     /// Settings the node was started with.
@@ -212,6 +215,7 @@ pub async fn context(
         tickets,
         certificates: external.certificates.clone(),
         accounting: LocalAccountingState::default(),
+        statistics: SharedProjection::default(),
         env,
         settings,
     })

@@ -33,6 +33,7 @@ pub mod serving;
 pub mod sms;
 pub mod sp_orders;
 pub mod staff;
+pub mod statistics;
 pub mod streams;
 pub mod supervision;
 pub mod wait_for_state;

@@ -1,5 +1,5 @@
-//! Endpoints of the day-end close between provinces (accounting 3.6, 6.3, 6.4). Each returns only the calling
-//! province's own data.
+//! Endpoints of the day-end close between provinces (accounting 3.6, 6.3, 6.4), and the national statistics. A
+//! province gets only its own data.
 
 use axum::extract::{Path, State};
 use mpss_core::accounting::close::netting::ProvinceReport;
@@ -42,6 +42,14 @@ pub(super) async fn report(State(peer): State<PeerState>, message: Message) -> H
     let day = message.day()?;
     let report = peer.context.replica.read_linearizable(|state| ProvinceReport::of(state, day)).await;
     Ok(json_response(&report.map_err(RequestError::from)?))
+}
+
+/// Returns this province's business statistics. Only the national platform may call it.
+pub(super) async fn statistics(State(peer): State<PeerState>, message: Message) -> HandlerResult {
+    if !message.calling_province()?.is_national() {
+        return Err(ErrorCode::NotYourProvince.into());
+    }
+    Ok(json_response(&mpss_core::statistics::of_province(&peer.context, &message.read()?).await?))
 }
 
 /// Returns the net positions that the caller must post, or `null` if the day is not netted yet.

@@ -16,6 +16,7 @@
 //! | `GET /peer/v1/position-reports/{day}` | report unposted sums to the national platform | sums |
 //! | `GET /peer/v1/positions/{day}` | get net positions from the national platform | positions, `null` |
 //! | `POST /peer/v1/certificates` | have the national platform countersign | a signature |
+//! | `POST /peer/v1/statistics` | report business statistics to the national platform | sums |
 //!
 //! Under mutual TLS, `serving` and the issuer of every id must be the province of the client certificate; otherwise the
 //! response is 403 `not_your_province`.
@@ -41,6 +42,7 @@ use mpss_core::context::Context;
 use mpss_core::home::{Home, IncomingPrize};
 use mpss_core::request_error::RequestError;
 use mpss_core::staff::checkpoints;
+use mpss_core::statistics;
 use mpss_domain::base::ids::{AnyId, IssuedId};
 use mpss_domain::base::time::IdError;
 use mpss_domain::command;
@@ -123,6 +125,7 @@ pub fn router(context: Context, home: Home) -> (Router, InFlight) {
         (close::REPORT, Method::GET),
         (close::POSITIONS, Method::GET),
         (certify::PATH, Method::POST),
+        (statistics::PATH, Method::POST),
         (checkpoints::PATH, Method::POST),
         (directory::REVOCATIONS_PATH, Method::POST),
         (directory::PATH, Method::POST),
@@ -156,6 +159,7 @@ pub fn router(context: Context, home: Home) -> (Router, InFlight) {
         .route(close::REPORT, get(close::report))
         .route(close::POSITIONS, get(close::positions))
         .route(certify::PATH, post(close::countersign))
+        .route(statistics::PATH, post(close::statistics))
         .route(checkpoints::PATH, post(witness::cosign))
         .route(directory::REVOCATIONS_PATH, post(directory::import_list))
         .route(directory::PATH, post(directory::announce))

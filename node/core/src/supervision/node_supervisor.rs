@@ -113,7 +113,8 @@ impl NodeSupervisor {
     }
 
     async fn start_workers(&self, myself: &ActorRef<NodeMessage>) -> Result<ActorCell, ActorProcessingErr> {
-        let children = crate::accounting::replica_workers(&self.context);
+        let mut children = crate::accounting::replica_workers(&self.context);
+        children.push(crate::accounting::worker::worker("statistics", &self.context, crate::statistics::run_projector));
         let workers = Supervisor::new("replica", self.context.env.clone(), children);
         Ok(Actor::spawn_linked(None, workers, (), myself.get_cell()).await?.0.get_cell())
     }

@@ -56,4 +56,11 @@ async fn home_records_products_and_days_and_shows_each_province_its_own_entries(
     assert_eq!(get(11, "51", &all).await.0, 403);
     let report = format!("/peer/v1/position-reports/{day}");
     assert_eq!((get(51, "51", &report).await.0, get(0, "00", &report).await.0), (403, 200));
+
+    let query = json!({ "from": day.0, "to": day.0, "dimensions": ["Serving"], "filters": [], "is_away": true });
+    let ask = async |province, claimed| {
+        peer.send_as(province, ("POST", mpss_core::statistics::PATH), (REQUESTER_HEADER, claimed), &query).await
+    };
+    assert_eq!((ask(51, "51").await.0, ask(51, "00").await.0), (403, 403));
+    assert_eq!(ask(0, "00").await.1["groups"][0][0], json!(["51"]));
 }
