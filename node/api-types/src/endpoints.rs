@@ -607,7 +607,12 @@ pub fn statistics(query: &[(&str, &str)]) -> Request<StatisticsResponse> {
     Request::at("GET", &["statistics"]).query(query)
 }
 
-/// Rebuilds the statistics of the node that receives the request.
-pub fn rebuild_statistics() -> Request<StatisticsRebuildResponse> {
+/// Reads the progress and the digests of a node's statistics.
+pub fn statistics_status() -> Request<StatisticsStatusResponse> {
+    Request::at("GET", &["statistics", "status"])
+}
+
+/// Starts a rebuild of a node's statistics.
+pub fn rebuild_statistics() -> Request<StatisticsStatusResponse> {
     Request::at("POST", &["statistics", "rebuild"])
 }

@@ -92,16 +92,21 @@ pub struct LedgerCheck {
     pub ledger_fees: Option<String>,
 }
 
-/// The result of rebuilding one replica's statistics from its journal.
+/// The progress of one replica's statistics. Digests are SHA-256, in hexadecimal.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[schema(as = StatisticsRebuild)]
-pub struct StatisticsRebuildResponse {
+#[schema(as = StatisticsStatus)]
+pub struct StatisticsStatusResponse {
     /// The replica's number.
     pub node: u64,
-    /// Number of the last batch of figures that was read from the journal.
-    pub batch: u64,
-    /// SHA-256 of all figures, in hexadecimal. Replicas that have counted the same purchases have the same digest.
-    pub digest: String,
-    /// The digest before the rebuild; null if the stored figures were unreadable.
-    pub previous_digest: Option<String>,
+    /// Number of batches of figures that it has read from its journal.
+    pub batches_read: u64,
+    /// Number of batches in the journal.
+    pub batches: u64,
+    /// The last day that it has stored; null before the first.
+    #[schema(format = Date)]
+    pub stored_until: Option<String>,
+    /// Digest of the stored days; the same on every replica with the same `stored_until`.
+    pub stored_digest: Option<String>,
+    /// Digest of all figures, which changes with every purchase; null while batches remain to be read.
+    pub digest: Option<String>,
 }

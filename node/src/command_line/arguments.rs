@@ -78,6 +78,9 @@ pub enum Subcommand {
     /// Scrubs and losses
     #[command(flatten)]
     Storage(storage::StorageSubcommand),
+    /// Maintain the business statistics of a running node
+    #[command(subcommand)]
+    Statistics(storage::StatisticsSubcommand),
     /// Check the data directories of stopped nodes, or repair them from each other
     ///
     /// Lists each damaged file and range of records. Exits 1 if damage remains, 2 if a directory is of another kind or

@@ -71,6 +71,7 @@ pub fn dispatch(subcommand: Subcommand) -> ExitCode {
         Subcommand::Keys(subcommand) => keys::run(&subcommand, &mut printer),
         Subcommand::Staff(subcommand) => staff::run(&subcommand, &mut printer),
         Subcommand::Storage(subcommand) => storage::run(&subcommand, &mut printer),
+        Subcommand::Statistics(subcommand) => storage::statistics(&subcommand, &mut printer),
         Subcommand::Check(subcommand) => check::run(&subcommand, &mut printer),
         Subcommand::Serve(arguments) => serve::run(&arguments, &mut (), &mut printer),
         Subcommand::Status(arguments) => status::run(&arguments, &mut printer),

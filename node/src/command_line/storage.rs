@@ -1,10 +1,10 @@
-//! `mpss scrub` and `mpss accept-loss`.
+//! `mpss scrub`, `mpss accept-loss` and `mpss statistics`.
 
 use std::time::{Duration, Instant};
 
 use mpss_api_types::{AcceptLossesRequest, OffsetRange, StorageResponse, byte_size, endpoints};
 
-use super::arguments::storage::StorageSubcommand;
+use super::arguments::storage::{StatisticsSubcommand, StorageSubcommand};
 use super::exit::Failure;
 use super::printer::{Align, Printer, Table};
 use super::staff::OperatorClient;
@@ -15,7 +15,7 @@ use super::status::check_url;
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// Number of reads for each line of progress.
 const POLLS_PER_LINE: u64 = 10;
-/// Timeout for a scrub that reads nothing.
+/// Timeout for a scrub or a rebuild that reads nothing.
 const STALL_TIMEOUT: Duration = Duration::from_secs(300);
 
 pub(super) fn run(command: &StorageSubcommand, printer: &mut Printer) -> Result<(), Failure> {
@@ -27,6 +27,36 @@ pub(super) fn run(command: &StorageSubcommand, printer: &mut Printer) -> Result<
         StorageSubcommand::Scrub { .. } => print_scrub(&storage, &scrub(&node, &storage)?, printer),
         StorageSubcommand::AcceptLoss { reason, ranges, .. } => accept_loss(&node, &storage, ranges, reason, printer),
     }
+}
+
+/// Rebuilds a node's statistics, prints the progress on standard error, and then the digests.
+pub(super) fn statistics(command: &StatisticsSubcommand, printer: &mut Printer) -> Result<(), Failure> {
+    let StatisticsSubcommand::Rebuild { url } = command;
+    check_url(url)?;
+    let node = OperatorClient::new(url, staff_link::client(url, None)?)?;
+    let (mut status, mut progress_at) = (node.call(&endpoints::rebuild_statistics())?, Instant::now());
+    let mut polls = 0;
+    while status.digest.is_none() {
+        std::thread::sleep(POLL_INTERVAL);
+        let now = node.call(&endpoints::statistics_status())?;
+        if now.node != status.node {
+            return Err(Failure::check("--url leads to several nodes: give the address of one"));
+        } else if now.batches_read != status.batches_read {
+            progress_at = Instant::now();
+        } else if progress_at.elapsed() > STALL_TIMEOUT {
+            return Err(Failure::check("the rebuild makes no progress: check `mpss status` for gaps in the journal"));
+        }
+        (status, polls) = (now, polls + 1);
+        if polls % POLLS_PER_LINE == 1 {
+            eprintln!("{} of {} batches read", status.batches_read, status.batches);
+        }
+    }
+    printer.line(format!("node {} has read {} batches", status.node, status.batches_read));
+    if let Some((day, digest)) = status.stored_until.zip(status.stored_digest) {
+        printer.line(format!("days until {day}: {digest}"));
+    }
+    printer.line(format!("all figures: {}", status.digest.unwrap_or_default()));
+    Ok(())
 }
 
 /// Starts a pass, prints its progress on standard error, and returns the node's status after it.

@@ -26,6 +26,7 @@ mod rails;
 mod restart;
 mod restore;
 mod roaming_by_sms;
+mod statistics;
 mod storage;
 mod unreachable;
 mod upgrade;

@@ -64,6 +64,8 @@ impl AccessCheck<'_> {
         let has_no_row = row.missing.is_none()
             && (is_write(&self.parts.method)
                 || self.operation.permissions == [Permission::ApprovalRead]
+                // The handler restricts the figures to the caller's SP.
+                || self.operation.permissions == [Permission::StatisticsRead]
                 || self.operation.id == "get_session");
         let is_own = match &caller.identity {
             CallerIdentity::Subscriber(msisdn) => {

@@ -16,6 +16,7 @@ mod reconciliations;
 mod reports;
 mod rows;
 mod settlements;
+mod statistics;
 mod terms;
 mod uploads;
 
@@ -31,6 +32,7 @@ const MODULES: &[fn() -> Vec<Route>] = &[
     cash::routes,
     settlements::routes,
     reports::routes,
+    statistics::routes,
     general_ledger::routes,
     days::routes,
     positions::routes,

@@ -73,6 +73,8 @@ struct TestApi {
     /// The API for requests that other provinces forward.
     forwarded: Router,
     peers: Arc<FakePeers>,
+    /// The client of `peers`.
+    dispatch: Dispatch,
 }
 
 /// A response: status and body.
@@ -241,8 +243,10 @@ impl TestApi {
         let mut options = HttpOptions::new(&context.settings.http, Arc::new(|| "# metrics\n".to_owned()));
         options.subscriber_requests_per_second = 0;
         change(&mut options);
+        let dispatch = context.dispatch.clone();
         let api = api(context, home, serving, options);
         Self {
+            dispatch,
             node,
             router: api.router_for(Listener::Development),
             forwarded: api.router_for(Listener::Forwarded),

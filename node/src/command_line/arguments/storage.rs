@@ -1,4 +1,4 @@
-//! Arguments of `mpss scrub` and `mpss accept-loss`.
+//! Arguments of `mpss scrub`, `mpss accept-loss` and `mpss statistics`.
 
 use clap::Subcommand;
 use mpss_api_types::OffsetRange;
@@ -28,6 +28,19 @@ pub enum StorageSubcommand {
         /// Offsets as printed by `mpss status`; by default all unaccepted losses that the node reports
         #[arg(value_name = "START..END", value_parser = offset_range)]
         ranges: Vec<OffsetRange>,
+    },
+}
+
+/// Subcommands of `mpss statistics`.
+#[derive(Debug, Subcommand)]
+pub enum StatisticsSubcommand {
+    /// Compute a node's statistics again from its journal, and print their digests
+    ///
+    /// The node keeps serving purchases, and the rebuild continues after Ctrl-C. See docs/STATISTICS.md.
+    Rebuild {
+        /// Operator listener of the node; in development mode, its public listener
+        #[arg(long, value_name = "URL", env = "MPSS_URL", hide_env_values = true)]
+        url: String,
     },
 }
 

@@ -14,6 +14,7 @@ mod custody;
 mod ledger;
 mod settlements;
 mod staff;
+mod statistics;
 mod terms;
 
 /// Tokens of the built-in finance users `cai` and `jin`.

@@ -22,7 +22,7 @@ impl TestApi {
         order
     }
 
-    async fn refund(&self, order: &str, amount: &str) {
+    pub(super) async fn refund(&self, order: &str, amount: &str) {
         self.send(&format!("/v1/orders/{order}/refunds"), json!({"amount": amount, "reason": "asked"})).await.is(201);
     }
 

@@ -9,7 +9,7 @@ use mpss_domain::{Command, Outcome};
 use super::*;
 
 /// Returns the operator listener, authenticated as a new staff user.
-async fn listener_of(test_api: &TestApi, name: &str, role: Role, sp: Option<&str>) -> Router {
+pub(super) async fn listener_of(test_api: &TestApi, name: &str, role: Role, sp: Option<&str>) -> Router {
     let company_account = Some(format!("{name}@example.com"));
     let grant = Grant { roles: vec![role], sp: sp.map(|sp| sp.parse().unwrap()), msisdn: None, company_account };
     let name = name.parse().unwrap();
