@@ -30,6 +30,7 @@ use mpss_http::route_metrics::RouteMetrics;
 use tower::ServiceExt;
 
 mod builder;
+mod console;
 mod finance;
 mod form;
 mod headers;
@@ -65,7 +66,9 @@ const FOR_AN_HOUR: HeaderValue = HeaderValue::from_static("public, max-age=3600"
 fn pages(site: Site) -> Pages {
     let groups = match site {
         Site::Subscribers => vec![subscriber::pages()],
-        Site::Staff => vec![operator::pages(), reviewer::pages(), merchant::pages(), finance::pages()],
+        Site::Staff => {
+            vec![operator::pages(), reviewer::pages(), merchant::pages(), finance::pages(), console::pages()]
+        }
     };
     groups.into_iter().flatten().chain([("/portal.css", get(style), GET)]).collect()
 }

@@ -26,6 +26,7 @@ use super::{STYLE, router, with_staff_pages};
 mod finance;
 mod security;
 mod staff;
+mod statistics;
 mod subscribers;
 mod wallet;
 

@@ -1,0 +1,45 @@
+//! The statistics page.
+
+use super::staff::sign_in;
+use super::*;
+
+#[tokio::test(start_paused = true)]
+async fn page_shows_names_totals_and_the_ledger_check_to_permitted_users() {
+    let (site, own) = staff::site().await;
+    let (other, mut buyer) = (site.sp("rival").await, site.signed_in(1).await);
+    let mut rivals = String::new();
+    for (sp, title) in [(own, "tea <b>"), (other, "secret"), (other, "secret")] {
+        let product = site.upload(sp, title, "zhu").await;
+        site.node
+            .propose(Command::ReviewProduct(command::ReviewProduct { product, rejected: None, version: None }))
+            .await;
+        site.node.propose(Command::PublishProduct(command::PublishProduct { product })).await;
+        let responses = vec![(buyer.buy(product).await.rsplit('/').next().unwrap().parse().unwrap(), true)];
+        site.node.propose(Command::RecordDeliveries(command::RecordDeliveries { responses })).await;
+        rivals = product.to_string();
+    }
+    site.node.advance_time(86_400_000).await;
+
+    let mut finance = site.browser();
+    finance.get("/statistics").await.assert_error(401, "not_signed_in");
+    sign_in(&mut finance, "cai").await;
+    let page = finance.get("/statistics").await.text;
+    assert!(["<svg", "¥3.00", "equal the ledger"].iter().all(|part| page.contains(part)), "{page}");
+    let page = finance.get("/statistics?rows=product&columns=sp&measure=amount&channel=").await.text;
+    assert!(["tea &#60;b&#62;", ">rival</th>", "¥2.00", "¥3.00"].iter().all(|part| page.contains(part)), "{page}");
+    for (name, _) in mpss_core::statistics::query::Dimension::ALL {
+        let page = finance.get(&format!("/statistics?rows={name}&columns=channel&measure=orders")).await;
+        assert!(page.status == StatusCode::OK && page.text.contains("class=\"total\""), "{}", page.text);
+    }
+    let file = finance.get(&format!("/statistics/file?rows=sp&sp={other}")).await.text;
+    assert!(file.contains(",rival,2,0,2,2.00,") && !file.contains("first"), "{file}");
+    finance.get("/statistics?channel=fax").await.assert_error(400, "invalid_choice");
+
+    let (mut merchant, mut reviewer) = (site.browser(), site.browser());
+    sign_in(&mut merchant, "zhu").await;
+    let page = merchant.get("/statistics?rows=product").await.text;
+    assert!(page.contains("¥1.00") && !page.contains("¥3.00") && !page.contains("rival"), "{page}");
+    assert!(!merchant.get(&format!("/statistics?product={rivals}")).await.text.contains("secret"));
+    sign_in(&mut reviewer, "hua").await;
+    reviewer.get("/statistics").await.assert_error(404, "not_found");
+}
