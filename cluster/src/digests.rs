@@ -17,6 +17,7 @@ use mpss_runtime::Clock;
 use tokio::sync::watch;
 
 use crate::Member;
+use crate::fatal::DIVERGED;
 use crate::group_clock::GroupClock;
 use crate::machine::Raft;
 use crate::network::link::Link;
@@ -103,7 +104,7 @@ impl DigestVote {
             () = self.clock.sleep(self.rpc_timeout) => {}
         }
         self.link.fatal.report(format!(
-            "diverged from most of the group at entry {index}: {theirs:032x} there, {ours:032x} here; replace this \
+            "{DIVERGED} most of the group at entry {index}: {theirs:032x} there, {ours:032x} here; replace this \
              machine's memory and disk before it joins again, with a new number"
         ));
     }

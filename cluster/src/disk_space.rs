@@ -32,6 +32,8 @@ const HYSTERESIS_DIVISOR: u64 = 16;
 pub struct DiskSpace {
     /// Free space on the fullest file system of the data directory, in bytes.
     pub free_bytes: u64,
+    /// Size of that file system in bytes, if it is known.
+    pub total_bytes: Option<u64>,
     /// The configured reserve, in bytes.
     pub reserve_bytes: u64,
     /// `true` if the replica rejects new writes because its free space has fallen below the reserve.
@@ -51,6 +53,7 @@ pub(crate) struct DiskGuard {
     dirs: Vec<Arc<dyn Disk>>,
     reserve_bytes: u64,
     free_bytes: AtomicU64,
+    total_bytes: Mutex<Option<u64>>,
     own: watch::Sender<SpaceLevel>,
     /// The best level that a majority of the voters has.
     quorum: Mutex<SpaceLevel>,
@@ -71,6 +74,7 @@ impl DiskGuard {
             dirs,
             reserve_bytes,
             free_bytes: AtomicU64::new(u64::MAX),
+            total_bytes: Mutex::default(),
             own: watch::Sender::new(SpaceLevel::Enough),
             quorum: Mutex::new(SpaceLevel::Enough),
             dir_recreated: Notify::new(),
@@ -100,11 +104,16 @@ impl DiskGuard {
     }
 
     async fn measure(&self) {
-        let mut free_bytes = u64::MAX;
+        let (mut free_bytes, mut fullest) = (u64::MAX, &self.dirs[0]);
         for dir in &self.dirs {
             // A failing disk is reported by the next write to it.
-            free_bytes = free_bytes.min(dir.free_bytes().await.unwrap_or(u64::MAX));
+            let free = dir.free_bytes().await.unwrap_or(u64::MAX);
+            if free < free_bytes {
+                (free_bytes, fullest) = (free, dir);
+            }
         }
+        let total_bytes = fullest.total_bytes();
+        *self.total_bytes.lock() = total_bytes;
         self.free_bytes.store(free_bytes, Ordering::Relaxed);
         let (before, reserve_bytes) = (self.own_level(), self.reserve_bytes);
         let level = next_level(before, free_bytes, reserve_bytes);
@@ -128,6 +137,7 @@ impl DiskGuard {
     pub(crate) fn space(&self) -> DiskSpace {
         DiskSpace {
             free_bytes: self.free_bytes.load(Ordering::Relaxed),
+            total_bytes: *self.total_bytes.lock(),
             reserve_bytes: self.reserve_bytes,
             is_low: self.own_level() != SpaceLevel::Enough,
         }
@@ -177,7 +187,7 @@ fn next_level(before: SpaceLevel, free_bytes: u64, reserve_bytes: u64) -> SpaceL
 }
 
 /// Returns `true` if `command` finishes work that was accepted earlier, or if staff need it to sign in, read, revoke
-/// access, replace a replica or accept a loss.
+/// access, replace a replica, accept a loss or acknowledge an alarm.
 fn may_use_reserve(command: &Command) -> bool {
     matches!(
         command,
@@ -207,6 +217,7 @@ fn may_use_reserve(command: &Command) -> bool {
             | Command::RecordLineEvent(_)
             | Command::PermitGroupChange(_)
             | Command::AcceptJournalLoss(_)
+            | Command::AcknowledgeAlarm(_)
             | Command::DecideApproval(_)
     )
 }

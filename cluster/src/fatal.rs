@@ -2,7 +2,20 @@
 
 use std::sync::Arc;
 
+use mpss_domain::alarms::AlarmCode;
 use tokio::sync::watch;
+
+/// Part of the reason for stopping a replica whose state differs from the others'.
+pub(crate) const DIVERGED: &str = "diverged from";
+/// Part of the reason for stopping a replica in which `apply` has panicked.
+pub(crate) const BROKE_INVARIANT: &str = "broke an invariant";
+
+/// Returns the alarm for the reason of a fatal error, if it has one of its own.
+#[must_use]
+pub fn alarm_for(reason: &str) -> Option<AlarmCode> {
+    let known = [(BROKE_INVARIANT, AlarmCode::LedgerUnbalanced), (DIVERGED, AlarmCode::ReplicaDiverged)];
+    known.into_iter().find(|(words, _)| reason.contains(words)).map(|(_, code)| code)
+}
 
 /// Reports a fatal error to the process at most once.
 #[derive(Clone)]

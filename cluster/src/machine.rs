@@ -15,7 +15,7 @@ use tokio::sync::watch;
 
 use crate::apply_observer::{AppliedEntry, ApplyObserver};
 use crate::codec;
-use crate::fatal::Fatal;
+use crate::fatal::{BROKE_INVARIANT, DIVERGED, Fatal};
 use crate::journal::feeder::{Feed, PendingFlush};
 use crate::raft_runtime::NodeScope;
 use crate::snapshot::file::{self, SnapshotFile};
@@ -128,11 +128,11 @@ impl Machine {
                 .map(String::as_str)
                 .or_else(|| panic.downcast_ref::<&str>().copied())
                 .unwrap_or("panic");
-            io::Error::other(self.refuse(format!("entry {index} broke an invariant: {detail}")))
+            io::Error::other(self.refuse(format!("entry {index} {BROKE_INVARIANT}: {detail}")))
         })?;
         if let Some(diverged) = applied.diverged {
             let detail = format!(
-                "diverged from the leader at entry {}: {:032x} there, {:032x} here",
+                "{DIVERGED} the leader at entry {}: {:032x} there, {:032x} here",
                 diverged.index, diverged.leader, diverged.ours
             );
             return Err(io::Error::other(self.refuse(detail)));

@@ -32,6 +32,7 @@ use crate::journal::filler::{Filler, Peers};
 use crate::journal::scrub::JournalScrub;
 use crate::journal::{JournalStore, archive};
 use crate::log::store::LogStore;
+use crate::log::sync_times::SyncTimes;
 use crate::log::{segment, suspect_mark, vote_file};
 use crate::machine::{Machine, Parts, Raft, Shared};
 use crate::maintenance::{SnapshotScheduler, Timekeeper};
@@ -68,6 +69,7 @@ pub(crate) struct ReplicaTasks {
     pub(crate) shared: Arc<Shared>,
     pub(crate) queue: Arc<Queue>,
     pub(crate) disk_guard: Arc<DiskGuard>,
+    pub(crate) sync_times: Arc<SyncTimes>,
     /// Monotonic time until which the last result of [`crate::Replica::is_quorum_confirmed`] is valid, and that result.
     pub(crate) quorum_check: tokio::sync::Mutex<(Duration, bool)>,
     pub(crate) backup_progress: Arc<Mutex<BackupProgress>>,
@@ -126,13 +128,15 @@ impl ReplicaTasks {
             disk_guard,
             disk_changes,
             incarnations,
-            log,
+            mut log,
             log_disk,
             snapshots,
             state,
             journal_store,
             blob_dir,
         } = opened;
+        let sync_times = SyncTimes::new(clock.clone());
+        log.writer.sync_times = Some(sync_times.clone());
         let mut suspect_log = log.suspect_log.is_some();
         let log = log.start(&scope);
         let membership = last_membership(&log, &snapshots);
@@ -242,6 +246,7 @@ impl ReplicaTasks {
             shared,
             queue,
             disk_guard,
+            sync_times,
             quorum_check: tokio::sync::Mutex::default(),
             backup_progress: Arc::default(),
             status,

@@ -598,13 +598,14 @@ async fn backup_that_starts_late_is_reported_until_it_has_caught_up() {
     replica.report_backup_failure("not mounted".to_owned());
     tokio::time::advance(Duration::from_secs(301)).await;
     let failing = replica.backup_status().expect("configured");
-    assert_eq!((failing.age, failing.errors, failing.is_stale), (None, 1, true));
+    assert_eq!((failing.age, failing.errors, failing.stale_for.as_secs() > 300), (None, 1, true));
     let findings = || replica.scrub().status().borrow()[&DataKind::Backup].unrepaired.len();
     assert_eq!(findings(), 1);
 
     let device = Device::default();
     let mut reached = keep(&group, 1, &device);
-    let is_current = || replica.backup_status().is_some_and(|status| !status.is_stale && status.lag_entries == 0);
+    let is_current =
+        || replica.backup_status().is_some_and(|status| status.stale_for.as_secs() < 300 && status.lag_entries == 0);
     within("a current backup", async {
         while !is_current() || findings() > 0 {
             reached.changed().await.expect("the backup runs");

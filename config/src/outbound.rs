@@ -40,6 +40,8 @@ pub struct OutboundSettings {
 /// A kind of external system. Each has its own trusted CAs and client certificate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Partner {
+    /// The receiver of the alarm webhook.
+    Alarms,
     /// The bank's ISO 8583 host and its webhook.
     Bank,
     /// The host and the webhook of an additional bank.
@@ -64,7 +66,8 @@ pub enum Partner {
 
 impl Partner {
     /// All partners except additional banks.
-    pub const ALL: [Self; 9] = [
+    pub const ALL: [Self; 10] = [
+        Self::Alarms,
         Self::Bank,
         Self::Billing,
         Self::Isag,
@@ -80,6 +83,7 @@ impl Partner {
     #[must_use]
     pub fn name(self) -> String {
         let name = match self {
+            Self::Alarms => "alarms",
             Self::Bank => "bank",
             Self::NamedBank(bank) => return format!("bank_{bank}"),
             Self::Billing => "billing",

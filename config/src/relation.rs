@@ -16,6 +16,7 @@ pub(crate) fn check(checked: &mut CheckedValues) {
     crate::tls::check(checked);
     crate::access::check(checked);
     crate::accounting::check(checked);
+    crate::alarms::check(checked);
     crate::nation::check(checked);
     crate::rails::check(checked, "rails.bank_");
     crate::banks::check(checked);

@@ -19,6 +19,7 @@
 
 pub mod accounting;
 pub mod accounts;
+pub mod alarms;
 pub mod audit;
 pub mod base;
 pub mod cold;

@@ -26,6 +26,7 @@ use mpss_routing::PlanFileError;
 use mpss_runtime::Env;
 use tokio::sync::watch;
 
+mod alarm_delivery;
 mod development_link;
 mod directory;
 mod external_clients;
@@ -37,6 +38,7 @@ mod signing_link;
 mod smsc_session;
 mod tls;
 
+use alarm_delivery::AlarmDelivery;
 pub use listeners::Listeners;
 pub use servers::Services;
 use smsc_session::SmscSession;
@@ -105,6 +107,7 @@ pub struct Node {
     smsc: SmscSession,
     _gauges: Task,
     _directory: Option<Task>,
+    alarm_delivery: Option<AlarmDelivery>,
     fatal: watch::Receiver<Option<String>>,
 }
 
@@ -122,7 +125,13 @@ impl Node {
             let smsc = SmscSession::default();
             external.smsc = external.smsc.map(|connect| smsc.track(connect));
             let node = Self::start_with(settings, env, listeners, external).await?;
-            Ok(Self { _directory: tls.map(|tls| directory::start(&node.context, peers, tls)), smsc, ..node })
+            let alarm_delivery = Some(AlarmDelivery::start(&node.context)?);
+            Ok(Self {
+                _directory: tls.map(|tls| directory::start(&node.context, peers, tls)),
+                smsc,
+                alarm_delivery,
+                ..node
+            })
         })
     }
 
@@ -176,6 +185,7 @@ impl Node {
                 smsc: SmscSession::default(),
                 _gauges: gauges,
                 _directory: None,
+                alarm_delivery: None,
                 fatal,
             },
             services,
@@ -206,11 +216,21 @@ impl Node {
 
     /// Shuts down gracefully: stops accepting requests, completes those in flight, and transfers leadership.
     pub async fn shutdown(self) {
+        drop(self.alarm_delivery);
         self.servers.close().await;
         transfer_leadership(&self.context).await;
         self.actors.stop().await;
         self.smsc.closed(&*self.context.env.clock).await;
         self.context.replica.shutdown().await;
+    }
+
+    /// Stops the node immediately after the fatal error `reason`, and then reports the error if it has an alarm.
+    pub async fn fail(mut self, reason: &str) {
+        let alarm_delivery = self.alarm_delivery.take();
+        self.kill();
+        if let Some(alarm_delivery) = alarm_delivery {
+            alarm_delivery.report_fatal(reason).await;
+        }
     }
 
     /// Stops the node immediately, like a crash. Its remaining tasks end with its spawner.

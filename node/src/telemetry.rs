@@ -124,13 +124,14 @@ impl NodeMetrics {
 }
 
 /// Renders `/metrics` of the current thread's node: its counters, its replica's status, and the process's resource
-/// usage.
+/// usage. The metrics that `record` records appear only in this text.
 #[must_use]
-pub fn metrics_text(status: &ReplicaStatus, contact: &Contact) -> String {
+pub fn metrics_text(status: &ReplicaStatus, contact: &Contact, record: impl FnOnce()) -> String {
     let Some(here) = current_node() else { return String::new() };
     // A recorder never drops a series, so a lasting one would keep those of former members and of a former leader.
     let scraped = NodeMetrics::new(&here.province, here.node);
     record_replica(&scraped.recorder, status, contact);
+    metrics::with_local_recorder(&scraped.recorder, record);
     record_process(&here.recorder);
     [here.text(), scraped.text()].concat()
 }
@@ -206,8 +207,15 @@ const GAUGES: &[(&str, &str)] = &[
     ("mpss_other_key_requests_total", "Requests signed with a key version other than the active one"),
     ("mpss_tls_revocation_list", "Number of the active revocation list; 0 for none"),
     ("mpss_tls_files_unusable", "1 while a file below tls.dir cannot be used and the previous ones remain active"),
-    ("mpss_accounting_alarm", "Active accounting alarms, by code; GET /v1/accounting/alarms lists them"),
-    ("mpss_audit_not_witnessed", "At the leader: witnesses that have not cosigned the last checkpoint"),
+    ("mpss_alarm", "1 for each raised alarm of the province that this node knows of, by name, object and severity"),
+    ("mpss_alarm_acknowledged", "1 if a raised alarm is acknowledged, else 0"),
+    ("mpss_build_info", "1, with the version of the binary"),
+    ("process_start_time_seconds", "Unix time at which the node started"),
+    ("mpss_disk_size_bytes", "Size of the fullest file system of the data directory"),
+    ("mpss_disk_until_full_seconds", "Time until only the disk reserve is left; absent unless the disk is filling"),
+    ("mpss_snapshot_timestamp_seconds", "Unix time of the newest snapshot; absent if it is from before the start"),
+    ("mpss_outbox_oldest_age_seconds", "Time for which the oldest effect has been due, by kind"),
+    ("mpss_link_up", "1 if an external system that this node uses responds, else 0, by link"),
     ("mpss_backup_configured", "1 if this node has a backup directory"),
     ("mpss_backup_last_success_timestamp_seconds", "Unix time of the backup's last complete copy; 0 for none"),
     ("mpss_backup_lag_entries", "Applied log entries that are not known to be in the backup"),
@@ -233,6 +241,8 @@ const GAUGES: &[(&str, &str)] = &[
 /// HELP of the counters.
 const COUNTERS: &[(&str, &str)] = &[
     ("mpss_audit_logs_diverged_total", "Checkpoints of another province that contradict its earlier ones"),
+    ("mpss_alarm_notifications_total", "Attempts to deliver a raised or cleared alarm, by target and result"),
+    ("mpss_ledger_turnover_fen_total", "Amounts posted in the province's ledger, in fen, by kind of account and side"),
     ("mpss_backup_errors_total", "Failed attempts to open or write the backup"),
     ("mpss_callers_refused_total", "Requests of staff and channels that access control rejected"),
     ("mpss_scrub_bytes_total", "Bytes that the scrub has read, by data"),
@@ -261,6 +271,7 @@ const COUNTERS: &[(&str, &str)] = &[
 /// HELP of the histograms.
 const HISTOGRAMS: &[(&str, &str)] = &[
     ("mpss_http_seconds", "HTTP request latency, by method and route"),
+    ("mpss_log_sync_seconds", "Duration of the syncs of the Raft log"),
     ("mpss_sms_lag_seconds", "Time from the commit of an SMS to its acceptance by the SMSC"),
 ];
 
@@ -410,7 +421,7 @@ mod tests {
                 NodeMetrics::of("44", node).adopt_thread();
                 metrics::describe_counter!("mpss_test_purchases_total", "Purchases of this test");
                 metrics::counter!("mpss_test_purchases_total").increment(times);
-                metrics_text(&status(), &led())
+                metrics_text(&status(), &led(), || ())
             })
         });
         let [first, second] = threads.map(|thread| thread.join().expect("no panic"));
@@ -424,7 +435,7 @@ mod tests {
             let (mut status, mut contact) = (status(), led());
             status.replicated.retain(|node, _| members.contains(node));
             contact.replicas.retain(|node, _| members.contains(node));
-            metrics_text(&status, &contact).matches("replica=\"").count()
+            metrics_text(&status, &contact, || ()).matches("replica=\"").count()
         };
         let counts = std::thread::spawn(move || {
             NodeMetrics::of("11", 1).adopt_thread();
@@ -437,7 +448,7 @@ mod tests {
     fn metrics_are_valid_prometheus_text() {
         let text = std::thread::spawn(|| {
             NodeMetrics::of("51", 1).adopt_thread();
-            metrics_text(&status(), &led())
+            metrics_text(&status(), &led(), || ())
         })
         .join()
         .expect("no panic");

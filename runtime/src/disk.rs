@@ -67,6 +67,11 @@ pub trait Disk: Send + Sync + 'static {
     /// Returns the free space, in bytes.
     fn free_bytes(&self) -> BoxFuture<'_, io::Result<u64>>;
 
+    /// Returns the size of the file system in bytes, if it is known.
+    fn total_bytes(&self) -> Option<u64> {
+        None
+    }
+
     /// Opens a subdirectory, creating it if necessary.
     fn subdir<'a>(&'a self, name: &'a str) -> BoxFuture<'a, io::Result<Arc<dyn Disk>>>;
 

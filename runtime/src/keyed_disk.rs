@@ -67,6 +67,10 @@ impl Disk for KeyedDisk {
         self.disk.free_bytes()
     }
 
+    fn total_bytes(&self) -> Option<u64> {
+        self.disk.total_bytes()
+    }
+
     fn path(&self) -> Option<PathBuf> {
         self.disk.path()
     }

@@ -4,9 +4,6 @@ use std::time::Duration;
 
 use mpss_runtime::Clock;
 
-/// Time without a complete copy after which a backup is stale. A write to a network share may hang without an error.
-const STALE_AFTER: Duration = Duration::from_secs(300);
-
 /// Progress of a backup since the process started.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct BackupStatus {
@@ -16,8 +13,9 @@ pub struct BackupStatus {
     pub age: Option<Duration>,
     /// Number of failed attempts.
     pub errors: u64,
-    /// `true` if there has been no complete copy for five minutes.
-    pub is_stale: bool,
+    /// Like `age`, but the time since the start before the first copy. A write to a network share may hang without an
+    /// error.
+    pub stale_for: Duration,
 }
 
 /// Results of the backup tasks. Times are monotonic.
@@ -40,7 +38,7 @@ impl BackupProgress {
             lag_entries: applied.saturating_sub(self.index),
             age: copied_at.map(|at| now.saturating_sub(at)),
             errors: self.errors,
-            is_stale: now.saturating_sub(copied_at.unwrap_or(started_at)) > STALE_AFTER,
+            stale_for: now.saturating_sub(copied_at.unwrap_or(started_at)),
         })
     }
 }

@@ -18,6 +18,7 @@ pub(crate) mod salvage;
 pub(crate) mod segment;
 pub(crate) mod store;
 pub(crate) mod suspect_mark;
+pub(crate) mod sync_times;
 pub(crate) mod vote_file;
 pub(crate) mod writer;
 

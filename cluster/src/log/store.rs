@@ -41,7 +41,7 @@ pub(crate) struct LogStore {
 pub(crate) struct OpenedLog {
     pub(crate) store: LogStore,
     pub(crate) suspect_log: Option<SuspectMark>,
-    writer: Writer,
+    pub(crate) writer: Writer,
     queue: mpsc::Receiver<Item>,
     spare_requests: mpsc::Receiver<()>,
 }
@@ -123,6 +123,7 @@ impl LogStore {
             committed_pending: false,
             failed: failed.clone(),
             fatal,
+            sync_times: None,
         };
         let store = Self { memory: Arc::new(RwLock::new(recovered.memory)), queue, failed };
         Ok(OpenedLog { store, suspect_log, writer, queue: items, spare_requests })

@@ -107,6 +107,7 @@ pub(crate) struct Writer {
     pub(crate) committed_pending: bool,
     pub(crate) failed: Arc<AtomicBool>,
     pub(crate) fatal: Fatal,
+    pub(crate) sync_times: Option<Arc<super::sync_times::SyncTimes>>,
 }
 
 impl Writer {
@@ -307,7 +308,11 @@ impl Writer {
         assert_eq!(buffer.len(), bytes, "a write fills exactly the space reserved for it");
         buffer.extend_from_slice(&TERMINATOR);
         self.active.file.write_at(self.active.offset, &buffer).await?;
+        let timed = self.sync_times.as_ref().map(|times| (times, times.clock.monotonic()));
         self.active.file.sync().await?;
+        if let Some((times, started)) = timed {
+            times.record(started);
+        }
         // Only now may the batch be acknowledged and covered by the next batch's watermark.
         self.durable = self.next_sequence - 1;
         self.active.offset += bytes as u64;

@@ -363,6 +363,12 @@ impl Replica {
         self.inner.scrub.set_failure(crate::scrub::DataKind::Backup, Some(reason));
     }
 
+    /// Returns the number of syncs of the log since the start, for each of [`crate::SYNC_BUCKETS_MS`].
+    #[must_use]
+    pub fn sync_counts(&self) -> [u64; crate::SYNC_BUCKETS_MS.len()] {
+        self.inner.sync_times.counts()
+    }
+
     /// Returns the progress of the backup, or `None` if this replica has none.
     #[must_use]
     pub fn backup_status(&self) -> Option<BackupStatus> {

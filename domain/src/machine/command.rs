@@ -49,6 +49,7 @@ pub use crate::accounts::policy::Policy;
 pub use crate::accounts::real_name::RecordTier;
 pub use crate::accounts::sign_out::RevokeSessions;
 pub use crate::accounts::transfer_money::{CreditTransfer, RecordTransferCredit, TransferOrder};
+pub use crate::alarms::acknowledge::AcknowledgeAlarm;
 pub use crate::audit::Checkpoint;
 pub use crate::audit::events::RecordAuditEvents;
 pub use crate::audit::witness::{ResetWitness, WitnessTree};
@@ -325,6 +326,7 @@ commands! {
     staff ClaimBalance(ClaimBalance) => accounts::lines::claim::claim_balance;
     plain CountReplay(CountReplay) => accounts::password_check::count_replay;
     staff ReturnReceipt(Box<ReturnReceipt>) => accounting::cash::returns::return_receipt;
+    staff AcknowledgeAlarm(Box<AcknowledgeAlarm>) => crate::alarms::acknowledge::acknowledge_alarm;
     plain NoOp since TEST => machine::raise_version::no_op;
 }
 

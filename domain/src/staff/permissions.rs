@@ -145,6 +145,10 @@ permissions! {
     GroupChange "group.change" [Operator] => [Operator, Security] [Replica] [] "变更集群成员" "Change the group's members";
     ScrubStart "storage.scrub" [Operator] => [] [] [] "启动数据巡检" "Start a scrub of a node's disks";
     LossAccept "storage.accept_loss" [Operator] => [Operator, Finance] [] [UsersOnly] "确认流水记录丢失" "Accept the loss of journal records";
+    AlarmRead "alarm.read" [Operator, National, Security, Finance, Auditor, Monitor] => [] [] [] "查看告警" "Read alarms";
+    AlarmAcknowledge "alarm.acknowledge" [Operator, National, Security, Finance] => [] [] [] "确认告警" "Acknowledge an alarm";
+    AlarmTest "alarm.test" [Operator, National] => [] [] [] "发送测试告警" "Raise a test alarm";
+    AlarmShare "alarm.share" [] => [] [Replica] [] "同步告警" "Exchange alarms with another replica";
     CaInstall "ca.install" [] => [] [Replica] [] "更新省级证书" "Install a certificate chain or a new CA at a node";
     SecretRotate "secret.rotate" [] => [] [Replica] [] "轮换密钥" "Re-encrypt the vault with the active key";
 

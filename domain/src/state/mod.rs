@@ -20,6 +20,7 @@ use crate::accounts::AccountRows;
 use crate::accounts::policy::Policy;
 use crate::accounts::transfer::{IncomingTransfer, Transfer};
 use crate::accounts::{Account, AccountSelector, Subscriber};
+use crate::alarms::Acknowledgements;
 use crate::audit::AuditRows;
 use crate::base::digest::{ContentDigest, DigestRing};
 use crate::base::id_source::IdSource;
@@ -125,6 +126,7 @@ pub struct State {
     pub(crate) cold: ColdRows,
     pub(crate) restore: RestoreRows,
     pub(crate) statistics: StatisticsRows,
+    pub(crate) acknowledgements: Arc<Acknowledgements>,
 
     #[serde(skip)]
     pub(crate) entry: Entry,
@@ -187,6 +189,7 @@ impl State {
             cold: ColdRows::default(),
             restore: RestoreRows::default(),
             statistics: StatisticsRows::default(),
+            acknowledgements: Arc::default(),
             entry: Entry::default(),
             #[cfg(feature = "mutants")]
             mutant: crate::base::mutant::global_mutant(),

@@ -19,6 +19,7 @@
 
 use std::collections::BTreeMap;
 
+use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::balancing::{Decision, Resolution};
 use mpss_domain::accounting::cdrs::render::render;
 use mpss_domain::accounting::cdrs::{Cdr, RenderedDigest};
@@ -31,7 +32,7 @@ use mpss_domain::accounting::fees::{FeeRule, RefundFee};
 use mpss_domain::accounting::notes::{ClearingDays, Note};
 use mpss_domain::accounting::settlement::{PayoutAccount, PayoutFormat};
 use mpss_domain::accounting::terms::Authority;
-use mpss_domain::accounting::{AlarmCode, Counterparty};
+use mpss_domain::alarms::AlarmCode;
 use mpss_domain::base::encrypted::EncryptedBankAccount;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::command::*;

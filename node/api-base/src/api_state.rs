@@ -149,7 +149,7 @@ impl ApiState {
             national_cache: NationalCache::default(),
             leader: LeaderLink::new(context.nodes.clone(), options.request_timeout),
             waits: InFlight::new(WAITS_MAX),
-            in_flight: InFlight::new(options.requests_in_flight_max),
+            in_flight: InFlight::new(options.requests_in_flight_max).counted_in(context.alarms.requests().clone()),
             document,
             operations,
             nonces: Nonces::new(context.settings.sp.nonces_max),

@@ -15,6 +15,8 @@ pub fn body_bytes_max(path: &str) -> Option<usize> {
     Some(match path {
         // Several times the national table.
         "/v1/number-plan" => 4 * MIB,
+        // As large as a response between nodes may be.
+        mpss_core::alarms::REPORTS_PATH => mpss_routing::http::REPLY_BYTES_MAX,
         // More than the maximum number of lines can need.
         "/v1/product-files" | "/v1/sp/product-files" | "/v1/difference-files" => 8 * MIB,
         // About 1 KiB per line of a batch.

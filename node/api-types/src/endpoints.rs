@@ -433,6 +433,21 @@ pub fn accept_losses(ranges: Vec<OffsetRange>, reason: &str) -> Request {
     Request::at("POST", &["storage", "accepted-losses"]).json(AcceptLossesRequest { ranges, reason: reason.to_owned() })
 }
 
+/// Lists the province's alarms.
+pub fn alarms() -> Request<AlarmsResponse> {
+    Request::at("GET", &["alarms"])
+}
+
+/// Acknowledges a raised alarm.
+pub fn acknowledge_alarm(body: &AcknowledgeAlarmRequest) -> Request {
+    Request::at("POST", &["alarms", "acknowledgements"]).json(body)
+}
+
+/// Makes the node raise a test alarm.
+pub fn test_alarms() -> Request<TestAlarmResponse> {
+    Request::at("POST", &["alarms", "tests"])
+}
+
 /// Lists the key versions and certificates of a node.
 pub fn node_keys() -> Request {
     Request::at("GET", &["cluster", "keys"])

@@ -31,6 +31,10 @@ pub use attempts::AttemptLog;
 pub use client::{Client, ClientError};
 pub use cluster::*;
 pub use fulfilment::*;
+pub use mpss_alarms::{
+    AcknowledgeAlarmRequest, AlarmAcknowledgement, AlarmInfo, AlarmState, AlarmsResponse, BackupHealth,
+    CertificateHealth, DiskHealth, LinkHealth, NodeHealth, QueueHealth, ReplicaHealth, TestAlarmResponse,
+};
 pub use orders::*;
 pub use policies::*;
 pub use products::*;

@@ -32,6 +32,8 @@ pub struct StorageResponse {
     pub disk: DiskInfo,
     /// The node's backup; null if `backup.dir` is not set.
     pub backup: Option<BackupInfo>,
+    /// The newest sample of the node's health.
+    pub health: crate::NodeHealth,
 }
 
 /// Progress of a node's backup since the node started.

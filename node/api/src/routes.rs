@@ -92,6 +92,7 @@ const MODULES: &[fn() -> Vec<Route>] = &[
     accounting::routes,
     node::cluster::routes,
     node::storage::routes,
+    node::alarms::routes,
     staff::routes,
     node::health::routes,
     openapi::routes,

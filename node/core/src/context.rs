@@ -21,6 +21,7 @@ use mpss_secrets::password_encryption::PasswordKeys;
 use mpss_secrets::ticket_signer::TicketSigner;
 
 use crate::accounting::local_state::LocalAccountingState;
+use crate::alarms::shared::Alarms;
 use crate::caller::CallerRequest;
 use crate::external::{Certificates, ExternalSystems, Rails};
 use crate::home_keys::HomeKeys;
@@ -84,7 +85,9 @@ pub struct Context {
     pub tickets: Option<TicketSigner>,
     /// The node's TLS certificates; `None` without `tls.dir`.
     pub certificates: Option<Arc<dyn Certificates>>,
-    /// Progress and alarms of this node's accounting jobs.
+    /// The node's health, and the province's alarms.
+    pub alarms: Alarms,
+    /// Progress of this node's accounting jobs.
     pub accounting: LocalAccountingState,
     /// This node's business statistics.
     pub statistics: SharedProjection,
@@ -153,7 +156,11 @@ impl Context {
     /// - [`RequestError::Unknown`]: may have been applied; retry with the same idempotency key.
     pub async fn propose(&self, request: &CallerRequest, command: Command) -> Result<Reply, RequestError> {
         tracing::debug!(caller = %request.caller, command = command.name(), "proposing a caller's command");
-        let reply = self.replica.propose(request.command(command)).await?;
+        let reply = self.replica.propose(request.command(command)).await.map_err(RequestError::from);
+        if matches!(reply, Err(RequestError::Busy { .. })) {
+            self.alarms.requests().count_shed();
+        }
+        let reply = reply?;
         if matches!(reply.outcome, mpss_domain::Outcome::ApprovalPending(_)) {
             return Box::pin(crate::staff::approved::resolve(self, reply)).await;
         }
@@ -214,6 +221,7 @@ pub async fn context(
         pins,
         tickets,
         certificates: external.certificates.clone(),
+        alarms: Alarms::new(&settings, env.clock.clone()),
         accounting: LocalAccountingState::default(),
         statistics: SharedProjection::default(),
         env,

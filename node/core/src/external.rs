@@ -130,6 +130,9 @@ pub trait Certificates: Send + Sync + 'static {
     /// Returns the node's active certificate, the chain issued by the root CA, and its certificates from other CAs.
     fn active(&self) -> String;
 
+    /// Returns the name of each certificate in use, and its expiry in seconds since the Unix epoch.
+    fn expiries(&self) -> Vec<(String, i64)>;
+
     /// Activates a chain issued by the root CA, with its new private key if there is one. Blocks on disk I/O.
     ///
     /// # Errors

@@ -11,6 +11,7 @@
 
 pub mod accounting;
 pub mod actors;
+pub mod alarms;
 pub mod amount;
 pub mod caller;
 pub mod context;

@@ -10,6 +10,7 @@ use std::time::Duration;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+pub mod alarm_webhook;
 pub mod bank;
 pub mod cdr_push;
 pub mod fuzz;
@@ -27,6 +28,7 @@ mod signed_webhooks;
 pub mod smpp;
 pub mod smsc;
 pub mod smsc_client;
+pub mod snmp;
 pub mod soap;
 pub mod sp;
 pub mod tls;

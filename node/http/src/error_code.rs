@@ -143,6 +143,8 @@ error_codes! {
     ClusterChangeRefused = 170 "cluster_change_refused" 422 never "The change of the cluster's members is refused" "集群变更被拒绝";
     /// A range is not a confirmed loss: it is readable, it has changed, or a replica that may have it has not answered.
     LossNotConfirmed = 175 "loss_not_confirmed" 422 never "The range is not a confirmed loss" "该范围未被确认为丢失";
+    /// No replica reports such an alarm, or it has been cleared.
+    AlarmNotRaised = 176 "alarm_not_raised" 422 never "The alarm is not raised" "该告警不存在或已清除";
     /// A value is invalid for a reason without a more specific code.
     InvalidValue = 180 "invalid_value" 400 never "A value is not valid" "取值无效";
     /// An internal error; it was logged.

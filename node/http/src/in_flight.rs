@@ -3,11 +3,14 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use mpss_core::alarms::shared::RequestCounts;
+
 /// Counter of requests in flight. Rejects requests above its limit instead of queueing them.
 #[derive(Debug, Clone)]
 pub struct InFlight {
     count: Arc<AtomicUsize>,
     max: usize,
+    totals: Option<Arc<RequestCounts>>,
 }
 
 /// The slot of one request in flight. Released on drop.
@@ -18,15 +21,23 @@ impl InFlight {
     /// Creates a counter that admits at most `max` requests at a time.
     #[must_use]
     pub fn new(max: usize) -> Self {
-        Self { count: Arc::new(AtomicUsize::new(0)), max }
+        Self { count: Arc::new(AtomicUsize::new(0)), max, totals: None }
+    }
+
+    /// Counts every attempt to acquire a slot, and every failure, in `totals`.
+    #[must_use]
+    pub fn counted_in(self, totals: Arc<RequestCounts>) -> Self {
+        Self { totals: Some(totals), ..self }
     }
 
     /// Acquires a slot, or returns `None` if all are in use.
     pub fn try_acquire(&self) -> Option<InFlightSlot> {
+        self.totals.iter().for_each(|totals| totals.count());
         if self.count.fetch_add(1, Ordering::AcqRel) < self.max {
             Some(InFlightSlot(Arc::clone(&self.count)))
         } else {
             self.count.fetch_sub(1, Ordering::AcqRel);
+            self.totals.iter().for_each(|totals| totals.count_shed());
             None
         }
     }

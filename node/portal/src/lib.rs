@@ -67,7 +67,14 @@ fn pages(site: Site) -> Pages {
     let groups = match site {
         Site::Subscribers => vec![subscriber::pages()],
         Site::Staff => {
-            vec![operator::pages(), reviewer::pages(), merchant::pages(), finance::pages(), console::pages()]
+            vec![
+                operator::pages(),
+                reviewer::pages(),
+                merchant::pages(),
+                finance::pages(),
+                console::pages(),
+                console::alarms::pages(),
+            ]
         }
     };
     groups.into_iter().flatten().chain([("/portal.css", get(style), GET)]).collect()

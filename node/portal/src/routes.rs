@@ -16,6 +16,7 @@ pub(crate) type Pages = Vec<(&'static str, MethodRouter<Portal>, &'static [Metho
 pub(crate) const SIGN_IN: &str = "/operator/sign-in";
 pub(crate) const NODE_STATUS: &str = "/operator/node";
 pub(crate) const PENDING_APPROVALS: &str = "/operator/approvals";
+pub(crate) const ALARMS: &str = "/alarms";
 pub(crate) const SETTLEMENT: &str = "/sp/settlement";
 
 pub(crate) const OVERVIEW: &str = "/finance";

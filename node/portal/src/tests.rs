@@ -23,6 +23,7 @@ use tower::ServiceExt;
 use super::session::{Identity, Session, SessionKeys};
 use super::{STYLE, router, with_staff_pages};
 
+mod alarms;
 mod finance;
 mod security;
 mod staff;
@@ -182,7 +183,8 @@ impl Browser<'_> {
             request = request.header("content-type", media);
         }
         let request = request.body(form.map(|(_, body)| body).unwrap_or_default()).unwrap();
-        let is_staff = matches!(path.split(['/', '?']).nth(1), Some("operator" | "review" | "sp" | "finance"));
+        let is_staff =
+            matches!(path.split(['/', '?']).nth(1), Some("operator" | "review" | "sp" | "finance" | "alarms"));
         let router = if is_staff { &self.site.staff } else { &self.site.router };
         let response = router.clone().oneshot(request).await.unwrap();
         let (parts, body) = response.into_parts();

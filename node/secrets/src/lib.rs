@@ -16,6 +16,7 @@ pub mod password;
 pub mod password_encryption;
 pub mod platform_keys;
 pub mod shared_key_signature;
+pub mod snmp_user;
 pub mod sp_digest;
 pub mod staff_keys;
 pub mod ticket_signer;

@@ -75,6 +75,9 @@ pub enum Subcommand {
     /// Exits 1 if a node is unreachable, a province has no leader or lags, the books do not balance, replicas at the
     /// same log index have different states, or a node has an unaccepted loss, unrepaired damage or low disk space.
     Status(StatusArguments),
+    /// Test the delivery of alarms
+    #[command(subcommand)]
+    Alarm(AlarmSubcommand),
     /// Scrubs and losses
     #[command(flatten)]
     Storage(storage::StorageSubcommand),
@@ -114,6 +117,19 @@ pub enum Subcommand {
     /// Checks signatures, the hash chain between days, sums, and that two provinces have signed the same position.
     /// Exits 1 and names the file if a check fails.
     VerifyClose(VerifyCloseArguments),
+}
+
+/// Subcommands of `mpss alarm`.
+#[derive(Debug, clap::Subcommand)]
+pub enum AlarmSubcommand {
+    /// Raise the alarm `test`, and wait until it is sent by webhook and SNMP
+    ///
+    /// The alarm is cleared about a minute later. Exits 1 if it is not sent within 90 s.
+    Test {
+        /// Operator listener of a node; in development mode, its public listener
+        #[arg(long, value_name = "URL", env = "MPSS_URL", hide_env_values = true)]
+        url: String,
+    },
 }
 
 /// Arguments of `mpss init`.

@@ -8,6 +8,7 @@ use std::process::ExitCode;
 
 use clap::Parser;
 
+mod alarm;
 mod arguments;
 mod audit;
 mod backup;
@@ -40,9 +41,9 @@ mod verify;
 pub mod verify_close;
 
 pub use arguments::{
-    Arguments, BackupSubcommand, CaSubcommand, CheckSubcommand, ClearingArguments, ClientArguments, CrlSubcommand,
-    EXIT_CODES, JoinGroupArguments, JoinSubcommand, KeysSubcommand, PointArguments, ReadFileArguments, ReconArguments,
-    RestoreArguments, RootArguments, ServeArguments, StatusArguments, Subcommand, VerifyArguments,
+    AlarmSubcommand, Arguments, BackupSubcommand, CaSubcommand, CheckSubcommand, ClearingArguments, ClientArguments,
+    CrlSubcommand, EXIT_CODES, JoinGroupArguments, JoinSubcommand, KeysSubcommand, PointArguments, ReadFileArguments,
+    ReconArguments, RestoreArguments, RootArguments, ServeArguments, StatusArguments, Subcommand, VerifyArguments,
     VerifyCloseArguments, VerifyDirectoriesArguments,
 };
 pub use audit::verify::verify as verify_audit_export;
@@ -72,6 +73,7 @@ pub fn dispatch(subcommand: Subcommand) -> ExitCode {
         Subcommand::Staff(subcommand) => staff::run(&subcommand, &mut printer),
         Subcommand::Storage(subcommand) => storage::run(&subcommand, &mut printer),
         Subcommand::Statistics(subcommand) => storage::statistics(&subcommand, &mut printer),
+        Subcommand::Alarm(subcommand) => alarm::run(&subcommand, &mut printer),
         Subcommand::Check(subcommand) => check::run(&subcommand, &mut printer),
         Subcommand::Serve(arguments) => serve::run(&arguments, &mut (), &mut printer),
         Subcommand::Status(arguments) => status::run(&arguments, &mut printer),

@@ -121,7 +121,10 @@ async fn serve(
     ));
     tokio::select! {
         biased;
-        reason = node.wait_fatal() => Err(Failure::stopped(format!("node {number} of province {province} stopped on a fatal error: {reason}"))),
+        reason = node.wait_fatal() => {
+            node.fail(&reason).await;
+            Err(Failure::stopped(format!("node {number} of province {province} stopped on a fatal error: {reason}")))
+        }
         reason = other_secrets => Err(Failure::stopped(format!("node {number} of province {province} stopped on a fatal error: {reason}"))),
         signal = stop.wait() => {
             tracing::info!(signal, "stopping");

@@ -34,10 +34,10 @@ pub struct Services {
 impl Services {
     pub(super) fn new(context: &Context, home: Home, serving: Serving) -> Self {
         let changes = context.replica.watch();
-        let replica = context.replica.clone();
+        let here = context.clone();
         let metrics_text = Arc::new(move || {
             let status = changes.borrow().clone();
-            crate::telemetry::metrics_text(&status, &replica.contact())
+            crate::telemetry::metrics_text(&status, &here.replica.contact(), || super::gauges::record_scraped(&here))
         });
         let options = HttpOptions::new(&context.settings.http, metrics_text);
         let api_client = mpss_api::api(context.clone(), home.clone(), serving.clone(), options);

@@ -232,6 +232,14 @@ impl Certificates for OwnCertificates {
         std::iter::once(self.0.certificate().to_pem()).chain(chain).chain(external).collect()
     }
 
+    fn expiries(&self) -> Vec<(String, i64)> {
+        let chain = self.0.chain().map(|chain| [("province", chain.ca.not_after), ("root", chain.root.not_after)]);
+        let own = [("node", self.0.certificate().not_after)].into_iter().chain(chain.into_iter().flatten());
+        let external = self.0.external_certificates().into_iter();
+        let external = external.filter_map(|(name, active)| Some((name, active?.not_after)));
+        own.map(|(name, not_after)| (name.to_owned(), not_after)).chain(external).collect()
+    }
+
     fn install(&self, chain: &str, new_key: Option<&str>) -> Result<(), String> {
         self.change(|dir, now| dir.install(chain, new_key, now))
     }

@@ -188,6 +188,10 @@ impl Disk for FileDisk {
         completed(self.free())
     }
 
+    fn total_bytes(&self) -> Option<u64> {
+        rustix::fs::statvfs(&self.path).ok().map(|stat| stat.f_blocks.saturating_mul(stat.f_frsize))
+    }
+
     fn subdir<'a>(&'a self, name: &'a str) -> BoxFuture<'a, io::Result<Arc<dyn Disk>>> {
         completed(self.file_path(name).and_then(|path| self.open_dir(path)))
     }

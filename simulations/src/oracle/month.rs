@@ -4,9 +4,10 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
+use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::days::DayStatus;
 use mpss_domain::accounting::days::custody::Coverage;
-use mpss_domain::accounting::{AlarmCode, Counterparty};
+use mpss_domain::alarms::AlarmCode;
 use mpss_domain::{BusinessDay, LedgerAccount, Money, State};
 use mpss_simulators::bank::CustodyEntry;
 

@@ -155,6 +155,7 @@ impl Reference {
             | Command::ReturnReceipt(_)
             | Command::ReleasePayouts(_)
             | Command::RepairClearing(_)
+            | Command::AcknowledgeAlarm(_)
             | Command::SetColdPolicy(_)
             | Command::Recall(_)
             | Command::NoOp => false,

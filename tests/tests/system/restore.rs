@@ -291,7 +291,7 @@ async fn restore_to_before_a_payout_neither_pays_again_nor_reuses_cdr_files() {
     );
     let upload = Request::new("POST", format!("/v1/reconciliations/custody/files?layout=canonical&day={day}"));
     province.send_ok("statement", upload.body("text/csv", statement)).await;
-    province.wait_for("/v1/accounting/alarms", &format!("[]; lost payouts: [{reference} 3.50]")).await;
+    province.wait_for("/v1/alarms", &format!("[]; lost payouts: [{reference} 3.50]")).await;
     let lost = json!({"payout_reference": reference, "counterparty": payee, "amount_fen": 350});
     province.send_ok("release", Request::post("/v1/payout-hold/release", json!({"lost_payouts": [lost]}))).await;
     assert_eq!(province.send("pay-again", instruct(&settlement), 400..500).await["code"], "nothing_to_settle");

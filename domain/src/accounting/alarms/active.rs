@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use crate::accounting::Counterparty;
 use crate::accounting::alarms::PER_CODE_MAX;
 use crate::accounting::days::DayStatus;
 use crate::accounting::days::custody::Custody;
 use crate::accounting::reconciliation::bank_statements::BalanceStatus;
 use crate::accounting::reconciliation::coverage;
-use crate::accounting::{Alarm, AlarmCode, Counterparty};
+use crate::alarms::{Alarm, AlarmCode};
 use crate::base::money::Money;
 use crate::base::time::{BusinessDay, LogTime};
 use crate::restore::hold;
@@ -22,6 +23,21 @@ fn describe_shortfall(day: BusinessDay, custody: &Custody) -> String {
     parts.join("; ")
 }
 
+/// Returns the object of an alarm: the leading words of its description, which name it and do not change.
+fn object_of(state: &State, code: AlarmCode, about: &str) -> String {
+    let words = match code {
+        AlarmCode::ProvinceExposed | AlarmCode::CustodyShort | AlarmCode::PayoutsHeld => {
+            return format!("province:{}", state.province);
+        }
+        AlarmCode::CdrReceiptMissing => return format!("cdr_file:{about}"),
+        AlarmCode::SpOwes | AlarmCode::ReturnWithoutReceipt | AlarmCode::CloseFailed => 1,
+        AlarmCode::RunBlocked | AlarmCode::CustodyStatementGap => 2,
+        _ => usize::MAX,
+    };
+    let subject = about.split_once(": ").map_or(about, |(subject, _)| subject);
+    subject.split(' ').take(words).collect::<Vec<_>>().join(" ")
+}
+
 impl State {
     /// Returns the alarms active at `now`, sorted by cause. Scans all open rows. `receipt_due_ms` is billing's deadline
     /// for a receipt.
@@ -29,11 +45,8 @@ impl State {
     pub fn alarms(&self, now: LogTime, receipt_due_ms: u64) -> Vec<Alarm> {
         let (today, mut all) = (now.business_day(), self.accounting.raised.clone());
         let mut add = |code, found: &mut dyn Iterator<Item = (String, LogTime)>| {
-            all.extend(found.filter(|(_, since)| *since <= now).take(PER_CODE_MAX).map(|(about, since)| Alarm {
-                code,
-                about,
-                since,
-            }));
+            let found = found.filter(|(_, since)| *since <= now).take(PER_CODE_MAX);
+            all.extend(found.map(|(about, since)| Alarm::new(code, object_of(self, code, &about), about, since)));
         };
         let after = |day: BusinessDay, days: u16| BusinessDay(day.0 + u32::from(days) + 1).start();
         add(
@@ -142,6 +155,21 @@ fn debts(
 mod tests {
     use super::*;
     use crate::accounting::days::custody::{ClientMoney, Coverage};
+
+    #[test]
+    fn object_has_no_figure_that_changes() {
+        let state = State::new("44".parse().expect("a province"));
+        for (code, about, object) in [
+            (AlarmCode::CustodyShort, "2026-11-23 -236.02", "province:44"),
+            (AlarmCode::SpOwes, "sp:S1 12.00", "sp:S1"),
+            (AlarmCode::SuspenseOld, "bank: 3 × 7.00", "bank"),
+            (AlarmCode::RunBlocked, "bank 2026-11-23 no_agreement", "bank 2026-11-23"),
+            (AlarmCode::SettlementLate, "sp:S1 N1 due 2026-11-23: not paid", "sp:S1 N1 due 2026-11-23"),
+            (AlarmCode::ClearingDiffers, "2026-11-23 province:51: 4", "2026-11-23 province:51"),
+        ] {
+            assert_eq!(object_of(&state, code, about), object);
+        }
+    }
 
     #[test]
     fn shortfall_without_receivables_has_no_separator() {

@@ -2,8 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::accounting::alarms;
 use crate::accounting::cdrs::{CdrFile, CdrFileRow, CloseReason, LAYOUT, RECORD_BYTES_MAX, RenderedDigest};
-use crate::accounting::{AlarmCode, alarms};
+use crate::alarms::AlarmCode;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
 use crate::restore::SkippedNumbers;

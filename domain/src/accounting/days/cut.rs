@@ -3,13 +3,14 @@
 
 use std::sync::Arc;
 
+use crate::accounting::alarms;
 use crate::accounting::cdrs::{CloseReason, files};
 use crate::accounting::clearing::ClearingRows;
 use crate::accounting::days::{
     BooksSnapshot, CheckInputs, Day, DayCut, DayStatus, LatePostings, OpenDay, ends_statement,
 };
 use crate::accounting::general_ledger::{closing, periods};
-use crate::accounting::{AlarmCode, alarms};
+use crate::alarms::AlarmCode;
 use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
 use crate::state::State;

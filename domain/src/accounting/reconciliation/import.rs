@@ -3,12 +3,13 @@
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
+use crate::accounting::alarms;
 use crate::accounting::cash::{queries as cash, schedule};
 use crate::accounting::counterparty::Counterparty;
 use crate::accounting::reconciliation::their_line::Finding;
 use crate::accounting::reconciliation::{ImportedFile, Run};
 use crate::accounting::terms::Agreement;
-use crate::accounting::{AlarmCode, alarms};
+use crate::alarms::AlarmCode;
 use crate::base::ids::RunId;
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;

@@ -14,7 +14,8 @@ use crate::accounting::settlement::{
     PAYOUTS_MAX, Payout, PayoutAccount, PayoutFile, PayoutFormat, Settlement, SettlementKind, SettlementStatus,
     expected, sweep,
 };
-use crate::accounting::{AlarmCode, alarms, posting};
+use crate::accounting::{alarms, posting};
+use crate::alarms::AlarmCode;
 use crate::base::ids::{AnyId, PayoutFileId, RailName, SettlementId};
 use crate::base::refusal::Refusal;
 use crate::ledger::LedgerAccount;

@@ -6,6 +6,7 @@ use std::time::Duration;
 use axum::http::request::Parts;
 use axum::response::Response;
 use http_body_util::BodyExt;
+use mpss_core::alarms::shared::Alarms;
 use mpss_core::caller::{Caller, CallerIdentity};
 use mpss_core::context::Context;
 use mpss_domain::Refusal;
@@ -90,6 +91,7 @@ pub struct GuessLimits {
     payment_codes: Option<FailureBudget>,
     staff: Option<FailureBudget>,
     unverified: Option<FailureBudget>,
+    alarms: Alarms,
 }
 
 impl GuessLimits {
@@ -102,6 +104,7 @@ impl GuessLimits {
             payment_codes: budget(http.payment_code_failures_max, PAYMENT_CODE_PERIOD),
             staff: budget(http.address_failures_max, PASSWORD_PERIOD),
             unverified: budget(http.address_failures_max.saturating_mul(UNVERIFIED_PER_FAILURE), PASSWORD_PERIOD),
+            alarms: context.alarms.clone(),
         }
     }
 
@@ -136,17 +139,27 @@ impl GuessLimits {
             (Secret::StaffPassword, _) => &self.staff,
         };
         let Some(budget) = budget else { return Ok(Guess::NONE) };
-        Ok(Guess(Some(budget.begin(key).await?)))
+        let address = (!matches!(source, Source::Named(_))).then_some((&self.alarms, key));
+        // The budget ends before the threshold of the alarm, so refused attempts count too.
+        let attempt = budget.begin(key).await.inspect_err(|_| count_failure(address))?;
+        Ok(Guess(Some(attempt), address))
+    }
+}
+
+/// Counts a failure for the alarm `credential_guessing`, if the sender is known by the key of its address.
+fn count_failure(address: Option<(&Alarms, u64)>) {
+    if let Some((alarms, key)) = address {
+        alarms.count_failed_attempt(key);
     }
 }
 
 /// A request whose secret may turn out to be wrong. It must be finished on every path, or it counts as cancelled.
 #[must_use]
-pub struct Guess<'a>(Option<Attempt<'a>>);
+pub struct Guess<'a>(Option<Attempt<'a>>, Option<(&'a Alarms, u64)>);
 
 impl Guess<'_> {
     /// A request that no budget applies to.
-    pub const NONE: Self = Self(None);
+    pub const NONE: Self = Self(None, None);
 
     /// Finishes with the request's error code, if it has one.
     pub fn finish(self, code: Option<&str>) {
@@ -154,7 +167,9 @@ impl Guess<'_> {
         if code == Some(ErrorCode::OutcomeUnknown.code()) {
             attempt.finish_unknown();
         } else {
-            attempt.finish(code.is_some_and(|code| WRONG_GUESSES.iter().any(|refusal| refusal.code() == code)));
+            let is_wrong = code.is_some_and(|code| WRONG_GUESSES.iter().any(|refusal| refusal.code() == code));
+            count_failure(self.1.filter(|_| is_wrong));
+            attempt.finish(is_wrong);
         }
     }
 

@@ -118,11 +118,16 @@ impl AccessCheck<'_> {
     }
 
     /// Looks up a credential with a linearizable read, so that a revocation takes effect on all nodes at once. Cluster
-    /// status and metrics use a local read, because they are needed most when there is no quorum.
+    /// status, metrics and alarms use a local read, because they are needed most when there is no quorum.
     async fn read_credential<R>(&self, read: impl Fn(&State) -> Option<R>) -> Result<R, Problem> {
         let replica = &self.api.context.replica;
         match replica.read(&read) {
-            Some(found) if matches!(self.operation.permissions, [Permission::GroupRead | Permission::MetricsRead]) => {
+            Some(found)
+                if matches!(
+                    self.operation.permissions,
+                    [Permission::GroupRead | Permission::MetricsRead | Permission::AlarmRead]
+                ) =>
+            {
                 return Ok(found);
             }
             Some(_) => {}

@@ -177,6 +177,9 @@ impl AccessCheck<'_> {
         let (caller, session) = match self.identify().await {
             Ok(found) => found,
             Err(problem) => {
+                if problem.code() == ErrorCode::CredentialInvalid.code() {
+                    self.api.context.alarms.count_failed_attempt(mpss_http::accept::address_key(self.address()));
+                }
                 self.check_rate(&Caller::ANONYMOUS)?;
                 return Err(self.audit_refusal(&Caller::ANONYMOUS, problem));
             }

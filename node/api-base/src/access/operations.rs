@@ -166,7 +166,7 @@ impl Operation {
             (DocsRead, _) => listener != Listener::Metrics,
             (PartnerCall | TicketCheck, _) => listener == Listener::Sp,
             (MetricsRead, _) => listener == Listener::Metrics,
-            (SignIn | UserRecover | CaInstall | SecretRotate, _) => listener == Listener::Operator,
+            (SignIn | UserRecover | CaInstall | SecretRotate | AlarmShare, _) => listener == Listener::Operator,
             (permission, Listener::Operator) => !permission.rule().makers.is_empty(),
             (permission, Listener::Public) => {
                 permission.rule().caller_types.iter().any(|caller| *caller != CallerType::Replica)

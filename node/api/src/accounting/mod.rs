@@ -2,7 +2,6 @@
 
 use mpss_api_base::access::Route;
 
-mod alarms;
 mod balancing;
 mod cash;
 mod cdrs;
@@ -26,7 +25,6 @@ const MODULES: &[fn() -> Vec<Route>] = &[
     uploads::routes,
     reconciliations::routes,
     clearing::routes,
-    alarms::routes,
     terms::routes,
     balancing::routes,
     cash::routes,

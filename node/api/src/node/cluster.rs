@@ -10,9 +10,9 @@ use mpss_api_base::api_state::ApiState;
 use mpss_api_base::leader::TO_LEADER;
 use mpss_api_types::MembersRequest;
 use mpss_cluster::{Contact, Member, MembershipError, ReplicaStatus, Role};
-use mpss_core::accounting::alarms;
 use mpss_core::request_error::RequestError;
 use mpss_domain::ProvinceId;
+use mpss_domain::alarms::AlarmCode;
 use mpss_domain::command::PermitGroupChange;
 use mpss_domain::staff::Permission;
 use mpss_http::validation::field::{self, AsString};
@@ -74,7 +74,7 @@ pub(crate) struct ClusterResponse {
     secrets: BTreeMap<String, String>,
     /// Whether payouts are held after a restore.
     payouts_held: bool,
-    /// Number of SPs with the alarm `webhook_failing`. Only the leader reports them.
+    /// Number of SPs with the alarm `webhook_failing`.
     sps_with_failing_webhooks: usize,
     /// Checks of the reporting node; null unless the request has `node`.
     checks: Option<NodeChecks>,
@@ -201,7 +201,13 @@ impl ClusterResponse {
             requests_in_flight,
             secrets: mpss_secrets::fingerprints::of(&api.context.settings),
             payouts_held: api.context.replica.read(|state| state.check_payouts_released().is_err()),
-            sps_with_failing_webhooks: alarms::sps_with_failing_webhooks(&api.context),
+            sps_with_failing_webhooks: api
+                .context
+                .alarms
+                .open()
+                .iter()
+                .filter(|alarm| alarm.name == AlarmCode::WebhookFailing.name())
+                .count(),
             checks: None,
         }
     }

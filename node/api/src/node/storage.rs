@@ -12,9 +12,8 @@ use mpss_api_types::{
 };
 use mpss_cluster::journal::{JournalLoss, JournalRange};
 use mpss_cluster::scrub::{DataKind, ScrubStatus};
-use mpss_core::accounting::alarms;
+use mpss_core::alarms;
 use mpss_core::context::Context;
-use mpss_core::request_error::RequestError;
 use mpss_domain::cold::{LossAcceptance, LostRange};
 use mpss_domain::command::AcceptJournalLoss;
 use mpss_domain::{Command, LogTime};
@@ -53,6 +52,7 @@ pub(super) fn report(context: &Context) -> StorageResponse {
             lag_entries: backup.lag_entries,
             errors: backup.errors,
         }),
+        health: context.alarms.health().as_ref().clone(),
     }
 }
 
@@ -144,13 +144,10 @@ async fn accept(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult 
     let checked = confirmed(&input.ranges, &replica.journal_store().health().losses);
     let ranges = checked.as_ref().cloned().unwrap_or_default();
     let command = Command::AcceptJournalLoss(AcceptJournalLoss { ranges, reason });
-    if let Err(problem) = checked {
-        // A repeated request gets its stored response, even if the losses have changed since.
-        let id = request.command(command.clone()).request;
-        replica.recall_response(id).await.map_err(RequestError::from)?;
-        if !id.is_some_and(|id| replica.read(|state| state.knows_request(id))) {
-            return Err(problem);
-        }
+    if let Err(problem) = checked
+        && !super::is_repeated(&api.context, &request, &command).await?
+    {
+        return Err(problem);
     }
     submit(&api, request, command, None).await
 }

@@ -4,7 +4,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use mpss_core::supervision::Tree;
-use mpss_domain::accounting::AlarmCode;
+use mpss_domain::alarms::{Alarm, AlarmCode};
 use mpss_domain::{LogTime, State};
 use mpss_test_province::eventually;
 
@@ -39,8 +39,13 @@ impl TestApi {
         self.node.dir.path().join(name)
     }
 
+    /// Returns the conditions of alarms that hold now.
+    fn conditions(&self) -> Vec<Alarm> {
+        [self.node.context.alarms.reported(), mpss_core::alarms::of_state(&self.node.context)].concat()
+    }
+
     fn has_alarm(&self, code: AlarmCode) -> bool {
-        mpss_core::accounting::alarms::active(&self.node.context).iter().any(|alarm| alarm.code == code)
+        self.conditions().iter().any(|alarm| alarm.code == code)
     }
 
     /// Waits until an imported file is matched, and returns its run.
@@ -138,7 +143,7 @@ async fn foreign_content_under_cdr_file_name_is_not_overwritten() {
     std::fs::write(&path, "another").unwrap();
     api.close_file("one").await;
     eventually("the alarm", || api.has_alarm(AlarmCode::CdrFileDiffers)).await;
-    assert_eq!(api.get("/v1/accounting/alarms").await.is(200).json()["alarms"][0]["code"], "cdr_file_differs");
+    assert!(api.conditions().iter().any(|alarm| alarm.object == "node:1/cdr_directory"));
     assert_eq!(std::fs::read(&path).unwrap(), b"another");
 
     std::fs::remove_file(&path).unwrap();
@@ -199,9 +204,8 @@ async fn receipt_is_imported_atomically_and_overdue_after_a_day() {
 
     assert!(!api.has_alarm(AlarmCode::CdrReceiptMissing));
     api.node.advance_time(DAY_MS).await;
-    let alarms = api.get("/v1/accounting/alarms").await.json();
-    let missed = alarms["alarms"].as_array().unwrap().iter().filter(|alarm| alarm["code"] == "cdr_receipt_missing");
-    assert_eq!(missed.map(|alarm| alarm["about"].clone()).collect::<Vec<_>>(), ["1"]);
+    let missed = api.conditions().into_iter().filter(|alarm| alarm.code == AlarmCode::CdrReceiptMissing);
+    assert_eq!(missed.map(|alarm| alarm.object).collect::<Vec<_>>(), ["cdr_file:1"]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -308,7 +312,7 @@ async fn failing_run_raises_an_alarm_until_its_file_is_replaced() {
     let import = mpss_domain::command::ImportFile { counterparty: run.counterparty, day: run.day, file };
     api.node.propose(mpss_domain::Command::ImportFile(Box::new(import))).await;
     let is_raised = || {
-        let alarms = mpss_core::accounting::alarms::active(&api.node.context);
+        let alarms = api.conditions();
         alarms.iter().any(|alarm| alarm.code == AlarmCode::RunBlocked && alarm.about.contains("does not support"))
     };
     eventually("the alarm", is_raised).await;

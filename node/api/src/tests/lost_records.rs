@@ -148,7 +148,7 @@ async fn stored_cdr_file_is_repaired_by_the_scrub_and_outlives_its_records() {
 
     std::fs::write(&path, flipped(100)).unwrap();
     let _ = node.context.replica.scrub().request();
-    let alarms = || mpss_core::accounting::alarms::of_storage(&node.context);
+    let alarms = || mpss_core::alarms::of_storage(&node.context);
     eventually("the alarm", || alarms().iter().any(|alarm| alarm.code.name() == "damage_unrepaired")).await;
     std::fs::write(&path, whole).unwrap();
     let _ = node.context.replica.scrub().request();

@@ -27,6 +27,7 @@ use tower::ServiceExt;
 use super::{HttpOptions, Listener, api, development};
 
 mod accounting_files;
+mod alarms;
 mod awards;
 mod bank_balance;
 mod bank_top_ups;

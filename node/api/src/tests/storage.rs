@@ -25,7 +25,6 @@ async fn lost_journal_raises_an_alarm_until_two_users_accept_it() {
 
     let storage = api.get("/v1/storage").await.is(200).json();
     assert_eq!(storage["alarms"][0]["code"], "journal_loss");
-    assert_eq!(api.get("/v1/accounting/alarms").await.json()["alarms"][0]["code"], "journal_loss");
     assert!(String::from_utf8_lossy(&api.get("/").await.bytes).contains("lost on every replica"));
 
     let range = &storage["journal"]["losses"][0]["range"];

@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use mpss_domain::State;
-use mpss_domain::accounting::AlarmCode;
+use mpss_domain::alarms::AlarmCode;
 
-use super::alarms::{self, POLL_INTERVAL_FACTOR};
 use super::worker::Changes;
+use crate::alarms::SCAN_PAUSE_FACTOR;
 use crate::context::Context;
 
 /// Minimum interval between two scans of the runs. A majority stores each blob before the log refers to it.
@@ -24,7 +24,7 @@ pub(super) async fn run_blob_sync(context: Context) {
             let referenced = state.runs().flat_map(|run| run.all_files()).map(|(file, ..)| file.sha256);
             referenced.filter(|blob| !present.contains(blob)).collect()
         };
-        let delay = SCAN_INTERVAL.max(clock.monotonic().saturating_sub(started) * POLL_INTERVAL_FACTOR);
+        let delay = SCAN_INTERVAL.max(clock.monotonic().saturating_sub(started) * SCAN_PAUSE_FACTOR);
         let mut failures = Vec::new();
         // Newest first: these may still have to be matched.
         while let Some(blob) = missing.pop().filter(|_| failures.len() < FAILURES_MAX) {
@@ -34,7 +34,7 @@ pub(super) async fn run_blob_sync(context: Context) {
             }
         }
         let is_complete = failures.is_empty();
-        alarms::set_local(&context, AlarmCode::DiskFailed, "blobs", failures);
+        context.alarms.report_part(AlarmCode::DiskFailed, "blobs", failures);
         clock.sleep(delay).await;
         if is_complete {
             changes.next().await;

@@ -7,15 +7,15 @@
 use std::collections::BTreeMap;
 
 use mpss_cluster::blobs::{BlobError, StagedBlob};
+use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::clearing::ClearingKind;
 use mpss_domain::accounting::reconciliation::{Class, DISPUTES_SUFFIX, FileScope, ImportedFile};
-use mpss_domain::accounting::{AlarmCode, Counterparty};
+use mpss_domain::alarms::AlarmCode;
 use mpss_domain::base::ids::LayoutName;
 use mpss_domain::command::ImportFile;
 use mpss_domain::{BusinessDay, Command, LogTime, Money, Refusal, Reply, State};
 use mpss_formats::{CheckReport, Fault, FileExpectations, FileLimits, Layout, ReadError};
 
-use super::alarms;
 use crate::caller::CallerRequest;
 use crate::context::Context;
 use crate::request_error::{RequestError, accepted};
@@ -63,7 +63,7 @@ pub fn not_stored(context: &Context, error: &BlobError) -> RequestError {
             return RequestError::Malformed { code: "too_large", field: "", detail: error.to_string() };
         }
         BlobError::DiskFull | BlobError::Disk(_) => {
-            alarms::set_local(context, AlarmCode::DiskFailed, "new blobs", [error.to_string()]);
+            context.alarms.report_part(AlarmCode::DiskFailed, "new blobs", [error.to_string()]);
         }
         _ => {}
     }
@@ -308,7 +308,7 @@ impl PendingImport {
             return Err(RequestError::refused(Refusal::DayOpen).into());
         }
         blob.keep().await.map_err(|error| not_stored(context, &error))?;
-        alarms::set_local(context, AlarmCode::DiskFailed, "new blobs", None);
+        context.alarms.report_part(AlarmCode::DiskFailed, "new blobs", None);
         context.replica.blobs().replicate(sha256).await.map_err(|error| not_stored(context, &error))?;
         let command = Command::ImportFile(Box::new(ImportFile { counterparty, day, file }));
         Ok(accepted(context.propose(request, command).await?)?)

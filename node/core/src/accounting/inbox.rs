@@ -15,12 +15,12 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use mpss_domain::accounting::{AlarmCode, Counterparty};
+use mpss_domain::accounting::Counterparty;
+use mpss_domain::alarms::AlarmCode;
 use mpss_domain::{BusinessDay, LayoutName, Refusal};
 use mpss_runtime::Disk;
 use mpss_runtime::disk::DirEntry;
 
-use super::alarms;
 use super::cdr_files::file_io::{self, on_disk};
 use super::cdr_files::receipt::{self, RECEIPT_BYTES_MAX};
 use super::import::{FileMetadata, ImportError, PendingImport, not_stored};
@@ -131,7 +131,7 @@ pub(super) async fn run_importer(context: Context) {
     let mut listing = Listing::default();
     loop {
         let round = round(&context, &mut listing).await;
-        alarms::set_local(&context, AlarmCode::DiskFailed, "inbox", round.as_ref().err().map(ToString::to_string));
+        context.alarms.report_part(AlarmCode::DiskFailed, "inbox", round.as_ref().err().map(ToString::to_string));
         context.env.clock.sleep(if matches!(round, Ok(true)) { POLL_INTERVAL } else { RETRY }).await;
     }
 }
@@ -148,7 +148,7 @@ async fn round(context: &Context, listing: &mut Listing) -> io::Result<bool> {
     let now = context.env.clock.monotonic();
     listing.update(entries, now);
     let (ready, left) = listing.classify(now, Duration::from_millis(context.settings.accounting.inbox_quiet_ms));
-    alarms::set_local(context, AlarmCode::InboxFileLeft, "inbox", left.into_iter().take(ALARMS_MAX));
+    context.alarms.report_part(AlarmCode::InboxFileLeft, "inbox", left.into_iter().take(ALARMS_MAX));
     for entry in ready {
         let name = unclaimed(&entry.name).to_owned();
         let claimed = format!("{CLAIMED_PREFIX}{name}");

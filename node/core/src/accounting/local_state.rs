@@ -1,10 +1,7 @@
-//! Node-local accounting state that is not replicated: matching progress, local alarms and the last rendered CDR file.
+//! Node-local accounting state that is not replicated: matching progress and the last rendered CDR file.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use mpss_domain::LogTime;
-use mpss_domain::accounting::{Alarm, AlarmCode};
 use mpss_domain::base::ids::RunId;
 use parking_lot::Mutex;
 
@@ -52,8 +49,6 @@ pub struct LocalAccountingState(Arc<Inner>);
 struct Inner {
     /// Expires when the matcher drops its handle.
     matching: Mutex<std::sync::Weak<Mutex<(RunId, Progress)>>>,
-    /// Keyed by code and by the source that raised them.
-    alarms: Mutex<BTreeMap<(AlarmCode, String), Vec<Alarm>>>,
     /// Cache of the last rendered file. The writer, the leader and request handlers all need a new file at the same
     /// time.
     rendered: tokio::sync::Mutex<Option<RenderedFile>>,
@@ -72,24 +67,6 @@ impl LocalAccountingState {
         let meter = Arc::new(Mutex::new((run, Progress { phase: Phase::Reading, done: 0, of: 0 })));
         *self.0.matching.lock() = Arc::downgrade(&meter);
         meter
-    }
-
-    /// Replaces the alarms for `code` and `source`. Alarms that were already active keep their start time.
-    pub(super) fn set_alarms(
-        &self,
-        code: AlarmCode,
-        source: &str,
-        about: impl IntoIterator<Item = String>,
-        now: LogTime,
-    ) {
-        let mut alarms = self.0.alarms.lock();
-        let held = alarms.entry((code, source.to_owned())).or_default();
-        let since = |about: &str| held.iter().find(|alarm| alarm.about == about).map_or(now, |alarm| alarm.since);
-        *held = about.into_iter().map(|about| Alarm { code, since: since(&about), about }).collect();
-    }
-
-    pub(super) fn alarms(&self) -> Vec<Alarm> {
-        self.0.alarms.lock().values().flatten().cloned().collect()
     }
 
     pub(super) fn rendered(&self) -> &tokio::sync::Mutex<Option<RenderedFile>> {

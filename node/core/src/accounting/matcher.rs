@@ -10,10 +10,10 @@ use std::time::Duration;
 
 use mpss_cluster::JournalStore;
 use mpss_cluster::blobs::BlobReader;
-use mpss_domain::accounting::AlarmCode;
 use mpss_domain::accounting::reconciliation::matching::Matcher;
 use mpss_domain::accounting::reconciliation::their_line::TheirLine;
 use mpss_domain::accounting::reconciliation::{ImportedFile, Run, entry_set::EntrySet};
+use mpss_domain::alarms::AlarmCode;
 use mpss_domain::base::ids::RunId;
 use mpss_domain::cold::NotOnDisk;
 use mpss_domain::command::RecordMatch;
@@ -24,7 +24,7 @@ use ractor::ActorProcessingErr;
 
 use super::local_state::{Phase, Progress};
 use super::worker::{Changes, RETRY};
-use super::{alarms, import, journal};
+use super::{import, journal};
 use crate::actors::backoff::Backoff;
 use crate::actors::leadership::LeadershipTerm;
 use crate::context::Context;
@@ -53,9 +53,10 @@ struct FailureAlarms<'a>(&'a Context);
 impl FailureAlarms<'_> {
     fn update(&self, failed: &BTreeMap<RunId, Failure>) {
         let lasting = failed.iter().filter(|(_, failure)| failure.attempts >= ALARM_ATTEMPTS);
-        let about = lasting
-            .map(|(run, Failure { cause, .. })| format!("{run} {cause}; repair the cause, or upload the file again"));
-        alarms::set_local(self.0, AlarmCode::RunBlocked, "matching", about);
+        let about = lasting.map(|(run, Failure { cause, .. })| {
+            (run.to_string(), format!("{run} {cause}; repair the cause, or upload the file again"))
+        });
+        self.0.alarms.report(AlarmCode::RunBlocked, "matching", about);
     }
 }
 

@@ -2,7 +2,7 @@
 //! proposes the results of long-running jobs.
 //!
 //! ```text
-//!  every replica   cdr_files/writer   inbox ─▶ import   blobs   alarms
+//!  every replica   cdr_files/writer   inbox ─▶ import   blobs
 //!  the leader      cdr_files/leader   matcher   close
 //! ```
 
@@ -11,7 +11,6 @@ use crate::actors::leadership::LeadershipTerm;
 use crate::context::Context;
 use crate::supervision::Child;
 
-pub mod alarms;
 mod blobs;
 pub mod cdr_files;
 pub mod close;
@@ -31,8 +30,7 @@ pub(crate) mod worker;
 
 /// Returns the workers that run on every replica.
 pub(crate) fn replica_workers(context: &Context) -> Vec<Child> {
-    let mut all =
-        vec![worker("blob sync", context, blobs::run_blob_sync), worker("alarm watcher", context, alarms::watch)];
+    let mut all = vec![worker("blob sync", context, blobs::run_blob_sync)];
     if !context.province.is_national() {
         all.push(worker("CDR writer", context, cdr_files::writer::run_writer));
         all.push(worker("CDR scrub", context, cdr_files::scrub::run_scrub));

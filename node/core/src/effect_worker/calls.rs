@@ -61,6 +61,8 @@ impl Step<'_> {
             CallResult::NoResponse => "no_response",
             CallResult::NotFound => "never_seen",
         };
+        let is_answered = !matches!(response, CallResult::NotSent | CallResult::NoResponse);
+        self.context.alarms.count_call(crate::alarms::sampler::link_of(rail), is_answered);
         let operation = if is_query { "query" } else { request.call.step.name() };
         metrics::counter!("mpss_calls_total", "rail" => rail.to_string(), "operation" => operation, "result" => result)
             .increment(1);

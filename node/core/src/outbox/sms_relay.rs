@@ -27,6 +27,8 @@ use crate::actors::keyed_queues::ROWS_PER_READ_MAX;
 use crate::actors::leadership::LeadershipTerm;
 use crate::actors::tasks::{CompletionGuard, Task, Timer};
 use crate::actors::wakeup::Wakeup;
+use crate::alarms::sampler::SMSC;
+use crate::alarms::shared::Alarms;
 use crate::context::Context;
 
 /// Time that an incomplete batch waits for more messages.
@@ -258,6 +260,7 @@ impl RelayState {
 
     fn send(&mut self, myself: &ActorRef<RelayMessage>, rows: Vec<EffectRow>, is_deferred: bool) {
         let Some(gateway) = self.gateway.clone() else { return };
+        let alarms = self.context.alarms.clone();
         self.is_sending_deferred = is_deferred;
         let ids: Vec<_> = rows.iter().map(|row| row.id).collect();
         let report = CompletionGuard::new(myself.clone(), RelayMessage::Sent { unsent: ids, attempt: Attempt::Failed });
@@ -266,7 +269,7 @@ impl RelayState {
         metrics::histogram!("mpss_sms_lag_seconds").record(Duration::from_millis(lag_ms));
         let now_ms = self.context.env.clock.real_ms();
         let work = async move {
-            let (unsent, attempt) = send(&*gateway, &leadership, province, rows, now_ms).await;
+            let (unsent, attempt) = send(&*gateway, &leadership, &alarms, province, rows, now_ms).await;
             report.send(RelayMessage::Sent { unsent, attempt });
         };
         self.sending = Some(Task::start(&self.context.env, "sms batch", Box::pin(work)));
@@ -293,6 +296,7 @@ fn collect_sms(state: &State, cursor: &mut EffectId, batch: &mut Vec<EffectRow>,
 async fn send(
     gateway: &dyn SmsGateway,
     leadership: &LeadershipTerm,
+    alarms: &Alarms,
     province: ProvinceId,
     rows: Vec<EffectRow>,
     now_ms: u64,
@@ -311,10 +315,16 @@ async fn send(
     {
         return (ids, Attempt::Unavailable(Duration::ZERO));
     }
-    let accepted = match gateway.send(messages).await {
+    let accepted = gateway.send(messages).await;
+    if alarms.set_link(SMSC, accepted.is_ok()) {
+        match &accepted {
+            Ok(_) => tracing::info!("the SMSC responds again"),
+            Err(error) => tracing::warn!(%error, "cannot send SMS; retrying"),
+        }
+    }
+    let accepted = match accepted {
         Ok(accepted) => accepted,
         Err(error) => {
-            tracing::warn!(%error, messages = ids.len(), "cannot send SMS; retrying");
             metrics::counter!("mpss_sms_total", "result" => "no_response").increment(ids.len() as u64);
             let is_unavailable = matches!(error, NoResponse::Throttled(..) | NoResponse::Status(429 | 503))
                 || matches!(&error, NoResponse::Transport(cause) if cause.is_connect());

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use mpss_domain::accounting::AlarmCode;
+use mpss_domain::alarms::AlarmCode;
 use mpss_domain::{Effect, EffectId, Money, OrderId, OrderStatus, Outcome, ProductId, Scope, State};
 use mpss_gateways::NoResponse;
 use mpss_gateways::retry_after::RetryAfter;
@@ -16,7 +16,6 @@ use mpss_runtime::BoxFuture;
 use mpss_simulators::sms::{Behaviour, Mode};
 use parking_lot::Mutex;
 
-use crate::accounting::alarms;
 use crate::test_province::{SpMode, TEST_PASSWORD, TestNode, eventually, local, purchase};
 
 fn rows(state: &State, is: fn(&Effect) -> bool) -> usize {
@@ -285,10 +284,10 @@ async fn webhook_that_always_fails_raises_an_alarm_and_costs_no_other_order() {
     for order in batched {
         until(&node, order, OrderStatus::Delivered).await;
     }
-    let alarm = || alarms::active(&node.context).into_iter().find(|alarm| alarm.code == AlarmCode::WebhookFailing);
+    let alarm = || node.context.alarms.reported().into_iter().find(|alarm| alarm.code == AlarmCode::WebhookFailing);
     eventually("the alarm", || alarm().is_some_and(|alarm| alarm.about.contains(&bad.to_string()))).await;
     until(&node, buy(&node, product).await, OrderStatus::Delivered).await;
-    assert_eq!(alarms::sps_with_failing_webhooks(&node.context), 1);
+    assert!(alarm().is_some(), "another order's delivery has ended the condition");
     fails_on.lock().clear();
     until(&node, bad, OrderStatus::Delivered).await;
     eventually("the end of the alarm", || alarm().is_none()).await;

@@ -17,14 +17,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
-use mpss_domain::accounting::AlarmCode;
+use mpss_domain::alarms::AlarmCode;
 use mpss_domain::command;
 use mpss_domain::fulfilment::shipping::Recipient;
 use mpss_domain::{Command, Effect, EffectId, OrderId, SpId, State};
 use mpss_gateways::sp::{ShippingRecipient, SpGateway, Webhook, WebhookKind, WebhookResult};
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 
-use crate::accounting::alarms;
 use crate::actors::backoff::Backoff;
 use crate::actors::leadership::{LeadershipTerm, RecordError};
 use crate::actors::tasks::{CompletionGuard, Task, Timer};
@@ -38,12 +37,6 @@ pub(super) const REQUESTS_MAX: usize = 4;
 
 /// Maximum number of those that carry an isolated notification, which may hang until the timeout.
 const ISOLATED_REQUESTS_MAX: usize = 2;
-
-/// Number of failures of an isolated notification that raises an alarm.
-const ALARM_FAILURES: u32 = 5;
-
-/// Number of isolated notifications that raises it too. They take turns, so each of many fails only rarely.
-const ALARM_ISOLATED: usize = 16;
 
 /// Time that an incomplete batch waits for more while another request is in flight.
 const LINGER: Duration = Duration::from_millis(5);
@@ -118,6 +111,15 @@ struct Half {
     ids: Vec<EffectId>,
 }
 
+/// How an SP is failing.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum FailureKind {
+    /// Its last response to a batch was unusable.
+    Batches,
+    /// It fails on this notification alone.
+    Isolated(EffectId),
+}
+
 /// A request in flight.
 struct Request {
     _task: Task,
@@ -147,10 +149,8 @@ pub(super) struct SenderState {
     is_turn_of_halves: bool,
     /// Notifications that have failed alone, including those in flight.
     isolated: BTreeSet<IsolatedWebhook>,
-    /// Those of them that warrant an alarm.
-    failing: BTreeSet<EffectId>,
-    /// The notification that the active alarm names.
-    alarm: Option<EffectId>,
+    /// The failure that is reported as the condition of an alarm.
+    reported: Option<FailureKind>,
     requests: BTreeMap<u64, Request>,
     next_request: u64,
     active_targets: Arc<AtomicU32>,
@@ -194,8 +194,7 @@ impl Actor for WebhookSender {
             halves: BTreeSet::new(),
             is_turn_of_halves: true,
             isolated: BTreeSet::new(),
-            failing: BTreeSet::new(),
-            alarm: None,
+            reported: None,
             requests: BTreeMap::new(),
             next_request: 0,
             active_targets,
@@ -228,7 +227,7 @@ impl Actor for WebhookSender {
 
 impl Drop for SenderState {
     fn drop(&mut self) {
-        self.set_alarm(None);
+        self.report(None);
     }
 }
 
@@ -250,7 +249,6 @@ impl SenderState {
         let Some(Request { origin, isolated, .. }) = self.requests.remove(&request) else { return };
         if let Some(webhook) = isolated {
             self.isolated.remove(&webhook);
-            self.failing.remove(&webhook.id);
         }
         let earlier = isolated.map(|webhook| webhook.failures);
         match attempt {
@@ -270,16 +268,14 @@ impl SenderState {
                 if let [id] = open[..] {
                     let failures = self.after_failure(earlier.unwrap_or_default());
                     self.isolated.insert(IsolatedWebhook { failures, id });
-                    if failures.count >= ALARM_FAILURES || self.isolated.len() >= ALARM_ISOLATED {
-                        self.failing.insert(id);
-                    }
                 } else {
                     let second = open.split_off(open.len() / 2);
                     self.halves.extend([open, second].map(|ids| Half { origin, size: ids.len(), ids }));
                 }
             }
         }
-        self.set_alarm(self.failing.first().copied());
+        let isolated = self.isolated.last().map(|webhook| FailureKind::Isolated(webhook.id));
+        self.report(isolated.or((self.batch_failures.count > 0).then_some(FailureKind::Batches)));
         if !removed.is_empty() {
             // If the dispatcher has stopped, this actor is stopped with it.
             let _ = self.dispatcher.send_message(DispatcherMessage::Done(self.sp, removed));
@@ -303,18 +299,23 @@ impl SenderState {
         self.later.append(&mut after);
     }
 
-    /// Raises this SP's alarm for the notification `failing`, or clears it.
-    fn set_alarm(&mut self, failing: Option<EffectId>) {
-        if std::mem::replace(&mut self.alarm, failing) == failing {
+    /// Reports the condition of this SP's alarm, or its end.
+    fn report(&mut self, failure: Option<FailureKind>) {
+        if std::mem::replace(&mut self.reported, failure) == failure {
             return;
         }
-        let webhook = failing.and_then(|id| {
-            self.context.replica.read(|state| batch(&self.context, state, self.sp, &[id])).webhooks.pop()
-        });
-        let about = webhook.map(|Webhook { webhook_id, order_id, .. }| {
-            format!("webhook {webhook_id} for order {order_id} keeps failing; ask the SP to check its handler")
-        });
-        alarms::set_local(&self.context, AlarmCode::WebhookFailing, &format!("SP {}", self.sp), about);
+        let webhook = match failure {
+            Some(FailureKind::Isolated(id)) => {
+                self.context.replica.read(|state| batch(&self.context, state, self.sp, &[id])).webhooks.pop()
+            }
+            _ => None,
+        };
+        let about = webhook.map_or_else(
+            || "the SP gives no usable response".to_owned(),
+            |Webhook { webhook_id, order_id, .. }| format!("webhook {webhook_id} for order {order_id} keeps failing"),
+        );
+        let object = format!("sp:{}", self.sp);
+        self.context.alarms.report(AlarmCode::WebhookFailing, &object, failure.map(|_| (object.clone(), about)));
     }
 
     /// Sends all batches that are due, and sets the timer for the next event.
@@ -444,10 +445,16 @@ async fn deliver(
         return DeliveryResult { removed, open, attempt: Attempt::Skipped };
     }
     let count = batch.webhooks.len() as u64;
-    let responses = match gateway.notify(&batch.url, batch.webhooks).await {
+    let responses = gateway.notify(&batch.url, batch.webhooks).await;
+    if context.alarms.set_link(&format!("sp:{sp}"), responses.is_ok()) {
+        match &responses {
+            Ok(_) => tracing::info!(%sp, "an SP responds again"),
+            Err(error) => tracing::warn!(%sp, %error, "no valid response from an SP; retrying"),
+        }
+    }
+    let responses = match responses {
         Ok(responses) => responses,
         Err(error) => {
-            tracing::warn!(%sp, %error, webhooks = count, "no valid response from an SP");
             metrics::counter!("mpss_webhooks_total", "result" => "no_response").increment(count);
             let pause = error.requested_pause(context.env.clock.real_ms());
             return DeliveryResult { removed, open, attempt: Attempt::Failed(pause) };

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use futures::future::join_all;
+use mpss_domain::alarms::AlarmCode;
 use mpss_domain::audit::{RECORDS, tree};
 use mpss_domain::command::Checkpoint;
 use mpss_domain::state::journal::JournalBody;
@@ -12,7 +13,6 @@ use ractor::{Actor, ActorProcessingErr, ActorRef};
 use serde::{Deserialize, Serialize};
 
 use crate::actors::leadership::LeadershipTerm;
-use crate::actors::scoped_gauge::ScopedGauge;
 use crate::actors::tasks::{CompletionGuard, Task};
 use crate::context::Context;
 
@@ -50,6 +50,9 @@ pub struct WitnessResponse {
     pub key: String,
 }
 
+/// The source of the conditions that the checkpointer reports.
+const SOURCE: &str = "checkpoint";
+
 pub(crate) struct Checkpointer;
 
 impl Actor for Checkpointer {
@@ -66,11 +69,13 @@ impl Actor for Checkpointer {
         let (report, env) = (CompletionGuard::new(myself, ()), context.env.clone());
         let work = async move {
             let _report = report;
-            let missing = ScopedGauge(metrics::gauge!("mpss_audit_not_witnessed"));
+            // What an earlier term has reported is out of date.
+            context.alarms.report(AlarmCode::AuditNotWitnessed, SOURCE, None);
             loop {
                 context.env.clock.sleep(Duration::from_millis(context.settings.audit.checkpoint_ms)).await;
                 let witnesses = witnesses_of(context.province, context.peer_urls().into_keys().collect());
-                missing.0.set(checkpoint(&context, &term, &key, &witnesses).await as f64);
+                let missing = checkpoint(&context, &term, &key, &witnesses).await;
+                context.alarms.report(AlarmCode::AuditNotWitnessed, SOURCE, missing);
             }
         };
         Ok(Task::start(&env, "checkpointer", Box::pin(work)))
@@ -88,8 +93,13 @@ fn witnesses_of(here: ProvinceId, mut others: Vec<ProvinceId>) -> Vec<ProvinceId
     others
 }
 
-/// Signs and records a checkpoint. Returns the number of witnesses that have not cosigned it.
-async fn checkpoint(context: &Context, term: &LeadershipTerm, key: &AuditKey, witnesses: &[ProvinceId]) -> usize {
+/// Signs and records a checkpoint. Returns each witness that has not cosigned it, with the reason.
+async fn checkpoint(
+    context: &Context,
+    term: &LeadershipTerm,
+    key: &AuditKey,
+    witnesses: &[ProvinceId],
+) -> Vec<(String, String)> {
     let (head, edge, last) = context.replica.read(|state| {
         (
             Head::of(context.province, state.audit_tree()),
@@ -98,10 +108,11 @@ async fn checkpoint(context: &Context, term: &LeadershipTerm, key: &AuditKey, wi
         )
     });
     if head.size == 0 || last > Some((head.size, witnesses.len())) {
-        return 0;
+        return Vec::new();
     }
     let (mut note, mut keys) = (format!("{head}\n{}", key.sign(&head)), vec![key.public.to_string()]);
     let responses = join_all(witnesses.iter().map(|witness| cosigned_by(context, *witness, &head, &edge, &note))).await;
+    let mut missing = Vec::new();
     for (witness, response) in witnesses.iter().zip(responses) {
         match response {
             Ok((line, key)) => {
@@ -109,11 +120,13 @@ async fn checkpoint(context: &Context, term: &LeadershipTerm, key: &AuditKey, wi
                 keys.push(key);
             }
             Err(reason) => {
-                tracing::warn!(alarm = "audit_not_witnessed", %witness, %reason, "the audit log is not cosigned")
+                if !context.alarms.reported().iter().any(|alarm| alarm.object == format!("province:{witness}")) {
+                    tracing::warn!(%witness, %reason, "the audit log is not cosigned");
+                }
+                missing.push((format!("province:{witness}"), format!("the last checkpoint is not cosigned: {reason}")));
             }
         }
     }
-    let missing = witnesses.len() + 1 - keys.len();
     if last < Some((head.size, keys.len()))
         && let Err(error) =
             term.record(Command::RecordCheckpoint(Checkpoint { size: head.size, note, keys, edge })).await

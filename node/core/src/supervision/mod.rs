@@ -3,7 +3,7 @@
 //! ```text
 //! NodeSupervisor                   restarts failed children; repeated failure is fatal to the node
 //! ├── RaftWatch                    reports leadership changes
-//! ├── replica                      accounting workers: CDR directory, inbox, blobs, alarms
+//! ├── replica                      accounting workers: CDR directory, inbox, blobs
 //! └── leader (only on the leader)
 //!     ├── EffectWorker             requests to other provinces and external systems
 //!     ├── SmsRelay                 outbound SMS; or

@@ -180,6 +180,10 @@ fn key_of(message: &Message, kind: MessageType) -> Option<Key> {
 }
 
 impl BankLink for TcpBankLink {
+    fn is_signed_on(&self) -> bool {
+        self.is_open()
+    }
+
     fn exchange(&self, request: Message, timeout: Duration) -> BoxFuture<'_, Result<Message, ExchangeError>> {
         Box::pin(self.shared.send_request(&*self.clock, request, timeout))
     }
@@ -253,14 +257,17 @@ fn response_to(message: &Message) -> Option<Message> {
 
 impl Connector {
     async fn run(self) {
-        let mut failures = 0_u32;
+        let (mut failures, mut last_reason) = (0_u32, String::new());
         loop {
             let reason = self.run_connection(&mut failures).await;
             metrics::gauge!("mpss_bank_connected", "address" => self.options.address.clone()).set(0);
             self.shared.open.send_replace(None);
             // Fail the requests in flight: their responses can no longer arrive.
             self.shared.waiting.lock().clear();
-            if let Err(reason) = reason {
+            // Further attempts that fail in the same way are not logged.
+            if let Err(reason) = reason
+                && (std::mem::replace(&mut last_reason, reason.to_string()) != last_reason || failures == 0)
+            {
                 tracing::warn!(bank = self.options.address, ended = %reason, "disconnected from the bank");
             }
             failures = failures.saturating_add(1);

@@ -44,6 +44,11 @@ pub trait BankLink: Send + Sync + 'static {
 
     /// Waits for the next response whose request has timed out.
     fn late(&self) -> BoxFuture<'_, Message>;
+
+    /// Returns `false` while a transport that needs a connection is not signed on.
+    fn is_signed_on(&self) -> bool {
+        true
+    }
 }
 
 /// Timeout of a balance enquiry.
@@ -99,6 +104,12 @@ impl std::fmt::Debug for BankRail {
 }
 
 impl BankRail {
+    /// Returns `false` while the connection to the bank is not signed on.
+    #[must_use]
+    pub fn is_open(&self) -> bool {
+        self.link.is_signed_on()
+    }
+
     /// Creates a rail that sends over `link`.
     #[must_use]
     pub fn new(link: Arc<dyn BankLink>, acquirer: Acquirer) -> Self {

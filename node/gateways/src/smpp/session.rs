@@ -51,7 +51,7 @@ const RESPONSE_BIT: u32 = 0x8000_0000;
 
 impl Session {
     pub(super) async fn run(self) {
-        let mut failures = 0_u32;
+        let (mut failures, mut last_reason) = (0_u32, String::new());
         loop {
             let reason = tokio::select! {
                 biased;
@@ -66,7 +66,10 @@ impl Session {
             self.shared.out.send_replace(None);
             // Fail the requests in flight: their responses can no longer arrive.
             self.shared.waiting.lock().clear();
-            if let Err(reason) = reason {
+            // Further attempts that fail in the same way are not logged.
+            if let Err(reason) = reason
+                && (std::mem::replace(&mut last_reason, reason.to_string()) != last_reason || failures == 0)
+            {
                 tracing::warn!(smsc = self.options.address, ended = %reason, "disconnected from the SMSC");
             }
             metrics::counter!("mpss_smpp_disconnects_total").increment(1);

@@ -4,6 +4,7 @@ use axum::routing::get;
 
 use crate::routes::{GET, Pages};
 
+pub(crate) mod alarms;
 mod statistics;
 
 pub(crate) fn pages() -> Pages {

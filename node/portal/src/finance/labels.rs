@@ -1,6 +1,5 @@
 //! Labels and status colours of the accounting enums.
 
-use mpss_domain::accounting::AlarmCode;
 use mpss_domain::accounting::balancing::{AdjustmentStatus, DifferenceStatus, DoubtOutcome, Resolution};
 use mpss_domain::accounting::cdrs::CloseReason;
 use mpss_domain::accounting::clearing::ClearingKind;
@@ -176,34 +175,6 @@ named! {
         ExpectedIn "来款" "Incoming payment";
         Charge "银行手续费" "Bank charge";
         Interest "利息" "Interest";
-    }
-    AlarmCode {
-        FileMissing "对账文件逾期未到" "Reconciliation file overdue";
-        CdrReceiptMissing "话单回执逾期未到" "CDR receipt overdue";
-        RunBlocked "对账受阻" "Reconciliation blocked";
-        CdrFileDiffers "话单文件内容不符" "CDR file content mismatch";
-        DiskFailed "账务文件写盘失败" "Failed to write accounting files";
-        JournalLoss "流水记录丢失" "Journal records lost";
-        DamageUnrepaired "数据损坏未能修复" "Damaged data not repaired";
-        DiskSpaceLow "磁盘空间不足" "Low disk space";
-        ResultDiffers "重算结果不一致" "Recomputed result mismatch";
-        LogTimeJumped "系统时间跳过多日" "System clock jumped several days";
-        SuspenseOld "挂账超期" "Suspense items overdue";
-        SpOwes "商户欠款超期" "Merchant debt overdue";
-        SettlementLate "结算逾期" "Settlement overdue";
-        CloseFailed "轧账核对未通过" "Day-end check failed";
-        ClearingDiffers "省际清算不一致" "Inter-province clearing mismatch";
-        ClearingWithoutEvent "对方省无此交易" "Transaction missing in peer province";
-        ProvinceExposed "省际净应付超过限额" "Net debit cap exceeded";
-        CustodyShort "备付金不足" "Client funds shortfall";
-        CustodyDebitUnexplained "存管账户有不明支出" "Unexplained debit on a custody account";
-        CustodyStatementGap "存管对账单余额不连续" "Custody statements are not continuous";
-        CustodyStatementReplaced "存管对账单已被替换" "Custody statement replaced";
-        InboxFileLeft "收件目录有未导入的文件" "Inbox file not imported";
-        PayoutsHeld "数据恢复后出款暂停" "Payouts held after a restore";
-        BackupStale "备份已过时" "Backup out of date";
-        WebhookFailing "商户通知持续失败" "Webhook keeps failing";
-        ReturnWithoutReceipt "退回款项无对应来款" "Return without a receipt";
     }
 }
 

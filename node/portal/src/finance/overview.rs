@@ -3,20 +3,20 @@
 use std::collections::BTreeSet;
 
 use mpss_api::ApiProblem;
-use mpss_core::accounting::alarms;
+use mpss_api_types::AlarmInfo;
+use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::balancing::{Difference, DifferenceStatus};
 use mpss_domain::accounting::reconciliation::RunStatus;
-use mpss_domain::accounting::{Alarm, AlarmCode, Counterparty};
+use mpss_domain::alarms::AlarmCode;
 use mpss_domain::staff::{ApprovalRequest, ApprovalStatus, Permission, Role};
 use mpss_domain::{BusinessDay, Money, State};
 
 use super::console::Console;
-use super::labels::Labelled;
 use super::{days, payouts, run, settlements, upload};
 use crate::builder::{Cell, PageBuilder, Table, Tone};
 use crate::request::{PageRequest, PageResult};
 use crate::routes::{
-    CASH, CDR_FILES, CUSTODY, DAYS, DIFFERENCES, OVERVIEW, PENDING_APPROVALS, RUNS, SETTLEMENTS, SUSPENSE,
+    ALARMS, CASH, CDR_FILES, CUSTODY, DAYS, DIFFERENCES, OVERVIEW, PENDING_APPROVALS, RUNS, SETTLEMENTS, SUSPENSE,
 };
 
 /// Number of days in the grid, including the open day.
@@ -61,45 +61,48 @@ fn is_unapplied_entry(state: &State, row: &Difference) -> bool {
     state.statement_entry(row.id).is_some_and(|entry| entry.amount != Money::ZERO)
 }
 
-/// Adds one row per alarm code, with its three oldest instances.
+/// Returns the page on which finance staff deal with an alarm, or `None` if it is not theirs.
+fn page_of(console: &Console<'_>, code: AlarmCode) -> Option<&'static str> {
+    use AlarmCode::*;
+    Some(match code {
+        CdrReceiptMissing | CdrFileDiffers if console.request.can(Permission::CdrRead) => CDR_FILES,
+        SuspenseOld => SUSPENSE,
+        ReturnWithoutReceipt => CASH,
+        SpOwes | SettlementLate | PayoutsHeld => SETTLEMENTS,
+        CloseFailed | ClearingDiffers | ProvinceExposed => DAYS,
+        CustodyShort | CustodyDebitUnexplained | CustodyStatementGap | CustodyStatementReplaced => CUSTODY,
+        CdrReceiptMissing | CdrFileDiffers | FileMissing | RunBlocked | InboxFileLeft | ClearingWithoutEvent
+        | ResultDiffers | LogTimeJumped | DiskFailed | JournalLoss => ALARMS,
+        _ => return None,
+    })
+}
+
+/// Adds one row per accounting alarm, with its first three instances.
 fn add_alarms(console: &Console<'_>, page: &mut PageBuilder<'_>) {
-    let mut all = alarms::active(&console.request.portal.context);
-    all.sort_by_key(|alarm| (alarm.code, alarm.since));
-    let line = |same: &[Alarm]| {
-        let code = same[0].code;
-        let path = match code {
-            AlarmCode::CdrReceiptMissing | AlarmCode::CdrFileDiffers if console.request.can(Permission::CdrRead) => {
-                Some(CDR_FILES)
-            }
-            AlarmCode::SuspenseOld => Some(SUSPENSE),
-            AlarmCode::ReturnWithoutReceipt => Some(CASH),
-            AlarmCode::SpOwes | AlarmCode::SettlementLate => Some(SETTLEMENTS),
-            AlarmCode::CloseFailed | AlarmCode::ClearingDiffers | AlarmCode::ProvinceExposed => Some(DAYS),
-            AlarmCode::CustodyShort
-            | AlarmCode::CustodyDebitUnexplained
-            | AlarmCode::CustodyStatementGap
-            | AlarmCode::CustodyStatementReplaced => Some(CUSTODY),
-            _ => None,
-        };
-        let about: Vec<_> = same.iter().take(3).map(|alarm| alarm_subject(console, alarm)).collect();
+    let open = console.request.portal.context.alarms.open();
+    let line = |&code: &AlarmCode| {
+        let same: Vec<_> = open.iter().filter(|alarm| alarm.name == code.name()).collect();
+        let path = page_of(console, code).filter(|_| !same.is_empty())?;
+        let about: Vec<_> = same.iter().take(3).map(|alarm| alarm_subject(console, code, alarm)).collect();
         let more = if same.len() > about.len() { " …" } else { "" };
-        let alarm_cell = Cell::text(code.label(console.lang)).caption(about.join(" · ") + more);
-        (path.into_iter().fold(alarm_cell, Cell::link), Cell::badge(&same.len().to_string(), Tone::Bad))
+        let title = Cell::text(console.t(code.rule().zh, code.rule().en)).caption(about.join(" · ") + more);
+        Some((title.link(path), Cell::badge(&same.len().to_string(), Tone::Bad)))
     };
-    if !all.is_empty() {
-        page.heading(console.t("告警", "Alerts"));
-        page.list(all.chunk_by(|one, next| one.code == next.code).map(line).collect());
+    let lines: Vec<_> = AlarmCode::ALL.iter().filter_map(line).collect();
+    if !lines.is_empty() {
+        page.heading(console.t("告警", "Alarms"));
+        page.list(lines);
     }
 }
 
 /// Returns the subject of an alarm, with counterparty ids replaced by names.
-fn alarm_subject(console: &Console<'_>, alarm: &Alarm) -> String {
-    let text = &alarm.about;
-    if alarm.code == AlarmCode::CdrReceiptMissing {
+fn alarm_subject(console: &Console<'_>, code: AlarmCode, alarm: &AlarmInfo) -> String {
+    let text = &alarm.description;
+    if code == AlarmCode::CdrReceiptMissing {
         return console.t(format!("第 {text} 号文件"), format!("File {text}"));
     }
     // The linked page lists the debtors.
-    let text = text.split_once(';').filter(|_| alarm.code == AlarmCode::CustodyShort).map_or(&**text, |(sum, _)| sum);
+    let text = text.split_once(';').filter(|_| code == AlarmCode::CustodyShort).map_or(&**text, |(sum, _)| sum);
     let named =
         |word: &str| word.trim_end_matches(':').parse().map_or_else(|_| word.to_owned(), |party| console.party(&party));
     text.split(' ').map(named).collect::<Vec<_>>().join(" ")

@@ -101,7 +101,7 @@ async fn monitor_token_reads_only_status_and_no_token_suspends_a_user() {
     let state = api.state();
     let principal = state.principal_of(Actor::Token("monitor".parse().unwrap()), state.now()).unwrap();
     let held: Vec<_> = Permission::ALL.iter().copied().filter(|held| principal.may_initiate(*held)).collect();
-    assert_eq!(held, [Permission::GroupRead, Permission::MetricsRead]);
+    assert_eq!(held, [Permission::GroupRead, Permission::MetricsRead, Permission::AlarmRead]);
 
     let script = api.execute(create("operator").token("dev-operator")).await.is(200).text("secret");
     api.post_as(&script, "/v1/users/mei/suspend", "script", json!({})).await.problem(403, "not_permitted");

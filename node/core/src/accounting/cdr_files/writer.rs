@@ -9,13 +9,12 @@ use std::time::Duration;
 
 use mpss_cluster::journal::JournalLoss;
 use mpss_domain::State;
-use mpss_domain::accounting::AlarmCode;
 use mpss_domain::accounting::cdrs::RenderedDigest;
+use mpss_domain::alarms::AlarmCode;
 use mpss_runtime::Disk;
 
 use super::dir::CdrDir;
 use super::file_io::{self, on_disk};
-use crate::accounting::alarms;
 use crate::accounting::worker::{Changes, RETRY};
 use crate::context::Context;
 use crate::request_error::RequestError;
@@ -100,7 +99,7 @@ pub(in crate::accounting) async fn run_writer(context: Context) {
             Err(WriteError::Disk(error)) if error.kind() != io::ErrorKind::NotFound => Some(error.to_string()),
             _ => None,
         };
-        alarms::set_local(&context, AlarmCode::DiskFailed, "CDR directory", failure);
+        context.alarms.report_part(AlarmCode::DiskFailed, "CDR directory", failure);
         if let Err(error) = result {
             tracing::info!(%error, "cannot write CDR files; retrying");
             clock.sleep(RETRY).await;
@@ -152,7 +151,7 @@ impl Writer {
         }
         loop {
             let named = |number: &u64| format!("file {number}");
-            alarms::set_local(&context, AlarmCode::CdrFileDiffers, "CDR directory", marker.differing.iter().map(named));
+            context.alarms.report_part(AlarmCode::CdrFileDiffers, "CDR directory", marker.differing.iter().map(named));
             if marker != stored {
                 let (dir, text, before) = (dir.clone(), marker.to_text(), stored.written);
                 on_disk(&context, async move {

@@ -171,7 +171,10 @@ impl Actor for SmsDispatcher {
         match message {
             DispatcherMessage::Wakeup => dispatcher.wakeup.acknowledge(),
             DispatcherMessage::Timer => dispatcher.timer.clear(),
-            DispatcherMessage::Connection(since) => dispatcher.open_since = since,
+            DispatcherMessage::Connection(since) => {
+                dispatcher.context.alarms.set_link(crate::alarms::sampler::SMSC, since.is_some());
+                dispatcher.open_since = since;
+            }
             DispatcherMessage::Recorded(recorded) => dispatcher.recorded(recorded),
             DispatcherMessage::Submitted(to, sms, part, result) => dispatcher.submitted(to, (sms, part), result),
             DispatcherMessage::Cancelled(to, sms, part, result) => dispatcher.cancelled(to, (sms, part), result),

@@ -1,0 +1,130 @@
+//! A sample of a node's health. It feeds the conditions of alarms, the metrics and `GET /v1/storage`.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// The health of one node, sampled every two seconds. Times are in ms since the Unix epoch.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+pub struct NodeHealth {
+    /// The node's province.
+    pub province: String,
+    /// The node's number.
+    pub node: u64,
+    /// Version of the binary.
+    pub build_version: String,
+    /// Time at which the node started.
+    pub started_at_ms: u64,
+    /// Time of this sample.
+    pub sampled_at_ms: u64,
+    /// Whether the node is a voter or a learner of a group.
+    pub is_member: bool,
+    /// Whether it is the leader and in contact with a quorum.
+    pub is_leader: bool,
+    /// Whether it is such a leader or in contact with the leader.
+    pub has_leader: bool,
+    /// Offset of the machine's clock from the group's, in ms; negative if it is behind.
+    pub clock_ahead_ms: i64,
+    /// Age of the newest snapshot, in ms; null if the node has taken none since it started.
+    pub snapshot_age_ms: Option<u64>,
+    /// The volume of the data directory.
+    pub disk: DiskHealth,
+    /// The node's backup; null if `backup.dir` is not set.
+    pub backup: Option<BackupHealth>,
+    /// Whether any replica is known to have a backup.
+    pub group_has_backup: bool,
+    /// All replicas, including this one.
+    pub replicas: Vec<ReplicaHealth>,
+    /// The certificates in use.
+    pub certificates: Vec<CertificateHealth>,
+    /// The outbox, by kind of effect.
+    pub queues: Vec<QueueHealth>,
+    /// The configured external systems.
+    pub links: Vec<LinkHealth>,
+    /// The connected provinces.
+    pub provinces: Vec<LinkHealth>,
+    /// Number of API requests in the last 20 s.
+    pub requests: u64,
+    /// Number of those that were rejected because of overload.
+    pub requests_shed: u64,
+}
+
+/// Space and speed of a volume.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+pub struct DiskHealth {
+    /// Free space, in bytes.
+    pub free_bytes: u64,
+    /// Size, in bytes; null if unknown.
+    pub total_bytes: Option<u64>,
+    /// Hours until only the reserve is left, by the trend of up to six hours; null if the volume is not filling, and in
+    /// the node's first hour.
+    pub hours_until_full: Option<u64>,
+    /// Upper bound of the 99th percentile of the log's syncs in the last minute, in ms; null if there were none.
+    pub sync_p99_ms: Option<u64>,
+}
+
+/// Progress of a backup.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+pub struct BackupHealth {
+    /// Time since the last complete copy, in ms; null before the first.
+    pub age_ms: Option<u64>,
+    /// Number of applied log entries that are not known to be in the backup.
+    pub lag_entries: u64,
+    /// Number of failed attempts since the node started.
+    pub errors: u64,
+    /// Whether attempts keep failing, or the backup has damage that cannot be repaired.
+    pub is_failing: bool,
+}
+
+/// One replica, as the sampling node sees it.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+pub struct ReplicaHealth {
+    /// The replica's number.
+    pub node: u64,
+    /// Whether it is a voter.
+    pub votes: bool,
+    /// Whether it responds; null on a follower.
+    pub is_reachable: Option<bool>,
+    /// Number of committed entries that it lacks; null except on the leader.
+    pub lag_entries: Option<u64>,
+    /// Age of the oldest of those, in ms, up to an hour.
+    pub lag_ms: Option<u64>,
+    /// The newest state version that its binary supports; null if unknown.
+    pub newest_state_version: Option<u16>,
+}
+
+/// A certificate in use.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+pub struct CertificateHealth {
+    /// `node`, `province`, `root`, `server`, or the name of a partner.
+    pub name: String,
+    /// Time at which it expires.
+    pub expires_at_ms: u64,
+    /// Whole days until then; negative afterwards.
+    pub days_left: i64,
+}
+
+/// The effects of one kind in the outbox.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+pub struct QueueHealth {
+    /// The kind, such as `sms`.
+    pub name: String,
+    /// Number of effects.
+    pub count: u64,
+    /// Time for which the oldest has been due, in ms; null if none is due.
+    pub oldest_age_ms: Option<u64>,
+}
+
+/// The link to an external system or another province.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+pub struct LinkHealth {
+    /// `bank`, `bank_NAME`, `smsc`, `ismp`, `upp`, `recharge`, or the code of a province.
+    pub name: String,
+    /// Whether it works; null if this node has not used it. Only the leader uses an external system other than a bank.
+    pub is_up: Option<bool>,
+    /// Time since which it has been in this state.
+    pub since_ms: u64,
+    /// Number of calls to a payment rail in the last five minutes.
+    pub calls: u64,
+    /// Number of those that got no response.
+    pub unanswered: u64,
+}

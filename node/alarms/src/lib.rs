@@ -1,0 +1,30 @@
+//! A node's health, and the conditions, life cycle and runbooks of its alarms (`docs/ALARMS.md`). The causes are listed
+//! in [`mpss_domain::alarms`].
+//!
+//! ```text
+//!  NodeHealth ─▶ conditions ─┐
+//!  state, workers ───────────┴─▶ tracker ─▶ Report ◀─▶ other replicas
+//!                                              └─▶ AlarmTable ─▶ API, console, metrics, notifications
+//! ```
+//!
+//! This crate reads no clock and does no I/O: callers pass the time.
+
+mod api;
+pub mod conditions;
+mod health;
+mod report;
+pub mod runbook;
+mod table;
+mod timing;
+mod tracker;
+pub mod windows;
+
+#[cfg(test)]
+mod tests;
+
+pub use api::*;
+pub use health::*;
+pub use report::{AlarmRecord, Notice, Report};
+pub use table::{AlarmTable, MergedAlarm, Notification};
+pub use timing::{Moment, Timing};
+pub use tracker::PER_NAME_MAX;

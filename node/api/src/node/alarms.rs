@@ -1,0 +1,107 @@
+//! The province's alarms (`docs/ALARMS.md`).
+
+use axum::extract::State;
+use mpss_alarms::Report;
+use mpss_api_base::access::{Route, route};
+use mpss_api_base::api_request::{ApiRequest, HandlerResult};
+use mpss_api_base::api_state::ApiState;
+use mpss_api_types::{AcknowledgeAlarmRequest, AlarmsResponse, TestAlarmResponse};
+use mpss_core::alarms;
+use mpss_core::caller::CallerIdentity;
+use mpss_core::request_error::RequestError;
+use mpss_domain::Command;
+use mpss_domain::alarms::{AlarmCode, Severity};
+use mpss_domain::command::AcknowledgeAlarm;
+use mpss_domain::staff::Permission;
+use mpss_http::approval::{OperationResult, operation_result};
+use mpss_http::validation::text;
+use mpss_http::{ErrorCode, Problem, response};
+
+pub(crate) fn routes() -> Vec<Route> {
+    // An offset or a reference can look like a phone number, and no alarm names a subscriber.
+    vec![
+        route!(list, AlarmRead).unmasked(),
+        route!(acknowledge, AlarmAcknowledge),
+        route!(start_test, AlarmTest).unmasked(),
+        route!(exchange, AlarmShare).unmasked(),
+    ]
+}
+
+/// List the province's alarms.
+///
+/// Asks all replicas, and merges their alarms by name and object. Needs no leader.
+#[utoipa::path(
+    get, path = "/v1/alarms", tag = "operation", operation_id = "list_alarms",
+    responses((status = 200, description = "Raised and recently cleared alarms", body = AlarmsResponse)),
+)]
+async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    call.query(&[])?;
+    Ok(response::found(&alarms::exchange(&api.context).await))
+}
+
+/// Acknowledge an alarm.
+///
+/// Records who is dealing with a raised alarm. The alarm is open again if it becomes more severe, or is cleared and
+/// raised again.
+#[utoipa::path(
+    post, path = "/v1/alarms/acknowledgements", tag = "operation", operation_id = "acknowledge_alarm",
+    request_body = AcknowledgeAlarmRequest,
+    responses((status = 200, description = "The alarm is acknowledged", body = OperationResult)),
+)]
+async fn acknowledge(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let (key, input) = (call.key()?, call.json::<AcknowledgeAlarmRequest>()?);
+    let code = AlarmCode::from_name(&input.name)
+        .ok_or_else(|| Problem::field(ErrorCode::InvalidChoice, "name", "expected a name from GET /v1/alarms"))?;
+    let note = text::text("note", &input.note, text::REASON_CHARS_MAX)?;
+    let (request, context) = (call.request(key, &input), &api.context);
+    let all = alarms::exchange(context).await.alarms;
+    let raised =
+        all.iter().find(|alarm| alarm.name == input.name && alarm.object == input.object && alarm.cleared_at.is_none());
+    let severity = raised.map_or(Severity::Warning, |alarm| alarm.severity);
+    let command = Command::AcknowledgeAlarm(Box::new(AcknowledgeAlarm { code, object: input.object, severity, note }));
+    if raised.is_none() && !super::is_repeated(context, &request, &command).await? {
+        return Err(Problem::field(ErrorCode::AlarmNotRaised, "object", "GET /v1/alarms lists no such raised alarm"));
+    }
+    let reply = api.propose(request, command).await?;
+    context.replica.read_at(reply.index, |_| ()).await.map_err(RequestError::from)?;
+    alarms::refresh(context);
+    Ok(operation_result(&reply, None))
+}
+
+/// Raise a test alarm.
+///
+/// The responding node raises the alarm `test` within 20 s and clears it about a minute later. It is shown and
+/// delivered like any other. A request during that time returns the same alarm.
+#[utoipa::path(
+    post, path = "/v1/alarms/tests", tag = "operation", operation_id = "test_alarms",
+    responses((status = 200, description = "The alarm will be raised", body = TestAlarmResponse)),
+)]
+async fn start_test(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    call.key()?;
+    call.query(&[])?;
+    call.no_body()?;
+    api.audit_request(&call, Permission::AlarmTest, format!("node:{}", api.context.number), None).await?;
+    Ok(response::found(&TestAlarmResponse { object: api.context.alarms.start_test() }))
+}
+
+/// Exchange alarms with another replica.
+///
+/// Only the nodes of this province call this.
+#[utoipa::path(
+    post, path = "/v1/cluster/alarm-reports", tag = "operation", operation_id = "exchange_alarm_reports",
+    request_body = Report,
+    responses((status = 200, description = "The report of the responding replica", body = Report)),
+)]
+async fn exchange(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    call.key()?;
+    let (report, context) = (call.json::<Report>()?, &api.context);
+    let is_authentic = call.caller.identity == CallerIdentity::Replica(report.node);
+    let is_member = context.replica.watch().borrow().member(report.node).is_some();
+    let own = context.alarms.with_table(|table, now| {
+        if is_authentic && is_member && report.node != context.number {
+            table.accept(report, now);
+        }
+        table.report(now)
+    });
+    Ok(response::found(&own))
+}

@@ -1,0 +1,218 @@
+//! Sampling of a node's health.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use mpss_alarms::windows::{self, CommitHistory, CounterWindow, SpaceTrend};
+use mpss_alarms::{BackupHealth, CertificateHealth, DiskHealth, LinkHealth, NodeHealth, QueueHealth, ReplicaHealth};
+use mpss_cluster::scrub::DataKind;
+use mpss_cluster::{Contact, ReplicaStatus, Role, SYNC_BUCKETS_MS};
+use mpss_config::Partner;
+use mpss_domain::{Effect, EffectId, LogTime, RailName};
+
+use crate::actors::keyed_queues::ROWS_PER_READ_MAX;
+use crate::context::Context;
+
+/// The name of the link to the SMSC.
+pub(crate) const SMSC: &str = "smsc";
+/// The spans of the windows, in seconds.
+const SYNCS_S: u32 = 60;
+const BACKUP_ERRORS_S: u32 = 30;
+const REQUESTS_S: u32 = 20;
+const CALLS_S: u32 = 300;
+const DAY_S: i64 = 86_400;
+
+/// Returns the name of the link that carries the calls of `rail`.
+pub(crate) fn link_of(rail: RailName) -> String {
+    match rail {
+        RailName::Communication => Partner::Ismp,
+        RailName::Upp => Partner::Upp,
+        RailName::Recharge => Partner::Recharge,
+        bank => bank.bank_name().map_or(Partner::Bank, Partner::NamedBank),
+    }
+    .name()
+}
+
+fn ms(duration: Duration) -> u64 {
+    u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
+}
+
+/// The history that a sample needs. Times are monotonic.
+#[derive(Default)]
+pub(super) struct Sampler {
+    syncs: CounterWindow<{ SYNC_BUCKETS_MS.len() }>,
+    backup_errors: CounterWindow<1>,
+    requests: CounterWindow<2>,
+    calls: BTreeMap<String, CounterWindow<2>>,
+    space: SpaceTrend,
+    commits: CommitHistory,
+    /// The index of the newest snapshot, and when it appeared.
+    snapshot: Option<(u64, Option<Duration>)>,
+}
+
+impl Sampler {
+    pub(super) async fn sample(&mut self, context: &Context) -> NodeHealth {
+        let queues = queues(context).await;
+        let (replica, alarms, clock) = (&context.replica, &context.alarms, &context.env.clock);
+        let (now, timing) = (clock.monotonic(), alarms.0.timing);
+        // Separate statements: `contact` locks the status too, and a second read lock deadlocks with a waiting writer.
+        let status = replica.watch().borrow().clone();
+        let contact = replica.contact();
+        let is_leader = status.role == Role::Leader && contact.has_leader;
+        let (index, snapshot_at) = self.snapshot.get_or_insert((status.snapshot, None));
+        if std::mem::replace(index, status.snapshot) != status.snapshot {
+            *snapshot_at = Some(now);
+        }
+        let snapshot_age_ms = snapshot_at.map(|at| ms(now - at));
+        let counts = [&alarms.requests().all, &alarms.requests().shed].map(|count| count.load(Ordering::Relaxed));
+        let [requests, requests_shed] = self.requests.increase(now, timing.seconds(REQUESTS_S), counts);
+        let backup = self.backup(context, now);
+        let open_circuits = context.dispatch.open_circuits();
+        let provinces = context.peer_urls().into_keys().map(|province| LinkHealth {
+            name: province.to_string(),
+            is_up: Some(!open_circuits.contains(&province)),
+            ..LinkHealth::default()
+        });
+        let mut health = NodeHealth {
+            province: context.province.to_string(),
+            node: context.number,
+            build_version: env!("CARGO_PKG_VERSION").to_owned(),
+            started_at_ms: alarms.0.started_at_ms,
+            sampled_at_ms: clock.wall_ms(),
+            is_member: status.member(status.node).is_some(),
+            is_leader,
+            has_leader: contact.has_leader,
+            clock_ahead_ms: contact.clock_ahead_ms,
+            snapshot_age_ms,
+            disk: self.disk(context, now),
+            group_has_backup: backup.is_some() || alarms.with_table(|table, _| table.peer_has_backup()),
+            backup,
+            replicas: self.replicas(context, &status, &contact, now),
+            certificates: certificates(context),
+            links: self.links(context, is_leader, &queues, now),
+            queues,
+            provinces: provinces.collect(),
+            requests,
+            requests_shed,
+        };
+        let before = alarms.health();
+        for (links, before) in [(&mut health.links, &before.links), (&mut health.provinces, &before.provinces)] {
+            for link in links {
+                let unchanged = before.iter().find(|old| old.name == link.name && old.is_up == link.is_up);
+                link.since_ms = unchanged.map_or(health.sampled_at_ms, |old| old.since_ms);
+            }
+        }
+        health
+    }
+
+    fn disk(&mut self, context: &Context, now: Duration) -> DiskHealth {
+        let (space, span) = (context.replica.disk_space(), context.alarms.0.timing.seconds(SYNCS_S));
+        DiskHealth {
+            free_bytes: space.free_bytes,
+            total_bytes: space.total_bytes,
+            hours_until_full: self.space.hours_left(now, space.free_bytes.saturating_sub(space.reserve_bytes)),
+            sync_p99_ms: windows::p99(&SYNC_BUCKETS_MS, &self.syncs.increase(now, span, context.replica.sync_counts())),
+        }
+    }
+
+    fn backup(&mut self, context: &Context, now: Duration) -> Option<BackupHealth> {
+        let (status, span) = (context.replica.backup_status()?, context.alarms.0.timing.seconds(BACKUP_ERRORS_S));
+        let [new_errors] = self.backup_errors.increase(now, span, [status.errors]);
+        let scrub = context.replica.scrub().status();
+        let is_damaged = scrub.borrow().get(&DataKind::Backup).is_some_and(|scrub| !scrub.unrepaired.is_empty());
+        Some(BackupHealth {
+            age_ms: status.age.map(ms),
+            lag_entries: status.lag_entries,
+            errors: status.errors,
+            is_failing: is_damaged || new_errors > 0,
+        })
+    }
+
+    fn replicas(
+        &mut self,
+        context: &Context,
+        status: &ReplicaStatus,
+        contact: &Contact,
+        now: Duration,
+    ) -> Vec<ReplicaHealth> {
+        self.commits.push(now, status.committed);
+        let versions = context.replica.versions();
+        let describe = |node: &u64| {
+            let replicated = status.replicated.get(node).copied();
+            ReplicaHealth {
+                node: *node,
+                votes: status.voters.contains_key(node),
+                is_reachable: if *node == status.node {
+                    Some(true)
+                } else if contact.has_leader {
+                    contact.is_connected(*node)
+                } else {
+                    context.alarms.with_table(|table, _| table.is_responding(*node))
+                },
+                lag_entries: replicated.map(|index| status.committed.saturating_sub(index)),
+                lag_ms: replicated.map(|index| ms(self.commits.lag(now, index))),
+                newest_state_version: versions.supported.get(node).map(|range| range.newest.0),
+            }
+        };
+        status.voters.keys().chain(status.learners.keys()).map(describe).collect()
+    }
+
+    fn links(&mut self, context: &Context, is_leader: bool, queues: &[QueueHealth], now: Duration) -> Vec<LinkHealth> {
+        let (rails, settings) = (&context.rails, &context.settings);
+        let banks = [RailName::BankRealTime].into_iter();
+        let banks = banks.chain(rails.named_banks.keys().copied().map(RailName::NamedBankRealTime));
+        let banks = banks.filter_map(|rail| Some((link_of(rail), Some(rails.bank_rail(rail.bank_name())?.is_open()))));
+        let others = [RailName::Communication, RailName::Upp, RailName::Recharge].into_iter();
+        let others = others.filter(|rail| rails.of(*rail).is_some()).map(link_of);
+        let smsc = (settings.has_sms_receipts() || !settings.outbox.sms_url.is_empty()).then(|| SMSC.to_owned());
+        // Over HTTP, only a message shows whether the SMSC is back.
+        let is_smsc_idle =
+            !settings.has_sms_receipts() && queues.iter().any(|queue| queue.name == "sms" && queue.count == 0);
+        let span = context.alarms.0.timing.seconds(CALLS_S);
+        let describe = |(name, is_signed_on): (String, Option<bool>)| {
+            let used = context.alarms.0.links.lock().get(&name).copied().unwrap_or_default();
+            let window = self.calls.entry(name.clone()).or_default();
+            let [calls, unanswered] = window.increase(now, span, [used.calls, used.unanswered]);
+            let last_result = used.is_up.filter(|is_up| is_leader && (*is_up || name != SMSC || !is_smsc_idle));
+            LinkHealth { name, is_up: is_signed_on.or(last_result), since_ms: 0, calls, unanswered }
+        };
+        banks.chain(smsc.into_iter().chain(others).map(|name| (name, None))).map(describe).collect()
+    }
+}
+
+fn certificates(context: &Context) -> Vec<CertificateHealth> {
+    let now_s = context.env.clock.real_ms().cast_signed() / 1_000;
+    let describe = |(name, not_after): (String, i64)| CertificateHealth {
+        name,
+        expires_at_ms: not_after.max(0).cast_unsigned() * 1_000,
+        days_left: (not_after - now_s).div_euclid(DAY_S),
+    };
+    context.certificates.iter().flat_map(|certificates| certificates.expiries()).map(describe).collect()
+}
+
+/// Summarizes the outbox by kind. Reads in slices, so that `apply` is never blocked for long.
+async fn queues(context: &Context) -> Vec<QueueHealth> {
+    let (mut kinds, mut cursor) = (BTreeMap::<&str, (u64, LogTime)>::new(), EffectId(0));
+    loop {
+        let before = cursor;
+        context.replica.read(|state| {
+            for row in state.effects_from(cursor).take(ROWS_PER_READ_MAX) {
+                let due = row.at.max(row.not_before);
+                let (count, oldest) = kinds.entry(row.effect.name()).or_insert((0, due));
+                (*count, *oldest, cursor) = (*count + 1, due.min(*oldest), EffectId(row.id.0 + 1));
+            }
+        });
+        if cursor == before {
+            break;
+        }
+        tokio::task::yield_now().await;
+    }
+    let now_ms = context.env.clock.wall_ms();
+    let describe = |name: &&str| QueueHealth {
+        name: (*name).to_owned(),
+        count: kinds.get(*name).map_or(0, |(count, _)| *count),
+        oldest_age_ms: kinds.get(*name).and_then(|(_, due)| now_ms.checked_sub(due.0)),
+    };
+    Effect::NAMES.iter().map(describe).collect()
+}

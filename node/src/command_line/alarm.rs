@@ -1,0 +1,43 @@
+//! `mpss alarm test`.
+
+use std::time::{Duration, Instant};
+
+use mpss_api_types::endpoints;
+
+use super::arguments::AlarmSubcommand;
+use super::exit::Failure;
+use super::printer::Printer;
+use super::staff::OperatorClient;
+use super::staff_link;
+use super::status::check_url;
+
+/// Interval between two reads of the alarms.
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// Time for the alarm to be raised, and for each of three replicas to try its delivery.
+const DELIVERY_TIMEOUT: Duration = Duration::from_secs(90);
+
+pub(super) fn run(AlarmSubcommand::Test { url }: &AlarmSubcommand, printer: &mut Printer) -> Result<(), Failure> {
+    check_url(url)?;
+    let node = OperatorClient::new(url, staff_link::client(url, None)?)?;
+    let (object, started) = (node.call(&endpoints::test_alarms())?.object, Instant::now());
+    eprintln!("waiting for the alarm test of {object}");
+    loop {
+        let all = node.call(&endpoints::alarms())?;
+        if let Some(alarm) = all.alarms.iter().find(|alarm| alarm.object == object)
+            && alarm.sent_to == all.targets
+        {
+            if all.targets.is_empty() {
+                printer.line("raised, but not sent: neither alarms.webhook_url nor alarms.snmp_managers is set");
+            } else {
+                printer.line(format!("raised, and sent by {}", all.targets.join(" and ")));
+            }
+            return Ok(());
+        }
+        if started.elapsed() > DELIVERY_TIMEOUT {
+            return Err(Failure::check(
+                "the alarm was not delivered: look for \"cannot deliver alarms\" in the nodes' logs",
+            ));
+        }
+        std::thread::sleep(POLL_INTERVAL);
+    }
+}
