@@ -20,6 +20,7 @@ LONGEST_FIRST = [
     "test_openapi.py",
     "test_bank.py",
     "test_access.py",
+    "test_alarms.py",
     "test_browser.py",
     "test_tls.py",
     "test_nation_setup.py",

@@ -147,9 +147,9 @@ class Province(ApiClient):
         return [cdr for file in self.cdr_files() if file.day == f"{day:%Y%m%d}" for cdr in file.records]
 
     def alarms(self):
-        """Returns the alarm codes that are active in the metrics of any node."""
+        """Returns the names of the alarms that are raised in the metrics of any node."""
         lines = [line for url in self.urls for line in self.request_once(url, "GET /metrics").body.decode().splitlines()]
-        return {line.split('code="')[1].split('"')[0] for line in lines if line.startswith("mpss_accounting_alarm{") and float(line.split()[-1])}
+        return {line.split('name="')[1].split('"')[0] for line in lines if line.startswith("mpss_alarm{")}
 
 
 def purchase(subscriber, product, kind="virtual", quantity=1):

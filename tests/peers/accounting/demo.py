@@ -21,6 +21,7 @@ EVE, D1, D2, D3, D4, D5, D7, D8 = (D + datetime.timedelta(days) for days in (-1,
 
 class Demo(DemoProcess):
     def __init__(self, mpss, parent, *arguments, settings=None):
+        settings = {"alarms.interval_ms": 1_000} | (settings or {})
         super().__init__(mpss, parent, *arguments, settings=settings, starts_at=f"{EVE}T09:00:00+08:00")
         simulators = self.ready["simulators"]
         self.provinces = {code: Province(code, urls, simulators["sp"]) for code, urls in self.ready["provinces"].items()}

@@ -38,7 +38,7 @@ def test_custody_account_one_fen_short_raises_an_alarm(demo):
     reconcile(here, "custody", D3, short, "camt053")
     wait_for_value("one fen short", custody, [60_000, 49_999, 10_000, "failed", "failed"])
     wait_until("the alarm custody_short", here.alarms, lambda alarms: "custody_short" in alarms)
-    (alarm,) = (alarm["about"] for alarm in here.request_ok("GET /v1/accounting/alarms")["alarms"] if alarm["code"] == "custody_short")
+    (alarm,) = (alarm["description"] for alarm in here.request_ok("GET /v1/alarms")["alarms"] if alarm["name"] == "custody_short")
     expect(f"the shortfall and the agent are named in {alarm!r}", "-0.01" in alarm and "agent:late" in alarm, True)
     expect("overdue counterparties", [one["counterparty"] for one in here.request_ok(f"GET /v1/custody/{D3}")["receivables"] if one["overdue"]], ["agent:late"])
     reconcile(here, "custody", D3, statement(demo, D3), "camt053")
