@@ -11,7 +11,7 @@ use crate::layout::{china_time, yuan};
 
 /// A formatted value.
 #[derive(Debug, Clone, Default, Template)]
-#[template(path = "portal/builder/cell.html")]
+#[template(path = "console/cell.html")]
 pub(crate) struct Cell {
     text: String,
     link: Option<String>,
@@ -127,7 +127,7 @@ impl Cell {
 
 /// A table. On a narrow screen each row becomes a card of headings and values.
 #[derive(Debug, Default, Template)]
-#[template(path = "portal/builder/table.html")]
+#[template(path = "console/table.html")]
 pub(crate) struct Table {
     headings: Vec<String>,
     rows: Vec<Vec<Cell>>,

@@ -16,7 +16,7 @@ const STEPS: i128 = 4;
 
 /// A bar chart of daily amounts, with an optional line for a second series.
 #[derive(Template)]
-#[template(path = "portal/builder/chart.html")]
+#[template(path = "console/chart.html")]
 pub(crate) struct Chart {
     /// Description for screen readers.
     summary: String,

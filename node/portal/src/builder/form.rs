@@ -197,7 +197,7 @@ impl Form {
 
 /// Renders a form with the CSRF token and request id of its page.
 #[derive(Template)]
-#[template(path = "portal/builder/form.html")]
+#[template(path = "console/form.html")]
 pub(super) struct FormHtml<'a> {
     pub(super) p: &'a Layout,
     pub(super) form: &'a Form,

@@ -63,7 +63,7 @@ pub(crate) struct Tab {
 }
 
 #[derive(Template)]
-#[template(path = "portal/builder/page.html")]
+#[template(path = "console/page.html")]
 struct PageHtml<'a> {
     p: Layout,
     blocks: Vec<Block>,
