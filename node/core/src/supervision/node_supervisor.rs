@@ -114,7 +114,14 @@ impl NodeSupervisor {
 
     async fn start_workers(&self, myself: &ActorRef<NodeMessage>) -> Result<ActorCell, ActorProcessingErr> {
         let mut children = crate::accounting::replica_workers(&self.context);
-        children.push(crate::accounting::worker::worker("statistics", &self.context, crate::statistics::run_projector));
+        // The worker only saves a query from catching up, and would slow the simulator down.
+        if self.context.env.disk.path().is_some() {
+            children.push(crate::accounting::worker::worker(
+                "statistics",
+                &self.context,
+                crate::statistics::run_projector,
+            ));
+        }
         let workers = Supervisor::new("replica", self.context.env.clone(), children);
         Ok(Actor::spawn_linked(None, workers, (), myself.get_cell()).await?.0.get_cell())
     }
