@@ -47,7 +47,8 @@ def read_with_mt940(content):
     import mt940
 
     options = mt940.Options(reversal_sign=True, case_insensitive_marks=True, strip_bom=True)
-    for page in mt940.parse_statements(content, options=options):
+    # After a DOS end-of-file mark, mt-940 misses the start of the next statement.
+    for page in mt940.parse_statements(content.replace(b"\x1a", b""), options=options):
         balance = lambda end: [value.amount.amount for key, value in page.data.items() if key.endswith(f"{end}_balance")][0]
         yield balance("opening"), balance("closing"), [entry.data["amount"].amount for entry in page if "amount" in entry.data]
 
