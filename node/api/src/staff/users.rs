@@ -34,13 +34,17 @@ pub(super) fn routes() -> Vec<Route> {
     ]
 }
 
-fn grant(user: &UserRoles) -> Result<Grant, Problem> {
+/// Validates a grant. `current` is the number on file, which its masked form stands for.
+fn grant(user: &UserRoles, current: Option<Msisdn>) -> Result<Grant, Problem> {
+    let msisdn = |number: &String| {
+        current.filter(|known| known.masked() == *number).map_or_else(|| field::msisdn("msisdn", number), Ok)
+    };
     let account =
         user.company_account.as_ref().map(|account| text::text("company_account", account, ACCOUNT_CHARS_MAX));
     Ok(Grant {
         roles: super::roles(&user.roles)?,
         sp: user.sp_id.as_ref().map(|id| field::id("sp_id", id)).transpose()?,
-        msisdn: user.msisdn.as_ref().map(|number| field::msisdn("msisdn", number)).transpose()?,
+        msisdn: user.msisdn.as_ref().map(msisdn).transpose()?,
         company_account: account.transpose()?,
     })
 }
@@ -112,17 +116,20 @@ fn invitation(api: &ApiState, name: Name, prefix: &str) -> (SecretDigest, Option
 async fn add(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (name, key, body) = (user_name(&call)?, call.key()?, call.json::<UserRoles>()?);
     let (digest, link) = invitation(&api, name, NEEDS_APPROVER);
-    submit(&api, call.request(key, &body), change(name, UserChange::Add(grant(&body)?, digest)), link).await
+    submit(&api, call.request(key, &body), change(name, UserChange::Add(grant(&body, None)?, digest)), link).await
 }
 
 /// Set the roles of a staff user.
+///
+/// Replaces all fields, so an omitted one is cleared. The masked phone number from the list of users keeps that number.
 #[utoipa::path(
     put, path = "/v1/users/{id}", tag = "staff", operation_id = "set_roles", request_body = UserRoles,
     params(("id" = String, Path, description = "The user name", example = "mei")), responses(),
 )]
 async fn set_roles(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (name, key, body) = (user_name(&call)?, call.key()?, call.json::<UserRoles>()?);
-    submit(&api, call.request(key, &body), change(name, UserChange::Grant(grant(&body)?)), None).await
+    let current = api.context.replica.read(|state| state.staff_user(name)?.grant.msisdn);
+    submit(&api, call.request(key, &body), change(name, UserChange::Grant(grant(&body, current)?)), None).await
 }
 
 /// Invite a staff user again.
