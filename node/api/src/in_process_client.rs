@@ -95,7 +95,12 @@ impl InProcessClient {
 
     /// Like [`InProcessClient::call`], but returns the response with its body still streaming.
     pub async fn download(&self, request: Request) -> Result<Response, ApiProblem> {
-        let response = self.send(request, None).await?;
+        self.stream(request, None).await
+    }
+
+    /// Like [`InProcessClient::download`], and streams `file`, if there is one, as the body.
+    pub async fn stream(&self, request: Request, file: Option<Body>) -> Result<Response, ApiProblem> {
+        let response = self.send(request, file).await?;
         if response.status().is_success() {
             return Ok(response);
         }
