@@ -222,7 +222,7 @@ def test_product_is_uploaded_approved_bought_refunded_and_suspended(site, width,
         seller.fill("form[action='/sp/products']", title=title, price="3.00")
         seller.choose("form[action='/sp/products'] [name=application]", "ticketing")
         seller.press("form[action='/sp/products'] button")
-        seller.open(f"{site.staff}/sp")
+        seller.open(f"{site.staff}/sp/products")
         seller.wait_for_text(title)
         seller.screenshot("sp-products")
         reviewer = site.browser(stack, width, height, language)
@@ -264,18 +264,18 @@ def test_product_is_uploaded_approved_bought_refunded_and_suspended(site, width,
         if seller.find("form[action^='/review']"):
             raise CheckFailed("the review console is shown to an SP")
         reviewer.open(f"{site.staff}/review/applications")
-        reviewer.open(f"{site.staff}/review/sps")
+        reviewer.open(f"{site.staff}/merchants")
         reviewer.screenshot("sps")
         sp = site.nation.request_ok("GET", f"/v1/products/{product}")["sp_id"]
-        suspend = f"form[action='/review/sps/{sp}/suspend']"
-        reviewer.expand(suspend)
+        suspend = f"form[action='/operations/suspend_sp']:has([value='{sp}'])"
+        reviewer.press(f"details:has([value='{sp}']) > summary")
         reviewer.press(f"{suspend} button")
         buyer.open(f"{site.portal}/")
         if title in buyer.text():
             raise CheckFailed("the products of a suspended SP are still shown")
-        reviewer.open(f"{site.staff}/review/sps")
-        reviewer.press(f"form[action='/review/sps/{sp}/resume'] button")
-        reviewer.expect_refusal("awaits_approval")
+        reviewer.open(f"{site.staff}/merchants")
+        reviewer.press("form[action='/operations/resume_sp'] button")
+        expect("the page after a change that needs approval", "/operator/approvals?id=" in reviewer.driver.current_url, True)
         # The variants for other screens use the same SP.
         site.nation.request_ok("POST", f"/v1/sps/{sp}/resume", {})
         for browser, origin in ((seller, site.staff), (reviewer, site.staff), (buyer, site.portal)):
@@ -306,7 +306,7 @@ def test_roaming_subscriber_buys_with_number_and_password(site):
 
 
 def test_maker_writes_off_a_difference_and_checker_approves(site):
-    """Also checks that every finance page fits the screen."""
+    """Also checks that every page in the sidebar of a finance user fits the screen."""
     with contextlib.ExitStack() as stack:
         party = f"sp:{site.sp}"
         terms = {"authority": "theirs", "approval_from_fen": 1}
@@ -327,6 +327,7 @@ def test_maker_writes_off_a_difference_and_checker_approves(site):
         with open(path, "w", encoding="utf-8") as file:
             file.write("\n".join(lines) + "\n")
         form = "form[action='/finance/upload']"
+        maker.open(f"{site.staff}/finance")
         maker.choose(f"{form} [name=counterparty]", party)
         # The order of a date's parts depends on the locale, so WebDriver sets the value. This works with JavaScript disabled.
         maker.driver.execute_script("arguments[0].value = arguments[1]", maker.one(f"{form} [name=day]"), day)
@@ -335,7 +336,7 @@ def test_maker_writes_off_a_difference_and_checker_approves(site):
         until("the run shows its differences", TIMEOUT, lambda: "长款" in maker.text())
         maker.screenshot("finance-run")
         maker.follow("长款")
-        maker.follow("长款")
+        maker.open(maker.attribute("tbody a", "href"))
         maker.press("[name=resolution][value=write_off]")
         maker.fill("form.form", note="小额核销")
         maker.screenshot("finance-difference")
@@ -347,7 +348,7 @@ def test_maker_writes_off_a_difference_and_checker_approves(site):
         checker.wait_for_text("Nothing is awaiting approval")
 
         for browser in (maker, checker):
-            pages = [link.get_attribute("href") for link in browser.find("nav a")]
+            pages = [link.get_attribute("href") for link in browser.find("#menu li a")]
             for page in pages:
                 browser.open(page)
                 browser.screenshot(page.rsplit("/", 1)[-1])

@@ -1,5 +1,6 @@
 //! Security and caching headers of the portals' responses.
 
+use axum::extract::State;
 use axum::http::header::{
     CACHE_CONTROL, CONTENT_SECURITY_POLICY, CONTENT_TYPE, HeaderName, REFERRER_POLICY, X_CONTENT_TYPE_OPTIONS,
     X_FRAME_OPTIONS,
@@ -9,10 +10,17 @@ use axum::response::{Html, IntoResponse, Response};
 use mpss_http::problem::PROBLEM_JSON;
 
 use super::layout::BilingualError;
+use super::portal::Site;
 
 /// Allows only same-origin styles, images and form targets, and forbids framing.
 const POLICY: HeaderValue = HeaderValue::from_static(
     "default-src 'none'; style-src 'self'; img-src 'self'; form-action 'self'; frame-ancestors 'none'; base-uri 'none'",
+);
+
+/// Also allows the console's own script, and its requests.
+const STAFF_POLICY: HeaderValue = HeaderValue::from_static(
+    "default-src 'none'; style-src 'self'; img-src 'self'; script-src 'self'; connect-src 'self'; form-action 'self'; \
+     frame-ancestors 'none'; base-uri 'none'",
 );
 
 /// The `Referrer-Policy`. It leaks nothing to other sites. With `no-referrer`, browsers would send `Origin: null` with
@@ -26,7 +34,7 @@ static ALWAYS: [(HeaderName, HeaderValue); 3] = [
 ];
 
 /// Adds the headers, and converts a problem document from the request guard into an HTML page.
-pub(crate) async fn with_headers(response: Response) -> Response {
+pub(crate) async fn with_headers(State(site): State<Site>, response: Response) -> Response {
     let mut response = if response.headers().get(CONTENT_TYPE) == Some(&PROBLEM_JSON) {
         bilingual_error(response.status())
     } else {
@@ -36,8 +44,7 @@ pub(crate) async fn with_headers(response: Response) -> Response {
     for (name, value) in &ALWAYS {
         headers.insert(name, value.clone());
     }
-    // The node's status page has its own policy, for its inline stylesheet.
-    headers.entry(CONTENT_SECURITY_POLICY).or_insert(POLICY);
+    headers.insert(CONTENT_SECURITY_POLICY, if site == Site::Staff { STAFF_POLICY } else { POLICY });
     // Pages hold personal data. The stylesheet sets its own `Cache-Control`.
     headers.entry(CACHE_CONTROL).or_insert(HeaderValue::from_static("no-store"));
     response

@@ -1,5 +1,8 @@
 //! Chinese and English labels for the enum values and error codes of the API.
 
+use mpss_domain::staff::Role;
+use mpss_domain::{ProvinceId, Refusal};
+
 use super::lang::Lang;
 
 /// Colour of a status badge.
@@ -15,12 +18,11 @@ impl Tone {
     /// Returns the colour of a status as the API spells it.
     pub(crate) fn of(status: &str) -> Self {
         match status {
-            "active" | "delivered" | "published" | "approved" | "valid" | "sent" | "credited" | "received" => {
-                Self::Good
-            }
-            "declined" | "rejected" | "suspended" | "failed" | "revoked" | "refused" => Self::Bad,
+            "active" | "delivered" | "published" | "approved" | "valid" | "sent" | "credited" | "received" | "done"
+            | "captured" | "in_use" | "up_to_date" => Self::Good,
+            "declined" | "rejected" | "suspended" | "failed" | "revoked" | "refused" | "unreachable" => Self::Bad,
             "frozen" | "reversed" | "refunded" | "partly_refunded" | "withdrawn" | "expired" | "in_review"
-            | "checked" => Self::Warn,
+            | "checked" | "behind" => Self::Warn,
             _ => Self::Plain,
         }
     }
@@ -35,6 +37,37 @@ impl Tone {
 pub(crate) fn label(lang: Lang, value: &str) -> &str {
     let found = LABELS.iter().find(|(known, _, _)| *known == value);
     found.map_or(value, |(_, zh, en)| lang.t(*zh, *en))
+}
+
+/// Returns the display name of a province.
+pub(crate) fn province_name(lang: Lang, province: ProvinceId) -> &'static str {
+    if province.is_national() {
+        lang.t("全国平台", "National platform")
+    } else {
+        lang.t(province.name_zh(), province.name_en())
+    }
+}
+
+pub(crate) fn role_name(lang: Lang, role: Role) -> &'static str {
+    let (zh, en) = match role {
+        Role::Operator => ("省运维", "Operator"),
+        Role::Security => ("安全管理员", "Security officer"),
+        Role::Reviewer => ("审核员", "Reviewer"),
+        Role::Service1 => ("一线客服", "Customer service, tier 1"),
+        Role::Service2 => ("二线客服", "Customer service, tier 2"),
+        Role::Finance => ("财务", "Finance"),
+        Role::Auditor => ("审计", "Auditor"),
+        Role::Sp => ("商户", "Merchant"),
+        Role::National => ("全国平台运维", "National operator"),
+        Role::Monitor => ("监控", "Monitoring"),
+    };
+    lang.t(zh, en)
+}
+
+/// Returns the label of a purchase's result, which may be a refusal code.
+pub(crate) fn result_name(lang: Lang, result: &str) -> &str {
+    let refusal = Refusal::LIST.iter().find(|refusal| refusal.code == result);
+    refusal.map_or_else(|| label(lang, result), |refusal| lang.t(refusal.zh, refusal.en))
 }
 
 const LABELS: &[(&str, &str, &str)] = &[
@@ -129,6 +162,55 @@ const LABELS: &[(&str, &str, &str)] = &[
     ("revoked", "已撤销", "Revoked"),
     ("valid", "有效", "Valid"),
     ("checked", "已检票", "Used"),
+    ("in_use", "使用中", "In use"),
+    ("accepted", "已接受", "Accepted"),
+    // Channels, and reasons for a reversal.
+    ("web", "网页", "Web"),
+    ("wap", "WAP 网站", "WAP"),
+    ("isag", "ISAG 网关", "ISAG"),
+    ("sms", "短信", "SMS"),
+    ("ivr", "语音", "Voice"),
+    ("app", "客户端", "App"),
+    ("pos", "终端", "Point of sale"),
+    ("sp_refused", "商户拒绝发货", "Merchant refused"),
+    ("delivery_timed_out", "商户超时未发货", "Merchant did not respond"),
+    ("payment_unknown", "付款超时", "Payment timed out"),
+    ("sp_requested", "商户撤销", "Cancelled by the merchant"),
+    ("reservation_expired", "预扣过期", "Hold expired"),
+    ("draw_cancelled", "期次取消", "Draw cancelled"),
+    // Payments and subscribers.
+    ("captured", "已扣款", "Debited"),
+    ("released", "已解冻", "Released"),
+    ("anonymous", "未实名", "Anonymous"),
+    ("basic", "基础实名", "Basic"),
+    ("full", "完整实名", "Fully verified"),
+    ("china-telecom", "中国电信", "China Telecom"),
+    ("china-mobile", "中国移动", "China Mobile"),
+    ("china-unicom", "中国联通", "China Unicom"),
+    ("china-broadnet", "中国广电", "China Broadnet"),
+    ("china-telecom-mvno", "电信虚拟运营商", "China Telecom MVNO"),
+    ("china-mobile-mvno", "移动虚拟运营商", "China Mobile MVNO"),
+    ("china-unicom-mvno", "联通虚拟运营商", "China Unicom MVNO"),
+    // Staff users and audit records.
+    ("invited", "待激活", "Invited"),
+    ("requested", "已申请", "Requested"),
+    ("done", "已完成", "Done"),
+    ("refused", "已拒绝", "Refused"),
+    ("read", "已查询", "Read"),
+    // Replicas.
+    ("leader", "主节点", "Leader"),
+    ("follower", "从节点", "Follower"),
+    ("candidate", "候选节点", "Candidate"),
+    ("learner", "学习节点", "Learner"),
+    ("voter", "投票节点", "Voter"),
+    ("stopped", "已停止", "Stopped"),
+    ("up_to_date", "已同步", "Up to date"),
+    ("behind", "同步落后", "Behind"),
+    ("unreachable", "无法连接", "Unreachable"),
+    ("add_learner", "添加学习节点", "Add a learner"),
+    ("change_voters", "变更投票节点", "Change the voters"),
+    ("remove_learner", "移除学习节点", "Remove a learner"),
+    ("transfer_leadership", "切换主节点", "Transfer leadership"),
 ];
 
 /// Returns the end-user message for an error whose API message is written for developers.

@@ -1,26 +1,16 @@
 //! Layout shared by all pages, and formatting helpers for templates.
 
-use std::sync::LazyLock;
-
 use askama::Template;
 use axum::http::StatusCode;
-use mpss_api::{ApiProblem, STYLE};
+use mpss_api::ApiProblem;
 use mpss_domain::Refusal;
-use sha2::{Digest, Sha256};
 
 use super::labels::{Tone, error_text, label};
 use super::lang::Lang;
-use super::portal::Site;
-use crate::routes::{NODE_STATUS, OVERVIEW, PENDING_APPROVALS};
+use super::navigation::{self, NavItem, NavSection};
 
 /// UTC+8, in ms.
 const EIGHT_HOURS_MS: u64 = 28_800_000;
-
-/// URL of the stylesheet, with a content hash that invalidates browser caches.
-static STYLE_PATH: LazyLock<String> = LazyLock::new(|| {
-    let digest = Sha256::digest(STYLE);
-    format!("/portal.css?{:02x}{:02x}{:02x}{:02x}", digest[0], digest[1], digest[2], digest[3])
-});
 
 /// Data shared by all pages.
 pub(crate) struct Layout {
@@ -28,17 +18,12 @@ pub(crate) struct Layout {
     pub(crate) title: String,
     /// Name of the portal's province.
     pub(crate) province: String,
-    /// True on staff pages.
-    pub(crate) is_staff: bool,
-    pub(crate) is_reviewer: bool,
-    pub(crate) is_sp: bool,
-    /// True if the user may open the node's status page.
-    pub(crate) sees_node_status: bool,
-    /// True if the user has the finance or auditor role.
-    pub(crate) is_finance_user: bool,
-    /// Paths and labels of the finance pages that the user may read.
-    pub(crate) finance: Vec<(&'static str, &'static str)>,
-    pub(crate) site: Site,
+    /// The sidebar; empty unless a staff user is signed in.
+    pub(crate) sections: Vec<NavSection>,
+    /// Conditions that need attention, shown above every staff page.
+    pub(crate) banner: Vec<Notice>,
+    /// Content of the console's search field; `None` if the user has none.
+    pub(crate) search: Option<String>,
     /// Name of the signed-in user.
     pub(crate) display_name: Option<String>,
     pub(crate) form_token: String,
@@ -50,15 +35,18 @@ pub(crate) struct Layout {
     pub(crate) other_language: String,
     /// True if the page reloads itself.
     pub(crate) refresh: bool,
+    /// True if a script refreshes the page's content.
+    pub(crate) is_live: bool,
     /// The error to show, if any.
     pub(crate) error: Option<FormError>,
 }
 
-/// A navigation link.
-pub(crate) struct NavItem {
-    pub(crate) path: &'static str,
-    pub(crate) name: &'static str,
-    pub(crate) is_current: bool,
+/// A line of the banner.
+pub(crate) struct Notice {
+    pub(crate) tone: Tone,
+    pub(crate) title: String,
+    pub(crate) detail: String,
+    pub(crate) link: String,
 }
 
 impl Layout {
@@ -67,57 +55,26 @@ impl Layout {
         self.lang.t(zh, en)
     }
 
-    /// Returns the navigation for the current user.
-    pub(crate) fn nav_items(&self) -> Vec<NavItem> {
-        let is_at_finance =
-            !self.finance.is_empty() && (self.here.starts_with(OVERVIEW) || self.is_finance_user && !self.is_reviewer);
-        let mut all = match (self.is_reviewer, self.is_sp, self.display_name.is_some()) {
-            _ if is_at_finance => self.finance.clone(),
-            (true, ..) => vec![
-                ("/review", self.t("商品审核", "Product review")),
-                ("/review/applications", self.t("商户申请", "Merchant applications")),
-                ("/review/sps", self.t("商户", "Merchants")),
-            ],
-            (_, true, ..) => vec![
-                ("/sp", self.t("我的商品", "My products")),
-                ("/sp/orders", self.t("订单", "Orders")),
-                ("/sp/settlement", self.t("结算", "Settlement")),
-                ("/sp/keys", self.t("密钥", "Keys")),
-            ],
-            _ if self.site == Site::Staff => Vec::new(),
-            (.., true) => vec![
-                ("/", self.t("首页", "Home")),
-                ("/orders", self.t("订单", "Orders")),
-                ("/accounts", self.t("账户", "Accounts")),
-            ],
-            _ => vec![
-                ("/", self.t("商品", "Shop")),
-                ("/sign-in", self.t("登录", "Sign in")),
-                ("/open", self.t("开通账户", "Open an account")),
-            ],
+    /// Returns the navigation of the subscriber portal.
+    pub(crate) fn subscriber_links(&self) -> Vec<NavItem> {
+        let all = if self.display_name.is_some() {
+            [("/", "首页", "Home"), ("/orders", "订单", "Orders"), ("/accounts", "账户", "Accounts")]
+        } else {
+            [("/", "商品", "Shop"), ("/sign-in", "登录", "Sign in"), ("/open", "开通账户", "Open an account")]
         };
-        if self.sees_node_status {
-            all.push((NODE_STATUS, self.t("节点状态", "Node status")));
-        }
-        if self.site == Site::Staff && self.display_name.is_some() {
-            all.push((PENDING_APPROVALS, self.t("待复核", "Pending approvals")));
-        }
-        if let Some((path, _)) = self.finance.first().filter(|_| !is_at_finance) {
-            all.push((path, self.t("财务", "Finance")));
-        }
-        let matches_current = |path: &str| self.here == path || self.here.starts_with(&format!("{path}/"));
-        let here = all.iter().map(|(path, _)| *path).filter(|path| matches_current(path)).max_by_key(|path| path.len());
-        all.into_iter().map(|(path, name)| NavItem { path, name, is_current: here == Some(path) }).collect()
+        let current = navigation::current(all.into_iter().map(|(path, ..)| path), &self.here);
+        let item = |(path, zh, en)| NavItem { path, name: self.t(zh, en), icon: "", is_current: current == Some(path) };
+        all.map(item).into()
     }
 
     /// Returns the path of the user's start page.
     pub(crate) fn first(&self) -> &'static str {
-        self.nav_items().first().map_or("/", |item| item.path)
+        self.sections.first().map_or("/", |section| section.items[0].path)
     }
 
     #[expect(clippy::unused_self, reason = "templates call methods of the layout")]
     pub(crate) fn style(&self) -> &'static str {
-        &STYLE_PATH
+        crate::assets::STYLE.url()
     }
 
     /// Returns the label of an API enum value.
@@ -193,6 +150,26 @@ impl Layout {
             "card_sale" => "M3 6h18v12H3zM3 10h18M7 14.5h4",
             "shopping" => "M5 8h14l-1 13H6zM9 8V6a3 3 0 0 1 6 0v2",
             "ticketing" => "M3 7h18v3.5a1.5 1.5 0 0 0 0 3V17H3v-3.5a1.5 1.5 0 0 0 0-3zM14 7v10",
+            "menu" => "M4 6h16M4 12h16M4 18h16",
+            "search" => "M11 4a7 7 0 1 0 0 14 7 7 0 0 0 0-14zM16 16l5 5",
+            "home" => "M4 11l8-7 8 7v9h-5v-6H9v6H4z",
+            "servers" => "M4 4h16v7H4zM4 13h16v7H4zM8 7.5h.01M8 16.5h.01",
+            "globe" => "M12 3a9 9 0 1 0 0 18 9 9 0 0 0 0-18zM3 12h18M12 3c5 5 5 13 0 18M12 3c-5 5-5 13 0 18",
+            "alarm" => "M12 4l9 16H3zM12 10v4M12 17h.01",
+            "chart" => "M4 4v16h16M9 16v-5M13 16V7M17 16v-7",
+            "document" => "M6 3h8l4 4v14H6zM14 3v4h4M9 12h6M9 16h6",
+            "grid" => "M4 4h16v16H4zM4 10h16M10 10v10",
+            "difference" => "M5 9h14M5 15h14M16 4L8 20",
+            "clock" => "M12 3a9 9 0 1 0 0 18 9 9 0 0 0 0-18zM12 7v5l3 2",
+            "calendar" => "M4 6h16v14H4zM4 10h16M8 3v4M16 3v4",
+            "bank" => "M3 9l9-5 9 5zM6 12v5M12 12v5M18 12v5M3 20h18",
+            "book" => "M5 18V5a1 1 0 0 1 1-1h13v12H7a2 2 0 0 0 0 4h12",
+            "download" => "M12 4v11M7.5 10.5L12 15l4.5-4.5M5 20h14",
+            "user" => "M12 4a4 4 0 1 0 0 8 4 4 0 0 0 0-8zM4 20c1-6 15-6 16 0",
+            "phone" => "M7 3h10v18H7zM11 18h2",
+            "sliders" => "M4 7h16M4 17h16M9 4v6M15 14v6",
+            "key" => "M8 11a4.5 4.5 0 1 0 0 9 4.5 4.5 0 0 0 0-9zM11.5 12.5L20 4M16.5 7.5l3 3",
+            "shield" => "M12 3l8 3v6c0 4-3 7-8 9-5-2-8-5-8-9V6z",
             _ => "M8 5l4 6 4-6M12 11v8M8 12h8M8 15.5h8",
         }
     }
@@ -320,6 +297,14 @@ pub(crate) struct Message {
 #[derive(Template)]
 #[template(path = "portal/message.html")]
 pub(crate) struct MessagePage {
+    pub(crate) p: Layout,
+    pub(crate) message: Message,
+}
+
+/// A staff page that shows one error message.
+#[derive(Template)]
+#[template(path = "console/message.html")]
+pub(crate) struct StaffMessagePage {
     pub(crate) p: Layout,
     pub(crate) message: Message,
 }

@@ -1,5 +1,5 @@
-//! Web pages: for subscribers at `/`, reviewers at `/review`, merchants at `/sp`, finance at `/finance` and all staff
-//! at `/operator`. They need no JavaScript and fit screens from 240 pixels up.
+//! Web pages: the subscriber portal, and the console for staff and merchants. They need no JavaScript and fit screens
+//! from 240 pixels up.
 //!
 //! ```text
 //!  guard ─▶ route ─▶ PageRequest (language, session, form, CSRF check) ─▶ handler ─▶ API, in process
@@ -15,11 +15,11 @@ use std::time::Duration;
 
 use axum::Router;
 use axum::extract::Request;
-use axum::http::header::{AUTHORIZATION, CACHE_CONTROL, CONTENT_TYPE};
-use axum::http::{HeaderValue, Method, Uri};
-use axum::response::{IntoResponse, Response};
+use axum::http::header::AUTHORIZATION;
+use axum::http::{Method, Uri};
+use axum::response::Response;
 use axum::routing::get;
-use mpss_api::{InProcessClient, STYLE, with_browser_headers};
+use mpss_api::{InProcessClient, with_browser_headers};
 use mpss_core::context::Context;
 use mpss_http::body::BodyLimits;
 use mpss_http::guard::{Guard, GuardConfig};
@@ -29,8 +29,11 @@ use mpss_http::rate_limit::RateLimiter;
 use mpss_http::route_metrics::RouteMetrics;
 use tower::ServiceExt;
 
+mod assets;
+mod banner;
 mod builder;
 mod console;
+mod field_labels;
 mod finance;
 mod form;
 mod headers;
@@ -38,6 +41,8 @@ mod labels;
 mod lang;
 mod layout;
 mod merchant;
+mod navigation;
+mod operations;
 mod operator;
 mod orders;
 mod paging;
@@ -55,29 +60,30 @@ mod upload;
 #[cfg(test)]
 mod tests;
 
+use assets::{Asset, CONSOLE_SCRIPT, CONSOLE_STYLE, STYLE};
 use headers::with_headers;
 use portal::{Portal, PortalParts, Site};
 use routes::{GET, Pages};
 use session::SessionKeys;
 
-const CSS: HeaderValue = HeaderValue::from_static("text/css; charset=utf-8");
-const FOR_AN_HOUR: HeaderValue = HeaderValue::from_static("public, max-age=3600");
-
 fn pages(site: Site) -> Pages {
     let groups = match site {
-        Site::Subscribers => vec![subscriber::pages()],
-        Site::Staff => {
-            vec![
-                operator::pages(),
-                reviewer::pages(),
-                merchant::pages(),
-                finance::pages(),
-                console::pages(),
-                console::alarms::pages(),
-            ]
-        }
+        Site::Subscribers => vec![subscriber::pages(), files(&[&STYLE])],
+        Site::Staff => vec![
+            operator::pages(),
+            console::pages(),
+            operations::pages(),
+            reviewer::pages(),
+            merchant::pages(),
+            finance::pages(),
+            files(&[&STYLE, &CONSOLE_STYLE, &CONSOLE_SCRIPT]),
+        ],
     };
-    groups.into_iter().flatten().chain([("/portal.css", get(style), GET)]).collect()
+    groups.into_iter().flatten().collect()
+}
+
+fn files(assets: &[&'static Asset]) -> Pages {
+    assets.iter().map(|&asset| (asset.path, get(move || std::future::ready(asset.response())), GET)).collect()
 }
 
 /// The first path segment of every staff page.
@@ -138,7 +144,7 @@ fn router_of(site: Site, context: Context, api: InProcessClient) -> Option<(Rout
         .fallback(not_found)
         .method_not_allowed_fallback(redirect_to_form)
         .layer(guard)
-        .layer(axum::middleware::map_response(with_headers))
+        .layer(axum::middleware::map_response_with_state(site, with_headers))
         .layer(axum::middleware::map_response(with_browser_headers))
         .with_state(Portal(Arc::new(parts)));
     Some((router, in_flight))
@@ -154,8 +160,4 @@ async fn redirect_to_form(method: Method, uri: Uri, request: request::PageReques
         Some((above, _)) if method == Method::GET => request.redirect(if above.is_empty() { "/" } else { above }),
         _ => request.not_found(),
     }
-}
-
-async fn style() -> Response {
-    ([(CONTENT_TYPE, CSS), (CACHE_CONTROL, FOR_AN_HOUR)], STYLE).into_response()
 }

@@ -19,11 +19,7 @@ impl PageRequest {
     pub(crate) fn paged<T>(&self, path: &str, items: Vec<T>, rows: usize) -> ListPage<T> {
         let pages = items.len().div_ceil(rows).max(1);
         let page = self.query.get("page").parse::<usize>().unwrap_or(1).clamp(1, pages);
-        let address = |page: usize| {
-            let others = self.query.without("page").filter(|(name, _)| *name != "lang");
-            let mut query = form_urlencoded::Serializer::new(String::new());
-            format!("{path}?{}", query.extend_pairs(others).append_pair("page", &page.to_string()).finish())
-        };
+        let address = |page: usize| self.link(path, &[("page", &page.to_string())]);
         ListPage {
             items: items.into_iter().skip((page - 1) * rows).take(rows).collect(),
             page,
@@ -31,6 +27,18 @@ impl PageRequest {
             before: (page > 1).then(|| address(page - 1)),
             after: (page < pages).then(|| address(page + 1)),
         }
+    }
+
+    /// Returns `path` with the query of this request, in which `changes` are set last. An empty value removes one.
+    pub(crate) fn link(&self, path: &str, changes: &[(&str, &str)]) -> String {
+        let kept = self.query.without("lang").filter(|(name, _)| changes.iter().all(|(changed, _)| changed != name));
+        let pairs = kept.chain(changes.iter().copied()).filter(|(_, value)| !value.is_empty());
+        format!("{path}?{}", form_urlencoded::Serializer::new(String::new()).extend_pairs(pairs).finish())
+    }
+
+    /// Returns true if the request asks for the page's list as a CSV file.
+    pub(crate) fn wants_csv(&self) -> bool {
+        self.query.get("format") == "csv"
     }
 
     /// Returns true if every word of the query parameter `q` occurs in one of `fields`, ignoring case.

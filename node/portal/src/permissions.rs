@@ -10,12 +10,8 @@ impl PageRequest {
         self.principal.as_ref().is_some_and(|principal| principal.has_any(roles))
     }
 
-    pub(super) fn is_reviewer(&self) -> bool {
+    fn is_reviewer(&self) -> bool {
         self.has_any(&[Role::Reviewer])
-    }
-
-    pub(super) fn is_finance_user(&self) -> bool {
-        self.has_any(&[Role::Finance, Role::Auditor])
     }
 
     /// Returns true if the signed-in user may initiate operations that require the permission.
@@ -25,6 +21,13 @@ impl PageRequest {
 
     pub(super) fn own_sp(&self) -> Option<SpId> {
         self.principal.as_ref()?.sp
+    }
+
+    /// Fails with a 401 page without a session, and with a 404 page unless the user is the operator's own and has
+    /// `permission`.
+    pub(super) fn require_staff(&self, permission: Permission) -> Result<(), ErrorPage> {
+        self.staff_name().ok_or_else(|| self.not_signed_in())?;
+        if self.own_sp().is_none() && self.can(permission) { Ok(()) } else { Err(self.not_found().into()) }
     }
 
     /// Returns the name of the signed-in reviewer. Fails with a 401 page without a session, and a 404 page for other

@@ -6,15 +6,18 @@
 use std::net::IpAddr;
 
 use axum::extract::{FromRequest, FromRequestParts, RawPathParams, Request};
-use axum::http::header::{ACCEPT_LANGUAGE, CONTENT_TYPE, COOKIE, HOST, LOCATION, ORIGIN, SET_COOKIE};
+use axum::http::header::{
+    ACCEPT_LANGUAGE, CACHE_CONTROL, CONTENT_DISPOSITION, CONTENT_TYPE, COOKIE, HOST, LOCATION, ORIGIN, SET_COOKIE,
+};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderValue, Method, StatusCode};
 use axum::response::{Html, IntoResponse, Response};
 use mpss_api::{ApiProblem, InProcessClient};
 use mpss_core::caller::{AuthMethod, Caller, CallerIdentity};
 use mpss_core::staff::principal_in_session;
-use mpss_domain::Msisdn;
+use mpss_domain::audit::events::AuditEvent;
 use mpss_domain::staff::{Permission, Principal};
+use mpss_domain::{Msisdn, State};
 use mpss_http::ErrorCode;
 use mpss_http::accept::{RemoteAddress, address_key};
 use mpss_http::body::read_body;
@@ -22,11 +25,12 @@ use mpss_http::guard::is_write;
 
 use super::form::Fields;
 use super::lang::Lang;
-use super::layout::{FormError, Layout, Message, MessagePage, status_of};
+use super::layout::{FormError, Layout, Message, MessagePage, StaffMessagePage, status_of};
 use super::portal::{Portal, PortalParts, Site};
-use super::routes::FINANCE_NAV;
+use super::routes::{ALARMS, CLUSTER};
 use super::session::{Identity, Session, is_revoked, random_id};
 use super::upload::{self, Upload};
+use super::{banner, navigation};
 
 /// Name of the CSRF token field.
 pub(crate) const TOKEN: &str = "form_token";
@@ -34,6 +38,8 @@ pub(crate) const TOKEN: &str = "form_token";
 const LANGUAGE_S: u64 = 31_536_000;
 /// A session cookie is reissued after 1/`RENEW` of its idle timeout.
 const RENEW: u64 = 10;
+/// The header of a request that a script has sent. It does not count as activity.
+const REFRESH: &str = "mpss-refresh";
 
 /// The area of a page, which determines its session cookie.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -132,15 +138,7 @@ impl FromRequest<Portal> for PageRequest {
         if is_write(&parts.method) {
             request.read_form(&parts, body).await?;
         }
-        if let Some(Session { identity: Identity::Staff { name, sign_in_index }, .. }) = &request.staff {
-            let principal =
-                portal.api.read(|state| principal_in_session(state, name.parse().ok()?, *sign_in_index)).await;
-            request.principal = principal.map_err(|problem| request.error_page(&problem))?.map(Box::new);
-            if request.principal.is_none() {
-                request.session_expired = true;
-                request.set(Cookie::Staff, None);
-            }
-        }
+        request.authenticate_staff(&parts.method).await?;
         Ok(request)
     }
 }
@@ -194,8 +192,45 @@ impl PageRequest {
         if requested.is_some() {
             request.set_cookie("mpss-lang", lang.code(), LANGUAGE_S);
         }
-        request.renew(now);
+        if !headers.contains_key(REFRESH) {
+            request.renew(now);
+        }
         request
+    }
+
+    /// Looks up the current permissions of the staff session. The read is linearizable, so that a revocation takes
+    /// effect on all nodes at once, except for the pages that are needed most when there is no quorum.
+    async fn authenticate_staff(&mut self, method: &Method) -> Result<(), Response> {
+        let Some(Session { identity: Identity::Staff { name, sign_in_index }, .. }) = &self.staff else {
+            return Ok(());
+        };
+        let (name, index) = (name.parse().ok(), *sign_in_index);
+        let read = move |state: &State| principal_in_session(state, name?, index).map(Box::new);
+        // An error page shows the sidebar from this read.
+        self.principal = self.portal.context.replica.read(read);
+        let is_monitoring =
+            !is_write(method) && navigation::current([CLUSTER, ALARMS].into_iter(), &self.path).is_some();
+        if !is_monitoring || self.principal.is_none() {
+            self.principal = self.portal.api.read(read).await.map_err(|problem| self.error_page(&problem))?;
+        }
+        if self.principal.is_none() {
+            self.session_expired = true;
+            self.set(Cookie::Staff, None);
+        }
+        Ok(())
+    }
+
+    /// Audits a read of the record `about` that does not go through the API.
+    pub(crate) async fn audit_read(
+        &self,
+        permission: Permission,
+        about: String,
+        customer: Option<Msisdn>,
+    ) -> Result<(), ApiProblem> {
+        let Some(principal) = &self.principal else { return Ok(()) };
+        let (action, actor) = (permission.rule().name.to_owned(), principal.to_string());
+        let note = AuditEvent { action, actor, about: vec![about], customer, reason: String::new(), refused: None };
+        Ok(self.portal.api.staff().audit_before(note).await?)
     }
 
     /// Reissues session cookies, so that active sessions do not reach the idle timeout.
@@ -278,8 +313,13 @@ impl PageRequest {
 
     /// Returns an API client authenticated as the current user.
     pub(crate) fn api(&self) -> InProcessClient {
+        self.api_with_reason(String::new())
+    }
+
+    /// Like [`PageRequest::api`], with a staff user's reason for the checker and the audit log.
+    pub(crate) fn api_with_reason(&self, reason: String) -> InProcessClient {
         let identity = match self.area {
-            Area::Staff => self.principal.clone().map(|principal| CallerIdentity::Staff(principal, String::new())),
+            Area::Staff => self.principal.clone().map(|principal| CallerIdentity::Staff(principal, reason)),
             Area::Subscribers => self.subscriber().map(CallerIdentity::Subscriber),
         };
         let caller = identity.map_or(Caller::ANONYMOUS, |identity| Caller::new(identity, AuthMethod::Session));
@@ -426,25 +466,21 @@ impl PageRequest {
             Area::Subscribers => self.subscriber().map(|msisdn| msisdn.to_string()),
             Area::Staff => self.staff_name().map(str::to_owned),
         };
-        let finance =
-            FINANCE_NAV.into_iter().filter(|(_, permission, ..)| self.area == Area::Staff && self.can(*permission));
+        let user = self.principal.as_deref();
         Layout {
             lang: self.lang,
             title: title.to_owned(),
             province: self.province_name(&self.portal.context.province.to_string()),
-            is_staff: self.area == Area::Staff,
-            is_reviewer: self.is_reviewer(),
-            is_sp: self.own_sp().is_some(),
-            sees_node_status: self.area == Area::Staff && self.can(Permission::GroupRead),
-            is_finance_user: self.is_finance_user(),
-            finance: finance.map(|(path, _, zh, en)| (path, self.t(zh, en))).collect(),
-            site: self.portal.site,
+            sections: user.map_or_else(Vec::new, |user| navigation::sections(self.lang, user, back)),
+            banner: user.map_or_else(Vec::new, |user| banner::notices(&self.portal.context, self.lang, user)),
+            search: user.filter(|user| user.sp.is_none()).map(|_| self.query.get("for").to_owned()),
             display_name,
             form_token: self.portal.session_keys.form_token(self.session()),
             request_id: random_id(&*self.portal.context.env.random),
             other_language: other,
             here: back.to_owned(),
             refresh: false,
+            is_live: false,
             error: None,
         }
     }
@@ -463,12 +499,7 @@ impl PageRequest {
 
     /// Returns the display name for a province code.
     pub(crate) fn province_name(&self, code: &str) -> String {
-        let province = code.parse::<mpss_domain::ProvinceId>().ok();
-        match province {
-            Some(province) if province.is_national() => self.t("全国平台", "National platform").to_owned(),
-            Some(province) => self.t(province.name_zh(), province.name_en()).to_owned(),
-            None => code.to_owned(),
-        }
+        code.parse().map_or(code, |province| super::labels::province_name(self.lang, province)).to_owned()
     }
 
     /// Renders a template as the response.
@@ -488,6 +519,15 @@ impl PageRequest {
         let location = HeaderValue::from_str(path).unwrap_or(HeaderValue::from_static("/"));
         response.headers_mut().insert(LOCATION, location);
         self.with_cookies(response)
+    }
+
+    /// Marks `file` as an attachment called `name`.
+    pub(crate) fn attachment(&self, mut file: Response, name: &str) -> Response {
+        let plain = name.replace(|letter: char| !letter.is_ascii_alphanumeric() && !"-.".contains(letter), "_");
+        let disposition = HeaderValue::try_from(format!("attachment; filename=\"{plain}\""));
+        file.headers_mut().insert(CONTENT_DISPOSITION, disposition.expect("the name is plain ASCII"));
+        file.headers_mut().remove(CACHE_CONTROL);
+        self.with_cookies(file)
     }
 
     pub(crate) fn with_cookies(&self, mut response: Response) -> Response {
@@ -511,7 +551,10 @@ impl PageRequest {
         };
         let next_name = if next.ends_with("sign-in") { self.t("登录", "Sign in") } else { self.t("返回", "Back") };
         let message = Message { text: text.to_owned(), code: code.to_owned(), next, next_name };
-        self.render(status, &MessagePage { p, message })
+        match self.area {
+            Area::Subscribers => self.render(status, &MessagePage { p, message }),
+            Area::Staff => self.render(status, &StaffMessagePage { p, message }),
+        }
     }
 
     /// Renders an API error as a page.

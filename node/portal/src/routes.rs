@@ -2,7 +2,6 @@
 
 use axum::http::Method;
 use axum::routing::MethodRouter;
-use mpss_domain::staff::Permission;
 
 use crate::portal::Portal;
 
@@ -14,16 +13,35 @@ pub(crate) const BOTH: &[Method] = &[Method::GET, Method::POST];
 pub(crate) type Pages = Vec<(&'static str, MethodRouter<Portal>, &'static [Method])>;
 
 pub(crate) const SIGN_IN: &str = "/operator/sign-in";
-pub(crate) const NODE_STATUS: &str = "/operator/node";
 pub(crate) const PENDING_APPROVALS: &str = "/operator/approvals";
+pub(crate) const ORDERS: &str = "/operator/orders";
+
+pub(crate) const HOME: &str = "/overview";
+pub(crate) const CLUSTER: &str = "/cluster";
+pub(crate) const NATION: &str = "/nation";
 pub(crate) const ALARMS: &str = "/alarms";
+pub(crate) const STATISTICS: &str = "/statistics";
+pub(crate) const SEARCH: &str = "/search";
+pub(crate) const MERCHANTS: &str = "/merchants";
+pub(crate) const USERS: &str = "/users";
+pub(crate) const TOKENS: &str = "/tokens";
+pub(crate) const NUMBER_PLAN: &str = "/number-plan";
+pub(crate) const POLICIES: &str = "/policies";
+pub(crate) const KEYS: &str = "/keys";
+pub(crate) const AUDIT: &str = "/audit";
+pub(crate) const OPERATIONS: &str = "/operations";
+
+pub(crate) const REVIEW: &str = "/review";
+pub(crate) const APPLICATIONS: &str = "/review/applications";
+
+pub(crate) const SP_HOME: &str = "/sp";
+pub(crate) const SP_PRODUCTS: &str = "/sp/products";
 pub(crate) const SETTLEMENT: &str = "/sp/settlement";
 
 pub(crate) const OVERVIEW: &str = "/finance";
 pub(crate) const RUNS: &str = "/finance/runs";
 pub(crate) const DIFFERENCES: &str = "/finance/differences";
 pub(crate) const ADJUSTMENTS: &str = "/finance/differences/adjustments";
-pub(crate) const ORDERS: &str = "/finance/differences/orders";
 pub(crate) const CASH: &str = "/finance/cash";
 pub(crate) const SUSPENSE: &str = "/finance/suspense";
 pub(crate) const SETTLEMENTS: &str = "/finance/settlements";
@@ -34,18 +52,3 @@ pub(crate) const CUSTODY: &str = "/finance/custody";
 pub(crate) const AGREEMENTS: &str = "/finance/agreements";
 pub(crate) const LEDGER: &str = "/finance/ledger";
 pub(crate) const REPORTS: &str = "/finance/reports";
-
-/// Finance navigation: path, required permission, Chinese and English label.
-pub(crate) const FINANCE_NAV: [(&str, Permission, &str, &str); 11] = [
-    (OVERVIEW, Permission::AccountingRead, "工作台", "Overview"),
-    (DIFFERENCES, Permission::AccountingRead, "差错处理", "Differences"),
-    (CASH, Permission::AccountingRead, "认款", "Cash application"),
-    (SUSPENSE, Permission::AccountingRead, "挂账", "Suspense"),
-    (SETTLEMENTS, Permission::AccountingRead, "结算", "Settlements"),
-    (DAYS, Permission::DayRead, "日终轧账", "Day-end close"),
-    (CDR_FILES, Permission::CdrRead, "话单", "CDR files"),
-    (CUSTODY, Permission::DayRead, "备付金", "Client funds"),
-    (AGREEMENTS, Permission::AccountingRead, "协议", "Agreements"),
-    (LEDGER, Permission::AccountingRead, "总账", "Ledger"),
-    (REPORTS, Permission::AccountingRead, "报表", "Reports"),
-];

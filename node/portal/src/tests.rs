@@ -9,7 +9,7 @@ use axum::Router;
 use axum::body::Body;
 use axum::http::{Request, StatusCode};
 use http_body_util::BodyExt;
-use mpss_api::{HttpOptions, api};
+use mpss_api::{HttpOptions, STYLE, api};
 use mpss_config::{AuthMode, Settings};
 use mpss_core::context::Context;
 use mpss_domain::command;
@@ -21,9 +21,10 @@ use mpss_test_province::{TEST_PASSWORD, TestNode, local, visitor};
 use tower::ServiceExt;
 
 use super::session::{Identity, Session, SessionKeys};
-use super::{STYLE, router, with_staff_pages};
+use super::{STAFF_SECTIONS, router, with_staff_pages};
 
 mod alarms;
+mod console;
 mod finance;
 mod security;
 mod staff;
@@ -78,6 +79,7 @@ impl Site {
             origin: Some(format!("http://{HOST}")),
             language: "en",
             cross_site: false,
+            is_refresh: false,
         }
     }
 
@@ -134,6 +136,8 @@ struct Browser<'a> {
     language: &'static str,
     /// Sends the next request as a cross-site navigation.
     cross_site: bool,
+    /// Sends requests as the script of a live page does.
+    is_refresh: bool,
 }
 
 /// The parts of a response that tests check.
@@ -179,12 +183,15 @@ impl Browser<'_> {
         if let Some(origin) = self.origin.as_ref().filter(|_| method == "POST") {
             request = request.header("origin", origin);
         }
+        if self.is_refresh {
+            request = request.header("mpss-refresh", "1");
+        }
         if let Some((media, _)) = form {
             request = request.header("content-type", media);
         }
         let request = request.body(form.map(|(_, body)| body).unwrap_or_default()).unwrap();
         let is_staff =
-            matches!(path.split(['/', '?']).nth(1), Some("operator" | "review" | "sp" | "finance" | "alarms"));
+            path.split(['/', '?']).nth(1).is_some_and(|first| !first.is_empty() && STAFF_SECTIONS.contains(first));
         let router = if is_staff { &self.site.staff } else { &self.site.router };
         let response = router.clone().oneshot(request).await.unwrap();
         let (parts, body) = response.into_parts();

@@ -43,7 +43,7 @@ const MAY_USE: &[(&str, &str)] = &[
         "api",
         "domain runtime config routing cluster secrets api-types gateways formats core http channels api-base alarms",
     ),
-    ("portal", "domain runtime config secrets api-types gateways formats core http api alarms"),
+    ("portal", "domain runtime config routing secrets api-types gateways formats core http api alarms"),
     (
         "node",
         "domain runtime config routing cluster secrets api-types gateways formats core http channels api portal tls alarms",

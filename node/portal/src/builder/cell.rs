@@ -1,4 +1,4 @@
-//! Cells and tables.
+//! Formatted values for tables, lists and key figures.
 
 use askama::Template;
 use askama::filters::HtmlSafe;
@@ -23,6 +23,8 @@ pub(crate) struct Cell {
     /// Never wrapped.
     is_nowrap: bool,
     is_highlighted: bool,
+    /// Length of a bar below the value, in percent.
+    share: Option<i128>,
     /// Value of the row's checkbox, if it has one.
     checkbox: Option<String>,
     /// HTML of the forms that apply to this row.
@@ -89,7 +91,7 @@ impl Cell {
 
     /// An RFC 3339 timestamp, shown in China Standard Time.
     pub(crate) fn timestamp(time: &str) -> Self {
-        Self::text(china_time(time, 19))
+        Self { is_nowrap: true, ..Self::text(china_time(time, 19)) }
     }
 
     /// Rendered forms; `html` is written without escaping.
@@ -101,6 +103,10 @@ impl Cell {
         Self { link: Some(link.into()), ..self }
     }
 
+    pub(crate) fn link_if(self, link: Option<String>) -> Self {
+        Self { link, ..self }
+    }
+
     pub(crate) fn caption(self, caption: impl ToString) -> Self {
         Self { caption: caption.to_string(), ..self }
     }
@@ -108,6 +114,11 @@ impl Cell {
     /// Highlights the value if `is_highlighted`.
     pub(crate) fn highlighted(self, is_highlighted: bool) -> Self {
         Self { is_highlighted, ..self }
+    }
+
+    /// Adds a bar that shows `part` as a share of `whole`.
+    pub(crate) fn share(self, part: i128, whole: i128) -> Self {
+        Self { share: (100 * part).checked_div(whole).map(|percent| percent.clamp(0, 100)), ..self }
     }
 
     /// Adds a checkbox that submits `id` in the field `id`.
@@ -120,58 +131,30 @@ impl Cell {
         self.text.clone()
     }
 
+    pub(super) fn plain_caption(&self) -> &str {
+        &self.caption
+    }
+
+    /// Returns a count or an amount without grouping and currency sign.
+    pub(super) fn plain_number(&self) -> Option<String> {
+        let plain = self.is_number.then(|| self.text.replace(['¥', ','], ""))?;
+        plain.replacen('.', "", 1).parse::<i128>().is_ok().then_some(plain)
+    }
+
+    /// Returns the first number of a numeric cell without its decimal point, for comparing the cells of one column.
+    pub(super) fn number(&self) -> Option<i128> {
+        self.text.split(' ').next().filter(|_| self.is_number)?.replace(['¥', ',', '.', '%'], "").parse().ok()
+    }
+
+    pub(super) const fn is_number(&self) -> bool {
+        self.is_number
+    }
+
+    pub(super) const fn has_forms(&self) -> bool {
+        !self.forms.is_empty()
+    }
+
     pub(crate) fn is_empty(&self) -> bool {
         self.text.is_empty() && self.caption.is_empty() && self.forms.is_empty()
-    }
-}
-
-/// A table. On a narrow screen each row becomes a card of headings and values.
-#[derive(Debug, Default, Template)]
-#[template(path = "console/table.html")]
-pub(crate) struct Table {
-    headings: Vec<String>,
-    rows: Vec<Vec<Cell>>,
-    /// The last row is a total.
-    has_total: bool,
-    /// Columns stay side by side on narrow screens.
-    stays_wide: bool,
-}
-
-impl HtmlSafe for Table {}
-
-impl Table {
-    pub(crate) fn new(headings: impl IntoIterator<Item = impl Into<String>>) -> Self {
-        Self { headings: headings.into_iter().map(Into::into).collect(), ..Self::default() }
-    }
-
-    /// Keeps the columns side by side, for comparing two or three of them.
-    pub(crate) fn side_by_side(self) -> Self {
-        Self { stays_wide: true, ..self }
-    }
-
-    pub(crate) fn row(&mut self, cells: impl IntoIterator<Item = Cell>) {
-        self.rows.push(cells.into_iter().collect());
-    }
-
-    /// Adds a total row, unless the table is empty.
-    pub(crate) fn total(&mut self, cells: impl IntoIterator<Item = Cell>) {
-        if !self.is_empty() {
-            self.row(cells);
-            self.has_total = true;
-        }
-    }
-
-    pub(crate) fn is_empty(&self) -> bool {
-        self.rows.is_empty()
-    }
-
-    /// Returns each heading and whether its column is numeric.
-    fn columns(&self) -> Vec<(&str, bool)> {
-        let is_number = |index| self.rows.iter().any(|row| row.get(index).is_some_and(|cell: &Cell| cell.is_number));
-        self.headings
-            .iter()
-            .enumerate()
-            .map(|(index, head)| (head.as_str(), !self.stays_wide && is_number(index)))
-            .collect()
     }
 }

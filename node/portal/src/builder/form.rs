@@ -16,6 +16,9 @@ enum Input {
     QrCode(String),
     File,
     Checkbox,
+    /// Value and label of each checkbox. The field's value lists the checked ones, separated by commas.
+    Checkboxes(Vec<(&'static str, &'static str)>),
+    TextArea,
     /// Value and label of each option.
     Select(Vec<(String, String)>),
     /// Value, label and explanation of each radio button.
@@ -29,11 +32,13 @@ pub(crate) struct Field {
     value: String,
     input: Input,
     is_required: bool,
+    /// An explanation in English, shown below the control.
+    help: &'static str,
 }
 
 impl Field {
     fn new(name: &'static str, label: &'static str, input: Input) -> Self {
-        Self { name, label, value: String::new(), input, is_required: false }
+        Self { name, label, value: String::new(), input, is_required: false, help: "" }
     }
 
     pub(crate) fn text(name: &'static str, label: &'static str) -> Self {
@@ -61,6 +66,18 @@ impl Field {
 
     pub(crate) fn checkbox(name: &'static str, label: &'static str) -> Self {
         Self::new(name, label, Input::Checkbox)
+    }
+
+    pub(crate) fn checkboxes(
+        name: &'static str,
+        label: &'static str,
+        options: Vec<(&'static str, &'static str)>,
+    ) -> Self {
+        Self::new(name, label, Input::Checkboxes(options))
+    }
+
+    pub(crate) fn text_area(name: &'static str, label: &'static str) -> Self {
+        Self::new(name, label, Input::TextArea)
     }
 
     /// A file input. It must be the last field, because the others are read before the file is streamed.
@@ -93,8 +110,23 @@ impl Field {
         Self { is_required: true, ..self }
     }
 
+    /// Adds an explanation in English.
+    pub(crate) fn help(self, help: &'static str) -> Self {
+        Self { help, ..self }
+    }
+
     fn has(&self, value: &str) -> bool {
         self.value == value
+    }
+
+    fn lists(&self, value: &str) -> bool {
+        self.value.split(',').any(|listed| listed.trim() == value)
+    }
+
+    /// Returns the value as the user sees it.
+    fn shown_value(&self) -> &str {
+        let Input::Select(options) = &self.input else { return &self.value };
+        options.iter().find(|(value, _)| self.has(value)).map_or(&self.value, |(_, label)| label)
     }
 }
 
@@ -172,6 +204,11 @@ impl Form {
         self.with(label, class, "")
     }
 
+    /// Adds a button that is not highlighted.
+    pub(crate) fn quiet(self, label: &str) -> Self {
+        self.with(label, "quiet", "")
+    }
+
     pub(crate) fn approving(self, label: &str) -> Self {
         self.with(label, "", "approve")
     }
@@ -184,6 +221,21 @@ impl Form {
     fn with(mut self, label: &str, class: &'static str, decision: &'static str) -> Self {
         self.buttons.push(Button { label: label.to_owned(), class, decision });
         self
+    }
+
+    /// If this form filters the page at `path`, returns each filter of the request in words, with the URL without it.
+    pub(super) fn active_filters(&self, request: &PageRequest, path: &str) -> Vec<(String, String)> {
+        let is_filter = !self.is_post && !self.is_vertical && self.action == path;
+        let active = self.fields.iter().filter(|field| is_filter && request.query.non_empty(field.name).is_some());
+        let describe = |field: &Field| {
+            let text = format!("{}{}{}", field.label, request.t("：", ": "), field.shown_value());
+            (text, request.link(path, &[("page", ""), (field.name, "")]))
+        };
+        active.map(describe).collect()
+    }
+
+    pub(super) const fn table(&self) -> Option<&Table> {
+        self.table.as_ref()
     }
 
     fn has_file(&self) -> bool {

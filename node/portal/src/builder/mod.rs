@@ -5,31 +5,35 @@
 
 use askama::Template;
 use axum::http::StatusCode;
-use axum::response::Response;
+use axum::http::header::CONTENT_TYPE;
+use axum::response::{IntoResponse, Response};
 use mpss_api::ApiProblem;
 
 use crate::layout::{FormError, Layout, status_of};
+use crate::navigation;
 use crate::paging::ListPage;
 use crate::request::PageRequest;
 
 mod cell;
 mod chart;
 mod form;
+mod map;
+mod table;
 
 pub(crate) use crate::labels::Tone;
-pub(crate) use cell::{Cell, Table};
-pub(crate) use chart::Chart;
+pub(crate) use cell::Cell;
+pub(crate) use chart::{COLOURS, Chart, Series, Unit};
 use form::FormHtml;
 pub(crate) use form::{Field, Form};
-
-/// Rows per page. Must stay below the field limit of a form, which may list every row.
-pub(crate) const ROWS: usize = 50;
+pub(crate) use map::{Flow, LinkState, ProvinceMap};
+pub(crate) use table::{ROWS, Table};
 
 /// A part of a page.
 enum Block {
     Heading(String),
     /// CSS class and text of a paragraph.
     Text(&'static str, String),
+    EnglishHint(String),
     Figures(Vec<(&'static str, Cell)>),
     Facts(Vec<(&'static str, Cell)>),
     /// Items, each with a trailing value.
@@ -38,26 +42,33 @@ enum Block {
     Chart(Box<Chart>),
     Form(Box<Form>),
     Links(Vec<Cell>),
+    /// Links in columns.
+    Menu(Vec<Cell>),
     /// Label, and completed and total units if known.
     Progress(String, Option<(u64, u64)>),
     Pages(ListPage<()>),
     Tabs(Vec<Tab>),
-    /// Label and target of a link that looks like a button.
-    Button(&'static str, &'static str),
+    Map(Box<ProvinceMap>),
+    /// Each active filter, with the URL without it.
+    Filters(Vec<(String, String)>),
     Codes(Vec<String>),
     Status(String),
     /// An error code.
     Refusal(String),
     /// Starts a card with this element id.
     CardStart(String),
+    /// Starts a card with a title, and optionally a link to its details.
+    PanelStart(String, Option<String>),
     CardEnd,
+    ColumnsStart,
+    ColumnsEnd,
 }
 
 /// A link to one of several lists on the same page.
 pub(crate) struct Tab {
     pub(crate) label: &'static str,
-    /// Number of rows in the list.
-    pub(crate) count: usize,
+    /// Number of rows in the list, if it is shown.
+    pub(crate) count: Option<usize>,
     pub(crate) link: String,
     pub(crate) is_current: bool,
 }
@@ -66,6 +77,7 @@ pub(crate) struct Tab {
 #[template(path = "console/page.html")]
 struct PageHtml<'a> {
     p: Layout,
+    buttons: Vec<(&'static str, String, bool)>,
     blocks: Vec<Block>,
     request_path: &'a str,
 }
@@ -78,15 +90,41 @@ impl PageHtml<'_> {
 
 /// Builds a staff page from blocks.
 pub(crate) struct PageBuilder<'a> {
-    request: &'a PageRequest,
+    pub(crate) request: &'a PageRequest,
     pub(crate) layout: Layout,
+    /// Label and target of the links beside the title, and whether each is highlighted.
+    buttons: Vec<(&'static str, String, bool)>,
     blocks: Vec<Block>,
 }
 
 impl<'a> PageBuilder<'a> {
     /// Starts an empty page. `path` is the path that reloads it with GET.
     pub(crate) fn new(request: &'a PageRequest, title: &str, path: &str) -> Self {
-        Self { request, layout: request.layout(title, path), blocks: Vec::new() }
+        Self { request, layout: request.layout(title, path), buttons: Vec::new(), blocks: Vec::new() }
+    }
+
+    /// Starts the page at `path`, titled as in the sidebar.
+    pub(crate) fn named(request: &'a PageRequest, path: &str) -> Self {
+        Self::new(request, navigation::name(request.lang, path), path)
+    }
+
+    /// Makes the page refresh its content every five seconds, if the browser runs scripts.
+    pub(crate) const fn live(&mut self) {
+        self.layout.is_live = true;
+    }
+
+    /// Places the panels that `content` adds side by side, as far as the screen allows.
+    pub(crate) fn columns(&mut self, content: impl FnOnce(&mut Self)) {
+        self.blocks.push(Block::ColumnsStart);
+        content(self);
+        self.blocks.push(Block::ColumnsEnd);
+    }
+
+    /// Adds a titled card around the blocks that `content` adds. `details` is the URL of a page with more.
+    pub(crate) fn panel(&mut self, title: &str, details: Option<String>, content: impl FnOnce(&mut Self)) {
+        self.blocks.push(Block::PanelStart(title.to_owned(), details));
+        content(self);
+        self.blocks.push(Block::CardEnd);
     }
 
     /// Adds a card with the element id `id` around the blocks that `content` adds.
@@ -100,9 +138,14 @@ impl<'a> PageBuilder<'a> {
         self.blocks.push(Block::Tabs(tabs));
     }
 
-    /// Adds a link that looks like a button.
-    pub(crate) fn button(&mut self, label: &'static str, link: &'static str) {
-        self.blocks.push(Block::Button(label, link));
+    /// Adds a link that looks like a button beside the title. The first is highlighted.
+    pub(crate) fn button(&mut self, label: &'static str, link: impl Into<String>) {
+        self.buttons.push((label, link.into(), self.buttons.is_empty()));
+    }
+
+    /// Like [`PageBuilder::button`], but never highlighted.
+    pub(crate) fn quiet_button(&mut self, label: &'static str, link: impl Into<String>) {
+        self.buttons.push((label, link.into(), false));
     }
 
     /// Adds a numbered list of codes in a monospace font.
@@ -133,6 +176,11 @@ impl<'a> PageBuilder<'a> {
     /// Adds an explanation in small text.
     pub(crate) fn hint(&mut self, text: &str) {
         self.blocks.push(Block::Text("soft", text.to_owned()));
+    }
+
+    /// Like [`PageBuilder::hint`], for a text that exists only in English.
+    pub(crate) fn english_hint(&mut self, text: &str) {
+        self.blocks.push(Block::EnglishHint(text.to_owned()));
     }
 
     /// Adds a highlighted note.
@@ -186,18 +234,43 @@ impl<'a> PageBuilder<'a> {
         self.blocks.push(Block::Chart(Box::new(chart)));
     }
 
+    pub(crate) fn map(&mut self, map: ProvinceMap) {
+        self.blocks.push(Block::Map(Box::new(map)));
+    }
+
+    /// Adds a form. One that filters this page is followed by the active filters in words.
     pub(crate) fn form(&mut self, form: Form) {
+        let filters = form.active_filters(self.request, &self.layout.here);
         self.blocks.push(Block::Form(Box::new(form)));
+        if !filters.is_empty() {
+            self.blocks.push(Block::Filters(filters));
+        }
     }
 
     pub(crate) fn links(&mut self, links: Vec<Cell>) {
         self.blocks.push(Block::Links(links));
     }
 
+    /// Adds many links, in columns.
+    pub(crate) fn menu(&mut self, links: Vec<Cell>) {
+        self.blocks.push(Block::Menu(links));
+    }
+
     /// Adds a progress bar and makes the page reload itself.
     pub(crate) fn progress(&mut self, label: String, done_and_total: Option<(u64, u64)>) {
         self.layout.refresh = true;
         self.blocks.push(Block::Progress(label, done_and_total));
+    }
+
+    /// Fills `table` with a `row` for each of `items`, as the list of this page: the user can sort it by any column,
+    /// page through it and export it as CSV. A page has one such list.
+    pub(crate) fn listing<T, R: IntoIterator<Item = Cell>>(
+        &self,
+        table: Table,
+        items: Vec<T>,
+        row: impl FnMut(T) -> R,
+    ) -> Table {
+        table.listing(self.request, &self.layout.here, items, row)
     }
 
     /// Returns the requested page of `items`, and the argument for [`PageBuilder::pagination`].
@@ -219,7 +292,25 @@ impl<'a> PageBuilder<'a> {
 
     /// Renders the page with `status`, and with `error` above it and beside its field.
     pub(crate) fn render_with(self, status: StatusCode, error: Option<FormError>) -> Response {
-        let p = Layout { refresh: self.layout.refresh && error.is_none(), error, ..self.layout };
-        self.request.render(status, &PageHtml { p, blocks: self.blocks, request_path: &self.request.path })
+        if let Some(file) = self.export().filter(|_| error.is_none()) {
+            return file;
+        }
+        let Layout { refresh, is_live, .. } = self.layout;
+        let p =
+            Layout { refresh: refresh && error.is_none(), is_live: is_live && error.is_none(), error, ..self.layout };
+        let html = PageHtml { p, buttons: self.buttons, blocks: self.blocks, request_path: &self.request.path };
+        self.request.render(status, &html)
+    }
+
+    /// Returns the page's list as a CSV file, if the request asks for that.
+    fn export(&self) -> Option<Response> {
+        let mut tables = self.blocks.iter().filter_map(|block| match block {
+            Block::Table(table) => Some(table),
+            Block::Form(form) => form.table(),
+            _ => None,
+        });
+        let file = tables.find_map(|table| self.request.wants_csv().then(|| table.to_csv())?)?;
+        let name = format!("{}.csv", self.layout.here.trim_start_matches('/'));
+        Some(self.request.attachment(([(CONTENT_TYPE, "text/csv; charset=utf-8")], file).into_response(), &name))
     }
 }

@@ -1,6 +1,5 @@
 //! The list of alarms, and their runbooks.
 
-use axum::routing::get;
 use mpss_alarms::runbook;
 use mpss_api::ApiProblem;
 use mpss_api_types::{AcknowledgeAlarmRequest, AlarmInfo, AlarmState, endpoints};
@@ -10,7 +9,7 @@ use mpss_domain::staff::Permission;
 use crate::builder::{Cell, Field, Form, PageBuilder, Tab, Table, Tone};
 use crate::lang::Lang;
 use crate::request::{ErrorPage, PageRequest, PageResult};
-use crate::routes::{ALARMS, BOTH, GET, Pages};
+use crate::routes::ALARMS;
 
 /// The tabs: state, value of `tab` in the query, Chinese and English label.
 const TABS: [(AlarmState, &str, &str, &str); 3] = [
@@ -18,10 +17,6 @@ const TABS: [(AlarmState, &str, &str, &str); 3] = [
     (AlarmState::Acknowledged, "acknowledged", "已确认", "Acknowledged"),
     (AlarmState::Cleared, "cleared", "已清除", "Cleared"),
 ];
-
-pub(crate) fn pages() -> Pages {
-    vec![(ALARMS, get(list).post(acknowledge), BOTH), ("/alarms/runbooks/{id}", get(show_runbook), GET)]
-}
 
 /// Returns the badge of a severity.
 pub(crate) fn severity_badge(lang: Lang, severity: Severity) -> Cell {
@@ -43,15 +38,16 @@ fn numbers(nodes: &[u64]) -> String {
     nodes.iter().map(u64::to_string).collect::<Vec<_>>().join(", ")
 }
 
-async fn list(request: PageRequest) -> PageResult {
+pub(super) async fn list(request: PageRequest) -> PageResult {
     render(&request, None).await
 }
 
 async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResult {
     user(request)?;
     let all = request.or_error_page(request.api().call(endpoints::alarms()).await)?;
-    let (state, tab, ..) = TABS.into_iter().find(|(_, tab, ..)| *tab == request.query.get("tab")).unwrap_or(TABS[0]);
-    let mut page = PageBuilder::new(request, request.t("告警", "Alarms"), &format!("{ALARMS}?tab={tab}"));
+    let (state, ..) = TABS.into_iter().find(|(_, tab, ..)| *tab == request.query.get("tab")).unwrap_or(TABS[0]);
+    let mut page = PageBuilder::named(request, ALARMS);
+    page.live();
     if !all.silent_nodes.is_empty() {
         let nodes = numbers(&all.silent_nodes);
         page.warning(&request.t(
@@ -61,7 +57,7 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
     }
     let tabs = TABS.map(|(listed, name, zh, en)| Tab {
         label: request.t(zh, en),
-        count: all.alarms.iter().filter(|alarm| alarm.state == listed).count(),
+        count: Some(all.alarms.iter().filter(|alarm| alarm.state == listed).count()),
         link: format!("{ALARMS}?tab={name}"),
         is_current: listed == state,
     });
@@ -76,9 +72,8 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
         ["级别", "告警", "对象", "开始时间", "次数", "节点"],
         ["Severity", "Alarm", "Object", "Since", "Times", "Nodes"],
     );
-    let mut table = Table::new(columns.into_iter().chain(last_column));
-    let (alarms, paged) = page.paginate(all.alarms.iter().filter(|alarm| alarm.state == state).collect());
-    for alarm in alarms {
+    let alarms = all.alarms.iter().filter(|alarm| alarm.state == state).collect();
+    let table = page.listing(Table::new(columns.into_iter().chain(last_column)), alarms, |alarm: &AlarmInfo| {
         let last = match (&alarm.cleared_at, &alarm.acknowledgement) {
             (Some(at), _) => Some(Cell::timestamp(at)),
             (None, Some(by)) => {
@@ -95,10 +90,9 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
             Cell::count(alarm.count).caption(if alarm.flapping { request.t("频繁闪断", "flapping") } else { "" }),
             Cell::text(numbers(&alarm.nodes)),
         ];
-        table.row(cells.into_iter().chain(last));
-    }
+        cells.into_iter().chain(last)
+    });
     page.table_or(table, request.t("暂无告警。", "No alarms."));
-    page.pagination(paged);
     page.hint(request.t(
         "点击告警名称可查看处理手册。已清除的告警保留 24 小时。",
         "The name of an alarm links to its runbook. Cleared alarms are kept for 24 hours.",
@@ -116,7 +110,7 @@ fn acknowledgement_form(request: &PageRequest, alarm: &AlarmInfo) -> Form {
         .confirm(request.t("确认告警", "Acknowledge"), consequence)
 }
 
-async fn acknowledge(request: PageRequest) -> PageResult {
+pub(super) async fn acknowledge(request: PageRequest) -> PageResult {
     let [name, object, note] = ["name", "object", "note"].map(|field| request.form.get(field).to_owned());
     let key = request.or_error_page(request.idempotency_key(&format!("{} {name} {object}", user(&request)?)))?;
     let call = endpoints::acknowledge_alarm(&AcknowledgeAlarmRequest { name, object, note }).with_key(key);
@@ -126,8 +120,8 @@ async fn acknowledge(request: PageRequest) -> PageResult {
     }
 }
 
-/// Shows a runbook. It needs no session, because nobody can sign in while the province has no leader.
-async fn show_runbook(request: PageRequest) -> PageResult {
+/// Shows a runbook. It needs no session, because signing in needs a leader.
+pub(super) async fn show_runbook(request: PageRequest) -> PageResult {
     let code = AlarmCode::from_name(request.id());
     let found = code.and_then(|code| Some((code.rule(), request.t(runbook::chinese(code), runbook::english(code))?)));
     let Some((rule, text)) = found else { return Ok(request.not_found()) };

@@ -1,12 +1,46 @@
-//! Pages for staff of several roles.
+//! The console's pages for monitoring and administration (source §9.1, §11).
+//!
+//! Apart from acknowledging alarms, these pages only read. Their buttons lead to the forms in [`crate::operations`].
 
 use axum::routing::get;
 
-use crate::routes::{GET, Pages};
+use crate::routes::{
+    ALARMS, AUDIT, BOTH, CLUSTER, GET, HOME, KEYS, MERCHANTS, NATION, NUMBER_PLAN, POLICIES, Pages, SEARCH, STATISTICS,
+    TOKENS, USERS,
+};
 
 pub(crate) mod alarms;
+mod audit;
+mod cluster;
+mod credentials;
+mod health;
+mod merchants;
+mod nation;
+mod order;
+mod overview;
+mod rules;
+pub(crate) mod sales;
+mod search;
 mod statistics;
 
 pub(crate) fn pages() -> Pages {
-    vec![("/statistics", get(statistics::show), GET), ("/statistics/file", get(statistics::file), GET)]
+    vec![
+        (HOME, get(overview::show), GET),
+        (CLUSTER, get(cluster::show), GET),
+        (NATION, get(nation::show), GET),
+        (ALARMS, get(alarms::list).post(alarms::acknowledge), BOTH),
+        ("/alarms/runbooks/{id}", get(alarms::show_runbook), GET),
+        (STATISTICS, get(statistics::show), GET),
+        ("/statistics/file", get(statistics::file), GET),
+        (SEARCH, get(search::show), GET),
+        ("/operator/orders/{id}", get(order::show), GET),
+        (MERCHANTS, get(merchants::list), GET),
+        ("/merchants/{id}", get(merchants::show), GET),
+        (USERS, get(credentials::users), GET),
+        (TOKENS, get(credentials::tokens), GET),
+        (KEYS, get(credentials::keys), GET),
+        (NUMBER_PLAN, get(rules::number_plan), GET),
+        (POLICIES, get(rules::policies), GET),
+        (AUDIT, get(audit::show), GET),
+    ]
 }

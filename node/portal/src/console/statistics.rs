@@ -5,15 +5,15 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use mpss_api_types::{Figures, StatisticsGroup, StatisticsResponse, endpoints, fen};
 use mpss_core::statistics::query::Dimension;
+use mpss_domain::BusinessDay;
 use mpss_domain::staff::Permission;
-use mpss_domain::{BusinessDay, Money, Refusal};
 
-use crate::builder::{Cell, Chart, Field, Form, PageBuilder, Table};
+use crate::builder::{COLOURS, Cell, Chart, Field, Form, PageBuilder, Table, Unit};
 use crate::finance::console::Console;
-use crate::labels::label;
+use crate::labels::result_name;
 use crate::request::{PageRequest, PageResult};
+use crate::routes::STATISTICS;
 
-const PATH: &str = "/statistics";
 /// Maximum number of columns on the page. The file has all of them.
 const COLUMNS_MAX: usize = 31;
 
@@ -45,24 +45,6 @@ const MEASURES: [Measure; 9] = [
     Measure { name: "refunded", titles: ("退款金额", "Refunded"), is_amount: true, of: |all| fen(&all.refunded) },
     Measure { name: "prizes", titles: ("派奖金额", "Prizes"), is_amount: true, of: |all| fen(&all.prizes) },
     Measure { name: "fees", titles: ("手续费", "Fees"), is_amount: true, of: |all| fen(&all.fees) },
-];
-
-/// Labels of channels and of reasons for a reversal.
-const LABELS: [(&str, &str, &str); 14] = [
-    ("web", "网页", "Web"),
-    ("wap", "WAP", "WAP"),
-    ("sms", "短信", "SMS"),
-    ("ivr", "语音", "Voice"),
-    ("app", "客户端", "App"),
-    ("pos", "终端", "Point of sale"),
-    ("isag", "ISAG", "ISAG"),
-    ("sp_refused", "商户拒绝发货", "Merchant refused"),
-    ("delivery_timed_out", "商户超时未发货", "Merchant did not respond"),
-    ("payment_unknown", "付款超时", "Payment timed out"),
-    ("sp_requested", "商户撤销", "Cancelled by the merchant"),
-    ("requested", "人工冲正", "Reversed on request"),
-    ("reservation_expired", "预扣过期", "Hold expired"),
-    ("draw_cancelled", "期次取消", "Draw cancelled"),
 ];
 
 impl Measure {
@@ -169,6 +151,7 @@ impl<'a> View<'a> {
         let is_visible = |sp| request.own_sp().is_none_or(|own| own == sp);
         let local = match dimension {
             _ if value.is_empty() => return lang.t("未知", "Unknown").to_owned(),
+            Dimension::Day => None,
             Dimension::Hour => return format!("{}:00", value.replace('T', " ")),
             Dimension::Serving | Dimension::Home => return request.province_name(value),
             Dimension::Sp => value.parse().ok().filter(|sp| is_visible(*sp)).and_then(|sp| Some(&*state.sp(sp)?.name)),
@@ -176,11 +159,7 @@ impl<'a> View<'a> {
                 let terms = value.parse().ok().and_then(|id| Some(state.product(id)?.terms()));
                 terms.filter(|terms| is_visible(terms.sp)).map(|terms| &*terms.title)
             }
-            _ => {
-                let refusals = Refusal::LIST.iter().map(|refusal| (refusal.code, refusal.zh, refusal.en));
-                let found = LABELS.into_iter().chain(refusals).find(|(known, ..)| *known == value);
-                Some(found.map_or_else(|| label(*lang, value), |(_, zh, en)| lang.t(zh, en)))
-            }
+            _ => Some(result_name(*lang, value)),
         };
         local.or(data.names.get(value).map(String::as_str)).unwrap_or(value).to_owned()
     }
@@ -190,7 +169,7 @@ impl<'a> View<'a> {
         let dimensions = Dimension::ALL.map(|(name, dimension)| (name, self.title(dimension)));
         let columns = [("", console.t("全部指标", "All measures"))].into_iter().chain(dimensions);
         let measures = MEASURES.iter().map(|measure| (measure.name, self.measure_title(measure)));
-        let mut form = Form::get(PATH)
+        let mut form = Form::get(STATISTICS)
             .field(Field::select("rows", console.t("行", "Rows"), dimensions).value(self.rows.name()))
             .field(
                 Field::select("columns", console.t("列", "Columns"), columns)
@@ -259,15 +238,41 @@ impl<'a> View<'a> {
         }
     }
 
+    /// Charts the measure over time, stacked by the largest columns. Other rows have no chart.
     fn chart(&self, data: &StatisticsResponse) -> Option<Chart> {
-        (self.rows == Dimension::Day && self.measure.is_amount).then(|| {
-            let of_day = |day: u32| {
-                let row = data.row_totals.iter().find(|row| row.keys[0] == BusinessDay(day).to_string());
-                i64::try_from(row.and_then(|row| (self.measure.of)(&row.figures)).unwrap_or(0)).ok().map(Money::fen)
+        let days = (self.period.0.0..=self.period.1.0).map(|day| BusinessDay(day).to_string());
+        let keys: Vec<String> = match self.rows {
+            Dimension::Day => days.collect(),
+            Dimension::Hour => days.flat_map(|day| (0..24).map(move |hour| format!("{day}T{hour:02}"))).collect(),
+            _ => return None,
+        };
+        let values = |groups: &[StatisticsGroup], columns: &[&StatisticsGroup]| {
+            let mut sums = BTreeMap::<&str, i128>::new();
+            let is_included = |group: &&StatisticsGroup| {
+                group.keys.get(1).is_none_or(|key| columns.iter().any(|column| column.keys[0] == *key))
             };
-            let amounts = (self.period.0.0..=self.period.1.0).map(of_day).collect();
-            Chart::by_day(self.console.lang, self.period.0, &[(self.measure_title(self.measure), amounts)])
-        })
+            for group in groups.iter().filter(is_included) {
+                *sums.entry(&group.keys[0]).or_default() += (self.measure.of)(&group.figures).unwrap_or(0);
+            }
+            keys.iter().map(|key| Some(sums.get(key.as_str()).copied().unwrap_or(0))).collect::<Vec<_>>()
+        };
+        let series: Vec<_> = match self.columns.filter(|_| self.measure.name != "buyers") {
+            Some(dimension) => {
+                let columns = self.sorted(dimension, &data.column_totals);
+                let (named, others) =
+                    columns.split_at(if columns.len() > COLOURS { COLOURS - 1 } else { columns.len() });
+                let named =
+                    named.iter().map(|one| (self.name(data, dimension, &one.keys[0]), values(&data.cells, &[one])));
+                let others = (!others.is_empty())
+                    .then(|| (self.console.t("其他", "Others").to_owned(), values(&data.cells, others)));
+                named.chain(others).collect()
+            }
+            None => vec![(self.measure_title(self.measure).to_owned(), values(&data.row_totals, &[]))],
+        };
+        let labels: Vec<_> = keys.iter().map(|key| self.name(data, self.rows, key)).collect();
+        let unit = if self.measure.is_amount { Unit::Fen } else { Unit::Count };
+        let has_values = (self.measure.of)(&data.total).is_some() && !data.row_totals.is_empty();
+        has_values.then(|| Chart::new(self.console.lang, unit, (self.title(self.rows), &labels), &series, None))
     }
 
     /// Returns times in ascending order, and other values with the largest first.
@@ -296,7 +301,7 @@ impl<'a> View<'a> {
         for row in rows {
             let (key, mut name) = (&row.keys[0], Cell::text(self.name(data, self.rows, &row.keys[0])));
             if !key.is_empty() && Self::filters().any(|dimension| dimension == self.rows) {
-                name = name.link(self.link(PATH, Some((self.rows.name(), key))));
+                name = name.link(self.link(STATISTICS, Some((self.rows.name(), key))));
             }
             let cells = columns.iter().map(|column| {
                 let found =
@@ -327,7 +332,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     let view = View::of(Console::open(&request, Permission::StatisticsRead).await?);
     let call = endpoints::statistics(&borrowed(&view.parameters()));
     let result = request.api().call(call).await;
-    let mut page = view.console.page(request.t("业务统计", "Statistics"), PATH);
+    let mut page = view.console.page(request.t("业务统计", "Statistics"), STATISTICS);
     page.form(view.form(result.as_ref().unwrap_or(&StatisticsResponse::default())));
     if let Ok(data) = &result {
         view.caveats(&mut page, data);
@@ -335,7 +340,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
             page.chart(chart);
         }
         view.table(&mut page, data);
-        page.links(vec![Cell::text(request.t("导出 CSV", "Export CSV")).link(view.link("/statistics/file", None))]);
+        page.links(vec![Cell::text(request.t("导出 CSV", "Export as CSV")).link(view.link("/statistics/file", None))]);
         page.hint(request.t(
             "交易按发货日计入受理省；冲正、退款和派奖计入发生当日。用户数按日、按受理省去重，仅适用于日期、商户和省份维度。",
             "A sale counts in the serving province on the day of delivery; a reversal, refund or prize on its own day. \

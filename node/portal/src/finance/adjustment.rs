@@ -33,27 +33,32 @@ fn maker(console: &Console<'_>, row: &Adjustment) -> Cell {
     Cell::text(if row.by.is_empty() { console.t("按协议自动处理", "Automatic, by agreement") } else { &row.by })
 }
 
-pub(super) fn table<'a>(console: &Console<'_>, rows: impl IntoIterator<Item = &'a Adjustment>) -> Table {
-    let mut table = Table::new([
+/// Returns the table that [`cells`] fills.
+pub(super) fn empty_table(console: &Console<'_>) -> Table {
+    Table::new([
         console.t("调账", "Adjustment"),
         console.t("笔数", "Items"),
         console.t("金额", "Amount"),
         console.t("经办人", "Maker"),
         console.t("时间", "Time"),
         console.t("状态", "Status"),
-    ]);
-    for row in rows {
-        let note = row.decisions.first().map_or("", |(decision, _)| &decision.note);
-        table.row([
-            Cell::text(title(console, row)).link(format!("{ADJUSTMENTS}/{}", row.id)).caption(note),
-            Cell::count(row.decisions.len()),
-            Cell::money(row.fen()),
-            maker(console, row),
-            Cell::time(row.at),
-            row.status.badge(console.lang).caption(&row.decided_by),
-        ]);
-    }
-    table
+    ])
+}
+
+pub(super) fn cells(console: &Console<'_>, row: &Adjustment) -> [Cell; 6] {
+    let note = row.decisions.first().map_or("", |(decision, _)| &decision.note);
+    [
+        Cell::text(title(console, row)).link(format!("{ADJUSTMENTS}/{}", row.id)).caption(note),
+        Cell::count(row.decisions.len()),
+        Cell::money(row.fen()),
+        maker(console, row),
+        Cell::time(row.at),
+        row.status.badge(console.lang).caption(&row.decided_by),
+    ]
+}
+
+pub(super) fn table<'a>(console: &Console<'_>, rows: impl IntoIterator<Item = &'a Adjustment>) -> Table {
+    empty_table(console).with_rows(rows.into_iter().map(|row| cells(console, row)))
 }
 
 pub(super) async fn list(request: PageRequest) -> PageResult {
@@ -61,9 +66,8 @@ pub(super) async fn list(request: PageRequest) -> PageResult {
     let mut page = console.page(console.t("调账记录", "Adjustments"), ADJUSTMENTS);
     let mut all: Vec<_> = console.state.adjustments().collect();
     all.reverse();
-    let (rows, paged) = page.paginate(all);
-    page.table_or(table(&console, rows), console.t("暂无调账。", "No adjustments yet."));
-    page.pagination(paged);
+    let table = page.listing(empty_table(&console), all, |row| cells(&console, row));
+    page.table_or(table, console.t("暂无调账。", "No adjustments yet."));
     Ok(page.render(None))
 }
 

@@ -1,10 +1,9 @@
-//! Read-only pages for agreements, fee plans, payout accounts and the accounting policy (`docs/ACCOUNTING.md` §4.1,
-//! §5.1). Changes are submitted through the API.
+//! Pages for agreements, fee plans, payout accounts and the accounting policy (`docs/ACCOUNTING.md` §4.1,
+//! §5.1).
 
 use mpss_api::ApprovalChange;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::balancing::Resolution;
-use mpss_domain::accounting::clearing::ClearingKind;
 use mpss_domain::accounting::fees::{FeePlan, FeeRule, RefundFee};
 use mpss_domain::accounting::reconciliation::Class;
 use mpss_domain::accounting::terms::{Authority, Period};
@@ -15,88 +14,16 @@ use serde_json::Value;
 use super::console::Console;
 use super::labels::Labelled;
 use crate::builder::{Cell, PageBuilder, Table};
+use crate::field_labels;
 use crate::request::{PageRequest, PageResult};
 use crate::routes::AGREEMENTS;
-
-/// API field names with their labels, in display order.
-const FIELDS: &[(&str, &str, &str)] = &[
-    ("version", "版本", "Version"),
-    ("valid_from", "生效日期", "Valid from"),
-    ("authority", "对账基准", "System of record"),
-    ("layout", "文件格式", "File format"),
-    ("their_cut", "对方日切时间", "Counterparty cut-off time"),
-    ("file_due", "文件时限（次日）", "File deadline (next day)"),
-    ("wait_files", "未达账等待期（文件数）", "Grace period for unmatched records (files)"),
-    ("tolerance_fen", "金额容差", "Tolerance"),
-    ("channel_fees", "渠道手续费", "Channel fees:"),
-    ("kinds", "按类型", "by type,"),
-    ("itemized", "文件逐笔列示", "Listed in files"),
-    ("differences_max_ppm", "差错率上限", "Maximum difference rate"),
-    ("park", "差错自动挂账", "Auto-post differences to suspense"),
-    ("auto_max_fen", "自动处理上限", "Auto-resolution limit"),
-    ("approval_from_fen", "复核起点金额", "Approval threshold"),
-    ("write_off_auto_fen", "自动核销上限", "Auto write-off limit"),
-    ("suspense_days", "挂账期限（天）", "Suspense limit (days)"),
-    ("pays_late_acceptance", "逾期受理仍予结算", "Late acceptances are paid"),
-    ("payer", "付款户名", "Payer name"),
-    ("merchant_number", "商户号", "Merchant number"),
-    ("invoice_name", "发票抬头", "Name on invoices"),
-    ("tax_id", "纳税人识别号", "Taxpayer number"),
-    ("settle.period", "结算周期", "Settlement period"),
-    ("settle.day", "周期截止日", "Period end day"),
-    ("settle.automatic", "自动生成结算单", "Automatic settlement"),
-    ("settle.delay_days", "付款账期（工作日）", "Payment terms (working days)"),
-    ("settle.reserve_ppm", "准备金比例", "Reserve rate"),
-    ("settle.reserve_days", "准备金留存（天）", "Reserve holding period (days)"),
-    ("settle.payout_min_fen", "起付额", "Minimum payout"),
-    ("settle.debt_days", "欠款期限（天）", "Debt limit (days)"),
-    ("refund_fee", "退款手续费", "Fee on refunds"),
-    ("product_id", "商品", "Product"),
-    ("application", "业务类型", "Product type"),
-    ("ppm", "比例", "Rate"),
-    ("upto_fen", "当月累计至", "Monthly volume up to"),
-    ("fixed_fen", "每笔固定费用", "Fixed fee per order"),
-    ("min_fen", "每笔最低", "Minimum fee"),
-    ("max_fen", "每笔封顶", "Maximum fee"),
-    ("sp_id", "商户", "Merchant"),
-    ("rules", "规则", "Rule"),
-    ("tiers", "档", "Tier"),
-    ("shares", "分成", "Share"),
-    ("name", "户名", "Account holder"),
-    ("bank", "开户行", "Bank"),
-    ("number", "账号", "Account number"),
-    ("return_to", "退回至", "Return to"),
-    ("statement_entry", "银行流水", "Statement entry"),
-    ("custody_account", "存管账户", "Custody account"),
-    ("last_four", "账号末四位", "Last four digits"),
-    ("records_max", "话单文件条数上限", "Maximum records per CDR file"),
-    ("bytes_max", "话单文件字节上限", "Maximum bytes per CDR file"),
-    ("open_ms_max", "话单文件时长上限（毫秒）", "Maximum CDR file duration (ms)"),
-    ("holidays", "节假日", "Bank holidays"),
-    ("working_days", "调休工作日", "Weekend working days"),
-    ("vat_ppm", "增值税率", "VAT rate"),
-    ("accrue_vat", "月末自动计提销项税额", "Accrue output VAT at month end"),
-    ("close_year", "年末自动结转损益", "Close income and expenses at year end"),
-    ("additional_custody_accounts", "其他存管账户", "Additional custody accounts"),
-    ("net_debit_cap_fen", "省际净应付限额", "Net debit cap"),
-    ("positions_due", "省际头寸时限（次日）", "Position deadline (next day)"),
-];
 
 /// Returns the label of a field, falling back to its API name.
 pub(crate) fn name(console: &Console<'_>, field: &str) -> Cell {
     if let Some(class) = field.strip_prefix("auto.").and_then(Class::from_name) {
         return Cell::text(format!("{}{}", console.t("自动处理：", "Automatic: "), class.label(console.lang)));
     }
-    let known = |field: &str| {
-        FIELDS.iter().find(|(known, ..)| *known == field).map(|(_, zh, en)| console.t(*zh, *en).to_owned())
-    };
-    // A nested field such as `rules.0.ppm`.
-    let part = |part: &str| match part.parse::<u32>() {
-        Ok(index) => format!("{} ·", u64::from(index) + 1),
-        Err(_) => known(part)
-            .unwrap_or_else(|| ClearingKind::from_name(part).map_or(part, |kind| kind.label(console.lang)).to_owned()),
-    };
-    Cell::text(known(field).unwrap_or_else(|| field.split('.').map(part).collect::<Vec<_>>().join(" ")))
+    Cell::text(field_labels::label(console.lang, field))
 }
 
 /// Formats a field's value as an amount, a percentage or a label.
@@ -147,7 +74,7 @@ pub(super) fn account(console: &Console<'_>, counterparty: &Counterparty, versio
 fn fields(console: &Console<'_>, terms: &Value) -> Table {
     let mut all = ApprovalChange::between([&Value::Null, terms]);
     all.retain(|change| change.field != "counterparty");
-    all.sort_by_key(|change| FIELDS.iter().take_while(|(known, ..)| *known != change.field).count());
+    all.sort_by_key(|change| field_labels::position(&change.field));
     let mut table = Table::new([console.t("条款", "Term"), console.t("内容", "Value")]).side_by_side();
     all.iter()
         .for_each(|change| table.row([name(console, &change.field), value(console, &change.field, &change.after)]));
@@ -157,48 +84,54 @@ fn fields(console: &Console<'_>, terms: &Value) -> Table {
 pub(super) async fn list(request: PageRequest) -> PageResult {
     let console = Console::open(&request, Permission::AccountingRead).await?;
     let mut page = console.nav_page(AGREEMENTS);
+    page.operation_buttons(&["set_agreement", "set_accounting_policy", "set_layout"], &[]);
     page.hint(console.t(
         "协议、费率和收款账户通过接口提交（如 PUT /v1/agreements/bank），由他人在“待复核”中复核后生效。",
         "Agreements, fee plans and payout accounts are submitted through the API (for example PUT /v1/agreements/bank). They take effect once another user approves them under “Pending approvals”.",
     ));
     let sps = console.state.sps().map(|sp| Counterparty::Sp(sp.id));
     let agreed = console.state.agreements().map(|terms| terms.counterparty.clone());
-    let (parties, paged) =
-        page.paginate(agreed.filter(|counterparty| !matches!(counterparty, Counterparty::Sp(_))).chain(sps).collect());
-    let mut table = Table::new([
+    let table = Table::new([
         console.t("签约方", "Counterparty"),
         console.t("生效日期", "Valid from"),
         console.t("对账基准", "System of record"),
         console.t("结算周期", "Settlement period"),
         console.t("复核起点金额", "Approval threshold"),
     ]);
-    for counterparty in parties {
-        let terms = console
-            .state
-            .agreement_on(&counterparty, console.today())
-            .or(console.state.agreement_versions(&counterparty).last());
-        let none =
-            || [Cell::text(console.t("未签协议", "No agreement")), Cell::default(), Cell::default(), Cell::default()];
-        let cells = terms.map_or_else(none, |terms| {
-            let days = terms.settle.delay_days;
-            let period = match terms.settle.period {
-                Period::Daily => console.t(format!("按日，T+{days}"), format!("Daily, T+{days}")),
-                Period::Weekly(_) => console.t(format!("按周，T+{days}"), format!("Weekly, T+{days}")),
-                Period::Monthly(_) => console.t(format!("按月，T+{days}"), format!("Monthly, T+{days}")),
+    let table = page.listing(
+        table,
+        agreed.filter(|counterparty| !matches!(counterparty, Counterparty::Sp(_))).chain(sps).collect(),
+        |counterparty| {
+            let terms = console
+                .state
+                .agreement_on(&counterparty, console.today())
+                .or(console.state.agreement_versions(&counterparty).last());
+            let none = || {
+                [Cell::text(console.t("未签协议", "No agreement")), Cell::default(), Cell::default(), Cell::default()]
             };
-            let class =
-                if terms.counterparty == counterparty { "" } else { console.t("通用协议", "default agreement") };
-            [
-                Cell::day(terms.valid_from).caption(class),
-                Cell::text(terms.authority.label(console.lang)),
-                Cell::text(period),
-                Cell::money(terms.approval_from),
-            ]
-        });
-        table.row([console.party_at(AGREEMENTS, &counterparty)].into_iter().chain(cells));
-    }
+            let cells = terms.map_or_else(none, |terms| {
+                let days = terms.settle.delay_days;
+                let period = match terms.settle.period {
+                    Period::Daily => console.t(format!("按日，T+{days}"), format!("Daily, T+{days}")),
+                    Period::Weekly(_) => console.t(format!("按周，T+{days}"), format!("Weekly, T+{days}")),
+                    Period::Monthly(_) => console.t(format!("按月，T+{days}"), format!("Monthly, T+{days}")),
+                };
+                let class = if terms.counterparty == counterparty {
+                    ""
+                } else {
+                    console.t("通用协议", "default agreement")
+                };
+                [
+                    Cell::day(terms.valid_from).caption(class),
+                    Cell::text(terms.authority.label(console.lang)),
+                    Cell::text(period),
+                    Cell::money(terms.approval_from),
+                ]
+            });
+            [console.party_at(AGREEMENTS, &counterparty)].into_iter().chain(cells)
+        },
+    );
     page.table_or(table, console.t("暂无协议。", "No agreements yet."));
-    page.pagination(paged);
     // Full account numbers appear only in the payout file.
     let mut policy = console.state.accounting_policy().to_json();
     policy["custody_account"] = Value::Null;
@@ -216,6 +149,13 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     let here = format!("{AGREEMENTS}/{}", mpss_http::percent::encoded(request.id()));
     let mut page =
         console.page(&format!("{} · {}", console.t("协议", "Agreements"), console.party(&counterparty)), &here);
+    page.operation_buttons(&["set_agreement"], &[("counterparty", request.id())]);
+    match &counterparty {
+        Counterparty::Sp(sp) => {
+            page.operation_buttons(&["set_fee_plan", "set_sp_payout_account"], &[("id", &sp.to_string())])
+        }
+        _ => page.operation_buttons(&["set_payout_account"], &[("counterparty", request.id())]),
+    }
     if let Some(account) = account(&console, &counterparty, state.payout_account_version(&counterparty)) {
         page.facts(vec![(console.t("收款账户", "Payout account"), Cell::text(account))]);
     }

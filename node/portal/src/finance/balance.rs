@@ -108,10 +108,9 @@ pub(crate) fn add_lists(console: &Console<'_>, page: &mut PageBuilder<'_>, count
 
     let mut all: Vec<_> = console.state.settlements_of(counterparty).collect();
     all.reverse();
-    let (rows, paged) = page.paginate(all);
+    let table = page.listing(statement::empty_table(console), all, |row| statement::cells(console, row));
     page.heading(console.t("结算单", "Settlements"));
-    page.table_or(statement::table(console, rows), console.t("暂无结算单。", "No settlements yet."));
-    page.pagination(paged);
+    page.table_or(table, console.t("暂无结算单。", "No settlements yet."));
 }
 
 pub(super) async fn show(request: PageRequest) -> PageResult {

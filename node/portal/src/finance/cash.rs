@@ -27,25 +27,23 @@ pub(super) async fn list(request: PageRequest) -> PageResult {
         .retain(|row| [&row.line.note, &row.line.our_id, &row.line.their_id].iter().any(|text| text.contains(wanted)));
     entries.reverse();
     entries.sort_by_cached_key(|row| state.unapplied(row.id) == Money::ZERO);
-    let (entries, paged) = page.paginate(entries);
-    let mut table = Table::new([
+    let table = Table::new([
         console.t("记账日", "Booked on"),
         console.t("账户", "Account"),
         console.t("摘要", "Text"),
         console.t("金额", "Amount"),
         console.t("未认款", "Unapplied"),
     ]);
-    for row in entries {
-        table.row([
+    let table = page.listing(table, entries, |row| {
+        [
             Cell::day(row.day).link(format!("{CASH}/{}", row.id)),
             Cell::text(console.party(&row.custody)),
             Cell::text(&row.line.note).caption(&row.line.our_id),
             Cell::money(row.amount),
             Cell::money_if_any(state.unapplied(row.id)),
-        ]);
-    }
+        ]
+    });
     page.table_or(table, console.t("暂无银行流水。", "No statement entries."));
-    page.pagination(paged);
     Ok(page.render(None))
 }
 

@@ -45,26 +45,24 @@ fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Response {
     page.figures(figures);
 
     files.retain(|row| console.request.query.non_empty("receipt").is_none() || row.receipt.is_none());
-    let (files, paged) = page.paginate(files);
-    let mut table = Table::new([
+    let table = Table::new([
         console.t("文件", "File"),
         console.t("话单序号", "CDR numbers"),
         console.t("条数", "Records"),
         console.t("截断时间", "Closed"),
         console.t("回执", "Receipt"),
     ]);
-    for row in files {
+    let table = page.listing(table, files, |row| {
         let file = &row.file;
-        table.row([
+        [
             Cell::text(file.name()).link(format!("{CDR_FILES}/{}", file.number)),
             Cell::maybe((file.records > 0).then(|| format!("{} – {}", file.first, file.last()))),
             Cell::count(file.records),
             Cell::time(row.closed_at).caption(file.reason.label(console.lang)),
             receipt(console, row),
-        ]);
-    }
+        ]
+    });
     page.table_or(table, console.t("暂无话单文件。", "No CDR files."));
-    page.pagination(paged);
     if open > 0 && console.request.can(Permission::CdrClose) {
         let consequence =
             console.t("当前文件立即截断并交付计费系统。", "Closes the current file now and delivers it to billing.");

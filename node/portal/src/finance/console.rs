@@ -2,9 +2,6 @@
 
 use std::str::FromStr;
 
-use axum::http::HeaderValue;
-use axum::http::header::{CACHE_CONTROL, CONTENT_DISPOSITION};
-use axum::response::Response;
 use mpss_api::ApiProblem;
 use mpss_api_types::Request;
 use mpss_domain::accounting::Counterparty;
@@ -17,7 +14,7 @@ use serde_json::Value;
 use crate::builder::{Cell, PageBuilder};
 use crate::lang::Lang;
 use crate::request::{ErrorPage, PageRequest, PageResult};
-use crate::routes::{FINANCE_NAV, PENDING_APPROVALS};
+use crate::routes::PENDING_APPROVALS;
 
 /// Context of one request for an accounting page.
 pub(crate) struct Console<'a> {
@@ -55,8 +52,7 @@ impl<'a> Console<'a> {
 
     /// Starts the page at `path`, titled as in the navigation.
     pub(super) fn nav_page(&self, path: &str) -> PageBuilder<'a> {
-        let item = FINANCE_NAV.into_iter().find(|(known, ..)| *known == path);
-        self.page(item.map_or("", |(.., zh, en)| self.t(zh, en)), path)
+        PageBuilder::named(self.request, path)
     }
 
     pub(crate) fn now(&self) -> LogTime {
@@ -151,16 +147,7 @@ impl<'a> Console<'a> {
     pub(crate) async fn download(&self, path: &[&str], query: &[(&str, &str)], name: &str) -> PageResult {
         let file =
             self.request.or_error_page(self.request.api().download(Request::at("GET", path).query(query)).await)?;
-        Ok(self.attachment(file, name))
-    }
-
-    /// Marks `file` as an attachment called `name`.
-    pub(super) fn attachment(&self, mut file: Response, name: &str) -> Response {
-        let plain = name.replace(|letter: char| !letter.is_ascii_alphanumeric() && !"-.".contains(letter), "_");
-        let disposition = HeaderValue::try_from(format!("attachment; filename=\"{plain}\""));
-        file.headers_mut().insert(CONTENT_DISPOSITION, disposition.expect("the name is plain ASCII"));
-        file.headers_mut().remove(CACHE_CONTROL);
-        self.request.with_cookies(file)
+        Ok(self.request.attachment(file, name))
     }
 }
 

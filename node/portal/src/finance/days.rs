@@ -30,7 +30,7 @@ const CHECKS: [(&str, &str); 9] = [
 ];
 
 /// Returns the status badge of a day, distinguishing failed from pending checks.
-pub(super) fn status(console: &Console<'_>, day: BusinessDay) -> Cell {
+pub(crate) fn status(console: &Console<'_>, day: BusinessDay) -> Cell {
     match console.state.day(day) {
         Some(row) if row.status == DayStatus::Cut && row.report.is_some() => {
             Cell::badge(console.t("核对未通过", "Check failed"), Tone::Bad)
@@ -55,8 +55,7 @@ pub(super) async fn list(request: PageRequest) -> PageResult {
     ));
     let mut all: Vec<_> = console.state.days().map(|row| row.cut.day).chain([console.today()]).collect();
     all.reverse();
-    let (days, paged) = page.paginate(all);
-    let mut table = Table::new([
+    let table = Table::new([
         console.t("日期", "Date"),
         console.t("状态", "Status"),
         console.t("核对通过", "Checks passed"),
@@ -64,7 +63,7 @@ pub(super) async fn list(request: PageRequest) -> PageResult {
         console.t("省际应收净额", "Net due from provinces"),
         console.t("挂账余额", "Suspense balance"),
     ]);
-    for day in days {
+    let table = page.listing(table, all, |day| {
         let figures = console.state.day(day).map(|row| {
             let passed = row.report.as_ref().map(|report| report.checks.iter().filter(|check| check.ok).count());
             [
@@ -74,14 +73,12 @@ pub(super) async fn list(request: PageRequest) -> PageResult {
                 suspense::with_side(&console, row.suspense),
             ]
         });
-        table.row(
-            [Cell::day(day).link(format!("{DAYS}/{day}")), status(&console, day)]
-                .into_iter()
-                .chain(figures.unwrap_or_default()),
-        );
-    }
+
+        [Cell::day(day).link(format!("{DAYS}/{day}")), status(&console, day)]
+            .into_iter()
+            .chain(figures.unwrap_or_default())
+    });
     page.table(table);
-    page.pagination(paged);
     Ok(page.render(None))
 }
 
@@ -170,19 +167,17 @@ fn add_trial_balance(console: &Console<'_>, page: &mut PageBuilder<'_>, lines: V
         .iter()
         .map(|line| sides(line.debit, line.credit))
         .fold([0; 2], |sum, one| [sum[0] + one[0], sum[1] + one[1]]);
-    let (lines, paged) = page.paginate(lines);
-    let mut table = Table::new([
+    let table = Table::new([
         console.t("科目", "Account"),
         console.t("借方余额", "Debit balance"),
         console.t("贷方余额", "Credit balance"),
     ]);
-    for line in lines {
+    let mut table = page.listing(table, lines, |line| {
         let amounts = sides(line.debit, line.credit).map(|fen| if fen == 0 { Cell::count("") } else { Cell::fen(fen) });
-        table.row([Cell::text(account(console, &line.name)).caption(&line.name)].into_iter().chain(amounts));
-    }
+        [Cell::text(account(console, &line.name)).caption(&line.name)].into_iter().chain(amounts)
+    });
     table.total([Cell::text(console.t("全部科目合计", "All accounts"))].into_iter().chain(total.map(Cell::fen)));
     page.table_or(table, console.t("尚无账务。", "No postings yet."));
-    page.pagination(paged);
 }
 
 pub(super) async fn certificate(request: PageRequest) -> PageResult {

@@ -41,11 +41,10 @@ fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Response {
     let mut found = filter.select(&console.state);
     found.retain(|row| query.non_empty("status").is_some() || !row.status.is_final());
     let (count, sum) = (found.len(), Cell::money(found.iter().map(|row| row.fen.abs()).sum()).plain_text());
-    let (rows, paged) = page.paginate(found);
 
     let may_decide = console.request.can(Permission::ReconAdjust);
-    let (mut table, mut resolutions) = (Table::new(headings(console)), BTreeSet::new());
-    for row in rows {
+    let mut resolutions = BTreeSet::new();
+    let table = page.listing(Table::new(headings(console)), found, |row| {
         let [mut first, rest @ ..] = cells(console, row);
         first = first.link(format!("{DIFFERENCES}/{}", row.id)).caption(format!(
             "{} · {}",
@@ -57,10 +56,11 @@ fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Response {
             first = first.selectable(row.id);
             resolutions.extend(possible);
         }
-        table.row([first].into_iter().chain(rest));
-    }
+        [first].into_iter().chain(rest)
+    });
     let filter_query = FILTER.iter().filter_map(|name| Some(format!("{name}={}", encoded(query.non_empty(name)?))));
     let filter_query = filter_query.collect::<Vec<_>>().join("&");
+    let table = table.exported_at(format!("{DIFFERENCES}.csv?{filter_query}"));
     if count > 0 {
         page.hint(&console.t(
             format!("共 {count} 笔，差额绝对值合计 {sum}。差额为对方减我方。"),
@@ -84,11 +84,7 @@ fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Response {
             .field(Field::text("note", console.t("说明", "Note")).value(submitted.get("note")).required());
         page.form(form.button(console.t("处理所选差错", "Resolve selected")));
     }
-    page.pagination(paged);
-    page.links(vec![
-        Cell::text(console.t("导出 CSV", "Export as CSV")).link(format!("{DIFFERENCES}.csv?{filter_query}")),
-        Cell::text(console.t("调账记录", "Adjustments")).link(ADJUSTMENTS),
-    ]);
+    page.quiet_button(console.t("调账记录", "Adjustments"), ADJUSTMENTS);
 
     if may_decide {
         page.heading(console.t("批量处理", "Bulk resolution"));

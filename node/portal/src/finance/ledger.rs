@@ -72,7 +72,7 @@ fn add_vat(console: &Console<'_>, page: &mut PageBuilder<'_>, period: Period, li
 
 fn add_trial_balance(console: &Console<'_>, page: &mut PageBuilder<'_>, lines: Vec<PeriodLine>) {
     let (lines, total) = balances::tabulate(&console.state, lines);
-    let mut table = Table::new([
+    let table = Table::new([
         console.t("科目", "Account"),
         console.t("期初借方", "Opening debit"),
         console.t("期初贷方", "Opening credit"),
@@ -81,17 +81,15 @@ fn add_trial_balance(console: &Console<'_>, page: &mut PageBuilder<'_>, lines: V
         console.t("期末借方", "Closing debit"),
         console.t("期末贷方", "Closing credit"),
     ]);
-    let (lines, paged) = page.paginate(lines);
-    for line in &lines {
+    let mut table = page.listing(table, lines, |line| {
         let name =
             Cell::text(days::account(console, &line.account)).caption(console.state.chart_account(&line.account).code);
         let cells = line.columns().map(|fen| if fen == 0 { Cell::count("") } else { Cell::fen(fen) });
-        table.row([name].into_iter().chain(cells));
-    }
+        [name].into_iter().chain(cells)
+    });
     table.total([Cell::text(console.t("全部科目合计", "All accounts"))].into_iter().chain(total.map(Cell::fen)));
     page.heading(console.t("科目余额表", "Trial balance"));
     page.table_or(table, console.t("本期无余额及发生额。", "This period has no balances and no postings."));
-    page.pagination(paged);
 }
 
 fn add_export(console: &Console<'_>, page: &mut PageBuilder<'_>, period: Period) {
@@ -127,14 +125,12 @@ fn render_chart(console: &Console<'_>, problem: Option<&ApiProblem>) -> Response
     let mut page = console.page(console.t("会计科目表", "Chart of accounts"), CHART);
     let labels =
         [console.t("平台科目", "Ledger account"), console.t("科目编码", "Code"), console.t("科目名称", "Name")];
-    let mut table = Table::new(labels);
-    let (rows, paged) = page.paginate(console.state.chart());
-    for row in rows {
+    let table = Table::new(labels);
+    let table = page.listing(table, console.state.chart(), |row| {
         let account = Cell::text(&row.account).caption(days::account(console, &row.account));
-        table.row([account, Cell::text(row.code), Cell::text(row.name)]);
-    }
+        [account, Cell::text(row.code), Cell::text(row.name)]
+    });
     page.table(table);
-    page.pagination(paged);
     if console.request.can(Permission::AgreementSet) {
         let mut form = Form::post(CHART);
         for (name, label) in ["account", "ledger_code", "name"].into_iter().zip(labels) {

@@ -27,11 +27,10 @@ mod journal_entries;
 pub(crate) mod labels;
 mod ledger;
 pub(crate) mod monthly_statement;
-mod order;
-mod overview;
+pub(crate) mod overview;
 mod payout_hold;
 mod payouts;
-mod positions;
+pub(crate) mod positions;
 mod reports;
 pub(crate) mod run;
 mod settlements;
@@ -54,7 +53,6 @@ pub(crate) fn pages() -> Pages {
         (ADJUSTMENTS, get(adjustment::list), GET),
         ("/finance/differences/adjustments/{id}", get(adjustment::show), GET),
         ("/finance/differences/adjustments/{id}/reversal", post(adjustment::reverse), POST),
-        ("/finance/differences/orders/{id}", get(order::show), GET),
         (CASH, get(cash::list), GET),
         ("/finance/cash/{id}", get(cash::show).post(cash::apply), BOTH),
         ("/finance/cash/{id}/return", post(cash::return_receipt), POST),

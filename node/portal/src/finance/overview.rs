@@ -28,7 +28,8 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
 
 pub(super) fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> axum::response::Response {
     let (state, today) = (&console.state, console.today());
-    let mut page = console.page(&console.t(format!("工作台 · {today}"), format!("Overview · {today}")), OVERVIEW);
+    let mut page =
+        console.page(&console.t(format!("对账工作台 · {today}"), format!("Reconciliation · {today}")), OVERVIEW);
     upload::explain(console, &mut page, problem);
     let is_pending =
         |row: &&ApprovalRequest| row.status == ApprovalStatus::Pending && row.approvers.contains(&Role::Finance);
@@ -108,23 +109,16 @@ fn alarm_subject(console: &Console<'_>, code: AlarmCode, alarm: &AlarmInfo) -> S
     text.split(' ').map(named).collect::<Vec<_>>().join(" ")
 }
 
-/// Adds the user's own tasks and those waiting on others. `makers` has the maker of each request that finance may
-/// approve.
-fn add_tasks(console: &Console<'_>, page: &mut PageBuilder<'_>, makers: &[String]) {
+/// Returns the open finance work: the permission that it needs, or `None` if it waits for another party; its name,
+/// page and number of items.
+pub(crate) fn tasks(console: &Console<'_>) -> [(Option<Permission>, &'static str, &'static str, usize); 6] {
     let state = &console.state;
-    let own = makers.iter().filter(|by| console.is_maker(by)).count();
     let undecided =
         state.open_differences().filter(|row| row.status != DifferenceStatus::Proposed && row.claim_due.is_none());
     let (unapplied, undecided): (Vec<_>, Vec<_>) = undecided.partition(|row| is_unapplied_entry(state, row));
     let claims = state.open_differences().filter(|row| row.claim_due.is_some()).count();
     let due = state.parties().filter(|party| settlements::is_due(console, &party.counterparty)).count();
-    let lines = [
-        (
-            Some(Permission::ReconAdjust),
-            console.t("复核待审事项", "Decide pending approvals"),
-            PENDING_APPROVALS,
-            makers.len() - own,
-        ),
+    [
         (Some(Permission::ReconAdjust), console.t("处理差错", "Resolve differences"), DIFFERENCES, undecided.len()),
         (Some(Permission::CashApply), console.t("认领银行流水", "Apply statement entries"), CASH, unapplied.len()),
         (Some(Permission::SettlementCreate), console.t("生成到期的结算单", "Create due settlements"), SETTLEMENTS, due),
@@ -134,7 +128,6 @@ fn add_tasks(console: &Console<'_>, page: &mut PageBuilder<'_>, makers: &[String
             SETTLEMENTS,
             payouts::payable(state).count(),
         ),
-        (None, console.t("我已提交，等待他人复核", "Submitted by me, pending approval"), PENDING_APPROVALS, own),
         (None, console.t("已追讨，等待对方补款", "Claimed, awaiting counterparty payment"), SUSPENSE, claims),
         (
             None,
@@ -142,9 +135,25 @@ fn add_tasks(console: &Console<'_>, page: &mut PageBuilder<'_>, makers: &[String
             SETTLEMENTS,
             payouts::in_transit(state),
         ),
+    ]
+}
+
+/// Adds the user's own tasks and those waiting on others. `makers` has the maker of each request that finance may
+/// approve.
+fn add_tasks(console: &Console<'_>, page: &mut PageBuilder<'_>, makers: &[String]) {
+    let own = makers.iter().filter(|by| console.is_maker(by)).count();
+    let approvals = [
+        (
+            Some(Permission::ReconAdjust),
+            console.t("复核待审事项", "Decide pending approvals"),
+            PENDING_APPROVALS,
+            makers.len() - own,
+        ),
+        (None, console.t("我已提交，等待他人复核", "Submitted by me, pending approval"), PENDING_APPROVALS, own),
     ];
+    let lines = approvals.into_iter().chain(tasks(console));
     let (mut mine, mut others) = (Vec::new(), Vec::new());
-    for (permission, task_label, path, count) in lines.into_iter().filter(|(.., count)| *count > 0) {
+    for (permission, task_label, path, count) in lines.filter(|(.., count)| *count > 0) {
         let (list, tone) = if permission.is_some_and(|permission| console.request.can(permission)) {
             (&mut mine, Tone::Warn)
         } else {

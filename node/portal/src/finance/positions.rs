@@ -9,7 +9,7 @@ use super::console::Console;
 use crate::builder::{Cell, PageBuilder, ROWS, Table};
 
 /// Returns the net receivable of `province`.
-pub(super) fn net(pairs: &[Position], province: ProvinceId) -> Money {
+pub(crate) fn net(pairs: &[Position], province: ProvinceId) -> Money {
     pairs.iter().filter_map(|pair| pair.seen_by(province)).map(|(_, owes, is_owed)| is_owed - owes).sum()
 }
 

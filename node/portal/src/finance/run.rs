@@ -6,11 +6,9 @@ use axum::body::Body;
 use axum::http::header::CONTENT_TYPE;
 use axum::response::IntoResponse;
 use data_encoding::HEXLOWER;
-use mpss_api::ApiProblem;
 use mpss_api_types::{MatchProgress, Request};
 use mpss_domain::Money;
 use mpss_domain::accounting::reconciliation::{Class, Run, RunStatus};
-use mpss_domain::audit::events::AuditEvent;
 use mpss_domain::staff::Permission;
 use mpss_http::ErrorCode;
 use serde::Deserialize;
@@ -219,18 +217,7 @@ pub(super) async fn theirs(request: PageRequest) -> PageResult {
         let files = if wants_disputes { &run.dispute_files } else { &run.files };
         Some((run, &files.last()?.0))
     })?;
-    if let Some(principal) = &request.principal {
-        let (action, about) = (Permission::PayoutRelease.rule().name.to_owned(), vec![run.id.to_string()]);
-        let note = AuditEvent {
-            action,
-            actor: principal.to_string(),
-            about,
-            customer: None,
-            reason: String::new(),
-            refused: None,
-        };
-        request.or_error_page(request.portal.api.staff().audit_before(note).await.map_err(ApiProblem::from))?;
-    }
+    request.or_error_page(request.audit_read(Permission::PayoutRelease, run.id.to_string(), None).await)?;
     let context = &request.portal.context;
     let blob = context.replica.blobs().open(file.sha256).await.map_err(|error| {
         tracing::warn!(%error, run = %run.id, "failed to read a reconciliation file");
@@ -246,5 +233,5 @@ pub(super) async fn theirs(request: PageRequest) -> PageResult {
         std::io::Result::Ok((!chunk.is_empty()).then_some((chunk, (blob, spawner))))
     });
     let bytes = ([(CONTENT_TYPE, "application/octet-stream")], Body::from_stream(chunks)).into_response();
-    Ok(console.attachment(bytes, &format!("theirs-{}-{}.{}.txt", run.counterparty, run.day, file.layout)))
+    Ok(console.request.attachment(bytes, &format!("theirs-{}-{}.{}.txt", run.counterparty, run.day, file.layout)))
 }

@@ -10,7 +10,7 @@ use serde::de::IgnoredAny;
 
 use super::console::Console;
 use super::{balance, payout_hold, payouts, statement, sweep};
-use crate::builder::{Cell, Form, Table, Tone};
+use crate::builder::{Cell, Form, ROWS, Table, Tone};
 use crate::request::{PageRequest, PageResult};
 use crate::routes::{BALANCES, PENDING_APPROVALS, SETTLEMENTS};
 
@@ -63,8 +63,8 @@ pub(super) fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Res
         console.request.matches_search(&[&console.party(&party.counterparty), &party.counterparty.to_string()])
     });
     parties.sort_by_cached_key(|party| !is_due(console, &party.counterparty));
-    let (parties, paged) = page.paginate(parties);
-    let mut table = Table::new([
+    let is_long = parties.len() > ROWS;
+    let table = Table::new([
         console.t("结算对象", "Counterparty"),
         console.t("下期应付", "Next payable"),
         console.t("下期应收", "Next receivable"),
@@ -73,7 +73,7 @@ pub(super) fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Res
         console.t("欠款", "Debt"),
         console.t("状态", "Status"),
     ]);
-    for party in parties {
+    let table = page.listing(table, parties, |party| {
         let counterparty = &party.counterparty;
         let next = balance::next(console, counterparty);
         let status = match state.agreement_on(counterparty, console.today()) {
@@ -87,7 +87,7 @@ pub(super) fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Res
             Some(_) if is_due(console, counterparty) => Cell::badge(console.t("可结算", "Ready to settle"), Tone::Warn),
             Some(_) => Cell::default(),
         };
-        table.row([
+        [
             console.party_at(BALANCES, counterparty),
             Cell::money_if_any(next.as_ref().map_or(Money::ZERO, |next| next.payout)),
             Cell::money_if_any(next.as_ref().map_or(Money::ZERO, |next| next.expected)),
@@ -95,14 +95,13 @@ pub(super) fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Res
             Cell::money_if_any(party.reserve()),
             Cell::money_if_any(balance::debt(party)),
             status,
-        ]);
-    }
+        ]
+    });
     page.heading(console.t("商户与渠道", "Merchants and channels"));
-    if paged.pages > 1 || console.request.query.non_empty("q").is_some() {
+    if is_long || console.request.query.non_empty("q").is_some() {
         page.form(Form::search(console.request, SETTLEMENTS, console.t("名称或编号", "Name or ID")));
     }
     page.table_or(table, console.t("暂无结算对象。", "No counterparties to settle with."));
-    page.pagination(paged);
 
     let all: Vec<_> = state.settlements().collect();
     page.section(

@@ -45,27 +45,32 @@ pub(super) fn link(console: &Console<'_>, row: &Settlement) -> Cell {
     cell.link(format!("{}/{}", parent_paths(console).0, row.id))
 }
 
-pub(super) fn table<'a>(console: &Console<'_>, rows: impl IntoIterator<Item = &'a Settlement>) -> Table {
-    let mut table = Table::new([
+/// Returns the table that [`cells`] fills.
+pub(super) fn empty_table(console: &Console<'_>) -> Table {
+    Table::new([
         console.t("结算单", "Settlement"),
         console.t("交易净额", "Gross less refunds"),
         console.t("手续费", "Fees"),
         console.t("结算金额", "Amount"),
         console.t("付款日", "Due date"),
         console.t("状态", "Status"),
-    ]);
-    for row in rows {
-        let direction = if row.expected.is_positive() { console.t("应收", "receivable") } else { "" };
-        table.row([
-            link(console, row),
-            Cell::money_if_any(row.sums.sales - row.sums.returns),
-            Cell::money_if_any(row.sums.fees),
-            Cell::money(row.payout + row.expected).caption(direction),
-            Cell::day(row.due_on),
-            row.status.badge(console.lang),
-        ]);
-    }
-    table
+    ])
+}
+
+pub(super) fn cells(console: &Console<'_>, row: &Settlement) -> [Cell; 6] {
+    let direction = if row.expected.is_positive() { console.t("应收", "receivable") } else { "" };
+    [
+        link(console, row),
+        Cell::money_if_any(row.sums.sales - row.sums.returns),
+        Cell::money_if_any(row.sums.fees),
+        Cell::money(row.payout + row.expected).caption(direction),
+        Cell::day(row.due_on),
+        row.status.badge(console.lang),
+    ]
+}
+
+pub(super) fn table<'a>(console: &Console<'_>, rows: impl IntoIterator<Item = &'a Settlement>) -> Table {
+    empty_table(console).with_rows(rows.into_iter().map(|row| cells(console, row)))
 }
 
 /// Starts a settlement's page with its summary. [`add_lines`] adds the transactions.

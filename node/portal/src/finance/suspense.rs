@@ -60,28 +60,26 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     page.hint(signs(&console));
     page.section(console.t("账龄", "Ageing"), ageing(&console));
 
-    let (rows, paged) = page.paginate(items);
-    let mut table = Table::new([
+    let table = Table::new([
         console.t("差错", "Difference"),
         console.t("对账方", "Counterparty"),
         console.t("账龄（天）", "Age (days)"),
         console.t("金额", "Amount"),
         console.t("状态", "Status"),
     ]);
-    for row in rows {
+    let table = page.listing(table, items, |row| {
         let is_old = row.age_days(today) > state.terms_on(&row.counterparty, today).suspense_days.into();
         let [difference_cell, .., status] = super::differences::cells(&console, row);
-        table.row([
+        [
             difference_cell.link(format!("{DIFFERENCES}/{}", row.id)).caption(row.day),
             Cell::text(console.party(&row.counterparty)),
             Cell::count(row.age_days(today)).highlighted(is_old),
             Cell::money(row.item),
             status,
-        ]);
-    }
+        ]
+    });
     page.heading(console.t("挂账明细", "Items, oldest first"));
     page.table_or(table, console.t("暂无挂账。", "No suspense items."));
-    page.pagination(paged);
     Ok(page.render(None))
 }
 

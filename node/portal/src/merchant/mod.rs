@@ -1,4 +1,4 @@
-//! Merchant console at `/sp`: products, orders, keys and settlement. Records of other merchants return 404.
+//! Merchant console at `/sp`: sales, products, orders, keys and settlement. Records of other merchants return 404.
 
 use axum::routing::{get, post};
 
@@ -6,14 +6,15 @@ use crate::routes::{BOTH, GET, POST, Pages, SETTLEMENT};
 
 mod keys;
 mod orders;
+mod overview;
 mod products;
 mod settlement;
 
 pub(crate) fn pages() -> Pages {
     vec![
-        ("/sp", get(products::show), GET),
+        ("/sp", get(overview::show), GET),
         ("/sp/upload", get(products::form), GET),
-        ("/sp/products", post(products::upload), POST),
+        ("/sp/products", get(products::show).post(products::upload), BOTH),
         ("/sp/products/{id}", get(products::show_one).post(products::change), BOTH),
         ("/sp/products/{id}/withdraw", post(products::withdraw), POST),
         ("/sp/orders", get(orders::show), GET),

@@ -71,8 +71,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     if incomplete {
         page.warning(request.t("部分记录已丢失，列表不完整。", "This list is incomplete: some records are lost."));
     }
-    let (rows, paged) = page.paginate(found);
-    let mut table = Table::new([
+    let table = Table::new([
         request.t("商品", "Product"),
         request.t("下单时间", "Placed at"),
         request.t("买家", "Buyer"),
@@ -81,8 +80,8 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
         request.t("已退款", "Refunded"),
         status,
     ]);
-    for row in &rows {
-        table.row([
+    let table = page.listing(table, found, |row| {
+        [
             Cell::text(&row.title).link(format!("/sp/orders/{}", row.order_id)).caption(&row.order_id),
             Cell::timestamp(&row.at),
             Cell::text(&row.buyer),
@@ -90,19 +89,17 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
             Cell::yuan(&row.amount),
             Cell::yuan_if_any(&row.refunded),
             Cell::status(request.lang, row.status),
-        ]);
-    }
-    page.table_or(table, request.t("没有符合条件的订单。", "No matching orders."));
-    page.pagination(paged);
-
-    let filter = query.without("page").filter(|(name, _)| !matches!(*name, "lang" | "before"));
+        ]
+    });
+    let filter = query.without("page").filter(|(name, _)| !matches!(*name, "lang" | "before" | "sort"));
     let filter = filter.map(|(name, value)| format!("{name}={}", encoded(value))).collect::<Vec<_>>().join("&");
-    let export = Cell::text(request.t("导出 CSV", "Export as CSV")).link(format!("/sp/orders.csv?{filter}"));
+    let table = table.exported_at(format!("/sp/orders.csv?{filter}"));
+    page.table_or(table, request.t("没有符合条件的订单。", "No matching orders."));
     let earlier = more_before.map(|before| {
         let link = format!("/sp/orders?{filter}&before={}", encoded(&before.to_string()));
         Cell::text(request.t("查询更早的订单", "Search earlier orders")).link(link)
     });
-    page.links((!rows.is_empty()).then_some(export).into_iter().chain(earlier).collect());
+    page.links(earlier.into_iter().collect());
     Ok(page.render(error.as_ref()))
 }
 

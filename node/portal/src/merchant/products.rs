@@ -9,6 +9,7 @@ use crate::builder::{Cell, Field, Form, PageBuilder, Table};
 use crate::labels::label;
 use crate::products::{rows, withdraw_form};
 use crate::request::{ErrorPage, PageRequest, PageResult};
+use crate::routes::SP_PRODUCTS;
 
 const APPLICATIONS: [&str; 6] = ["bill_payment", "lottery", "card_sale", "shopping", "pay_per_use", "ticketing"];
 const SCOPES: [&str; 3] = ["local", "roaming", "national"];
@@ -19,29 +20,27 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     let (_, sp) = request.require_merchant()?;
     let mut all = rows(&request.or_error_page(request.portal.api.read(State::clone).await)?);
     all.retain(|row| row.sp == sp && request.matches_search(&[&row.title, &row.product_id]));
-    let mut page = PageBuilder::new(&request, request.t("我的商品", "My products"), "/sp");
+    let mut page = PageBuilder::new(&request, request.t("我的商品", "My products"), SP_PRODUCTS);
     page.button(request.t("添加商品", "Add product"), "/sp/upload");
-    page.form(Form::search(&request, "/sp", request.t("商品名称或编号", "Product name or ID")));
+    page.form(Form::search(&request, SP_PRODUCTS, request.t("商品名称或编号", "Product name or ID")));
 
-    let (rows, paged) = page.paginate(all);
-    let mut table = Table::new([
+    let table = Table::new([
         request.t("商品", "Product"),
         request.t("类型", "Type"),
         request.t("适用用户", "Available to"),
         request.t("价格", "Price"),
         request.t("状态", "Status"),
     ]);
-    for row in rows {
-        table.row([
+    let table = page.listing(table, all, |row| {
+        [
             Cell::text(&row.title).link(format!("/sp/products/{}", row.product_id)),
             Cell::text(label(request.lang, row.application)),
             Cell::text(label(request.lang, row.scope)),
             Cell::yuan(&row.price),
             row.status_cell(request.lang),
-        ]);
-    }
+        ]
+    });
     page.table_or(table, request.t("暂无商品。", "No products yet."));
-    page.pagination(paged);
     Ok(page.render(None))
 }
 
@@ -53,7 +52,7 @@ pub(super) async fn form(request: PageRequest) -> PageResult {
 /// Renders the form for `product`, or for a new one. Submitted values take precedence over stored ones.
 fn render(request: &PageRequest, product: Option<&ProductResponse>, problem: Option<&ApiProblem>) -> Response {
     let action =
-        product.map_or_else(|| "/sp/products".to_owned(), |product| format!("/sp/products/{}", product.product_id));
+        product.map_or_else(|| SP_PRODUCTS.to_owned(), |product| format!("/sp/products/{}", product.product_id));
     let mut page = match product {
         Some(_) => PageBuilder::new(request, request.t("修改商品", "Edit product"), &action),
         None => PageBuilder::new(request, request.t("添加商品", "Add product"), "/sp/upload"),
@@ -106,7 +105,7 @@ pub(super) async fn upload(request: PageRequest) -> PageResult {
         request.api().call(endpoints::upload_product(&terms(&request, sp)).with_key(key)).await
     };
     match done.await {
-        Ok(_) => Ok(request.redirect("/sp")),
+        Ok(_) => Ok(request.redirect(SP_PRODUCTS)),
         Err(problem) => Ok(render(&request, None, Some(&problem))),
     }
 }
@@ -150,7 +149,7 @@ async fn submit(request: PageRequest, amends: bool) -> PageResult {
         request.api().call(call.with_key(key)).await
     };
     match done.await {
-        Ok(_) => Ok(request.redirect("/sp")),
+        Ok(_) => Ok(request.redirect(SP_PRODUCTS)),
         Err(problem) => Ok(render(&request, Some(&product), Some(&problem))),
     }
 }

@@ -1,11 +1,10 @@
-//! Staff pages at `/operator`: enrolment, two-factor sign-in, the node's status and pending approvals.
+//! Staff pages at `/operator`: enrolment, two-factor sign-in and pending approvals.
 
 use axum::response::Response;
 use axum::routing::{get, post};
-use mpss_api_types::Request;
 
-use crate::request::{PageRequest, PageResult};
-use crate::routes::{BOTH, GET, NODE_STATUS, PENDING_APPROVALS, POST, Pages, SIGN_IN};
+use crate::request::PageRequest;
+use crate::routes::{BOTH, GET, PENDING_APPROVALS, POST, Pages, SIGN_IN};
 
 mod approvals;
 mod enrol;
@@ -16,7 +15,6 @@ pub(crate) fn pages() -> Pages {
     vec![
         ("/", get(start), GET),
         ("/operator", get(start), GET),
-        (NODE_STATUS, get(node_status), GET),
         ("/operator/sign-out", post(sign_in::sign_out), POST),
         (SIGN_IN, get(sign_in::show).post(sign_in::submit), BOTH),
         ("/operator/sso", get(sso::begin), GET),
@@ -29,12 +27,4 @@ pub(crate) fn pages() -> Pages {
 
 async fn start(request: PageRequest) -> Response {
     request.redirect(if request.principal.is_some() { request.layout("", "").first() } else { SIGN_IN })
-}
-
-/// Returns the API's status page, which a browser cannot request with a bearer token.
-async fn node_status(request: PageRequest) -> PageResult {
-    if request.principal.is_none() {
-        return Ok(request.redirect(SIGN_IN));
-    }
-    request.or_error_page(request.api().download(Request::new("GET", "/")).await)
 }

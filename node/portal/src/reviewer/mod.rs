@@ -1,4 +1,4 @@
-//! Review console at `/review`: products, merchant applications and merchants. The domain rejects a review by the
+//! Review console at `/review`: products and merchant applications. The domain rejects a review by the
 //! submitter.
 
 use axum::routing::{get, post};
@@ -11,7 +11,6 @@ use crate::request::PageRequest;
 use crate::routes::{GET, POST, Pages};
 
 mod applications;
-mod merchants;
 mod products;
 
 pub(crate) fn pages() -> Pages {
@@ -22,9 +21,6 @@ pub(crate) fn pages() -> Pages {
         ("/review/products/{id}/withdraw", post(products::withdraw), POST),
         ("/review/applications", get(applications::show), GET),
         ("/review/applications/{id}/review", post(applications::review), POST),
-        ("/review/sps", get(merchants::show), GET),
-        ("/review/sps/{id}/suspend", post(merchants::suspend), POST),
-        ("/review/sps/{id}/resume", post(merchants::resume), POST),
     ]
 }
 

@@ -29,7 +29,7 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
         (list_of(request), PageBuilder::new(request, request.t("商品审核", "Product review"), "/review"));
     let tab = |status: &'static str| Tab {
         label: label(request.lang, status),
-        count: all.iter().filter(|row| row.status == status).count(),
+        count: Some(all.iter().filter(|row| row.status == status).count()),
         link: format!("/review?list={status}"),
         is_current: status == list,
     };
@@ -40,8 +40,7 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
     all.retain(|row| {
         row.status == list && request.matches_search(&[&row.title, &row.merchant, &row.product_id, &row.uploaded_by])
     });
-    let (rows, paged) = page.paginate(all);
-    let mut table = Table::new([
+    let table = Table::new([
         request.t("商品", "Product"),
         request.t("商户", "Merchant"),
         request.t("类型", "Type"),
@@ -51,8 +50,8 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
         request.t("状态", "Status"),
         request.t("操作", "Actions"),
     ]);
-    for row in rows {
-        table.row([
+    let table = page.listing(table, all, |row| {
+        [
             Cell::text(&row.title).caption(&row.product_id),
             Cell::text(&row.merchant),
             Cell::text(label(request.lang, row.application)).caption(label(request.lang, row.scope)),
@@ -61,10 +60,9 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
             Cell::timestamp(&row.uploaded_at).caption(&row.uploaded_by),
             row.status_cell(request.lang),
             page.actions(&forms(request, &row)),
-        ]);
-    }
+        ]
+    });
     page.table_or(table, request.t("没有符合条件的商品。", "No matching products."));
-    page.pagination(paged);
     Ok(page.render(problem))
 }
 

@@ -13,7 +13,7 @@ async fn acknowledged_alarm_moves_to_its_tab_and_its_runbook_needs_no_session() 
     }
     let mut browser = site.browser();
     browser.get("/alarms").await.assert_error(401, "not_signed_in");
-    assert!(browser.get("/alarms/runbooks/no_leader").await.text.contains("直至多数节点在线"));
+    assert!(browser.get("/alarms/runbooks/no_leader").await.text.contains("until a majority is up"));
     sign_in(&mut browser, "wei").await;
     assert!(browser.get("/alarms").await.text.contains("/alarms/runbooks/test"));
     let form = [("name", "test"), ("object", object.as_str()), ("note", "已通知值班")];

@@ -115,7 +115,7 @@ impl Site {
     }
 
     /// Returns the ids of the pending approval requests.
-    fn pending_requests(&self) -> Vec<String> {
+    pub(super) fn pending_requests(&self) -> Vec<String> {
         let state = self.node.context.replica.view();
         state
             .approval_requests()
@@ -124,7 +124,7 @@ impl Site {
             .collect()
     }
 
-    async fn staff_user(&self, name: &str) -> Browser<'_> {
+    pub(super) async fn staff_user(&self, name: &str) -> Browser<'_> {
         let mut browser = self.browser();
         assert_eq!(sign_in(&mut browser, name).await.status, StatusCode::SEE_OTHER);
         browser
@@ -139,12 +139,12 @@ fn multipart(fields: &[(&str, &str)]) -> String {
 }
 
 impl Browser<'_> {
-    async fn approve(&mut self, request: &str) -> PageResponse {
+    pub(super) async fn approve(&mut self, request: &str) -> PageResponse {
         self.submit(QUEUE, &format!("{QUEUE}/{request}"), &[("decision", "approve")]).await
     }
 
     /// Loads `page`, then posts `fields` and `file` to `path` as a multipart form.
-    async fn upload(&mut self, page: &str, path: &str, fields: &[(&str, &str)], file: &str) -> PageResponse {
+    pub(super) async fn upload(&mut self, page: &str, path: &str, fields: &[(&str, &str)], file: &str) -> PageResponse {
         let shown = self.get(page).await;
         let hidden = [("form_token", &*shown.field("form_token")), ("request_id", &shown.field("request_id"))];
         self.send("POST", path, Some((MULTIPART, multipart(&[&hidden, fields, &[("file", file)]].concat()).into())))
@@ -152,7 +152,7 @@ impl Browser<'_> {
     }
 
     /// Asserts that `path` returns 200 and contains all `parts`. Returns the body.
-    async fn assert_contains(&mut self, path: &str, parts: &[&str]) -> String {
+    pub(super) async fn assert_contains(&mut self, path: &str, parts: &[&str]) -> String {
         let response = self.get(path).await;
         assert_eq!(response.status, StatusCode::OK, "{path}: {}", response.text);
         parts.iter().for_each(|part| assert!(response.text.contains(part), "{path} lacks {part}: {}", response.text));
@@ -189,7 +189,7 @@ async fn difference_shows_both_sides_and_resolution_needs_checker() {
     assert_eq!(shown.matches("<mark").count(), 2, "the amounts alone differ");
     assert!(!shown.contains("value=\"refund\"") && !shown.contains("value=\"explain\""), "only possible resolutions");
     assert!(shown.contains(&local(1).masked()) && !shown.contains(&local(1).to_string()), "{shown}");
-    maker.assert_contains(&format!("/finance/differences/orders/{}", fixture.orders[1]), &["Completed"]).await;
+    maker.assert_contains(&format!("/operator/orders/{}", fixture.orders[1]), &["Completed"]).await;
 
     let form = maker.get(&page).await;
     let (token, id) = (form.field("form_token"), form.field("request_id"));
@@ -309,7 +309,7 @@ async fn difference_csv_import_reports_each_row() {
         "{}",
         result.text
     );
-    maker.assert_contains("/finance/suspense", &["claimed, due", "Latest: ", "¥2.20"]).await;
+    maker.assert_contains("/finance/suspense", &["claimed, due", "Last: ", "¥2.20"]).await;
     maker
         .submit("/finance/differences", "/finance/differences", &[("resolution", "write_off")])
         .await

@@ -25,7 +25,7 @@ async fn one_click_sign_in_and_its_sessions_are_invalid_in_production() {
     let mut browser = site.browser();
     assert!(browser.get("/operator/sign-in").await.text.contains(r#"name="built_in" value="hua""#));
     sign_in(&mut browser, "nobody").await.assert_error(422, "sign_in_refused");
-    assert_eq!(sign_in(&mut browser, "hua").await.location, "/review");
+    assert_eq!(sign_in(&mut browser, "hua").await.location, "/overview");
     let session = browser.cookies["mpss-44-staff"].clone();
 
     site.switch_to_production();
@@ -37,17 +37,10 @@ async fn one_click_sign_in_and_its_sessions_are_invalid_in_production() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn node_status_is_the_start_page_of_operators_and_needs_their_permission() {
+async fn cluster_page_shows_the_leader_to_operators_only() {
     let (site, _) = site().await;
-    let mut browser = site.browser();
-    assert_eq!(browser.get("/operator/node").await.location, "/operator/sign-in");
-    assert_eq!(sign_in(&mut browser, "wei").await.location, "/operator/node");
-    let page = browser.get("/operator/node").await.text;
-    assert!(page.contains("主节点 Leader") && page.contains("已同步 Up to date"), "{page}");
-
-    let mut reviewer = site.browser();
-    sign_in(&mut reviewer, "hua").await;
-    assert_eq!(reviewer.get("/operator/node").await.status, StatusCode::FORBIDDEN);
+    site.staff_user("wei").await.assert_contains("/cluster", &["Leader"]).await;
+    site.staff_user("hua").await.get("/cluster").await.assert_error(404, "not_found");
 }
 
 #[tokio::test(start_paused = true)]
@@ -56,7 +49,7 @@ async fn reviewer_cannot_approve_own_upload() {
     let (own, others) = (site.upload(sp, "own", "hua").await, site.upload(sp, "others", "lucy").await);
     let mut browser = site.browser();
     browser.get("/review").await.assert_error(401, "not_signed_in");
-    assert_eq!(sign_in(&mut browser, "hua").await.location, "/review");
+    assert_eq!(sign_in(&mut browser, "hua").await.location, "/overview");
     let approve = [("decision", "approve")];
     let refused = browser.submit("/review", &format!("/review/products/{own}/review"), &approve).await;
     assert_eq!(refused.status, StatusCode::UNPROCESSABLE_ENTITY, "{}", refused.text);
@@ -66,11 +59,11 @@ async fn reviewer_cannot_approve_own_upload() {
     browser.submit("/review", &format!("/review/products/{others}/publish"), &[]).await;
     let status = |id| site.node.context.replica.read(|state| state.product(id).unwrap().status.name().to_owned());
     assert_eq!((status(own), status(others)), ("in_review".to_owned(), "published".to_owned()));
-    browser.submit("/review/sps", &format!("/review/sps/{sp}/suspend"), &[]).await;
+    browser.submit("/merchants", "/operations/suspend_sp", &[("id", &sp.to_string())]).await;
     assert!(site.node.context.replica.read(|state| state.sp(sp).unwrap().suspended));
     // Reviewers have no merchant pages.
     browser.get("/sp").await.assert_error(404, "not_found");
-    for path in ["/review", "/review/applications", "/review/sps"] {
+    for path in ["/review", "/review/applications", "/merchants"] {
         assert_eq!(browser.get(path).await.status, StatusCode::OK, "{path}");
     }
 }
@@ -90,7 +83,7 @@ async fn merchant_sees_only_own_products_and_orders() {
     let (first, second) = (buyer.buy(own).await, buyer.buy(others).await);
     let mut browser = site.browser();
     assert_eq!(sign_in(&mut browser, "zhu").await.location, "/sp");
-    let products = browser.get("/sp").await.text;
+    let products = browser.get("/sp/products").await.text;
     assert!(products.contains("own thing") && !products.contains("other thing"), "{products}");
     let orders = browser.get("/sp/orders").await.text;
     let id = |path: &str| path.rsplit('/').next().unwrap().to_owned();
@@ -110,8 +103,8 @@ async fn merchant_sees_only_own_products_and_orders() {
         assert_eq!(browser.get(path).await.status, StatusCode::OK, "{path}");
     }
     let uploaded = browser.submit("/sp/upload", "/sp/products", &form).await;
-    assert_eq!(uploaded.location, "/sp", "{}", uploaded.text);
-    assert!(browser.get("/sp").await.text.contains("mine now"));
+    assert_eq!(uploaded.location, "/sp/products", "{}", uploaded.text);
+    assert!(browser.get("/sp/products").await.text.contains("mine now"));
     let wrong = [("title", "x"), ("application", "lottery"), ("scope", "local"), ("price", "free")];
     assert_eq!(browser.submit("/sp/upload", "/sp/products", &wrong).await.status.as_u16(), 400);
 }
@@ -135,7 +128,7 @@ async fn review_list_supports_search_and_shows_errors_inline() {
     refused.assert_error(400, "missing_field");
     browser.submit("/review", &path, &[("decision", "reject"), ("reason", "no price on the cup")]).await;
     assert!(browser.get("/review?list=rejected").await.text.contains("no price on the cup"));
-    browser.submit("/review/sps", &format!("/review/sps/{sp}/suspend"), &[]).await;
+    browser.submit("/merchants", "/operations/suspend_sp", &[("id", &sp.to_string())]).await;
     assert!(browser.get("/review").await.text.contains("Merchant suspended"));
 }
 

@@ -1,0 +1,41 @@
+//! Style sheets and the console's script. They are part of the binary.
+
+use std::sync::OnceLock;
+
+use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE};
+use axum::response::{IntoResponse, Response};
+use data_encoding::HEXLOWER;
+use sha2::{Digest, Sha256};
+
+const CSS: &str = "text/css; charset=utf-8";
+
+/// The style sheet of all pages.
+pub(crate) static STYLE: Asset = Asset::new("/portal.css", CSS, mpss_api::STYLE);
+/// The additional style sheet of staff pages.
+pub(crate) static CONSOLE_STYLE: Asset = Asset::new("/console.css", CSS, include_str!("../assets/console.css"));
+/// The script that refreshes staff pages.
+pub(crate) static CONSOLE_SCRIPT: Asset =
+    Asset::new("/console.js", "text/javascript; charset=utf-8", include_str!("../assets/console.js"));
+
+/// A static file.
+pub(crate) struct Asset {
+    pub(crate) path: &'static str,
+    media_type: &'static str,
+    content: &'static str,
+    url: OnceLock<String>,
+}
+
+impl Asset {
+    const fn new(path: &'static str, media_type: &'static str, content: &'static str) -> Self {
+        Self { path, media_type, content, url: OnceLock::new() }
+    }
+
+    /// Returns the URL, with a content hash that invalidates browser caches.
+    pub(crate) fn url(&self) -> &str {
+        self.url.get_or_init(|| format!("{}?{}", self.path, HEXLOWER.encode(&Sha256::digest(self.content)[..4])))
+    }
+
+    pub(crate) fn response(&self) -> Response {
+        ([(CONTENT_TYPE, self.media_type), (CACHE_CONTROL, "public, max-age=3600")], self.content).into_response()
+    }
+}

@@ -1,0 +1,120 @@
+//! The condition of the province's replicas, gathered from all that respond. This needs no leader.
+
+use std::time::Duration;
+
+use futures::future::{Either, join_all, select};
+use mpss_api::ApiProblem;
+use mpss_api_types::{LinkHealth, NodeHealth, StorageResponse, endpoints};
+use serde::Deserialize;
+
+use crate::builder::{Cell, Table, Tone};
+use crate::labels::label;
+use crate::lang::Lang;
+use crate::request::PageRequest;
+
+/// Time for which a page waits for another replica.
+const TIMEOUT: Duration = Duration::from_secs(2);
+/// A certificate is highlighted from this many days before it expires. A node renews its own before that.
+const EXPIRY_WARNING_DAYS: i64 = 7;
+
+/// The Raft group.
+#[derive(Deserialize)]
+pub(super) struct Group {
+    pub(super) leader: Option<u64>,
+    pub(super) term: u64,
+    pub(super) unused_number: u64,
+    pub(super) replicas: Vec<Replica>,
+}
+
+/// A member of the group.
+#[derive(Deserialize)]
+pub(super) struct Replica {
+    pub(super) node: u64,
+    pub(super) role: String,
+    pub(super) votes: bool,
+    pub(super) raft_address: String,
+    pub(super) lag: Option<u64>,
+    health: String,
+    pub(super) silent_ms: Option<u64>,
+    pub(super) newest_state_version: Option<u16>,
+    /// The replica's own report; `None` if it did not respond.
+    #[serde(skip)]
+    pub(super) report: Option<StorageResponse>,
+}
+
+impl Replica {
+    pub(super) fn is_down(&self) -> bool {
+        self.health == "unreachable" || self.health == "unknown" && self.report.is_none()
+    }
+
+    pub(super) fn status(&self, lang: Lang) -> Cell {
+        Cell::status(lang, if self.is_down() { "unreachable" } else { &self.health })
+    }
+}
+
+impl Group {
+    pub(super) async fn read(request: &PageRequest) -> Result<Self, ApiProblem> {
+        let (api, context) = (request.api(), &request.portal.context);
+        let mut group: Self = api.call(endpoints::cluster().cast()).await?;
+        let ask = async |replica: &mut Replica| {
+            if replica.health != "unreachable" || replica.node == context.number {
+                let report = Box::pin(api.call(endpoints::storage_of(replica.node)));
+                if let Either::Left((report, _)) = select(report, context.env.clock.sleep(TIMEOUT)).await {
+                    replica.report = report.ok();
+                }
+            }
+        };
+        join_all(group.replicas.iter_mut().map(ask)).await;
+        Ok(group)
+    }
+
+    fn reports(&self) -> impl Iterator<Item = &NodeHealth> {
+        self.replicas.iter().filter_map(|replica| Some(&replica.report.as_ref()?.health))
+    }
+
+    /// Returns the report of the leader, which runs the queues and uses most links, or else that of any replica.
+    pub(super) fn leading(&self) -> Option<&NodeHealth> {
+        self.reports().find(|health| health.is_leader).or_else(|| self.reports().next())
+    }
+
+    /// Returns the certificates of all replicas, those that expire first on top.
+    pub(super) fn certificates(&self, lang: Lang) -> Table {
+        let mut all: Vec<_> =
+            self.reports().flat_map(|health| health.certificates.iter().map(|one| (health.node, one))).collect();
+        all.sort_by_key(|(node, certificate)| (certificate.days_left, *node));
+        let headings = [
+            lang.t("证书", "Certificate"),
+            lang.t("节点", "Node"),
+            lang.t("有效期至", "Expires"),
+            lang.t("剩余天数", "Days left"),
+        ];
+        Table::new(headings).with_rows(all.into_iter().map(|(node, certificate)| {
+            [
+                Cell::text(&certificate.name),
+                Cell::count(node),
+                Cell::time(mpss_domain::LogTime(certificate.expires_at_ms)),
+                days_left(certificate.days_left),
+            ]
+        }))
+    }
+}
+
+pub(super) fn days_left(days: i64) -> Cell {
+    Cell::count(days).highlighted(days < EXPIRY_WARNING_DAYS)
+}
+
+/// Returns the state of a link to an external system or a province.
+pub(super) fn link_status(lang: Lang, link: &LinkHealth) -> Cell {
+    match link.is_up {
+        Some(true) => Cell::badge(lang.t("连接正常", "Reachable"), Tone::Good),
+        Some(false) => Cell::badge(label(lang, "unreachable"), Tone::Bad),
+        None => Cell::badge(lang.t("尚无请求", "Not used yet"), Tone::Plain),
+    }
+}
+
+/// Formats a duration in its largest unit that leaves at least 2.
+pub(super) fn duration(lang: Lang, ms: u64) -> String {
+    let units = [(86_400_000, "天", "d"), (3_600_000, "小时", "h"), (60_000, "分钟", "min"), (1_000, "秒", "s")];
+    let (size, zh, en) = units.into_iter().find(|(size, ..)| ms >= 2 * size).unwrap_or((1, "毫秒", "ms"));
+    format!("{} {}", ms / size, lang.t(zh, en))
+}

@@ -1,0 +1,112 @@
+//! The list of merchants, and one merchant with its sales and products.
+
+use std::collections::BTreeMap;
+
+use mpss_domain::products::ProductStatus;
+use mpss_domain::sps::Sp;
+use mpss_domain::staff::Permission;
+use mpss_domain::{SpId, State};
+
+use super::sales;
+use crate::builder::{Cell, Form, PageBuilder, Table};
+use crate::finance::console::Console;
+use crate::labels::label;
+use crate::products;
+use crate::request::{PageRequest, PageResult};
+use crate::routes::{AGREEMENTS, BALANCES, MERCHANTS};
+
+pub(super) async fn list(request: PageRequest) -> PageResult {
+    request.require_staff(Permission::ProductRead)?;
+    let state = request.or_error_page(request.portal.api.read(State::clone).await)?;
+    let mut page = PageBuilder::named(&request, MERCHANTS);
+    page.operation_buttons(&["request_sp_admission", "admit_sp"], &[]);
+    page.form(Form::search(&request, MERCHANTS, request.t("商户名称或编号", "Merchant name or ID")));
+    let found = state.sps().filter(|sp| request.matches_search(&[&sp.name, &sp.id.to_string()]));
+    let table = table(&page, &state, found.collect());
+    page.table_or(table, request.t("没有符合条件的商户。", "No matching merchants."));
+    Ok(page.render(None))
+}
+
+/// Returns the list of `merchants`, with the buttons that suspend and reactivate them.
+pub(super) fn table(page: &PageBuilder<'_>, state: &State, merchants: Vec<&Sp>) -> Table {
+    let (request, mut on_sale) = (page.request, BTreeMap::<_, usize>::new());
+    for product in state.products().filter(|product| product.status == ProductStatus::Published) {
+        *on_sale.entry(product.terms().sp).or_default() += 1;
+    }
+    let table = Table::new([
+        request.t("商户", "Merchant"),
+        request.t("在售商品", "Products on sale"),
+        request.t("风险等级", "Risk grade"),
+        request.t("入驻时间", "Onboarded"),
+        request.t("状态", "Status"),
+        request.t("操作", "Actions"),
+    ]);
+    page.listing(table, merchants, |sp| {
+        [
+            Cell::text(&sp.name).link(format!("{MERCHANTS}/{}", sp.id)).caption(sp.id),
+            Cell::count(on_sale.get(&sp.id).unwrap_or(&0)),
+            Cell::maybe(state.grade_of(sp.id).map(|grade| grade.name().to_uppercase())),
+            Cell::time(sp.admitted_at),
+            status(request, sp),
+            page.actions(switch(request, sp).as_slice()),
+        ]
+    })
+}
+
+fn status(request: &PageRequest, sp: &Sp) -> Cell {
+    Cell::status(request.lang, if sp.suspended { "suspended" } else { "active" })
+}
+
+/// Returns the form that suspends or reactivates a merchant.
+fn switch(request: &PageRequest, sp: &Sp) -> Option<Form> {
+    let action = |operation| request.row_action(operation, MERCHANTS, &[("id", &sp.id.to_string())]);
+    if sp.suspended {
+        return Some(action("resume_sp")?.quiet(request.t("恢复", "Reactivate")));
+    }
+    let consequence = request.t(
+        "停用后，该商户的所有商品立即停止销售。已有订单不受影响，恢复须经复核。",
+        "All its products go off sale immediately. Existing orders are not affected. Reactivation needs approval.",
+    );
+    Some(action("suspend_sp")?.confirm(request.t("停用", "Suspend"), consequence))
+}
+
+pub(super) async fn show(request: PageRequest) -> PageResult {
+    request.require_staff(Permission::ProductRead)?;
+    let console = Console::open(&request, Permission::ProductRead).await?;
+    let sp = console.lookup(|state, id: SpId| state.sp(id))?;
+    let id = sp.id.to_string();
+    let mut page = console.page(&sp.name, &format!("{MERCHANTS}/{id}"));
+    page.operation_buttons(&["list_sp_keys", "set_sp_webhook", "get_prize_pool"], &[("id", &id)]);
+    if request.can(Permission::AccountingRead) {
+        page.quiet_button(console.t("协议与费率", "Agreement and fees"), format!("{AGREEMENTS}/sp%3A{id}"));
+        page.quiet_button(console.t("结算", "Settlement"), format!("{BALANCES}/sp%3A{id}"));
+    }
+    page.facts(vec![
+        (console.t("状态", "Status"), status(&request, sp)),
+        (console.t("商户编号", "Merchant ID"), Cell::text(&id)),
+        (console.t("入驻时间", "Onboarded"), Cell::time(sp.admitted_at)),
+    ]);
+    sales::add_of_merchant(&mut page, sp.id, console.today()).await;
+
+    let mut rows = products::rows(&console.state);
+    rows.retain(|row| row.sp == sp.id);
+    let table = Table::new([
+        console.t("商品", "Product"),
+        console.t("类型", "Type"),
+        console.t("价格", "Price"),
+        console.t("最近修改", "Last change"),
+        console.t("状态", "Status"),
+    ]);
+    let table = page.listing(table, rows, |row| {
+        [
+            Cell::text(&row.title).caption(&row.product_id),
+            Cell::text(label(console.lang, row.application)).caption(label(console.lang, row.scope)),
+            Cell::yuan(&row.price),
+            Cell::timestamp(&row.uploaded_at).caption(&row.uploaded_by),
+            row.status_cell(console.lang),
+        ]
+    });
+    page.heading(console.t("商品", "Products"));
+    page.table_or(table, console.t("暂无商品。", "No products yet."));
+    Ok(page.render(None))
+}

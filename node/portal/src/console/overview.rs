@@ -1,0 +1,65 @@
+//! The start page of staff: sales, the user's tasks and the replicas, as far as the user's permissions reach.
+
+use mpss_api::ApprovalResponse;
+use mpss_api_types::Request;
+use mpss_domain::products::ProductStatus;
+use mpss_domain::sps::admission::AdmissionStatus;
+use mpss_domain::staff::Permission;
+
+use super::cluster::node_name;
+use super::health::Group;
+use super::sales;
+use crate::builder::{Cell, PageBuilder, Tone};
+use crate::finance::console::Console;
+use crate::finance::overview::tasks;
+use crate::labels::label;
+use crate::request::{PageRequest, PageResult};
+use crate::routes::{APPLICATIONS, CLUSTER, HOME, PENDING_APPROVALS, REVIEW};
+
+pub(super) async fn show(request: PageRequest) -> PageResult {
+    request.require_staff(Permission::ProductRead)?;
+    let console = Console::open(&request, Permission::ProductRead).await?;
+    let (lang, mut page) = (console.lang, PageBuilder::named(&request, HOME));
+    page.live();
+    sales::add_of_province(&mut page, console.now()).await;
+
+    let approvals: Vec<ApprovalResponse> =
+        request.or_error_page(request.api().call(Request::at("GET", &["approvals"])).await)?;
+    let tasks = own_tasks(&console, approvals.iter().filter(|approval| approval.refusal.is_none()).count());
+    let group = if request.can(Permission::GroupRead) { Group::read(&request).await.ok() } else { None };
+    page.columns(|page| {
+        page.panel(lang.t("我的待办", "My tasks"), None, |page| match tasks.is_empty() {
+            true => page.empty_state(lang.t("暂无待办事项。", "No pending tasks.")),
+            false => page.list(tasks),
+        });
+        if let Some(group) = group {
+            let replicas = group.replicas.iter().map(|replica| {
+                (Cell::text(node_name(lang, replica.node)).caption(label(lang, &replica.role)), replica.status(lang))
+            });
+            page.panel(lang.t("集群", "Cluster"), Some(CLUSTER.to_owned()), |page| page.list(replicas.collect()));
+        }
+    });
+    Ok(page.render(None))
+}
+
+/// Returns the work that waits for the user, with the number of items. The user may decide `approvals` requests.
+fn own_tasks(console: &Console<'_>, approvals: usize) -> Vec<(Cell, Cell)> {
+    let (state, request) = (&console.state, console.request);
+    let mut all = vec![(console.t("复核待审事项", "Decide pending approvals"), PENDING_APPROVALS, approvals)];
+    if request.can(Permission::ProductReview) {
+        let products = state.products().filter(|product| product.status == ProductStatus::InReview).count();
+        let applications = state.sp_applications().filter(|row| row.status == AdmissionStatus::InReview).count();
+        all.push((console.t("审核商品", "Review products"), REVIEW, products));
+        all.push((console.t("审核商户申请", "Review merchant applications"), APPLICATIONS, applications));
+    }
+    if request.can(Permission::ReconAdjust) {
+        let own =
+            tasks(console).into_iter().filter(|(permission, ..)| permission.is_some_and(|held| request.can(held)));
+        all.extend(own.map(|(_, name, path, count)| (name, path, count)));
+    }
+    all.retain(|(.., count)| *count > 0);
+    let row = |(name, path, count): (&str, &str, usize)| {
+        (Cell::text(name).link(path), Cell::badge(&count.to_string(), Tone::Warn))
+    };
+    all.into_iter().map(row).collect()
+}

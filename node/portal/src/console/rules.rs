@@ -1,0 +1,74 @@
+//! The number plan and the policies.
+
+use mpss_api_types::Request;
+use mpss_domain::staff::Permission;
+use mpss_routing::plan_file::operator_name;
+
+use crate::builder::{Cell, Form, PageBuilder, Tab, Table};
+use crate::finance::console::Console;
+use crate::labels::{label, province_name};
+use crate::operations::result;
+use crate::request::{PageRequest, PageResult};
+use crate::routes::{NUMBER_PLAN, POLICIES};
+
+/// Each policy's path below `/v1/`, the operation that changes it, and its Chinese and English name.
+const ALL_POLICIES: [(&str, &str, &str, &str); 5] = [
+    ("policy", "set_policy", "账户", "Accounts"),
+    ("bill-policy", "set_bill_policy", "缴费", "Bills"),
+    ("award-policy", "set_award_policy", "派奖", "Prizes"),
+    ("sp-admission-policy", "set_sp_admission_policy", "商户准入", "Merchant admission"),
+    ("approval-policy", "set_approval_policy", "复核", "Approvals"),
+];
+
+pub(super) async fn number_plan(request: PageRequest) -> PageResult {
+    let console = Console::open(&request, Permission::BooksRead).await?;
+    let (lang, plan, mut page) = (console.lang, console.state.plan(), PageBuilder::named(&request, NUMBER_PLAN));
+    page.operation_buttons(&["install_number_plan", "port_number"], &[("epoch", &(plan.epoch + 1).to_string())]);
+    page.figures(vec![
+        (console.t("版本", "Version"), Cell::count(plan.epoch)),
+        (console.t("号段", "Ranges"), Cell::count(plan.ranges.len())),
+        (console.t("携号转网号码", "Ported numbers"), Cell::count(plan.ported.len())),
+    ]);
+    page.form(Form::search(&request, NUMBER_PLAN, console.t("号码前缀或省份", "Number prefix or province")));
+    // The seven-digit prefixes that begin with the digits of the query.
+    let digits: String = request.query.get("q").chars().take(7).collect();
+    let wanted = format!("{digits:0<7}").parse::<u32>().ok().zip(format!("{digits:9<7}").parse::<u32>().ok());
+    let found = plan.ranges.iter().filter(|range| match wanted {
+        Some((first, last)) => range.first <= last && first <= range.last,
+        None => request.matches_search(&[range.province.name_zh(), range.province.name_en()]),
+    });
+    let table = Table::new([
+        console.t("起始号段", "First prefix"),
+        console.t("结束号段", "Last prefix"),
+        console.t("归属省", "Home province"),
+        console.t("运营商", "Operator"),
+    ]);
+    let table = page.listing(table, found.collect(), |range| {
+        [
+            Cell::text(range.first),
+            Cell::text(range.last),
+            Cell::text(province_name(lang, range.province)),
+            Cell::text(label(lang, operator_name(range.operator))),
+        ]
+    });
+    page.table_or(table, console.t("没有符合条件的号段。", "No matching ranges."));
+    Ok(page.render(None))
+}
+
+pub(super) async fn policies(request: PageRequest) -> PageResult {
+    request.require_staff(Permission::BooksRead)?;
+    let chosen = ALL_POLICIES.into_iter().find(|(path, ..)| *path == request.query.get("policy"));
+    let (path, change, ..) = chosen.unwrap_or(ALL_POLICIES[0]);
+    let policy = request.or_error_page(request.api().call(Request::at("GET", &[path])).await)?;
+    let mut page = PageBuilder::named(&request, POLICIES);
+    page.operation_buttons(&[change], &[]);
+    let tab = |(other, _, zh, en): (&str, _, _, _)| Tab {
+        label: request.t(zh, en),
+        count: None,
+        link: format!("{POLICIES}?policy={other}"),
+        is_current: other == path,
+    };
+    page.tabs(ALL_POLICIES.map(tab).into());
+    result::add(&mut page, &policy);
+    Ok(page.render(None))
+}

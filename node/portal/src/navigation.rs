@@ -1,0 +1,144 @@
+//! The sidebar of the staff console. The permission table determines which links a user sees.
+
+use mpss_domain::staff::Permission::{self, *};
+use mpss_domain::staff::Principal;
+
+use crate::lang::Lang;
+use crate::routes::*;
+
+/// The users who see a link.
+#[derive(Clone, Copy)]
+enum Audience {
+    /// Every signed-in user.
+    All,
+    /// The operator's own users.
+    Staff,
+    /// Those of them who have this permission.
+    StaffWith(Permission),
+    /// The users of a merchant.
+    Merchants,
+}
+
+use Audience::{All, Merchants, Staff, StaffWith};
+
+/// Path, audience, icon, Chinese and English name.
+type Link = (&'static str, Audience, &'static str, &'static str, &'static str);
+
+/// The sections, each with its Chinese and English title. A user's first link is their start page.
+const SECTIONS: &[(&str, &str, &[Link])] = &[
+    (
+        "",
+        "",
+        &[
+            (HOME, Staff, "home", "总览", "Overview"),
+            (SP_HOME, Merchants, "home", "总览", "Overview"),
+            (SP_PRODUCTS, Merchants, "shopping", "我的商品", "My products"),
+            ("/sp/orders", Merchants, "orders", "订单", "Orders"),
+            (SETTLEMENT, Merchants, "transfer", "结算", "Settlement"),
+            ("/sp/keys", Merchants, "key", "密钥", "Keys"),
+            (STATISTICS, Merchants, "chart", "业务统计", "Statistics"),
+            (PENDING_APPROVALS, All, "check", "待复核", "Pending approvals"),
+        ],
+    ),
+    (
+        "运行监控",
+        "Monitoring",
+        &[
+            (CLUSTER, StaffWith(GroupRead), "servers", "集群", "Cluster"),
+            (NATION, StaffWith(GroupRead), "globe", "全国", "Nation"),
+            (ALARMS, StaffWith(AlarmRead), "alarm", "告警", "Alarms"),
+            (STATISTICS, StaffWith(StatisticsRead), "chart", "业务统计", "Statistics"),
+        ],
+    ),
+    (
+        "商户管理",
+        "Merchants",
+        &[
+            (MERCHANTS, StaffWith(ProductRead), "shopping", "商户", "Merchants"),
+            (REVIEW, StaffWith(ProductReview), "ticketing", "商品审核", "Product review"),
+            (APPLICATIONS, StaffWith(ProductReview), "document", "商户申请", "Merchant applications"),
+        ],
+    ),
+    (
+        "财务",
+        "Finance",
+        &[
+            (OVERVIEW, StaffWith(AccountingRead), "grid", "对账工作台", "Reconciliation"),
+            (DIFFERENCES, StaffWith(AccountingRead), "difference", "差错处理", "Differences"),
+            (CASH, StaffWith(AccountingRead), "top_up", "认款", "Cash application"),
+            (SUSPENSE, StaffWith(AccountingRead), "clock", "挂账", "Suspense"),
+            (SETTLEMENTS, StaffWith(AccountingRead), "transfer", "结算", "Settlements"),
+            (DAYS, StaffWith(DayRead), "calendar", "日终轧账", "Day-end close"),
+            (CDR_FILES, StaffWith(CdrRead), "orders", "话单", "CDR files"),
+            (CUSTODY, StaffWith(DayRead), "bank", "备付金", "Client funds"),
+            (AGREEMENTS, StaffWith(AccountingRead), "document", "协议", "Agreements"),
+            (LEDGER, StaffWith(AccountingRead), "book", "总账", "Ledger"),
+            (REPORTS, StaffWith(AccountingRead), "download", "报表", "Reports"),
+        ],
+    ),
+    (
+        "系统管理",
+        "Administration",
+        &[
+            (USERS, StaffWith(UserRead), "user", "人员", "Users"),
+            (TOKENS, StaffWith(UserRead), "card_sale", "令牌与渠道", "Tokens and channels"),
+            (NUMBER_PLAN, StaffWith(BooksRead), "phone", "号段表", "Number plan"),
+            (POLICIES, StaffWith(BooksRead), "sliders", "策略", "Policies"),
+            (KEYS, StaffWith(GroupRead), "key", "密钥与证书", "Keys and certificates"),
+            (AUDIT, StaffWith(AuditRead), "shield", "审计日志", "Audit log"),
+            (OPERATIONS, All, "menu", "全部操作", "All operations"),
+        ],
+    ),
+];
+
+/// A titled group of links.
+pub(crate) struct NavSection {
+    /// Empty for the first section.
+    pub(crate) title: &'static str,
+    pub(crate) items: Vec<NavItem>,
+}
+
+/// A navigation link.
+pub(crate) struct NavItem {
+    pub(crate) path: &'static str,
+    pub(crate) name: &'static str,
+    pub(crate) icon: &'static str,
+    pub(crate) is_current: bool,
+}
+
+/// Returns the sidebar of `user` on the page at the path `here`.
+pub(crate) fn sections(lang: Lang, user: &Principal, here: &str) -> Vec<NavSection> {
+    let is_shown = |(_, audience, ..): &&Link| match *audience {
+        All => true,
+        Staff => user.sp.is_none(),
+        StaffWith(permission) => user.sp.is_none() && user.may_initiate(permission),
+        Merchants => user.sp.is_some(),
+    };
+    let current = current(links().filter(is_shown).map(|(path, ..)| *path), here);
+    let item = |&(path, _, icon, zh, en): &Link| NavItem {
+        path,
+        name: lang.t(zh, en),
+        icon,
+        is_current: current == Some(path),
+    };
+    let all = SECTIONS.iter().map(|(zh, en, links)| NavSection {
+        title: lang.t(zh, en),
+        items: links.iter().filter(is_shown).map(item).collect(),
+    });
+    all.filter(|section| !section.items.is_empty()).collect()
+}
+
+/// Returns the longest of `paths` that is `here` or a parent of it.
+pub(crate) fn current(paths: impl Iterator<Item = &'static str>, here: &str) -> Option<&'static str> {
+    let contains = |path: &&str| here.strip_prefix(path).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'));
+    paths.filter(contains).max_by_key(|path| path.len())
+}
+
+/// Returns the name of the page at `path` in the sidebar; empty if it has none.
+pub(crate) fn name(lang: Lang, path: &str) -> &'static str {
+    links().find(|(known, ..)| *known == path).map_or("", |(.., zh, en)| lang.t(zh, en))
+}
+
+fn links() -> impl Iterator<Item = &'static Link> {
+    SECTIONS.iter().flat_map(|(.., links)| *links)
+}

@@ -1,0 +1,271 @@
+//! The staff operations of the API and their inputs, read from its OpenAPI document.
+
+use std::sync::LazyLock;
+
+use mpss_domain::staff::{Permission, Principal};
+use serde_json::Value;
+
+use super::titles;
+use crate::field_labels;
+use crate::lang::Lang;
+
+/// Operations that have no form. A checker decides on the approvals page, which shows what will change.
+const WITHOUT_FORM: [&str; 2] = ["decide_approval", "sign_out"];
+
+static DOCUMENT: LazyLock<Value> =
+    LazyLock::new(|| serde_json::to_value(mpss_api::document()).expect("the document is JSON"));
+
+/// All operations that a staff user can request.
+pub(super) static OPERATIONS: LazyLock<Vec<Operation>> = LazyLock::new(|| {
+    let paths = entries(&DOCUMENT["paths"]).filter(|(path, _)| path.starts_with("/v1/"));
+    let all =
+        paths.flat_map(|(path, item)| entries(item).filter_map(move |(method, _)| Operation::parse(path, method)));
+    all.collect()
+});
+
+/// An operation of the API.
+pub(super) struct Operation {
+    /// The OpenAPI operation id.
+    pub(super) id: &'static str,
+    pub(super) method: &'static str,
+    /// The path, with `{name}` for each parameter.
+    pub(super) path: &'static str,
+    pub(super) tag: &'static str,
+    summary: &'static str,
+    /// Further explanation, in English.
+    pub(super) description: &'static str,
+    /// The caller needs one of these.
+    permissions: Vec<Permission>,
+    pub(super) body: Body,
+    /// The inputs in display order.
+    pub(super) inputs: Vec<Input>,
+    /// True if a GET of the same path returns the values that this operation replaces.
+    pub(super) replaces: bool,
+}
+
+/// The body of a request.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Body {
+    None,
+    Json,
+    /// A file of this media type.
+    File(&'static str),
+}
+
+/// The part of a request that an input fills.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Part {
+    Path,
+    Query,
+    Body,
+}
+
+/// A parameter, or a field of the body.
+pub(super) struct Input {
+    /// The name; for a nested field, the names of its parents too, joined by dots.
+    pub(super) name: String,
+    pub(super) part: Part,
+    pub(super) kind: Kind,
+    pub(super) is_required: bool,
+    pub(super) is_nullable: bool,
+    /// The label in Chinese and in English.
+    pub(super) labels: [String; 2],
+    /// An explanation in English.
+    pub(super) help: String,
+}
+
+/// The type of an input.
+pub(super) enum Kind {
+    Text,
+    /// A text of several lines.
+    Document,
+    /// A text that is never shown again.
+    Secret,
+    Day,
+    Choice(Vec<&'static str>),
+    Boolean,
+    /// An integer. Other text is sent as it is, because a rate may also be a percentage.
+    Number,
+    /// An integer amount in fen, which the user enters in yuan.
+    Fen,
+    /// An array of texts or of numbers, separated by commas.
+    List {
+        of_numbers: bool,
+    },
+    /// A map, or an array of objects.
+    Json,
+}
+
+fn entries(object: &'static Value) -> impl Iterator<Item = (&'static str, &'static Value)> {
+    object.as_object().into_iter().flatten().map(|(name, value)| (name.as_str(), value))
+}
+
+fn items(array: &'static Value) -> impl Iterator<Item = &'static Value> {
+    array.as_array().into_iter().flatten()
+}
+
+fn text(value: &'static Value) -> &'static str {
+    value.as_str().unwrap_or_default()
+}
+
+/// Follows references, and skips the `null` of an optional value.
+fn resolve(schema: &'static Value) -> &'static Value {
+    let mut choices = items(&schema["oneOf"]).filter(|choice| choice["type"] != "null");
+    match (schema["$ref"].as_str().and_then(|path| DOCUMENT.pointer(&path[1..])), choices.next(), choices.next()) {
+        (Some(target), ..) | (None, Some(target), None) => resolve(target),
+        _ => schema,
+    }
+}
+
+fn has_type(schema: &'static Value, name: &str) -> bool {
+    let is_named = |schema: &'static Value| schema["type"] == name || items(&schema["type"]).any(|one| one == name);
+    is_named(schema) || items(&schema["oneOf"]).any(is_named)
+}
+
+impl Operation {
+    /// Returns the operation with this id, if `user` may request it.
+    pub(super) fn find(user: &Principal, id: &str) -> Option<&'static Self> {
+        OPERATIONS.iter().find(|operation| operation.id == id && operation.is_open_to(user))
+    }
+
+    fn parse(path: &'static str, method: &str) -> Option<Self> {
+        let item: &'static Value = &DOCUMENT["paths"][path];
+        let (spec, method) =
+            (&item[method], ["GET", "POST", "PUT"].into_iter().find(|m| m.eq_ignore_ascii_case(method))?);
+        let permissions: Vec<_> =
+            items(&spec["x-mpss-permission"]).map(text).filter_map(Permission::from_name).collect();
+        let id = text(&spec["operationId"]);
+        if permissions.first()?.rule().makers.is_empty() || WITHOUT_FORM.contains(&id) {
+            return None;
+        }
+        let content = &spec["requestBody"]["content"];
+        let mut operation = Self {
+            id,
+            method,
+            path,
+            tag: text(&spec["tags"][0]),
+            summary: text(&spec["summary"]),
+            description: text(&spec["description"]),
+            permissions,
+            body: match entries(content).next() {
+                None => Body::None,
+                Some(("application/json", _)) => Body::Json,
+                Some((media_type, _)) => Body::File(media_type),
+            },
+            inputs: Vec::new(),
+            replaces: method == "PUT" && item["get"].is_object(),
+        };
+        for parameter in items(&spec["parameters"]).filter(|parameter| parameter["in"] != "header") {
+            let part = if parameter["in"] == "path" { Part::Path } else { Part::Query };
+            let (name, help) = (text(&parameter["name"]).to_owned(), text(&parameter["description"]));
+            operation.add_input(name, part, &parameter["schema"], help, parameter["required"] == true);
+        }
+        operation.add_fields("", resolve(&content["application/json"]["schema"]), true);
+        operation
+            .inputs
+            .sort_by_cached_key(|input| (input.part, !input.is_required, field_labels::position(&input.name)));
+        Some(operation)
+    }
+
+    fn add_fields(&mut self, prefix: &str, object: &'static Value, is_required: bool) {
+        for (name, field) in entries(&object["properties"]) {
+            let is_required = is_required && items(&object["required"]).any(|required| required == name);
+            let help = field["description"].as_str().unwrap_or_else(|| text(&resolve(field)["description"]));
+            if resolve(field)["properties"].is_object() {
+                self.add_fields(&format!("{prefix}{name}."), resolve(field), is_required);
+            } else if !help.contains("must match the path") && !help.starts_with("In responses only") {
+                self.add_input(format!("{prefix}{name}"), Part::Body, field, help, is_required);
+            }
+        }
+    }
+
+    fn add_input(&mut self, name: String, part: Part, field: &'static Value, help: &str, is_required: bool) {
+        if self.inputs.iter().any(|input| input.name == name) {
+            return;
+        }
+        let (schema, mut help) = (resolve(field), help.replace('`', ""));
+        let element = resolve(&schema["items"]);
+        let kind = match text(&schema["format"]) {
+            _ if schema["enum"].is_array() => Kind::Choice(items(&schema["enum"]).filter_map(Value::as_str).collect()),
+            _ if has_type(schema, "boolean") => Kind::Boolean,
+            _ if has_type(schema, "integer") && name.ends_with("_fen") => Kind::Fen,
+            _ if has_type(schema, "integer") => Kind::Number,
+            _ if has_type(schema, "object") || has_type(element, "object") => Kind::Json,
+            _ if has_type(schema, "array") => Kind::List { of_numbers: has_type(element, "integer") },
+            "password" => Kind::Secret,
+            "date" => Kind::Day,
+            _ if name == "text" => Kind::Document,
+            _ => Kind::Text,
+        };
+        match kind {
+            Kind::Json if element.is_object() => {
+                let [_, example] = mpss_api::examples(&DOCUMENT, element);
+                help = format!("{help} JSON, such as [{example}]");
+            }
+            // The user enters yuan.
+            Kind::Fen => help = help.replace(", in fen", "").replace(" in fen", ""),
+            Kind::Json => help.push_str(" JSON."),
+            Kind::List { .. } => help.push_str(" Separate values by commas."),
+            _ => {}
+        }
+        // The label of `{id}` is that of its collection.
+        let collection = self.path.split("/{id}").next().and_then(|parent| parent.rsplit('/').next());
+        let key = collection.filter(|_| name == "id").map_or_else(|| name.clone(), |parent| format!("{parent}/id"));
+        let labels = [Lang::Chinese, Lang::English].map(|lang| {
+            let label =
+                field_labels::find(lang, &format!("{}/{key}", self.id)).or_else(|| field_labels::find(lang, &key));
+            let unit = if matches!(kind, Kind::Fen) { lang.t("（元）", " (yuan)") } else { "" };
+            label.map_or_else(|| field_labels::label(lang, &name), str::to_owned) + unit
+        });
+        self.inputs.push(Input { name, part, kind, is_required, is_nullable: has_type(field, "null"), labels, help });
+    }
+
+    pub(super) fn is_open_to(&self, user: &Principal) -> bool {
+        self.permissions.iter().any(|permission| user.may_initiate(*permission))
+    }
+
+    pub(super) fn is_read(&self) -> bool {
+        self.method == "GET"
+    }
+
+    /// Returns true if `user` always needs a checker for this operation.
+    pub(super) fn needs_approval(&self, user: &Principal) -> bool {
+        let mut held = self.permissions.iter().filter(|permission| user.may_initiate(**permission));
+        held.all(|permission| permission.always_needs_approval())
+    }
+
+    /// Returns the title. In Chinese it defaults to the title of the permission.
+    pub(super) fn title(&self, lang: Lang) -> &'static str {
+        let english = self.summary.trim_end_matches('.');
+        lang.t(titles::chinese(self.id).unwrap_or(self.permissions[0].rule().zh), english)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use super::*;
+
+    #[test]
+    fn every_operation_has_its_own_chinese_title_and_labels() {
+        let (mut titles, mut missing) = (BTreeMap::new(), Vec::new());
+        for operation in OPERATIONS.iter() {
+            missing.extend(titles.insert(operation.title(Lang::Chinese), operation.id).map(|other| {
+                format!("{} or {other} needs a title in node/portal/src/operations/titles.rs", operation.id)
+            }));
+            let unlabelled = operation.inputs.iter().filter(|input| input.labels[0].contains(char::is_lowercase));
+            missing.extend(unlabelled.map(|input| {
+                format!("{} of {} needs a label in node/portal/src/field_labels.rs", input.name, operation.id)
+            }));
+        }
+        assert!(titles.len() > 100 && missing.is_empty(), "{missing:#?}");
+    }
+
+    #[test]
+    fn help_of_an_amount_in_yuan_does_not_mention_fen() {
+        let inputs = OPERATIONS.iter().flat_map(|operation| &operation.inputs);
+        let wrong = inputs.filter(|input| matches!(input.kind, Kind::Fen) && input.help.contains(" fen"));
+        assert_eq!(wrong.map(|input| &*input.help).collect::<Vec<_>>(), [""; 0]);
+    }
+}

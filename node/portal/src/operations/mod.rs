@@ -1,0 +1,314 @@
+//! A form for every staff operation of the API, generated from its OpenAPI document (decision 0418).
+//!
+//! Other pages link to these forms with [`PageRequest::operation_link`], or submit them from a table row with
+//! [`PageRequest::row_action`]. A new endpoint therefore needs no handler here.
+
+use std::collections::BTreeMap;
+
+use axum::http::StatusCode;
+use axum::http::header::CONTENT_TYPE;
+use axum::response::Response;
+use axum::routing::{get, post};
+use mpss_api::ApiProblem;
+use mpss_api_types::Request;
+use mpss_domain::staff::Principal;
+use mpss_http::ErrorCode;
+use mpss_http::validation::text;
+use serde_json::Value;
+
+use crate::builder::{Cell, Field, Form, PageBuilder};
+use crate::form::Fields;
+use crate::layout::{FormError, status_of};
+use crate::request::{ErrorPage, PageRequest, PageResult};
+use crate::routes::{BOTH, GET, OPERATIONS, PENDING_APPROVALS, POST, Pages};
+use crate::upload::Upload;
+
+mod catalogue;
+mod input;
+pub(crate) mod result;
+mod titles;
+
+use catalogue::{Body, Operation, Part};
+use input::PREFILLED;
+
+/// The field with the path of the page that the user came from.
+const BACK: &str = "back";
+/// The field with the user's reason, for the checker and the audit log.
+const PURPOSE: &str = "purpose";
+/// The field of a submitted read.
+const RUN: &str = "run";
+/// The operation that its maker must repeat after the approval.
+const REPEATED: &str = "change_members";
+/// Maximum size of a JSON response, in bytes.
+const RESPONSE_BYTES_MAX: usize = 16 << 20;
+
+pub(crate) fn pages() -> Pages {
+    vec![
+        (OPERATIONS, get(list), GET),
+        ("/operations/{id}", get(show).post(submit), BOTH),
+        ("/operations/{id}/upload", post(submit), POST),
+    ]
+}
+
+impl PageRequest {
+    /// Returns the title and URL of an operation's form, with `values` filled in, if the user may request it. A read
+    /// runs at once. The form links `back` to the given path.
+    pub(crate) fn operation_link(
+        &self,
+        id: &str,
+        back: &str,
+        values: &[(&str, &str)],
+    ) -> Option<(&'static str, String)> {
+        let operation = Operation::find(self.principal.as_deref()?, id)?;
+        let mut query = form_urlencoded::Serializer::new(String::new());
+        query.extend_pairs(values).append_pair(BACK, back).extend_pairs(operation.is_read().then_some((RUN, "1")));
+        Some((operation.title(self.lang), format!("{OPERATIONS}/{id}?{}", query.finish())))
+    }
+
+    /// Returns a form without controls that requests an operation with `values` and then returns to the path `back`,
+    /// if the user may request it. The caller adds the button.
+    pub(crate) fn row_action(&self, id: &str, back: &str, values: &[(&'static str, &str)]) -> Option<Form> {
+        Operation::find(self.principal.as_deref()?, id)?;
+        let form = Form::post(format!("{OPERATIONS}/{id}")).hidden(BACK, [back]);
+        Some(values.iter().fold(form, |form, (name, value)| form.hidden(name, [value])))
+    }
+
+    fn user(&self) -> Result<&Principal, ErrorPage> {
+        self.principal.as_deref().ok_or_else(|| self.not_signed_in())
+    }
+
+    /// Returns the operation in the path, or a 404 page if the user may not request it.
+    fn operation(&self) -> Result<&'static Operation, ErrorPage> {
+        Operation::find(self.user()?, self.id()).ok_or_else(|| self.not_found().into())
+    }
+}
+
+impl PageBuilder<'_> {
+    /// Adds a button for each of the operations `ids` that the user may request, with `values` filled in.
+    pub(crate) fn operation_buttons(&mut self, ids: &[&str], values: &[(&str, &str)]) {
+        for id in ids {
+            if let Some((title, link)) = self.request.operation_link(id, &self.layout.here, values) {
+                self.button(title, link);
+            }
+        }
+    }
+}
+
+async fn list(request: PageRequest) -> PageResult {
+    let (user, lang, mut page) = (request.user()?, request.lang, PageBuilder::named(&request, OPERATIONS));
+    page.hint(request.t("以下是您有权执行的全部操作。", "These are all the operations that your roles permit."));
+    page.form(Form::search(&request, OPERATIONS, request.t("操作名称", "Operation")));
+    let mut groups = BTreeMap::<_, Vec<_>>::new();
+    for operation in catalogue::OPERATIONS.iter().filter(|operation| operation.is_open_to(user)) {
+        if request.matches_search(&[operation.title(lang), operation.path, operation.id]) {
+            groups.entry(titles::of_tag(lang, operation.tag)).or_default().push(operation);
+        }
+    }
+    if groups.is_empty() {
+        page.empty_state(request.t("没有符合条件的操作。", "No matching operations."));
+    }
+    for ((_, tag), operations) in groups {
+        let link =
+            |operation: &Operation| Cell::text(operation.title(lang)).link(format!("{OPERATIONS}/{}", operation.id));
+        let (reads, changes): (Vec<&Operation>, Vec<_>) = operations.into_iter().partition(|one| one.is_read());
+        page.heading(tag);
+        page.columns(|page| {
+            for (title, all) in [(lang.t("办理", "Change"), changes), (lang.t("查询", "Look up"), reads)] {
+                if !all.is_empty() {
+                    page.panel(title, None, |page| page.menu(all.into_iter().map(link).collect()));
+                }
+            }
+        });
+    }
+    Ok(page.render(None))
+}
+
+async fn show(request: PageRequest) -> PageResult {
+    let (operation, given) = (request.operation()?, &request.query);
+    if operation.is_read() && given.non_empty(RUN).is_some() {
+        let outcome = send(&request, operation, given, None).await;
+        return render(&request, operation, given, Some(outcome));
+    }
+    let Some(path) = operation.path_with(given).ok().filter(|_| operation.replaces) else {
+        return render(&request, operation, given, None);
+    };
+    let current = match request.api().call(Request::get(path)).await {
+        Ok(current) => current,
+        Err(problem) if is_transient(&problem) => return Err(request.error_page(&problem).into()),
+        // A first version has no current values.
+        Err(_) => return render(&request, operation, given, None),
+    };
+    let body =
+        operation.inputs.iter().filter(|input| input.part == Part::Body && given.non_empty(&input.name).is_none());
+    let stored = body.map(|input| (input.name.clone(), input.initial_text(operation.id, &current)));
+    let given = given.without(PREFILLED).map(|(name, value)| (name.to_owned(), value.to_owned()));
+    let fields = stored.chain(given).chain([(PREFILLED.to_owned(), "1".to_owned())]).collect();
+    render(&request, operation, &fields, None)
+}
+
+async fn submit(mut request: PageRequest) -> PageResult {
+    let (operation, file) = (request.operation()?, request.upload.take());
+    if operation.is_read() {
+        return Err(request.not_found().into());
+    }
+    let outcome = send(&request, operation, &request.form, file).await;
+    let next = match &outcome {
+        Ok(Outcome::Json(response)) if response["secret"].is_null() && operation.id != REPEATED => {
+            let approval = response["approval_id"].as_str().map(|id| format!("{PENDING_APPROVALS}?id={id}"));
+            approval.or(back(&request.form).filter(|_| !matches!(operation.body, Body::File(_))).map(str::to_owned))
+        }
+        _ => None,
+    };
+    next.map_or_else(|| render(&request, operation, &request.form, Some(outcome)), |path| Ok(request.redirect(&path)))
+}
+
+/// Returns `true` for a failure that says nothing about the request itself.
+fn is_transient(problem: &ApiProblem) -> bool {
+    problem.status >= 500 || problem.status == StatusCode::TOO_MANY_REQUESTS
+}
+
+/// Returns the path to go back to, unless it could lead to another site.
+fn back(fields: &Fields) -> Option<&str> {
+    let is_plain = |letter: char| letter.is_ascii_graphic() && letter != '\\';
+    fields.non_empty(BACK).filter(|path| path.starts_with('/') && !path.starts_with("//") && path.chars().all(is_plain))
+}
+
+/// A successful response of the API.
+enum Outcome {
+    Json(Value),
+    File(Response),
+}
+
+async fn send(
+    request: &PageRequest,
+    operation: &Operation,
+    fields: &Fields,
+    file: Option<Upload>,
+) -> Result<Outcome, ApiProblem> {
+    let mut call = operation.request(fields)?;
+    if !operation.is_read() {
+        // The forms of a page share its request id, so the key also depends on what is requested.
+        let subject = format!("{} {} {}", request.staff_name().unwrap_or_default(), operation.id, call.path);
+        call = call.with_key(request.idempotency_key(&subject)?).header("accept", "application/json");
+    }
+    let purpose = fields.non_empty(PURPOSE).map(|purpose| text::text(PURPOSE, purpose, text::REASON_CHARS_MAX));
+    let api = request.api_with_reason(purpose.transpose()?.unwrap_or_default());
+    let response = api.stream(call, file.map(Upload::into_body)).await?;
+    if response.headers().get(CONTENT_TYPE).is_none_or(|media_type| media_type != "application/json") {
+        return Ok(Outcome::File(response));
+    }
+    let body = axum::body::to_bytes(response.into_body(), RESPONSE_BYTES_MAX).await.ok();
+    Ok(Outcome::Json(body.and_then(|body| serde_json::from_slice(&body).ok()).ok_or(ErrorCode::OutcomeUnknown)?))
+}
+
+/// Renders the form with `fields`, and the outcome of a request if one was made.
+fn render(
+    request: &PageRequest,
+    operation: &'static Operation,
+    fields: &Fields,
+    outcome: Option<Result<Outcome, ApiProblem>>,
+) -> PageResult {
+    let mut page = PageBuilder::new(request, operation.title(request.lang), &format!("{OPERATIONS}/{}", operation.id));
+    if let Some(path) = back(fields) {
+        page.quiet_button(request.t("← 返回", "← Back"), path);
+    }
+    let problem = match outcome {
+        Some(Ok(Outcome::File(file))) => {
+            let media_type = file.headers().get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
+            let extension =
+                ["csv", "xml", "json"].into_iter().find(|known| media_type.contains(known)).unwrap_or("txt");
+            return Ok(request.attachment(file, &format!("{}.{extension}", operation.id)));
+        }
+        Some(Ok(Outcome::Json(response))) => {
+            if operation.is_read() {
+                add_form(request, &mut page, operation, fields)?;
+                result::add(&mut page, &response);
+            } else {
+                add_receipt(request, &mut page, operation, &response);
+            }
+            return Ok(page.render(None));
+        }
+        Some(Err(problem)) => Some(problem),
+        None => None,
+    };
+    if problem.as_ref().is_some_and(is_transient) {
+        // This attempt or an earlier one may have succeeded, so the next must have the same idempotency key.
+        fields.get("request_id").clone_into(&mut page.layout.request_id);
+    }
+    add_form(request, &mut page, operation, fields)?;
+    let error = problem.as_ref().map(|problem| FormError::of(problem, request.lang));
+    Ok(page.render_with(status_of(problem.as_ref()), error))
+}
+
+fn add_form(
+    request: &PageRequest,
+    page: &mut PageBuilder<'_>,
+    operation: &'static Operation,
+    fields: &Fields,
+) -> Result<(), ErrorPage> {
+    let (lang, path) = (request.lang, page.layout.here.clone());
+    if !operation.description.is_empty() {
+        page.english_hint(&operation.description.replace('`', ""));
+    }
+    // A change starts from the current values, so the form first asks which record to change.
+    let asks_for_record = operation.replaces && operation.path_with(fields).is_err();
+    let shown = operation.inputs.iter().filter(|input| !asks_for_record || input.part == Part::Path);
+    let form = match operation.body {
+        _ if operation.is_read() => Form::get(path).hidden(RUN, [1]),
+        _ if asks_for_record => Form::get(path),
+        Body::File(_) => Form::post(format!("{path}/upload")),
+        Body::None | Body::Json => Form::post(path),
+    };
+    let mut form =
+        shown.fold(form.vertical(), |form, input| form.field(input.field(lang, &fields.all(&input.name).join(","))));
+    form = form.hidden(BACK, back(fields)).hidden(PREFILLED, fields.non_empty(PREFILLED));
+    let needs_approval = operation.needs_approval(request.user()?) && !asks_for_record;
+    if needs_approval && !operation.inputs.iter().any(|input| ["reason", "note", "memo"].contains(&input.name.as_str()))
+    {
+        form = form.field(
+            Field::text(PURPOSE, lang.t("事由（供复核人参考）", "Reason, for the checker")).value(fields.get(PURPOSE)),
+        );
+    }
+    if matches!(operation.body, Body::File(_)) {
+        form = form.field(Field::file(lang.t("文件", "File")));
+    }
+    if !operation.is_read() || !operation.inputs.is_empty() || fields.non_empty(RUN).is_none() {
+        page.form(form.button(match () {
+            () if operation.is_read() => lang.t("查询", "Look up"),
+            () if asks_for_record => lang.t("下一步", "Next"),
+            () if needs_approval => lang.t("提交复核", "Request approval"),
+            () => lang.t("提交", "Submit"),
+        }));
+    }
+    Ok(())
+}
+
+/// Adds the result of a change.
+fn add_receipt(request: &PageRequest, page: &mut PageBuilder<'_>, operation: &'static Operation, response: &Value) {
+    let approval = response["approval_id"].as_str();
+    page.status(match approval {
+        Some(id) => request.t(format!("已提交复核，申请编号 {id}。"), format!("Submitted for approval as {id}.")),
+        None => request.t("操作已完成。", "Done.").to_owned(),
+    });
+    if let Some(secret) = response["secret"].as_str() {
+        page.warning(match secret.starts_with('/') {
+            true => request.t(
+                "邀请链接仅显示这一次。请在其前面加上本站地址，转交被邀请人；激活码由复核人另行告知。",
+                "This invitation is shown only once. Put this site's address before it and give it to the user. The checker gives them the activation code.",
+            ),
+            false => request.t("令牌仅显示这一次，请妥善保存。", "This token is shown only once. Store it now."),
+        });
+        page.codes(vec![secret.to_owned()]);
+    } else if approval.is_some() {
+        page.note(request.t(
+            "请保留本页。复核通过后，在一小时内点击下方按钮执行变更。",
+            "Keep this page open. Within an hour of the approval, press the button to make the change.",
+        ));
+        request.form.get("request_id").clone_into(&mut page.layout.request_id);
+        let names = operation.inputs.iter().map(|input| input.name.as_str()).chain([BACK, PURPOSE]);
+        let form = names.fold(Form::post(&page.layout.here), |form, name| form.hidden(name, request.form.all(name)));
+        page.form(form.button(request.t("执行变更", "Make the change")));
+    } else if operation.id != REPEATED {
+        result::add(page, response);
+    }
+}

@@ -1,0 +1,248 @@
+//! The staff console: sidebar, lists, generated forms, search and live refresh.
+
+use super::staff::site;
+use super::*;
+
+/// Returns the text between each `start` and the next `end`, with entities decoded.
+fn between(html: &str, start: &str, end: &str) -> Vec<String> {
+    let parts = html.split(start).skip(1).filter_map(|rest| Some(rest.split_once(end)?.0));
+    parts.map(|part| part.replace("&#34;", "\"").replace("&#38;", "&")).collect()
+}
+
+/// Returns the fields that a browser would submit with the last form of a page.
+fn untouched_fields(html: &str) -> Vec<(String, String)> {
+    let form = html.rsplit("<form").next().unwrap();
+    let first = |html: &str, start: &str, end: &str| between(html, start, end).into_iter().next().unwrap_or_default();
+    let controls = form.split(" name=\"").skip(1).map(|control| {
+        let value = if control.contains("</textarea>") {
+            first(control, ">", "<")
+        } else if control.contains("</select>") {
+            let selected = control.split("<option").find(|option| option.contains(" selected"));
+            first(selected.unwrap_or_default(), "value=\"", "\"")
+        } else {
+            first(control, "value=\"", "\"")
+        };
+        (control.split('"').next().unwrap().to_owned(), value)
+    });
+    controls.collect()
+}
+
+impl Browser<'_> {
+    /// Opens a form, and submits it with `changes`.
+    async fn edit(&mut self, link: &str, changes: &[(&str, &str)]) -> PageResponse {
+        let fields = untouched_fields(&self.assert_contains(link, &[]).await);
+        let kept = fields.iter().map(|(name, value)| (name.as_str(), value.as_str()));
+        let all: Vec<_> = kept.filter(|(name, _)| changes.iter().all(|(changed, _)| changed != name)).collect();
+        self.post(link.split('?').next().unwrap(), &[&all, changes].concat()).await
+    }
+
+    /// Returns the fields that the approval request at `link` changes.
+    async fn changed_fields(&mut self, link: &str) -> Vec<String> {
+        let page = self.assert_contains(link, &[]).await;
+        between(page.split_once(">Proposed<").unwrap_or_else(|| panic!("{page}")).1, "<th scope=\"row\">", "<")
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn each_role_can_open_exactly_the_pages_in_its_sidebar() {
+    let (site, _) = site().await;
+    let _actors = site.node.actors().await;
+    let mut sidebars = BTreeMap::new();
+    for name in ["an", "mei", "wei", "hua", "cai", "shen", "zhu"] {
+        let mut browser = site.staff_user(name).await;
+        let page = browser.assert_contains("/operations", &[]).await;
+        let links = between(&between(&page, "<nav", "</nav>")[0], "<li><a href=\"", "\"");
+        sidebars.insert(name, (browser, links));
+    }
+    let all: std::collections::BTreeSet<_> = sidebars.values().flat_map(|(_, links)| links.clone()).collect();
+    assert!(all.len() > 30, "{all:?}");
+    for (name, (mut browser, links)) in sidebars {
+        browser.language = if name.len() == 3 { "en" } else { "zh" };
+        for path in &all {
+            let response = browser.get(path).await;
+            assert_eq!(response.status.as_u16(), if links.contains(path) { 200 } else { 404 }, "{name} {path}");
+            assert!(!response.text.contains("class=\"alert\"") || !links.contains(path), "{}", response.text);
+        }
+    }
+    for path in all {
+        site.browser().get(&path).await.assert_error(401, "not_signed_in");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn list_is_sorted_across_pages_and_exported_whole() {
+    let (site, _) = site().await;
+    for number in 0..54 {
+        site.sp(&format!("shop {number:02}")).await;
+    }
+    site.sp("=shop").await;
+    let mut browser = site.staff_user("wei").await;
+    let names = |html: &str| between(html, "\">shop ", "<");
+    let first = browser.assert_contains("/merchants?q=shop&sort=-1", &["1–50 of 55", "name or ID: shop ×"]).await;
+    assert_eq!(names(&first)[..2], ["53", "52"]);
+    assert!(first.contains("aria-sort=\"descending\"><a href=\"/merchants?q=shop&#38;sort=1\""), "{first}");
+    let second = browser.assert_contains("/merchants?q=shop&sort=-1&page=2", &["51–55 of 55"]).await;
+    assert_eq!(names(&second), ["03", "02", "01", "00"]);
+
+    let file = browser.assert_contains("/merchants?q=shop&sort=1&format=csv", &[]).await;
+    let lines: Vec<_> = file.lines().collect();
+    assert_eq!(lines[0], "\u{feff}Merchant,Merchant (note),Products on sale,Risk grade,Onboarded,Status");
+    assert!(lines.len() == 56 && lines[1].starts_with("'=shop,S") && lines[1].contains(",0,,"), "{file}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn user_is_added_with_a_checker_and_suspended_from_the_list() {
+    let (site, _) = site().await;
+    let (mut maker, mut checker) = (site.staff_user("an").await, site.staff_user("bao").await);
+    let form = [("id", "new"), ("roles", "reviewer"), ("roles", "service_1"), ("purpose", "joins on Monday")];
+    let wrong = maker.edit("/operations/add_user", &[&form[1..], &[("id", "New!")]].concat()).await;
+    wrong.assert_error(400, "invalid_id");
+    assert!(wrong.text.contains("value=\"reviewer\" checked"), "the input is kept: {}", wrong.text);
+    let added = maker.edit("/operations/add_user", &form).await;
+    assert!(added.text.contains("/operator/enrol?name=new"), "{}", added.text);
+    checker.assert_contains("/operator/approvals", &["joins on Monday"]).await;
+    checker.approve(&site.pending_requests()[0]).await;
+    maker.assert_contains("/users?q=new", &["Customer service, tier 1", "Reviewer", "Invited"]).await;
+
+    let suspend = |back| [("id", "new"), ("back", back)];
+    assert_eq!(maker.submit("/users", "/operations/suspend_user", &suspend("/users")).await.location, "/users");
+    maker.assert_contains("/users?q=new", &["Suspended"]).await;
+    for foreign in ["//evil.test", "/\\evil.test", "https://evil.test", "/\t/evil.test"] {
+        let response = maker.submit("/users", "/operations/suspend_user", &suspend(foreign)).await;
+        assert!(response.location.is_empty() && !response.text.contains("evil.test"), "{foreign}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn operation_needs_its_permission_and_the_merchants_own_record() {
+    let (site, _) = site().await;
+    let (other, mut merchant) = (site.sp("second").await, site.staff_user("zhu").await);
+    let before = site.node.commands();
+    for operation in ["suspend_user", "decide_approval", "place_order", "get_sp"] {
+        let response = merchant.submit("/sp/keys", &format!("/operations/{operation}"), &[("id", "an")]).await;
+        response.assert_error(404, "not_found");
+    }
+    assert_eq!(site.node.commands(), before);
+    let foreign = merchant.get(&format!("/operations/get_sp?run=1&id={other}")).await;
+    assert!(foreign.status == StatusCode::NOT_FOUND && !foreign.text.contains(">second<"), "{}", foreign.text);
+}
+
+#[tokio::test(start_paused = true)]
+async fn prefilled_form_changes_only_the_edited_field() {
+    let (site, _) = site().await;
+    let (mut maker, mut checker) = (site.staff_user("cai").await, site.staff_user("jin").await);
+    let first = [("channel_fees.ppm", "0.60 %"), ("auto_max_fen", "12.50"), ("payer", "银联")];
+    maker.edit("/operations/set_agreement?counterparty=bank", &first).await;
+    checker.approve(&site.pending_requests()[0]).await;
+    checker.assert_contains("/finance/agreements/bank", &["0.6%", "¥12.50"]).await;
+    for (link, field, value, changed) in [
+        ("set_agreement?counterparty=bank", "payer", "", "Payer name"),
+        ("set_accounting_policy", "holidays", "2027-01-01, 2027-02-08", "Bank holidays"),
+        ("set_policy", "password_failures_max", "4", "password_failures_max"),
+        ("set_award_policy", "tax_ppm", "100000", "tax_ppm"),
+        ("set_bill_policy", "known_for_ms", "86400000", "known_for_ms"),
+        ("set_approval_policy", "approval_ttl_ms", "700000", "approval_ttl_ms"),
+    ] {
+        let response = maker.edit(&format!("/operations/{link}"), &[(field, value)]).await;
+        assert!(response.location.starts_with("/operator/approvals?id="), "{link}: {}", response.text);
+        let mut fields = checker.changed_fields(&response.location).await;
+        fields.retain(|name| !["version", "valid from"].contains(&name.to_lowercase().as_str()));
+        assert!(!fields.is_empty() && fields.iter().all(|name| name.starts_with(changed)), "{link}: {fields:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn stale_form_does_not_revert_an_approved_change() {
+    let (site, _) = site().await;
+    let (mut maker, mut checker) = (site.staff_user("cai").await, site.staff_user("jin").await);
+    for (link, field, value) in
+        [("set_accounting_policy", "vat_ppm", "30000"), ("set_agreement?counterparty=bank", "payer", "银联")]
+    {
+        let (link, mut forms) = (format!("/operations/{link}"), Vec::new());
+        for _ in 0..2 {
+            forms.push(untouched_fields(&maker.assert_contains(&link, &[]).await));
+            maker.edit(&link, &[(field, &format!("{value}{}", forms.len()))]).await;
+            checker.approve(&site.pending_requests()[0]).await;
+        }
+        let stale: Vec<_> = forms[1].iter().map(|(name, value)| (name.as_str(), value.as_str())).collect();
+        let response = maker.post(link.split('?').next().unwrap(), &stale).await;
+        assert!(response.status.is_client_error() && site.pending_requests().is_empty(), "{link}: {}", response.text);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn change_of_roles_keeps_the_phone_number() {
+    let (site, _) = site().await;
+    let (mut maker, mut checker) = (site.staff_user("an").await, site.staff_user("bao").await);
+    maker
+        .edit("/operations/add_user", &[("id", "new"), ("roles", "service_1"), ("msisdn", &local(9).to_string())])
+        .await;
+    checker.approve(&site.pending_requests()[0]).await;
+    let query = between(&maker.assert_contains("/users?q=new", &[]).await, "/operations/set_roles?", "\"").remove(0);
+    maker.edit(&format!("/operations/set_roles?{query}"), &[("roles", "service_2")]).await;
+    checker.approve(&site.pending_requests()[0]).await;
+    let grant = site.node.context.replica.read(|state| state.staff_user("new".parse().unwrap()).unwrap().grant.clone());
+    assert_eq!((grant.roles[0].name(), grant.msisdn), ("service_2", Some(local(9))));
+}
+
+#[tokio::test(start_paused = true)]
+async fn file_is_uploaded_and_downloaded_through_generated_forms() {
+    let (site, _) = site().await;
+    let (mut maker, mut checker) = (site.staff_user("wei").await, site.staff_user("yun").await);
+    let plan = "first_prefix,last_prefix,province,operator\n1330000,1330009,51,china-telecom\n";
+    let page = "/operations/install_number_plan";
+    let response = maker.upload(page, &format!("{page}/upload"), &[("epoch", "9")], plan).await;
+    assert!(response.location.starts_with("/operator/approvals?id="), "{}", response.text);
+    checker.approve(&site.pending_requests()[0]).await;
+    maker.assert_contains("/number-plan?q=13300051234", &["1330009", "Sichuan", "1–1 of 1"]).await;
+    let report = maker.assert_contains("/operations/get_report?run=1&name=trial-balance", &["opening_fen"]).await;
+    assert!(!report.contains("<html"), "{report}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn search_recognizes_ids_numbers_and_names() {
+    let (site, sp) = site().await;
+    let product = site.node.product(Scope::Local).await;
+    let order = site.signed_in(1).await.buy(product).await;
+    let id = order.rsplit('/').next().unwrap();
+    let payment = site.node.order(id.parse().unwrap()).payment;
+    let (mut agent, mut operator) = (site.staff_user("mei").await, site.staff_user("wei").await);
+    let search = |text: &str| format!("/search?for={}", encoded(text));
+    assert_eq!(agent.get(&search(&id.to_lowercase())).await.location, format!("/operator{order}"));
+    agent.assert_contains(&search(&payment.to_string()), &["read as a payment ID", &format!("/operator{order}")]).await;
+    agent.assert_contains(&search(&format!("+86 {}", local(1))), &["read as a phone number", "Wallet balance"]).await;
+    site.staff_user("shen").await.assert_contains(&format!("/audit?user=mei&object={payment}"), &["1–1 of 1"]).await;
+    agent.assert_contains(&search("FIRS"), &[&format!("/merchants/{sp}")]).await;
+    let shown = agent.get(&search(&product.to_string())).await.location;
+    agent.assert_contains(&shown, &["Get a product", "On sale"]).await;
+
+    assert!(!operator.assert_contains(&search(&local(1).to_string()), &["Guangdong"]).await.contains("Wallet balance"));
+    for personal in [id.to_owned(), payment.to_string()] {
+        operator.get(&search(&personal)).await.assert_error(403, "not_permitted");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn audit_page_finds_a_change_by_user_and_permission() {
+    let (site, sp) = site().await;
+    let sp = sp.to_string();
+    site.staff_user("hua").await.submit("/merchants", "/operations/suspend_sp", &[("id", &sp)]).await;
+    let mut auditor = site.staff_user("shen").await;
+    auditor.assert_contains("/audit?user=hua&permission=sp.suspend", &[&sp, "1–1 of 1"]).await;
+    auditor.assert_contains("/audit?user=lin&permission=sp.suspend", &["No matching records"]).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn live_refresh_does_not_extend_the_session() {
+    let (site, _) = site().await;
+    let step = std::time::Duration::from_millis(mpss_core::staff::Session::IDLE_MS * 2 / 3);
+    let (mut active, mut unattended) = (site.staff_user("wei").await, site.staff_user("yun").await);
+    unattended.is_refresh = true;
+    for expected in [[200, 200], [200, 401]] {
+        tokio::time::advance(step).await;
+        assert_eq!(
+            [active.get("/cluster").await, unattended.get("/cluster").await].map(|page| page.status.as_u16()),
+            expected
+        );
+    }
+}
