@@ -247,6 +247,7 @@ def test_refund_needs_a_second_user_and_is_paid_once(staff):
     decision, via_oidc = f"POST /v1/approvals/{approval}/decision", PageClient(demo.operator)
     staff.oidc.sign_in(via_oidc, "mei@example.com")
     for pages in (staff.pages_of("mei"), via_oidc):
+        pages.go("/operator/approvals")
         response = pages.go(f"/operator/approvals/{approval}", decision="approve")
         expect("approval by the maker", (response.status, 'role="alert" data-code="decided_by_maker"' in response.body), (422, True))
     token = demo.request_as("mei", "PUT /v1/tokens/mine", {"roles": ["service_1"], "days": 1})["secret"]
@@ -321,6 +322,7 @@ def test_user_enrols_by_qr_code_signs_in_and_approves(request, staff, width, lan
     code = one_time_code(secret, 1)
     browser.fill("main", name=name, password=password, one_time_code=code)
     browser.press("main button")
+    browser.open(f"{demo.operator.url}/operator/approvals")
     browser.screenshot("waiting")
     again = demo.listener("operator", node=1).request("POST /v1/staff-sessions", None, {"name": name, "password": password, "code": code})
     expect("the same code at another node", code_of(again), (422, "sign_in_refused"))
@@ -332,6 +334,31 @@ def test_user_enrols_by_qr_code_signs_in_and_approves(request, staff, width, lan
     expect("the copied cookie", at_nodes(), [200] * 3)
     browser.press("header button")
     expect("after signing out", at_nodes(), [401] * 3)
+
+
+@pytest.mark.parametrize(("width", "language"), [(1440, "en"), pytest.param(390, "zh-CN", marks=pytest.mark.full)])
+def test_console_pages_are_accessible_and_refresh_themselves(request, staff, width, language):
+    demo, seen = staff.demo, set()
+    browser = Browser(os.getcwd(), width, 900, language, staff.screenshots, has_scripts=True)
+    request.addfinalizer(browser.close)
+    for name in ("zhu", "shen", "wei"):
+        browser.driver.delete_all_cookies()
+        browser.open(demo.operator.url)
+        browser.fill("main", name=name, password=demo.users[name]["password"], one_time_code=demo.users[name]["recovery_codes"].pop())
+        browser.press("main button")
+        for page in [link.get_attribute("href") for link in browser.find("#menu li a")]:
+            if page not in seen:
+                seen.add(page)
+                browser.open(page)
+                browser.screenshot(page.rsplit("/", 1)[-1])
+                expect(f"accessibility violations of {page}", browser.violations(), [])
+    expect("the requested origins", browser.origins, {demo.operator.url})
+
+    browser.open(f"{demo.operator.url}/cluster")
+    content, title = browser.attribute("#content", "innerHTML"), browser.one("h1")
+    demo.buy(staff.buyer, staff.product)
+    until("the page shows the new log index", TIMEOUT, lambda: browser.attribute("#content", "innerHTML") != content)
+    expect("the page was reloaded", browser.is_stale(title), False)
 
 
 def test_sp_with_plaintext_or_internal_webhook_is_refused(demo):

@@ -1,4 +1,4 @@
-"""Headless Chromium without JavaScript, driven through WebDriver."""
+"""Headless Chromium, driven through WebDriver."""
 
 import base64
 import contextlib
@@ -6,6 +6,7 @@ import itertools
 import json
 import os
 import shutil
+from pathlib import Path
 
 from support.checks import TIMEOUT, CheckFailed, until
 
@@ -19,9 +20,9 @@ def is_stale_error(error):
 
 
 class Browser:
-    """Chromium without JavaScript, with the viewport of a phone or a desktop."""
+    """Chromium with the viewport of a phone or a desktop. JavaScript is disabled unless `has_scripts` is set."""
 
-    def __init__(self, directory, width, height, language, screenshots):
+    def __init__(self, directory, width, height, language, screenshots, has_scripts=False):
         from selenium import webdriver
         from selenium.webdriver.chrome.service import Service
 
@@ -36,7 +37,8 @@ class Browser:
         # The browser does not trust the demo's root CA.
         options.accept_insecure_certs = True
         # Pages must work without JavaScript, as on WAP phones.
-        options.add_experimental_option("prefs", {"profile.managed_default_content_settings.javascript": 2})
+        if not has_scripts:
+            options.add_experimental_option("prefs", {"profile.managed_default_content_settings.javascript": 2})
         options.set_capability("goog:loggingPrefs", {"browser": "ALL", "performance": "ALL"})
         self.driver = webdriver.Chrome(options=options, service=Service(shutil.which("chromedriver")))
         self.driver.set_page_load_timeout(TIMEOUT)
@@ -83,6 +85,13 @@ class Browser:
             path = os.path.join(self.screenshots, f"{self.width}-{next(self.number):02}-{name}.png")
             with open(path, "wb") as file:
                 file.write(self.image())
+
+    def violations(self):
+        """Returns the serious and critical violations of WCAG 2.1 AA that axe-core finds on the page."""
+        self.driver.execute_script(Path(os.environ["NODE_PATH"], "axe-core", "axe.min.js").read_text())
+        tags = ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa"]
+        found = self.driver.execute_script("return axe.run(arguments[0])", {"runOnly": tags, "resultTypes": ["violations"], "preload": False})
+        return [(rule["id"], rule["nodes"][0]["html"]) for rule in found["violations"] if rule["impact"] in ("serious", "critical")]
 
     def scanned(self):
         """Returns the content of the barcodes and QR codes on the page."""
