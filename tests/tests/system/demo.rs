@@ -188,9 +188,12 @@ async fn start_page_signs_in_each_role_and_kills_a_leader() {
 
     let browser = reqwest::Client::builder().no_proxy().redirect(reqwest::redirect::Policy::none()).build();
     let browser = browser.expect("a client");
-    for (role, marker) in
-        [("subscriber", "Available balance"), ("seller", "My products"), ("reviewer", "Product review")]
-    {
+    for (role, marker) in [
+        ("subscriber", "Available balance"),
+        ("seller", "My products"),
+        ("reviewer", "Product review"),
+        ("operator", "Sales today"),
+    ] {
         let signed_in = browser.post(format!("{page}be/{role}")).send().await.expect("a response");
         let headers = signed_in.headers();
         let next = headers.get(LOCATION).and_then(|next| next.to_str().ok()).expect("it leads on").to_owned();

@@ -92,7 +92,7 @@ pub(super) async fn stay(
         tokio::spawn(watch::run(cluster.cluster.clone(), view.clone())),
     ];
     printer.heading(format!("Open http://{address}/"));
-    printer.line("  Sign in as a subscriber, merchant, reviewer or finance user; watch the cluster; kill a leader.");
+    printer.line("  Sign in as a subscriber, merchant, reviewer, finance user or operator; kill a leader.");
     printer.line(format!("  Data and logs are in {}. Ctrl-C ends it.", cluster.dir().display()));
 
     let result = keep(&cluster, &view, &mut requests, stop).await;

@@ -229,7 +229,8 @@ async fn sign_in_as(State(site): State<Site>, Path(role): Path<String>) -> Respo
     let done = match role.as_str() {
         "subscriber" => site.signs_in_subscriber().await,
         role => {
-            let users = [("seller", "zhu"), ("reviewer", "lin"), ("maker", "cai"), ("checker", "jin")];
+            let users =
+                [("seller", "zhu"), ("reviewer", "lin"), ("maker", "cai"), ("checker", "jin"), ("operator", "wei")];
             let Some((_, name)) = users.into_iter().find(|(known, _)| *known == role) else {
                 return StatusCode::NOT_FOUND.into_response();
             };
