@@ -51,6 +51,7 @@ impl DayHistory {
             JournalBody::CdrFileClosed(file) if file.reason == CloseReason::DayCut && file.day == self.open => {
                 return None;
             }
+            JournalBody::Counted(batch) if batch.ledger.is_some() && batch.day == self.open => return None,
             JournalBody::DayCertified(day, _) => {
                 let due = std::mem::replace(&mut self.uncertified, day.next());
                 if *day != due || *day >= self.open {
