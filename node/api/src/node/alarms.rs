@@ -51,7 +51,7 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 async fn acknowledge(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, input) = (call.key()?, call.json::<AcknowledgeAlarmRequest>()?);
     let code = AlarmCode::from_name(&input.name)
-        .ok_or_else(|| Problem::field(ErrorCode::InvalidChoice, "name", "expected a name from GET /v1/alarms"))?;
+        .ok_or_else(|| Problem::field(ErrorCode::AlarmNotRaised, "name", "expected a name from GET /v1/alarms"))?;
     let note = text::text("note", &input.note, text::REASON_CHARS_MAX)?;
     let (request, context) = (call.request(key, &input), &api.context);
     let all = alarms::exchange(context).await.alarms;
