@@ -78,6 +78,7 @@ def generate_csv_files(demo):
         "/v1/agreements/{counterparty}/monthly-statements/{month}": [f"/v1/agreements/bank/monthly-statements/{D:%Y-%m}"],
         "/v1/payout-files/{id}": [],
         "/v1/reports/{name}": [f"/v1/reports/{name}?from={D}&to={D1}" + ("&account=suspense" if name == "journal" else "") for name in reports],
+        "/v1/statistics": [f"/v1/statistics?rows=sp,product&from={D}&to={D1}&format=csv"],
         "/v1/vouchers": [f"/v1/vouchers?from={D}&to={D1}"],
     }
     offered = {path for path, item in document["paths"].items() if any("text/csv" in response.get("content", ()) for response in item.get("get", {}).get("responses", {}).values())}
