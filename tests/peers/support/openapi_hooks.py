@@ -205,6 +205,9 @@ def is_non_schema_error(problem, case):
         # JSON Schema treats 2.0 as an integer, but the API does not.
         whole = str(problem.get("detail")).startswith(("expected u", "expected i")) or str(field).endswith("ppm")
         return whole and has_fraction(case.body)
+    if case.path == "/v1/statistics" and code in ("invalid_choice", "out_of_range"):
+        # The document describes the dimensions and their values only in prose.
+        return True
     if case.media_type == "text/csv":
         # The columns of a CSV body are described only in prose.
         return code in ("unknown_field", "duplicate_field") or code in NON_SCHEMA_ERRORS
