@@ -1,0 +1,1 @@
+//! Distributed traces: sampling, propagation and export over OTLP.
