@@ -114,6 +114,8 @@ impl StepDown {
 
     pub(crate) async fn run(mut self) {
         let is_leader = |status: &ReplicaStatus| status.role == Role::Leader && status.voters.len() > 1;
+        // The term in which the loss of the majority was logged.
+        let mut logged_term = None;
         loop {
             self.link.appends_paused.store(false, Ordering::Relaxed);
             if self.status.wait_for(|status| is_leader(status) || status.role == Role::Stopped).await.is_err()
@@ -128,10 +130,15 @@ impl StepDown {
                 quorum_silent(&self.raft, &self.link.raft_clock).is_none_or(|silent| silent > self.period());
             #[cfg(feature = "mutants")]
             let lacks_quorum = lacks_quorum && !crate::mutant::Mutant::IsolatedLeaderStays.is_planted();
+            let term = self.status.borrow().term;
             if is_leader(&self.status.borrow()) && lacks_quorum {
-                tracing::warn!("no majority responds; this leader steps down");
+                if logged_term.replace(term) != Some(term) {
+                    tracing::warn!(term, "no majority responds; this leader steps down");
+                }
                 self.link.appends_paused.store(true, Ordering::Relaxed);
                 self.clock.sleep(self.period()).await;
+            } else if logged_term.take() == Some(term) {
+                tracing::info!(term, "a majority responds again");
             }
         }
     }

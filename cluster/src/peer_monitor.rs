@@ -24,7 +24,7 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(3);
 const SLOW_SAMPLES: usize = 3;
 /// Maximum stretch of the timers. Beyond it, heartbeats would be too rare for a follower that has not stretched its own.
 const STRETCH_MAX: u32 = 5;
-/// Minimum interval between warnings about slow links.
+/// Minimum interval between warnings, for a link that keeps changing between slow and fast.
 const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 /// Number of consecutive probes without a response after which a replica is logged as unreachable.
 const MISSED_PROBES: u32 = 2;
@@ -75,7 +75,7 @@ pub(crate) struct PeerMonitor {
 impl PeerMonitor {
     pub(crate) async fn run(self) {
         let mut own_space = self.disk_guard.watch();
-        let mut next_warning = Duration::ZERO;
+        let (mut next_warning, mut has_warned) = (Duration::ZERO, false);
         let mut missed = MissedProbes::default();
         loop {
             let probes = self.probe_all().await;
@@ -90,8 +90,9 @@ impl PeerMonitor {
             // A distant learner needs longer requests, but must not delay elections.
             let slowest_voter = status.voters.keys().filter_map(|node| Some(probes.get(node)?.round_trip)).max();
             self.link.raft_clock.adjust(self.stretch_for(slowest_voter.unwrap_or_default()), round_trip);
-            if is_slow && self.clock.monotonic() >= next_warning {
-                next_warning = self.clock.monotonic() + WARNING_INTERVAL;
+            has_warned &= is_slow;
+            if is_slow && !has_warned && self.clock.monotonic() >= next_warning {
+                (next_warning, has_warned) = (self.clock.monotonic() + WARNING_INTERVAL, true);
                 self.warn(round_trip);
             }
             self.compare_space(&status, &probes).await;
