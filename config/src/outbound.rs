@@ -60,13 +60,15 @@ pub enum Partner {
     Smsc,
     /// The webhooks of all SPs.
     Sp,
+    /// The OpenTelemetry collector.
+    Traces,
     /// The UPP.
     Upp,
 }
 
 impl Partner {
     /// All partners except additional banks.
-    pub const ALL: [Self; 10] = [
+    pub const ALL: [Self; 11] = [
         Self::Alarms,
         Self::Bank,
         Self::Billing,
@@ -76,6 +78,7 @@ impl Partner {
         Self::Recharge,
         Self::Smsc,
         Self::Sp,
+        Self::Traces,
         Self::Upp,
     ];
 
@@ -93,6 +96,7 @@ impl Partner {
             Self::Recharge => "recharge",
             Self::Smsc => "smsc",
             Self::Sp => "sp",
+            Self::Traces => "traces",
             Self::Upp => "upp",
         };
         name.to_owned()

@@ -37,6 +37,7 @@ mod servers;
 mod signing_link;
 mod smsc_session;
 mod tls;
+mod trace_export;
 
 use alarm_delivery::AlarmDelivery;
 pub use listeners::Listeners;
@@ -107,6 +108,7 @@ pub struct Node {
     smsc: SmscSession,
     _gauges: Task,
     _directory: Option<Task>,
+    _trace_export: Option<Task>,
     alarm_delivery: Option<AlarmDelivery>,
     fatal: watch::Receiver<Option<String>>,
 }
@@ -128,6 +130,7 @@ impl Node {
             let alarm_delivery = Some(AlarmDelivery::start(&node.context)?);
             Ok(Self {
                 _directory: tls.map(|tls| directory::start(&node.context, peers, tls)),
+                _trace_export: trace_export::start(&node.context)?,
                 smsc,
                 alarm_delivery,
                 ..node
@@ -185,6 +188,7 @@ impl Node {
                 smsc: SmscSession::default(),
                 _gauges: gauges,
                 _directory: None,
+                _trace_export: None,
                 alarm_delivery: None,
                 fatal,
             },

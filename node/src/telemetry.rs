@@ -265,6 +265,9 @@ const COUNTERS: &[(&str, &str)] = &[
     ("mpss_smpp_disconnects_total", "SMPP connections that were lost or could not be established"),
     ("mpss_tls_refused_total", "Connections and messages refused for their certificate, by listener and reason"),
     ("mpss_smpp_unusable_total", "Invalid PDUs from the SMSC"),
+    ("mpss_trace_spans_exported_total", "Spans that the OpenTelemetry collector has accepted"),
+    ("mpss_trace_spans_dropped_total", "Spans that were not recorded or not exported, by reason"),
+    ("mpss_trace_requests_limited_total", "Requests whose sampled traceparent exceeded the limit on requested traces"),
     ("mpss_actor_restarts_total", "Actor restarts after a failure, by actor"),
 ];
 

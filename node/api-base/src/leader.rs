@@ -41,12 +41,13 @@ impl LeaderLink {
                 headers.push((name.as_str().to_owned(), value.to_owned()));
             }
         }
-        let passed = PeerCall {
+        let mut passed = PeerCall {
             method: call.method().as_str().to_owned(),
             path: call.target().to_owned(),
             headers,
             body: call.body.clone(),
         };
+        mpss_core::traces::propagate(&mut passed);
         let reply = match self.link.send(&leader.http_url, &passed, self.timeout).await {
             Ok(reply) => reply,
             Err(NoReply::NotSent) => return Err(none()),

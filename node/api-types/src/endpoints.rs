@@ -433,6 +433,11 @@ pub fn accept_losses(ranges: Vec<OffsetRange>, reason: &str) -> Request {
     Request::at("POST", &["storage", "accepted-losses"]).json(AcceptLossesRequest { ranges, reason: reason.to_owned() })
 }
 
+/// Finds the orders of a trace.
+pub fn trace(trace_id: &str) -> Request<TraceResponse> {
+    Request::at("GET", &["traces", trace_id])
+}
+
 /// Lists the province's alarms.
 pub fn alarms() -> Request<AlarmsResponse> {
     Request::at("GET", &["alarms"])

@@ -22,6 +22,7 @@ mod staff;
 mod statistics;
 mod storage;
 mod strings;
+mod traces;
 mod upp;
 
 pub use accounting::*;
@@ -46,4 +47,5 @@ pub use staff::*;
 pub use statistics::*;
 pub use storage::*;
 pub use strings::{Secret, Str, Text};
+pub use traces::*;
 pub use upp::*;

@@ -24,6 +24,7 @@ use mpss_http::guard::{Guard, GuardConfig};
 use mpss_http::in_flight::InFlight;
 use mpss_http::pacer::Pacer;
 use mpss_http::route_metrics::RouteMetrics;
+use mpss_http::trace::RequestSampler;
 use mpss_http::{ErrorCode, Problem};
 use utoipa::openapi::OpenApi;
 
@@ -111,6 +112,7 @@ fn guarded(api: &ApiState, router: Router<ApiState>, in_flight: InFlight) -> Rou
         timeout: api.options.request_timeout,
         body_timeout: api.options.body_timeout,
         metrics,
+        sampler: RequestSampler::of(&api.context),
         timeout_header: None,
         timeout_of_path: path_limits::timeout,
     }));

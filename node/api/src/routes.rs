@@ -92,6 +92,7 @@ const MODULES: &[fn() -> Vec<Route>] = &[
     accounting::routes,
     node::cluster::routes,
     node::storage::routes,
+    node::traces::routes,
     node::alarms::routes,
     staff::routes,
     node::health::routes,

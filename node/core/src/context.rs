@@ -12,13 +12,14 @@ use mpss_gateways::isag::IsagSpGateway;
 use mpss_gateways::sp::SpGateway;
 use mpss_gateways::tls::PartnerTls;
 use mpss_routing::http::NodeLink;
-use mpss_routing::{Dispatch, DispatchOptions};
+use mpss_routing::{Dispatch, DispatchOptions, PeerTransport};
 use mpss_runtime::{Env, with_cipher};
 use mpss_secrets::card_cipher::CardCipher;
 use mpss_secrets::disk_key;
 use mpss_secrets::password::PasswordChecker;
 use mpss_secrets::password_encryption::PasswordKeys;
 use mpss_secrets::ticket_signer::TicketSigner;
+use mpss_traces::Tracer;
 
 use crate::accounting::local_state::LocalAccountingState;
 use crate::alarms::shared::Alarms;
@@ -28,6 +29,7 @@ use crate::home_keys::HomeKeys;
 use crate::isag_sps::IsagSpRegistry;
 use crate::request_error::RequestError;
 use crate::statistics::projection::SharedProjection;
+use crate::traces::{self, TracedPeers};
 
 /// An error building a node's [`Context`].
 #[derive(Debug, thiserror::Error)]
@@ -91,6 +93,8 @@ pub struct Context {
     pub accounting: LocalAccountingState,
     /// This node's business statistics.
     pub statistics: SharedProjection,
+    /// This node's traces; `None` unless `telemetry.traces_url` is set.
+    pub tracer: Option<Tracer>,
     /// Clock, randomness and task spawner.
     pub env: Env,
     /// Settings the node was started with.
@@ -156,7 +160,14 @@ impl Context {
     /// - [`RequestError::Unknown`]: may have been applied; retry with the same idempotency key.
     pub async fn propose(&self, request: &CallerRequest, command: Command) -> Result<Reply, RequestError> {
         tracing::debug!(caller = %request.caller, command = command.name(), "proposing a caller's command");
-        let reply = self.replica.propose(request.command(command)).await.map_err(RequestError::from);
+        let span = traces::start_commit(&command);
+        let envelope = request.command(command);
+        if let Some(shared) = span.as_ref().and_then(|span| traces::share(self, span, &envelope)) {
+            shared.await;
+        }
+        let reply = self.replica.propose(envelope).await;
+        traces::end_commit(span, &reply);
+        let reply = reply.map_err(RequestError::from);
         if matches!(reply, Err(RequestError::Busy { .. })) {
             self.alarms.requests().count_shed();
         }
@@ -179,12 +190,11 @@ pub async fn context(
     let verifier = PasswordChecker::new(settings.password.pepper_keys());
     let password_keys = PasswordKeys::new(&settings.password_encryption);
     let options = replica_options(&settings, province);
-    let dispatch = Dispatch::new(
-        external.peers.clone(),
-        env.clock.clone(),
-        env.random.fork("dispatch"),
-        dispatch_options(&settings, province),
-    );
+    let is_traced = !settings.telemetry.traces_url.is_empty();
+    let peers: Arc<dyn PeerTransport> =
+        if is_traced { Arc::new(TracedPeers(external.peers.clone())) } else { external.peers.clone() };
+    let dispatch =
+        Dispatch::new(peers, env.clock.clone(), env.random.fork("dispatch"), dispatch_options(&settings, province));
     let env = Env { disk: with_cipher(env.disk, &disk_key::cipher_of(&settings)), ..env };
     let replica = match external.observer.clone() {
         Some(observer) => Replica::start_observed(options, env.clone(), fatal, observer).await?,
@@ -205,6 +215,8 @@ pub async fn context(
     }
     let tickets = TicketSigner::of(&settings);
     let home_keys = HomeKeys::default();
+    let one_in = settings.telemetry.trace_one_in;
+    let tracer = is_traced.then(|| Tracer::new(province, number, one_in, env.clock.clone(), env.random.fork("traces")));
     let settings = Arc::new(settings);
     Ok(Context {
         province,
@@ -224,6 +236,7 @@ pub async fn context(
         alarms: Alarms::new(&settings, env.clock.clone()),
         accounting: LocalAccountingState::default(),
         statistics: SharedProjection::default(),
+        tracer,
         env,
         settings,
     })

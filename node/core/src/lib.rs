@@ -37,6 +37,7 @@ pub mod staff;
 pub mod statistics;
 pub mod streams;
 pub mod supervision;
+pub mod traces;
 pub mod wait_for_state;
 
 #[cfg(test)]

@@ -7,6 +7,7 @@
 use std::io;
 use std::time::Duration;
 
+use mpss_traces::{Span, TRACEPARENT};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -20,6 +21,7 @@ pub mod isag_sps;
 pub mod ismp;
 mod json_peer;
 pub mod oidc;
+pub mod otlp;
 pub mod parlay_x;
 pub mod rail;
 pub mod recharge;
@@ -88,6 +90,14 @@ fn root_cause(error: &reqwest::Error) -> &(dyn std::error::Error + 'static) {
     cause
 }
 
+/// Adds the `traceparent` of the current span, if there is one.
+fn with_trace(request: reqwest::RequestBuilder) -> reqwest::RequestBuilder {
+    match Span::current() {
+        Some(span) => request.header(TRACEPARENT, span.context().parent.to_string()),
+        None => request,
+    }
+}
+
 /// Posts JSON and parses the JSON response.
 async fn post<A: DeserializeOwned>(
     client: &reqwest::Client,
@@ -109,7 +119,7 @@ fn parse_json<A: DeserializeOwned>(bytes: &[u8]) -> serde_json::Result<A> {
 
 /// Sends a request and returns the body of a 2xx response, up to the size limit.
 async fn read_body(request: reqwest::RequestBuilder) -> Result<Vec<u8>, NoResponse> {
-    let mut response = request.send().await.map_err(NoResponse::Transport)?;
+    let mut response = with_trace(request).send().await.map_err(NoResponse::Transport)?;
     retry_after::check_status(&response)?;
     let mut bytes = Vec::new();
     while let Some(chunk) = response.chunk().await.map_err(NoResponse::Transport)? {
@@ -146,7 +156,7 @@ async fn exchange_any_status(
         }
         if error.is_connect() { rail::ExchangeError::NotSent } else { rail::ExchangeError::Unknown }
     };
-    let mut response = request.send().await.map_err(lost)?;
+    let mut response = with_trace(request).send().await.map_err(lost)?;
     let status = response.status();
     let mut bytes = Vec::new();
     while let Some(chunk) = response.chunk().await.map_err(lost)? {

@@ -21,6 +21,7 @@ use axum::http::{HeaderMap, HeaderName, Method};
 use axum::response::{IntoResponse, Response};
 use futures::FutureExt;
 use mpss_runtime::Clock;
+use mpss_traces::{Attribute, Span};
 use tower::{Layer, Service};
 use tracing::Instrument;
 
@@ -29,7 +30,8 @@ use crate::pacer::{PACING_THRESHOLD, Pacer};
 use crate::prefer::{WAIT_MAX, requested_wait};
 use crate::route_metrics::RouteMetrics;
 use crate::slow_body::Lease;
-use crate::{ErrorCode, Problem, trace};
+use crate::trace::{self, RequestSampler};
+use crate::{ErrorCode, Problem};
 
 /// Paths that are served even under overload.
 const EXEMPT_PATHS: [&str; 3] = ["/healthz", "/readyz", "/metrics"];
@@ -48,6 +50,8 @@ pub struct GuardConfig {
     pub body_timeout: Duration,
     /// Request counters and latencies by route.
     pub metrics: RouteMetrics,
+    /// Sampler of requests to trace; `None` if tracing is off.
+    pub sampler: Option<RequestSampler>,
     /// Header in which a caller may send a shorter timeout, in ms.
     pub timeout_header: Option<HeaderName>,
     /// Returns the timeout that replaces all others for a path, such as that of a file upload.
@@ -101,7 +105,9 @@ where
         let lease = slot.map(|slot| Lease::new(slot, &parts.in_flight, request.body_mut()));
         let path_timeout = (parts.timeout_of_path)(request.uri().path());
         let deadline = path_timeout.unwrap_or_else(|| parts.timeout_of(request.headers()));
-        let span = request_span(&method, route.as_ref(), request.headers());
+        let traced = parts.sampler.as_ref().filter(|_| !exempt).and_then(|sampler| sampler.start(&request, started));
+        let current = traced.clone();
+        let span = request_span(&method, route.as_ref(), request.headers(), traced.as_ref());
         // Unwind safe: a handler owns its data, and shared state is behind locks that do not poison.
         let handler = AssertUnwindSafe(self.inner.call(request)).catch_unwind();
         let work = async move {
@@ -136,6 +142,9 @@ where
             let elapsed = parts.clock.monotonic().saturating_sub(started);
             let route = route.as_ref().map(MatchedPath::as_str);
             parts.metrics.record(route, &method, status, elapsed);
+            if let Some(traced) = traced {
+                traced.set(Attribute::Status(status));
+            }
             // The span exists only at debug level, so the warning repeats method and route.
             if status >= 500 {
                 tracing::warn!(%method, route, status, took_ms = elapsed.as_millis(), "request failed");
@@ -144,7 +153,11 @@ where
             }
             Ok(response)
         };
-        if span.is_disabled() { Box::pin(work) } else { Box::pin(work.instrument(span)) }
+        match current {
+            Some(current) => Box::pin(current.wrap(work.instrument(span))),
+            None if span.is_disabled() => Box::pin(work),
+            None => Box::pin(work.instrument(span)),
+        }
     }
 }
 
@@ -164,7 +177,12 @@ pub fn is_write(method: &Method) -> bool {
 }
 
 /// Creates the span of a request. It records the route template instead of the path, which may contain phone numbers.
-fn request_span(method: &Method, route: Option<&MatchedPath>, headers: &HeaderMap) -> tracing::Span {
+fn request_span(
+    method: &Method,
+    route: Option<&MatchedPath>,
+    headers: &HeaderMap,
+    traced: Option<&Span>,
+) -> tracing::Span {
     let span = tracing::debug_span!(
         "request",
         %method,
@@ -175,8 +193,10 @@ fn request_span(method: &Method, route: Option<&MatchedPath>, headers: &HeaderMa
         payment_id = tracing::field::Empty,
         transfer_id = tracing::field::Empty,
     );
-    if let Some(trace) = trace::trace_id(headers).filter(|_| !span.is_disabled()) {
-        span.record("trace_id", trace);
+    if !span.is_disabled()
+        && let Some(parent) = traced.map(|traced| traced.context().parent).or_else(|| trace::parent(headers))
+    {
+        span.record("trace_id", tracing::field::display(parent.trace_id));
     }
     span
 }
@@ -208,6 +228,7 @@ mod tests {
             timeout,
             body_timeout: Duration::ZERO,
             metrics: RouteMetrics::new([("/panic", Method::GET)]),
+            sampler: None,
             timeout_header: Some(HeaderName::from_static("mpss-deadline-ms")),
             timeout_of_path: |_| None,
         };

@@ -78,6 +78,6 @@ const METHODS: [(Method, &str); 5] = [
     (Method::DELETE, "DELETE"),
 ];
 
-fn name_of(method: &Method) -> &'static str {
+pub(crate) fn name_of(method: &Method) -> &'static str {
     METHODS.iter().find(|(known, _)| known == method).map_or("other", |(_, name)| *name)
 }

@@ -115,6 +115,8 @@ const FIELDS: &[(&str, &str, &str)] = &[
     ("counterparty", "往来单位", "Counterparty"),
     ("msisdn", "手机号码", "Phone number"),
     ("order_id", "订单号", "Order number"),
+    ("order_ids", "订单号", "Order numbers"),
+    ("trace_id", "调用链编号", "Trace ID"),
     ("account_id", "账户编号", "Account ID"),
     ("run_id", "对账批次编号", "Reconciliation ID"),
     ("difference_ids", "差错编号", "Difference IDs"),

@@ -27,6 +27,7 @@ use mpss_http::in_flight::InFlight;
 use mpss_http::pacer::Pacer;
 use mpss_http::rate_limit::RateLimiter;
 use mpss_http::route_metrics::RouteMetrics;
+use mpss_http::trace::RequestSampler;
 use tower::ServiceExt;
 
 mod assets;
@@ -128,6 +129,7 @@ fn router_of(site: Site, context: Context, api: InProcessClient) -> Option<(Rout
         timeout: Duration::from_millis(listener.request_timeout_ms),
         body_timeout,
         metrics: RouteMetrics::new(metrics),
+        sampler: RequestSampler::of(&context),
         timeout_header: None,
         timeout_of_path: |_| None,
     }));

@@ -10,6 +10,7 @@ pub(crate) mod cluster;
 pub(crate) mod health;
 pub(crate) mod status_page;
 pub(crate) mod storage;
+pub(crate) mod traces;
 
 /// Returns `true` if `request` has a stored response, which it gets even if what this node has checked has changed since.
 async fn is_repeated(context: &Context, request: &CallerRequest, command: &Command) -> Result<bool, RequestError> {

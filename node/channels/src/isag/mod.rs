@@ -39,6 +39,7 @@ use mpss_http::pacer::Pacer;
 use mpss_http::problem::PROBLEM_JSON;
 use mpss_http::rate_limit::{RateLimiter, key_of};
 use mpss_http::route_metrics::RouteMetrics;
+use mpss_http::trace::RequestSampler;
 use send_sms::{SmsOperation, SmsRequest};
 use sms_notification::Notification;
 
@@ -114,6 +115,7 @@ fn router_with(
         timeout: isag.confirm_timeout() + Duration::from_millis(http.request_timeout_ms),
         body_timeout,
         metrics: RouteMetrics::new([(PATH, Method::GET), (PATH, Method::POST)]),
+        sampler: RequestSampler::of(&context),
         timeout_header: None,
         timeout_of_path: |_| None,
     }));

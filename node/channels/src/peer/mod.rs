@@ -58,6 +58,7 @@ use mpss_http::in_flight::InFlight;
 use mpss_http::pacer::Pacer;
 use mpss_http::rate_limit::RateLimiter;
 use mpss_http::route_metrics::RouteMetrics;
+use mpss_http::trace::RequestSampler;
 use mpss_http::validation::{field, json, text};
 use mpss_http::{ErrorCode, Problem};
 use mpss_routing::notes;
@@ -139,6 +140,7 @@ pub fn router(context: Context, home: Home) -> (Router, InFlight) {
         timeout: Duration::from_millis(settings.request_timeout_ms),
         body_timeout,
         metrics: RouteMetrics::new(routes),
+        sampler: RequestSampler::of(&context),
         timeout_header: Some(HeaderName::from_static(wire::DEADLINE_HEADER)),
         timeout_of_path: |_| None,
     }));

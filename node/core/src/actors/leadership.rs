@@ -77,7 +77,10 @@ impl LeadershipTerm {
     pub(crate) async fn record(&self, command: impl Into<CommandEnvelope>) -> Result<Reply, RecordError> {
         let command: CommandEnvelope = command.into();
         while self.is_current() {
-            match self.replica.propose(command.clone()).await {
+            let span = crate::traces::start_commit(&command.command);
+            let result = self.replica.propose(command.clone()).await;
+            crate::traces::end_commit(span, &result);
+            match result {
                 Err(ProposeError::DiskSpaceLow) => {}
                 result => return Ok(result?),
             }

@@ -12,6 +12,7 @@ use mpss_domain::command;
 use mpss_domain::rails::call::{CallReport, CallResult, Phase, Subject};
 use mpss_domain::{CallId, Command, EffectId, RailName, Reply, State};
 use mpss_gateways::rail::RailRequest;
+use mpss_traces::{Attribute, Operation, Span, in_span};
 
 use super::steps::{RetryReason, Step};
 use crate::actors::leadership::{LeadershipTerm, RecordError};
@@ -48,9 +49,11 @@ impl Step<'_> {
             return Err(RecordError::TermEnded.into());
         }
         let rail = request.call.rail;
+        let operation = if is_query { "query" } else { request.call.step.name() };
+        let span = Span::child(Operation::RailCall(rail, operation));
         let response = match self.context.rails.of(rail) {
-            Some(gateway) if is_query => gateway.query(&request).await,
-            Some(gateway) => gateway.send(&request).await,
+            Some(gateway) if is_query => in_span(span.as_ref(), gateway.query(&request)).await,
+            Some(gateway) => in_span(span.as_ref(), gateway.send(&request)).await,
             None => CallResult::NotSent,
         };
         tracing::debug!(call = %id, step = request.call.step.name(), ?response, "received the response to a call");
@@ -63,7 +66,9 @@ impl Step<'_> {
         };
         let is_answered = !matches!(response, CallResult::NotSent | CallResult::NoResponse);
         self.context.alarms.count_call(crate::alarms::sampler::link_of(rail), is_answered);
-        let operation = if is_query { "query" } else { request.call.step.name() };
+        if let Some(span) = span {
+            span.set(if is_answered { Attribute::Result(result) } else { Attribute::Error(result) });
+        }
         metrics::counter!("mpss_calls_total", "rail" => rail.to_string(), "operation" => operation, "result" => result)
             .increment(1);
         record_result(self.leadership, CallReport { call: id, result: response }).await?;

@@ -15,6 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use mpss_domain::{BankName, EffectId, EffectRow, LogTime, ProvinceId, RailName};
+use mpss_traces::in_span;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 
 use crate::actors::backoff::Backoff;
@@ -344,10 +345,12 @@ impl WorkerState {
             }
             let report = CompletionGuard::new(myself.clone(), WorkerMessage::Stepped(Lane(key), id));
             let (context, leadership) = (self.context.clone(), self.leadership.clone());
+            let span = crate::traces::resume_effect(&self.context, &row.effect);
             let work = async move {
                 report.send(steps::step(&context, &leadership, Lane(key), &row).await);
             };
-            lane.running.insert(id, Task::start(&self.context.env, "effect step", Box::pin(work)));
+            let work = Box::pin(in_span(span.as_ref(), work));
+            lane.running.insert(id, Task::start(&self.context.env, "effect step", work));
         }
     }
 

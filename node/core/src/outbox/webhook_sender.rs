@@ -22,6 +22,7 @@ use mpss_domain::command;
 use mpss_domain::fulfilment::shipping::Recipient;
 use mpss_domain::{Command, Effect, EffectId, OrderId, SpId, State};
 use mpss_gateways::sp::{ShippingRecipient, SpGateway, Webhook, WebhookKind, WebhookResult};
+use mpss_traces::{Attribute, Operation, in_span};
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 
 use crate::actors::backoff::Backoff;
@@ -445,7 +446,13 @@ async fn deliver(
         return DeliveryResult { removed, open, attempt: Attempt::Skipped };
     }
     let count = batch.webhooks.len() as u64;
-    let responses = gateway.notify(&batch.url, batch.webhooks).await;
+    let spans =
+        crate::traces::resume_orders(context, batch.about.values().map(|about| about.0), Operation::Webhook(sp));
+    // A request has one `traceparent`, so the SP continues only the first trace of a batch.
+    let responses = in_span(spans.first(), gateway.notify(&batch.url, batch.webhooks)).await;
+    for span in spans {
+        span.set(if responses.is_ok() { Attribute::Result("responded") } else { Attribute::Error("no_response") });
+    }
     if context.alarms.set_link(&format!("sp:{sp}"), responses.is_ok()) {
         match &responses {
             Ok(_) => tracing::info!(%sp, "an SP responds again"),

@@ -23,6 +23,7 @@ use mpss_routing::wire::{BillMessage, ConfirmationMessage, PaymentMessage};
 use mpss_secrets::code_digits::CodeDigits;
 use mpss_secrets::password::PaymentPassword;
 use mpss_secrets::password_encryption::HomeKey;
+use mpss_traces::{Span, in_span};
 use tokio::sync::oneshot;
 use tracing::Instrument;
 
@@ -30,6 +31,7 @@ use super::location::Presence;
 use super::{RAIL_WAIT, Serving, password_encryption};
 use crate::context::Context;
 use crate::request_error::RequestError;
+use crate::traces;
 use crate::wait_for_state::wait_for_state;
 
 /// Maximum attempts to record the home province's response. After that the effect worker queries the outcome.
@@ -140,7 +142,7 @@ impl Serving {
             // The caller may be gone.
             let _ = done.send(decided);
         };
-        self.context.env.spawner.spawn("payment", Box::pin(task.instrument(span)));
+        self.context.env.spawner.spawn("payment", Box::pin(in_span(Span::current().as_ref(), task.instrument(span))));
         result_receiver.await.ok().flatten()
     }
 }
@@ -170,7 +172,10 @@ async fn pay_and_record(
     let command = exchange.dated(cmd);
     for _ in 0..RECORD_ATTEMPTS_MAX {
         // Recording is idempotent: the order's status guards it.
-        match context.replica.propose(command.clone()).await {
+        let span = traces::start_commit(&command.command);
+        let result = context.replica.propose(command.clone()).await;
+        traces::end_commit(span, &result);
+        match result {
             Ok(reply) => {
                 let find = |state: &State| state.order(order).and_then(decided);
                 return context.replica.read_at_with_cold(reply.index, order, find).await.ok().flatten();

@@ -22,6 +22,7 @@ mod rules;
 pub(crate) mod sales;
 mod search;
 mod statistics;
+mod trace;
 
 pub(crate) fn pages() -> Pages {
     vec![

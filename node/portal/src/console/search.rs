@@ -78,6 +78,9 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
             }
             _ => Err(RequestError::refused(Refusal::NotPermitted).into()),
         }
+    } else if id.len() == 32 && id.bytes().all(|byte| byte.is_ascii_hexdigit()) {
+        explain("调用链编号", "a trace ID");
+        super::trace::add_orders(&mut page, &id.to_ascii_lowercase()).await
     } else if let Some(msisdn) = Msisdn::parse_lenient(input) {
         explain("手机号码", "a phone number");
         add_subscriber(&mut page, &msisdn.to_string()).await

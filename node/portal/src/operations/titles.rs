@@ -110,6 +110,7 @@ const TITLES: &[(&str, &str)] = &[
     ("list_clearing_postings", "查询省际往来分录"),
     ("get_trial_balance", "查看试算平衡表"),
     ("get_storage", "查看节点存储"),
+    ("get_trace", "按调用链查订单"),
     ("get_node_keys", "查看节点密钥与证书"),
     ("send_product_file", "按文件批量上传商品"),
     ("change_product", "修改商品"),
