@@ -146,9 +146,10 @@ where
                 traced.set(Attribute::Status(status));
             }
             // The span exists only at debug level, so the warning repeats method and route.
-            if status >= 500 {
+            // A 503 lasts as long as its cause, which is logged once; the metrics count the requests.
+            if status >= 500 && status != 503 {
                 tracing::warn!(%method, route, status, took_ms = elapsed.as_millis(), "request failed");
-            } else if changes {
+            } else if changes || status == 503 {
                 tracing::debug!(status, took_ms = elapsed.as_millis(), "request completed");
             }
             Ok(response)

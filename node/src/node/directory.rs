@@ -15,6 +15,8 @@ use super::NodeTls;
 
 /// Poll interval of the state. After a restart, replaying the log restores the directory.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// Number of consecutive failed announcements that are not logged. A starting node has no leader yet.
+const QUIET_FAILURES: u32 = 4;
 
 pub(super) fn start(context: &Context, peers: Arc<HttpPeers>, tls: NodeTls) -> Task {
     let own = context.clone();
@@ -41,10 +43,15 @@ async fn announce_periodically(context: &Context, tls: &NodeTls) {
     let (interval, mut failures) = (Duration::from_millis(context.settings.nation.directory_ms), 0_u32);
     loop {
         failures = match announce(context, tls).await {
-            Ok(()) => 0,
+            Ok(()) => {
+                if failures > QUIET_FAILURES {
+                    tracing::info!("the directory is updated again");
+                }
+                0
+            }
             Err(error) => {
-                if failures >= 4 && failures.is_power_of_two() {
-                    tracing::warn!(%error, "cannot update the directory");
+                if failures == QUIET_FAILURES {
+                    tracing::warn!(%error, "cannot update the directory; retrying");
                 }
                 failures.saturating_add(1)
             }

@@ -99,7 +99,9 @@ impl Sampler {
         let before = alarms.health();
         for (links, before) in [(&mut health.links, &before.links), (&mut health.provinces, &before.provinces)] {
             for link in links {
-                let unchanged = before.iter().find(|old| old.name == link.name && old.is_up == link.is_up);
+                let old = before.iter().find(|old| old.name == link.name);
+                log_change(old.and_then(|old| old.is_up), link);
+                let unchanged = old.filter(|old| old.is_up == link.is_up);
                 link.since_ms = unchanged.map_or(health.sampled_at_ms, |old| old.since_ms);
             }
         }
@@ -178,6 +180,18 @@ impl Sampler {
             LinkHealth { name, is_up: is_signed_on.or(last_result), since_ms: 0, calls, unanswered }
         };
         banks.chain(smsc.into_iter().chain(others).map(|name| (name, None))).map(describe).collect()
+    }
+}
+
+/// Logs that a province or a payment rail has been lost or is back. The sessions with banks and the SMSC log that
+/// themselves, with the cause.
+fn log_change(was_up: Option<bool>, link: &LinkHealth) {
+    let name = link.name.as_str();
+    match (was_up, link.is_up) {
+        _ if name == SMSC || name.starts_with("bank") => {}
+        (None | Some(true), Some(false)) => tracing::warn!(link = name, "a link is down"),
+        (Some(false), Some(true)) => tracing::info!(link = name, "a link is up again"),
+        _ => {}
     }
 }
 
