@@ -22,6 +22,7 @@ use mpss_http::{ErrorCode, Problem, response};
 use serde::Serialize;
 use utoipa::ToSchema;
 
+use super::replicas::{forward_to_node, queried_node};
 use crate::staff::approvals::permit_group_change;
 
 pub(crate) fn routes() -> Vec<Route> {
@@ -283,22 +284,6 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
         return Ok(response);
     }
     Ok(response::found(&ClusterResponse::new(&api)))
-}
-
-fn unknown_node() -> Problem {
-    Problem::field(ErrorCode::InvalidChoice, "node", "expected a replica that GET /v1/cluster lists")
-}
-
-/// Parses a query whose only parameter is the optional `node`.
-pub(super) fn queried_node(call: &ApiRequest) -> Result<Option<u64>, Problem> {
-    call.query(&["node"])?.get("node").map(str::parse::<u64>).transpose().map_err(|_| unknown_node())
-}
-
-/// Forwards a read to another member of the group.
-pub(super) async fn forward_to_node(api: &ApiState, call: &ApiRequest, node: u64) -> HandlerResult {
-    let member = api.context.replica.watch().borrow().member(node).cloned().ok_or_else(unknown_node)?;
-    let forwarded = api.leader.forward(call, &member).await;
-    forwarded.map_err(|_| Problem::detailed(ErrorCode::Unavailable, format!("replica {node} cannot be reached")))
 }
 
 pub(crate) fn remote_leader(status: &ReplicaStatus) -> Option<&Member> {

@@ -8,6 +8,7 @@ use mpss_domain::Command;
 pub(crate) mod alarms;
 pub(crate) mod cluster;
 pub(crate) mod health;
+pub(crate) mod replicas;
 pub(crate) mod status_page;
 pub(crate) mod storage;
 pub(crate) mod traces;

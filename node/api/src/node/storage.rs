@@ -21,7 +21,7 @@ use mpss_http::approval::OperationResult;
 use mpss_http::validation::{field, text};
 use mpss_http::{ErrorCode, Problem, response};
 
-use super::cluster::{forward_to_node, queried_node};
+use super::replicas::{forward_to_node, queried_node};
 use crate::staff::submit;
 
 pub(crate) fn routes() -> Vec<Route> {
