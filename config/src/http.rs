@@ -16,6 +16,7 @@ pub(crate) const KEYS: &[Key] = &[
     number("http.body_bytes_max", 1_024, 16_777_216, "bytes"),
     number("http.header_timeout_ms", 10, 60_000, "ms"),
     number("http.request_timeout_ms", 100, 600_000, "ms"),
+    number("http.drain_grace_ms", 0, 600_000, "ms"),
     number("http.subscriber_requests_per_second", 0, 1_000_000, "requests per second (0 for no limit)"),
     number("http.address_requests_per_second", 0, 1_000_000, "requests per second (0 for no limit)"),
     number("http.channel_requests_per_second", 0, 1_000_000, "requests per second (0 for no limit)"),
@@ -48,6 +49,8 @@ pub struct HttpSettings {
     pub header_timeout_ms: u64,
     /// Timeout for handling a request, in ms.
     pub request_timeout_ms: u64,
+    /// Time for which a drained node still serves clients, in ms.
+    pub drain_grace_ms: u64,
     /// Rate limit per subscriber and caller, in requests per second; 0 for no limit.
     pub subscriber_requests_per_second: u32,
     /// Rate limit per unauthenticated IP address, in requests per second; 0 for no limit.

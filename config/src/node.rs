@@ -13,6 +13,7 @@ pub(crate) const KEYS: &[Key] = &[
     Key { path: "node.province", kind: Kind::Province },
     number("node.number", 1, REPLICA_NUMBER_MAX, ""),
     Key { path: "node.data_dir", kind: Kind::Directory },
+    Key { path: "node.site", kind: Kind::SomeText },
     Key { path: "listen.public", kind: Kind::SocketAddress },
     Key { path: "listen.peer", kind: Kind::SocketAddress },
     Key { path: "listen.raft", kind: Kind::SocketAddress },
@@ -34,6 +35,8 @@ pub struct NodeSettings {
     pub number: u64,
     /// Directory for the log, snapshots and journal.
     pub data_dir: PathBuf,
+    /// Name of the data centre or room.
+    pub site: String,
 }
 
 /// Listen addresses.

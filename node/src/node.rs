@@ -10,10 +10,8 @@
 //! one.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use futures::future::BoxFuture;
-use mpss_cluster::Role;
 use mpss_config::Settings;
 use mpss_core::actors::tasks::Task;
 use mpss_core::context::{Context, StartupError, context};
@@ -22,6 +20,7 @@ use mpss_core::home::Home;
 use mpss_core::serving::Serving;
 use mpss_core::staff::built_in;
 use mpss_core::supervision::Tree;
+use mpss_core::topology;
 use mpss_routing::PlanFileError;
 use mpss_runtime::Env;
 use tokio::sync::watch;
@@ -44,9 +43,6 @@ pub use listeners::Listeners;
 pub use servers::Services;
 use smsc_session::SmscSession;
 pub use tls::NodeTls;
-
-/// Time that a stopping leader waits for its successor.
-const HANDOVER_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// An error that prevents a node from starting.
 #[derive(Debug, thiserror::Error)]
@@ -109,6 +105,7 @@ pub struct Node {
     _gauges: Task,
     _directory: Option<Task>,
     _trace_export: Option<Task>,
+    _topology: Option<Task>,
     alarm_delivery: Option<AlarmDelivery>,
     fatal: watch::Receiver<Option<String>>,
 }
@@ -131,6 +128,7 @@ impl Node {
             Ok(Self {
                 _directory: tls.map(|tls| directory::start(&node.context, peers, tls)),
                 _trace_export: trace_export::start(&node.context)?,
+                _topology: Some(topology::start(&node.context)),
                 smsc,
                 alarm_delivery,
                 ..node
@@ -189,6 +187,7 @@ impl Node {
                 _gauges: gauges,
                 _directory: None,
                 _trace_export: None,
+                _topology: None,
                 alarm_delivery: None,
                 fatal,
             },
@@ -222,7 +221,9 @@ impl Node {
     pub async fn shutdown(self) {
         drop(self.alarm_delivery);
         self.servers.close().await;
-        transfer_leadership(&self.context).await;
+        if let Err(error) = topology::hand_over(&self.context).await {
+            tracing::warn!(%error, "leadership transfer failed; the other nodes will hold an election");
+        }
         self.actors.stop().await;
         self.smsc.closed(&*self.context.env.clock).await;
         self.context.replica.shutdown().await;
@@ -250,35 +251,5 @@ impl std::fmt::Debug for Node {
             .field("province", &self.context.province)
             .field("number", &self.context.number)
             .finish_non_exhaustive()
-    }
-}
-
-/// Transfers leadership to the most up-to-date voter, so that the group need not wait for an election timeout.
-async fn transfer_leadership(context: &Context) {
-    let mut changes = context.replica.watch();
-    let status = changes.borrow_and_update().clone();
-    if status.role != Role::Leader {
-        return;
-    }
-    let contact = context.replica.contact();
-    let mut others: Vec<u64> = status.voters.keys().copied().filter(|voter| *voter != status.node).collect();
-    // In an idle group, a dead voter is as up to date as a live one.
-    others.sort_by_key(|voter| (contact.is_connected(*voter), status.replicated.get(voter).copied()));
-    let successor = loop {
-        let Some(successor) = others.pop() else { return };
-        match context.replica.transfer_leadership(successor).await {
-            Ok(()) => break successor,
-            Err(mpss_cluster::MembershipError::Refused(_)) if !others.is_empty() => {}
-            Err(error) => {
-                tracing::warn!(%error, successor, "leadership transfer failed; the other nodes will hold an election");
-                return;
-            }
-        }
-    };
-    let timeout = context.env.clock.sleep(HANDOVER_TIMEOUT);
-    tokio::select! {
-        biased;
-        _ = changes.wait_for(|status| status.role != Role::Leader) => {}
-        () = timeout => tracing::warn!(successor, "the successor did not take over in time"),
     }
 }

@@ -1,4 +1,6 @@
-//! A sample of a node's health. It feeds the conditions of alarms, the metrics and `GET /v1/storage`.
+//! A sample of a node's health. It feeds the conditions of alarms, the metrics, `GET /v1/storage` and the topology.
+//!
+//! Replicas send it to each other, so a field that is added after a release needs `#[serde(default)]`.
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -10,6 +12,10 @@ pub struct NodeHealth {
     pub province: String,
     /// The node's number.
     pub node: u64,
+    /// The node's site, from the setting `node.site`.
+    pub site: String,
+    /// Time at which the node was drained; null unless it is draining.
+    pub draining_since_ms: Option<u64>,
     /// Version of the binary.
     pub build_version: String,
     /// Time at which the node started.
@@ -84,6 +90,10 @@ pub struct ReplicaHealth {
     pub votes: bool,
     /// Whether it responds; null on a follower.
     pub is_reachable: Option<bool>,
+    /// Whether it has stopped responding to replication or to the exchange of alarms. A follower knows this too.
+    pub is_silent: bool,
+    /// Time since which `is_silent` has had this value.
+    pub since_ms: u64,
     /// Number of committed entries that it lacks; null except on the leader.
     pub lag_entries: Option<u64>,
     /// Age of the oldest of those, in ms, up to an hour.
@@ -97,6 +107,8 @@ pub struct ReplicaHealth {
 pub struct CertificateHealth {
     /// `node`, `province`, `root`, `server`, or the name of a partner.
     pub name: String,
+    /// Time from which it is valid.
+    pub valid_from_ms: u64,
     /// Time at which it expires.
     pub expires_at_ms: u64,
     /// Whole days until then; negative afterwards.

@@ -16,6 +16,7 @@ mod report;
 pub mod runbook;
 mod table;
 mod timing;
+pub mod topology;
 mod tracker;
 pub mod windows;
 

@@ -28,6 +28,8 @@ pub struct Report {
     pub alarms: Vec<AlarmRecord>,
     /// The notifications that any replica is known to have delivered.
     pub notices: Vec<Notice>,
+    /// Its newest sample of its health, for the topology.
+    pub health: Option<crate::NodeHealth>,
 }
 
 /// An alarm at one replica.

@@ -160,6 +160,7 @@ impl AlarmTable {
             failing_targets: self.targets.iter().filter(|(_, fails)| **fails).map(|(name, _)| name.clone()).collect(),
             alarms: self.tracker.records().chain(repeated).cloned().collect(),
             notices: self.notices.values().cloned().collect(),
+            health: None,
         }
     }
 
@@ -201,6 +202,12 @@ impl AlarmTable {
     #[must_use]
     pub fn is_responding(&self, node: u64) -> Option<bool> {
         self.peers.get(&node).map(|peer| !peer.is_gone())
+    }
+
+    /// Returns the health that replica `node` has last reported.
+    #[must_use]
+    pub fn health_of(&self, node: u64) -> Option<&NodeHealth> {
+        self.peers.get(&node)?.report.health.as_ref()
     }
 
     /// Returns `true` if another replica has reported a backup.

@@ -11,7 +11,7 @@ use crate::strings::Str;
 #[schema(as = ChangeMembers, example = json!({ "change": "transfer_leadership", "node": 2 }))]
 pub struct MembersRequest<'a> {
     /// `add_learner` (with node, raft_address, http_url), `change_voters` (with voters),
-    /// `remove_learner` (with node) or `transfer_leadership` (with node).
+    /// or, each with node, `remove_learner`, `transfer_leadership`, `drain` or `undrain`.
     #[serde(borrow)]
     #[schema(value_type = String, example = "add_learner")]
     pub change: Str<'a>,

@@ -408,6 +408,17 @@ pub fn transfer_leadership(node: u64) -> Request {
     change_members(&MembersRequest { change, node, ..MembersRequest::default() })
 }
 
+/// Drains replica `node` or, if `is_drained` is `false`, returns it to service.
+pub fn set_drained(node: u64, is_drained: bool) -> Request {
+    let change = if is_drained { "drain" } else { "undrain" };
+    change_members(&MembersRequest { change: change.into(), node: Some(node), ..MembersRequest::default() })
+}
+
+/// Reads the nodes, sites and links of the node's province.
+pub fn topology() -> Request<Topology> {
+    Request::at("GET", &["topology"])
+}
+
 /// Changes the members or the leader of the node's Raft group.
 fn change_members(change: &MembersRequest<'_>) -> Request {
     Request::at("POST", &["cluster", "members"]).json(change)
@@ -456,6 +467,11 @@ pub fn test_alarms() -> Request<TestAlarmResponse> {
 /// Lists the key versions and certificates of a node.
 pub fn node_keys() -> Request {
     Request::at("GET", &["cluster", "keys"])
+}
+
+/// Like [`node_keys`], for replica `node` of the same group.
+pub fn node_keys_of(node: u64) -> Request {
+    node_keys().query(&[("node", &node.to_string())])
 }
 
 /// Installs a CA certificate chain on a node, with the private key if that is new. Both are in PEM.

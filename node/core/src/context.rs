@@ -24,6 +24,7 @@ use mpss_traces::Tracer;
 use crate::accounting::local_state::LocalAccountingState;
 use crate::alarms::shared::Alarms;
 use crate::caller::CallerRequest;
+use crate::drain::Drain;
 use crate::external::{Certificates, ExternalSystems, Rails};
 use crate::home_keys::HomeKeys;
 use crate::isag_sps::IsagSpRegistry;
@@ -89,6 +90,8 @@ pub struct Context {
     pub certificates: Option<Arc<dyn Certificates>>,
     /// The node's health, and the province's alarms.
     pub alarms: Alarms,
+    /// Whether an operator has taken this node out of service.
+    pub drain: Drain,
     /// Progress of this node's accounting jobs.
     pub accounting: LocalAccountingState,
     /// This node's business statistics.
@@ -234,6 +237,7 @@ pub async fn context(
         tickets,
         certificates: external.certificates.clone(),
         alarms: Alarms::new(&settings, env.clock.clone()),
+        drain: Drain::new(ms(settings.http.drain_grace_ms), env.clock.clone()),
         accounting: LocalAccountingState::default(),
         statistics: SharedProjection::default(),
         tracer,

@@ -130,8 +130,8 @@ pub trait Certificates: Send + Sync + 'static {
     /// Returns the node's active certificate, the chain issued by the root CA, and its certificates from other CAs.
     fn active(&self) -> String;
 
-    /// Returns the name of each certificate in use, and its expiry in seconds since the Unix epoch.
-    fn expiries(&self) -> Vec<(String, i64)>;
+    /// Returns the name of each certificate in use, and the start and end of its validity in seconds since the Unix epoch.
+    fn validities(&self) -> Vec<(String, i64, i64)>;
 
     /// Activates a chain issued by the root CA, with its new private key if there is one. Blocks on disk I/O.
     ///

@@ -15,6 +15,7 @@ pub mod alarms;
 pub mod amount;
 pub mod caller;
 pub mod context;
+pub mod drain;
 pub mod effect_worker;
 pub mod env;
 pub mod external;
@@ -38,6 +39,7 @@ pub mod statistics;
 pub mod streams;
 pub mod supervision;
 pub mod traces;
+pub mod topology;
 pub mod wait_for_state;
 
 #[cfg(test)]

@@ -13,6 +13,7 @@ pub mod accept;
 pub mod approval;
 pub mod body;
 mod connection_limit;
+pub mod drain;
 pub mod error_code;
 pub mod failure_budget;
 mod framing;

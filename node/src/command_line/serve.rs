@@ -138,12 +138,15 @@ async fn serve(
     }
 }
 
-/// Writes the audit record of a start or stop, with the binary's version. Retries until it succeeds.
+/// Writes the audit record of a start or stop, with the binary's version and the settings that are part of the
+/// topology. Retries until it succeeds.
 async fn audit_event(context: Context, event: &str) {
     let (action, actor) = (format!("{NODE_EVENT}{event}"), format!("node:{}", context.number));
     let about = vec![
         format!("mpss:{}", env!("CARGO_PKG_VERSION")),
         format!("auth:{:?}", context.settings.auth.mode).to_lowercase(),
+        format!("site:{}", context.settings.node.site),
+        format!("provinces:{}", context.settings.provinces.keys().cloned().collect::<Vec<_>>().join(",")),
     ];
     let (note, staff) = (
         AuditEvent { action, actor, about, customer: None, reason: String::new(), refused: None },

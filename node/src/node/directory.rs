@@ -88,7 +88,9 @@ async fn announce(context: &Context, tls: &NodeTls) -> Result<(), Box<dyn Error 
         }
         if leads { vec![DirectoryChange::Copied(serde_json::from_slice(&reply.body)?)] } else { Vec::new() }
     };
-    for change in changes.into_iter().filter(|change| known.changed(change).is_some()) {
+    for change in changes {
+        let Some(new) = known.changed(&change) else { continue };
+        mpss_core::topology::audit_directory(context, format!("node:{}", status.node), &known, &new).await?;
         let reply =
             context.replica.propose(CommandEnvelope::internal(Command::ChangeDirectory(Box::new(change)))).await?;
         mpss_core::request_error::accepted(reply)?;

@@ -74,6 +74,7 @@ fn sample_storage(replica: &Replica) {
 /// Records the series that exist only for one scrape, so that those of a cleared alarm or a removed link disappear.
 pub(super) fn record_scraped(context: &Context) {
     record_health(&context.alarms.health());
+    gauge!("mpss_draining").set(u8::from(context.drain.since_ms().is_some()));
     for alarm in context.alarms.open().iter() {
         let labels = [
             ("name", alarm.name.clone()),

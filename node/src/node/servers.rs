@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use axum::Router;
+use axum::middleware::from_fn_with_state;
 use mpss_api::{HttpOptions, Listener};
 use mpss_channels::{isag, peer};
 use mpss_core::context::Context;
@@ -11,7 +12,7 @@ use mpss_core::isag_sps::IsagSpRegistry;
 use mpss_core::serving::Serving;
 use mpss_http::accept::OverTls;
 use mpss_http::in_flight::InFlight;
-use mpss_http::{ServeOptions, serve};
+use mpss_http::{ServeOptions, drain, serve};
 use mpss_runtime::TaskHandle;
 use tokio::sync::{oneshot, watch};
 
@@ -41,7 +42,8 @@ impl Services {
         });
         let options = HttpOptions::new(&context.settings.http, metrics_text);
         let api_client = mpss_api::api(context.clone(), home.clone(), serving.clone(), options);
-        let portal = mpss_portal::router(context.clone(), api_client.clone()).map(|(portal, _)| portal);
+        let drained = from_fn_with_state(context.drain.clone(), drain::refuse_clients);
+        let portal = mpss_portal::router(context.clone(), api_client.clone()).map(|(portal, _)| portal.layer(drained));
         let clock = Arc::clone(&context.env.clock);
         let sps = IsagSpRegistry::new(&context.settings, context.replica.clone(), context.pins.clone(), clock);
         let (at_isag, sps_in_flight) = isag::router(context.clone(), serving, Arc::new(sps));

@@ -232,12 +232,15 @@ impl Certificates for OwnCertificates {
         std::iter::once(self.0.certificate().to_pem()).chain(chain).chain(external).collect()
     }
 
-    fn expiries(&self) -> Vec<(String, i64)> {
-        let chain = self.0.chain().map(|chain| [("province", chain.ca.not_after), ("root", chain.root.not_after)]);
-        let own = [("node", self.0.certificate().not_after)].into_iter().chain(chain.into_iter().flatten());
-        let external = self.0.external_certificates().into_iter();
-        let external = external.filter_map(|(name, active)| Some((name, active?.not_after)));
-        own.map(|(name, not_after)| (name.to_owned(), not_after)).chain(external).collect()
+    fn validities(&self) -> Vec<(String, i64, i64)> {
+        let validity = |name: &str, one: &mpss_tls::Certificate| (name.to_owned(), one.not_before, one.not_after);
+        let mut all = vec![validity("node", &self.0.certificate())];
+        if let Some(chain) = self.0.chain() {
+            all.extend([validity("province", &chain.ca), validity("root", &chain.root)]);
+        }
+        let external = self.0.external_certificates();
+        all.extend(external.iter().filter_map(|(name, active)| Some(validity(name, active.as_ref()?))));
+        all
     }
 
     fn install(&self, chain: &str, new_key: Option<&str>) -> Result<(), String> {

@@ -25,6 +25,8 @@ pub struct Certificate {
     pub subject: String,
     /// Common name of the issuer.
     pub issuer: String,
+    /// Start of the validity period, in seconds since 1970.
+    pub not_before: i64,
     /// End of the validity period (inclusive), in seconds since 1970.
     pub not_after: i64,
     /// SHA-256 of the public key, in hex: the same for a key, its request and each of its certificates.
@@ -50,6 +52,7 @@ impl Certificate {
         Ok(Self {
             subject: common_name(read.subject()),
             issuer: common_name(read.issuer()),
+            not_before: read.validity().not_before.timestamp(),
             not_after: read.validity().not_after.timestamp(),
             fingerprint: fingerprint(read.public_key().raw),
             der: der.to_vec().into(),

@@ -11,6 +11,7 @@ mod group;
 mod life_cycle;
 mod published;
 mod samples;
+mod sites_and_links;
 
 const TIMING: Timing = Timing { interval: Duration::from_secs(10) };
 const START_MS: u64 = 1_800_000_000_000;

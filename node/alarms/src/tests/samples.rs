@@ -10,7 +10,7 @@ fn link(name: &str, is_up: bool, calls: u64, unanswered: u64) -> Vec<LinkHealth>
 }
 
 fn certificate(name: &str, days: u64) -> Vec<CertificateHealth> {
-    vec![CertificateHealth { name: name.to_owned(), expires_at_ms: 0, days_left: days.cast_signed() }]
+    vec![CertificateHealth { name: name.to_owned(), valid_from_ms: 0, expires_at_ms: 0, days_left: days.cast_signed() }]
 }
 
 fn queue(health: &mut NodeHealth, ms: u64) {

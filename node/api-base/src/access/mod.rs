@@ -111,6 +111,10 @@ async fn handle(api: &ApiState, listener: Option<Listener>, request: Request, ne
     } else if listener != Some(Listener::Forwarded) {
         reject_internal_headers(&parts, listener)?;
     }
+    let is_client = replica.is_none() && matches!(listener, Some(Listener::Public | Listener::Sp));
+    if is_client && operation.permissions[0] != Permission::HealthRead {
+        mpss_http::drain::check(&api.context.drain)?;
+    }
 
     let mut check = AccessCheck { api, listener, operation, route, parts };
     let (caller, session) = check.authorize().await?;

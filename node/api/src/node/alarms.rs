@@ -103,5 +103,5 @@ async fn exchange(State(api): State<ApiState>, call: ApiRequest) -> HandlerResul
         }
         table.report(now)
     });
-    Ok(response::found(&own))
+    Ok(response::found(&Report { health: Some(alarms::current_health(context)), ..own }))
 }

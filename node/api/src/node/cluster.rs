@@ -8,9 +8,10 @@ use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
 use mpss_api_base::leader::TO_LEADER;
-use mpss_api_types::MembersRequest;
+use mpss_api_types::{MembersRequest, Topology};
 use mpss_cluster::{Contact, Member, MembershipError, ReplicaStatus, Role};
 use mpss_core::request_error::RequestError;
+use mpss_core::topology;
 use mpss_domain::ProvinceId;
 use mpss_domain::alarms::AlarmCode;
 use mpss_domain::command::PermitGroupChange;
@@ -27,7 +28,11 @@ use crate::staff::approvals::permit_group_change;
 
 pub(crate) fn routes() -> Vec<Route> {
     // Part of a digest can look like a phone number.
-    vec![route!(show, GroupRead).unmasked(), route!(change_members, GroupChange | LeaderTransfer)]
+    vec![
+        route!(show, GroupRead).unmasked(),
+        route!(show_topology, GroupRead),
+        route!(change_members, GroupChange | LeaderTransfer),
+    ]
 }
 
 /// The number of log entries that a replica may lag and still count as up to date.
@@ -286,6 +291,18 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
     Ok(response::found(&ClusterResponse::new(&api)))
 }
 
+/// Get the province's topology.
+///
+/// Asks all replicas, and returns the nodes, their sites and their links, each with its state. Needs no leader.
+#[utoipa::path(
+    get, path = "/v1/topology", tag = "operation", operation_id = "get_topology",
+    responses((status = 200, description = "Nodes, sites and links", body = Topology)),
+)]
+async fn show_topology(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    call.query(&[])?;
+    Ok(response::found(&topology::describe(&api.context).await))
+}
+
 pub(crate) fn remote_leader(status: &ReplicaStatus) -> Option<&Member> {
     status.leader.filter(|leader| *leader != status.node).and_then(|leader| status.voters.get(&leader))
 }
@@ -296,22 +313,29 @@ enum MembersChange {
     ChangeVoters,
     RemoveLearner,
     TransferLeadership,
+    Drain,
+    Undrain,
 }
 
-const CHANGES: [(&str, MembersChange); 4] = [
+const CHANGES: [(&str, MembersChange); 6] = [
     ("add_learner", MembersChange::AddLearner),
     ("change_voters", MembersChange::ChangeVoters),
     ("remove_learner", MembersChange::RemoveLearner),
     ("transfer_leadership", MembersChange::TransferLeadership),
+    ("drain", MembersChange::Drain),
+    ("undrain", MembersChange::Undrain),
 ];
 
 /// Change the members of the cluster.
 ///
-/// Adds or removes a replica, changes who votes, or transfers leadership. Any node forwards it to the leader.
+/// Adds or removes a replica, changes who votes, transfers leadership, or drains a node. Any node accepts the request.
+///
+/// A drained node reports that it is not ready, hands over the leadership and, after a grace period, refuses clients with
+/// 503. It still votes, and serves staff and other provinces. `undrain` or a restart ends the drain.
 #[utoipa::path(
     post, path = "/v1/cluster/members", tag = "operation", operation_id = "change_members",
     request_body = MembersRequest<'_>,
-    responses((status = 200, description = "Done; the cluster as the leader sees it now", body = ClusterResponse)),
+    responses((status = 200, description = "Done; the cluster as the node that made the change sees it now", body = ClusterResponse)),
 )]
 pub(crate) async fn change_members(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.key()?;
@@ -331,6 +355,14 @@ pub(crate) async fn change_members(State(api): State<ApiState>, call: ApiRequest
         MembersChange::ChangeVoters => replica.change_voters(requested_voters(&input)?).await,
         MembersChange::RemoveLearner => replica.remove_learner(requested_node(&input)?).await,
         MembersChange::TransferLeadership => replica.transfer_leadership(requested_node(&input)?).await,
+        MembersChange::Drain | MembersChange::Undrain if requested_node(&input)? != api.context.number => {
+            return forward_to_node(&api, &call, requested_node(&input)?).await;
+        }
+        MembersChange::Drain => topology::drain(&api.context).await,
+        MembersChange::Undrain => {
+            api.context.drain.end();
+            Ok(())
+        }
     };
     match done {
         Ok(()) => {
@@ -354,9 +386,10 @@ fn permit_command(input: &MembersRequest<'_>, change: MembersChange) -> Result<P
             format!("{} {raft_address} {http_url}", requested_node(input)?)
         }
         MembersChange::ChangeVoters => format!("{:?}", requested_voters(input)?),
-        MembersChange::RemoveLearner | MembersChange::TransferLeadership => requested_node(input)?.to_string(),
+        _ => requested_node(input)?.to_string(),
     };
-    let of_members = !matches!(change, MembersChange::TransferLeadership);
+    let of_members =
+        !matches!(change, MembersChange::TransferLeadership | MembersChange::Drain | MembersChange::Undrain);
     Ok(PermitGroupChange { of_members, change: format!("{} {target}", input.change.as_str()) })
 }
 
@@ -370,7 +403,7 @@ fn check_fields(input: &MembersRequest<'_>, change: MembersChange) -> Result<(),
     let wanted: &[&str] = match change {
         MembersChange::AddLearner => &["node", "raft_address", "http_url"],
         MembersChange::ChangeVoters => &["voters"],
-        MembersChange::RemoveLearner | MembersChange::TransferLeadership => &["node"],
+        _ => &["node"],
     };
     for (field, given) in given {
         match (given, wanted.contains(&field)) {

@@ -48,8 +48,8 @@ pub(crate) async fn live(State(api): State<ApiState>) -> HandlerResult {
 
 /// Readiness check.
 ///
-/// Returns 200 if the province has a leader in contact with a quorum, this node is in contact with the leader, there is
-/// disk space for writes, and a number plan is active.
+/// Returns 200 if the province has a leader in contact with a quorum, this node is in contact with the leader and not
+/// draining, there is disk space for writes, and a number plan is active.
 #[utoipa::path(
     get, path = "/readyz", tag = "operation", operation_id = "ready",
     responses((status = 200, description = "The node is ready", body = HealthResponse)),
@@ -63,6 +63,9 @@ pub(crate) async fn ready(State(api): State<ApiState>) -> HandlerResult {
     let not_ready = |reason: &'static str| Err(Problem::detailed(ErrorCode::NotReady, reason));
     if role == Role::Stopped {
         return not_ready("the replica has stopped");
+    }
+    if api.context.drain.since_ms().is_some() {
+        return not_ready(mpss_core::drain::REASON);
     }
     if api.context.replica.disk_space().is_low {
         return not_ready("disk space is low on this node: free space or enlarge the volume");

@@ -2,6 +2,7 @@
 
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
+use mpss_http::guard::is_write;
 use mpss_http::{ErrorCode, Problem};
 
 fn unknown_node() -> Problem {
@@ -13,9 +14,14 @@ pub(crate) fn queried_node(call: &ApiRequest) -> Result<Option<u64>, Problem> {
     call.query(&["node"])?.get("node").map(str::parse::<u64>).transpose().map_err(|_| unknown_node())
 }
 
-/// Forwards a read to another member of the group.
+/// Forwards a request to another member of the group.
 pub(crate) async fn forward_to_node(api: &ApiState, call: &ApiRequest, node: u64) -> HandlerResult {
     let member = api.context.replica.watch().borrow().member(node).cloned().ok_or_else(unknown_node)?;
     let forwarded = api.leader.forward(call, &member).await;
-    forwarded.map_err(|_| Problem::detailed(ErrorCode::Unavailable, format!("replica {node} cannot be reached")))
+    forwarded.map_err(|problem| {
+        if is_write(call.method()) && problem.code() == ErrorCode::OutcomeUnknown.code() {
+            return problem;
+        }
+        Problem::detailed(ErrorCode::Unavailable, format!("replica {node} cannot be reached"))
+    })
 }

@@ -52,7 +52,7 @@ pub(super) fn report(context: &Context) -> StorageResponse {
             lag_entries: backup.lag_entries,
             errors: backup.errors,
         }),
-        health: context.alarms.health().as_ref().clone(),
+        health: alarms::current_health(context),
     }
 }
 

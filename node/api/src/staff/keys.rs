@@ -17,6 +17,8 @@ use mpss_secrets::fingerprints;
 use serde::Serialize;
 use utoipa::ToSchema;
 
+use crate::node::replicas::{forward_to_node, queried_node};
+
 /// The maximum number of values that one request re-encrypts.
 const PAGE: usize = 5_000;
 /// The maximum number of values in one command.
@@ -78,14 +80,17 @@ impl NodeKeys {
     }
 }
 
-/// Get the key versions and certificates of this node.
+/// Get the key versions and certificates of a node.
 #[utoipa::path(
     get, path = "/v1/cluster/keys", tag = "operation", operation_id = "get_node_keys",
+    params(("node" = Option<u64>, Query, description = "A replica of the group; by default the responding node", example = 1)),
     responses((status = 200, description = "The active keys and certificates", body = NodeKeys)),
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    call.query(&[])?;
-    Ok(response::found(&NodeKeys::of(&api)))
+    match queried_node(&call)?.filter(|node| *node != api.context.number) {
+        Some(node) => forward_to_node(&api, &call, node).await,
+        None => Ok(response::found(&NodeKeys::of(&api))),
+    }
 }
 
 /// Install a CA certificate chain on this node.

@@ -26,6 +26,7 @@ const REVIEWED: &[(&str, &str)] = &[
     ("get_subscriber", "customer_code"),
     ("_agreement", "payer"),
     ("get_cluster", "raft_address"),
+    ("get_topology", "raft_address"),
     ("change_members", "raft_address"),
 ];
 

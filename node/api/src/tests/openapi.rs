@@ -262,6 +262,7 @@ async fn responses_match_their_schemas() {
         ("/v1/bill-policy".to_owned(), "BillPolicy"),
         ("/v1/cluster".to_owned(), "Cluster"),
         ("/v1/storage".to_owned(), "Storage"),
+        ("/v1/topology".to_owned(), "Topology"),
         ("/v1/trial-balance".to_owned(), "TrialBalance"),
         ("/v1/clearing-postings".to_owned(), "ClearingPostingPage"),
         (format!("/v1/number-plan/{}", local(1)), "Belonging"),

@@ -122,9 +122,11 @@ fn router_with(
     let sms_rates = RateLimiter::new(isag.sms_requests_per_second, &*context.env.random);
     let failures = RateLimiter::new(http.address_requests_per_second, &*context.env.random);
     let inbound_sms = SmsCommands::new(context.clone());
+    let drained = axum::middleware::from_fn_with_state(context.drain.clone(), mpss_http::drain::refuse_clients);
     let parts = IsagParts { context, serving, purchases, login, inbound_sms, body, sms_rates, failures };
     let router = Router::new()
         .route(PATH, get(describe).post(handle))
+        .layer(drained)
         .layer(guard)
         .layer(axum::middleware::map_response(as_fault))
         .with_state(IsagState(Arc::new(parts)));

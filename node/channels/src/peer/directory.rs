@@ -43,6 +43,7 @@ pub(super) async fn announce(
     let known =
         context.replica.read_linearizable(|state| state.directory().clone()).await.map_err(RequestError::from)?;
     let Some(new) = known.changed(&change) else { return Ok(Json(known).into_response()) };
+    mpss_core::topology::audit_directory(&context, format!("node:{province}/{number}"), &known, &new).await?;
     context.propose(&CallerRequest::without_id(message.caller), Command::ChangeDirectory(Box::new(change))).await?;
     Ok(Json(new).into_response())
 }

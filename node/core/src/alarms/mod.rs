@@ -169,10 +169,17 @@ pub fn refresh(context: &Context) -> Vec<AlarmInfo> {
     all
 }
 
+/// Returns the newest sample of this node's health, with its drain as it is now.
+#[must_use]
+pub fn current_health(context: &Context) -> NodeHealth {
+    NodeHealth { draining_since_ms: context.drain.since_ms(), ..NodeHealth::clone(&context.alarms.health()) }
+}
+
 /// Sends this node's report to all other replicas, stores theirs, and returns the alarms of the province.
 pub async fn exchange(context: &Context) -> AlarmsResponse {
     let status = context.replica.watch().borrow().clone();
     let report = context.alarms.with_table(|table, now| table.report(now));
+    let report = Report { health: Some(current_health(context)), ..report };
     let headers = [("content-type", "application/json"), ("idempotency-key", "alarm-report")];
     let call = &PeerCall {
         method: "POST".to_owned(),

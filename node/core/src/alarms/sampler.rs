@@ -77,6 +77,8 @@ impl Sampler {
         let mut health = NodeHealth {
             province: context.province.to_string(),
             node: context.number,
+            site: context.settings.node.site.clone(),
+            draining_since_ms: context.drain.since_ms(),
             build_version: env!("CARGO_PKG_VERSION").to_owned(),
             started_at_ms: alarms.0.started_at_ms,
             sampled_at_ms: clock.wall_ms(),
@@ -139,19 +141,28 @@ impl Sampler {
         now: Duration,
     ) -> Vec<ReplicaHealth> {
         self.commits.push(now, status.committed);
-        let versions = context.replica.versions();
+        let (versions, before) = (context.replica.versions(), context.alarms.health());
+        let now_ms = context.env.clock.wall_ms();
         let describe = |node: &u64| {
             let replicated = status.replicated.get(node).copied();
+            let is_responding = context.alarms.with_table(|table, _| table.is_responding(*node));
+            let is_reachable = if *node == status.node {
+                Some(true)
+            } else if contact.has_leader {
+                contact.is_connected(*node)
+            } else {
+                is_responding
+            };
+            // A new leader counts a dead replica as connected at first, but the exchange of alarms does not.
+            let is_silent = is_reachable == Some(false) || is_responding == Some(false);
+            let silence = contact.replicas.get(node).copied().filter(|_| is_silent).unwrap_or_default();
+            let unchanged = before.replicas.iter().find(|old| old.node == *node && old.is_silent == is_silent);
             ReplicaHealth {
                 node: *node,
                 votes: status.voters.contains_key(node),
-                is_reachable: if *node == status.node {
-                    Some(true)
-                } else if contact.has_leader {
-                    contact.is_connected(*node)
-                } else {
-                    context.alarms.with_table(|table, _| table.is_responding(*node))
-                },
+                is_reachable,
+                is_silent,
+                since_ms: unchanged.map_or(now_ms.saturating_sub(ms(silence)), |old| old.since_ms),
                 lag_entries: replicated.map(|index| status.committed.saturating_sub(index)),
                 lag_ms: replicated.map(|index| ms(self.commits.lag(now, index))),
                 newest_state_version: versions.supported.get(node).map(|range| range.newest.0),
@@ -197,12 +208,13 @@ fn log_change(was_up: Option<bool>, link: &LinkHealth) {
 
 fn certificates(context: &Context) -> Vec<CertificateHealth> {
     let now_s = context.env.clock.real_ms().cast_signed() / 1_000;
-    let describe = |(name, not_after): (String, i64)| CertificateHealth {
+    let describe = |(name, not_before, not_after): (String, i64, i64)| CertificateHealth {
         name,
+        valid_from_ms: not_before.max(0).cast_unsigned() * 1_000,
         expires_at_ms: not_after.max(0).cast_unsigned() * 1_000,
         days_left: (not_after - now_s).div_euclid(DAY_S),
     };
-    context.certificates.iter().flat_map(|certificates| certificates.expiries()).map(describe).collect()
+    context.certificates.iter().flat_map(|certificates| certificates.validities()).map(describe).collect()
 }
 
 /// Summarizes the outbox by kind. Reads in slices, so that `apply` is never blocked for long.

@@ -102,6 +102,11 @@ impl Alarms {
         self.0.health.lock().clone()
     }
 
+    /// Returns the health that the other replica `node` has last reported.
+    pub(crate) fn health_of(&self, node: u64) -> Option<NodeHealth> {
+        self.0.table.lock().health_of(node).cloned()
+    }
+
     /// Returns a channel that changes after each evaluation.
     #[must_use]
     pub fn evaluations(&self) -> watch::Receiver<()> {

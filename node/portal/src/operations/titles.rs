@@ -109,6 +109,7 @@ const TITLES: &[(&str, &str)] = &[
     ("record_delivery", "登记交付结果"),
     ("list_clearing_postings", "查询省际往来分录"),
     ("get_trial_balance", "查看试算平衡表"),
+    ("get_topology", "查看网络拓扑"),
     ("get_storage", "查看节点存储"),
     ("get_trace", "按调用链查订单"),
     ("get_node_keys", "查看节点密钥与证书"),

@@ -1,0 +1,230 @@
+//! The topology of a province (source §11): its description, the drain of a node, and the audit records of its changes.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use futures::future::BoxFuture;
+use mpss_alarms::topology::{Member, Topology};
+use mpss_cluster::{MembershipError, ReplicaStatus, Role};
+use mpss_domain::audit::NODE_EVENT;
+use mpss_domain::audit::events::AuditEvent;
+use mpss_domain::directory::Directory;
+
+use crate::actors::tasks::Task;
+use crate::alarms;
+use crate::context::Context;
+use crate::request_error::RequestError;
+use crate::staff::StaffAuth;
+
+/// Time that a leader waits for its successor.
+const HANDOVER_TIMEOUT: Duration = Duration::from_secs(2);
+/// Interval between two looks at the group. Its status changes with every entry, so waiting for changes would cost more.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// Maximum number of changed entries of the directory in one audit record.
+const ENTRIES_MAX: usize = 128;
+
+/// Exchanges reports with the other replicas, and returns the topology. Needs no leader.
+pub fn describe(context: &Context) -> BoxFuture<'_, Topology> {
+    Box::pin(async move {
+        let members = members(context).await;
+        let leader = context.replica.watch().borrow().leader;
+        Topology::new(context.province.to_string(), context.number, leader, &members)
+    })
+}
+
+async fn members(context: &Context) -> Vec<Member> {
+    let silent = alarms::exchange(context).await.silent_nodes;
+    let status = context.replica.watch().borrow().clone();
+    let describe = |(&node, member): (&u64, &mpss_cluster::Member)| Member {
+        node,
+        raft_address: member.raft_address.clone(),
+        votes: status.voters.contains_key(&node),
+        has_responded: !silent.contains(&node),
+        health: if node == status.node {
+            Some(alarms::current_health(context))
+        } else {
+            context.alarms.health_of(node)
+        },
+    };
+    status.voters.iter().chain(&status.learners).map(describe).collect()
+}
+
+fn is_draining(health: Option<&mpss_alarms::NodeHealth>) -> bool {
+    health.is_some_and(|health| health.draining_since_ms.is_some())
+}
+
+fn is_leader(context: &Context) -> bool {
+    context.replica.watch().borrow().role == Role::Leader
+}
+
+/// Drains this node, and hands over its leadership.
+///
+/// # Errors
+/// [`MembershipError::Refused`] if the other voters that are up and not draining are no majority, so that this node
+/// could not be stopped; any error of [`hand_over`]. The node then drains only if it did before.
+pub fn drain(context: &Context) -> BoxFuture<'_, Result<(), MembershipError>> {
+    Box::pin(async move {
+        // Begin before the check: of two nodes that are drained at the same time, at least one then sees the other.
+        let attempt = DrainAttempt { context, ends_drain: context.drain.begin() };
+        let members = members(context).await;
+        let voters = || members.iter().filter(|member| member.votes);
+        let serving = voters().filter(|voter| voter.has_responded && !is_draining(voter.health.as_ref())).count();
+        let all = voters().count();
+        if serving * 2 <= all {
+            return Err(MembershipError::Refused(format!(
+                "only {serving} of {all} voters would be up and not draining: start or undrain another one first"
+            )));
+        }
+        hand_over(context).await.or_else(|error| if is_leader(context) { Err(error) } else { Ok(()) })?;
+        std::mem::forget(attempt);
+        Ok(())
+    })
+}
+
+/// Ends a new drain whose request fails or is cancelled. A caller that disconnects must not skip the check.
+struct DrainAttempt<'a> {
+    context: &'a Context,
+    ends_drain: bool,
+}
+
+impl Drop for DrainAttempt<'_> {
+    fn drop(&mut self) {
+        if self.ends_drain {
+            self.context.drain.end();
+        }
+    }
+}
+
+/// Transfers the leadership, if this node has it, to the most up-to-date voter, so that the group need not wait for an
+/// election timeout.
+///
+/// # Errors
+/// The error of the last transfer, or [`MembershipError::Unknown`] if the successor does not take over in time.
+pub fn hand_over(context: &Context) -> BoxFuture<'_, Result<(), MembershipError>> {
+    Box::pin(async move {
+        let mut changes = context.replica.watch();
+        let status = changes.borrow_and_update().clone();
+        if status.role != Role::Leader {
+            return Ok(());
+        }
+        let contact = context.replica.contact();
+        let mut others: Vec<u64> = status.voters.keys().copied().filter(|voter| *voter != status.node).collect();
+        // In an idle group, a dead voter is as up to date as a live one.
+        others.sort_by_key(|voter| {
+            let is_serving = !is_draining(context.alarms.health_of(*voter).as_ref());
+            (contact.is_connected(*voter), is_serving, status.replicated.get(voter).copied())
+        });
+        loop {
+            let Some(successor) = others.pop() else { return Ok(()) };
+            match context.replica.transfer_leadership(successor).await {
+                Ok(()) => break,
+                Err(MembershipError::Refused(_)) if !others.is_empty() => {}
+                Err(error) => return Err(error),
+            }
+        }
+        let timeout = context.env.clock.sleep(HANDOVER_TIMEOUT);
+        tokio::select! {
+            biased;
+            _ = changes.wait_for(|status| status.role != Role::Leader) => Ok(()),
+            () = timeout => Err(MembershipError::Unknown),
+        }
+    })
+}
+
+/// Starts the task that audits each leader and each set of members, and that hands over the leadership if this node is
+/// elected while it drains. Dropping the task stops it.
+#[must_use]
+pub fn start(context: &Context) -> Task {
+    Task::start(&context.env, "topology", Box::pin(watch_group(context.clone())))
+}
+
+async fn watch_group(context: Context) {
+    let mut audited: Option<(u64, Vec<String>)> = None;
+    loop {
+        context.env.clock.sleep(POLL_INTERVAL).await;
+        if !is_leader(&context) {
+            continue;
+        }
+        let status = context.replica.watch().borrow().clone();
+        let members = member_names(&status);
+        let event = match &audited {
+            Some((term, known)) if *term == status.term => (*known != members).then_some("members"),
+            _ => Some("leader"),
+        };
+        if let Some(event) = event {
+            let about = [vec![format!("term:{}", status.term)], members.clone()].concat();
+            // A failure is retried in the next round.
+            if audit(&context, format!("{NODE_EVENT}{event}"), format!("node:{}", status.node), about).await.is_ok() {
+                audited = Some((status.term, members));
+            }
+        }
+        if context.drain.since_ms().is_some()
+            && let Err(error) = hand_over(&context).await
+        {
+            tracing::debug!(%error, "a draining node is still the leader; retrying");
+        }
+    }
+}
+
+fn member_names(status: &ReplicaStatus) -> Vec<String> {
+    let voters = status.voters.iter().map(|(node, member)| format!("voter:{node}={}", member.raft_address));
+    let learners = status.learners.iter().map(|(node, member)| format!("learner:{node}={}", member.raft_address));
+    voters.chain(learners).collect()
+}
+
+/// Writes the audit record of a change of the directory, which `actor` is about to propose.
+///
+/// # Errors
+/// Fails if the record cannot be written. The change must not be proposed then.
+pub fn audit_directory<'a>(
+    context: &'a Context,
+    actor: String,
+    old: &Directory,
+    new: &Directory,
+) -> BoxFuture<'a, Result<(), RequestError>> {
+    Box::pin(audit(context, "directory.change".to_owned(), actor, directory_changes(old, new)))
+}
+
+/// Returns each entry that is added or changed as `province/node=URL`, and each removed one with an empty URL.
+fn directory_changes(old: &Directory, new: &Directory) -> Vec<String> {
+    let [before, after] = [old, new].map(entries);
+    let names: BTreeSet<&String> = before.keys().chain(after.keys()).collect();
+    let changed = names.into_iter().filter(|name| before.get(*name) != after.get(*name));
+    let changed = changed.map(|name| format!("{name}={}", after.get(name).copied().unwrap_or_default()));
+    let list = (old.revoked.number != new.revoked.number).then(|| format!("revocation_list:{}", new.revoked.number));
+    changed.take(ENTRIES_MAX).chain(list).collect()
+}
+
+fn entries(directory: &Directory) -> BTreeMap<String, &str> {
+    let mut all = BTreeMap::new();
+    for (province, nodes) in &directory.provinces {
+        all.extend(nodes.iter().map(|(node, url)| (format!("{province}/{node}"), url.as_str())));
+    }
+    all
+}
+
+async fn audit(context: &Context, action: String, actor: String, about: Vec<String>) -> Result<(), RequestError> {
+    let event = AuditEvent { action, actor, about, customer: None, reason: String::new(), refused: None };
+    let staff = StaffAuth::new(context.clone());
+    Box::pin(staff.audit_before(event)).await
+}
+
+#[cfg(test)]
+mod tests {
+    use mpss_domain::ProvinceId;
+
+    use super::*;
+
+    #[test]
+    fn audit_record_of_a_directory_names_only_what_changes() {
+        let directory = |nodes: [(u64, &str); 3]| Directory {
+            provinces: [(ProvinceId::NATIONAL, nodes.map(|(node, url)| (node, url.to_owned())).into())].into(),
+            ..Directory::default()
+        };
+        let old = directory([(1, "https://a:1"), (2, "https://b:1"), (3, "https://c:1")]);
+        let mut new = directory([(1, "https://a:1"), (2, "https://moved:1"), (4, "https://d:1")]);
+        new.revoked.number = 7;
+        let expected = ["00/2=https://moved:1", "00/3=", "00/4=https://d:1", "revocation_list:7"];
+        assert_eq!(directory_changes(&old, &new), expected);
+    }
+}
