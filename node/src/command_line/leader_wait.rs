@@ -17,11 +17,13 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 /// Runs until the node shuts down.
 pub(super) async fn explain(client: Client, replica: Replica, settings: Settings) {
     let mut status = replica.watch();
+    let mut logged: Vec<String> = Vec::new();
     loop {
         let led = tokio::time::timeout(ELECTION_GRACE, status.wait_for(|status| status.leader.is_some())).await;
         let led = led.map(|status| status.is_ok());
         match led {
             Ok(true) => {
+                logged.clear();
                 if status.wait_for(|status| status.leader.is_none()).await.is_err() {
                     return;
                 }
@@ -31,9 +33,10 @@ pub(super) async fn explain(client: Client, replica: Replica, settings: Settings
                 let others = others(&settings, &status.borrow().clone());
                 let probes = others.iter().map(|(node, url)| probe(&client, &settings, *node, url));
                 let message: Vec<_> = futures::future::join_all(probes).await.into_iter().flatten().collect();
-                if !message.is_empty() {
+                if !message.is_empty() && message != logged {
                     tracing::warn!("no leader: {}", message.join("; "));
                 }
+                logged = message;
                 tokio::time::sleep(POLL_INTERVAL).await;
             }
         }

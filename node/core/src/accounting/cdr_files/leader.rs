@@ -85,12 +85,17 @@ pub(in crate::accounting) async fn run_pusher(context: Context, term: Leadership
             changes.next().await;
         } else if let Err(error) = push(&context, &term, &billing, next).await {
             failures += 1;
-            tracing::warn!(%error, file = next, failures, "billing did not accept a CDR file");
+            if failures == 1 {
+                tracing::warn!(%error, file = next, "billing did not accept a CDR file; retrying");
+            }
             let now_ms = context.env.clock.real_ms();
             let pause =
                 error.downcast_ref::<NoResponse>().map_or(Duration::ZERO, |error| error.requested_pause(now_ms));
             context.env.clock.sleep(PUSH_BACKOFF.delay(failures, &*random).max(pause)).await;
         } else {
+            if failures > 0 {
+                tracing::info!(file = next, "billing accepts CDR files again");
+            }
             failures = 0;
         }
     }
