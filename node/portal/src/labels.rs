@@ -22,7 +22,7 @@ impl Tone {
             | "captured" | "in_use" | "up_to_date" => Self::Good,
             "declined" | "rejected" | "suspended" | "failed" | "revoked" | "refused" | "unreachable" => Self::Bad,
             "frozen" | "reversed" | "refunded" | "partly_refunded" | "withdrawn" | "expired" | "in_review"
-            | "checked" | "behind" => Self::Warn,
+            | "checked" | "behind" | "draining" => Self::Warn,
             _ => Self::Plain,
         }
     }
@@ -207,6 +207,7 @@ const LABELS: &[(&str, &str, &str)] = &[
     ("up_to_date", "已同步", "Up to date"),
     ("behind", "同步落后", "Behind"),
     ("unreachable", "无法连接", "Unreachable"),
+    ("draining", "排空中", "Draining"),
     ("add_learner", "添加学习节点", "Add a learner"),
     ("change_voters", "变更投票节点", "Change the voters"),
     ("remove_learner", "移除学习节点", "Remove a learner"),

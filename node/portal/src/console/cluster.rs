@@ -1,6 +1,6 @@
 //! The province's replicas, queues and external links (source §11). The page works without a leader.
 
-use mpss_api_types::{NodeHealth, StorageResponse, byte_size};
+use mpss_api_types::{NodeHealth, StorageResponse, TopologyNode, TopologyState, byte_size, endpoints};
 use mpss_domain::LogTime;
 use mpss_domain::staff::Permission;
 
@@ -13,14 +13,21 @@ use crate::routes::CLUSTER;
 
 /// An item that has waited this long in a queue is highlighted, in ms.
 const OLD_ITEM_MS: u64 = 300_000;
+/// The query parameter with the number of the voter whose replacement is shown.
+const REPLACE: &str = "replace";
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
     request.require_staff(Permission::GroupRead)?;
     let (lang, group) = (request.lang, request.or_error_page(Group::read(&request).await)?);
+    let topology = request.or_error_page(request.api().call(endpoints::topology()).await)?;
+    let place = |replica: &Replica| topology.nodes.iter().find(|known| known.node == replica.node).cloned();
     let mut page = PageBuilder::named(&request, CLUSTER);
     page.live();
     let next = group.unused_number.to_string();
     page.operation_buttons(&["change_members", "start_scrub"], &[("change", "add_learner"), ("node", &next)]);
+    for replica in group.replicas.iter().filter(|replica| replica.is_down()) {
+        page.warning(&down_warning(lang, replica.node, since(place(replica).as_ref(), TopologyState::Down)));
+    }
 
     let voters = || group.replicas.iter().filter(|replica| replica.votes);
     let (up, all) = (voters().filter(|replica| !replica.is_down()).count(), voters().count());
@@ -38,7 +45,15 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
         (lang.t("主节点", "Leader"), Cell::text(leader)),
         (lang.t("任期", "Term"), Cell::count(group.term)),
     ]);
-    page.columns(|page| group.replicas.iter().for_each(|replica| add_replica(page, &group, replica)));
+    let replaced = request.query.get(REPLACE).parse::<u64>().ok();
+    if let Some(old) = group.replicas.iter().find(|replica| replica.votes && Some(replica.node) == replaced) {
+        add_replacement(&mut page, &group, old.node);
+    }
+    page.columns(|page| {
+        for replica in &group.replicas {
+            add_replica(page, &group, replica, place(replica).as_ref());
+        }
+    });
     if let Some(health) = group.leading() {
         page.columns(|page| {
             page.panel(lang.t("队列", "Queues"), None, |page| {
@@ -56,24 +71,106 @@ pub(super) fn node_name(lang: Lang, node: u64) -> String {
     format!("{} {node}", lang.t("节点", "Node"))
 }
 
-fn add_replica(page: &mut PageBuilder<'_>, group: &Group, replica: &Replica) {
+/// Returns the time since which a node is in `state`, if it is and the time is known.
+fn since(place: Option<&TopologyNode>, state: TopologyState) -> Option<String> {
+    let time = place.filter(|place| place.state == state)?.since.as_deref()?;
+    Some(Cell::timestamp(time).plain_text())
+}
+
+fn down_warning(lang: Lang, node: u64, since: Option<String>) -> String {
+    let (zh, en) = since.map(|time| (format!("自 {time} 起"), format!(" since {time}"))).unwrap_or_default();
+    lang.t(
+        format!("节点 {node} {zh}无法连接，请启动或替换该节点。"),
+        format!("Node {node} has been unreachable{en}. Start it, or replace it."),
+    )
+}
+
+fn add_replica(page: &mut PageBuilder<'_>, group: &Group, replica: &Replica, place: Option<&TopologyNode>) {
     let (request, lang, node) = (page.request, page.layout.lang, replica.node.to_string());
-    let silence = replica.silent_ms.filter(|_| replica.is_down()).map(|ms| duration(lang, ms));
-    let silence = silence.map(|time| lang.t(format!("已失联 {time}"), format!("silent for {time}")));
+    let (is_down, draining_since) = (replica.is_down(), since(place, TopologyState::Draining));
+    let is_draining = draining_since.is_some();
+    let (status, status_since) = if is_draining && !is_down {
+        (Cell::status(lang, "draining"), draining_since)
+    } else {
+        (replica.status(lang), since(place, TopologyState::Down).filter(|_| is_down))
+    };
+    let status_since = status_since.map(|time| lang.t(format!("自 {time} 起"), format!("since {time}")));
+    let views = group.leading().map_or(&[][..], |health| &health.replicas[..]);
+    let lag_ms = views.iter().find(|view| view.node == replica.node).and_then(|view| view.lag_ms);
+    let lag = replica.lag.map(|entries| lang.t(format!("{entries} 条"), format!("{entries} entries")));
+    let lag_time = lag_ms.filter(|_| lag.is_some()).map(|ms| duration(lang, ms));
     let mut facts = vec![
-        (lang.t("状态", "Status"), replica.status(lang).caption(silence.unwrap_or_default())),
+        (lang.t("状态", "Status"), status.caption(status_since.unwrap_or_default())),
+        (lang.t("站点", "Site"), Cell::maybe(place.and_then(|place| place.site.as_deref()))),
         (lang.t("地址", "Address"), Cell::text(&replica.raft_address)),
-        (lang.t("落后日志条数", "Entries behind"), Cell::maybe(replica.lag)),
+        (lang.t("同步延迟", "Lag"), Cell::maybe(lag).caption(lag_time.unwrap_or_default())),
     ];
     facts.extend(replica.report.iter().flat_map(|report| details(lang, report, replica)));
-    let may_lead = replica.votes && !replica.is_down() && group.leader.is_some_and(|leader| leader != replica.node);
-    let transfer = request.row_action("change_members", CLUSTER, &[("change", "transfer_leadership"), ("node", &node)]);
-    page.panel(&format!("{} · {}", node_name(lang, replica.node), label(lang, &replica.role)), None, |page| {
-        page.facts(facts);
-        if let Some(form) = transfer.filter(|_| may_lead) {
-            let consequence = lang.t("切换期间写入会短暂暂停。", "Writes pause briefly during the transfer.");
-            page.form(form.confirm(lang.t("设为主节点", "Make leader"), consequence));
+
+    let action = |change: &'static str, label: &'static str, consequence: &'static str| {
+        let form = request.row_action("change_members", CLUSTER, &[("change", change), ("node", node.as_str())]);
+        form.map(|form| form.confirm(label, consequence))
+    };
+    let mut forms = Vec::new();
+    if replica.votes && !is_down && !is_draining && group.leader.is_some_and(|leader| leader != replica.node) {
+        let consequence = lang.t("切换期间写入会短暂暂停。", "Writes pause briefly during the transfer.");
+        forms.extend(action("transfer_leadership", lang.t("设为主节点", "Make leader"), consequence));
+    }
+    if !is_down && is_draining {
+        let consequence =
+            lang.t("该节点恢复就绪，重新受理请求。", "The node reports that it is ready and takes clients again.");
+        forms.extend(action("undrain", lang.t("恢复服务", "Resume"), consequence));
+    } else if !is_down && group.replicas.len() > 1 {
+        let consequence = lang.t(
+            "该节点将报告未就绪并移交主节点角色，宽限期过后拒绝新的业务请求，但仍参与复制和投票。",
+            "The node reports that it is not ready, hands over the leadership and, after a grace period, refuses clients. It still replicates and votes.",
+        );
+        forms.extend(action("drain", lang.t("排空", "Drain"), consequence));
+    }
+    let removal =
+        request.operation_link("change_members", CLUSTER, &[("change", "remove_learner"), ("node", node.as_str())]);
+    let link = removal.map(|(_, removal)| {
+        if replica.votes {
+            Cell::text(lang.t("替换…", "Replace…")).link(format!("{CLUSTER}?{REPLACE}={node}"))
+        } else {
+            Cell::text(lang.t("移除…", "Remove…")).link(removal)
         }
+    });
+    let role = label(lang, if is_down { "unreachable" } else { replica.role.as_str() });
+    page.panel(&format!("{} · {role}", node_name(lang, replica.node)), None, |page| {
+        page.facts(facts);
+        for form in forms {
+            page.form(form);
+        }
+        if let Some(link) = link {
+            page.links(vec![link]);
+        }
+    });
+}
+
+/// Adds the steps that replace voter `old`, with links to the forms of those that are possible now.
+fn add_replacement(page: &mut PageBuilder<'_>, group: &Group, old: u64) {
+    let (request, lang, new) = (page.request, page.layout.lang, group.unused_number.to_string());
+    let back = format!("{CLUSTER}?{REPLACE}={old}");
+    let link = |text: String, values: &[(&str, &str)]| {
+        request.operation_link("change_members", &back, values).map(|(_, link)| Cell::text(text).link(link))
+    };
+    let text = lang.t(format!("添加学习节点 {new}"), format!("Add node {new} as a learner"));
+    let mut steps = Vec::from_iter(link(text, &[("change", "add_learner"), ("node", new.as_str())]));
+    for learner in group.replicas.iter().filter(|replica| !replica.votes && !replica.is_down()) {
+        let kept = group.replicas.iter().filter(|replica| replica.votes && replica.node != old);
+        let voters = kept.chain([learner]).map(|voter| voter.node.to_string()).collect::<Vec<_>>().join(",");
+        let node = learner.node;
+        let text =
+            lang.t(format!("由节点 {node} 接替节点 {old}"), format!("Let node {node} vote in place of node {old}"));
+        steps.extend(link(text, &[("change", "change_voters"), ("voters", voters.as_str())]));
+    }
+    page.panel(&lang.t(format!("替换节点 {old}"), format!("Replace node {old}")), None, |page| {
+        page.note(lang.t(
+            "先在新机器上用未使用过的编号、空的数据目录和与其他节点相同的密钥启动节点，将其添加为学习节点；同步完成后，再由它接替原节点投票。两次变更都须复核。",
+            "Start a node on the new machine with an unused number, an empty data directory and the keys of the other nodes. Add it as a learner and, once it is up to date, let it vote in place of the old node. Both changes need a checker.",
+        ));
+        page.links(steps);
     });
 }
 

@@ -1,8 +1,9 @@
-//! Staff users, the tokens of scripts and channels, and the node's keys and certificates.
+//! Staff users, the tokens of scripts and channels, and the nodes' keys and certificates.
 
 use std::collections::BTreeMap;
 
 use mpss_api_types::{UserRoles, endpoints};
+use mpss_domain::LogTime;
 use mpss_domain::staff::{Permission, Role};
 use serde::Deserialize;
 
@@ -141,30 +142,64 @@ pub(super) async fn tokens(request: PageRequest) -> PageResult {
 
 pub(super) async fn keys(request: PageRequest) -> PageResult {
     request.require_staff(Permission::GroupRead)?;
-    let NodeKeys { keys } = request.or_error_page(request.api().call(endpoints::node_keys().cast()).await)?;
     let group = request.or_error_page(health::Group::read(&request).await)?;
     let mut page = PageBuilder::named(&request, KEYS);
     page.heading(request.t("证书", "Certificates"));
     page.table_or(group.certificates(request.lang), request.t("未启用 TLS。", "TLS is not configured."));
 
-    let node = request.portal.context.number;
+    // The nodes and their start times, by key, version, fingerprint and whether it is in use.
+    let mut holders = BTreeMap::<(String, String, String, bool), Vec<(u64, u64)>>::new();
+    let (api, mut responding) = (request.api(), 0_usize);
+    for replica in &group.replicas {
+        let found: Option<(NodeKeys, u64)> = match &replica.report {
+            Some(report) => {
+                let response = Box::pin(api.call(endpoints::node_keys_of(replica.node).cast::<NodeKeys>())).await;
+                response.ok().map(|keys| (keys, report.health.started_at_ms))
+            }
+            None => None,
+        };
+        let Some((NodeKeys { keys }, started_at_ms)) = found else {
+            let node = replica.node;
+            page.warning(&request.t(
+                format!("节点 {node} 未响应，本页不含它的密钥和证书。"),
+                format!("Node {node} does not respond, so its keys and certificates are missing."),
+            ));
+            continue;
+        };
+        responding += 1;
+        for (name, KeyVersions { in_use, versions }) in keys {
+            for (version, fingerprint) in versions {
+                let is_in_use = version == in_use;
+                let nodes = holders.entry((name.clone(), version, fingerprint, is_in_use)).or_default();
+                nodes.push((replica.node, started_at_ms));
+            }
+        }
+    }
     let mut table = Table::new([
         request.t("密钥", "Key"),
         request.t("版本", "Version"),
         request.t("指纹", "Fingerprint"),
         request.t("状态", "Status"),
+        request.t("所在节点", "On nodes"),
+        request.t("加载时间", "Loaded since"),
     ]);
-    for (name, KeyVersions { in_use, versions }) in &keys {
-        for (version, fingerprint) in versions {
-            let status = Cell::status(request.lang, if version == in_use { "in_use" } else { "accepted" });
-            table.row([Cell::text(name), Cell::count(version), Cell::text(fingerprint), status]);
-        }
+    for ((name, version, fingerprint, is_in_use), nodes) in holders {
+        let numbers: Vec<_> = nodes.iter().map(|(node, _)| node.to_string()).collect();
+        let since_ms = nodes.iter().map(|(_, started_at_ms)| *started_at_ms).min().filter(|ms| *ms > 0);
+        table.row([
+            Cell::text(name),
+            Cell::count(version),
+            Cell::text(fingerprint),
+            Cell::status(request.lang, if is_in_use { "in_use" } else { "accepted" }),
+            Cell::text(numbers.join(", ")).highlighted(nodes.len() < responding),
+            since_ms.map(|ms| Cell::time(LogTime(ms))).unwrap_or_default(),
+        ]);
     }
-    page.heading(&request.t(format!("节点 {node} 的密钥"), format!("Keys of node {node}")));
+    page.heading(request.t("密钥", "Keys"));
     page.table_or(table, request.t("未配置密钥。", "No keys are configured."));
     page.hint(request.t(
-        "私钥不离开节点，因此轮换密钥和续期证书须在节点上执行 mpss keys 和 mpss ca。",
-        "Private keys never leave a node, so rotate keys and renew certificates there, with mpss keys and mpss ca.",
+        "节点在启动时加载密钥；并非所有节点都持有的版本以高亮标出。私钥不离开节点，因此轮换密钥和续期证书须在节点上执行 mpss keys 和 mpss ca。",
+        "A node loads its keys when it starts; a version that only some nodes have is highlighted. Private keys never leave a node, so rotate keys and renew certificates there, with mpss keys and mpss ca.",
     ));
     Ok(page.render(None))
 }

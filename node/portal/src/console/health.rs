@@ -35,7 +35,6 @@ pub(super) struct Replica {
     pub(super) raft_address: String,
     pub(super) lag: Option<u64>,
     health: String,
-    pub(super) silent_ms: Option<u64>,
     pub(super) newest_state_version: Option<u16>,
     /// The replica's own report; `None` if it did not respond.
     #[serde(skip)]
@@ -85,6 +84,7 @@ impl Group {
         let headings = [
             lang.t("证书", "Certificate"),
             lang.t("节点", "Node"),
+            lang.t("生效时间", "Valid from"),
             lang.t("有效期至", "Expires"),
             lang.t("剩余天数", "Days left"),
         ];
@@ -92,6 +92,7 @@ impl Group {
             [
                 Cell::text(&certificate.name),
                 Cell::count(node),
+                Cell::time(mpss_domain::LogTime(certificate.valid_from_ms)),
                 Cell::time(mpss_domain::LogTime(certificate.expires_at_ms)),
                 days_left(certificate.days_left),
             ]

@@ -148,4 +148,8 @@ fn add_provinces(console: &Console<'_>, page: &mut PageBuilder<'_>, links: &BTre
         table.row([name].into_iter().chain(link).chain(close(province).unwrap_or_default()));
     }
     page.section(lang.t("各省状态", "Provinces"), table);
+    page.hint(lang.t(
+        "接入或断开一个省需要根 CA 的私钥，因此不在控制台办理：接入用 mpss ca sign 和 mpss join nation，断开用 mpss ca revoke。",
+        "Connecting and disconnecting a province need the root CA's key, so the console does neither: use mpss ca sign and mpss join nation, or mpss ca revoke.",
+    ));
 }

@@ -70,6 +70,18 @@ async fn each_role_can_open_exactly_the_pages_in_its_sidebar() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn only_voter_is_offered_a_replacement_and_cannot_be_drained() {
+    let (site, _) = site().await;
+    let mut browser = site.staff_user("wei").await;
+    let page = browser.assert_contains("/cluster", &["href=\"/cluster?replace=1\""]).await;
+    assert!(!page.contains("value=\"drain\"") && !page.contains("Replace node 1"), "{page}");
+    browser.assert_contains("/cluster?replace=1", &["Replace node 1", "Add node 2 as a learner"]).await;
+    let refused = browser.edit("/operations/change_members", &[("change", "drain"), ("node", "1")]).await;
+    refused.assert_error(422, "cluster_change_refused");
+    assert_eq!(site.node.context.drain.since_ms(), None);
+}
+
+#[tokio::test(start_paused = true)]
 async fn list_is_sorted_across_pages_and_exported_whole() {
     let (site, _) = site().await;
     for number in 0..54 {
