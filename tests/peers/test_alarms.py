@@ -306,6 +306,16 @@ def test_alert_rules_pass_their_tests():
     run("promtool", "test", "rules", *sorted((DEPLOY / "prometheus").glob("*.test.yml")))
 
 
+def test_metrics_follow_the_conventions_of_prometheus(site):
+    for host in site.hosts.values():
+        scrape = lambda: ListenerClient(f"https://{host}:{METRICS}", "44", CA).request_ok("GET /metrics", site.monitor)
+        until("the node has sampled its health", TIMEOUT, lambda: "mpss_build_info" in scrape())
+        text = scrape()
+        wanted = ["mpss_disk_free_bytes", "mpss_log_sync_seconds_count", "mpss_backup_last_success_timestamp_seconds", "process_start_time_seconds"]
+        expect("missing metrics", [name for name in wanted if f"\n{name}{{" not in text], [])
+        run("promtool", "check", "metrics", stdin=text)
+
+
 def test_test_alarm_is_delivered(site):
     expect("the command", site.cli("alarm test", **site.wei)[0], "raised, and sent by snmp and webhook")
     (event,) = (event for key, event in site.webhook.last.copy().items() if key.startswith("44/test/"))

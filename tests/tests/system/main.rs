@@ -28,6 +28,7 @@ mod restore;
 mod roaming_by_sms;
 mod statistics;
 mod storage;
+mod topology;
 mod unreachable;
 mod upgrade;
 mod visibility;
