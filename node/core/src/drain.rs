@@ -18,8 +18,14 @@ pub struct Drain(Arc<Inner>);
 struct Inner {
     clock: Arc<dyn Clock>,
     grace: Duration,
-    /// The start in ms since the Unix epoch, and the monotonic end of the grace period.
-    begun: Mutex<Option<(u64, Duration)>>,
+    begun: Mutex<Option<Begun>>,
+}
+
+#[derive(Clone, Copy)]
+struct Begun {
+    since_ms: u64,
+    /// The monotonic end of the grace period; `None` until the drain is confirmed.
+    grace_end: Option<Duration>,
 }
 
 impl Drain {
@@ -27,15 +33,32 @@ impl Drain {
         Self(Arc::new(Inner { clock, grace, begun: Mutex::default() }))
     }
 
-    /// Begins the drain. Returns `false` if it has begun before.
-    pub(crate) fn begin(&self) -> bool {
-        let Inner { clock, grace, begun } = &*self.0;
-        let mut begun = begun.lock();
-        let is_new = begun.is_none();
-        if is_new {
-            *begun = Some((clock.wall_ms(), clock.monotonic() + *grace));
-        }
-        is_new
+    /// Begins a drain, unless there is one. The node is not ready from now on, but serves clients.
+    pub(crate) fn begin(&self) {
+        let begun = Begun { since_ms: self.0.clock.wall_ms(), grace_end: None };
+        self.0.begun.lock().get_or_insert(begun);
+    }
+
+    /// Starts the grace period, unless it has started. Returns `false` if the drain has been ended.
+    pub(crate) fn confirm(&self) -> bool {
+        let mut guard = self.0.begun.lock();
+        let Some(begun) = guard.as_mut() else { return false };
+        begun.grace_end = begun.grace_end.or(Some(self.0.clock.monotonic() + self.0.grace));
+        true
+    }
+
+    /// Ends a drain that is not confirmed.
+    pub(crate) fn abandon(&self) {
+        self.0.begun.lock().take_if(|begun| begun.grace_end.is_none());
+    }
+
+    /// Returns `true` if the node is draining and the drain is confirmed.
+    pub(crate) fn is_confirmed(&self) -> bool {
+        self.grace_end().is_some()
+    }
+
+    fn grace_end(&self) -> Option<Duration> {
+        self.0.begun.lock().as_ref().and_then(|begun| begun.grace_end)
     }
 
     /// Ends the drain, if there is one.
@@ -46,13 +69,13 @@ impl Drain {
     /// Returns the start of the drain in ms since the Unix epoch, or `None` if the node is not draining.
     #[must_use]
     pub fn since_ms(&self) -> Option<u64> {
-        self.0.begun.lock().map(|(since_ms, _)| since_ms)
+        self.0.begun.lock().as_ref().map(|begun| begun.since_ms)
     }
 
     /// Returns `true` if the node is draining and the grace period is over.
     #[must_use]
     pub fn refuses_clients(&self) -> bool {
-        self.0.begun.lock().is_some_and(|(_, grace_end)| self.0.clock.monotonic() >= grace_end)
+        self.grace_end().is_some_and(|grace_end| self.0.clock.monotonic() >= grace_end)
     }
 }
 
@@ -71,9 +94,15 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn clients_are_refused_after_the_grace_period_which_a_repeated_drain_does_not_extend() {
         let drain = Drain::new(Duration::from_secs(10), Arc::new(TokioClock::new()));
-        assert!(drain.begin() && drain.since_ms().is_some());
+        drain.begin();
+        drain.abandon();
+        assert!(!drain.confirm() && drain.since_ms().is_none());
+        drain.begin();
+        assert!(drain.since_ms().is_some() && drain.confirm());
         tokio::time::advance(Duration::from_secs(9)).await;
-        assert!(!drain.begin() && !drain.refuses_clients());
+        drain.begin();
+        drain.abandon();
+        assert!(drain.confirm() && !drain.refuses_clients());
         tokio::time::advance(Duration::from_secs(2)).await;
         assert!(drain.refuses_clients());
         drain.end();

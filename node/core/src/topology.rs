@@ -13,6 +13,7 @@ use mpss_domain::directory::Directory;
 use crate::actors::tasks::Task;
 use crate::alarms;
 use crate::context::Context;
+use crate::drain::Drain;
 use crate::request_error::RequestError;
 use crate::staff::StaffAuth;
 
@@ -65,7 +66,8 @@ fn is_leader(context: &Context) -> bool {
 pub fn drain(context: &Context) -> BoxFuture<'_, Result<(), MembershipError>> {
     Box::pin(async move {
         // Begin before the check: of two nodes that are drained at the same time, at least one then sees the other.
-        let attempt = DrainAttempt { context, ends_drain: context.drain.begin() };
+        context.drain.begin();
+        let _attempt = DrainAttempt(&context.drain);
         let members = members(context).await;
         let voters = || members.iter().filter(|member| member.votes);
         let serving = voters().filter(|voter| voter.has_responded && !is_draining(voter.health.as_ref())).count();
@@ -76,22 +78,16 @@ pub fn drain(context: &Context) -> BoxFuture<'_, Result<(), MembershipError>> {
             )));
         }
         hand_over(context).await.or_else(|error| if is_leader(context) { Err(error) } else { Ok(()) })?;
-        std::mem::forget(attempt);
-        Ok(())
+        context.drain.confirm().then_some(()).ok_or(MembershipError::Unknown)
     })
 }
 
 /// Ends a new drain whose request fails or is cancelled. A caller that disconnects must not skip the check.
-struct DrainAttempt<'a> {
-    context: &'a Context,
-    ends_drain: bool,
-}
+struct DrainAttempt<'a>(&'a Drain);
 
 impl Drop for DrainAttempt<'_> {
     fn drop(&mut self) {
-        if self.ends_drain {
-            self.context.drain.end();
-        }
+        self.0.abandon();
     }
 }
 
@@ -158,7 +154,7 @@ async fn watch_group(context: Context) {
                 audited = Some((status.term, members));
             }
         }
-        if context.drain.since_ms().is_some()
+        if context.drain.is_confirmed()
             && let Err(error) = hand_over(&context).await
         {
             tracing::debug!(%error, "a draining node is still the leader; retrying");
