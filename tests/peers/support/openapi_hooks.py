@@ -32,8 +32,8 @@ DIGITS = re.compile(r"[0-9]{6}")
 # allowed characters, the earliest year, issued cursors, check digits, and versions that read from 0 but are set from 1.
 NON_SCHEMA_ERRORS = {
     "conflicting_fields": None,
-    # `node` must be a current member of the group.
-    "invalid_choice": {"holder_checked", "fallback", "auto", "node"},
+    # `node` must be a current member of the group, and only the national platform has the `area` nation.
+    "invalid_choice": {"holder_checked", "fallback", "auto", "node", "area"},
     "invalid_cursor": None,
     # The document gives no pattern for the query parameter sp_id.
     "invalid_id": {"difference_ids", "settlement_ids", "sp_id"},
@@ -205,9 +205,6 @@ def is_non_schema_error(problem, case):
         # JSON Schema treats 2.0 as an integer, but the API does not.
         whole = str(problem.get("detail")).startswith(("expected u", "expected i")) or str(field).endswith("ppm")
         return whole and has_fraction(case.body)
-    if case.path == "/v1/statistics" and code in ("invalid_choice", "out_of_range"):
-        # The document describes the dimensions and their values only in prose.
-        return True
     if case.media_type == "text/csv":
         # The columns of a CSV body are described only in prose.
         return code in ("unknown_field", "duplicate_field") or code in NON_SCHEMA_ERRORS

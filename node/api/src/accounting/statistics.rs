@@ -1,6 +1,6 @@
 //! Business statistics (source §9.1.2).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use axum::extract::State;
 use axum::response::Response;
@@ -15,6 +15,10 @@ use mpss_domain::{ProvinceId, Refusal};
 use mpss_formats::csv::{Cell, Writer};
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
+use utoipa::IntoParams;
+use utoipa::openapi::Required;
+use utoipa::openapi::path::{Parameter, ParameterBuilder, ParameterIn};
+use utoipa::openapi::schema::{ObjectBuilder, SchemaType, Type};
 
 use super::{download, rows};
 
@@ -52,6 +56,61 @@ enum Area {
     Away,
 }
 
+/// The parameters that name dimensions or their values. Their schemas come from [`Dimension`].
+struct DimensionParameters;
+
+impl IntoParams for DimensionParameters {
+    fn into_params(_: impl Fn() -> Option<ParameterIn>) -> Vec<Parameter> {
+        let text = || ObjectBuilder::new().schema_type(SchemaType::new(Type::String));
+        let parameter = |name: &str, description: &str, example: &str, schema: ObjectBuilder| {
+            ParameterBuilder::new()
+                .name(name)
+                .parameter_in(ParameterIn::Query)
+                .required(Required::False)
+                .description(Some(description))
+                .example(Some(example.into()))
+                .schema(Some(schema))
+                .build()
+        };
+        let names = Dimension::ALL.map(|(name, _)| name);
+        let list = || text().pattern(Some(format!("^(({0})(,({0})){{0,3}})?$", names.join("|"))));
+        let hour = text().pattern(Some("^[0-9]{4}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3])$"));
+        let filter = |dimension: Dimension, description: &str, example: &str| {
+            let values = BTreeSet::from_iter(dimension.values());
+            // An id has no list of values; its example selects its pattern.
+            parameter(
+                dimension.name(),
+                description,
+                example,
+                text().enum_values((!values.is_empty()).then_some(values)),
+            )
+        };
+        vec![
+            parameter("rows", &format!("Dimensions, separated by commas: {}", names.join(", ")), "sp,day", list()),
+            parameter(
+                "columns",
+                "Further dimensions; at most four with those of the rows, each once",
+                "channel",
+                list(),
+            ),
+            parameter("hour", "Only this hour in China", "2026-11-23T08", hour),
+            filter(Dimension::Sp, "Only the SP with this id", "S20260101120000000-44-00001"),
+            filter(Dimension::Product, "Only the product with this id", "G20260101120000000-44-00001"),
+            filter(Dimension::Serving, "Only orders that this province took", "44"),
+            filter(Dimension::Home, "Only this province's subscribers", "44"),
+            filter(Dimension::Scope, "Only this scope", "local"),
+            filter(Dimension::Channel, "Only this channel", "app"),
+            filter(Dimension::Account, "Only this kind of account", "virtual"),
+            filter(Dimension::Application, "Only this application", "lottery"),
+            filter(
+                Dimension::Result,
+                "Only this result: a delivery, a refusal, or a reversal before delivery",
+                "delivered",
+            ),
+        ]
+    }
+}
+
 /// Get business statistics.
 ///
 /// A sale counts in the province that took the order, on the day of its delivery. The figures include every
@@ -59,30 +118,19 @@ enum Area {
 #[utoipa::path(
     get, path = "/v1/statistics", tag = "accounting", operation_id = "get_statistics",
     params(
-        ("rows" = Option<String>, Query, description = "Dimensions, separated by commas: `day`, `hour`, `sp`, `product`, `serving`, `home`, `scope`, `channel`, `account`, `application`, `result`", example = "sp,day"),
-        ("columns" = Option<String>, Query, description = "Further dimensions; at most four with those of the rows", example = "channel"),
+        DimensionParameters,
         ("from" = Option<String>, Query, format = Date, description = "The first day; defaults to `to`. A period has at most 366 days, or 2 with `hour`", example = "2026-11-23"),
         ("to" = Option<String>, Query, format = Date, description = "The last day; defaults to today", example = "2026-11-24"),
         ("area" = Option<String>, Query, description = "`province` (default): its sales. `away`: its subscribers' purchases in other provinces. `nation`: the sales of all provinces; only at the national platform", example = "province"),
         ("format" = Option<String>, Query, description = "`json` (default) or `csv`", example = "json"),
         ("day" = Option<String>, Query, format = Date, description = "One day, in place of `from` and `to`"),
-        ("hour" = Option<String>, Query, description = "Only this hour in China, such as `2026-11-23T08`"),
-        ("sp" = Option<String>, Query, description = "Only the SP with this id"),
-        ("product" = Option<String>, Query, description = "Only the product with this id"),
-        ("serving" = Option<String>, Query, description = "Only orders that this province took", example = "44"),
-        ("home" = Option<String>, Query, description = "Only this province's subscribers", example = "44"),
-        ("scope" = Option<String>, Query, description = "Only this scope", example = "local"),
-        ("channel" = Option<String>, Query, description = "Only this channel", example = "app"),
-        ("account" = Option<String>, Query, description = "Only this kind of account", example = "virtual"),
-        ("application" = Option<String>, Query, description = "Only this application", example = "lottery"),
-        ("result" = Option<String>, Query, description = "Only this result: `delivered`, a refusal's code, or the reason of a reversal before delivery", example = "delivered"),
     ),
     responses((status = 200, description = "The figures", content((StatisticsResponse = "application/json"), (String = "text/csv")))),
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (given, context) = (call.query(PARAMETERS)?, &api.context);
     let dimensions = |name: &'static str| -> Result<Vec<Dimension>, Problem> {
-        let names = given.get(name).unwrap_or_default().split(',').filter(|one| !one.is_empty());
+        let names = given.get(name).filter(|list| !list.is_empty()).into_iter().flat_map(|list| list.split(','));
         names.map(|one| field::choice(name, one, &Dimension::ALL)).collect()
     };
     let (row_dimensions, column_dimensions) = (dimensions("rows")?, dimensions("columns")?);

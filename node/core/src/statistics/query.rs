@@ -184,9 +184,12 @@ impl Query {
         let all = &self.dimensions;
         if all.len() > DIMENSIONS_MAX || (1..all.len()).any(|index| all[..index].contains(&all[index])) {
             let detail = format!("rows and columns together may have {DIMENSIONS_MAX} dimensions, each once");
-            return Err(malformed("out_of_range", "rows", detail));
+            return Err(malformed("conflicting_fields", "rows", detail));
         }
         match self.filters.iter().find(|(dimension, value)| !dimension.has(value)) {
+            Some((Dimension::Hour, _)) => {
+                Err(malformed("invalid_time", "hour", "an hour is written as 2026-11-23T08".to_owned()))
+            }
             Some((dimension, _)) => {
                 let detail = format!("must be a value as shown by rows={}", dimension.name());
                 Err(malformed("invalid_choice", dimension.name(), detail))

@@ -59,7 +59,9 @@ async fn table_has_totals_and_names_and_its_file_has_no_formula() {
 
     for (query, code, field) in [
         ("rows=msisdn", "invalid_choice", "rows"),
-        ("rows=sp&columns=sp", "out_of_range", "rows"),
+        ("rows=sp,,day", "invalid_choice", "rows"),
+        ("rows=sp&columns=sp", "conflicting_fields", "rows"),
+        ("hour=2026-02-30T08", "invalid_time", "hour"),
         ("from=2020-01-01", "out_of_range", "from"),
         ("rows=hour&from=2026-01-01&to=2026-01-03", "out_of_range", "from"),
         ("channel=fax", "invalid_choice", "channel"),
