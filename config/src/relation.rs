@@ -17,6 +17,7 @@ pub(crate) fn check(checked: &mut CheckedValues) {
     crate::access::check(checked);
     crate::accounting::check(checked);
     crate::alarms::check(checked);
+    crate::service_levels::check(checked);
     crate::nation::check(checked);
     crate::rails::check(checked, "rails.bank_");
     crate::banks::check(checked);

@@ -29,6 +29,11 @@ fn base_file_is_valid() {
 }
 
 #[test]
+fn service_level_limit_between_two_histogram_bounds_is_refused() {
+    wrong("service_levels", "purchase_ms", "800", &format!("must be one of {:?}", mpss_config::DURATION_BOUNDS_MS));
+}
+
+#[test]
 fn missing_required_settings_are_reported() {
     let error = Settings::load(None, []).unwrap_err();
     assert_eq!(

@@ -17,6 +17,7 @@ use mpss_core::actors::tasks::Task;
 use mpss_core::context::{Context, StartupError, context};
 use mpss_core::external::ExternalSystems;
 use mpss_core::home::Home;
+use mpss_core::service_levels;
 use mpss_core::serving::Serving;
 use mpss_core::staff::built_in;
 use mpss_core::supervision::Tree;
@@ -103,6 +104,8 @@ pub struct Node {
     actors: Tree,
     smsc: SmscSession,
     _gauges: Task,
+    /// `None` in a simulated node, which saves no measurements.
+    service_levels: Option<Task>,
     _directory: Option<Task>,
     _trace_export: Option<Task>,
     _topology: Option<Task>,
@@ -129,6 +132,7 @@ impl Node {
                 _directory: tls.map(|tls| directory::start(&node.context, peers, tls)),
                 _trace_export: trace_export::start(&node.context)?,
                 _topology: Some(topology::start(&node.context)),
+                service_levels: Some(service_levels::start(&node.context)),
                 smsc,
                 alarm_delivery,
                 ..node
@@ -185,6 +189,7 @@ impl Node {
                 actors,
                 smsc: SmscSession::default(),
                 _gauges: gauges,
+                service_levels: None,
                 _directory: None,
                 _trace_export: None,
                 _topology: None,
@@ -223,6 +228,12 @@ impl Node {
         self.servers.close().await;
         if let Err(error) = topology::hand_over(&self.context).await {
             tracing::warn!(%error, "leadership transfer failed; the other nodes will hold an election");
+        }
+        if let Some(task) = self.service_levels {
+            drop(task);
+            if let Err(error) = service_levels::save(&self.context).await {
+                tracing::warn!(%error, "cannot save the service levels of the last seconds");
+            }
         }
         self.actors.stop().await;
         self.smsc.closed(&*self.context.env.clock).await;

@@ -11,8 +11,8 @@ use mpss_domain::{Command, LogTime, ProvinceId, Reply, StateVersion};
 use mpss_gateways::isag::IsagSpGateway;
 use mpss_gateways::sp::SpGateway;
 use mpss_gateways::tls::PartnerTls;
-use mpss_routing::http::NodeLink;
-use mpss_routing::{Dispatch, DispatchOptions, PeerTransport};
+use mpss_routing::http::{NoReply, NodeLink};
+use mpss_routing::{Dispatch, DispatchOptions, PeerCall, PeerReply, PeerTransport};
 use mpss_runtime::{Env, with_cipher};
 use mpss_secrets::card_cipher::CardCipher;
 use mpss_secrets::disk_key;
@@ -29,6 +29,8 @@ use crate::external::{Certificates, ExternalSystems, Rails};
 use crate::home_keys::HomeKeys;
 use crate::isag_sps::IsagSpRegistry;
 use crate::request_error::RequestError;
+use crate::service_levels::files::load;
+use crate::service_levels::recorder::Recorder;
 use crate::statistics::projection::SharedProjection;
 use crate::traces::{self, TracedPeers};
 
@@ -98,6 +100,8 @@ pub struct Context {
     pub statistics: SharedProjection,
     /// This node's traces; `None` unless `telemetry.traces_url` is set.
     pub tracer: Option<Tracer>,
+    /// This node's measurements of the service levels.
+    pub service_levels: Recorder,
     /// Clock, randomness and task spawner.
     pub env: Env,
     /// Settings the node was started with.
@@ -155,6 +159,24 @@ impl Context {
         all
     }
 
+    /// Sends `call` to all other members of the group at once, and returns the number and the reply of each.
+    pub(crate) async fn call_replicas(
+        &self,
+        call: &PeerCall,
+        timeout: Duration,
+    ) -> Vec<(u64, Result<PeerReply, NoReply>)> {
+        let status = self.replica.watch().borrow().clone();
+        let (mut nodes, mut requests) = (Vec::new(), Vec::new());
+        for (&node, member) in status.voters.iter().chain(&status.learners) {
+            if node != status.node {
+                nodes.push(node);
+                requests.push(self.nodes.send(&member.http_url, call, timeout));
+            }
+        }
+        let replies = futures::future::join_all(requests).await;
+        nodes.into_iter().zip(replies).collect()
+    }
+
     /// Proposes a command for an authenticated caller and waits until it is applied. A business refusal is an `Ok`
     /// reply. The node's own commands go directly to the replica as [`mpss_domain::CommandEnvelope::internal`].
     ///
@@ -199,10 +221,9 @@ pub async fn context(
     let dispatch =
         Dispatch::new(peers, env.clock.clone(), env.random.fork("dispatch"), dispatch_options(&settings, province));
     let env = Env { disk: with_cipher(env.disk, &disk_key::cipher_of(&settings)), ..env };
-    let replica = match external.observer.clone() {
-        Some(observer) => Replica::start_observed(options, env.clone(), fatal, observer).await?,
-        None => Replica::start(options, env.clone(), fatal).await?,
-    };
+    let service_levels = Recorder::new(Box::pin(load(&*env.disk)).await);
+    let observer = service_levels.observer(external.observer.clone());
+    let replica = Replica::start_observed(options, env.clone(), fatal, observer).await?;
     // From here on, all components use the group's clock.
     let env = Env { clock: replica.clock(), ..env };
     let number = settings.node.number;
@@ -241,6 +262,7 @@ pub async fn context(
         accounting: LocalAccountingState::default(),
         statistics: SharedProjection::default(),
         tracer,
+        service_levels,
         env,
         settings,
     })

@@ -116,7 +116,7 @@ pub struct ExternalSystems {
     pub partner_tls: PartnerTls,
     /// External systems that hold subscribers' money.
     pub rails: Rails,
-    /// Observer of applied log entries. `None` in production.
+    /// A further observer of applied log entries. `None` in production.
     pub observer: Option<Arc<dyn ApplyObserver>>,
     /// The node's certificates. `None` unless `tls.dir` is set.
     pub certificates: Option<Arc<dyn Certificates>>,

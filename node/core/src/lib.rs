@@ -31,6 +31,7 @@ pub mod outbox;
 mod password_request;
 pub mod recipients;
 pub mod request_error;
+pub mod service_levels;
 pub mod serving;
 pub mod sms;
 pub mod sp_orders;
@@ -38,8 +39,8 @@ pub mod staff;
 pub mod statistics;
 pub mod streams;
 pub mod supervision;
-pub mod traces;
 pub mod topology;
+pub mod traces;
 pub mod wait_for_state;
 
 #[cfg(test)]

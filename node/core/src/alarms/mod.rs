@@ -5,7 +5,6 @@ use std::net::{Ipv4Addr, Ipv6Addr};
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::join_all;
 use mpss_alarms::windows::GUESSES_MIN;
 use mpss_alarms::{AlarmInfo, AlarmRecord, AlarmState, AlarmsResponse, NodeHealth, PER_NAME_MAX, Report, conditions};
 use mpss_cluster::journal::JournalLoss;
@@ -177,7 +176,6 @@ pub fn current_health(context: &Context) -> NodeHealth {
 
 /// Sends this node's report to all other replicas, stores theirs, and returns the alarms of the province.
 pub async fn exchange(context: &Context) -> AlarmsResponse {
-    let status = context.replica.watch().borrow().clone();
     let report = context.alarms.with_table(|table, now| table.report(now));
     let report = Report { health: Some(current_health(context)), ..report };
     let headers = [("content-type", "application/json"), ("idempotency-key", "alarm-report")];
@@ -187,15 +185,8 @@ pub async fn exchange(context: &Context) -> AlarmsResponse {
         headers: headers.map(|(name, value)| (name.to_owned(), value.to_owned())).into(),
         body: serde_json::to_vec(&report).expect("a report serializes").into(),
     };
-    let others: Vec<_> =
-        status.voters.iter().chain(&status.learners).filter(|(node, _)| **node != status.node).collect();
-    let mut requests = Vec::new();
-    for (_, member) in &others {
-        requests.push(context.nodes.send(&member.http_url, call, EXCHANGE_TIMEOUT));
-    }
-    let replies = join_all(requests).await;
     let mut silent_nodes = Vec::new();
-    for ((&node, _), reply) in others.into_iter().zip(replies) {
+    for (node, reply) in context.call_replicas(call, EXCHANGE_TIMEOUT).await {
         let body = reply.as_ref().ok().filter(|reply| reply.status == 200).map(|reply| &reply.body);
         match body.and_then(|body| serde_json::from_slice::<Report>(body).ok()).filter(|report| report.node == node) {
             Some(report) => context.alarms.with_table(|table, now| table.accept(report, now)),

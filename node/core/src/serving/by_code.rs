@@ -37,7 +37,9 @@ impl Serving {
     /// # Errors
     /// [`RequestError`] if the request is refused or cannot be committed.
     pub async fn place_by_code(&self, request: CallerRequest, params: OrderByCode) -> Result<Reply, RequestError> {
+        let timer = self.context.service_levels.time_purchase(&*self.context.env.clock);
         let result = self.try_place_by_code(request, params).await;
+        timer.finish(&result);
         metrics::counter!("mpss_purchases_total", "route" => "code", "result" => result_name(&result)).increment(1);
         result
     }

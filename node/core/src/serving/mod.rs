@@ -129,15 +129,21 @@ impl Serving {
     /// # Errors
     /// [`RequestError`] if the request is refused or cannot be committed.
     pub async fn place_order(&self, request: CallerRequest, mut params: PlaceOrder) -> Result<Reply, RequestError> {
+        let timer = self.context.service_levels.time_purchase(&*self.context.env.clock);
         // Moved out, so that it is zeroized once it is verified or encrypted, not only when the response is sent.
         let mut input = PasswordInput { is_absent: params.password.is_none(), password: params.password.take() };
         let mut bound =
             PasswordRequest::new(&self.context, request, Owner::Number(params.msisdn), input.password.as_ref());
         loop {
             let result = self.route_and_place(&bound.request, &mut params, &mut input).await;
-            if bound.is_final(&self.context, &result).await? {
-                return result;
-            }
+            let is_final = bound.is_final(&self.context, &result).await;
+            let result = match is_final {
+                Ok(true) => result,
+                Ok(false) => continue,
+                Err(error) => Err(error),
+            };
+            timer.finish(&result);
+            return result;
         }
     }
 
