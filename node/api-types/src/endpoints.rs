@@ -643,6 +643,16 @@ pub fn statistics(query: &[(&str, &str)]) -> Request<StatisticsResponse> {
     Request::at("GET", &["statistics"]).query(query)
 }
 
+/// Reads the service levels of `month`, such as `2026-11`.
+pub fn service_levels(month: &str) -> Request<ServiceLevelsResponse> {
+    Request::at("GET", &["service-levels"]).query(&[("month", month)])
+}
+
+/// Reads the purchases of the last hour and day.
+pub fn recent_purchases() -> Request<RecentPurchasesResponse> {
+    Request::at("GET", &["service-levels", "recent"])
+}
+
 /// Reads the progress and the digests of a node's statistics.
 pub fn statistics_status() -> Request<StatisticsStatusResponse> {
     Request::at("GET", &["statistics", "status"])

@@ -93,6 +93,7 @@ const MODULES: &[fn() -> Vec<Route>] = &[
     node::cluster::routes,
     node::storage::routes,
     node::traces::routes,
+    node::service_levels::routes,
     node::alarms::routes,
     staff::routes,
     node::health::routes,

@@ -12,6 +12,7 @@ mod banks;
 mod cash;
 mod custody;
 mod ledger;
+mod service_levels;
 mod settlements;
 mod staff;
 mod statistics;
