@@ -48,6 +48,7 @@ const SECTIONS: &[(&str, &str, &[Link])] = &[
             (NATION, StaffWith(GroupRead), "globe", "全国", "Nation"),
             (ALARMS, StaffWith(AlarmRead), "alarm", "告警", "Alarms"),
             (STATISTICS, StaffWith(StatisticsRead), "chart", "业务统计", "Statistics"),
+            (SERVICE_LEVELS, StaffWith(BooksRead), "clock", "服务质量", "Service levels"),
         ],
     ),
     (

@@ -21,6 +21,7 @@ pub(crate) const CLUSTER: &str = "/cluster";
 pub(crate) const NATION: &str = "/nation";
 pub(crate) const ALARMS: &str = "/alarms";
 pub(crate) const STATISTICS: &str = "/statistics";
+pub(crate) const SERVICE_LEVELS: &str = "/service-levels";
 pub(crate) const SEARCH: &str = "/search";
 pub(crate) const MERCHANTS: &str = "/merchants";
 pub(crate) const USERS: &str = "/users";

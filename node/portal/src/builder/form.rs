@@ -32,13 +32,15 @@ pub(crate) struct Field {
     value: String,
     input: Input,
     is_required: bool,
+    /// In a form that filters a list, the field is one of the filters.
+    is_filter: bool,
     /// An explanation in English, shown below the control.
     help: &'static str,
 }
 
 impl Field {
     fn new(name: &'static str, label: &'static str, input: Input) -> Self {
-        Self { name, label, value: String::new(), input, is_required: false, help: "" }
+        Self { name, label, value: String::new(), input, is_required: false, is_filter: true, help: "" }
     }
 
     pub(crate) fn text(name: &'static str, label: &'static str) -> Self {
@@ -108,6 +110,11 @@ impl Field {
 
     pub(crate) fn required(self) -> Self {
         Self { is_required: true, ..self }
+    }
+
+    /// Marks a field that chooses how the page presents its data, so that it is not listed as a filter.
+    pub(crate) fn view_option(self) -> Self {
+        Self { is_filter: false, ..self }
     }
 
     /// Adds an explanation in English.
@@ -226,7 +233,10 @@ impl Form {
     /// If this form filters the page at `path`, returns each filter of the request in words, with the URL without it.
     pub(super) fn active_filters(&self, request: &PageRequest, path: &str) -> Vec<(String, String)> {
         let is_filter = !self.is_post && !self.is_vertical && self.action == path;
-        let active = self.fields.iter().filter(|field| is_filter && request.query.non_empty(field.name).is_some());
+        let active = self
+            .fields
+            .iter()
+            .filter(|field| is_filter && field.is_filter && request.query.non_empty(field.name).is_some());
         let describe = |field: &Field| {
             let text = format!("{}{}{}", field.label, request.t("：", ": "), field.shown_value());
             (text, request.link(path, &[("page", ""), (field.name, "")]))

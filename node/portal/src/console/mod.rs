@@ -5,8 +5,8 @@
 use axum::routing::get;
 
 use crate::routes::{
-    ALARMS, AUDIT, BOTH, CLUSTER, GET, HOME, KEYS, MERCHANTS, NATION, NUMBER_PLAN, POLICIES, Pages, SEARCH, STATISTICS,
-    TOKENS, USERS,
+    ALARMS, AUDIT, BOTH, CLUSTER, GET, HOME, KEYS, MERCHANTS, NATION, NUMBER_PLAN, POLICIES, Pages, SEARCH,
+    SERVICE_LEVELS, STATISTICS, TOKENS, USERS,
 };
 
 pub(crate) mod alarms;
@@ -18,9 +18,11 @@ mod merchants;
 mod nation;
 mod order;
 mod overview;
+mod presets;
 mod rules;
 pub(crate) mod sales;
 mod search;
+mod service_levels;
 mod statistics;
 mod trace;
 
@@ -33,6 +35,7 @@ pub(crate) fn pages() -> Pages {
         ("/alarms/runbooks/{id}", get(alarms::show_runbook), GET),
         (STATISTICS, get(statistics::show), GET),
         ("/statistics/file", get(statistics::file), GET),
+        (SERVICE_LEVELS, get(service_levels::show), GET),
         (SEARCH, get(search::show), GET),
         ("/operator/orders/{id}", get(order::show), GET),
         (MERCHANTS, get(merchants::list), GET),

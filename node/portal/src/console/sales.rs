@@ -6,17 +6,17 @@ use mpss_api_types::{Figures, StatisticsGroup, StatisticsResponse, endpoints, fe
 use mpss_domain::staff::Permission;
 use mpss_domain::{BusinessDay, LogTime, SpId};
 
+use super::{presets, service_levels};
 use crate::builder::{Cell, Chart, PageBuilder, Series, Table, Unit};
 use crate::labels::result_name;
 use crate::lang::Lang;
-use crate::layout::{FormError, china_time};
+use crate::layout::FormError;
 use crate::routes::{MERCHANTS, STATISTICS};
 
 /// Number of days in a merchant's charts.
 const DAYS: u32 = 30;
 /// Number of rows in a ranking.
 const TOP: usize = 6;
-const HOUR_MS: u64 = 3_600_000;
 
 /// Returns statistics if the user may read them. A failure becomes a warning, so that the rest of the page is shown.
 pub(super) async fn read(page: &mut PageBuilder<'_>, query: &[(&str, &str)]) -> Option<StatisticsResponse> {
@@ -32,31 +32,15 @@ pub(super) fn amount(figures: &Figures) -> i128 {
     fen(&figures.amount).unwrap_or(0)
 }
 
-/// Adds the province's sales of the last 24 hours and of today.
+/// Adds the province's sales of today, and of the last hour and day.
 pub(super) async fn add_of_province(page: &mut PageBuilder<'_>, now: LogTime) {
     let (lang, today) = (page.layout.lang, now.business_day());
-    let [from, to] = [BusinessDay(today.0.saturating_sub(1)), today].map(|day| day.to_string());
-    let Some(hours) = read(page, &[("rows", "hour"), ("from", &from), ("to", &to)]).await else { return };
+    let to = today.to_string();
     let Some(day) = read(page, &[("rows", "sp"), ("columns", "result"), ("to", &to)]).await else { return };
-
-    let hour =
-        |back: u64| china_time(&LogTime(now.0.saturating_sub(back * HOUR_MS)).to_string(), "2026-11-23 10".len());
-    let labels: Vec<_> = (0..24).rev().map(hour).collect();
-    let figures: Vec<_> = labels.iter().map(|label| find(&hours, &label.replace(' ', "T"))).collect();
-    // The current hour alone would give a rate from a few seconds.
-    let recent: u64 = figures.iter().rev().take(2).flatten().map(|hour| hour.orders).sum();
-    let per_hundred_seconds = recent * 100_000 / (HOUR_MS + now.0 % HOUR_MS);
-    let rate = Cell::count(format!("{}.{:02}", per_hundred_seconds / 100, per_hundred_seconds % 100));
-    let since = format!("{}:00", &labels[22]["2026-11-23 ".len()..]);
-    let rate = rate.caption(lang.t(format!("{since} 以来的平均值"), format!("average since {since}")));
-    let mut all = key_figures(lang, Some(&day.total));
-    all.push((lang.t("每秒成交", "Purchases a second"), rate));
-    page.figures(all);
-
-    let labels: Vec<_> = labels.iter().map(|hour| format!("{hour}:00")).collect();
-    let titles =
-        [lang.t("近 24 小时订单", "Orders, last 24 hours"), lang.t("近 24 小时成交金额", "Sales, last 24 hours")];
-    add_charts(page, titles, (lang.t("时段", "Hour"), &labels), &figures, format!("rows=hour&from={from}&to={to}"));
+    let links = presets::of_province(page.request, today);
+    page.links(links);
+    page.figures(key_figures(lang, Some(&day.total)));
+    service_levels::add_recent(page).await;
     page.columns(|page| {
         let title = lang.t("今日成交最多的商户", "Top merchants today");
         page.panel(title, Some(format!("{STATISTICS}?rows=sp&from={to}&to={to}")), |page| {

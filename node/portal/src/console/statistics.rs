@@ -5,14 +5,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use mpss_api_types::{Figures, StatisticsGroup, StatisticsResponse, endpoints, fen};
 use mpss_core::statistics::query::Dimension;
-use mpss_domain::BusinessDay;
+use mpss_domain::alarms::AlarmCode;
 use mpss_domain::staff::Permission;
+use mpss_domain::{BusinessDay, SpId};
 
+use super::presets;
 use crate::builder::{COLOURS, Cell, Chart, Field, Form, PageBuilder, Table, Unit};
 use crate::finance::console::Console;
 use crate::labels::result_name;
 use crate::request::{PageRequest, PageResult};
-use crate::routes::STATISTICS;
+use crate::routes::{MERCHANTS, STATISTICS};
 
 /// Maximum number of columns on the page. The file has all of them.
 const COLUMNS_MAX: usize = 31;
@@ -170,12 +172,15 @@ impl<'a> View<'a> {
         let columns = [("", console.t("全部指标", "All measures"))].into_iter().chain(dimensions);
         let measures = MEASURES.iter().map(|measure| (measure.name, self.measure_title(measure)));
         let mut form = Form::get(STATISTICS)
-            .field(Field::select("rows", console.t("行", "Rows"), dimensions).value(self.rows.name()))
+            .field(Field::select("rows", console.t("行", "Rows"), dimensions).value(self.rows.name()).view_option())
             .field(
                 Field::select("columns", console.t("列", "Columns"), columns)
-                    .value(self.columns.map_or("", Dimension::name)),
+                    .value(self.columns.map_or("", Dimension::name))
+                    .view_option(),
             )
-            .field(Field::select("measure", console.t("指标", "Measure"), measures).value(self.measure.name))
+            .field(
+                Field::select("measure", console.t("指标", "Measure"), measures).value(self.measure.name).view_option(),
+            )
             .field(Field::day("from", console.t("开始日期", "Start date")).value(self.period.0).required())
             .field(Field::day("to", console.t("结束日期", "End date")).value(self.period.1).required())
             .field(Field::select("area", console.t("统计口径", "Area"), self.areas()).value(self.area()));
@@ -195,6 +200,37 @@ impl<'a> View<'a> {
             }
         }
         form.button(console.t("查询", "Show"))
+    }
+
+    /// Adds the links to common questions. With a merchant as the filter, they are about that merchant, and are followed
+    /// by what keeps it from selling.
+    fn add_presets(&self, page: &mut PageBuilder<'_>) {
+        let (console, request) = (&self.console, self.console.request);
+        let Some(sp) = request.own_sp().or_else(|| request.query.get("sp").parse::<SpId>().ok()) else {
+            page.links(presets::of_province(request, console.today()));
+            return;
+        };
+        let (mut links, row) = (presets::of_merchant(request, &sp.to_string(), console.today()), console.state.sp(sp));
+        if row.is_some() && request.own_sp().is_none() && request.can(Permission::ProductRead) {
+            links.push(Cell::text(console.t("商户详情", "Merchant details")).link(format!("{MERCHANTS}/{sp}")));
+        }
+        page.links(links);
+        if row.is_some_and(|row| row.suspended) {
+            page.warning(
+                console.t(
+                    "该商户已停用，其商品无法购买。",
+                    "This merchant is suspended, so its products are not on sale.",
+                ),
+            );
+        }
+        let (open, object) = (request.portal.context.alarms.open(), format!("sp:{sp}"));
+        let name = AlarmCode::WebhookFailing.rule().name;
+        if open.iter().any(|alarm| alarm.name == name && alarm.object == object) {
+            page.warning(console.t(
+                "该商户的回调通知持续失败，订单无法发货，超时后将被冲正。",
+                "Webhooks to this merchant keep failing. Orders that it does not accept in time are reversed.",
+            ));
+        }
     }
 
     /// States which provinces and records are missing, and the result of the ledger check.
@@ -333,6 +369,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     let call = endpoints::statistics(&borrowed(&view.parameters()));
     let result = request.api().call(call).await;
     let mut page = view.console.page(request.t("业务统计", "Statistics"), STATISTICS);
+    view.add_presets(&mut page);
     page.form(view.form(result.as_ref().unwrap_or(&StatisticsResponse::default())));
     if let Ok(data) = &result {
         view.caveats(&mut page, data);

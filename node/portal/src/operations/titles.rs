@@ -110,6 +110,8 @@ const TITLES: &[(&str, &str)] = &[
     ("list_clearing_postings", "查询省际往来分录"),
     ("get_trial_balance", "查看试算平衡表"),
     ("get_topology", "查看网络拓扑"),
+    ("get_service_levels", "查看服务质量月报"),
+    ("get_recent_purchases", "查看近 1 小时和近 24 小时交易"),
     ("get_storage", "查看节点存储"),
     ("get_trace", "按调用链查订单"),
     ("get_node_keys", "查看节点密钥与证书"),

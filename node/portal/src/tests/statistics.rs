@@ -43,3 +43,34 @@ async fn page_shows_names_totals_and_the_ledger_check_to_permitted_users() {
     sign_in(&mut reviewer, "hua").await;
     reviewer.get("/statistics").await.assert_error(404, "not_found");
 }
+
+/// Returns the target of the link whose text starts with `label`.
+fn link_to(page: &str, label: &str) -> String {
+    let (before, _) = page.split_once(&format!("\">{label}")).unwrap_or_else(|| panic!("no link {label}: {page}"));
+    before.rsplit("href=\"").next().unwrap().replace("&#38;", "&")
+}
+
+#[tokio::test(start_paused = true)]
+async fn overview_shows_recent_purchases_and_leads_to_the_cause_of_a_merchants_fall() {
+    let (site, sp) = staff::site().await;
+    let product = site.upload(sp, "tea", "zhu").await;
+    site.node.propose(Command::ReviewProduct(command::ReviewProduct { product, rejected: None, version: None })).await;
+    site.node.propose(Command::PublishProduct(command::PublishProduct { product })).await;
+    let order = site.signed_in(1).await.buy(product).await;
+    let responses = vec![(order.rsplit('/').next().unwrap().parse().unwrap(), true)];
+    site.node.propose(Command::RecordDeliveries(command::RecordDeliveries { responses })).await;
+    let id = sp.to_string();
+    site.staff_user("hua").await.submit("/merchants", "/operations/suspend_sp", &[("id", &id)]).await;
+
+    let mut operator = site.staff_user("wei").await;
+    let overview = operator.assert_contains("/overview", &["last 24 hours: ¥1.00", "last 24 hours: 100.0%"]).await;
+    let roaming = operator.assert_contains(&link_to(&overview, "Yesterday"), &["Scope: "]).await;
+    assert!(!roaming.contains("Rows: "), "only filters are listed as filters: {roaming}");
+    let merchants = operator.assert_contains(&link_to(&overview, "Sales by merchant and day"), &["¥1.00"]).await;
+    let row = link_to(merchants.split_once("<tbody>").unwrap().1, "first");
+    let merchant = operator.assert_contains(&row, &["This merchant is suspended"]).await;
+    operator.assert_contains(&link_to(&merchant, "Failures by day and reason"), &["Merchant: first"]).await;
+
+    operator.assert_contains("/service-levels", &["Delivery time", "share within 10 s", "100.000%"]).await;
+    operator.assert_contains("/service-levels?month=2020-01", &["no measurements"]).await;
+}
