@@ -21,7 +21,7 @@ const CURSORS: [&str; 2] = ["next_cursor", "next_after"];
 pub enum Masking {
     /// Staff users, including those of SPs, and their tokens. This is the default.
     ForStaff,
-    /// Every caller at a listener. The subscriber portal, which calls in process, is exempt.
+    /// Every caller at a listener. In process, only the subscriber portal is exempt, not the console.
     ForAll,
     /// Nothing is masked.
     Off,
@@ -36,7 +36,7 @@ impl Operation {
                 caller.principal().is_some_and(|principal| principal.channel.is_none())
                     && !self.is_open_to(CallerType::Anonymous)
             }
-            Masking::ForAll => listener.is_some(),
+            Masking::ForAll => listener.is_some() || caller.principal().is_some(),
             Masking::Off => false,
         }
     }
@@ -80,7 +80,29 @@ pub fn mask(value: &mut Value) -> usize {
 mod tests {
     #![allow(clippy::unwrap_used, reason = "tests")]
 
+    use mpss_core::caller::{AuthMethod, CallerIdentity};
+    use mpss_domain::staff::{Actor, Permission, Principal, Role};
+
     use super::*;
+
+    #[test]
+    fn route_that_masks_for_all_masks_for_the_console_but_not_for_the_subscriber_portal() {
+        let operation = Operation {
+            method: "GET",
+            id: String::new(),
+            permissions: &[Permission::OrderRead],
+            credential: None,
+            masking: Masking::ForAll,
+            owner: None,
+        };
+        let (name, roles) = ("mei".parse().unwrap(), vec![Role::Service1]);
+        let user = Principal { actor: Actor::User(name), name, roles, sp: None, msisdn: None, channel: None };
+        let staff = Caller::new(CallerIdentity::Staff(Box::new(user), String::new()), AuthMethod::Session);
+        let subscriber = Caller::new(CallerIdentity::Subscriber("18912345678".parse().unwrap()), AuthMethod::Session);
+        assert!(operation.is_masked_for(&staff, None));
+        assert!(!operation.is_masked_for(&subscriber, None));
+        assert!(operation.is_masked_for(&subscriber, Some(Listener::Public)));
+    }
 
     async fn masked_body(body: &str) -> Result<bytes::Bytes, Problem> {
         let response = masked(Response::new(body.to_owned().into())).await?;

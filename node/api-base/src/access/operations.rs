@@ -106,7 +106,7 @@ impl Route {
         self
     }
 
-    /// Masks phone numbers for every caller at a listener, for an endpoint that may be called for another's account.
+    /// Masks phone numbers except in the subscriber portal, for an endpoint that may be called for another's account.
     pub fn masked_for_all(mut self) -> Self {
         self.operation.masking = Masking::ForAll;
         self
