@@ -28,6 +28,7 @@ use crate::drain::Drain;
 use crate::external::{Certificates, ExternalSystems, Rails};
 use crate::home_keys::HomeKeys;
 use crate::isag_sps::IsagSpRegistry;
+use crate::outbox::webhook_log::WebhookLog;
 use crate::request_error::RequestError;
 use crate::service_levels::files::load;
 use crate::service_levels::recorder::Recorder;
@@ -94,6 +95,8 @@ pub struct Context {
     pub alarms: Alarms,
     /// Whether an operator has taken this node out of service.
     pub drain: Drain,
+    /// The webhook attempts that this node has made.
+    pub webhooks: WebhookLog,
     /// Progress of this node's accounting jobs.
     pub accounting: LocalAccountingState,
     /// This node's business statistics.
@@ -259,6 +262,7 @@ pub async fn context(
         certificates: external.certificates.clone(),
         alarms: Alarms::new(&settings, env.clock.clone()),
         drain: Drain::new(ms(settings.http.drain_grace_ms), env.clock.clone()),
+        webhooks: WebhookLog::default(),
         accounting: LocalAccountingState::default(),
         statistics: SharedProjection::default(),
         tracer,

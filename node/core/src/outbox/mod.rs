@@ -7,6 +7,7 @@
 pub(crate) mod sms_dispatcher;
 pub(crate) mod sms_relay;
 pub(crate) mod webhook_dispatcher;
+pub mod webhook_log;
 mod webhook_rate;
 mod webhook_sender;
 

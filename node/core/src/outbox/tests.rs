@@ -16,6 +16,8 @@ use mpss_runtime::BoxFuture;
 use mpss_simulators::sms::{Behaviour, Mode};
 use parking_lot::Mutex;
 
+use super::webhook_log::{AttemptResult, RETRY_INTERVAL, WebhookAttempt};
+use crate::supervision::Tree;
 use crate::test_province::{SpMode, TEST_PASSWORD, TestNode, eventually, local, purchase};
 
 fn rows(state: &State, is: fn(&Effect) -> bool) -> usize {
@@ -328,4 +330,42 @@ async fn failing_webhooks_beyond_the_in_flight_limit_do_not_block_a_new_order() 
     });
     let _actors = node.actors_with_sps(Arc::new(sp)).await;
     until(&node, good, OrderStatus::Delivered).await;
+}
+
+/// Starts a node whose backoff outlasts the test, and waits for the first failure of one webhook.
+async fn first_failure(error: fn() -> NoResponse) -> (TestNode, Tree, WebhookAttempt) {
+    let node = TestNode::start_with(|settings| {
+        (settings.outbox.backoff_min_ms, settings.outbox.backoff_max_ms) = (60_000, 60_000);
+    })
+    .await;
+    node.open(local(1), Money::yuan(100)).await;
+    let order = buy(&node, node.product_of("shop", Scope::Local, 60_000).await).await;
+    let actors = node.actors_with_sps(Arc::new(FailingSp(move |_: &[Webhook]| Some(error())))).await;
+    let (log, sp) = (node.context.webhooks.clone(), node.order(order).sp);
+    eventually("the first attempt", || !log.attempts(sp).is_empty()).await;
+    (node, actors, log.attempts(sp)[0])
+}
+
+#[tokio::test(start_paused = true)]
+async fn manual_retry_sends_one_request_and_is_rate_limited() {
+    let (node, _actors, first) = Box::pin(first_failure(|| NoResponse::Status(500))).await;
+    let (log, sp, now) = (&node.context.webhooks, node.order(first.order).sp, node.context.env.clock.monotonic());
+    assert_eq!((first.number, first.result), (1, AttemptResult::HttpError(500)));
+    assert!(log.retry(sp, now));
+    eventually("the second attempt", || log.attempts(sp).len() == 2).await;
+    assert!(!log.retry(sp, now + RETRY_INTERVAL / 2));
+    let next = log.schedule(sp, vec![first.webhook]).await[&first.webhook];
+    assert!(next > now + RETRY_INTERVAL, "the backoff has resumed");
+    assert_eq!(log.last_failure(sp, first.webhook).map(|attempt| attempt.number), Some(2));
+}
+
+#[tokio::test(start_paused = true)]
+async fn manual_retry_respects_the_pause_that_the_sp_has_requested() {
+    const PAUSE: Duration = Duration::from_secs(25);
+    let (node, _actors, first) = Box::pin(first_failure(|| NoResponse::Throttled(429, RetryAfter::Delay(PAUSE)))).await;
+    let (log, sp, now) = (&node.context.webhooks, node.order(first.order).sp, node.context.env.clock.monotonic());
+    assert!(log.retry(sp, now));
+    let next = log.schedule(sp, vec![first.webhook]).await[&first.webhook];
+    assert!(next > now + PAUSE / 2 && next < now + PAUSE + Duration::from_secs(1), "{next:?}");
+    assert_eq!(log.attempts(sp).len(), 1);
 }

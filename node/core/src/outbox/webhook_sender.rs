@@ -20,7 +20,7 @@ use std::time::Duration;
 use mpss_domain::alarms::AlarmCode;
 use mpss_domain::command;
 use mpss_domain::fulfilment::shipping::Recipient;
-use mpss_domain::{Command, Effect, EffectId, OrderId, SpId, State};
+use mpss_domain::{Command, Effect, EffectId, LogTime, OrderId, SpId, State};
 use mpss_gateways::sp::{ShippingRecipient, SpGateway, Webhook, WebhookKind, WebhookResult};
 use mpss_traces::{Attribute, Operation, in_span};
 use ractor::{Actor, ActorProcessingErr, ActorRef};
@@ -30,6 +30,7 @@ use crate::actors::leadership::{LeadershipTerm, RecordError};
 use crate::actors::tasks::{CompletionGuard, Task, Timer};
 use crate::context::Context;
 use crate::outbox::webhook_dispatcher::DispatcherMessage;
+use crate::outbox::webhook_log::{AttemptResult, SenderRequest};
 use crate::outbox::webhook_rate::{interval, max_delay, peak_percent, stretched};
 use crate::recipients;
 
@@ -65,6 +66,8 @@ pub(crate) enum SenderMessage {
     Webhooks { ids: Vec<EffectId>, is_peak: bool },
     /// A request has completed.
     Completed(u64, DeliveryResult),
+    /// A request from the API.
+    Api(SenderRequest),
     /// The timer has fired.
     Timer,
 }
@@ -175,9 +178,10 @@ impl Actor for WebhookSender {
 
     async fn pre_start(
         &self,
-        _myself: ActorRef<SenderMessage>,
+        myself: ActorRef<SenderMessage>,
         SenderArguments { sp, context, gateway, leadership, dispatcher, active_targets }: SenderArguments,
     ) -> Result<SenderState, ActorProcessingErr> {
+        context.webhooks.attach(sp, move |request| myself.send_message(SenderMessage::Api(request)).is_ok());
         let outbox = &context.settings.outbox;
         let backoff = Backoff {
             min: Duration::from_millis(outbox.backoff_min_ms),
@@ -219,6 +223,8 @@ impl Actor for WebhookSender {
         match message {
             SenderMessage::Webhooks { ids, is_peak } => sender.enqueue(ids, is_peak),
             SenderMessage::Completed(request, result) => sender.on_result(request, result),
+            SenderMessage::Api(SenderRequest::Retry) => sender.end_backoff(),
+            SenderMessage::Api(SenderRequest::Schedule(ids, reply)) => drop(reply.send(sender.schedule(ids))),
             SenderMessage::Timer => sender.timer.clear(),
         }
         sender.pump(&myself);
@@ -278,9 +284,37 @@ impl SenderState {
         let isolated = self.isolated.last().map(|webhook| FailureKind::Isolated(webhook.id));
         self.report(isolated.or((self.batch_failures.count > 0).then_some(FailureKind::Batches)));
         if !removed.is_empty() {
+            self.context.webhooks.forget(self.sp, &removed);
             // If the dispatcher has stopped, this actor is stopped with it.
             let _ = self.dispatcher.send_message(DispatcherMessage::Done(self.sp, removed));
         }
+    }
+
+    /// Makes all notifications due. The failure counts stay, so an SP that still fails gets one batch and one isolated
+    /// notification before the backoff resumes.
+    fn end_backoff(&mut self) {
+        (self.batch_failures.until, self.isolated_failures.until) = (Duration::ZERO, Duration::ZERO);
+        self.later.iter_mut().for_each(|(at, _)| *at = Duration::ZERO);
+        for mut webhook in std::mem::take(&mut self.isolated) {
+            // A request in flight finds its notification by value.
+            if !self.requests.values().any(|request| request.isolated == Some(webhook)) {
+                webhook.failures.until = Duration::ZERO;
+            }
+            self.isolated.insert(webhook);
+        }
+    }
+
+    /// Returns the time before which each of `ids` is not sent.
+    fn schedule(&self, ids: Vec<EffectId>) -> BTreeMap<EffectId, Duration> {
+        let batches_from = self.batch_failures.until.max(self.paused_until);
+        let isolated_from = self.isolated_failures.until.max(self.paused_until);
+        let mut times: BTreeMap<_, _> = ids.into_iter().map(|id| (id, batches_from)).collect();
+        let later = self.later.iter().map(|&(at, id)| (id, at.max(batches_from)));
+        let isolated = self.isolated.iter().map(|webhook| (webhook.id, webhook.failures.until.max(isolated_from)));
+        for (id, at) in later.chain(isolated) {
+            times.entry(id).and_modify(|time| *time = at);
+        }
+        times
     }
 
     fn after_failure(&self, earlier: Failures) -> Failures {
@@ -459,15 +493,22 @@ async fn deliver(
             Err(error) => tracing::warn!(%sp, %error, "no valid response from an SP; retrying"),
         }
     }
+    let at = LogTime(context.env.clock.wall_ms());
     let responses = match responses {
         Ok(responses) => responses,
         Err(error) => {
+            context.webhooks.record(sp, at, &batch.about, |_| AttemptResult::of_error(&error));
             metrics::counter!("mpss_webhooks_total", "result" => "no_response").increment(count);
             let pause = error.requested_pause(context.env.clock.real_ms());
             return DeliveryResult { removed, open, attempt: Attempt::Failed(pause) };
         }
     };
     let responses = results_for(&batch.about, &responses);
+    context.webhooks.record(sp, at, &batch.about, |order| match responses.get(&order) {
+        Some(true) => AttemptResult::Accepted,
+        Some(false) => AttemptResult::Refused,
+        None => AttemptResult::NoResult,
+    });
     metrics::counter!("mpss_webhooks_total", "result" => "responded").increment(responses.len() as u64);
     if responses.is_empty() {
         return DeliveryResult { removed, open, attempt: Attempt::Failed(Duration::ZERO) };
