@@ -26,6 +26,7 @@ use mpss_secrets::message_signature::Nonces;
 use crate::access::caller_rates::CallerRates;
 use crate::access::guesses::{GuessLimits, Source};
 use crate::access::operations::Operations;
+use crate::change_index::ChangeIndex;
 use crate::daily_sales::DailySalesCache;
 use crate::leader::LeaderLink;
 use crate::national_cache::NationalCache;
@@ -111,6 +112,8 @@ pub struct ApiParts {
     pub sp_rates: RateLimiter,
     /// The cached sales totals of the status page.
     pub today: DailySalesCache,
+    /// The audit log's changes, by object.
+    pub changes: ChangeIndex,
     /// Authenticates and audits staff.
     pub staff: StaffAuth,
     pub(crate) caller_rates: CallerRates,
@@ -139,6 +142,7 @@ impl ApiState {
         let rates = RateLimiter::new(options.subscriber_requests_per_second, &*context.env.random);
         Self(Arc::new(ApiParts {
             today: DailySalesCache::default(),
+            changes: ChangeIndex::default(),
             staff: StaffAuth::new(context.clone()),
             caller_rates: CallerRates::new(&context),
             guesses: GuessLimits::new(&context),

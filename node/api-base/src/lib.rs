@@ -4,6 +4,7 @@
 pub mod access;
 pub mod api_request;
 pub mod api_state;
+pub mod change_index;
 pub mod daily_sales;
 pub mod errors;
 pub mod forward;

@@ -359,6 +359,11 @@ pub fn set_sp_secret(sp: &str, key_id: &str, algorithm: &str, secret: &str) -> R
     Request::at("POST", &["sps", sp, "keys"]).json(body)
 }
 
+/// Reads the webhook log of an SP.
+pub fn webhook_log(sp: &str) -> Request<WebhookLogResponse> {
+    Request::at("GET", &["sps", sp, "webhook-log"])
+}
+
 /// Lists the signing keys of an SP.
 pub fn sp_keys(sp: &str) -> Request<SpKeysResponse> {
     Request::at("GET", &["sps", sp, "keys"])
@@ -621,6 +626,11 @@ pub fn revoke_token(name: &str) -> Request {
 /// Reads the audit records that follow number `after`, optionally only those about one subscriber.
 pub fn audit_records(after: u64, msisdn: Option<&str>) -> Request<AuditPage> {
     Request::at("GET", &["audit"]).query(&[("after", &after.to_string())]).optional_query("msisdn", msisdn)
+}
+
+/// Reads the changes of `object` or, without one, the last change of every object of `kind`.
+pub fn audit_changes(kind: &str, object: Option<&str>) -> Request<AuditChanges> {
+    Request::at("GET", &["audit-changes"]).query(&[("kind", kind)]).optional_query("object", object)
 }
 
 /// Reads the audit checkpoints that follow number `after`.

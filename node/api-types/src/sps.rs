@@ -189,3 +189,72 @@ pub struct SpDocument {
     #[schema(value_type = String, format = Date, example = "2027-12-31")]
     pub valid_until: Text,
 }
+
+/// An SP's pending webhooks and recent attempts.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[schema(as = WebhookLog)]
+pub struct WebhookLogResponse {
+    /// The oldest webhooks that the SP has not answered, oldest first.
+    pub pending: Vec<PendingWebhook>,
+    /// Number of all webhooks that the SP has not answered.
+    pub pending_count: u64,
+    /// Recent attempts, newest first.
+    pub attempts: Vec<WebhookAttemptInfo>,
+    /// The time from which the next manual retry is possible; absent if it is possible now.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub retry_allowed_at: Option<String>,
+}
+
+/// A webhook that the SP has not answered.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct PendingWebhook {
+    /// The id that the SP receives.
+    #[schema(example = "44-1234")]
+    pub webhook_id: String,
+    /// `deliver` or `cancel`.
+    #[schema(example = "deliver")]
+    pub event: String,
+    /// The order that the webhook is about.
+    pub order_id: String,
+    /// The time at which the webhook was queued.
+    pub created_at: String,
+    /// The last attempt; absent if none has failed under the current leader.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub last_failure: Option<WebhookAttemptInfo>,
+    /// The earliest time of the next attempt; absent if the webhook is due or in flight.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub next_attempt_at: Option<String>,
+}
+
+/// One attempt to deliver a webhook.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[schema(as = WebhookAttempt)]
+pub struct WebhookAttemptInfo {
+    /// The id that the SP receives.
+    #[schema(example = "44-1234")]
+    pub webhook_id: String,
+    /// `deliver` or `cancel`.
+    #[schema(example = "deliver")]
+    pub event: String,
+    /// The order that the webhook is about.
+    pub order_id: String,
+    /// Position among the webhook's attempts under the current leader, from 1.
+    pub attempt: u32,
+    /// The time at which the attempt ended.
+    pub at: String,
+    /// The SP's answer, `accepted` or `refused`, or the failure: `no_result` (the response omits the order),
+    /// `http_error`, `invalid_response`, `timed_out` or `connection_failed` (DNS, TCP or TLS).
+    #[schema(example = "accepted")]
+    pub result: String,
+    /// The HTTP status, unless it was 2xx or there was no response.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub http_status: Option<u16>,
+}
+
+/// The result of a manual retry of webhooks.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[schema(as = WebhookRetry)]
+pub struct WebhookRetryResponse {
+    /// False if no pending webhook has failed, or the last retry was less than 10 seconds ago.
+    pub started: bool,
+}

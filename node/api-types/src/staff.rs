@@ -80,6 +80,37 @@ pub struct AuditPage {
     pub incomplete: bool,
 }
 
+/// Completed changes from the audit log.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct AuditChanges {
+    /// The last change of each requested object that has one.
+    pub latest: Vec<LastChange>,
+    /// For one object, the audit records of its last 50 changes, newest first. Each is a JSON object.
+    pub lines: Vec<String>,
+    /// Number of the last record that the node has indexed. Below `newest`, later changes are missing: ask again.
+    pub upto: u64,
+    /// Number of the newest record.
+    pub newest: u64,
+    /// `true` if lost records were skipped; otherwise absent.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub incomplete: bool,
+}
+
+/// The last change of an object.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct LastChange {
+    /// The id or name of the object.
+    pub object: String,
+    /// The time of the change.
+    pub at: String,
+    /// The name of the permission that the change required.
+    pub action: String,
+    /// The maker.
+    pub actor: String,
+    /// The checker, if the change needed one.
+    pub checker: Option<String>,
+}
+
 /// A signed tree head of the audit log.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 pub struct AuditCheckpoint {

@@ -50,6 +50,7 @@ const MODULES: &[fn() -> Vec<Route>] = &[
     accounts::lines::routes,
     sps::routes,
     sps::keys::routes,
+    sps::webhook_log::routes,
     sps::admission::routes,
     sps::admission::review::routes,
     sps::admission::documents::routes,

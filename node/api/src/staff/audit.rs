@@ -4,7 +4,8 @@ use axum::extract::State;
 use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
-use mpss_api_types::{AuditCheckpoint, AuditPage};
+use mpss_api_base::change_index::{Changes, ObjectKind, line_of};
+use mpss_api_types::{AuditChanges, AuditCheckpoint, AuditPage};
 use mpss_core::accounting::journal;
 use mpss_core::request_error::RequestError;
 use mpss_core::streams;
@@ -26,6 +27,7 @@ const PAGE: usize = 1_000;
 pub(super) fn routes() -> Vec<Route> {
     vec![
         route!(lines, AuditRead),
+        route!(changes, AuditRead).unmasked(),
         route!(checkpoints, AuditExport),
         route!(restart_witnessing, ResetWitness),
         route!(signature, AuditRead),
@@ -59,13 +61,36 @@ async fn lines(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
         |state: &mpss_domain::State| (state.audit_tree().size(), msisdn.map(|msisdn| state.audit_name_of(msisdn)));
     let (newest, wanted) = api.context.replica.read_linearizable(read).await.map_err(RequestError::from)?;
     let streams::StreamPage { records, upto, lost } = streams::read(&api.context, RECORDS, after, PAGE, newest).await?;
-    let lines = records.into_iter().filter_map(|record| match record.body {
-        JournalBody::Audited { record: line, .. } if wanted.as_ref().is_none_or(|name| line.contains(name)) => {
-            Some(line)
-        }
-        _ => None,
-    });
+    let lines =
+        records.into_iter().filter_map(line_of).filter(|line| wanted.as_ref().is_none_or(|name| line.contains(name)));
     Ok(response::found(&AuditPage { lines: lines.collect(), upto, newest: newest.max(upto), incomplete: lost > 0 }))
+}
+
+/// Read the changes of an object from the audit log.
+///
+/// Each node indexes the log when it is first asked. The read is itself audited.
+#[utoipa::path(
+    get, path = "/v1/audit-changes", tag = "staff", operation_id = "read_audit_changes",
+    params(
+        ("kind" = String, Query, description = "`sp`, `product`, `user`, `token`, `policy` or `number_plan`", example = "user"),
+        ("object" = Option<String>, Query, description = "An id or a name; by default, all objects of the kind", example = "mei"),
+    ),
+    responses((status = 200, description = "The changes", body = AuditChanges)),
+)]
+async fn changes(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let (_, query) = (call.staff()?, call.query(&["kind", "object"])?);
+    let kind = field::choice("kind", query.required("kind")?, &ObjectKind::ALL)?;
+    let newest = api.context.replica.read_linearizable(|state| state.audit_tree().size()).await;
+    let newest = newest.map_err(RequestError::from)?;
+    api.changes.update(&api.context, newest).await?;
+    let Changes { latest, numbers, upto, has_lost_records } = api.changes.changes(kind, query.get("object"));
+    let (mut found, mut incomplete) = (Vec::new(), has_lost_records);
+    for number in numbers {
+        let page = streams::read(&api.context, RECORDS, number - 1, 1, number).await?;
+        incomplete |= page.lost > 0;
+        found.extend(page.records.into_iter().filter_map(line_of));
+    }
+    Ok(response::found(&AuditChanges { latest, lines: found, upto, newest: newest.max(upto), incomplete }))
 }
 
 /// Read the checkpoints of the audit log.
