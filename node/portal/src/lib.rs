@@ -56,7 +56,9 @@ mod reviewer;
 mod routes;
 mod session;
 mod subscriber;
+mod terms;
 mod upload;
+mod webhook_log;
 
 #[cfg(test)]
 mod tests;

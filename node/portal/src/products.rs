@@ -27,7 +27,7 @@ pub(crate) struct ProductRow {
 }
 
 impl ProductRow {
-    fn of(state: &State, product: &Product) -> Self {
+    pub(crate) fn of(state: &State, product: &Product) -> Self {
         let terms = product.terms();
         let sp = state.sp(terms.sp);
         Self {

@@ -24,12 +24,14 @@ pub(crate) const STATISTICS: &str = "/statistics";
 pub(crate) const SERVICE_LEVELS: &str = "/service-levels";
 pub(crate) const SEARCH: &str = "/search";
 pub(crate) const MERCHANTS: &str = "/merchants";
+pub(crate) const PRODUCTS: &str = "/merchants/products";
 pub(crate) const USERS: &str = "/users";
 pub(crate) const TOKENS: &str = "/tokens";
 pub(crate) const NUMBER_PLAN: &str = "/number-plan";
 pub(crate) const POLICIES: &str = "/policies";
 pub(crate) const KEYS: &str = "/keys";
 pub(crate) const AUDIT: &str = "/audit";
+pub(crate) const CHANGES: &str = "/audit/changes";
 pub(crate) const OPERATIONS: &str = "/operations";
 
 pub(crate) const REVIEW: &str = "/review";
@@ -37,6 +39,7 @@ pub(crate) const APPLICATIONS: &str = "/review/applications";
 
 pub(crate) const SP_HOME: &str = "/sp";
 pub(crate) const SP_PRODUCTS: &str = "/sp/products";
+pub(crate) const SP_WEBHOOKS: &str = "/sp/webhooks";
 pub(crate) const SETTLEMENT: &str = "/sp/settlement";
 
 pub(crate) const OVERVIEW: &str = "/finance";

@@ -24,6 +24,7 @@ use super::session::{Identity, Session, SessionKeys};
 use super::{STAFF_SECTIONS, router, with_staff_pages};
 
 mod alarms;
+mod changes;
 mod console;
 mod finance;
 mod security;
@@ -31,6 +32,7 @@ mod staff;
 mod statistics;
 mod subscribers;
 mod wallet;
+mod webhooks;
 
 const HOST: &str = "portal.test";
 const KEY: &str = "8d";

@@ -7,6 +7,7 @@ use mpss_domain::LogTime;
 use mpss_domain::staff::{Permission, Role};
 use serde::Deserialize;
 
+use super::changes::LastChanges;
 use super::health;
 use crate::builder::{Cell, Form, PageBuilder, Table};
 use crate::labels::role_name;
@@ -57,14 +58,16 @@ pub(super) async fn users(request: PageRequest) -> PageResult {
     let mut page = PageBuilder::named(&request, USERS);
     page.operation_buttons(&["add_user"], &[]);
     page.form(Form::search(&request, USERS, request.t("用户名或角色", "User name or role")));
-    let table = Table::new([
+    let last = LastChanges::read(&mut page, "user").await;
+    let headings = [
         request.t("用户名", "User"),
         request.t("工号", "Staff number"),
         request.t("角色", "Roles"),
         request.t("所属商户", "Merchant"),
         request.t("状态", "Status"),
         request.t("操作", "Actions"),
-    ]);
+    ];
+    let table = last.table(request.lang, headings);
     let table = page.listing(table, users, |User { name, staff_number, status, grant }| {
         let (roles, sp) = (grant.roles.join(","), grant.sp_id.unwrap_or_default());
         let (account, msisdn) = (grant.company_account.unwrap_or_default(), grant.msisdn.unwrap_or_default());
@@ -89,14 +92,15 @@ pub(super) async fn users(request: PageRequest) -> PageResult {
             form.confirm(request.t("停用", "Suspend"), consequence)
         });
         let forms: Vec<_> = invite.into_iter().chain(suspend.filter(|_| status != "suspended")).collect();
-        [
+        let cells = [
             Cell::text(&name).caption(&account),
             Cell::count(staff_number),
             Cell::text(role_names(request.lang, &grant.roles)).link_if(change.map(|(_, link)| link)),
             Cell::text(&sp).link(format!("{MERCHANTS}/{sp}")),
             Cell::status(request.lang, &status),
             page.actions(&forms),
-        ]
+        ];
+        last.row(&name, cells)
     });
     page.table_or(table, request.t("没有符合条件的人员。", "No matching users."));
     Ok(page.render(None))
@@ -107,7 +111,8 @@ pub(super) async fn tokens(request: PageRequest) -> PageResult {
     let tokens: Vec<Token> = request.or_error_page(request.api().call(endpoints::tokens().cast()).await)?;
     let mut page = PageBuilder::named(&request, TOKENS);
     page.operation_buttons(&["create_token", "set_channel"], &[]);
-    let table = Table::new([
+    let last = LastChanges::read(&mut page, "token").await;
+    let headings = [
         request.t("名称", "Name"),
         request.t("持有方", "Holder"),
         request.t("每日现金限额", "Daily cash limit"),
@@ -116,8 +121,8 @@ pub(super) async fn tokens(request: PageRequest) -> PageResult {
         request.t("有效期至", "Expires"),
         request.t("状态", "Status"),
         request.t("操作", "Actions"),
-    ]);
-    let table = page.listing(table, tokens, |token| {
+    ];
+    let table = page.listing(last.table(request.lang, headings), tokens, |token| {
         let revoke = request.row_action("revoke_token", TOKENS, &[("id", &token.name)]).filter(|_| token.valid);
         let consequence =
             request.t("使用该令牌的请求立即被拒绝。", "Requests with this token are rejected immediately.");
@@ -125,7 +130,7 @@ pub(super) async fn tokens(request: PageRequest) -> PageResult {
         let holder = Cell::text(token.maker.as_deref().unwrap_or(request.t("渠道", "Channel")));
         let from =
             if token.from.is_empty() { request.t("不限", "Anywhere").to_owned() } else { token.from.join(", ") };
-        [
+        let cells = [
             Cell::text(&token.name),
             holder.caption(role_names(request.lang, &token.roles)),
             Cell::yuan_if_any(token.daily_limit.as_deref().unwrap_or_default()),
@@ -134,7 +139,8 @@ pub(super) async fn tokens(request: PageRequest) -> PageResult {
             Cell::timestamp(&token.until),
             Cell::status(request.lang, if token.valid { "valid" } else { "expired" }),
             page.actions(revoke.as_slice()),
-        ]
+        ];
+        last.row(&token.name, cells)
     });
     page.table_or(table, request.t("暂无令牌。", "No tokens yet."));
     Ok(page.render(None))

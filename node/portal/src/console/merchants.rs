@@ -1,19 +1,21 @@
-//! The list of merchants, and one merchant with its sales and products.
+//! The list of merchants, and one merchant with its sales, products and webhooks.
 
 use std::collections::BTreeMap;
 
+use mpss_api_types::endpoints;
 use mpss_domain::products::ProductStatus;
 use mpss_domain::sps::Sp;
 use mpss_domain::staff::Permission;
 use mpss_domain::{SpId, State};
 
+use super::changes::{self, LastChanges};
 use super::sales;
 use crate::builder::{Cell, Form, PageBuilder, Table};
 use crate::finance::console::Console;
 use crate::labels::label;
-use crate::products;
 use crate::request::{PageRequest, PageResult};
-use crate::routes::{AGREEMENTS, BALANCES, MERCHANTS};
+use crate::routes::{AGREEMENTS, BALANCES, MERCHANTS, ORDERS, PRODUCTS};
+use crate::{products, webhook_log};
 
 pub(super) async fn list(request: PageRequest) -> PageResult {
     request.require_staff(Permission::ProductRead)?;
@@ -21,35 +23,37 @@ pub(super) async fn list(request: PageRequest) -> PageResult {
     let mut page = PageBuilder::named(&request, MERCHANTS);
     page.operation_buttons(&["request_sp_admission", "admit_sp"], &[]);
     page.form(Form::search(&request, MERCHANTS, request.t("商户名称或编号", "Merchant name or ID")));
+    let last = LastChanges::read(&mut page, "sp").await;
     let found = state.sps().filter(|sp| request.matches_search(&[&sp.name, &sp.id.to_string()]));
-    let table = table(&page, &state, found.collect());
+    let table = table(&page, &state, found.collect(), &last);
     page.table_or(table, request.t("没有符合条件的商户。", "No matching merchants."));
     Ok(page.render(None))
 }
 
 /// Returns the list of `merchants`, with the buttons that suspend and reactivate them.
-pub(super) fn table(page: &PageBuilder<'_>, state: &State, merchants: Vec<&Sp>) -> Table {
+pub(super) fn table(page: &PageBuilder<'_>, state: &State, merchants: Vec<&Sp>, last: &LastChanges) -> Table {
     let (request, mut on_sale) = (page.request, BTreeMap::<_, usize>::new());
     for product in state.products().filter(|product| product.status == ProductStatus::Published) {
         *on_sale.entry(product.terms().sp).or_default() += 1;
     }
-    let table = Table::new([
+    let headings = [
         request.t("商户", "Merchant"),
         request.t("在售商品", "Products on sale"),
         request.t("风险等级", "Risk grade"),
         request.t("入驻时间", "Onboarded"),
         request.t("状态", "Status"),
         request.t("操作", "Actions"),
-    ]);
-    page.listing(table, merchants, |sp| {
-        [
+    ];
+    page.listing(last.table(request.lang, headings), merchants, |sp| {
+        let cells = [
             Cell::text(&sp.name).link(format!("{MERCHANTS}/{}", sp.id)).caption(sp.id),
             Cell::count(on_sale.get(&sp.id).unwrap_or(&0)),
             Cell::maybe(state.grade_of(sp.id).map(|grade| grade.name().to_uppercase())),
             Cell::time(sp.admitted_at),
             status(request, sp),
             page.actions(switch(request, sp).as_slice()),
-        ]
+        ];
+        last.row(&sp.id.to_string(), cells)
     })
 }
 
@@ -85,11 +89,28 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
         (console.t("状态", "Status"), status(&request, sp)),
         (console.t("商户编号", "Merchant ID"), Cell::text(&id)),
         (console.t("入驻时间", "Onboarded"), Cell::time(sp.admitted_at)),
+        (console.t("通知地址", "Webhook URL"), Cell::text(&sp.webhook_url)),
     ]);
-    sales::add_of_merchant(&mut page, sp.id, console.today()).await;
+    changes::add_last(&mut page, "sp", &id).await;
 
     let mut rows = products::rows(&console.state);
     rows.retain(|row| row.sp == sp.id);
+    let on_sale = rows.iter().filter(|row| row.status == ProductStatus::Published.name()).count();
+    if sp.suspended {
+        page.warning(console.t(
+            "商户已被停用，所有商品均已停止销售。",
+            "This merchant is suspended, so none of its products can be bought.",
+        ));
+    } else if on_sale < rows.len() {
+        let all = rows.len();
+        page.note(
+            &console
+                .t(format!("{all} 件商品中有 {on_sale} 件在售。"), format!("Products on sale: {on_sale} of {all}.")),
+        );
+    }
+    webhook_log::add_summary(&mut page, sp.id, &format!("{MERCHANTS}/{id}/webhooks")).await;
+    sales::add_of_merchant(&mut page, sp.id, console.today()).await;
+
     let table = Table::new([
         console.t("商品", "Product"),
         console.t("类型", "Type"),
@@ -99,7 +120,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     ]);
     let table = page.listing(table, rows, |row| {
         [
-            Cell::text(&row.title).caption(&row.product_id),
+            Cell::text(&row.title).link(format!("{PRODUCTS}/{}", row.product_id)).caption(&row.product_id),
             Cell::text(label(console.lang, row.application)).caption(label(console.lang, row.scope)),
             Cell::yuan(&row.price),
             Cell::timestamp(&row.uploaded_at).caption(&row.uploaded_by),
@@ -108,5 +129,17 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     });
     page.heading(console.t("商品", "Products"));
     page.table_or(table, console.t("暂无商品。", "No products yet."));
+    Ok(page.render(None))
+}
+
+pub(super) async fn webhooks(request: PageRequest) -> PageResult {
+    request.require_staff(Permission::ProductRead)?;
+    let console = Console::open(&request, Permission::ProductRead).await?;
+    let sp = console.lookup(|state, id: SpId| state.sp(id))?;
+    let log = request.or_error_page(request.api().call(endpoints::webhook_log(&sp.id.to_string())).await)?;
+    let title = format!("{} · {}", console.t("通知记录", "Webhooks"), sp.name);
+    let mut page = console.page(&title, &format!("{MERCHANTS}/{}/webhooks", sp.id));
+    webhook_log::add(&mut page, sp.id, log, request.can(Permission::OrderRead).then_some(ORDERS));
+    page.quiet_button(console.t("← 返回", "← Back"), format!("{MERCHANTS}/{}", sp.id));
     Ok(page.render(None))
 }

@@ -11,6 +11,7 @@ use crate::routes::{
 
 pub(crate) mod alarms;
 mod audit;
+mod changes;
 mod cluster;
 mod credentials;
 mod health;
@@ -19,6 +20,7 @@ mod nation;
 mod order;
 mod overview;
 mod presets;
+mod product;
 mod rules;
 pub(crate) mod sales;
 mod search;
@@ -40,11 +42,14 @@ pub(crate) fn pages() -> Pages {
         ("/operator/orders/{id}", get(order::show), GET),
         (MERCHANTS, get(merchants::list), GET),
         ("/merchants/{id}", get(merchants::show), GET),
+        ("/merchants/{id}/webhooks", get(merchants::webhooks), GET),
+        ("/merchants/products/{id}", get(product::show), GET),
         (USERS, get(credentials::users), GET),
         (TOKENS, get(credentials::tokens), GET),
         (KEYS, get(credentials::keys), GET),
         (NUMBER_PLAN, get(rules::number_plan), GET),
         (POLICIES, get(rules::policies), GET),
         (AUDIT, get(audit::show), GET),
+        (crate::routes::CHANGES, get(changes::show), GET),
     ]
 }

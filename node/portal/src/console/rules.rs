@@ -4,12 +4,13 @@ use mpss_api_types::Request;
 use mpss_domain::staff::Permission;
 use mpss_routing::plan_file::operator_name;
 
+use super::changes;
 use crate::builder::{Cell, Form, PageBuilder, Tab, Table};
 use crate::finance::console::Console;
 use crate::labels::{label, province_name};
-use crate::operations::result;
 use crate::request::{PageRequest, PageResult};
 use crate::routes::{NUMBER_PLAN, POLICIES};
+use crate::terms;
 
 /// Each policy's path below `/v1/`, the operation that changes it, and its Chinese and English name.
 const ALL_POLICIES: [(&str, &str, &str, &str); 5] = [
@@ -29,6 +30,7 @@ pub(super) async fn number_plan(request: PageRequest) -> PageResult {
         (console.t("号段", "Ranges"), Cell::count(plan.ranges.len())),
         (console.t("携号转网号码", "Ported numbers"), Cell::count(plan.ported.len())),
     ]);
+    changes::add_last(&mut page, "number_plan", "number-plan").await;
     page.form(Form::search(&request, NUMBER_PLAN, console.t("号码前缀或省份", "Number prefix or province")));
     // The seven-digit prefixes that begin with the digits of the query.
     let digits: String = request.query.get("q").chars().take(7).collect();
@@ -59,7 +61,7 @@ pub(super) async fn policies(request: PageRequest) -> PageResult {
     request.require_staff(Permission::BooksRead)?;
     let chosen = ALL_POLICIES.into_iter().find(|(path, ..)| *path == request.query.get("policy"));
     let (path, change, ..) = chosen.unwrap_or(ALL_POLICIES[0]);
-    let policy = request.or_error_page(request.api().call(Request::at("GET", &[path])).await)?;
+    let policy: serde_json::Value = request.or_error_page(request.api().call(Request::at("GET", &[path])).await)?;
     let mut page = PageBuilder::named(&request, POLICIES);
     page.operation_buttons(&[change], &[]);
     let tab = |(other, _, zh, en): (&str, _, _, _)| Tab {
@@ -69,6 +71,7 @@ pub(super) async fn policies(request: PageRequest) -> PageResult {
         is_current: other == path,
     };
     page.tabs(ALL_POLICIES.map(tab).into());
-    result::add(&mut page, &policy);
+    changes::add_last(&mut page, "policy", path).await;
+    page.table(terms::table(request.lang, &policy));
     Ok(page.render(None))
 }

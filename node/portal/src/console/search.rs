@@ -1,17 +1,22 @@
-//! The console's search field: an id of any kind, a phone number, or the name of a merchant or product.
+//! The console's search field: an id of any kind, a phone number, a name, or a merchant's own request id.
 
 use mpss_api::ApiProblem;
 use mpss_api_types::endpoints;
 use mpss_core::request_error::RequestError;
+use mpss_domain::base::ids::IssuedId;
+use mpss_domain::cold::ColdRef;
+use mpss_domain::fulfilment::tickets::{Ticket, TicketId};
 use mpss_domain::staff::Permission;
-use mpss_domain::{AnyId, Msisdn, PaymentId, Refusal, State, half_width};
+use mpss_domain::{AnyId, Msisdn, OrderId, Outcome, PaymentId, Refusal, SpId, State, half_width};
+use mpss_http::validation::request_id::RequestKey;
 
+use super::changes::LastChanges;
 use super::merchants;
 use crate::builder::{Cell, PageBuilder, ROWS, Table};
-use crate::labels::{label, province_name};
+use crate::labels::{label, province_name, result_name};
 use crate::products;
 use crate::request::{PageRequest, PageResult};
-use crate::routes::{ADJUSTMENTS, DIFFERENCES, MERCHANTS, ORDERS, RUNS, SEARCH, SETTLEMENTS};
+use crate::routes::{ADJUSTMENTS, DIFFERENCES, MERCHANTS, ORDERS, PRODUCTS, RUNS, SEARCH, SETTLEMENTS};
 
 /// The place that shows a record.
 #[derive(Clone, Copy)]
@@ -38,7 +43,7 @@ const IDS: [(char, View, &str, &str); 20] = [
     ('A', View::Operation("get_account"), "账户编号", "an account ID"),
     ('T', View::Operation("get_transfer"), "转账编号", "a transfer ID"),
     ('U', View::Operation("get_top_up"), "充值编号", "a top-up ID"),
-    ('G', View::Operation("get_product"), "商品编号", "a product ID"),
+    ('G', View::Page(PRODUCTS, Permission::ProductRead), "商品编号", "a product ID"),
     ('W', View::Operation("get_award"), "派奖编号", "an award ID"),
     ('L', View::Operation("get_sp_application"), "入网申请编号", "a merchant application ID"),
     ('Q', View::Operation("get_binding_request"), "绑卡申请编号", "a card binding request ID"),
@@ -65,7 +70,16 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
             View::Payment | View::None => None,
         };
         match (link, view, id.parse()) {
-            (Some(link), ..) => return Ok(request.redirect(&link)),
+            (Some(link), ..) => match check_exists(&request, &id).await {
+                Ok(()) => return Ok(request.redirect(&link)),
+                Err(problem) => {
+                    let issuer = request.province_name(id.split('-').nth(1).unwrap_or_default());
+                    page.hint(
+                        &request.t(format!("该编号的签发方：{issuer}。"), format!("This ID was issued by {issuer}.")),
+                    );
+                    Err(problem)
+                }
+            },
             (_, View::Payment, Ok(payment)) if request.can(Permission::OrderRead) => {
                 add_payment(&mut page, payment).await
             }
@@ -81,6 +95,9 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     } else if id.len() == 32 && id.bytes().all(|byte| byte.is_ascii_hexdigit()) {
         explain("调用链编号", "a trace ID");
         super::trace::add_orders(&mut page, &id.to_ascii_lowercase()).await
+    } else if let Some(ticket) = parse_ticket(&id) {
+        explain("票券编号", "a ticket ID");
+        add_ticket(&mut page, ticket).await
     } else if let Some(msisdn) = Msisdn::parse_lenient(input) {
         explain("手机号码", "a phone number");
         add_subscriber(&mut page, &msisdn.to_string()).await
@@ -88,14 +105,100 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
         explain("商户或商品名称", "the name of a merchant or product");
         request.portal.api.read(State::clone).await.map(|state| add_names(&mut page, &state, &input.to_lowercase()))
     };
-    Ok(page.render(found.err().as_ref()))
+    // A merchant chooses its request ids, so one can look like any of the above.
+    let requests = add_requests(&mut page, input).await;
+    let problem = match requests {
+        Ok(true) => None,
+        Ok(false) => found.err(),
+        Err(problem) => Some(problem),
+    };
+    Ok(page.render(problem.as_ref()))
+}
+
+/// Fails if `id` is that of an order, merchant or product that this province does not have.
+async fn check_exists(request: &PageRequest, id: &str) -> Result<(), ApiProblem> {
+    let Ok(id) = id.parse::<AnyId>() else { return Ok(()) };
+    let missing = move |state: &State| match (id.as_id(), id.as_id(), id.as_id()) {
+        (Some(order), ..) if state.order(order).is_none() => Some(Refusal::OrderNotFound),
+        (_, Some(sp), _) if state.sp(sp).is_none() => Some(Refusal::SpNotFound),
+        (.., Some(product)) if state.product(product).is_none() => Some(Refusal::ProductNotFound),
+        _ => None,
+    };
+    let read = request.portal.context.replica.read_linearizable_with_cold(ColdRef::Id(id), missing).await;
+    read.map_err(RequestError::from)?.map_or(Ok(()), |refusal| Err(RequestError::refused(refusal).into()))
+}
+
+/// Parses a ticket's id: its order, a hyphen and its position.
+fn parse_ticket(text: &str) -> Option<TicketId> {
+    let (order, position) = text.rsplit_once('-')?;
+    Some(TicketId { order: order.parse().ok()?, position: position.parse().ok()? })
+}
+
+/// Adds the state of a ticket, without the code that admits its holder.
+async fn add_ticket(page: &mut PageBuilder<'_>, id: TicketId) -> Result<(), ApiProblem> {
+    let request = page.request;
+    if !request.can(Permission::OrderRead) {
+        return Err(RequestError::refused(Refusal::NotPermitted).into());
+    }
+    let read = move |state: &State| state.ticket(id).zip(state.order(id.order).map(|order| order.msisdn));
+    let found = request.portal.context.replica.read_linearizable_with_cold(id.order, read).await;
+    let Some((ticket, buyer)) = found.map_err(RequestError::from)? else {
+        page.empty_state(request.t("本省没有该票券。", "This province has no such ticket."));
+        return Ok(());
+    };
+    request.audit_read(Permission::OrderRead, id.to_string(), Some(buyer)).await?;
+    let checked_at = if let Ticket::Checked { at, .. } = ticket { Cell::time(at) } else { Cell::default() };
+    page.facts(vec![
+        (request.t("状态", "Status"), Cell::status(request.lang, ticket.name())),
+        (request.t("检票时间", "Used at"), checked_at),
+        (request.t("订单号", "Order number"), order_link(id.order)),
+    ]);
+    Ok(())
+}
+
+fn order_link(order: OrderId) -> Cell {
+    Cell::text(order).link(format!("{ORDERS}/{order}"))
+}
+
+/// Adds the requests that merchants have sent with the request id `text`, with one index lookup per merchant. Returns
+/// `true` if there are any.
+async fn add_requests(page: &mut PageBuilder<'_>, text: &str) -> Result<bool, ApiProblem> {
+    let request = page.request;
+    let key = RequestKey::parse(text.as_bytes()).ok().filter(|_| request.can(Permission::OrderRead));
+    let Some(key) = key else { return Ok(false) };
+    let view = request.portal.api.read(|state| Box::new(state.clone())).await?;
+    let keys: Vec<(SpId, u128)> = view.sps().map(|sp| (sp.id, key.of_sp(sp.id).number())).collect();
+    let names: Vec<ColdRef> = keys.iter().map(|(_, key)| ColdRef::Request(*key)).collect();
+    let state = request.portal.context.replica.with_cold_rows(&view, names).await.map_err(RequestError::from)?;
+
+    let mut table =
+        Table::new([request.t("商户", "Merchant"), request.t("结果", "Result"), request.t("记录", "Record")]);
+    for (sp, key) in keys {
+        let Some(reply) = state.reply_to(key) else { continue };
+        let (record, refusal) = match reply.outcome {
+            Outcome::Refused(refusal) => (Cell::default(), Some(refusal)),
+            Outcome::OrderDeclined(order, refusal) => (order_link(order), Some(refusal)),
+            Outcome::Order(order) => (order_link(order), None),
+            Outcome::Refund(order, refund) => (order_link(order).caption(refund), None),
+            Outcome::Award(award) => (Cell::text(award).link(format!("{SEARCH}?for={award}")), None),
+            _ => (Cell::default(), None),
+        };
+        let result = refusal.map_or_else(
+            || Cell::status(request.lang, "done"),
+            |refusal| Cell::status(request.lang, "refused").caption(result_name(request.lang, refusal.code())),
+        );
+        table.row([Cell::maybe(state.sp(sp).map(|row| &row.name)).link(format!("{MERCHANTS}/{sp}")), result, record]);
+    }
+    let is_found = !table.is_empty();
+    page.section(request.t("按商户请求号查到的结果", "Read as a merchant's request ID"), table);
+    Ok(is_found)
 }
 
 /// Adds a payment of this province's subscriber, without personal data.
 async fn add_payment(page: &mut PageBuilder<'_>, id: PaymentId) -> Result<(), ApiProblem> {
     let (request, context) = (page.request, &page.request.portal.context);
     let payment = context.replica.read_linearizable_with_cold(id, |state| state.payment(id).cloned()).await;
-    let payment = payment.map_err(RequestError::from)?.ok_or(RequestError::refused(Refusal::PaymentNotFound))?;
+    let Some(payment) = payment.map_err(RequestError::from)? else { return add_order_of_payment(page, id).await };
     request.audit_read(Permission::OrderRead, id.to_string(), payment.msisdn).await?;
     let link = payment.order.filter(|_| payment.serving == context.province).map(|order| format!("{ORDERS}/{order}"));
     page.facts(vec![
@@ -105,6 +208,20 @@ async fn add_payment(page: &mut PageBuilder<'_>, id: PaymentId) -> Result<(), Ap
         (request.t("时间", "Time"), Cell::time(payment.at)),
         (request.t("销售省", "Serving province"), Cell::text(province_name(request.lang, payment.serving))),
         (request.t("订单号", "Order number"), Cell::maybe(payment.order).link_if(link)),
+    ]);
+    Ok(())
+}
+
+/// Adds the order of a payment that only the buyer's home province stores.
+async fn add_order_of_payment(page: &mut PageBuilder<'_>, id: PaymentId) -> Result<(), ApiProblem> {
+    // An order's id is issued immediately before that of its payment.
+    let (request, order) = (page.request, OrderId::from_bits(id.bits().saturating_sub(1)));
+    let read = move |state: &State| state.order(order).filter(|row| row.payment == id).map(|row| row.home);
+    let home = request.portal.context.replica.read_linearizable_with_cold(order, read).await;
+    let home = home.map_err(RequestError::from)?.ok_or(RequestError::refused(Refusal::PaymentNotFound))?;
+    page.facts(vec![
+        (request.t("订单号", "Order number"), order_link(order)),
+        (request.t("归属省", "Home province"), Cell::text(province_name(request.lang, home))),
     ]);
     Ok(())
 }
@@ -150,10 +267,11 @@ async fn add_subscriber(page: &mut PageBuilder<'_>, msisdn: &str) -> Result<(), 
 /// Adds the merchants and products whose names contain `wanted`, which is in lower case.
 fn add_names(page: &mut PageBuilder<'_>, state: &State, wanted: &str) {
     let (request, matches) = (page.request, |name: &str| name.to_lowercase().contains(wanted));
-    let sellers = merchants::table(page, state, state.sps().filter(|sp| matches(&sp.name)).collect());
+    let named = state.sps().filter(|sp| matches(&sp.name)).collect();
+    let sellers = merchants::table(page, state, named, &LastChanges::default());
     let rows = products::rows(state).into_iter().filter(|row| matches(&row.title)).take(ROWS).map(|row| {
         [
-            Cell::text(&row.title).caption(&row.product_id),
+            Cell::text(&row.title).link(format!("{PRODUCTS}/{}", row.product_id)).caption(&row.product_id),
             Cell::text(&row.merchant).link(format!("{MERCHANTS}/{}", row.sp)),
             Cell::yuan(&row.price),
             row.status_cell(request.lang),
@@ -168,8 +286,8 @@ fn add_names(page: &mut PageBuilder<'_>, state: &State, wanted: &str) {
     let products = Table::new(headings).with_rows(rows);
     if sellers.is_empty() && products.is_empty() {
         page.empty_state(request.t(
-            "没有找到结果。编号和手机号码须完整输入。",
-            "Nothing was found. IDs and phone numbers must be complete.",
+            "没有名称匹配的商户或商品。编号和手机号码须完整输入。",
+            "No merchant or product has such a name. IDs and phone numbers must be complete.",
         ));
     }
     page.section(request.t("商户", "Merchants"), sellers);

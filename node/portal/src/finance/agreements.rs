@@ -17,6 +17,7 @@ use crate::builder::{Cell, PageBuilder, Table};
 use crate::field_labels;
 use crate::request::{PageRequest, PageResult};
 use crate::routes::AGREEMENTS;
+use crate::terms::{add_comparison, per_cent};
 
 /// Returns the label of a field, falling back to its API name.
 pub(crate) fn name(console: &Console<'_>, field: &str) -> Cell {
@@ -49,11 +50,6 @@ pub(crate) fn value(console: &Console<'_>, field: &str, value: &str) -> Cell {
         Ok(ppm) if field.ends_with("ppm") => Cell::text(per_cent(ppm)),
         _ => Cell::text(word.unwrap_or(value)),
     }
-}
-
-fn per_cent(ppm: i128) -> String {
-    let text = format!("{}.{:04}", ppm / 10_000, ppm % 10_000);
-    format!("{}%", text.trim_end_matches('0').trim_end_matches('.'))
 }
 
 fn refund_fee(console: &Console<'_>, fee: RefundFee) -> &'static str {
@@ -161,6 +157,8 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     }
     if let Counterparty::Sp(sp) = counterparty {
         add_fee_plans(&console, &mut page, sp);
+        let plans: Vec<(u64, Value)> = (1_u64..).zip(state.fee_plans(sp).iter().map(FeePlan::to_json)).collect();
+        add_comparison(&mut page, &plans, &[]);
     }
     page.heading(console.t("现行协议", "Current agreement"));
     let now = state.agreement_on(&counterparty, today).map(|terms| fields(&console, &terms.to_json()));

@@ -1,14 +1,15 @@
-//! Merchant console at `/sp`: sales, products, orders, keys and settlement. Records of other merchants return 404.
+//! Merchant console at `/sp`: sales, products, orders, webhooks, keys and settlement. Records of other merchants return 404.
 
 use axum::routing::{get, post};
 
-use crate::routes::{BOTH, GET, POST, Pages, SETTLEMENT};
+use crate::routes::{BOTH, GET, POST, Pages, SETTLEMENT, SP_WEBHOOKS};
 
 mod keys;
 mod orders;
 mod overview;
 mod products;
 mod settlement;
+mod webhooks;
 
 pub(crate) fn pages() -> Pages {
     vec![
@@ -26,6 +27,7 @@ pub(crate) fn pages() -> Pages {
         ("/sp/settlement/month", get(settlement::monthly_file), GET),
         ("/sp/settlement/{id}", get(settlement::show_one), GET),
         ("/sp/settlement/{id}/file", get(settlement::file), GET),
+        (SP_WEBHOOKS, get(webhooks::show), GET),
         ("/sp/keys", get(keys::show).post(keys::add), BOTH),
         ("/sp/keys/revoke", post(keys::revoke), POST),
     ]

@@ -8,12 +8,20 @@ use crate::console::sales;
 use crate::finance::balance;
 use crate::finance::console::Console;
 use crate::request::{PageRequest, PageResult};
-use crate::routes::SP_HOME;
+use crate::routes::{SP_HOME, SP_WEBHOOKS};
+use crate::webhook_log;
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
     let (_, sp) = request.require_merchant()?;
     let console = Console::open(&request, Permission::SpOwn).await?;
     let mut page = PageBuilder::new(&request, &console.sp_name(sp), SP_HOME);
+    if console.state.sp(sp).is_some_and(|row| row.suspended) {
+        page.warning(console.t(
+            "商户已被停用，所有商品均已停止销售。",
+            "This merchant is suspended, so none of its products can be bought.",
+        ));
+    }
+    webhook_log::add_summary(&mut page, sp, SP_WEBHOOKS).await;
     sales::add_of_merchant(&mut page, sp, console.today()).await;
     page.heading(console.t("结算", "Settlement"));
     balance::add_figures(&console, &mut page, &Counterparty::Sp(sp));

@@ -2,8 +2,9 @@
 
 use mpss_api::{ApiProblem, ApprovalResponse};
 use mpss_api_types::Request;
+use mpss_domain::base::ids::IssuedId;
 use mpss_domain::staff::Permission;
-use mpss_domain::{Money, State};
+use mpss_domain::{ApprovalId, Money, State};
 use serde::de::IgnoredAny;
 use serde_json::json;
 
@@ -14,6 +15,7 @@ use crate::finance::days;
 use crate::labels::label;
 use crate::request::{PageRequest, PageResult};
 use crate::routes::PENDING_APPROVALS;
+use crate::terms;
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
     render(&request, None).await
@@ -112,8 +114,10 @@ fn add_request(
     let plain = || Description { subject: Cell::text(approval.about.join(" · ")), ..Description::default() };
     let Description { subject, facts: details, tables, covered } =
         console.and_then(|console| describe(console, approval)).unwrap_or_else(plain);
+    let requested_at = approval.approval_id.parse::<ApprovalId>().ok().map(IssuedId::issued_at);
     let mut facts = vec![
         (request.t("发起人", "Requested by"), Cell::text(&approval.maker)),
+        (request.t("发起时间", "Requested at"), requested_at.map(Cell::time).unwrap_or_default()),
         (request.t("事由", "Reason"), Cell::text(&approval.reason)),
         (request.t("操作对象", "Subject"), subject),
     ];
@@ -143,7 +147,7 @@ fn add_request(
         for change in changes {
             table.row(match console.filter(|_| approval.permission == Permission::AgreementSet.rule().name) {
                 Some(console) => changed_term(console, approval, change),
-                None => [&change.field, &change.before, &change.after].map(Cell::text),
+                None => terms::cells(request.lang, &approval.permission, change),
             });
         }
         page.table(table);

@@ -29,7 +29,7 @@ fn untouched_fields(html: &str) -> Vec<(String, String)> {
 
 impl Browser<'_> {
     /// Opens a form, and submits it with `changes`.
-    async fn edit(&mut self, link: &str, changes: &[(&str, &str)]) -> PageResponse {
+    pub(super) async fn edit(&mut self, link: &str, changes: &[(&str, &str)]) -> PageResponse {
         let fields = untouched_fields(&self.assert_contains(link, &[]).await);
         let kept = fields.iter().map(|(name, value)| (name.as_str(), value.as_str()));
         let all: Vec<_> = kept.filter(|(name, _)| changes.iter().all(|(changed, _)| changed != name)).collect();
@@ -150,10 +150,10 @@ async fn prefilled_form_changes_only_the_edited_field() {
     for (link, field, value, changed) in [
         ("set_agreement?counterparty=bank", "payer", "", "Payer name"),
         ("set_accounting_policy", "holidays", "2027-01-01, 2027-02-08", "Bank holidays"),
-        ("set_policy", "password_failures_max", "4", "password_failures_max"),
-        ("set_award_policy", "tax_ppm", "100000", "tax_ppm"),
-        ("set_bill_policy", "known_for_ms", "86400000", "known_for_ms"),
-        ("set_approval_policy", "approval_ttl_ms", "700000", "approval_ttl_ms"),
+        ("set_policy", "password_failures_max", "4", "Wrong passwords before a lock"),
+        ("set_award_policy", "tax_ppm", "100000", "Tax rate"),
+        ("set_bill_policy", "known_for_ms", "86400000", "A paid bill stays known for"),
+        ("set_approval_policy", "approval_ttl_ms", "700000", "Approval requests expire after"),
     ] {
         let response = maker.edit(&format!("/operations/{link}"), &[(field, value)]).await;
         assert!(response.location.starts_with("/operator/approvals?id="), "{link}: {}", response.text);
@@ -226,12 +226,55 @@ async fn search_recognizes_ids_numbers_and_names() {
     site.staff_user("shen").await.assert_contains(&format!("/audit?user=mei&object={payment}"), &["1–1 of 1"]).await;
     agent.assert_contains(&search("FIRS"), &[&format!("/merchants/{sp}")]).await;
     let shown = agent.get(&search(&product.to_string())).await.location;
-    agent.assert_contains(&shown, &["Get a product", "On sale"]).await;
+    agent.assert_contains(&shown, &["a thing", "On sale"]).await;
 
     assert!(!operator.assert_contains(&search(&local(1).to_string()), &["Guangdong"]).await.contains("Wallet balance"));
     for personal in [id.to_owned(), payment.to_string()] {
         operator.get(&search(&personal)).await.assert_error(403, "not_permitted");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn search_finds_tickets_request_ids_and_visitors_payments() {
+    let (site, sp) = site().await;
+    let _actors = site.node.actors().await;
+    let product = site.node.product_for(Application::Ticketing, Scope::Local).await;
+    let path = site.signed_in(1).await.buy(product).await;
+    let order: mpss_domain::OrderId = path.rsplit('/').next().unwrap().parse().unwrap();
+    site.node.until("the ticket is issued", |state| state.tickets_of(order).map(drop)).await;
+    let key = mpss_http::validation::request_id::RequestKey::parse(b"c2b7-0017").unwrap().of_sp(sp).number();
+    let mut purchase = mpss_domain::CommandEnvelope::from(Command::PlaceOrder(command::Purchase {
+        msisdn: visitor(1),
+        home: mpss_test_province::sichuan(),
+        epoch: 1,
+        location: mpss_test_province::guangdong(),
+        product: site.node.product(Scope::Roaming).await,
+        quantity: 1,
+        account: mpss_domain::AccountSelector::Kind(mpss_domain::AccountKind::StoredValue),
+        channel: mpss_domain::Channel::App,
+        password_check: None,
+        kind: command::PurchaseKind::Plain,
+    }));
+    purchase.request = Some(mpss_domain::Request { key, content: 7 });
+    let reply = site.node.propose(purchase).await;
+    let Outcome::Order(requested) = reply.outcome else { panic!("{reply:?}") };
+
+    let (mut agent, mut operator) = (site.staff_user("mei").await, site.staff_user("wei").await);
+    let (ticket, link) = (format!("/search?for={order}-1"), format!("/operator/orders/{requested}"));
+    agent.assert_contains(&ticket, &["read as a ticket ID", "Valid", &format!("/operator{path}")]).await;
+    agent.assert_contains(&format!("/search?for={order}-2"), &["no such ticket"]).await;
+    operator.get(&ticket).await.assert_error(403, "not_permitted");
+    agent.assert_contains("/search?for=c2b7-0017", &["request ID", &link]).await;
+    assert!(!operator.assert_contains("/search?for=c2b7-0017", &[]).await.contains(&link));
+    let missing = agent.get("/search?for=O20260101120000000-51-00001").await;
+    assert!(
+        missing.text.contains("read as an order ID") && missing.text.contains("order_not_found"),
+        "{}",
+        missing.text
+    );
+
+    let payment = site.node.order(requested).payment;
+    agent.assert_contains(&format!("/search?for={payment}"), &[&link, "Sichuan"]).await;
 }
 
 #[tokio::test(start_paused = true)]

@@ -1,0 +1,133 @@
+//! The last change of an object and its history, from the audit log. Only users who may read that log see them.
+
+use std::collections::BTreeMap;
+
+use mpss_api::ApprovalChange;
+use mpss_api_types::{AuditChanges, LastChange, encoded, endpoints};
+use mpss_domain::staff::Permission;
+use serde_json::Value;
+
+use super::audit::{Record, action_title};
+use crate::builder::{Cell, PageBuilder, Table};
+use crate::finance::agreements;
+use crate::finance::console::Console;
+use crate::lang::Lang;
+use crate::layout::FormError;
+use crate::request::{PageRequest, PageResult};
+use crate::routes::CHANGES;
+use crate::terms;
+
+/// Returns the changes if the user may read them and they are up to date. Otherwise the page says what is wrong.
+async fn read(page: &mut PageBuilder<'_>, kind: &str, object: Option<&str>) -> Option<AuditChanges> {
+    let request = page.request;
+    if !request.can(Permission::AuditRead) {
+        return None;
+    }
+    let read = request.api().call(endpoints::audit_changes(kind, object)).await;
+    let changes = read.map_err(|problem| page.warning(&FormError::of(&problem, request.lang).text)).ok()?;
+    let (upto, newest) = (changes.upto, changes.newest);
+    if upto < newest {
+        page.note(&request.t(
+            format!("正在为审计日志建立索引（{upto}/{newest}），请稍后刷新以查看变更记录。"),
+            format!("The audit log is being indexed ({upto} of {newest}). Reload the page later to see the changes."),
+        ));
+        return None;
+    }
+    if changes.incomplete {
+        page.warning(
+            request.t(
+                "部分审计记录已丢失，变更记录可能不完整。",
+                "Some audit records are lost, so changes may be missing.",
+            ),
+        );
+    }
+    Some(changes)
+}
+
+/// Returns the time, action and users of a change, linked to the object's history.
+fn summary(lang: Lang, kind: &str, change: &LastChange) -> Cell {
+    let users: Vec<&str> = std::iter::once(change.actor.as_str()).chain(change.checker.as_deref()).collect();
+    Cell::timestamp(&change.at)
+        .link(format!("{CHANGES}?kind={kind}&object={}", encoded(&change.object)))
+        .caption(format!("{} · {}", action_title(lang, &change.action), users.join(", ")))
+}
+
+/// Adds the last change of one object. `kind` is as in `GET /v1/audit-changes`.
+pub(super) async fn add_last(page: &mut PageBuilder<'_>, kind: &str, object: &str) {
+    let lang = page.layout.lang;
+    let changes = read(page, kind, Some(object)).await;
+    if let Some(change) = changes.as_ref().and_then(|changes| changes.latest.first()) {
+        page.facts(vec![(lang.t("最近变更", "Last change"), summary(lang, kind, change))]);
+    }
+}
+
+/// The column of a list that has the last change of each object. It is absent for users who may not read it.
+#[derive(Default)]
+pub(super) struct LastChanges(Option<BTreeMap<String, Cell>>);
+
+impl LastChanges {
+    /// Reads the column for the objects of `kind`.
+    pub(super) async fn read(page: &mut PageBuilder<'_>, kind: &str) -> Self {
+        let lang = page.layout.lang;
+        let Some(changes) = read(page, kind, None).await else { return Self(None) };
+        Self(Some(changes.latest.iter().map(|change| (change.object.clone(), summary(lang, kind, change))).collect()))
+    }
+
+    /// Returns a table with `headings` and this column.
+    pub(super) fn table<const N: usize>(&self, lang: Lang, headings: [&'static str; N]) -> Table {
+        Table::new(headings.into_iter().chain(self.0.is_some().then_some(lang.t("最近变更", "Last change"))))
+    }
+
+    /// Returns `cells`, followed by the last change of `object`.
+    pub(super) fn row<const N: usize>(&self, object: &str, cells: [Cell; N]) -> Vec<Cell> {
+        cells.into_iter().chain(self.0.as_ref().map(|all| all.get(object).cloned().unwrap_or_default())).collect()
+    }
+}
+
+/// Shows the history of one object, newest first.
+pub(super) async fn show(request: PageRequest) -> PageResult {
+    let console = Console::open(&request, Permission::AuditRead).await?;
+    let (lang, kind, object) = (console.lang, request.query.get("kind"), request.query.get("object"));
+    let mut page = console.page(&format!("{} · {object}", lang.t("变更记录", "History")), CHANGES);
+    let Some(changes) = read(&mut page, kind, Some(object)).await else { return Ok(page.render(None)) };
+    let records: Vec<Record> = changes.lines.iter().filter_map(|line| serde_json::from_str(line).ok()).collect();
+    if kind == "policy" {
+        let states = records.iter().flat_map(|record| [&record.before, &record.after]);
+        let versions: BTreeMap<u64, Value> =
+            states.filter_map(|policy| Some((policy["version"].as_u64()?, policy.clone()))).collect();
+        terms::add_comparison(&mut page, &Vec::from_iter(versions), &["kind", "object"]);
+    }
+    if records.is_empty() {
+        page.empty_state(lang.t("审计日志中没有该对象的变更。", "The audit log has no changes of this object."));
+    }
+    for record in &records {
+        page.card(&format!("record-{}", record.n), |page| add_record(&console, page, record));
+    }
+    page.hint(lang.t("最多显示最近 50 次变更。", "At most the last 50 changes are shown."));
+    Ok(page.render(None))
+}
+
+fn add_record(console: &Console<'_>, page: &mut PageBuilder<'_>, record: &Record) {
+    let lang = console.lang;
+    page.heading(action_title(lang, &record.action));
+    page.facts(vec![
+        (lang.t("时间", "Time"), Cell::timestamp(&record.at)),
+        (lang.t("经办人", "Actor"), Cell::text(&record.actor)),
+        (lang.t("复核人", "Checker"), Cell::maybe(record.checker.as_ref())),
+        (lang.t("事由", "Reason"), Cell::maybe(record.reason.as_ref())),
+    ]);
+    let is_agreement = record.action == Permission::AgreementSet.rule().name;
+    let rows = ApprovalChange::between([&record.before, &record.after]).into_iter().map(|change| {
+        if !is_agreement {
+            return terms::cells(lang, &record.action, &change);
+        }
+        let [before, after] =
+            [&change.before, &change.after].map(|text| agreements::value(console, &change.field, text));
+        [agreements::name(console, &change.field), before, after]
+    });
+    let headings = [lang.t("字段", "Field"), lang.t("变更前", "Before"), lang.t("变更后", "After")];
+    let table = Table::new(headings).side_by_side().with_rows(rows);
+    if !table.is_empty() {
+        page.table(table);
+    }
+}

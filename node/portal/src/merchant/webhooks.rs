@@ -1,0 +1,16 @@
+//! A merchant's own webhook log.
+
+use mpss_api_types::endpoints;
+
+use crate::builder::PageBuilder;
+use crate::request::{PageRequest, PageResult};
+use crate::routes::SP_WEBHOOKS;
+use crate::webhook_log;
+
+pub(super) async fn show(request: PageRequest) -> PageResult {
+    let (_, sp) = request.require_merchant()?;
+    let log = request.or_error_page(request.api().call(endpoints::webhook_log(&sp.to_string())).await)?;
+    let mut page = PageBuilder::named(&request, SP_WEBHOOKS);
+    webhook_log::add(&mut page, sp, log, Some("/sp/orders"));
+    Ok(page.render(None))
+}

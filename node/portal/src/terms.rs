@@ -1,0 +1,141 @@
+//! Shows policies and other terms, and the differences between their versions, with labels and units.
+
+use mpss_api::ApprovalChange;
+use mpss_domain::staff::Permission;
+use serde_json::Value;
+
+use crate::builder::{Cell, Field, Form, PageBuilder, Table};
+use crate::field_labels;
+use crate::labels::label;
+use crate::lang::Lang;
+
+/// Endings of the names of amounts.
+const AMOUNTS: [&str; 11] = [
+    "_fen",
+    "per_payment",
+    "daily",
+    "balance",
+    "tax_free_up_to",
+    "approval_from",
+    "finance_from",
+    "price",
+    "price_max_a",
+    "price_max_b",
+    "price_max_c",
+];
+
+/// Units in labels. A formatted value has its own.
+const UNITS: [&str; 6] = ["（毫秒）", " (ms)", "（元）", " (yuan)", "（百万分之一）", " (ppm)"];
+
+/// Returns the API's name of a policy field. Audit records have array positions where the API has names.
+fn api_name(field: &str) -> String {
+    let named = |position: &str, names: [&'static str; 3]| names.get(position.parse::<usize>().ok()?).copied();
+    let parts: Vec<&str> = field.split('.').collect();
+    let renamed = match parts[..] {
+        ["limits", kind, tier, limit] => named(kind, ["communication", "virtual", "bank"])
+            .zip(named(tier, ["anonymous", "basic", "full"]))
+            .map(|(kind, tier)| format!("limits.{kind}.{tier}.{limit}")),
+        ["price_max", grade] => named(grade, ["a", "b", "c"]).map(|grade| format!("price_max_{grade}")),
+        ["without_password", limit] => Some(format!("without_password_{limit}")),
+        _ => None,
+    };
+    renamed.unwrap_or_else(|| field.to_owned())
+}
+
+/// Formats a duration in the largest unit that loses nothing, so that two different values never look the same.
+fn exact_duration(lang: Lang, ms: i128) -> String {
+    let units = [(86_400_000, "天", "d"), (3_600_000, "小时", "h"), (60_000, "分钟", "min"), (1_000, "秒", "s")];
+    let (size, zh, en) = units.into_iter().find(|(size, ..)| ms % size == 0).unwrap_or((1, "毫秒", "ms"));
+    format!("{} {}", ms / size, lang.t(zh, en))
+}
+
+/// Formats parts per million as a percentage.
+pub(crate) fn per_cent(ppm: i128) -> String {
+    let text = format!("{}.{:04}", ppm / 10_000, ppm % 10_000);
+    format!("{}%", text.trim_end_matches('0').trim_end_matches('.'))
+}
+
+/// Formats a value. An amount without decimals is in fen, because the API writes yuan with two.
+fn value(lang: Lang, field: &str, text: &str) -> Cell {
+    let is_amount = !text.is_empty() && AMOUNTS.iter().any(|ending| field.ends_with(ending));
+    match text.parse::<i128>() {
+        Ok(fen) if is_amount => Cell::fen(fen),
+        Err(_) if is_amount => Cell::yuan(text),
+        Ok(ms) if field.ends_with("_ms") => Cell::text(exact_duration(lang, ms)),
+        Ok(ppm) if field.ends_with("ppm") => Cell::text(per_cent(ppm)),
+        _ if field.ends_with("application") || field == "scope" => Cell::text(label(lang, text)),
+        _ => Cell::text(text),
+    }
+}
+
+/// Returns the label, the old value and the new value of a term.
+fn term(lang: Lang, change: &ApprovalChange) -> [Cell; 3] {
+    let field = api_name(&change.field);
+    let name = UNITS.iter().fold(field_labels::label(lang, &field), |name, unit| name.replace(unit, ""));
+    [Cell::text(name), value(lang, &field, &change.before), value(lang, &field, &change.after)]
+}
+
+/// Returns the field, the old value and the new value of a change that needs the permission called `action`.
+pub(crate) fn cells(lang: Lang, action: &str, change: &ApprovalChange) -> [Cell; 3] {
+    match Permission::from_name(action) {
+        Some(Permission::PolicySet | Permission::ProductUpload) => term(lang, change),
+        _ => [&change.field, &change.before, &change.after].map(Cell::text),
+    }
+}
+
+/// Returns the terms in which two versions differ, in display order.
+fn changed_terms(versions: [&Value; 2]) -> Vec<ApprovalChange> {
+    let mut changes = ApprovalChange::between(versions);
+    changes.retain(|change| change.field != "log_index");
+    changes.sort_by_cached_key(|change| field_labels::position(&api_name(&change.field)));
+    changes
+}
+
+/// Returns a table of the values of `terms`.
+pub(crate) fn table(lang: Lang, terms: &Value) -> Table {
+    let rows = changed_terms([&Value::Null, terms]).into_iter().map(|change| {
+        let [name, _, current] = term(lang, &change);
+        [name, current]
+    });
+    Table::new([lang.t("字段", "Field"), lang.t("内容", "Value")]).side_by_side().with_rows(rows)
+}
+
+/// Adds a form that selects two of `versions`, by default the last two, and their differences. `versions` has the
+/// number and the terms of each, oldest first. `hidden` has the other parameters of the page.
+pub(crate) fn add_comparison(page: &mut PageBuilder<'_>, versions: &[(u64, Value)], hidden: &[&'static str]) {
+    let [.., previous, newest] = versions else { return };
+    let (request, lang) = (page.request, page.layout.lang);
+    let chosen = |name: &str| versions.iter().find(|(number, _)| number.to_string() == request.query.get(name));
+    let (old, new) = (chosen("old").unwrap_or(previous), chosen("new").unwrap_or(newest));
+    let title = |number: u64| lang.t(format!("版本 {number}"), format!("Version {number}"));
+    let options = || versions.iter().rev().map(|(number, _)| (*number, title(*number)));
+    let mut form = Form::get(page.layout.here.clone())
+        .field(Field::select("old", lang.t("原版本", "Old version"), options()).value(old.0))
+        .field(Field::select("new", lang.t("新版本", "New version"), options()).value(new.0));
+    for &name in hidden {
+        form = form.hidden(name, [request.query.get(name)]);
+    }
+    page.heading(lang.t("版本对比", "Compare versions"));
+    page.form(form.button(lang.t("对比", "Compare")));
+    let rows = changed_terms([&old.1, &new.1]).into_iter().map(|change| term(lang, &change));
+    let table = Table::new([lang.t("字段", "Field").to_owned(), title(old.0), title(new.0)]);
+    page.table_or(table.side_by_side().with_rows(rows), lang.t("两个版本没有差异。", "The versions do not differ."));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn policy_change_is_shown_with_its_label_and_exact_values() {
+        let shown = |field: &str, before: &str, after: &str| {
+            let change = ApprovalChange { field: field.into(), before: before.into(), after: after.into() };
+            cells(Lang::English, "policy.set", &change).map(|cell| cell.plain_text())
+        };
+        assert_eq!(shown("limits.1.2.daily", "50000", "5"), ["Wallet · fully verified · per day", "¥500.00", "¥0.05"]);
+        assert_eq!(shown("price_max.1", "", "100"), ["Price limit of grade B", "", "¥1.00"]);
+        assert_eq!(shown("finance_from", "1.00", "200.00"), ["Finance approves from", "¥1.00", "¥200.00"]);
+        assert_eq!(shown("retention_ms", "172800000", "172801000"), ["Retention", "2 d", "172801 s"]);
+        assert_eq!(shown("tax_ppm", "200000", "1"), ["Tax rate", "20%", "0.0001%"]);
+    }
+}
