@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::{join, join_all};
+use futures::future::join_all;
 use mpss_alarms::{AlarmInfo, Notification};
 use mpss_config::Partner;
 use mpss_core::actors::tasks::Task;
@@ -132,7 +132,7 @@ impl Target {
 pub(super) struct AlarmDelivery {
     context: Context,
     targets: Arc<[Target]>,
-    tasks: [Task; 2],
+    tasks: [Task; 3],
 }
 
 impl AlarmDelivery {
@@ -153,9 +153,13 @@ impl AlarmDelivery {
             context.alarms.with_table(|table, _| table.set_target(target.name(), false));
         }
         let targets: Arc<[Target]> = targets.into();
-        let work = join(run(context.clone(), targets.clone()), probe_provinces(context.clone()));
-        let task = Task::start(env, "alarm delivery", Box::pin(async move { ((), ()) = work.await }));
-        Ok(Self { context: context.clone(), targets, tasks: [task, alarms::start(context)] })
+        let (delivering, probing, shared) = (context.clone(), context.clone(), targets.clone());
+        let tasks = [
+            Task::keep_running(env, "alarm delivery", move || run(delivering.clone(), shared.clone())),
+            Task::keep_running(env, "province probes", move || probe_provinces(probing.clone())),
+            alarms::start(context),
+        ];
+        Ok(Self { context: context.clone(), targets, tasks })
     }
 
     /// Reports a fatal error that has an alarm: to the destinations, because all replicas may be stopping, and to the

@@ -36,7 +36,8 @@ const GUESSES_S: u32 = 600;
 /// Starts sampling the health and evaluating the alarms. Dropping the task stops it.
 #[must_use]
 pub fn start(context: &Context) -> Task {
-    Task::start(&context.env, "alarms", Box::pin(run(context.clone())))
+    let own = context.clone();
+    Task::keep_running(&context.env, "alarms", move || run(own.clone()))
 }
 
 async fn run(context: Context) {

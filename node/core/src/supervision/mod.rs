@@ -21,6 +21,9 @@
 //! requested and at most one wake-up.
 //!
 //! Actors are unnamed, because many nodes may share a process.
+//!
+//! Alarms run beside the tree, under [`Task::keep_running`](crate::actors::tasks::Task::keep_running), because their
+//! failures must never stop a node.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -13,6 +13,7 @@ use super::node_supervisor::NodeMessage;
 use super::supervisor::{Child, Supervisor};
 use super::*;
 use crate::actors::leadership::{LeadershipTerm, RecordError};
+use crate::actors::tasks::Task;
 use crate::test_province::{TestNode, eventually, local};
 
 fn sent_sms(state: &State) -> usize {
@@ -124,4 +125,22 @@ async fn failed_child_is_restarted_up_to_the_limit() {
     let (started, mut abandoned) = supervise(&node, u32::MAX).await;
     abandoned.wait_for(|abandoned| *abandoned).await.unwrap();
     assert_eq!(started.load(Ordering::SeqCst), 6, "one start and five restarts");
+}
+
+#[tokio::test(start_paused = true)]
+async fn task_that_keeps_panicking_is_restarted_until_it_is_dropped() {
+    let node = TestNode::start().await;
+    let (sender, mut starts) = watch::channel(0_u32);
+    let task = Task::keep_running(&node.context.env, "fragile", move || {
+        sender.send_modify(|count| *count += 1);
+        let count = *sender.borrow();
+        async move {
+            assert!(count > 7, "on purpose");
+            std::future::pending::<()>().await;
+        }
+    });
+    let restarted = starts.wait_for(|count| *count == 8).await.is_ok();
+    assert!(restarted, "the task has ended");
+    drop(task);
+    assert!(starts.changed().await.is_err(), "the work is dropped with its task");
 }
