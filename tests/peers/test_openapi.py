@@ -23,8 +23,6 @@ SEED = 1
 # Operations that affect the others run last: first policies and the number plan, then cluster membership.
 RULES = "^/v1/(.*policy|number-plan.*|sps/[^/]*/(suspend|resume)|sms/inbound)$"
 CLUSTER = "^/v1/cluster/.*$"
-# Only replicas may call these. Their schemas do not list the severities or the valid ids, and they accept all of u64.
-INEXACT = ("/v1/cluster/alarm-reports", "/v1/cluster/trace-contexts")
 CHECKS = [
     "no_server_error",
     "valid_request_is_accepted",
@@ -153,7 +151,7 @@ def part_of(path):
 
 @pytest.mark.parametrize("part", ["business", "rules", "cluster"])
 def test_responses_conform_to_the_document(pytestconfig, nation, operations, part):
-    names = [f"{method} {path}" for method, path in operations if part_of(path) == part and path not in INEXACT]
+    names = [f"{method} {path}" for method, path in operations if part_of(path) == part]
     if not names:
         pytest.skip("this share has no such operation")
     command = ["schemathesis", "--no-color", "run", f"{nation.urls['provinces'][SERVING][0]}/openapi.json"]

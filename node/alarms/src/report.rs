@@ -39,7 +39,7 @@ pub struct AlarmRecord {
     pub name: String,
     /// The affected object.
     pub object: String,
-    /// The severity.
+    /// `critical`, `major`, `minor` or `warning`.
     #[schema(value_type = String, example = "major")]
     pub severity: Severity,
     /// Details.
@@ -90,7 +90,7 @@ pub struct Notice {
     pub name: String,
     /// The alarm's object.
     pub object: String,
-    /// The severity that was sent.
+    /// The severity that was sent: `critical`, `major`, `minor` or `warning`.
     #[schema(value_type = String, example = "major")]
     pub severity: Severity,
     /// Whether the notification was a clear.

@@ -14,7 +14,7 @@ use mpss_domain::alarms::{AlarmCode, Severity};
 use mpss_domain::command::AcknowledgeAlarm;
 use mpss_domain::staff::Permission;
 use mpss_http::approval::{OperationResult, operation_result};
-use mpss_http::validation::text;
+use mpss_http::validation::{field, text};
 use mpss_http::{ErrorCode, Problem, response};
 
 pub(crate) fn routes() -> Vec<Route> {
@@ -95,6 +95,7 @@ async fn start_test(State(api): State<ApiState>, call: ApiRequest) -> HandlerRes
 async fn exchange(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.key()?;
     let (report, context) = (call.json::<Report>()?, &api.context);
+    check_integers(&report)?;
     let is_authentic = call.caller.identity == CallerIdentity::Replica(report.node);
     let is_member = context.replica.watch().borrow().member(report.node).is_some();
     let own = context.alarms.with_table(|table, now| {
@@ -104,4 +105,21 @@ async fn exchange(State(api): State<ApiState>, call: ApiRequest) -> HandlerResul
         table.report(now)
     });
     Ok(response::found(&Report { health: Some(alarms::current_health(context)), ..own }))
+}
+
+/// Checks the ranges of the schema's `int64` and `int32`, which also keep arithmetic on the times from overflowing.
+fn check_integers(report: &Report) -> Result<(), Problem> {
+    let int64 = |name: &'static str, value: u64| field::within(name, value, 0..=i64::MAX.unsigned_abs());
+    int64("node", report.node)?;
+    int64("uptime_ms", report.uptime_ms)?;
+    for alarm in &report.alarms {
+        int64("alarms.since_ms", alarm.since_ms)?;
+        int64("alarms.raised_ms", alarm.raised_ms)?;
+        int64("alarms.cleared_ms", alarm.cleared_ms.unwrap_or(0))?;
+        field::within("alarms.count", alarm.count, 0..=i32::MAX.unsigned_abs())?;
+    }
+    for notice in &report.notices {
+        int64("notices.at_ms", notice.at_ms)?;
+    }
+    Ok(())
 }
