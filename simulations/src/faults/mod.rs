@@ -84,7 +84,7 @@ impl Faults {
     /// Starts a fault in its own task. `number` selects its random stream.
     pub fn inject(&mut self, number: usize, injection: Injection) {
         let injector = Injector { random: self.injector.random.named(&number.to_string()), ..self.injector.clone() };
-        self.running.spawn(async move { injector.inject(injection).await });
+        self.running.spawn(async move { Box::pin(injector.inject(injection)).await });
     }
 
     /// Heals all faults and waits for their tasks to finish.
