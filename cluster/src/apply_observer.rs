@@ -1,5 +1,5 @@
-//! Observer of applied log entries, for tests and simulations; unused in production. The simulator's oracle sees every
-//! entry as it is applied on every replica, and every state installed from a snapshot.
+//! Observer of applied log entries. In production, a node measures its service levels with it. The simulator's oracle
+//! sees every entry as it is applied on every replica, and every state installed from a snapshot.
 
 use mpss_domain::{Batch, State};
 use mpss_domain::{JournalRecord, Reply};

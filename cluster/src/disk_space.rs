@@ -187,7 +187,7 @@ fn next_level(before: SpaceLevel, free_bytes: u64, reserve_bytes: u64) -> SpaceL
 }
 
 /// Returns `true` if `command` finishes work that was accepted earlier, or if staff need it to sign in, read, revoke
-/// access, replace a replica, accept a loss or acknowledge an alarm.
+/// access, replace a replica, accept a loss, disconnect a province or acknowledge an alarm.
 fn may_use_reserve(command: &Command) -> bool {
     matches!(
         command,
@@ -218,6 +218,7 @@ fn may_use_reserve(command: &Command) -> bool {
             | Command::PermitGroupChange(_)
             | Command::AcceptJournalLoss(_)
             | Command::AcknowledgeAlarm(_)
+            | Command::SetProvinceConnected(_)
             | Command::DecideApproval(_)
     )
 }

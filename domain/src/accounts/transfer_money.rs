@@ -67,7 +67,8 @@ fn decrement_open_orders(account: &mut Account) {
 ///
 /// # Errors
 /// Checks in this order: amount; [`Refusal::PayerIsPayee`]; the payer's number and home; the payee's number and home;
-/// the payer's password, account, status, limits and funds, as for a purchase; and [`check_payee`] for a local payee.
+/// the connection to that home; the payer's password, account, status, limits and funds, as for a purchase; and
+/// [`check_payee`] for a local payee.
 pub(crate) fn transfer_money(state: &mut State, command: &TransferOrder) -> Result<Outcome, Refusal> {
     command.amount.check_request()?;
     if command.payer == command.payee {
@@ -78,6 +79,7 @@ pub(crate) fn transfer_money(state: &mut State, command: &TransferOrder) -> Resu
         return Err(Refusal::NotHome);
     }
     home_check::check_home(state, command.payee, command.payee_home, command.epoch)?;
+    state.check_connected(command.payee_home)?;
     let stored_value = AccountSelector::Kind(AccountKind::StoredValue);
     let payer = payer::check_payer(
         state,
@@ -187,8 +189,8 @@ fn check_payee(state: &State, payee: Msisdn, amount: Money) -> Result<AccountId,
 /// # Errors
 /// In this order: [`Refusal::PaymentMismatch`] for a transfer of this province or a known id with different content;
 /// the stored decision; [`Refusal::RequestTooOld`] if a decision may have been pruned, the only response that decides
-/// nothing; [`Refusal::Unresolved`] if the transfer is past retention; then the checks of the amount, the payee's
-/// number and home, and [`check_payee`].
+/// nothing; [`Refusal::Unresolved`] if the transfer is past retention; then the checks of the amount, the
+/// connection, the payee's number and home, and [`check_payee`].
 pub(crate) fn credit_transfer(state: &mut State, command: &CreditTransfer) -> Result<Outcome, Refusal> {
     let Some(payer_home) = command.transfer.province().filter(|home| *home != state.province) else {
         return Err(Refusal::PaymentMismatch);
@@ -202,7 +204,7 @@ pub(crate) fn credit_transfer(state: &mut State, command: &CreditTransfer) -> Re
     if state.may_be_pruned(command.transfer.issued_at()) {
         return Err(Refusal::RequestTooOld);
     }
-    let result = check_credit(state, command);
+    let result = check_credit(state, payer_home, command);
     if let Ok(account) = result {
         let &CreditTransfer { transfer, payer, payee, amount, .. } = command;
         let balance = movement::move_money(
@@ -232,13 +234,14 @@ pub(crate) fn credit_transfer(state: &mut State, command: &CreditTransfer) -> Re
     result.map(Outcome::Credited)
 }
 
-fn check_credit(state: &State, command: &CreditTransfer) -> Result<AccountId, Refusal> {
+fn check_credit(state: &State, payer_home: ProvinceId, command: &CreditTransfer) -> Result<AccountId, Refusal> {
     if state.is_too_old(command.transfer.issued_at()) {
         // The transfer is past retention but provably was never credited. This refusal is stored like any other
         // decision, and the payer's province returns the money.
         return Err(Refusal::Unresolved);
     }
     command.amount.check_request()?;
+    state.check_connected(payer_home)?;
     if state.province.is_national() {
         return Err(Refusal::NotHome);
     }

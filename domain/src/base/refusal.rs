@@ -685,6 +685,16 @@ refusals! {
     /// The bank has returned a payout to the current account of this settlement's payee.
     PayoutAccountFailed(SettlementId) = 11710 "payout_account_failed" never "该收款账户曾被银行退汇，请先重新设置收款账户"
         "A payout to the payee's account was returned. Set a new payout account, or leave the settlement out.";
+
+    /// Staff have stopped new business between the two provinces.
+    ProvinceDisconnected = 11800 "province_disconnected" retry "与对方省的省际业务已暂停，请稍后再试"
+        "Business with the other province is suspended. Send a new request after it is connected again.";
+    /// A province cannot disconnect from itself or connect to itself.
+    OwnProvince = 11801 "own_province" never "不能对本省执行此操作，请选择其他省"
+        "This is the node's own province. Name another one.";
+    /// This province has not disconnected the other, although the national platform or the other province may have.
+    ProvinceNotDisconnected = 11802 "province_not_disconnected" never "本省未断开该省；全国平台或对方省的断开须由其自行恢复"
+        "The province was not disconnected here. Only the platform that made a disconnection can undo it.";
 }
 
 impl Refusal {

@@ -1,14 +1,17 @@
 //! The node directory (省际目录): the peer API URLs of all nodes, and the root CA's revocation list. The national
 //! platform collects it and each province keeps a copy. It holds addresses but no identities, so a wrong entry can make
-//! a node unreachable but cannot impersonate it.
+//! a node unreachable but cannot impersonate it. It also lists the provinces that the national platform has
+//! disconnected.
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
 use crate::base::ids::ProvinceId;
+use crate::base::time::LogTime;
 
 pub(crate) mod change;
+pub(crate) mod connection;
 
 /// Maximum number of nodes per province.
 const NODES_MAX: usize = 16;
@@ -22,6 +25,23 @@ pub struct Directory {
     pub provinces: BTreeMap<ProvinceId, BTreeMap<u64, String>>,
     /// The newest known revocation list; each node verifies it against its own root certificate.
     pub revoked: RevocationList,
+    /// The provinces that the national platform has disconnected from all others.
+    #[serde(default)]
+    pub disconnected: Disconnections,
+}
+
+/// Disconnections, by the disconnected province.
+pub type Disconnections = BTreeMap<ProvinceId, Disconnection>;
+
+/// A decision to start no new business with a province.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Disconnection {
+    /// Log time of the decision, in the province that made it.
+    pub at: LogTime,
+    /// The user who made it.
+    pub by: String,
+    /// The reason.
+    pub reason: String,
 }
 
 /// A certificate revocation list.
@@ -41,7 +61,7 @@ pub enum DirectoryChange {
     /// At the national platform: a revocation list loaded by one of its nodes.
     Revoked(RevocationList),
     /// In a province: a copy of the national platform's directory. Provinces missing from the copy are kept, because
-    /// the platform may have been restored from a backup.
+    /// the platform may have been restored from a backup. The copy's disconnections replace those of the last copy.
     Copied(Directory),
 }
 
@@ -67,7 +87,11 @@ impl Directory {
                     nodes.insert(*node, url.clone());
                 }
             }
-            DirectoryChange::Copied(copy) => new.provinces.extend(copy.provinces.clone()),
+            DirectoryChange::Copied(copy) => {
+                new.provinces.extend(copy.provinces.clone());
+                new.disconnected.clone_from(&copy.disconnected);
+                new.disconnected.retain(|province, _| ProvinceId::ALL.contains(&province.code()));
+            }
             DirectoryChange::Revoked(_) => {}
         }
         if let DirectoryChange::Revoked(revoked) | DirectoryChange::Copied(Self { revoked, .. }) = change

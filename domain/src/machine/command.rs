@@ -58,6 +58,7 @@ use crate::base::version::StateVersion;
 pub use crate::cold::losses::AcceptJournalLoss;
 pub use crate::cold::{ColdPolicy, Recall};
 pub use crate::directory::DirectoryChange;
+pub use crate::directory::connection::SetProvinceConnected;
 pub use crate::fulfilment::bills::BillPolicy;
 pub use crate::fulfilment::lottery::awards::AwardPolicy;
 pub use crate::fulfilment::lottery::awards::credit::CreditAward;
@@ -327,6 +328,7 @@ commands! {
     plain CountReplay(CountReplay) => accounts::password_check::count_replay;
     staff ReturnReceipt(Box<ReturnReceipt>) => accounting::cash::returns::return_receipt;
     staff AcknowledgeAlarm(Box<AcknowledgeAlarm>) => crate::alarms::acknowledge::acknowledge_alarm;
+    staff SetProvinceConnected(Box<SetProvinceConnected>) => directory::connection::set_province_connected;
     plain NoOp since TEST => machine::raise_version::no_op;
 }
 

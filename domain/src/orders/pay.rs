@@ -79,7 +79,7 @@ fn replay_payment(stored: &Payment, request: &PayRequest) -> Result<Outcome, Ref
 /// # Errors
 /// In this order: [`Refusal::PaymentMismatch`] if the id's issuer is not the serving province, or is this province; for
 /// a known id, the stored result, [`Refusal::PaymentMismatch`] or [`Refusal::AlreadyReversed`];
-/// [`Refusal::RequestTooOld`]; then the checks of amount, number and scope, and steps 7 to 11 of
+/// [`Refusal::RequestTooOld`]; then the checks of amount, connection, number and scope, and steps 7 to 11 of
 /// [`crate::orders::purchase`]; last, the location. From the amount on, a refusal is stored under the payment id unless
 /// it is transient.
 /// A retry with a payment code gets the same response although the code is used.
@@ -114,6 +114,7 @@ pub(crate) fn pay(state: &mut State, request: &PayRequest) -> Result<Outcome, Re
 
 fn try_pay(state: &mut State, request: &PayRequest) -> Result<Outcome, Refusal> {
     request.amount.check_request()?;
+    state.check_connected(request.serving)?;
     if state.province.is_national() {
         return Err(Refusal::NotHome);
     }

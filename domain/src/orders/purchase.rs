@@ -20,7 +20,8 @@
 //!    confirmation; the bill: [`Refusal::BillNeeded`], [`Refusal::NotForBills`],
 //!    [`Refusal::BillBeingPaid`], [`Refusal::BillPaid`]; the recipient: [`Refusal::RecipientNeeded`],
 //!    [`Refusal::ProductNotShippable`]; with a payment code, the product's kind: [`Refusal::NotPayPerUse`]; the SP's
-//!    backlog: [`Refusal::SpBusy`]; the draw of a bet: [`Refusal::DrawClosed`]
+//!    backlog: [`Refusal::SpBusy`]; the draw of a bet: [`Refusal::DrawClosed`]; the connection to another home
+//!    province: [`Refusal::ProvinceDisconnected`]
 //!
 //! The home province then runs [`payer::check_payer`], for local and remote orders alike. With a payment code,
 //! [`payment_codes::present::check_code`] replaces step 7. Up to that step, a number without an account gets the same
@@ -198,6 +199,8 @@ fn place_local_for_confirmation(
 }
 
 fn place_remote(state: &mut State, purchase: &Purchase, quote: &Quote) -> Result<Outcome, Refusal> {
+    state.check_connected(purchase.home)?;
+
     // All checks have passed; nothing below may fail.
     let mut order = new_order(state, purchase, quote);
     let id = order.id;

@@ -143,6 +143,8 @@ permissions! {
     MetricsRead "metrics.read" [Operator, National, Auditor, Monitor] => [] [] [] "读取监控指标" "Read metrics";
     LeaderTransfer "leader.transfer" [Operator] => [] [Replica] [] "切换主节点" "Transfer leadership";
     GroupChange "group.change" [Operator] => [Operator, Security] [Replica] [] "变更集群成员" "Change the group's members";
+    ProvinceDisconnect "province.disconnect" [Operator, National] => [] [] [UsersOnly] "断开省际连接" "Disconnect a province";
+    ProvinceConnect "province.connect" [Operator, National] => [Operator, National] [] [] "恢复省际连接" "Connect a disconnected province again";
     ScrubStart "storage.scrub" [Operator] => [] [] [] "启动数据巡检" "Start a scrub of a node's disks";
     LossAccept "storage.accept_loss" [Operator] => [Operator, Finance] [] [UsersOnly] "确认流水记录丢失" "Accept the loss of journal records";
     AlarmRead "alarm.read" [Operator, National, Security, Finance, Auditor, Monitor] => [] [] [] "查看告警" "Read alarms";

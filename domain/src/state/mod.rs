@@ -33,7 +33,7 @@ use crate::base::refusal::{HiddenReason, Refusal};
 use crate::base::time::LogTime;
 use crate::base::version::StateVersion;
 use crate::cold::ColdRows;
-use crate::directory::Directory;
+use crate::directory::{Directory, Disconnections};
 use crate::fulfilment::bills::Bills;
 use crate::fulfilment::lottery::LotteryRows;
 use crate::fulfilment::payment_codes::PaymentCodes;
@@ -127,6 +127,8 @@ pub struct State {
     pub(crate) restore: RestoreRows,
     pub(crate) statistics: StatisticsRows,
     pub(crate) acknowledgements: Arc<Acknowledgements>,
+    /// This province's own disconnections. Those of the national platform are in `directory`.
+    pub(crate) disconnections: Arc<Disconnections>,
 
     #[serde(skip)]
     pub(crate) entry: Entry,
@@ -190,6 +192,7 @@ impl State {
             restore: RestoreRows::default(),
             statistics: StatisticsRows::default(),
             acknowledgements: Arc::default(),
+            disconnections: Arc::default(),
             entry: Entry::default(),
             #[cfg(feature = "mutants")]
             mutant: crate::base::mutant::global_mutant(),

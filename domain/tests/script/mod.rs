@@ -43,6 +43,7 @@ mod catalogue;
 pub(crate) mod cold_disk;
 pub(crate) mod cold_twin;
 mod confirmations;
+mod connections;
 mod draws;
 mod effects;
 mod files;
@@ -354,6 +355,7 @@ impl Runner {
             | "reply" => self.sms_command(step)?,
             "user" | "roles" | "suspend-user" | "enrol" | "log-in" | "recover" | "agent" | "script-token"
             | "revoke-token" => self.user_command(step)?,
+            "disconnect" | "connect" | "copy-directory" => connections::command(step, self.at)?,
             "accept-loss" => staff::accept_loss(step)?,
             "checker" | "approval-policy" | "witness" | "reset-witness" => self.approval_command(step)?,
             "plan" => self.plan_command(step)?,

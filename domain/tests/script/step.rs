@@ -145,6 +145,7 @@ pub(super) fn refusal(code: &str) -> Result<Refusal, String> {
         Refusal::RechargeCardExpired,
         Refusal::RechargeCardInUse,
         Refusal::RechargeCardBlocked,
+        Refusal::ProvinceDisconnected,
     ];
     known.into_iter().find(|refusal| refusal.code() == code).ok_or_else(|| format!("{code} is not listed here"))
 }

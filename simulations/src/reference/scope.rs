@@ -156,6 +156,7 @@ impl Reference {
             | Command::ReleasePayouts(_)
             | Command::RepairClearing(_)
             | Command::AcknowledgeAlarm(_)
+            | Command::SetProvinceConnected(_)
             | Command::SetColdPolicy(_)
             | Command::Recall(_)
             | Command::NoOp => false,

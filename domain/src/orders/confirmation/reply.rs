@@ -37,7 +37,8 @@ pub struct Confirm {
 /// [`Refusal::WrongCode`], counted against each confirmation that it was compared with;
 /// [`Refusal::ConfirmationExpired`]. If the subscriber
 /// agrees, steps 7 to 11 of [`crate::orders::purchase`] follow, with only [`Refusal::PasswordLocked`] in step 7; a
-/// refusal there declines the order, as does [`Refusal::PasswordNeeded`] after a recent SIM change.
+/// refusal there declines the order, as do [`Refusal::PasswordNeeded`] after a recent SIM change and
+/// [`Refusal::ProvinceDisconnected`].
 pub(crate) fn confirm(
     state: &mut State,
     &Confirm { msisdn, order, code, agreed }: &Confirm,
@@ -77,7 +78,10 @@ pub(crate) fn confirm(
         close_confirmation(state, &row, Refusal::PasswordNeeded);
         return Err(Refusal::PasswordNeeded);
     }
-    let payer = match payer::check_payer(state, msisdn, row.account, Authorization::Consent, row.amount) {
+    let checked = state
+        .check_connected(row.serving)
+        .and_then(|()| payer::check_payer(state, msisdn, row.account, Authorization::Consent, row.amount));
+    let payer = match checked {
         Ok(payer) => payer,
         Err(refusal) => {
             close_confirmation(state, &row, refusal);

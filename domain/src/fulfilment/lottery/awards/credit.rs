@@ -86,7 +86,7 @@ enum Destination {
 /// # Errors
 /// In this order: [`Refusal::AwardMismatch`] for an award issued here or a known id with different content; the stored
 /// refusal; [`Refusal::RequestTooOld`] if a decision may have been pruned, the only inconclusive response; invalid
-/// amount; number unknown or not homed here.
+/// amount; number unknown or not homed here; the issuing province is disconnected.
 pub(crate) fn credit_award(state: &mut State, command: &CreditAward) -> Result<Outcome, Refusal> {
     if command.award.province().is_none_or(|serving| serving == state.province) {
         return Err(Refusal::AwardMismatch);
@@ -130,15 +130,16 @@ fn new_prize(state: &State, command: &CreditAward) -> Prize {
 /// Records a prize as owed to the winner, and pays it if possible.
 ///
 /// # Errors
-/// The refusals of [`home_check::check_home`]; nothing is owed in that case.
+/// The refusals of [`home_check::check_home`], then [`Refusal::ProvinceDisconnected`]; nothing is owed in that case.
 pub(crate) fn accept_prize(state: &mut State, command: &CreditAward) -> Result<(), Refusal> {
     if state.province.is_national() {
         return Err(Refusal::NotHome);
     }
     home_check::check_home(state, command.msisdn, state.province, command.epoch)?;
+    let serving = command.award.province().expect("an issued id names its province");
+    state.check_connected(serving)?;
 
     // All checks have passed; nothing below may fail.
-    let serving = command.award.province().expect("an issued id names its province");
     let from = if serving == state.province { LedgerAccount::AwardsPending } else { LedgerAccount::DueFrom(serving) };
     movement::post(state, PostingReason::Award(command.award), from, LedgerAccount::AwardsWaiting, command.amount);
     accounting::prize_accepted(state, command.award, serving, command.amount);

@@ -98,7 +98,7 @@ pub(crate) fn fund_pool(state: &mut State, &FundPool { sp, amount, out }: &FundP
 /// # Errors
 /// In this order: [`Refusal::AmountOutOfRange`], [`Refusal::SpNotFound`], [`Refusal::AwardMismatch`] for a known
 /// reference with different content, [`Refusal::SpSuspended`], [`Refusal::OrderNotFound`], [`Refusal::NotABet`],
-/// [`Refusal::AlreadyAwarded`], [`Refusal::PoolTooSmall`].
+/// [`Refusal::AlreadyAwarded`], [`Refusal::PoolTooSmall`], [`Refusal::ProvinceDisconnected`].
 pub(crate) fn request_award(state: &mut State, command: &RequestAward) -> Result<Outcome, Refusal> {
     command.prize.check_request()?;
     let suspended = state.sp(command.sp).ok_or(Refusal::SpNotFound)?.suspended;
@@ -127,6 +127,7 @@ pub(crate) fn request_award(state: &mut State, command: &RequestAward) -> Result
     if state.prize_pool(command.sp) < command.prize {
         return Err(Refusal::PoolTooSmall);
     }
+    state.check_connected(order.home)?;
 
     // All checks have passed; nothing below may fail.
     let (home, epoch) = (order.home, order.epoch);
@@ -205,6 +206,11 @@ fn send_award(state: &mut State, id: AwardId) {
             Ok(()) => award_accepted(state, id),
             Err(refusal) => return_award_to_pool(state, id, AwardStatus::Returned(refusal)),
         }
+        return;
+    }
+    // The province may have been disconnected while the award awaited approval.
+    if let Err(refusal) = state.check_connected(award.home) {
+        return_award_to_pool(state, id, AwardStatus::Returned(refusal));
         return;
     }
     let effect = state.add_effect(Effect::CreditAward { award: id, home: award.home });
