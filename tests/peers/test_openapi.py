@@ -21,7 +21,7 @@ from support.nation import PASSWORD, SERVING, Nation
 SHARES = 4
 SEED = 1
 # Operations that affect the others run last: first policies and the number plan, then cluster membership.
-RULES = "^/v1/(.*policy|number-plan.*|sps/[^/]*/(suspend|resume)|sms/inbound)$"
+RULES = "^/v1/(.*policy|number-plan.*|sps/[^/]*/(suspend|resume)|provinces/.*|sms/inbound)$"
 CLUSTER = "^/v1/cluster/.*$"
 CHECKS = [
     "no_server_error",

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use mpss_domain::LogTime;
+use mpss_domain::{LogTime, ProvinceId, State};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -21,6 +21,44 @@ pub struct Topology {
     pub sites: Vec<TopologySite>,
     /// The links, as the responding nodes see them.
     pub links: Vec<TopologyLink>,
+    /// The disconnections that this province or the national platform has made. A link to a disconnected province stays
+    /// up, because accepted business still finishes.
+    pub disconnections: Vec<TopologyDisconnection>,
+}
+
+/// A decision to start no new business with a province.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct TopologyDisconnection {
+    /// The disconnected province. It is this province if the national platform has disconnected it.
+    pub province: String,
+    /// The province whose staff made the decision and can undo it: this one, or the national platform.
+    pub decided_in: String,
+    /// Time of the decision.
+    #[schema(format = DateTime)]
+    pub since: String,
+    /// The user who made it.
+    pub by: String,
+    /// The reason.
+    pub reason: String,
+}
+
+impl TopologyDisconnection {
+    /// Returns the province's own disconnections, followed by those of the national platform.
+    #[must_use]
+    pub fn all(state: &State) -> Vec<Self> {
+        let here = state.province();
+        let own = state.own_disconnections().iter().map(|entry| (here, entry));
+        let copied = state.directory().disconnected.iter().filter(|_| !here.is_national());
+        own.chain(copied.map(|entry| (ProvinceId::NATIONAL, entry)))
+            .map(|(decided_in, (province, row))| Self {
+                province: province.to_string(),
+                decided_in: decided_in.to_string(),
+                since: row.at.to_string(),
+                by: row.by.clone(),
+                reason: row.reason.clone(),
+            })
+            .collect()
+    }
 }
 
 /// The state of a node, a site or a link.
@@ -117,14 +155,14 @@ pub struct Member {
 }
 
 impl Topology {
-    /// Describes the group of `members`. `leader` is the leader that replica `reported_by` knows.
+    /// Describes the group of `members`, without disconnections. `leader` is the leader that replica `reported_by` knows.
     #[must_use]
     pub fn new(province: String, reported_by: u64, leader: Option<u64>, members: &[Member]) -> Self {
         let current: Vec<&NodeHealth> =
             members.iter().filter(|member| member.has_responded).filter_map(|member| member.health.as_ref()).collect();
         let nodes: Vec<_> = members.iter().map(|member| node_of(member, leader, &current)).collect();
         let links = current.iter().copied().flat_map(links_of).collect();
-        Self { province, reported_by, sites: sites_of(&nodes), nodes, links }
+        Self { province, reported_by, sites: sites_of(&nodes), nodes, links, disconnections: Vec::new() }
     }
 }
 

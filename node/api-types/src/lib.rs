@@ -33,7 +33,9 @@ pub use attempts::AttemptLog;
 pub use client::{Client, ClientError};
 pub use cluster::*;
 pub use fulfilment::*;
-pub use mpss_alarms::topology::{Topology, TopologyLink, TopologyLinkKind, TopologyNode, TopologySite, TopologyState};
+pub use mpss_alarms::topology::{
+    Topology, TopologyDisconnection, TopologyLink, TopologyLinkKind, TopologyNode, TopologySite, TopologyState,
+};
 pub use mpss_alarms::{
     AcknowledgeAlarmRequest, AlarmAcknowledgement, AlarmInfo, AlarmState, AlarmsResponse, BackupHealth,
     CertificateHealth, DiskHealth, LinkHealth, NodeHealth, QueueHealth, ReplicaHealth, TestAlarmResponse,

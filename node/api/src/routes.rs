@@ -96,6 +96,7 @@ const MODULES: &[fn() -> Vec<Route>] = &[
     node::traces::routes,
     node::service_levels::routes,
     node::alarms::routes,
+    node::provinces::routes,
     staff::routes,
     node::health::routes,
     openapi::routes,

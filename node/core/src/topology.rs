@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use mpss_alarms::topology::{Member, Topology};
+use mpss_alarms::topology::{Member, Topology, TopologyDisconnection};
 use mpss_cluster::{MembershipError, ReplicaStatus, Role};
 use mpss_domain::audit::NODE_EVENT;
 use mpss_domain::audit::events::AuditEvent;
@@ -29,7 +29,8 @@ pub fn describe(context: &Context) -> BoxFuture<'_, Topology> {
     Box::pin(async move {
         let members = members(context).await;
         let leader = context.replica.watch().borrow().leader;
-        Topology::new(context.province.to_string(), context.number, leader, &members)
+        let disconnections = context.replica.read(TopologyDisconnection::all);
+        Topology { disconnections, ..Topology::new(context.province.to_string(), context.number, leader, &members) }
     })
 }
 
@@ -181,14 +182,20 @@ pub fn audit_directory<'a>(
     Box::pin(audit(context, "directory.change".to_owned(), actor, directory_changes(old, new)))
 }
 
-/// Returns each entry that is added or changed as `province/node=URL`, and each removed one with an empty URL.
+/// Returns each entry that is added or changed as `province/node=URL`, and each removed one with an empty URL. The
+/// national platform's decisions appear as `disconnected:province` and `connected:province`.
 fn directory_changes(old: &Directory, new: &Directory) -> Vec<String> {
     let [before, after] = [old, new].map(entries);
     let names: BTreeSet<&String> = before.keys().chain(after.keys()).collect();
     let changed = names.into_iter().filter(|name| before.get(*name) != after.get(*name));
     let changed = changed.map(|name| format!("{name}={}", after.get(name).copied().unwrap_or_default()));
     let list = (old.revoked.number != new.revoked.number).then(|| format!("revocation_list:{}", new.revoked.number));
-    changed.take(ENTRIES_MAX).chain(list).collect()
+    let only_in = |one: &Directory, other: &Directory, word: &str| -> Vec<String> {
+        let provinces = one.disconnected.keys().filter(|province| !other.disconnected.contains_key(*province));
+        provinces.map(|province| format!("{word}:{province}")).collect()
+    };
+    let decisions = [only_in(new, old, "disconnected"), only_in(old, new, "connected")].concat();
+    changed.take(ENTRIES_MAX).chain(list).chain(decisions).collect()
 }
 
 fn entries(directory: &Directory) -> BTreeMap<String, &str> {
@@ -207,7 +214,8 @@ async fn audit(context: &Context, action: String, actor: String, about: Vec<Stri
 
 #[cfg(test)]
 mod tests {
-    use mpss_domain::ProvinceId;
+    use mpss_domain::directory::Disconnection;
+    use mpss_domain::{LogTime, ProvinceId};
 
     use super::*;
 
@@ -222,5 +230,11 @@ mod tests {
         new.revoked.number = 7;
         let expected = ["00/2=https://moved:1", "00/3=", "00/4=https://d:1", "revocation_list:7"];
         assert_eq!(directory_changes(&old, &new), expected);
+
+        let mut stopped = old.clone();
+        let row = Disconnection { at: LogTime(1), by: "guo".to_owned(), reason: "suspected fraud".to_owned() };
+        stopped.disconnected.insert(ProvinceId::new(51).expect("a province"), row);
+        assert_eq!(directory_changes(&old, &stopped), ["disconnected:51"]);
+        assert_eq!(directory_changes(&stopped, &old), ["connected:51"]);
     }
 }

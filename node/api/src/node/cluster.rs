@@ -296,7 +296,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
 /// Asks all replicas, and returns the nodes, their sites and their links, each with its state. Needs no leader.
 #[utoipa::path(
     get, path = "/v1/topology", tag = "operation", operation_id = "get_topology",
-    responses((status = 200, description = "Nodes, sites and links", body = Topology)),
+    responses((status = 200, description = "Nodes, sites, links and disconnected provinces", body = Topology)),
 )]
 async fn show_topology(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.query(&[])?;

@@ -1,4 +1,4 @@
-//! Operation of a node: health checks, cluster membership, storage, alarms and the status page.
+//! Operation of a node: health checks, cluster membership, other provinces, storage, alarms and the status page.
 
 use mpss_core::caller::CallerRequest;
 use mpss_core::context::Context;
@@ -8,6 +8,7 @@ use mpss_domain::Command;
 pub(crate) mod alarms;
 pub(crate) mod cluster;
 pub(crate) mod health;
+pub(crate) mod provinces;
 pub(crate) mod replicas;
 pub(crate) mod service_levels;
 pub(crate) mod status_page;

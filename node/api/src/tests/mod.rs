@@ -53,6 +53,7 @@ mod overload;
 mod payment_codes;
 mod pin_cards;
 mod product_files;
+mod provinces;
 mod recharge;
 mod refusals;
 mod replay;
