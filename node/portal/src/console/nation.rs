@@ -4,13 +4,13 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use mpss_api_types::LinkHealth;
+use mpss_api_types::{LinkHealth, TopologyDisconnection};
 use mpss_domain::staff::Permission;
 use mpss_domain::{BusinessDay, LogTime, Money, ProvinceId};
 
 use super::health::{Group, link_status};
 use super::sales;
-use crate::builder::{Cell, Flow, LinkState, PageBuilder, ProvinceMap, Tab, Table, Tone};
+use crate::builder::{Cell, Field, Flow, LinkState, PageBuilder, ProvinceMap, Tab, Table, Tone};
 use crate::finance::console::Console;
 use crate::finance::{days, positions};
 use crate::labels::province_name;
@@ -19,6 +19,9 @@ use crate::routes::{DAYS, NATION};
 
 /// Number of flows in the table beside the map.
 const FLOWS_MAX: usize = 10;
+/// The operations of this page.
+const DISCONNECT: &str = "disconnect_province";
+const CONNECT: &str = "connect_province";
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
     let console = Console::open(&request, Permission::GroupRead).await?;
@@ -35,6 +38,9 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
         tab(lang.t("今天", "Today"), console.today()),
         tab(lang.t("昨天", "Yesterday"), console.days_ago(1)),
     ]);
+
+    page.operation_buttons(&[DISCONNECT], &[]);
+    add_disconnections(&console, &mut page);
 
     let flows = flows(&mut page, day).await;
     let group = request.or_error_page(Group::read(&request).await)?;
@@ -111,7 +117,66 @@ async fn flows(page: &mut PageBuilder<'_>, day: BusinessDay) -> Vec<Flow> {
     flows
 }
 
-/// Adds each connected province with its link and its part in the close of the last day that is cut.
+/// Returns the form that disconnects `province` or connects it again, or an empty cell if the user may not.
+fn action(page: &PageBuilder<'_>, operation: &str, province: &str) -> Cell {
+    let (request, lang) = (page.request, page.request.lang);
+    let (label, consequence) = if operation == CONNECT {
+        (
+            lang.t("恢复连接", "Connect"),
+            lang.t("须经另一人复核后生效。", "This takes effect when a checker approves it."),
+        )
+    } else if request.portal.context.province.is_national() {
+        let consequence = lang.t(
+            "该省与全国平台及其他各省之间的新业务将被拒绝，在途业务继续完成。恢复连接须经复核。",
+            "New business between this province and all others is refused. Accepted business finishes. Connecting again needs a checker.",
+        );
+        (lang.t("断开", "Disconnect"), consequence)
+    } else {
+        let consequence = lang.t(
+            "本省与该省之间的新业务将立即被拒绝，在途业务继续完成。恢复连接须经复核。",
+            "New business with this province is refused at once. Accepted business finishes. Connecting again needs a checker.",
+        );
+        (lang.t("断开", "Disconnect"), consequence)
+    };
+    let Some(form) = request.row_action(operation, NATION, &[("id", province)]) else { return Cell::default() };
+    page.actions(&[form.field(Field::text("reason", lang.t("原因", "Reason")).required()).confirm(label, consequence)])
+}
+
+/// Adds the disconnections that this province and the national platform have made, if there are any.
+fn add_disconnections(console: &Console<'_>, page: &mut PageBuilder<'_>) {
+    let (request, lang, all) = (console.request, console.lang, TopologyDisconnection::all(&console.state));
+    let context = &request.portal.context;
+    let here = context.province.to_string();
+    if all.iter().any(|row| row.province == here) {
+        page.warning(lang.t(
+            "全国平台已断开本省，所有新的省际业务均被拒绝，省内业务不受影响。",
+            "The national platform has disconnected this province. All new business with other provinces is refused; local business continues.",
+        ));
+    }
+    if !all.is_empty() && context.province.is_national() && !context.settings.nation.has_directory() {
+        page.warning(lang.t(
+            "未启用省际目录（nation.directory），断开仅对全国性业务生效。请通知各省自行断开。",
+            "The directory is off (nation.directory), so a disconnection stops only national products. Ask each province to disconnect too.",
+        ));
+    }
+    let mut table = Table::new(lang.t(
+        ["省", "决定方", "断开时间", "操作人", "原因", "操作"],
+        ["Province", "Decided in", "Since", "By", "Reason", "Action"],
+    ));
+    for row in &all {
+        table.row([
+            Cell::text(format!("{} {}", row.province, request.province_name(&row.province))),
+            Cell::text(request.province_name(&row.decided_in)),
+            Cell::timestamp(&row.since),
+            Cell::text(&row.by),
+            Cell::text(&row.reason),
+            if row.decided_in == here { action(page, CONNECT, &row.province) } else { Cell::default() },
+        ]);
+    }
+    page.section(lang.t("已断开的省", "Disconnected provinces"), table);
+}
+
+/// Adds each known province with its link and its part in the close of the last day that is cut.
 fn add_provinces(console: &Console<'_>, page: &mut PageBuilder<'_>, links: &BTreeMap<ProvinceId, &LinkHealth>) {
     let (lang, here) = (console.lang, console.request.portal.context.province);
     let last = console.state.days().last().filter(|_| console.request.can(Permission::DayRead));
@@ -129,13 +194,16 @@ fn add_provinces(console: &Console<'_>, page: &mut PageBuilder<'_>, links: &BTre
         Some([Cell::money_if_any(net), status.link(format!("{DAYS}/{}", day.cut.day))])
     };
     let day = last.map(|day| format!(" {}", day.cut.day)).unwrap_or_default();
-    let mut table = Table::new([
+    let may_disconnect = console.request.can(Permission::ProvinceDisconnect);
+    let headings = [
         lang.t("省", "Province").to_owned(),
         lang.t("连接", "Link").to_owned(),
         lang.t("状态起始时间", "Since").to_owned(),
         format!("{}{day}", lang.t("应收净额", "Net receivable")),
         format!("{}{day}", lang.t("日终轧账", "Day-end close")),
-    ]);
+        lang.t("省际业务", "Business").to_owned(),
+    ];
+    let mut table = Table::new(headings.into_iter().chain(may_disconnect.then(|| lang.t("操作", "Action").to_owned())));
     let own = [Cell::badge(LinkState::Own.label(lang), Tone::Plain), Cell::default()];
     let others = links.iter().map(|(province, link)| {
         (
@@ -145,11 +213,19 @@ fn add_provinces(console: &Console<'_>, page: &mut PageBuilder<'_>, links: &BTre
     });
     for (province, link) in [(here, own)].into_iter().chain(others) {
         let name = Cell::text(format!("{province} {}", province_name(lang, province)));
-        table.row([name].into_iter().chain(link).chain(close(province).unwrap_or_default()));
+        let business = match console.state.check_connected(province) {
+            _ if province == here => Cell::default(),
+            Ok(()) => Cell::badge(lang.t("正常", "Connected"), Tone::Good),
+            Err(_) => Cell::badge(lang.t("已断开", "Disconnected"), Tone::Bad),
+        };
+        let is_offered = province != here && !console.state.own_disconnections().contains_key(&province);
+        let button = if is_offered { action(page, DISCONNECT, &province.to_string()) } else { Cell::default() };
+        let cells = [name].into_iter().chain(link).chain(close(province).unwrap_or_default());
+        table.row(cells.chain([business]).chain(may_disconnect.then_some(button)));
     }
     page.section(lang.t("各省状态", "Provinces"), table);
     page.hint(lang.t(
-        "接入或断开一个省需要根 CA 的私钥，因此不在控制台办理：接入用 mpss ca sign 和 mpss join nation，断开用 mpss ca revoke。",
-        "Connecting and disconnecting a province need the root CA's key, so the console does neither: use mpss ca sign and mpss join nation, or mpss ca revoke.",
+        "断开仅暂停新业务。新省入网或吊销一个省的证书需要根 CA 的私钥，不在控制台办理：入网用 mpss ca sign 和 mpss join nation，吊销用 mpss ca revoke。",
+        "A disconnection stops only new business. Admitting a province and revoking its certificates need the root CA's key: use mpss ca sign and mpss join nation, or mpss ca revoke.",
     ));
 }

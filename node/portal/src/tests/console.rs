@@ -82,6 +82,18 @@ async fn only_voter_is_offered_a_replacement_and_cannot_be_drained() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn disconnected_province_is_listed_with_its_reason_and_a_button_to_connect() {
+    let (site, _) = site().await;
+    let _actors = site.node.actors().await;
+    let mut browser = site.staff_user("wei").await;
+    let page = browser.assert_contains("/nation", &["/operations/disconnect_province"]).await;
+    assert!(!page.contains("Disconnected provinces"), "{page}");
+    browser.edit("/operations/disconnect_province", &[("id", "51"), ("reason", "suspected fraud")]).await;
+    let expected = ["Disconnected provinces", "51 Sichuan", "suspected fraud", "/operations/connect_province"];
+    browser.assert_contains("/nation", &expected).await;
+}
+
+#[tokio::test(start_paused = true)]
 async fn list_is_sorted_across_pages_and_exported_whole() {
     let (site, _) = site().await;
     for number in 0..54 {
