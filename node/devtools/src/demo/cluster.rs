@@ -28,9 +28,14 @@ pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// Timeout of one status request.
 pub(crate) const POLL_TIMEOUT: Duration = Duration::from_secs(3);
 
+/// Returns the province with this code.
+pub(crate) fn province(code: u8) -> ProvinceId {
+    ProvinceId::new(code).expect("a province or the national platform")
+}
+
 /// Returns the provinces of the demo.
 pub(crate) fn provinces() -> Vec<ProvinceId> {
-    PROVINCES.map(|code| ProvinceId::new(code).expect("a province or the national platform")).to_vec()
+    PROVINCES.map(province).to_vec()
 }
 
 /// Returns the base URLs of the subscriber portals of a province, in development mode.

@@ -17,6 +17,7 @@ pub(crate) mod cluster;
 pub(crate) mod control;
 mod day;
 mod live;
+mod office;
 pub(crate) mod payout_account;
 mod reconcile;
 mod runner;

@@ -1,7 +1,6 @@
 //! The products that the scenarios buy.
 
-use mpss_domain::ProvinceId;
-
+pub(super) use crate::demo::cluster::province;
 use crate::demo::runner::Product;
 
 /// Products on sale.
@@ -26,9 +25,4 @@ pub(crate) struct DemoProducts {
     pub(crate) run: Product,
     /// The national platform, for all subscribers.
     pub(crate) phone_card: Product,
-}
-
-/// Returns the province with this code.
-pub(super) fn province(code: u8) -> ProvinceId {
-    ProvinceId::new(code).expect("a province of the demo")
 }

@@ -7,10 +7,10 @@ use mpss_domain::BusinessDay;
 use mpss_simulators::bank::CustodyProfile;
 use serde_json::{Value, json};
 
-use super::office::{Office, fen, rows, text};
 use super::terms::{CHANNELS, OWN_FUNDS, SECOND_BANK, bank_profile};
 use crate::command_line::Failure;
 use crate::demo::day::demo_products::DemoProducts;
+use crate::demo::office::{Office, fen, rows, text};
 use crate::demo::payout_account::{BANK, number_of};
 use crate::demo::runner::{DayRunner, Purchase};
 

@@ -9,7 +9,6 @@
 //! | 4 | | check custody, export the vouchers |
 
 mod days;
-mod office;
 mod terms;
 
 pub(crate) use days::run;

@@ -7,10 +7,10 @@ use mpss_domain::BusinessDay;
 use mpss_simulators::bank::{CardProfile, CustodyProfile, PayerProfile, custody_account_number};
 use serde_json::json;
 
-use super::office::Office;
 use crate::command_line::Failure;
 use crate::demo::day::awards::POOL;
 use crate::demo::day::demo_products::{DemoProducts, province};
+use crate::demo::office::Office;
 use crate::demo::payout_account::{BANK, custody_account};
 use crate::demo::runner::DayRunner;
 

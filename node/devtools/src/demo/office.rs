@@ -8,8 +8,7 @@ use mpss_domain::{BusinessDay, ProvinceId};
 use serde_json::{Value, json};
 
 use crate::command_line::Failure;
-use crate::demo::cluster::POLL_INTERVAL;
-use crate::demo::day::demo_products::province;
+use crate::demo::cluster::{POLL_INTERVAL, province};
 use crate::demo::runner::DayRunner;
 
 /// Timeout for work that a node does in the background.
