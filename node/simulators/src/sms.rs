@@ -200,6 +200,13 @@ impl SmsSimulator {
         self
     }
 
+    /// Like [`SmsSimulator::with_nodes`], with the TLS settings of `http`.
+    #[must_use]
+    pub fn with_nodes_over(mut self, http: reqwest::ClientBuilder, urls: &[String], key: Vec<u8>) -> Self {
+        self.nodes = Some(Arc::new(Nodes::with_http(http, urls, vec![key])));
+        self
+    }
+
     /// Returns a receiver of each distinct SMS from now on. It replaces any earlier receiver.
     #[must_use]
     pub fn listen(&self) -> mpsc::UnboundedReceiver<ReceivedSms> {

@@ -30,7 +30,7 @@ const PRESENCE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Starts the continuous backup if one is configured, and returns its directory. An unusable directory raises an alarm
 /// and is retried: a broken share must not stop every node that restarts.
-pub(super) fn start_backup(settings: &Settings, replica: &Replica) -> Option<PathBuf> {
+pub fn start_backup(settings: &Settings, replica: &Replica) -> Option<PathBuf> {
     if settings.backup.dir.is_empty() {
         return None;
     }

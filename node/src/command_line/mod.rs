@@ -47,6 +47,7 @@ pub use arguments::{
     VerifyCloseArguments, VerifyDirectoriesArguments,
 };
 pub use audit::verify::verify as verify_audit_export;
+pub use backup::start_backup;
 pub use books::TrialBalance;
 pub use client_runtime::client_runtime;
 pub use exit::{Exit, Failure, error_chain};

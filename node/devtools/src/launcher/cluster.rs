@@ -81,7 +81,7 @@ impl Cluster {
         let is_production = plan.mode == Mode::Production;
         let http = || if is_production { tls_client(dir, &list[0]) } else { Ok(client_builder()) };
         let clock: Arc<dyn Clock> = clocks.external.clone();
-        let simulators = Simulators::start(&plan, &layout, &list, &clock, http()?)?;
+        let simulators = Simulators::start(&plan, &layout, &list, &clock, &http)?;
         let mut link = sockets_of(http()?.connect_timeout(CONNECT_TIMEOUT), Box::new(|_| {}));
         if is_production {
             let peppers = provinces.iter().map(|code| (*code, layout.secret(Secret::Pepper(*code)))).collect();

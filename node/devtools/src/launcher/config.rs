@@ -210,8 +210,16 @@ impl Layout {
                 ("upp.account_url", url(Simulator::Upp, "")),
             ]);
         }
+        if plan.has_card_binding {
+            values.push(("rails.bank_webhook_url", url(Simulator::Bank, &bank_webhook_path(node.province_id()))));
+        }
         values
     }
+}
+
+/// Returns the path at which the simulated bank receives the webhooks of a province.
+pub(super) fn bank_webhook_path(province: ProvinceId) -> String {
+    format!("/bank/v1/webhooks/{province}")
 }
 
 fn tls_dir(dir: &Path) -> PathBuf {

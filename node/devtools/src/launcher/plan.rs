@@ -35,6 +35,8 @@ pub struct Plan {
     pub mode: Mode,
     /// Whether nodes are connected to a simulated ISMP, bank, recharge platform and UPP.
     pub has_rails: bool,
+    /// Whether the simulated bank receives the subscribers' requests to bind a card, and binds it. Needs `has_rails`.
+    pub has_card_binding: bool,
     /// Whether nodes serve the subscriber portal.
     pub has_portal: bool,
     /// Whether nodes submit SMS over SMPP rather than HTTP.
@@ -55,6 +57,7 @@ impl Plan {
             runner,
             mode: Mode::Development,
             has_rails: false,
+            has_card_binding: false,
             has_portal: false,
             has_smpp: false,
             starts_at: None,

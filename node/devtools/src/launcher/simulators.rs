@@ -7,7 +7,7 @@ use mpss_domain::ProvinceId;
 use mpss_gateways::bank::wire::Wire;
 use mpss_node::command_line::Failure;
 use mpss_runtime::Clock;
-use mpss_simulators::bank::{BankHost, BankSimulator, CustodySimulator, TopUpSimulator};
+use mpss_simulators::bank::{BankHost, BankSimulator, BindingRequestSimulator, CustodySimulator, TopUpSimulator};
 use mpss_simulators::ismp::IsmpSimulator;
 use mpss_simulators::recharge::RechargeSimulator;
 use mpss_simulators::sms::SmsSimulator;
@@ -16,7 +16,7 @@ use mpss_simulators::upp::UppSimulator;
 use tokio::sync::watch;
 
 use super::agent_cash::AgentCash;
-use super::config::{Layout, Secret, Simulator};
+use super::config::{Layout, Secret, Simulator, bank_webhook_path};
 use super::credentials::tls_url;
 use super::node::Node;
 use super::plan::{Mode, Plan, Runner};
@@ -32,13 +32,13 @@ pub(super) struct Simulators {
 }
 
 impl Simulators {
-    /// Starts the simulators on the current runtime. The UPP reaches the nodes with `http`.
+    /// Starts the simulators on the current runtime. Those that call nodes build their clients with `http`.
     pub(super) fn start(
         plan: &Plan,
         layout: &Layout,
         nodes: &[Arc<Node>],
         clock: &Arc<dyn Clock>,
-        http: reqwest::ClientBuilder,
+        http: &dyn Fn() -> Result<reqwest::ClientBuilder, Failure>,
     ) -> Result<Self, Failure> {
         let (shutdown, stopped) = watch::channel(false);
         let bind = |simulator: Simulator| {
@@ -52,6 +52,13 @@ impl Simulators {
         let urls = |code: u8| -> Vec<String> {
             nodes.iter().filter(|node| node.province_id().code() == code).map(|node| node.url()).collect()
         };
+        let partner_urls = |code: u8| -> Vec<String> {
+            let url = |node: &Arc<Node>| match plan.mode {
+                Mode::Production => tls_url(node.province_id(), node.sp.port()),
+                Mode::Development | Mode::Plaintext => node.url(),
+            };
+            nodes.iter().filter(|node| node.province_id().code() == code).map(url).collect()
+        };
         let key = |secret: Secret| layout.secret(secret).to_vec();
 
         let (mut custody, mut cards) = (CustodySimulator::new(0, clock.clone()), axum::Router::new());
@@ -62,7 +69,7 @@ impl Simulators {
         }
         serve(Simulator::Sp, sps.router())?;
         let sms_key = key(Secret::Sms(ProvinceId::new(INBOUND_SMS_PROVINCE).expect("a province code")));
-        let sms = SmsSimulator::new().with_nodes(&urls(INBOUND_SMS_PROVINCE), sms_key);
+        let sms = SmsSimulator::new().with_nodes_over(http()?, &partner_urls(INBOUND_SMS_PROVINCE), sms_key);
         serve(Simulator::Sms, sms.router())?;
         if plan.has_smpp {
             tokio::spawn(mpss_simulators::sms::serve_smpp(bind(Simulator::Smpp)?, sms.clone()));
@@ -74,12 +81,8 @@ impl Simulators {
             let recharge = RechargeSimulator::new(0).with_clock(clock.clone());
             custody.add_payer("recharge", &recharge.book, |book| &mut book.books);
             serve(Simulator::Recharge, recharge.router())?;
-            let national = nodes.iter().filter(|node| node.province_id().is_national()).map(|node| match plan.mode {
-                Mode::Production => tls_url(ProvinceId::NATIONAL, node.sp.port()),
-                Mode::Development | Mode::Plaintext => node.url(),
-            });
             let keys = plan.provinces.iter().map(|(province, _)| key(Secret::Upp(*province))).collect();
-            let upp = UppSimulator::with_http(http, 0, &Vec::from_iter(national), keys);
+            let upp = UppSimulator::with_http(http()?, 0, &partner_urls(ProvinceId::NATIONAL.code()), keys);
             custody.add_payer("upp_accounts", &upp.accounts.book, |book| &mut book.books);
             serve(Simulator::Upp, upp.with_clock(clock.clone()).router())?;
 
@@ -88,6 +91,11 @@ impl Simulators {
             let pushes = TopUpSimulator::new(&bank, provinces, |province| key(Secret::Bank(province)));
             custody.add_payer("bank", &bank.host, BankHost::books);
             cards = bank.router().merge(pushes.router());
+            for (province, _) in plan.provinces.iter().filter(|_| plan.has_card_binding) {
+                let (urls, key) = (partner_urls(province.code()), key(Secret::Bank(*province)));
+                let bindings = BindingRequestSimulator::with_http(http()?, &urls, key);
+                cards = cards.merge(bindings.webhook_router(&bank_webhook_path(*province)));
+            }
             let wire = Arc::new(Wire::of(&mpss_config::RailSettings::defaults()).map_err(failed)?);
             tokio::spawn(mpss_simulators::bank::serve(bind(Simulator::BankHost)?, bank, wire.clone(), stopped.clone()));
 

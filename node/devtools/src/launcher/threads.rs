@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use mpss_config::Settings;
 use mpss_core::env::real_env_over;
-use mpss_node::command_line::{Failure, error_chain};
+use mpss_node::command_line::{Failure, error_chain, start_backup};
 use mpss_node::node::{Listeners, Node, NodeError};
 use mpss_node::telemetry::NodeMetrics;
 use mpss_runtime::real::{TcpTransport, TokioSpawner};
@@ -140,6 +140,7 @@ async fn start(settings: Settings, clock: Arc<MovableClock>) -> Result<(Node, Ar
         .map_err(|error| refused(error.into()))?;
     let env = Env { clock: clock.over(env.clock.clone()), ..env };
     let node = Node::start(settings, env, listeners).await.map_err(refused)?;
+    start_backup(&node.context().settings, &node.context().replica);
     Ok((node, spawner))
 }
 

@@ -103,6 +103,12 @@ impl BindingRequestSimulator {
         Self { book: Arc::default(), nodes: Arc::new(Nodes::new(&[url.to_owned()], key)) }
     }
 
+    /// Like [`BindingRequestSimulator::new`], for several nodes of one province and with the TLS settings of `http`.
+    #[must_use]
+    pub fn with_http(http: reqwest::ClientBuilder, urls: &[String], key: Vec<u8>) -> Self {
+        Self { book: Arc::default(), nodes: Arc::new(Nodes::with_http(http, urls, vec![key])) }
+    }
+
     /// Uses `clock` instead of the system clock to create and verify signatures.
     #[must_use]
     pub fn with_clock(self, clock: Arc<dyn mpss_runtime::Clock>) -> Self {
@@ -134,6 +140,11 @@ impl BindingRequestSimulator {
             .route("/simulator/bank/binding-requests", put(set_scenario))
             .route("/simulator/bank/binding-requests/{id}", get(get_status))
             .with_state(self.clone())
+    }
+
+    /// Returns only the webhook endpoint, at `path`, so that the handlers of several provinces can share a listener.
+    pub fn webhook_router(&self, path: &str) -> Router {
+        Router::new().route(path, post(receive_webhook)).with_state(self.clone())
     }
 
     /// Records a binding request. Returns `true` if it is new.
