@@ -8,11 +8,13 @@ use data_encoding::HEXLOWER;
 use sha2::{Digest, Sha256};
 
 const CSS: &str = "text/css; charset=utf-8";
+/// The rules that the console adds to [`mpss_api::STYLE`].
+pub const CONSOLE_CSS: &str = include_str!("../assets/console.css");
 
 /// The style sheet of all pages.
 pub(crate) static STYLE: Asset = Asset::new("/portal.css", CSS, mpss_api::STYLE);
 /// The additional style sheet of staff pages.
-pub(crate) static CONSOLE_STYLE: Asset = Asset::new("/console.css", CSS, include_str!("../assets/console.css"));
+pub(crate) static CONSOLE_STYLE: Asset = Asset::new("/console.css", CSS, CONSOLE_CSS);
 /// The script that refreshes staff pages.
 pub(crate) static CONSOLE_SCRIPT: Asset =
     Asset::new("/console.js", "text/javascript; charset=utf-8", include_str!("../assets/console.js"));

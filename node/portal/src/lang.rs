@@ -2,14 +2,16 @@
 
 /// A page language.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Lang {
+pub enum Lang {
+    /// Simplified Chinese.
     Chinese,
+    /// English.
     English,
 }
 
 impl Lang {
     /// Parses a language tag such as `zh-CN` or `en`.
-    pub(crate) fn parse(code: &str) -> Option<Self> {
+    pub fn parse(code: &str) -> Option<Self> {
         let code = code.trim().to_ascii_lowercase();
         match code.split(['-', '_']).next() {
             Some("zh") => Some(Self::Chinese),
@@ -19,12 +21,12 @@ impl Lang {
     }
 
     /// Returns the first supported language in `Accept-Language`. Browsers list the preferred one first.
-    pub(crate) fn accepted(header: &str) -> Option<Self> {
+    pub fn accepted(header: &str) -> Option<Self> {
         header.split(',').take(16).find_map(|part| Self::parse(part.split(';').next().unwrap_or_default()))
     }
 
     /// For `lang="…"`.
-    pub(crate) const fn tag(self) -> &'static str {
+    pub const fn tag(self) -> &'static str {
         match self {
             Self::Chinese => "zh-CN",
             Self::English => "en",
@@ -32,14 +34,15 @@ impl Lang {
     }
 
     /// For `?lang=…` and the cookie.
-    pub(crate) const fn code(self) -> &'static str {
+    pub const fn code(self) -> &'static str {
         match self {
             Self::Chinese => "zh",
             Self::English => "en",
         }
     }
 
-    pub(crate) const fn other(self) -> Self {
+    /// Returns the other language.
+    pub const fn other(self) -> Self {
         match self {
             Self::Chinese => Self::English,
             Self::English => Self::Chinese,
@@ -47,7 +50,7 @@ impl Lang {
     }
 
     /// Returns the Chinese or the English variant of a text.
-    pub(crate) fn t<T>(self, zh: T, en: T) -> T {
+    pub fn t<T>(self, zh: T, en: T) -> T {
         match self {
             Self::Chinese => zh,
             Self::English => en,

@@ -34,6 +34,7 @@ mod assets;
 mod banner;
 mod builder;
 mod console;
+pub mod embed;
 mod field_labels;
 mod finance;
 mod form;
@@ -65,6 +66,7 @@ mod tests;
 
 use assets::{Asset, CONSOLE_SCRIPT, CONSOLE_STYLE, STYLE};
 use headers::with_headers;
+pub use lang::Lang;
 use portal::{Portal, PortalParts, Site};
 use routes::{GET, Pages};
 use session::SessionKeys;
