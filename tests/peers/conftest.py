@@ -18,6 +18,7 @@ import pytest
 # These files start first, so that no worker begins a long file when the others are about to finish.
 LONGEST_FIRST = [
     "test_openapi.py",
+    "test_demo.py",
     "test_bank.py",
     "test_access.py",
     "test_alarms.py",

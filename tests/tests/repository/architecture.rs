@@ -51,7 +51,7 @@ const MAY_USE: &[(&str, &str)] = &[
     ),
     (
         "devtools",
-        "domain runtime config routing cluster secrets api-types gateways simulators core http channels api tls node",
+        "domain runtime config routing cluster secrets api-types gateways simulators core http channels api portal tls node",
     ),
     ("mpss", "node devtools"),
     (

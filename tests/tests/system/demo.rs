@@ -12,7 +12,6 @@ use mpss_tests::fixture::{TIMEOUT, TestDir};
 use mpss_tests::poll::until;
 use mpss_tests::process::Process;
 use mpss_tests::{binary, reaper};
-use reqwest::header::{ACCEPT_LANGUAGE, COOKIE, LOCATION, SET_COOKIE};
 use serde_json::{Value, json};
 use unicode_width::UnicodeWidthStr;
 
@@ -162,68 +161,6 @@ fn broken_ledger_is_detected() {
         text.contains("due_") || text.contains("clearing") || text.contains("invariant"),
         "it does not say what is wrong\n{text}"
     );
-}
-
-/// Returns the text after `before`, up to a space, newline or quotation mark.
-fn after<'a>(text: &'a str, before: &str) -> Option<&'a str> {
-    text.split(before).nth(1)?.split([' ', '\n', '"']).next()
-}
-
-#[tokio::test]
-async fn start_page_signs_in_each_role_and_kills_a_leader() {
-    let dir = TestDir::create();
-    let data = dir.path().join("nation");
-    let arguments = ["demo", "--starts-at", STARTS_AT, "--data-dir", data.to_str().expect("a plain path")];
-    let demo = Process::new("mpss demo", binary::mpss(), &arguments, &dir.path().join("printed"));
-    demo.start();
-    let page = until("the demo names its page", Duration::from_mins(3), async || {
-        let printed = demo.log();
-        if !demo.is_running() {
-            panic!("it has ended:\n{printed}");
-        }
-        after(&printed, "\nOpen ").map(str::to_owned).ok_or(printed)
-    })
-    .await;
-    assert!(!demo.log().contains('✗'), "no step failed:\n{}", demo.log());
-
-    let browser = reqwest::Client::builder().no_proxy().redirect(reqwest::redirect::Policy::none()).build();
-    let browser = browser.expect("a client");
-    for (role, marker) in [
-        ("subscriber", "Available balance"),
-        ("seller", "My products"),
-        ("reviewer", "Product review"),
-        ("operator", "Sales today"),
-    ] {
-        let signed_in = browser.post(format!("{page}be/{role}")).send().await.expect("a response");
-        let headers = signed_in.headers();
-        let next = headers.get(LOCATION).and_then(|next| next.to_str().ok()).expect("it leads on").to_owned();
-        let cookies = headers.get_all(SET_COOKIE).iter().filter_map(|cookie| cookie.to_str().ok()?.split(';').next());
-        let cookies: Vec<_> = cookies.collect();
-        // Staff are redirected once more, to the first page of their role.
-        let follower = reqwest::Client::builder().no_proxy().build().expect("a client");
-        let theirs = follower.get(next).header(COOKIE, cookies.join("; ")).header(ACCEPT_LANGUAGE, "en");
-        let theirs = theirs.send().await.expect("a response").text().await.expect("a page");
-        assert!(theirs.contains(marker), "{role}: {theirs}");
-    }
-
-    let observed = async || {
-        let page = browser.get(&page).header(ACCEPT_LANGUAGE, "en").send().await.expect("a response");
-        page.text().await.expect("a page")
-    };
-    let shows = async |what: &str, all: &[&str]| {
-        let check = async || {
-            let page = observed().await;
-            if all.iter().all(|words| page.contains(words)) { Ok(()) } else { Err(page) }
-        };
-        until(what, TIMEOUT, check).await;
-    };
-    let balanced = "Debits equal credits in each province";
-    shows("subscribers buy, and the books balance", &["sold in", "¥", balanced]).await;
-    browser.post(format!("{page}kill-leader")).send().await.expect("a response");
-    shows("another leads, and the killed one comes back", &["took over after", "it is back", balanced]).await;
-
-    demo.terminate();
-    assert!(demo.wait_for_exit(TIMEOUT).await.success(), "{}", demo.log_tail());
 }
 
 /// A running demo or sandbox whose business time started at noon on 2026-11-23.

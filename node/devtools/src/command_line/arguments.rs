@@ -45,8 +45,8 @@ pub(super) enum Subcommand {
     ///
     /// Starts the national platform and the provinces 11 Beijing, 44 Guangdong and 51 Sichuan, three replicas each,
     /// with simulators of service providers (SP), SMSC, ISMP (phone bills), bank, recharge platform and UPP (unified
-    /// payment platform), on free loopback ports. Runs one business day, prints a link to open, and continues until
-    /// Ctrl-C. With --once it prints each step and exits.
+    /// payment platform), on free loopback ports. Prints a link to open, adds a week of history, and continues until
+    /// Ctrl-C. With --once it runs a scripted day, prints each step and exits.
     Demo(DemoArguments),
     /// Benchmark one province on this machine: purchases per second
     ///
@@ -85,7 +85,7 @@ pub(super) enum Subcommand {
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
-  mpss demo                                       run a day, stay up, and print a link to open
+  mpss demo                                       print a link to the demo's start page
   mpss demo --once                                run the scripted day, print it, check the ledgers
   mpss demo --data-dir ./nation --ready-file r    keep state between runs; write all URLs to r")]
 pub(crate) struct DemoArguments {
@@ -98,9 +98,9 @@ pub(crate) struct DemoArguments {
     #[arg(long, value_name = "PATH")]
     pub ready_file: Option<PathBuf>,
 
-    /// Start an empty cluster with production settings: TLS, authentication and maker-checker. Needs --ready-file,
-    /// which gets the CA, the listeners, accounts of every role and tokens. Cannot be used with --once or --data-dir
-    #[arg(long, requires = "ready_file", conflicts_with_all = ["once", "data_dir"])]
+    /// Give the empty cluster of --ready-file production settings, which the demo otherwise has anyway. The file
+    /// gets the CA, the listeners, accounts of every role and tokens. Cannot be used with --once or --data-dir
+    #[arg(long, conflicts_with_all = ["once", "data_dir"])]
     pub secure: bool,
 
     /// Additional setting of every node, in TOML; may be repeated

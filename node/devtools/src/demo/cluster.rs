@@ -184,7 +184,8 @@ impl DemoCluster {
     }
 }
 
-fn state_file(dir: &Path) -> PathBuf {
+/// Returns the path of the file that marks `dir` as used by a demo.
+pub(super) fn state_file(dir: &Path) -> PathBuf {
     dir.join("demo.json")
 }
 

@@ -1,4 +1,5 @@
-//! `mpss demo`: the national platform and three provinces in one process, and a scripted day that demonstrates them.
+//! `mpss demo`: the national platform and three provinces in one process. By default it is the [`live`] demo for a
+//! browser. `--once` runs a scripted day instead, and `--ready-file` leaves the nation empty for scripts and tests.
 //!
 //! The scripted day uses only the HTTP API. It prints one line per step, compares each result with the expected one,
 //! and ends with a reconciliation of all ledgers. A node is killed by dropping its runtime, so it gets no chance to
@@ -56,44 +57,37 @@ fn break_ledger() -> Result<(), Failure> {
 async fn demo(arguments: &DemoArguments, dir: &std::path::Path, printer: &mut Printer) -> Result<(), Failure> {
     let mut stop = StopSignal::listen()?;
     let started = Instant::now();
-    let mode = if arguments.secure { Mode::Production } else { Mode::Development };
+    // With corrupted ledgers the demo stays up only for a tester who drives it.
+    let once = arguments.once || arguments.breakage.is_some() && arguments.ready_file.is_none();
+    let is_live = !once && arguments.ready_file.is_none();
+    let mode = if arguments.secure && !once { Mode::Production } else { Mode::Development };
     let plan = Plan::new(Runner::Threads, &cluster::provinces(), 3).mode(mode).shared_machine();
     let plan = Plan { has_rails: true, has_portal: true, starts_at: arguments.starts_at, ..plan };
+    let timeline = live::Timeline::until(arguments.starts_at);
+    let plan = if is_live { live::plan(plan, dir, &timeline)? } else { plan };
     let plan = arguments.set.iter().fold(plan, Plan::set);
     let mut cluster = tokio::select! {
         biased;
         cluster = start(dir, plan, printer) => cluster?,
         signal = stop.wait() => return Err(Failure::start(format!("{signal} before it was ready"))),
     };
+    if is_live {
+        return Box::pin(live::run(cluster, &timeline, printer, &mut stop)).await;
+    }
     if let Some(file) = arguments.ready_file.as_ref().filter(|_| arguments.secure) {
         Box::pin(secure::open(&cluster, file, printer)).await?;
         return serve(cluster, stop, printer).await;
     }
-    // With corrupted ledgers the demo stays up only for a tester who drives it.
-    let once = arguments.once || arguments.breakage.is_some() && arguments.ready_file.is_none();
     if !once {
         // The scripted day has its own SPs and uses no pages.
         cluster.admit_portal_sp().await?;
     }
-    if once || arguments.ready_file.is_some() {
-        print_instructions(&cluster, printer, started.elapsed());
-    } else {
-        let provinces = cluster::PROVINCES.len() - 1;
-        printer.heading(format!("MPSS: the national platform and {provinces} provinces, three nodes each"));
-    }
+    print_instructions(&cluster, printer, started.elapsed());
     if let Some(path) = &arguments.ready_file {
         ready_file::write(path, &cluster.ready_file())?;
     }
     if once {
         return run_day(cluster, printer).await;
-    }
-    if arguments.ready_file.is_none() {
-        let (cluster, subscribers) = tokio::select! {
-            biased;
-            fault = quiet_day(cluster, printer) => fault?,
-            signal = stop.wait() => return Err(Failure::start(format!("{signal} during the scripted day"))),
-        };
-        return live::stay(cluster, &subscribers, printer, &mut stop).await;
     }
     invite(&cluster, printer);
     serve(cluster, stop, printer).await
@@ -178,25 +172,6 @@ fn invite(cluster: &DemoCluster, printer: &mut Printer) {
     let all: Vec<_> = cluster::provinces().into_iter().map(urls).collect();
     printer.line(format!("  mpss status{}", all.join(" \\\n   ")));
     printer.line(format!("\ndata and logs in {}; Ctrl-C ends it", cluster.dir().display()));
-}
-
-/// Runs the scripted day without printing its steps, to give the live demo some data.
-async fn quiet_day(
-    cluster: DemoCluster,
-    printer: &mut Printer,
-) -> Result<(DemoCluster, subscribers::Subscribers), Failure> {
-    printer.line("\nRunning a scripted day: accounts, products, purchases, refunds, a failover, settlement …");
-    let mut quiet = Printer::to(Box::new(std::io::sink()));
-    let mut runner = DayRunner::new(cluster, &mut quiet)?;
-    let products = Box::pin(day::run(&mut runner)).await?;
-    day::close(&mut runner, &products).await?;
-    let (violations, steps, subscribers) = (runner.violations().to_vec(), runner.steps(), runner.subscribers.clone());
-    let cluster = runner.into_cluster();
-    printer.line(format!("{steps} steps done; `mpss demo --once` prints each of them and reconciles the books"));
-    for what in violations {
-        printer.line(printer.paint(Paint::Error, &format!("  ✗ {what}")));
-    }
-    Ok((cluster, subscribers))
 }
 
 async fn run_day(cluster: DemoCluster, printer: &mut Printer) -> Result<(), Failure> {

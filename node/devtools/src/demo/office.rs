@@ -1,6 +1,6 @@
 //! The routine requests of a province's finance staff. Each step builds on the last, so any refusal is an error.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use mpss_api_types::{Client, Request, Response, endpoints};
@@ -8,7 +8,8 @@ use mpss_domain::{BusinessDay, ProvinceId};
 use serde_json::{Value, json};
 
 use crate::command_line::Failure;
-use crate::demo::cluster::{POLL_INTERVAL, province};
+use crate::demo::cluster::{DemoCluster, POLL_INTERVAL, province};
+use crate::demo::payout_account::BANK;
 use crate::demo::runner::DayRunner;
 
 /// Timeout for work that a node does in the background.
@@ -23,9 +24,12 @@ pub(super) struct Office {
 }
 
 impl Office {
+    pub(super) fn new(cluster: &DemoCluster, caller: &Client, province: ProvinceId) -> Self {
+        Self { province, caller: caller.clone(), nodes: cluster.urls(province), simulators: cluster.simulators() }
+    }
+
     pub(super) fn of(runner: &DayRunner<'_>, code: u8) -> Self {
-        let (province, simulators) = (province(code), runner.cluster.simulators());
-        Self { province, caller: runner.caller.clone(), nodes: runner.urls(province), simulators }
+        Self::new(&runner.cluster, &runner.caller, province(code))
     }
 
     async fn exchange(&self, urls: &[String], request: Request) -> Result<Response, Failure> {
@@ -94,10 +98,10 @@ impl Office {
         self.wait_for("a matched file", &path, |run| (run["progress"]["phase"] == "done").then(|| run.clone())).await
     }
 
-    /// Sends billing's receipt for every CDR file, which would otherwise raise an alarm after a day.
+    /// Sends billing's receipt for every CDR file without one, which would otherwise raise an alarm after a day.
     pub(super) async fn acknowledge_cdr_files(&self) -> Result<(), Failure> {
-        let listed = self.send(Request::get("/v1/cdr-files")).await?;
-        for file in rows(&listed.body["files"]) {
+        let listed = self.send(Request::get("/v1/cdr-files?limit=1000")).await?;
+        for file in rows(&listed.body["files"]).iter().filter(|file| file["receipt"].is_null()) {
             let (number, sha256, records) = (&file["number"], text(&file["sha256"]), &file["records"]);
             let receipt = format!("H|MPSS-CDR-RECEIPT|1|{}|{number}|{sha256}|{records}|0\nT|0\n", self.province);
             let request = Request::new("POST", format!("/v1/cdr-files/{number}/receipt"));
@@ -106,27 +110,73 @@ impl Office {
         Ok(())
     }
 
+    /// Returns the settlements that have `status`.
+    pub(super) async fn settlements(&self, status: &str) -> Result<Vec<Value>, Failure> {
+        let listed = self.send(Request::get(format!("/v1/settlements?status={status}"))).await?;
+        Ok(rows(&listed.body["settlements"]).to_vec())
+    }
+
+    /// Returns the ids of the approved and the returned payouts.
+    async fn open_payouts(&self) -> Result<BTreeSet<String>, Failure> {
+        let open = [self.settlements("approved").await?, self.settlements("returned").await?].concat();
+        let payouts = open.iter().filter(|row| fen(&row["payout_fen"]) > 0);
+        Ok(payouts.map(|row| text(&row["settlement_id"]).to_owned()).collect())
+    }
+
     /// Puts all approved and returned payouts into a file, and returns its description.
     pub(super) async fn instruct(&self) -> Result<Value, Failure> {
-        let listed = self.send(Request::get("/v1/settlements")).await?;
-        let open = rows(&listed.body["settlements"])
-            .iter()
-            .filter(|row| matches!(text(&row["status"]), "approved" | "returned"));
-        let ids: Vec<_> = open.map(|row| &row["settlement_id"]).collect();
-        let request = Request::post("/v1/payout-files", json!({ "settlement_ids": ids }));
+        let request = Request::post("/v1/payout-files", json!({ "settlement_ids": self.open_payouts().await? }));
         Ok(self.send(request.header("accept", "application/json")).await?.body)
+    }
+
+    /// Approves and pays every open settlement, including those in payout files that other users have created.
+    pub(super) async fn pay_all(&self) -> Result<(), Failure> {
+        for settlement in self.settlements("drawn").await? {
+            self.approve(&settlement).await?;
+        }
+        if !self.open_payouts().await?.is_empty() {
+            self.instruct().await?;
+        }
+        let instructed = self.settlements("instructed").await?;
+        for file in instructed.iter().map(|row| text(&row["payout_file_id"])).collect::<BTreeSet<_>>() {
+            let response = self.carry_to_bank(file).await?;
+            let reason = String::from_utf8_lossy(&response.file);
+            // The bank refuses a file that it already has.
+            if !response.is_success() && !format!("{} {reason}", response.body).contains("AM05") {
+                return Err(Failure::check(format!("the bank refuses the payout file {file}: {response} {reason}")));
+            }
+        }
+        Ok(())
+    }
+
+    async fn carry_to_bank(&self, file_id: &str) -> Result<Response, Failure> {
+        let download = self.send(Request::get(format!("/v1/payout-files/{file_id}"))).await?;
+        let request = Request::new("POST", "/simulator/custody/payouts").body("application/xml", download.file);
+        Ok(self.caller.send(std::slice::from_ref(&self.simulators["custody"]), &request).await?)
     }
 
     /// Carries a payout file to the bank, which must respond with `status`.
     pub(super) async fn submit(&self, file: &Value, status: u16) -> Result<(), Failure> {
-        let download = self.send(Request::get(format!("/v1/payout-files/{}", text(&file["payout_file_id"])))).await?;
-        let request = Request::new("POST", "/simulator/custody/payouts").body("application/xml", download.file);
-        let response = self.caller.send(std::slice::from_ref(&self.simulators["custody"]), &request).await?;
+        let response = self.carry_to_bank(text(&file["payout_file_id"])).await?;
         if response.status != status {
             let reason = String::from_utf8_lossy(&response.file);
             return Err(Failure::check(format!("a payout file must get {status}, but got {response} {reason}")));
         }
         Ok(())
+    }
+
+    /// Applies the company's deposit of `fen`, which a statement has shown, to own funds.
+    pub(super) async fn apply_own_funds(&self, fen: i64) -> Result<(), Failure> {
+        let entry = self.find("the deposit", "statement-entries", |row| row["amount_fen"] == fen).await?;
+        let path = format!("/v1/statement-entries/{}/allocations", text(&entry["entry_id"]));
+        let body = json!({ "allocations": [{ "target": "own_funds", "amount_fen": fen }], "note": "自有资金" });
+        self.send(Request::post(path, body)).await.map(drop)
+    }
+
+    /// Sets the account to which `party` is paid.
+    pub(super) async fn set_payee(&self, party: &str, name: &str, number: &str) -> Result<(), Failure> {
+        let account = json!({ "name": name, "bank": BANK, "number": number });
+        self.send(Request::put(format!("/v1/agreements/{party}/payout-account"), account)).await.map(drop)
     }
 
     /// Has the bank book `fen` on the custody account. `kind` is `credits` or `interest`.

@@ -1,141 +1,116 @@
-//! The live demo that follows the scripted day. Purchases continue in the background, and one page signs the user in as
-//! a subscriber, a merchant, the reviewer or the operator.
+//! The live demo: a nation with production settings and a week of history, and a start page that leads into it.
 //!
 //! ```text
-//!  background purchases ──────────────┐
-//!  leaders and ledger checks ─────────┼─▶ View ─▶ page ─▶ browser
-//!  kills a leader on request ─────────┘     ▲        │ signs in at the portals
-//!                                           └────────┘
+//!  days: history, purchases, day-end work ─┬─▶ View ─▶ start page ─▶ browser
+//!  watch: ledgers, statistics, test PIN ───┘                            │ one loopback port per role
+//!                                             nodes ◀── TLS ── proxy ◀──┘
 //! ```
+//!
+//! The nodes know nothing of the demo. The proxy signs in at their forms with a password and a one-time code, and the
+//! background work uses the launcher's client, as the system tests do.
 
-use std::collections::{BTreeMap, VecDeque};
-use std::net::TcpListener;
+use std::net::{Ipv4Addr, TcpListener};
+use std::path::Path;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
 
-use mpss_api::development;
-use mpss_domain::ProvinceId;
-use parking_lot::Mutex;
-use tokio::sync::{mpsc, watch as signal};
+use mpss_api::development::UNLIMITED_CALLERS;
+use mpss_core::staff::built_in::CHANNEL;
+use tokio::sync::watch as signal;
 
-use super::cluster::DemoCluster;
-use super::subscribers::Subscribers;
+use super::cluster::{DemoCluster, state_file};
 use crate::command_line::stop_signal::StopSignal;
 use crate::command_line::{Failure, Printer};
-use crate::launcher::Node;
+use crate::launcher::{Mode, Plan, credentials};
 
+mod days;
+mod finance;
+mod nation;
 mod page;
+mod proxy;
+mod roles;
 mod shop;
+mod subscribers;
 mod watch;
-mod workload;
+mod web;
 
-/// Number of purchases shown.
-const SALES_SHOWN: usize = 10;
-/// Downtime of a killed leader.
-const AWAY: Duration = Duration::from_secs(10);
+use nation::Nation;
+pub(super) use nation::Timeline;
+use roles::ROLES;
 
-/// The data of the page, written by the tasks of this module.
-#[derive(Default)]
-pub(super) struct View {
-    /// By province code.
-    groups: BTreeMap<ProvinceId, watch::Group>,
-    /// Ledger violations; empty while the ledgers balance.
-    wrong: Vec<String>,
-    /// Newest first.
-    sales: VecDeque<workload::Sale>,
-    /// Turnover in fen, by selling province and debited province.
-    flows: BTreeMap<(ProvinceId, ProvinceId), i128>,
-    /// The latest failover.
-    failover: Option<Failover>,
-}
-
-impl View {
-    fn add(&mut self, sale: workload::Sale) {
-        if sale.refused.is_none() {
-            *self.flows.entry((sale.place, sale.home)).or_default() += sale.fen;
-        }
-        self.sales.push_front(sale);
-        self.sales.truncate(SALES_SHOWN);
+/// Adapts `plan` to the live demo in `dir`. Fails if a demo has run there before.
+pub(super) fn plan(plan: Plan, dir: &Path, timeline: &Timeline) -> Result<Plan, Failure> {
+    if state_file(dir).exists() {
+        return Err(Failure::usage(
+            "--data-dir: a demo has run in this directory, and the simulated bank keeps no data between runs; choose \
+             a new directory",
+        ));
     }
+    let plan = Plan { has_card_binding: true, has_smpp: true, starts_at: Some(timeline.start()), ..plan };
+    // All callers have one address. The limits on guessing stay.
+    let rates = UNLIMITED_CALLERS.into_iter().filter(|line| !line.contains("failures"));
+    Ok(rates
+        .fold(plan.mode(Mode::Production), Plan::set)
+        .set("portal.address_requests_per_second = 0")
+        .set(format!("auth.verifying_channels = {:?}", CHANNEL.name))
+        .set(format!("backup.dir = {:?}", dir.join("backup").display().to_string())))
 }
 
-/// A failover: the killed leader and its successor.
-#[derive(Debug, Clone)]
-struct Failover {
-    killed: String,
-    successor: Option<(String, Duration)>,
-    back: bool,
-}
-
-pub(super) type SharedView = Arc<Mutex<View>>;
-
-/// Runs the live demo until a stop signal arrives.
-pub(super) async fn stay(
+/// Runs the live demo until a stop signal or a fatal error.
+pub(super) async fn run(
     cluster: DemoCluster,
-    subscribers: &Subscribers,
+    timeline: &Timeline,
     printer: &mut Printer,
     stop: &mut StopSignal,
 ) -> Result<(), Failure> {
-    let caller = development::client(format!("live-{}", std::process::id()));
-    let products = shop::open(&cluster, &caller).await?;
-    let view = SharedView::default();
-    let (ended, ending) = signal::channel(false);
-    let (kills, mut requests) = mpsc::channel(1);
-
-    let listener = TcpListener::bind((std::net::Ipv4Addr::LOCALHOST, 0));
-    let listener = listener.map_err(|error| Failure::start(format!("the demo's page: {error}")))?;
-    let address = listener.local_addr().map_err(|error| Failure::start(format!("the demo's page: {error}")))?;
-    let site = page::Site::new(cluster.cluster.clone(), subscribers, view.clone(), kills)?;
-    let work = [
-        tokio::spawn(async move { drop(mpss_simulators::serve(listener, site.router(), ending).await) }),
-        tokio::spawn(workload::run(cluster.cluster.clone(), subscribers.clone(), products, caller, view.clone())),
-        tokio::spawn(watch::run(cluster.cluster.clone(), view.clone())),
-    ];
-    printer.heading(format!("Open http://{address}/"));
-    printer.line("  Sign in as a subscriber, merchant, reviewer, finance user or operator; kill a leader.");
-    printer.line(format!("  Data and logs are in {}. Ctrl-C ends it.", cluster.dir().display()));
-
-    let result = keep(&cluster, &view, &mut requests, stop).await;
+    let (nodes, fatal) = (cluster.cluster.clone(), cluster.wait_fatal());
+    let result = tokio::select! {
+        biased;
+        reason = fatal => Err(Failure::stopped(reason)),
+        _ = stop.wait() => Ok(()),
+        result = Box::pin(open(cluster, timeline, printer)) => result,
+    };
     printer.line("\nstopping");
-    let _ = ended.send(true);
-    work.iter().for_each(tokio::task::JoinHandle::abort);
-    cluster.stop();
+    nodes.stop();
     result
 }
 
-/// Kills the leader of Guangdong whenever the page requests it, until a stop signal or a fatal error.
-async fn keep(
-    cluster: &DemoCluster,
-    view: &SharedView,
-    requests: &mut mpsc::Receiver<()>,
-    stop: &mut StopSignal,
-) -> Result<(), Failure> {
-    let mut away: Option<(Arc<Node>, Instant)> = None;
-    loop {
-        let back_at = away.as_ref().map_or_else(Instant::now, |(_, since)| *since + AWAY);
-        tokio::select! {
-            biased;
-            reason = cluster.wait_fatal() => return Err(Failure::stopped(reason)),
-            _ = stop.wait() => return Ok(()),
-            Some(()) = requests.recv(), if away.is_none() => {
-                let leader = cluster.leader(super::guangdong()).await?;
-                leader.kill();
-                let killed = Instant::now();
-                view.lock().failover = Some(Failover { killed: leader.name().to_owned(), successor: None, back: false });
-                let successor = cluster.leader(super::guangdong()).await?;
-                if let Some(failover) = &mut view.lock().failover {
-                    failover.successor = Some((successor.name().to_owned(), killed.elapsed()));
-                }
-                away = Some((leader, killed));
-            }
-            () = tokio::time::sleep_until(back_at.into()), if away.is_some() => {
-                if let Some((node, _)) = away.take() {
-                    cluster.restart(&node).await?;
-                    if let Some(failover) = &mut view.lock().failover {
-                        failover.back = true;
-                    }
-                }
-            }
-        }
+/// Sets up the nation and serves its pages. Returns only if the setup fails.
+async fn open(mut cluster: DemoCluster, timeline: &Timeline, printer: &mut Printer) -> Result<(), Failure> {
+    printer.heading("MPSS: the national platform and 3 provinces, three nodes each, with production settings");
+    cluster.begin_day()?;
+    let contexts = cluster.nodes().into_iter().filter_map(|node| node.context());
+    futures::future::join_all(contexts.map(credentials::provision)).await;
+
+    let caller = cluster.new_client("live");
+    Box::pin(finance::agree(&cluster, &caller, timeline.first_day())).await?;
+    let (shop, subscribers) = futures::future::try_join(
+        Box::pin(shop::open(&cluster, &caller)),
+        Box::pin(subscribers::open(&cluster, &caller)),
+    )
+    .await?;
+
+    let (start_listener, start_url) = listen()?;
+    let listeners = ROLES.iter().map(|_| listen()).collect::<Result<Vec<_>, _>>()?;
+    let (listeners, role_urls): (Vec<_>, Vec<_>) = listeners.into_iter().unzip();
+    let (view, next_day) = Default::default();
+    let nation = Arc::new(Nation { cluster, caller, shop, subscribers, start_url, role_urls, view, next_day });
+    // The servers end when the sender is dropped.
+    let (_serving, ended) = signal::channel(false);
+    tokio::spawn(mpss_simulators::serve(start_listener, page::router(nation.clone()), ended.clone()));
+    for (index, listener) in listeners.into_iter().enumerate() {
+        tokio::spawn(mpss_simulators::serve(listener, proxy::router(nation.clone(), index)?, ended.clone()));
     }
+    printer.heading(format!("Open {}/", nation.start_url));
+    printer.line("  One click signs you in as staff, a merchant or a subscriber. A week of history is being added.");
+    printer.line(format!("  Data and logs are in {}. Ctrl-C ends it.", nation.cluster.dir().display()));
+    futures::future::join(Box::pin(days::run(&nation, timeline, printer)), Box::pin(watch::run(&nation))).await;
+    Ok(())
+}
+
+/// Binds a free loopback port, and returns the listener and its URL.
+fn listen() -> Result<(TcpListener, String), Failure> {
+    let failed = |error: std::io::Error| Failure::start(format!("the demo's pages: {error}"));
+    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).map_err(failed)?;
+    let url = format!("http://{}", listener.local_addr().map_err(failed)?);
+    Ok((listener, url))
 }

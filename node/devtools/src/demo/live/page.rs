@@ -1,250 +1,294 @@
-//! The demo's start page: the available roles and the current state of the cluster. It signs in through the portals'
-//! own forms and passes the cookies to the browser, which works because all run on one host.
+//! The demo's start page: the map, the roles, what there is to find, and the buttons for the clock and the nodes.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
 use askama::Template;
 use axum::Router;
 use axum::extract::{Path, State};
-use axum::http::header::{ACCEPT_LANGUAGE, CONTENT_TYPE, COOKIE, LOCATION, SET_COOKIE};
-use axum::http::{HeaderMap, HeaderValue, StatusCode};
-use axum::response::{Html, IntoResponse, Response};
+use axum::http::{HeaderMap, StatusCode, Uri};
+use axum::response::{Html, IntoResponse, Redirect, Response};
 use axum::routing::{get, post};
-use mpss_api_types::yuan;
-use mpss_domain::ProvinceId;
-use mpss_http::percent::encoded;
-use tokio::sync::mpsc;
+use mpss_api_types::{Request, encoded, yuan};
+use mpss_cluster::Role as RaftRole;
+use mpss_domain::{BusinessDay, ProvinceId};
+use mpss_portal::Lang;
+use mpss_portal::embed::province_map;
 
-use super::super::cluster::{SP_PROVINCE, portals, provinces};
-use super::super::subscribers::{PASSWORD, Subscribers};
-use super::{Failover, SharedView, watch, workload};
-use crate::command_line::{Failure, error_chain};
-use crate::launcher::Cluster;
+use super::finance::LATE_CHANNEL;
+use super::nation::{HISTORY_DAYS, HOUR_MS, Nation, Phase, Sale, View};
+use super::watch::RECHARGE_FEN;
+use super::web::{self, RoleLink};
+use crate::demo::cluster::{SP_PROVINCE, provinces};
+use crate::demo::subscribers::PASSWORD;
+use crate::launcher::Node;
 
-/// The page's server.
-#[derive(Clone)]
-pub(super) struct Site {
-    cluster: Arc<Cluster>,
-    /// Names and numbers of the subscribers that the user can sign in as, in order of preference.
-    subscribers: Arc<[(&'static str, String)]>,
-    /// Index in `subscribers` of the first one who can still sign in.
-    subscriber: Arc<AtomicUsize>,
-    view: SharedView,
-    kills: mpsc::Sender<()>,
-    http: reqwest::Client,
+/// A card number with a valid check digit. The simulated bank accepts any such number.
+const TEST_CARD: &str = "6222020200112230";
+
+/// Returns the routes of the start page.
+pub(super) fn router(nation: Arc<Nation>) -> Router {
+    let router = Router::new()
+        .route("/", get(show))
+        .route("/next-day", post(next_day))
+        .route("/nodes/{name}/{action}", post(stop_or_start));
+    web::finish(router.with_state(nation))
 }
 
 /// The page, in one language.
 #[derive(Template)]
 #[template(path = "demo/start.html")]
-struct Start {
-    zh: bool,
-    subscriber: (&'static str, String),
-    /// Names of the subscribers who can no longer sign in because their payment password was changed or locked.
-    shut_out: Vec<&'static str>,
-    password: &'static str,
-    handset: String,
-    groups: Vec<(String, watch::Group)>,
-    sales: Vec<Row>,
-    places: Vec<String>,
-    /// For each selling province: its name, and the amount debited in each home province.
-    flows: Vec<(String, Vec<String>)>,
-    wrong: Vec<String>,
-    failover: Option<Failover>,
+struct StartPage {
+    lang: Lang,
+    /// The business time, in China.
+    now: String,
+    /// What the demo is busy with; `None` while the day is open.
+    progress: Option<Progress>,
+    /// Failed background work and ledger violations.
+    failures: Vec<String>,
+    /// Id, name and value.
+    figures: Vec<(&'static str, &'static str, String)>,
+    map: String,
+    roles: Vec<RoleLink>,
+    sales: Vec<SaleRow>,
+    leads: Vec<Lead>,
+    /// URL of the withheld file.
+    missing_file: Option<String>,
+    /// Id, name and value.
+    test_data: Vec<(&'static str, String, String)>,
+    /// Each province's name and nodes.
+    groups: Vec<(&'static str, Vec<NodeRow>)>,
 }
 
-/// A purchase, formatted for the page.
-struct Row {
-    buyer: String,
-    what: &'static str,
-    sold: String,
-    debited: String,
+struct Progress {
+    text: String,
+    /// Number of finished steps, and of all steps.
+    done: u32,
+    steps: u32,
+}
+
+struct SaleRow {
+    what: String,
+    route: String,
     amount: String,
-    refused: Option<String>,
-    ms: u128,
+    refusal: Option<String>,
 }
 
-/// A sign-in that failed.
-struct PageError {
-    /// Whether a portal rejected the credentials.
-    refused: bool,
-    /// The reason, in English.
-    message: String,
+/// Something that the history has left to find.
+struct Lead {
+    url: String,
+    title: &'static str,
+    text: &'static str,
 }
 
-impl From<String> for PageError {
-    fn from(reason: String) -> Self {
-        Self { refused: false, message: reason }
-    }
+struct NodeRow {
+    name: String,
+    state: &'static str,
+    /// CSS class of the state.
+    tone: &'static str,
+    /// The path segment and the label of its button, if it has one.
+    action: Option<(&'static str, &'static str)>,
 }
 
-impl Start {
-    /// Returns the text in the page's language.
-    fn t<'a>(&self, zh: &'a str, en: &'a str) -> &'a str {
-        if self.zh { zh } else { en }
-    }
-}
-
-impl Site {
-    pub(super) fn new(
-        cluster: Arc<Cluster>,
-        subscribers: &Subscribers,
-        view: SharedView,
-        kills: mpsc::Sender<()>,
-    ) -> Result<Self, Failure> {
-        let http = reqwest::Client::builder()
-            .tls_certs_only([])
-            .no_proxy()
-            .redirect(reqwest::redirect::Policy::none())
-            .timeout(std::time::Duration::from_secs(10))
-            .build()
-            .map_err(|error| Failure::start(format!("no HTTP client: {error}")))?;
-        let users = std::iter::once(&subscribers.local).chain(&subscribers.crowd);
-        let subscribers = users.map(|subscriber| (subscriber.name, subscriber.msisdn.to_string())).collect();
-        Ok(Self { cluster, subscribers, subscriber: Arc::default(), view, kills, http })
-    }
-
-    pub(super) fn router(self) -> Router {
-        let router = Router::new()
-            .route("/", get(show))
-            .route("/be/{role}", post(sign_in_as))
-            .route("/kill-leader", post(kill))
-            .with_state(self);
-        mpss_http::local_only::restrict(router)
-    }
-
-    fn page(&self, zh: bool) -> Start {
-        let name = |province: ProvinceId| (if zh { province.name_zh() } else { province.name_en() }).to_owned();
-        let view = self.view.lock();
-        let row = |sale: &workload::Sale| Row {
-            buyer: format!("{} ({})", sale.buyer, name(sale.home)),
-            what: sale.title,
-            sold: name(sale.place),
-            debited: name(sale.home),
-            amount: yuan(sale.fen),
-            refused: sale.refused.clone(),
-            ms: sale.took.as_millis(),
+impl StartPage {
+    fn new(nation: &Nation, lang: Lang) -> Self {
+        let (view, roles) = (nation.view.lock(), web::role_links(&nation.role_urls, lang));
+        let now = nation.cluster.now().plus_ms(8 * HOUR_MS).to_string().replace('T', " ");
+        let crossing: Vec<_> = view.flows.iter().copied().filter(|flow| flow.0 != flow.1).collect();
+        let file_url = |day: BusinessDay| {
+            format!("{}/simulator/books/{day}?province={SP_PROVINCE}", nation.cluster.simulators()[LATE_CHANNEL])
         };
-        let homes: Vec<_> = provinces().into_iter().filter(|province| !province.is_national()).collect();
-        let debited = |place: ProvinceId| {
-            let cells = homes
-                .iter()
-                .map(|home| view.flows.get(&(place, *home)).map_or_else(|| "·".to_owned(), |fen| yuan(*fen)));
-            (name(place), cells.collect::<Vec<_>>())
-        };
-        let (shut_out, able) = self.subscribers.split_at(self.subscriber.load(Relaxed));
-        let sellers: std::collections::BTreeSet<_> = view.flows.keys().map(|(place, _)| *place).collect();
-        Start {
-            zh,
-            subscriber: able[0].clone(),
-            shut_out: shut_out.iter().map(|(name, _)| *name).collect(),
-            password: PASSWORD,
-            handset: format!("{}/simulator/sms/{}/handset", self.cluster.sms_url(), able[0].1),
-            groups: view.groups.iter().map(|(province, group)| (name(*province), group.clone())).collect(),
-            sales: view.sales.iter().map(row).collect(),
-            places: homes.iter().map(|home| name(*home)).collect(),
-            flows: sellers.into_iter().map(debited).collect(),
-            wrong: view.wrong.clone(),
-            failover: view.failover.clone(),
+        let group =
+            |province: ProvinceId| (name_of(lang, province), node_rows(&nation.cluster.nodes_of(province), lang));
+        Self {
+            lang,
+            now: now[.."2026-11-23 09:00".len()].to_owned(),
+            progress: progress(view.phase, lang),
+            failures: view.failure.iter().chain(&view.violations).cloned().collect(),
+            figures: figures(&view, lang),
+            map: province_map(lang, &provinces(), &crossing),
+            sales: view.sales.iter().map(|sale| sale_row(sale, lang)).collect(),
+            leads: leads(nation, &view, &roles, lang),
+            missing_file: view.missing_file.map(file_url),
+            test_data: test_data(&view, lang),
+            groups: provinces().into_iter().map(group).collect(),
+            roles,
         }
-    }
-
-    /// Signs in the first subscriber whose payment password still works. A user of the demo may have changed or locked
-    /// it.
-    async fn signs_in_subscriber(&self) -> Result<Response, String> {
-        let mut reason = String::new();
-        for (place, (_, msisdn)) in self.subscribers.iter().enumerate().skip(self.subscriber.load(Relaxed)) {
-            match self.signs_in(portals, "/sign-in", &[("msisdn", msisdn), ("payment_password", PASSWORD)]).await {
-                Ok(response) => {
-                    self.subscriber.store(place, Relaxed);
-                    return Ok(response);
-                }
-                Err(PageError { refused: true, message: error }) => reason = error,
-                Err(error) => return Err(error.message),
-            }
-        }
-        Err(reason)
-    }
-
-    /// Signs in at a portal of Guangdong as a browser would: loads the form, then submits it.
-    async fn signs_in(
-        &self,
-        urls: fn(&Cluster, ProvinceId) -> Vec<String>,
-        path: &str,
-        fields: &[(&str, &str)],
-    ) -> Result<Response, PageError> {
-        let place = ProvinceId::new(SP_PROVINCE).expect("a province of the demo");
-        let mut reason = PageError::from("there is no portal".to_owned());
-        for portal in urls(&self.cluster, place) {
-            match self.signs_in_at(&portal, path, fields).await {
-                Ok(response) => return Ok(response),
-                Err(error) => reason = error,
-            }
-        }
-        Err(reason)
-    }
-
-    async fn signs_in_at(&self, portal: &str, path: &str, fields: &[(&str, &str)]) -> Result<Response, PageError> {
-        let reported = |error: reqwest::Error| error_chain(&error);
-        let url = format!("{portal}{path}");
-        let page = self.http.get(&url).send().await.map_err(reported)?;
-        let mut cookies: Vec<HeaderValue> = page.headers().get_all(SET_COOKIE).iter().cloned().collect();
-        let named = cookies.iter().filter_map(|cookie| cookie.to_str().ok()?.split(';').next());
-        let jar = named.collect::<Vec<_>>().join("; ");
-        let text = page.text().await.map_err(reported)?;
-        let token = text.split("name=\"form_token\" value=\"").nth(1).and_then(|rest| rest.split('"').next());
-        let token = token.ok_or_else(|| "the portal has no sign-in form".to_owned())?;
-        let all = fields.iter().copied().chain([("form_token", token)]);
-        let body: Vec<_> = all.map(|(name, value)| format!("{name}={}", encoded(value))).collect();
-        let form = self.http.post(&url).header(COOKIE, jar).header(CONTENT_TYPE, "application/x-www-form-urlencoded");
-        let reply = form.body(body.join("&")).send().await.map_err(reported)?;
-        let Some(next) = reply.headers().get(LOCATION).and_then(|next| next.to_str().ok()) else {
-            let status = reply.status();
-            return Err(PageError {
-                refused: status.is_client_error(),
-                message: format!("the portal responds with {status}"),
-            });
-        };
-        let mut response = StatusCode::SEE_OTHER.into_response();
-        let next = HeaderValue::from_str(&format!("{portal}{next}")).map_err(|error| error.to_string())?;
-        response.headers_mut().insert(LOCATION, next);
-        cookies.extend(reply.headers().get_all(SET_COOKIE).iter().cloned());
-        for cookie in cookies {
-            response.headers_mut().append(SET_COOKIE, cookie);
-        }
-        Ok(response)
     }
 }
 
-async fn show(State(site): State<Site>, headers: HeaderMap) -> Response {
-    let wanted = headers.get(ACCEPT_LANGUAGE).and_then(|value| value.to_str().ok()).unwrap_or("zh");
-    match site.page(!wanted.trim_start().to_ascii_lowercase().starts_with("en")).render() {
+fn name_of(lang: Lang, province: ProvinceId) -> &'static str {
+    lang.t(province.name_zh(), province.name_en())
+}
+
+fn progress(phase: Phase, lang: Lang) -> Option<Progress> {
+    match phase {
+        Phase::Open => None,
+        Phase::Closing => {
+            let text = lang.t("正在日终轧账和对账……", "Closing and reconciling the day …").to_owned();
+            Some(Progress { text, done: 1, steps: 2 })
+        }
+        Phase::History(done) => {
+            let text = lang.t(
+                format!("正在生成历史数据：已完成 {done} / {HISTORY_DAYS} 天。期间时钟会跳动，各页面均可浏览。"),
+                format!(
+                    "Adding history: {done} of {HISTORY_DAYS} days. The clock jumps meanwhile; all pages are open."
+                ),
+            );
+            Some(Progress { text, done, steps: HISTORY_DAYS })
+        }
+    }
+}
+
+fn figures(view: &View, lang: Lang) -> Vec<(&'static str, &'static str, String)> {
+    let (mut all, mut roaming) = (0_i128, 0_i128);
+    for &(home, serving, fen) in &view.flows {
+        all += fen;
+        roaming += if home == serving || serving.is_national() { 0 } else { fen };
+    }
+    let closed = view.closed_day.map_or_else(|| "—".to_owned(), |day| day.to_string());
+    let ledgers =
+        if view.violations.is_empty() { lang.t("平衡", "Balanced") } else { lang.t("不平", "Unbalanced") };
+    vec![
+        ("sales", lang.t("今日全国成交", "Sales today, nationwide"), format!("¥{}", yuan(all))),
+        ("roaming", lang.t("其中省际漫游", "Of which roaming"), format!("¥{}", yuan(roaming))),
+        ("closed", lang.t("最近轧账日", "Last closed day"), closed),
+        ("ledgers", lang.t("各省账簿与省间清算", "Ledgers and clearing"), ledgers.to_owned()),
+    ]
+}
+
+fn sale_row(sale: &Sale, lang: Lang) -> SaleRow {
+    let [home, serving] = [sale.home, sale.serving].map(|province| name_of(lang, province));
+    SaleRow {
+        what: format!("{} · {}", sale.buyer, sale.title),
+        route: lang.t(format!("{serving}销售，{home}扣款"), format!("Sold by {serving}, debited in {home}")),
+        amount: format!("¥{}", yuan(sale.fen)),
+        refusal: sale.refusal.clone(),
+    }
+}
+
+fn leads(nation: &Nation, view: &View, roles: &[RoleLink], lang: Lang) -> Vec<Lead> {
+    let lead = |key: &str, path: &str, title: [&'static str; 2], text: [&'static str; 2]| {
+        let url = roles.iter().find(|role| role.key == key).map_or("", |role| role.url.as_str());
+        Lead {
+            url: format!("{url}?next={}", encoded(path)),
+            title: lang.t(title[0], title[1]),
+            text: lang.t(text[0], text[1]),
+        }
+    };
+    let yesterday = BusinessDay(nation.cluster.now().business_day().0 - 1);
+    let mut leads = vec![
+        lead(
+            "national",
+            &format!("/nation?day={yesterday}"),
+            ["昨天的漫游成交额是多少？", "What was yesterday's roaming turnover?"],
+            [
+                "全国平台汇总各省之间的交易，并轧差清算。",
+                "The national platform adds up and nets what provinces owe each other.",
+            ],
+        ),
+        lead(
+            "operator",
+            &format!("/merchants/{}", nation.shop.featured),
+            ["珠江文旅的销售额为何下降？", "Why did the sales of 珠江文旅 fall?"],
+            [
+                "它有两天没有成交。请查看订单的结果。",
+                "It sold nothing for two days. Look at the results of its orders.",
+            ],
+        ),
+        lead(
+            "finance",
+            "/finance/differences",
+            ["处理对账差错", "Resolve the differences"],
+            [
+                "银行有两笔拒付，另有一笔来款无法识别。",
+                "The bank has charged back two debits, and one credit is unidentified.",
+            ],
+        ),
+        lead(
+            "checker",
+            "/operator/approvals",
+            ["复核结算单", "Approve a settlement"],
+            ["广东商户昨天的结算单等待复核。", "Yesterday's settlements with Guangdong's merchants await a checker."],
+        ),
+        lead(
+            "reviewer",
+            "/review",
+            ["审核商品", "Review a product"],
+            ["广州塔观光票等待审核。", "A ticket for the Canton Tower awaits its review."],
+        ),
+    ];
+    if view.missing_file.is_some() {
+        leads.push(lead(
+            "finance",
+            "/alarms",
+            ["处理告警", "Clear the alarm"],
+            [
+                "演示有意扣下了 ISMP 昨天的对账文件。在财务页面上传后，告警即可恢复。",
+                "The demo has withheld yesterday's file of the ISMP on purpose. Upload it under Finance to clear the alarm.",
+            ],
+        ));
+    }
+    leads
+}
+
+fn test_data(view: &View, lang: Lang) -> Vec<(&'static str, String, String)> {
+    let worth = yuan(RECHARGE_FEN);
+    let pin =
+        lang.t(format!("充值卡密码（¥{worth}，用后更换）"), format!("Recharge PIN (¥{worth}, replaced after use)"));
+    let bill = lang.t("电费账单号（末六位为金额，单位分）", "Electricity bill (ends in the amount in fen)");
+    vec![
+        ("password", lang.t("支付密码", "Payment password").to_owned(), PASSWORD.to_owned()),
+        ("card", lang.t("银行卡号（任选银行）", "Bank card (at any bank)").to_owned(), TEST_CARD.to_owned()),
+        ("pin", pin, view.recharge_pin.clone()),
+        ("bill", bill.to_owned(), "E-2026-11-008650".to_owned()),
+    ]
+}
+
+/// Returns `true` if a node of this group may be stopped. With a second one down, the demo's work could not go on.
+fn can_lose_node(group: &[Arc<Node>]) -> bool {
+    group.iter().all(|node| node.is_running())
+}
+
+fn node_rows(group: &[Arc<Node>], lang: Lang) -> Vec<NodeRow> {
+    let stop = can_lose_node(group).then_some(("stop", lang.t("停止", "Stop")));
+    let row = |node: &Arc<Node>| {
+        let is_leader = node.context().map(|context| context.replica.watch().borrow().role == RaftRole::Leader);
+        let (state, tone, action) = match is_leader {
+            Some(true) => (lang.t("主节点", "Leader"), "good", stop),
+            Some(false) => (lang.t("从节点", "Follower"), "", stop),
+            None => (lang.t("已停止", "Stopped"), "bad", Some(("start", lang.t("启动", "Start")))),
+        };
+        NodeRow { name: node.name().to_owned(), state, tone, action }
+    };
+    group.iter().map(row).collect()
+}
+
+async fn show(State(nation): State<Arc<Nation>>, uri: Uri, headers: HeaderMap) -> Response {
+    match StartPage::new(&nation, web::language(&uri, &headers)).render() {
         Ok(html) => Html(html).into_response(),
         Err(error) => (StatusCode::INTERNAL_SERVER_ERROR, error.to_string()).into_response(),
     }
 }
 
-async fn sign_in_as(State(site): State<Site>, Path(role): Path<String>) -> Response {
-    let done = match role.as_str() {
-        "subscriber" => site.signs_in_subscriber().await,
-        role => {
-            let users =
-                [("seller", "zhu"), ("reviewer", "lin"), ("maker", "cai"), ("checker", "jin"), ("operator", "wei")];
-            let Some((_, name)) = users.into_iter().find(|(known, _)| *known == role) else {
-                return StatusCode::NOT_FOUND.into_response();
-            };
-            let signed_in = site
-                .signs_in(|cluster, province| cluster.urls(province), "/operator/sign-in", &[("built_in", name)])
-                .await;
-            signed_in.map_err(|error| error.message)
-        }
-    };
-    done.unwrap_or_else(|reason| (StatusCode::BAD_GATEWAY, reason).into_response())
+async fn next_day(State(nation): State<Arc<Nation>>) -> Redirect {
+    let mut view = nation.view.lock();
+    // A second click while the day is closing has no effect.
+    if view.phase == Phase::Open {
+        view.phase = Phase::Closing;
+        nation.next_day.notify_one();
+    }
+    Redirect::to("/")
 }
 
-async fn kill(State(site): State<Site>) -> Response {
-    // A second click while a kill is pending has no effect.
-    let _ = site.kills.try_send(());
-    (StatusCode::SEE_OTHER, [(LOCATION, "/")]).into_response()
+async fn stop_or_start(State(nation): State<Arc<Nation>>, Path((name, action)): Path<(String, String)>) -> Response {
+    let Some(node) = nation.cluster.nodes().into_iter().find(|node| node.name() == name) else {
+        return StatusCode::NOT_FOUND.into_response();
+    };
+    if action == "start" || action == "stop" && can_lose_node(&nation.cluster.nodes_of(node.province_id())) {
+        let request = Request::new("POST", format!("/simulator/nodes/{name}/{action}"));
+        if let Err(failure) = nation.control("clock", request).await {
+            return (StatusCode::BAD_GATEWAY, failure.message).into_response();
+        }
+    }
+    Redirect::to("/#nodes").into_response()
 }

@@ -93,10 +93,7 @@ impl Days<'_, '_> {
         self.office.approve(&large).await?;
         self.report("财务复核", "approves the agent's large settlement", Some(fen(&large["expected_fen"])));
 
-        let entry = self.office.find("the deposit", "statement-entries", |row| row["amount_fen"] == OWN_FUNDS).await?;
-        let path = format!("/v1/statement-entries/{}/allocations", text(&entry["entry_id"]));
-        let body = json!({ "allocations": [{ "target": "own_funds", "amount_fen": OWN_FUNDS }], "note": "自有资金" });
-        self.office.send(Request::post(path, body)).await?;
+        self.office.apply_own_funds(OWN_FUNDS).await?;
         self.report(MAKER, "applies a credit to own funds, with a checker", Some(OWN_FUNDS));
 
         let books = self.office.simulate(SECOND_BANK, Request::get(format!("/simulator/books/{}", self.first))).await?;

@@ -11,7 +11,7 @@ use crate::command_line::Failure;
 use crate::demo::day::awards::POOL;
 use crate::demo::day::demo_products::{DemoProducts, province};
 use crate::demo::office::Office;
-use crate::demo::payout_account::{BANK, custody_account};
+use crate::demo::payout_account::custody_account;
 use crate::demo::runner::DayRunner;
 
 pub(super) const SECOND_BANK: &str = "bank:icbc";
@@ -49,10 +49,10 @@ pub(crate) async fn agree(runner: &mut DayRunner<'_>, products: &DemoProducts) -
         debtor.send(Request::put("/v1/accounting-policy", policy)).await?;
         for creditor in creditors.map(province) {
             let holder = format!("{}客户备付金", creditor.name_zh());
-            debtor.send(payee(&format!("province:{creditor}"), &holder, &custody_account_number(creditor))).await?;
+            debtor.set_payee(&format!("province:{creditor}"), &holder, &custody_account_number(creditor)).await?;
         }
     }
-    office.send(payee("own_funds", "示例支付平台", "3602449999")).await?;
+    office.set_payee("own_funds", "示例支付平台", "3602449999").await?;
     let what = "enters tomorrow's bank holiday, and the accounts of other provinces and of the company";
     runner.report_success("财务", what, None, started.elapsed());
 
@@ -81,9 +81,4 @@ pub(crate) async fn agree(runner: &mut DayRunner<'_>, products: &DemoProducts) -
     office.book("credits", POOL, "南粤彩票", "奖池资金").await?;
     office.book("credits", OWN_FUNDS, "示例支付平台", "自有资金").await?;
     Ok(())
-}
-
-fn payee(party: &str, name: &str, number: &str) -> Request {
-    let account = json!({ "name": name, "bank": BANK, "number": number });
-    Request::put(format!("/v1/agreements/{party}/payout-account"), account)
 }

@@ -1,0 +1,111 @@
+//! The roles that the user of the demo can take.
+
+use mpss_domain::staff::Role;
+
+use super::subscribers::{LOCAL, TRAVELLER};
+
+/// How a role signs in.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Identity {
+    /// At the console, as a staff user with this name and role.
+    Staff(&'static str, Role),
+    /// At the portal of the home province, as the subscriber with this index.
+    Subscriber(usize),
+    /// Not at all: the subscriber with this index buys in another province with her number and payment password.
+    Visitor(usize),
+}
+
+/// A role of the demo.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct DemoRole {
+    /// Its name in links and tests.
+    pub(super) key: &'static str,
+    /// The code of the province whose pages it uses.
+    pub(super) province: u8,
+    pub(super) identity: Identity,
+    /// Its name, in Chinese and English.
+    pub(super) name: [&'static str; 2],
+    /// What it can do, in Chinese and English.
+    pub(super) purpose: [&'static str; 2],
+}
+
+/// All roles, in the order in which they are shown.
+pub(super) const ROLES: [DemoRole; 11] = [
+    DemoRole {
+        key: "operator",
+        province: 44,
+        identity: Identity::Staff("zhang", Role::Operator),
+        name: ["运维", "Operator"],
+        purpose: ["广东的销售、集群和告警", "Guangdong's sales, cluster and alarms"],
+    },
+    DemoRole {
+        key: "national",
+        province: 0,
+        identity: Identity::Staff("zheng", Role::National),
+        name: ["全国平台", "National"],
+        purpose: ["省际漫游和清算", "Roaming and clearing between provinces"],
+    },
+    DemoRole {
+        key: "finance",
+        province: 44,
+        identity: Identity::Staff("qian", Role::Finance),
+        name: ["财务经办", "Finance maker"],
+        purpose: ["对账、处理差错、出款", "Reconciles, resolves differences, pays out"],
+    },
+    DemoRole {
+        key: "checker",
+        province: 44,
+        identity: Identity::Staff("zhou", Role::Finance),
+        name: ["财务复核", "Finance checker"],
+        purpose: ["复核结算单和调账", "Approves settlements and adjustments"],
+    },
+    DemoRole {
+        key: "reviewer",
+        province: 44,
+        identity: Identity::Staff("feng", Role::Reviewer),
+        name: ["审核员", "Reviewer"],
+        purpose: ["审核商品，管理商户", "Reviews products, manages merchants"],
+    },
+    DemoRole {
+        key: "security",
+        province: 44,
+        identity: Identity::Staff("han", Role::Security),
+        name: ["安全管理员", "Security"],
+        purpose: ["用户、角色和令牌", "Users, roles and tokens"],
+    },
+    DemoRole {
+        key: "auditor",
+        province: 44,
+        identity: Identity::Staff("yang", Role::Auditor),
+        name: ["审计员", "Auditor"],
+        purpose: ["只读查看账务和审计日志", "Reads the ledger and the audit log"],
+    },
+    DemoRole {
+        key: "merchant",
+        province: 44,
+        identity: Identity::Staff("xu", Role::Sp),
+        name: ["商户", "Merchant"],
+        purpose: ["珠江文旅的商品、订单和结算", "珠江文旅: products, orders, payouts"],
+    },
+    DemoRole {
+        key: "subscriber",
+        province: 44,
+        identity: Identity::Subscriber(LOCAL),
+        name: ["广东用户", "Guangdong wallet"],
+        purpose: ["陈静：购物、充值、转账", "陈静 buys, tops up and transfers"],
+    },
+    DemoRole {
+        key: "roaming",
+        province: 44,
+        identity: Identity::Visitor(TRAVELLER),
+        name: ["漫游购物", "Roaming visitor"],
+        purpose: ["北京用户李娜在广东购物", "李娜 from Beijing buys in Guangdong"],
+    },
+    DemoRole {
+        key: "traveller",
+        province: 11,
+        identity: Identity::Subscriber(TRAVELLER),
+        name: ["北京用户", "Beijing wallet"],
+        purpose: ["李娜在归属省查看扣款", "李娜 sees the debit at home"],
+    },
+];

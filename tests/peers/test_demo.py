@@ -1,0 +1,197 @@
+"""`mpss demo` in Chromium, as a visitor uses it. The tests share one demo and its week of history."""
+
+import re
+import subprocess
+import urllib.error
+import urllib.request
+
+import pytest
+
+from support.browser import Browser
+from support.checks import TIMEOUT, expect, until
+from support.processes import DemoProcess, Process, toml_lines
+
+# The present is a Monday, so the history has a weekend.
+STARTS_AT, YESTERDAY, TODAY = "2026-11-23T12:00:00+08:00", "2026-11-22", "2026-11-23"
+# A page that only this role's session opens, and a text on it.
+ROLES = {
+    "operator": ("/merchants", "羊城地铁"),
+    "national": (f"/nation?day={YESTERDAY}", "Roaming sales"),
+    "finance": ("/finance/differences", "88.00"),
+    "checker": ("/operator/approvals", "羊城地铁"),
+    "reviewer": ("/review", "广州塔观光票"),
+    "security": ("/users", "zhang"),
+    "auditor": ("/audit", "Audit log"),
+    "merchant": ("/sp/products", "珠江夜游"),
+    "subscriber": ("/", "Available balance"),
+    "traveller": ("/", "Available balance"),
+}
+
+
+class Visit:
+    """A browser without JavaScript, and the demo's start page."""
+
+    def __init__(self, browser, url):
+        self.browser, self.url = browser, url
+
+    def read(self, selector):
+        """Returns the text of an element of the start page."""
+        self.browser.open(self.url)
+        return self.browser.one(selector).text
+
+    def wait_until_open(self):
+        """Waits until the history or the close is complete, without a failure."""
+
+        def is_open():
+            with urllib.request.urlopen(self.url, timeout=TIMEOUT) as page:
+                return 'id="progress"' not in page.read().decode()
+
+        until("the day is open", 3 * TIMEOUT, is_open)
+        expect("the failures", self.read("#status"), "")
+
+    def enter(self, role, path=None):
+        """Follows the role's link on the start page, and then opens `path`."""
+        self.browser.open(self.url)
+        link = self.browser.attribute(f"[data-role={role}]", "href")
+        self.browser.open(link)
+        self.browser.one(f".demo-bar [data-role={role}][aria-current]")
+        if path:
+            self.browser.open(link.replace("/demo/enter", path))
+
+    def reload_until(self, what, condition):
+        url = self.browser.driver.current_url
+        return until(what, TIMEOUT, lambda: condition() or self.browser.open(url))
+
+    def wait_for_status(self, status):
+        self.reload_until(f"the status {status}", lambda: self.browser.find(f"[data-status={status}]"))
+
+    def submit(self, form, **fields):
+        self.browser.fill(form, **fields)
+        self.browser.press(f"{form} button")
+
+    def balance_fen(self, role):
+        self.enter(role)
+        return int(re.sub(r"\D", "", self.browser.one(".wallet .sum").text))
+
+    def buy_everything(self, role):
+        """Buys each product that the role is offered, and returns their titles."""
+        password, bill = self.read("#password"), self.read("#bill")
+        self.enter(role)
+        products = {link.text: link.get_attribute("href") for link in self.browser.find("a[href^='/products/']")}
+        for url in products.values():
+            self.browser.open(url)
+            if self.browser.find("[name=bill]"):
+                self.submit("main form", bill=bill)
+            self.submit("form[action$='/buy']", payment_password=password)
+            self.wait_for_status("delivered")
+        return set(products)
+
+
+@pytest.fixture(scope="module")
+def url(mpss, workdir):
+    settings = [f"--set={line}" for line in toml_lines(DemoProcess.SETTINGS)]
+    with Process([mpss, "demo", "--starts-at", STARTS_AT, "--data-dir", "nation", *settings], "demo.log") as demo:
+        yield demo.wait_for("the link", lambda: re.search(r"^Open (\S+)\n", demo.log.read_text(), re.MULTILINE))[1]
+        expect("the exit code", demo.terminate(), 0)
+
+
+@pytest.fixture(scope="module")
+def visit(url, workdir, screenshots):
+    browser = Browser(workdir, 1440, 900, "en", screenshots)
+    try:
+        visit = Visit(browser, url)
+        visit.wait_until_open()
+        yield visit
+    finally:
+        browser.close()
+
+
+def test_start_page_is_live_and_accessible(visit, workdir, screenshots):
+    expect("the last closed day", visit.read("#closed"), YESTERDAY)
+    browser = Browser(workdir, 390, 844, "zh", screenshots, has_scripts=True)
+    try:
+        browser.open(visit.url)
+        browser.one("#map path.flow")
+        sales = lambda: browser.retry_if_stale(lambda: browser.one("#sales").text)
+        before = sales()
+        until("the sales grow without a reload", TIMEOUT, lambda: sales() != before)
+        browser.screenshot("demo")
+        expect("the violations", browser.violations(), [])
+    finally:
+        browser.close()
+
+
+def test_each_role_signs_in_and_finds_its_history(visit):
+    for role, (path, text) in ROLES.items():
+        visit.enter(role, path)
+        visit.browser.wait_for_text(text)
+        visit.browser.screenshot(f"demo-{role}")
+
+
+def test_role_signs_in_again_after_a_sign_out_and_the_node_offers_no_shortcut(visit):
+    visit.enter("operator")
+    visit.browser.press("form[action='/operator/sign-out'] button")
+    visit.browser.one("[name=one_time_code]")
+    expect("the built-in users", visit.browser.find("[name=built_in]"), [])
+    visit.enter("operator", "/cluster")
+    visit.browser.one("form[action='/operator/sign-out']")
+
+
+def test_roaming_purchases_are_delivered_and_debited_at_home(visit):
+    before = visit.balance_fen("traveller")
+    expect("the products for visitors", visit.buy_everything("roaming"), {"珠江夜游", "地铁单程票", "流量日包"})
+    expect("the debit in Beijing", before - visit.balance_fen("traveller"), 6_800 + 600 + 500)
+
+
+def test_every_local_product_is_delivered(visit):
+    expect("the products", visit.buy_everything("subscriber"), {"电影票", "珠江轮渡", "地铁", "电费", "流量日包"})
+
+
+def test_test_card_and_pin_top_up_the_wallet(visit):
+    password, card, pin = (visit.read(selector) for selector in ("#password", "#card", "#pin"))
+    before = visit.balance_fen("subscriber")
+    visit.enter("subscriber", "/bind")
+    visit.submit("form[action='/bind']", card_number=card)
+    visit.wait_for_status("bound")
+    last_sms = lambda: visit.browser.retry_if_stale(lambda: visit.browser.one("#last-sms").text)
+    code = visit.reload_until("the bank's code", lambda: re.search(r"验证码(\d{6})", last_sms()))[1]
+    visit.submit("form[action='/bind/confirm']", code=code, payment_password=password)
+    for fields in ({"amount": "30.00", "payment_password": password}, {"card_pin": pin}):
+        visit.enter("subscriber", "/top-up")
+        visit.submit(f"form:has([name={next(iter(fields))}])", **fields)
+        visit.wait_for_status("credited")
+    expect("the credit", visit.balance_fen("subscriber") - before, 3_000 + 10_000)
+    until("a new PIN", TIMEOUT, lambda: visit.read("#pin") != pin)
+
+
+def test_form_of_another_site_is_rejected(visit):
+    with pytest.raises(urllib.error.HTTPError) as refusal:
+        urllib.request.urlopen(urllib.request.Request(f"{visit.url}next-day", b"", {"origin": "http://evil.test"}), timeout=TIMEOUT)
+    expect("the status", refusal.value.code, 403)
+
+
+def test_used_data_directory_is_refused(mpss, url):
+    done = subprocess.run([mpss, "demo", "--data-dir", "nation"], capture_output=True, text=True, timeout=TIMEOUT)
+    expect("the refusal", (done.returncode, "choose a new directory" in done.stderr), (2, True))
+
+
+def test_withheld_file_raises_an_alarm_and_next_day_closes_the_day(visit):
+    visit.enter("finance", "/alarms")
+    visit.reload_until("the alarm", lambda: "Reconciliation file overdue" in visit.browser.text())
+    visit.browser.open(visit.url)
+    visit.browser.press("form[action='/next-day'] button")
+    visit.wait_until_open()
+    expect("the last closed day", visit.read("#closed"), TODAY)
+    expect("the ledgers", visit.read("#ledgers"), "Balanced")
+
+
+def test_console_works_while_a_node_is_stopped(visit):
+    visit.browser.open(visit.url)
+    visit.browser.press("form[action='/nodes/44-1/stop'] button")
+    expect("the buttons to stop a second node", visit.browser.find("form[action^='/nodes/44-'][action$='/stop']"), [])
+    until("a leader", TIMEOUT, lambda: "Leader" in visit.read("[data-node='44-2']") + visit.read("[data-node='44-3']"))
+    visit.enter("operator", "/merchants")
+    visit.browser.wait_for_text("羊城地铁")
+    visit.browser.open(visit.url)
+    visit.browser.press("form[action='/nodes/44-1/start'] button")
+    visit.browser.one("form[action='/nodes/44-1/stop']")
