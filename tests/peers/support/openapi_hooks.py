@@ -42,7 +42,9 @@ NON_SCHEMA_ERRORS = {
     "invalid_text": None,
     "invalid_time": None,
     # The form of a key's secret or public key depends on its algorithm. JSON Schema has no format for the IP networks in `from`.
-    "invalid_value": {"secret", "public_key", "from", "payment_code", "settle.reserve_ppm", "rules.ppm", "rules.tiers.ppm", "shares.ppm", "channel_fees.ppm"},
+    # A portable pattern cannot exclude the all-zero ids of `traceparent`.
+    "invalid_value": {"secret", "public_key", "from", "payment_code", "traceparent"}
+    | {"settle.reserve_ppm", "rules.ppm", "rules.tiers.ppm", "shares.ppm", "channel_fees.ppm"},
     "missing_field": None,
     "nothing_to_change": None,
     "out_of_range": {"version", "bytes_max", "from"},

@@ -21,12 +21,15 @@ pub(crate) fn routes() -> Vec<Route> {
 #[serde(deny_unknown_fields)]
 struct ShareTraceContext {
     /// The id of the order or payment, or the digest of a purchase's idempotency key in 32 hexadecimal digits.
-    #[schema(example = "P20260101120000000-44-00001")]
+    #[schema(pattern = "^([OP]<id>|[0-9a-f]{32})$", example = "P20260101120000000-44-00001")]
     subject: String,
-    /// The span to continue from, as in W3C Trace Context.
-    #[schema(example = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01")]
+    /// The span to continue from, as in W3C Trace Context. Neither id may be all zeros.
+    #[schema(
+        pattern = "^00-[0-9a-f]{32}-[0-9a-f]{16}-[0-9a-f]{2}$",
+        example = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
+    )]
     traceparent: String,
-    /// The party that chose to record the trace: mpss=node or mpss=caller.
+    /// The party that chose to record the trace: `mpss=node` or `mpss=caller`.
     #[schema(example = "mpss=node")]
     tracestate: String,
 }

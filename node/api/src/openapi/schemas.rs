@@ -3,6 +3,7 @@
 //! The constraints are derived from each field's documentation. An example that is an id, phone number, amount,
 //! province, payee, counterparty or cash target selects that format. Values in backticks form an enumeration if the
 //! example, or the key of a map's example, is one of them. `A to B` in the description of an integer gives its range.
+//! In an explicit pattern, `<id>` stands for a generated id without its type letter.
 
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
@@ -148,6 +149,9 @@ fn constrain_value(value: &mut Object, description: &str, example: Option<&Value
             (value.minimum, value.maximum) = (Some(Number::UInt(min)), Some(Number::UInt(max)));
         }
         return;
+    }
+    if let Some(pattern) = &mut value.pattern {
+        *pattern = pattern.replace("<id>", ID_PATTERN.trim_end_matches('$'));
     }
     if !is(value, &Type::String) || value.pattern.is_some() || value.enum_values.is_some() {
         return;
