@@ -99,6 +99,7 @@ pub struct ReplicaHealth {
     /// Age of the oldest of those, in ms, up to an hour.
     pub lag_ms: Option<u64>,
     /// The newest state version that its binary supports; null if unknown.
+    #[schema(maximum = 65535)]
     pub newest_state_version: Option<u16>,
 }
 

@@ -16,6 +16,7 @@ use mpss_domain::staff::Permission;
 use mpss_http::approval::{OperationResult, operation_result};
 use mpss_http::validation::{field, text};
 use mpss_http::{ErrorCode, Problem, response};
+use serde_json::Value;
 
 pub(crate) fn routes() -> Vec<Route> {
     // An offset or a reference can look like a phone number, and no alarm names a subscriber.
@@ -109,17 +110,40 @@ async fn exchange(State(api): State<ApiState>, call: ApiRequest) -> HandlerResul
 
 /// Checks the ranges of the schema's `int64` and `int32`, which also keep arithmetic on the times from overflowing.
 fn check_integers(report: &Report) -> Result<(), Problem> {
-    let int64 = |name: &'static str, value: u64| field::within(name, value, 0..=i64::MAX.unsigned_abs());
-    int64("node", report.node)?;
-    int64("uptime_ms", report.uptime_ms)?;
     for alarm in &report.alarms {
-        int64("alarms.since_ms", alarm.since_ms)?;
-        int64("alarms.raised_ms", alarm.raised_ms)?;
-        int64("alarms.cleared_ms", alarm.cleared_ms.unwrap_or(0))?;
         field::within("alarms.count", alarm.count, 0..=i32::MAX.unsigned_abs())?;
     }
-    for notice in &report.notices {
-        int64("notices.at_ms", notice.at_ms)?;
+    let document = serde_json::to_value(report).expect("a report serializes");
+    match beyond_int64("", &document) {
+        Some(name) => Err(Problem::field(ErrorCode::OutOfRange, name.to_owned(), format!("from 0 to {}", i64::MAX))),
+        None => Ok(()),
     }
-    Ok(())
+}
+
+/// Returns the name of the first field, at any depth, whose number is not an `int64`. `name` is that of `value`.
+fn beyond_int64<'a>(name: &'a str, value: &'a Value) -> Option<&'a str> {
+    match value {
+        Value::Number(number) if !number.is_i64() => Some(name),
+        Value::Array(values) => values.iter().find_map(|value| beyond_int64(name, value)),
+        Value::Object(fields) => fields.iter().find_map(|(name, value)| beyond_int64(name, value)),
+        _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use mpss_alarms::NodeHealth;
+
+    use super::*;
+
+    #[test]
+    fn report_with_a_health_figure_beyond_int64_is_refused() {
+        let check = |sampled_at_ms: u64| {
+            let health = NodeHealth { sampled_at_ms, clock_ahead_ms: i64::MIN, ..NodeHealth::default() };
+            let checked = check_integers(&Report { health: Some(health), ..Report::default() });
+            checked.err().and_then(|problem| problem.field_name().map(str::to_owned))
+        };
+        assert_eq!(check(i64::MAX.unsigned_abs()), None);
+        assert_eq!(check(1 << 63).as_deref(), Some("sampled_at_ms"));
+    }
 }

@@ -112,10 +112,13 @@ impl Sampler {
 
     fn disk(&mut self, context: &Context, now: Duration) -> DiskHealth {
         let (space, span) = (context.replica.disk_space(), context.alarms.0.timing.seconds(SYNCS_S));
+        let hours_until_full = self.space.hours_left(now, space.free_bytes.saturating_sub(space.reserve_bytes));
+        // Unknown free space is `u64::MAX`, and other replicas refuse a report that exceeds the schema's `int64`.
+        let int64 = |value: u64| value.min(i64::MAX.unsigned_abs());
         DiskHealth {
-            free_bytes: space.free_bytes,
-            total_bytes: space.total_bytes,
-            hours_until_full: self.space.hours_left(now, space.free_bytes.saturating_sub(space.reserve_bytes)),
+            free_bytes: int64(space.free_bytes),
+            total_bytes: space.total_bytes.map(int64),
+            hours_until_full: hours_until_full.map(int64),
             sync_p99_ms: windows::p99(&SYNC_BUCKETS_MS, &self.syncs.increase(now, span, context.replica.sync_counts())),
         }
     }
