@@ -15,7 +15,7 @@ use crate::route_metrics::name_of;
 /// The header of W3C Trace Context.
 pub const TRACEPARENT: HeaderName = HeaderName::from_static(mpss_traces::TRACEPARENT);
 
-/// Ratio of a listener's limit on requested traces to that of one address.
+/// Ratio of a listener's limit on requested traces, and on those of one province's nodes, to that of one address.
 const ADDRESSES: u32 = 10;
 
 /// Returns the content of `traceparent` if it is well formed.
@@ -28,6 +28,8 @@ pub struct RequestSampler {
     tracer: Tracer,
     by_address: RateLimiter,
     in_total: RateLimiter,
+    /// A traced command costs a request to each voter, so a dishonest province must not have all of its own traced.
+    by_province: RateLimiter,
 }
 
 impl RequestSampler {
@@ -39,26 +41,33 @@ impl RequestSampler {
     }
 
     fn new(tracer: Tracer, per_second: u32, random: &dyn Random) -> Self {
-        let in_total = RateLimiter::new(per_second.saturating_mul(ADDRESSES), random);
-        Self { tracer, by_address: RateLimiter::new(per_second, random), in_total }
+        let wide = || RateLimiter::new(per_second.saturating_mul(ADDRESSES), random);
+        Self { tracer, by_address: RateLimiter::new(per_second, random), in_total: wide(), by_province: wide() }
     }
 
     /// Starts the span of `request` if it is to be traced. `now` is monotonic.
     pub(crate) fn start(&self, request: &Request, now: Duration) -> Option<Span> {
         let (headers, extensions) = (request.headers(), request.extensions());
         let operation = Operation::Request(name_of(request.method()), extensions.get::<MatchedPath>());
-        let (parent, is_from_node) = (parent(headers), extensions.get::<NodeName>().is_some());
+        let (parent, node) = (parent(headers), extensions.get::<NodeName>());
         if let Some(parent) = parent.filter(|parent| parent.is_sampled) {
             // A node that states no origin has only passed on a caller's header.
-            let state = headers.get(TRACESTATE).filter(|_| is_from_node).and_then(|state| state.to_str().ok());
+            let stated = node.and_then(|node| self.stated_origin(*node, headers, now));
             let admitted = || self.admits(request, now).then_some(Origin::Caller);
-            if let Some(origin) = state.and_then(Origin::from_trace_state).or_else(admitted) {
+            if let Some(origin) = stated.or_else(admitted) {
                 return Some(self.tracer.start(TraceContext { parent, origin }, operation));
             }
             metrics::counter!("mpss_trace_requests_limited_total").increment(1);
         }
         // The first node has made the decision, so that a trace is whole or absent.
-        if is_from_node { None } else { self.tracer.sample(parent, operation) }
+        if node.is_some() { None } else { self.tracer.sample(parent, operation) }
+    }
+
+    /// Returns the origin that `node` states, unless its province has exceeded its limit.
+    fn stated_origin(&self, node: NodeName, headers: &HeaderMap, now: Duration) -> Option<Origin> {
+        let origin = Origin::from_trace_state(headers.get(TRACESTATE)?.to_str().ok()?)?;
+        // Inverted, because an unused bucket has the key 0.
+        self.by_province.admit(!u64::from(node.province), now).is_ok().then_some(origin)
     }
 
     fn admits(&self, request: &Request, now: Duration) -> bool {
@@ -80,7 +89,7 @@ mod tests {
     const SAMPLED: &str = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";
     const UNSAMPLED: &str = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-00";
 
-    /// Returns a sampler whose buckets hold 2 traces per address and 20 in total.
+    /// Returns a sampler whose buckets hold 2 traces per address, 20 in total and 20 per province.
     fn sampler(one_in: u64) -> RequestSampler {
         let random: Arc<dyn Random> = Arc::new(TestRandom::default());
         RequestSampler::new(
@@ -112,7 +121,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn request_of_a_node_follows_the_decision_of_that_node() {
+    async fn request_of_a_node_follows_the_decision_of_that_node_up_to_a_limit() {
         let sampler = sampler(1);
         let traced = |parent: &str, state: &str| -> Vec<Origin> {
             let mut request = request(1, parent, state);
@@ -123,6 +132,7 @@ mod tests {
         assert_eq!(traced(SAMPLED, "mpss=caller"), [Origin::Caller; 5]);
         assert_eq!(traced(SAMPLED, ""), [Origin::Caller; 2]);
         assert!(traced("", "").is_empty());
+        assert_eq!((0..10).flat_map(|_| traced(SAMPLED, "mpss=node")).count(), 10);
         assert_eq!(origin(&sampler, &request(1, "", "")), Some(Origin::Node));
     }
 }
