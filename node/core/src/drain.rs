@@ -19,6 +19,7 @@ struct Inner {
     clock: Arc<dyn Clock>,
     grace: Duration,
     begun: Mutex<Option<Begun>>,
+    attempt: tokio::sync::Mutex<()>,
 }
 
 #[derive(Clone, Copy)]
@@ -30,7 +31,13 @@ struct Begun {
 
 impl Drain {
     pub(crate) fn new(grace: Duration, clock: Arc<dyn Clock>) -> Self {
-        Self(Arc::new(Inner { clock, grace, begun: Mutex::default() }))
+        Self(Arc::new(Inner { clock, grace, begun: Mutex::default(), attempt: tokio::sync::Mutex::default() }))
+    }
+
+    /// Waits until no other attempt to drain this node is running. Otherwise one attempt could abandon the drain that
+    /// another is checking, and that one could then confirm the unchecked drain of a third.
+    pub(crate) async fn lock_attempt(&self) -> tokio::sync::MutexGuard<'_, ()> {
+        self.0.attempt.lock().await
     }
 
     /// Begins a drain, unless there is one. The node is not ready from now on, but serves clients.

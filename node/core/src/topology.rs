@@ -66,6 +66,7 @@ fn is_leader(context: &Context) -> bool {
 /// could not be stopped; any error of [`hand_over`]. The node then drains only if it did before.
 pub fn drain(context: &Context) -> BoxFuture<'_, Result<(), MembershipError>> {
     Box::pin(async move {
+        let _only_attempt = context.drain.lock_attempt().await;
         // Begin before the check: of two nodes that are drained at the same time, at least one then sees the other.
         context.drain.begin();
         let _attempt = DrainAttempt(&context.drain);
