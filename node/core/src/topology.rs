@@ -133,7 +133,8 @@ pub fn hand_over(context: &Context) -> BoxFuture<'_, Result<(), MembershipError>
 /// elected while it drains. Dropping the task stops it.
 #[must_use]
 pub fn start(context: &Context) -> Task {
-    Task::start(&context.env, "topology", Box::pin(watch_group(context.clone())))
+    let own = context.clone();
+    Task::keep_running(&context.env, "topology", move || watch_group(own.clone()))
 }
 
 async fn watch_group(context: Context) {

@@ -9,7 +9,7 @@ use crate::NoResponse;
 use crate::tls::ClientTls;
 
 /// The sender of spans to one URL.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct Collector {
     client: reqwest::Client,
     url: String,

@@ -19,7 +19,9 @@ pub(super) fn start(context: &Context) -> Result<Option<Task>, StartupError> {
     let tls = context.partner_tls.of(Partner::Traces);
     let collector =
         Collector::new(&context.settings.telemetry.traces_url, TIMEOUT, &tls).map_err(StartupError::no_client)?;
-    Ok(Some(Task::start(&context.env, "trace export", Box::pin(run(context.clone(), tracer, collector)))))
+    let own = context.clone();
+    let work = move || run(own.clone(), tracer.clone(), collector.clone());
+    Ok(Some(Task::keep_running(&context.env, "trace export", work)))
 }
 
 async fn run(context: Context, tracer: Tracer, collector: Collector) {

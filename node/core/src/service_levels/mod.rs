@@ -58,8 +58,12 @@ pub struct ProvinceHistory {
 /// Starts sampling the availability and saving the measurements. Dropping the task stops it.
 #[must_use]
 pub fn start(context: &Context) -> Task {
-    let work = futures::future::join(run_sampler(context.clone()), run_saver(context.clone()));
-    Task::start(&context.env, "service levels", Box::pin(async move { ((), ()) = work.await }))
+    let own = context.clone();
+    Task::keep_running(&context.env, "service levels", move || run(own.clone()))
+}
+
+async fn run(context: Context) {
+    futures::future::join(run_sampler(context.clone()), run_saver(context)).await;
 }
 
 async fn run_sampler(context: Context) {

@@ -22,8 +22,8 @@
 //!
 //! Actors are unnamed, because many nodes may share a process.
 //!
-//! Alarms run beside the tree, under [`Task::keep_running`](crate::actors::tasks::Task::keep_running), because their
-//! failures must never stop a node.
+//! Alarms, the topology's audit, service levels and trace export run beside the tree, under
+//! [`Task::keep_running`](crate::actors::tasks::Task::keep_running), because their failures must never stop a node.
 
 use std::sync::Arc;
 use std::time::Duration;
