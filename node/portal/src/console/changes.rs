@@ -74,12 +74,12 @@ impl LastChanges {
     }
 
     /// Returns a table with `headings` and this column.
-    pub(super) fn table<const N: usize>(&self, lang: Lang, headings: [&'static str; N]) -> Table {
+    pub(super) fn table(&self, lang: Lang, headings: impl IntoIterator<Item = &'static str>) -> Table {
         Table::new(headings.into_iter().chain(self.0.is_some().then_some(lang.t("最近变更", "Last change"))))
     }
 
     /// Returns `cells`, followed by the last change of `object`.
-    pub(super) fn row<const N: usize>(&self, object: &str, cells: [Cell; N]) -> Vec<Cell> {
+    pub(super) fn row(&self, object: &str, cells: impl IntoIterator<Item = Cell>) -> Vec<Cell> {
         cells.into_iter().chain(self.0.as_ref().map(|all| all.get(object).cloned().unwrap_or_default())).collect()
     }
 }

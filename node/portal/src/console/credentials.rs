@@ -2,18 +2,18 @@
 
 use std::collections::BTreeMap;
 
-use mpss_api_types::{UserRoles, endpoints};
+use mpss_api_types::{UserRoles, encoded, endpoints};
 use mpss_domain::LogTime;
 use mpss_domain::staff::{Permission, Role};
 use serde::Deserialize;
 
-use super::changes::LastChanges;
+use super::changes::{self, LastChanges};
 use super::health;
-use crate::builder::{Cell, Form, PageBuilder, Table};
+use crate::builder::{Cell, Form, PageBuilder, Table, Tone};
 use crate::labels::role_name;
 use crate::lang::Lang;
-use crate::request::{PageRequest, PageResult};
-use crate::routes::{KEYS, MERCHANTS, TOKENS, USERS};
+use crate::request::{ErrorPage, PageRequest, PageResult};
+use crate::routes::{AUDIT, KEYS, MERCHANTS, TOKENS, USERS};
 
 #[derive(Deserialize)]
 struct User {
@@ -51,9 +51,98 @@ fn role_names(lang: Lang, names: &[String]) -> String {
     held.map(|role| role_name(lang, role)).collect::<Vec<_>>().join(lang.t("、", ", "))
 }
 
+/// Returns `name` as a link to its page below `list`.
+fn name_link(list: &str, name: &str) -> Cell {
+    Cell::text(name).link(format!("{list}/{}", encoded(name)))
+}
+
+impl User {
+    async fn all(request: &PageRequest) -> Result<Vec<Self>, ErrorPage> {
+        request.require_staff(Permission::UserRead)?;
+        request.or_error_page(request.api().call(endpoints::users().cast()).await)
+    }
+
+    /// Returns the title and URL of the form that changes the roles, filled with the current ones.
+    fn roles_form(&self, request: &PageRequest, back: &str) -> Option<(&'static str, String)> {
+        let (grant, roles) = (&self.grant, self.grant.roles.join(","));
+        let current = [
+            ("id", self.name.as_str()),
+            ("roles", roles.as_str()),
+            ("sp_id", grant.sp_id.as_deref().unwrap_or_default()),
+            ("company_account", grant.company_account.as_deref().unwrap_or_default()),
+            ("msisdn", grant.msisdn.as_deref().unwrap_or_default()),
+        ];
+        request.operation_link("set_roles", back, &current)
+    }
+
+    /// Returns the forms that invite the user again and suspend the user.
+    fn actions(&self, request: &PageRequest, back: &str) -> Vec<Form> {
+        let id = [("id", self.name.as_str())];
+        let invite = request.row_action("invite_user", back, &id).map(|form| {
+            let consequence = request.t(
+                "复核通过后，该人员的密码、会话和令牌全部失效，须重新激活。",
+                "On approval, the user's password, sessions and tokens are revoked, and the user must enrol again.",
+            );
+            form.confirm(request.t("重新邀请", "Invite again"), consequence)
+        });
+        let suspend = request.row_action("suspend_user", back, &id).map(|form| {
+            let consequence =
+                request.t("该人员的会话和令牌立即失效。", "The user's sessions and tokens end immediately.");
+            form.confirm(request.t("停用", "Suspend"), consequence)
+        });
+        invite.into_iter().chain(suspend.filter(|_| self.status != "suspended")).collect()
+    }
+
+    fn merchant(&self) -> Cell {
+        self.grant.sp_id.as_deref().map(|sp| name_link(MERCHANTS, sp)).unwrap_or_default()
+    }
+}
+
+impl Token {
+    async fn all(request: &PageRequest) -> Result<Vec<Self>, ErrorPage> {
+        request.require_staff(Permission::UserRead)?;
+        request.or_error_page(request.api().call(endpoints::tokens().cast()).await)
+    }
+
+    fn headings(lang: Lang) -> [&'static str; 6] {
+        lang.t(
+            ["持有方", "每日现金限额", "来源地址", "最近使用", "有效期至", "状态"],
+            ["Holder", "Daily cash limit", "Allowed from", "Last used", "Expires", "Status"],
+        )
+    }
+
+    /// Returns the values for [`Token::headings`].
+    fn cells(&self, lang: Lang) -> [Cell; 6] {
+        let holder = self
+            .maker
+            .as_deref()
+            .map_or_else(|| Cell::text(lang.t("渠道", "Channel")), |maker| name_link(USERS, maker));
+        let from = if self.from.is_empty() { lang.t("不限", "Anywhere").to_owned() } else { self.from.join(", ") };
+        let status = if self.valid {
+            Cell::status(lang, "valid")
+        } else {
+            Cell::badge(lang.t("已失效", "No longer valid"), Tone::Warn)
+        };
+        [
+            holder.caption(role_names(lang, &self.roles)),
+            Cell::yuan_if_any(self.daily_limit.as_deref().unwrap_or_default()),
+            Cell::text(from),
+            Cell::timestamp(&self.used_at),
+            Cell::timestamp(&self.until),
+            status,
+        ]
+    }
+
+    fn revocation(&self, request: &PageRequest, back: &str) -> Option<Form> {
+        let form = request.row_action("revoke_token", back, &[("id", self.name.as_str())]).filter(|_| self.valid)?;
+        let consequence =
+            request.t("使用该令牌的请求立即被拒绝。", "Requests with this token are rejected immediately.");
+        Some(form.confirm(request.t("吊销", "Revoke"), consequence))
+    }
+}
+
 pub(super) async fn users(request: PageRequest) -> PageResult {
-    request.require_staff(Permission::UserRead)?;
-    let mut users: Vec<User> = request.or_error_page(request.api().call(endpoints::users().cast()).await)?;
+    let mut users = User::all(&request).await?;
     users.retain(|user| request.matches_search(&[&user.name, &role_names(request.lang, &user.grant.roles)]));
     let mut page = PageBuilder::named(&request, USERS);
     page.operation_buttons(&["add_user"], &[]);
@@ -67,82 +156,90 @@ pub(super) async fn users(request: PageRequest) -> PageResult {
         request.t("状态", "Status"),
         request.t("操作", "Actions"),
     ];
-    let table = last.table(request.lang, headings);
-    let table = page.listing(table, users, |User { name, staff_number, status, grant }| {
-        let (roles, sp) = (grant.roles.join(","), grant.sp_id.unwrap_or_default());
-        let (account, msisdn) = (grant.company_account.unwrap_or_default(), grant.msisdn.unwrap_or_default());
-        let current = [
-            ("id", name.as_str()),
-            ("roles", &roles),
-            ("sp_id", &sp),
-            ("company_account", &account),
-            ("msisdn", &msisdn),
-        ];
-        let change = request.operation_link("set_roles", USERS, &current);
-        let invite = request.row_action("invite_user", USERS, &current[..1]).map(|form| {
-            let consequence = request.t(
-                "复核通过后，该人员的密码、会话和令牌全部失效，须重新激活。",
-                "On approval, the user's password, sessions and tokens are revoked, and the user must enrol again.",
-            );
-            form.confirm(request.t("重新邀请", "Invite again"), consequence)
-        });
-        let suspend = request.row_action("suspend_user", USERS, &current[..1]).map(|form| {
-            let consequence =
-                request.t("该人员的会话和令牌立即失效。", "The user's sessions and tokens end immediately.");
-            form.confirm(request.t("停用", "Suspend"), consequence)
-        });
-        let forms: Vec<_> = invite.into_iter().chain(suspend.filter(|_| status != "suspended")).collect();
+    let table = page.listing(last.table(request.lang, headings), users, |user: User| {
+        let change = user.roles_form(&request, USERS).map(|(_, link)| link);
         let cells = [
-            Cell::text(&name).caption(&account),
-            Cell::count(staff_number),
-            Cell::text(role_names(request.lang, &grant.roles)).link_if(change.map(|(_, link)| link)),
-            Cell::text(&sp).link(format!("{MERCHANTS}/{sp}")),
-            Cell::status(request.lang, &status),
-            page.actions(&forms),
+            name_link(USERS, &user.name).caption(user.grant.company_account.as_deref().unwrap_or_default()),
+            Cell::count(user.staff_number),
+            Cell::text(role_names(request.lang, &user.grant.roles)).link_if(change),
+            user.merchant(),
+            Cell::status(request.lang, &user.status),
+            page.actions(&user.actions(&request, USERS)),
         ];
-        last.row(&name, cells)
+        last.row(&user.name, cells)
     });
     page.table_or(table, request.t("没有符合条件的人员。", "No matching users."));
     Ok(page.render(None))
 }
 
+/// Shows one user with the tokens that the user has created.
+pub(super) async fn user(request: PageRequest) -> PageResult {
+    let found = User::all(&request).await?.into_iter().find(|user| user.name == request.id());
+    let Some(user) = found else { return Ok(request.not_found()) };
+    let (lang, path) = (request.lang, format!("{USERS}/{}", encoded(&user.name)));
+    let mut page = PageBuilder::new(&request, &format!("{} · {}", lang.t("人员", "User"), user.name), &path);
+    if let Some((title, link)) = user.roles_form(&request, &path) {
+        page.button(title, link);
+    }
+    if request.can(Permission::AuditRead) {
+        page.quiet_button(lang.t("操作记录", "Activity"), format!("{AUDIT}?user={}", encoded(&user.name)));
+    }
+    page.facts(vec![
+        (lang.t("状态", "Status"), Cell::status(lang, &user.status)),
+        (lang.t("工号", "Staff number"), Cell::text(user.staff_number)),
+        (lang.t("角色", "Roles"), Cell::text(role_names(lang, &user.grant.roles))),
+        (lang.t("所属商户", "Merchant"), user.merchant()),
+        (lang.t("企业账号", "Company account"), Cell::maybe(user.grant.company_account.as_deref())),
+        (lang.t("手机号码", "Phone number"), Cell::maybe(user.grant.msisdn.as_deref())),
+    ]);
+    changes::add_last(&mut page, "user", &user.name).await;
+    for form in user.actions(&request, &path) {
+        page.form(form);
+    }
+    let mut tokens = Token::all(&request).await?;
+    tokens.retain(|token| token.maker.as_ref() == Some(&user.name));
+    page.heading(lang.t("令牌", "Tokens"));
+    add_tokens(&mut page, tokens, &LastChanges::default());
+    Ok(page.render(None))
+}
+
 pub(super) async fn tokens(request: PageRequest) -> PageResult {
-    request.require_staff(Permission::UserRead)?;
-    let tokens: Vec<Token> = request.or_error_page(request.api().call(endpoints::tokens().cast()).await)?;
+    let mut tokens = Token::all(&request).await?;
+    tokens.retain(|token| request.matches_search(&[&token.name, token.maker.as_deref().unwrap_or_default()]));
     let mut page = PageBuilder::named(&request, TOKENS);
     page.operation_buttons(&["create_token", "set_channel"], &[]);
+    page.form(Form::search(&request, TOKENS, request.t("名称或持有方", "Name or holder")));
     let last = LastChanges::read(&mut page, "token").await;
-    let headings = [
-        request.t("名称", "Name"),
-        request.t("持有方", "Holder"),
-        request.t("每日现金限额", "Daily cash limit"),
-        request.t("来源地址", "Allowed from"),
-        request.t("最近使用", "Last used"),
-        request.t("有效期至", "Expires"),
-        request.t("状态", "Status"),
-        request.t("操作", "Actions"),
-    ];
-    let table = page.listing(last.table(request.lang, headings), tokens, |token| {
-        let revoke = request.row_action("revoke_token", TOKENS, &[("id", &token.name)]).filter(|_| token.valid);
-        let consequence =
-            request.t("使用该令牌的请求立即被拒绝。", "Requests with this token are rejected immediately.");
-        let revoke = revoke.map(|form| form.confirm(request.t("吊销", "Revoke"), consequence));
-        let holder = Cell::text(token.maker.as_deref().unwrap_or(request.t("渠道", "Channel")));
-        let from =
-            if token.from.is_empty() { request.t("不限", "Anywhere").to_owned() } else { token.from.join(", ") };
-        let cells = [
-            Cell::text(&token.name),
-            holder.caption(role_names(request.lang, &token.roles)),
-            Cell::yuan_if_any(token.daily_limit.as_deref().unwrap_or_default()),
-            Cell::text(from),
-            Cell::timestamp(&token.used_at),
-            Cell::timestamp(&token.until),
-            Cell::status(request.lang, if token.valid { "valid" } else { "expired" }),
-            page.actions(revoke.as_slice()),
-        ];
-        last.row(&token.name, cells)
+    add_tokens(&mut page, tokens, &last);
+    Ok(page.render(None))
+}
+
+/// Adds `tokens` as the list of the page.
+fn add_tokens(page: &mut PageBuilder<'_>, tokens: Vec<Token>, last: &LastChanges) {
+    let (request, lang) = (page.request, page.layout.lang);
+    let headings = [lang.t("名称", "Name")].into_iter().chain(Token::headings(lang)).chain([lang.t("操作", "Actions")]);
+    let table = page.listing(last.table(lang, headings), tokens, |token: Token| {
+        let revoke = page.actions(token.revocation(request, &page.layout.here).as_slice());
+        last.row(&token.name, [name_link(TOKENS, &token.name)].into_iter().chain(token.cells(lang)).chain([revoke]))
     });
-    page.table_or(table, request.t("暂无令牌。", "No tokens yet."));
+    page.table_or(table, lang.t("没有符合条件的令牌。", "No matching tokens."));
+}
+
+/// Shows the token of one script or channel.
+pub(super) async fn token(request: PageRequest) -> PageResult {
+    let found = Token::all(&request).await?.into_iter().find(|token| token.name == request.id());
+    let Some(token) = found else { return Ok(request.not_found()) };
+    let (lang, path) = (request.lang, format!("{TOKENS}/{}", encoded(&token.name)));
+    let kind = if token.maker.is_some() { lang.t("令牌", "Token") } else { lang.t("渠道", "Channel") };
+    let mut page = PageBuilder::new(&request, &format!("{kind} · {}", token.name), &path);
+    if token.maker.is_none() {
+        page.operation_buttons(&["set_channel"], &[("id", token.name.as_str())]);
+    }
+    page.facts(Token::headings(lang).into_iter().zip(token.cells(lang)).collect());
+    changes::add_last(&mut page, "token", &token.name).await;
+    if let Some(form) = token.revocation(&request, &path) {
+        page.form(form);
+    }
     Ok(page.render(None))
 }
 

@@ -138,6 +138,26 @@ async fn user_is_added_with_a_checker_and_suspended_from_the_list() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn token_is_found_from_its_makers_page_and_revoked_on_its_own() {
+    let (site, _) = site().await;
+    let form = [("id", "books"), ("roles", "finance"), ("days", "1")];
+    let created = site.staff_user("cai").await.edit("/operations/create_token", &form).await;
+    assert!(created.text.contains("shown only once"), "{}", created.text);
+    let (mut officer, link) = (site.staff_user("an").await, "href=\"/tokens/books\"");
+    officer.assert_contains("/users/cai", &[link, "/operations/set_roles?id=cai"]).await;
+    assert!(!officer.assert_contains("/users/mei", &[]).await.contains(link));
+    officer.assert_contains("/tokens/books", &["href=\"/users/cai\"", ">Valid<"]).await;
+    officer.submit("/tokens/books", "/operations/revoke_token", &[("id", "books")]).await;
+    officer.assert_contains("/tokens/books", &["No longer valid"]).await;
+
+    officer.get("/users/unknown").await.assert_error(404, "not_found");
+    let mut merchant = site.staff_user("zhu").await;
+    for path in ["/users/cai", "/tokens/books"] {
+        merchant.get(path).await.assert_error(404, "not_found");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn operation_needs_its_permission_and_the_merchants_own_record() {
     let (site, _) = site().await;
     let (other, mut merchant) = (site.sp("second").await, site.staff_user("zhu").await);
