@@ -57,6 +57,7 @@ const SECTIONS: &[(&str, &str, &[Link])] = &[
         "Merchants",
         &[
             (MERCHANTS, StaffWith(ProductRead), "shopping", "商户", "Merchants"),
+            (PRODUCTS, StaffWith(ProductRead), "grid", "商品", "Products"),
             (REVIEW, StaffWith(ProductReview), "ticketing", "商品审核", "Product review"),
             (APPLICATIONS, StaffWith(ProductReview), "document", "商户申请", "Merchant applications"),
         ],

@@ -5,7 +5,7 @@
 use axum::routing::get;
 
 use crate::routes::{
-    ALARMS, AUDIT, BOTH, CLUSTER, GET, HOME, KEYS, MERCHANTS, NATION, NUMBER_PLAN, POLICIES, Pages, SEARCH,
+    ALARMS, AUDIT, BOTH, CLUSTER, GET, HOME, KEYS, MERCHANTS, NATION, NUMBER_PLAN, POLICIES, PRODUCTS, Pages, SEARCH,
     SERVICE_LEVELS, STATISTICS, TOKENS, USERS,
 };
 
@@ -43,6 +43,7 @@ pub(crate) fn pages() -> Pages {
         (MERCHANTS, get(merchants::list), GET),
         ("/merchants/{id}", get(merchants::show), GET),
         ("/merchants/{id}/webhooks", get(merchants::webhooks), GET),
+        (PRODUCTS, get(product::list), GET),
         ("/merchants/products/{id}", get(product::show), GET),
         (USERS, get(credentials::users), GET),
         ("/users/{id}", get(credentials::user), GET),

@@ -1,15 +1,16 @@
-//! A product as staff see it: its terms, and the differences between its versions.
+//! The products of all merchants, and one product with its terms and the differences between its versions.
 
 use mpss_core::amount::Yuan;
-use mpss_domain::ProductId;
 use mpss_domain::products::Terms;
 use mpss_domain::staff::Permission;
+use mpss_domain::{ProductId, State};
 use serde_json::{Value, json};
 
-use super::changes;
-use crate::builder::Cell;
+use super::changes::{self, LastChanges};
+use crate::builder::{Cell, Form, PageBuilder};
 use crate::finance::console::Console;
-use crate::products::ProductRow;
+use crate::labels::label;
+use crate::products::{self, ProductRow};
 use crate::request::{PageRequest, PageResult};
 use crate::routes::{MERCHANTS, PRODUCTS};
 use crate::terms;
@@ -19,6 +20,28 @@ fn to_json(terms: &Terms) -> Value {
         "title": terms.title, "application": terms.application.name(), "scope": terms.scope.name(),
         "price": Yuan(terms.price).to_string(), "delivery_deadline_ms": terms.delivery_deadline_ms,
     })
+}
+
+pub(super) async fn list(request: PageRequest) -> PageResult {
+    request.require_staff(Permission::ProductRead)?;
+    let mut rows = products::rows(&request.or_error_page(request.portal.api.read(State::clone).await)?);
+    rows.retain(|row| request.matches_search(&[&row.title, &row.product_id, &row.merchant]));
+    let (lang, mut page) = (request.lang, PageBuilder::named(&request, PRODUCTS));
+    page.form(Form::search(&request, PRODUCTS, lang.t("商品名称、编号或商户", "Product name, ID or merchant")));
+    let last = LastChanges::read(&mut page, "product").await;
+    let headings = lang.t(["商品", "商户", "类型", "价格", "状态"], ["Product", "Merchant", "Type", "Price", "Status"]);
+    let table = page.listing(last.table(lang, headings), rows, |row: ProductRow| {
+        let cells = [
+            Cell::text(&row.title).link(format!("{PRODUCTS}/{}", row.product_id)).caption(&row.product_id),
+            Cell::text(&row.merchant).link(format!("{MERCHANTS}/{}", row.sp)),
+            Cell::text(label(lang, row.application)).caption(label(lang, row.scope)),
+            Cell::yuan(&row.price),
+            row.status_cell(lang),
+        ];
+        last.row(&row.product_id, cells)
+    });
+    page.table_or(table, lang.t("没有符合条件的商品。", "No matching products."));
+    Ok(page.render(None))
 }
 
 pub(super) async fn show(request: PageRequest) -> PageResult {

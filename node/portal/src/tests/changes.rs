@@ -53,3 +53,13 @@ async fn product_page_shows_the_difference_between_versions() {
     let (_, comparison) = page.split_once("Compare versions").unwrap();
     assert!(comparison.contains("¥1.00") && comparison.contains("¥3.00") && !comparison.contains(">Title<"), "{page}");
 }
+
+#[tokio::test(start_paused = true)]
+async fn product_list_covers_all_merchants_and_filters_by_merchant() {
+    let (site, sp) = site().await;
+    let tea = site.upload(sp, "tea", "zhu").await.to_string();
+    let rice = site.upload(site.sp("second").await, "rice", "lucy").await.to_string();
+    let mut operator = site.staff_user("wei").await;
+    operator.assert_contains("/merchants/products", &[&tea, &rice]).await;
+    assert!(!operator.assert_contains("/merchants/products?q=second", &[&rice]).await.contains(&tea));
+}
