@@ -38,6 +38,8 @@ pub(crate) enum LinkState {
     Up,
     Down,
     NotConnected,
+    /// New business with the province is refused, by a decision of staff.
+    Disconnected,
 }
 
 impl LinkState {
@@ -46,12 +48,13 @@ impl LinkState {
             Self::Own => lang.t("本省", "This province"),
             Self::Up => lang.t("连接正常", "Reachable"),
             Self::Down => lang.t("无法连接", "Unreachable"),
-            Self::NotConnected => lang.t("未接入", "Not connected"),
+            Self::NotConnected => lang.t("未接入", "Not joined"),
+            Self::Disconnected => lang.t("已断开", "Disconnected"),
         }
     }
 
     const fn class(self) -> &'static str {
-        ["own", "up", "down", "off"][self as usize]
+        ["own", "up", "down", "off", "cut"][self as usize]
     }
 }
 
@@ -137,7 +140,7 @@ impl ProvinceMap {
                 title: format!("{home} → {serving} {}", Cell::fen(flow.fen).plain_text()),
             })
         };
-        let states = [LinkState::Own, LinkState::Up, LinkState::Down, LinkState::NotConnected];
+        let states = [LinkState::Own, LinkState::Up, LinkState::Down, LinkState::Disconnected, LinkState::NotConnected];
         let money = ("flow", lang.t("资金流向：归属省 → 销售省", "Money: home → serving province"));
         Self {
             summary: lang.t("各省连接状态与资金流向示意图", "Diagram of the links and money flows between provinces"),

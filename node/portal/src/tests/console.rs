@@ -87,10 +87,11 @@ async fn disconnected_province_is_listed_with_its_reason_and_a_button_to_connect
     let _actors = site.node.actors().await;
     let mut browser = site.staff_user("wei").await;
     let page = browser.assert_contains("/nation", &["/operations/disconnect_province"]).await;
-    assert!(!page.contains("Disconnected provinces"), "{page}");
+    assert!(!page.contains("Disconnected provinces") && !page.contains("tile cut"), "{page}");
     browser.edit("/operations/disconnect_province", &[("id", "51"), ("reason", "suspected fraud")]).await;
     let expected = ["Disconnected provinces", "51 Sichuan", "suspected fraud", "/operations/connect_province"];
-    browser.assert_contains("/nation", &expected).await;
+    let page = browser.assert_contains("/nation", &expected).await;
+    assert!(page.contains("<title>Sichuan: Disconnected</title>") && page.contains("tile cut"), "{page}");
 }
 
 #[tokio::test(start_paused = true)]
