@@ -18,6 +18,8 @@ use crate::routes::{MERCHANTS, STATISTICS};
 
 /// Maximum number of columns on the page. The file has all of them.
 const COLUMNS_MAX: usize = 31;
+/// Maximum number of rows in a chart whose rows are not times. Their names need room.
+const CHART_ROWS_MAX: usize = 6;
 
 /// A measure: its name in the URL, its titles, and its value in fen or as a count.
 struct Measure {
@@ -274,13 +276,16 @@ impl<'a> View<'a> {
         }
     }
 
-    /// Charts the measure over time, stacked by the largest columns. Other rows have no chart.
+    /// Charts the measure over time or for the largest rows, stacked by the largest columns.
     fn chart(&self, data: &StatisticsResponse) -> Option<Chart> {
         let days = (self.period.0.0..=self.period.1.0).map(|day| BusinessDay(day).to_string());
         let keys: Vec<String> = match self.rows {
             Dimension::Day => days.collect(),
             Dimension::Hour => days.flat_map(|day| (0..24).map(move |hour| format!("{day}T{hour:02}"))).collect(),
-            _ => return None,
+            _ => {
+                let largest = self.sorted(self.rows, &data.row_totals).into_iter().take(CHART_ROWS_MAX);
+                largest.map(|row| row.keys[0].clone()).collect()
+            }
         };
         let values = |groups: &[StatisticsGroup], columns: &[&StatisticsGroup]| {
             let mut sums = BTreeMap::<&str, i128>::new();
@@ -322,7 +327,6 @@ impl<'a> View<'a> {
 
     fn table(&self, page: &mut PageBuilder<'_>, data: &StatisticsResponse) {
         let (console, total) = (&self.console, self.console.t("合计", "Total"));
-        let (rows, pages) = page.paginate(self.sorted(self.rows, &data.row_totals));
         let mut columns = self.columns.map_or_else(Vec::new, |columns| self.sorted(columns, &data.column_totals));
         let is_cut = columns.len() > COLUMNS_MAX;
         columns.truncate(COLUMNS_MAX);
@@ -333,8 +337,8 @@ impl<'a> View<'a> {
             }
             None => (MEASURES.iter().map(|measure| self.measure_title(measure).to_owned()).collect(), &MEASURES[..]),
         };
-        let mut table = Table::new([self.title(self.rows).to_owned()].into_iter().chain(headings));
-        for row in rows {
+        let table = Table::new([self.title(self.rows).to_owned()].into_iter().chain(headings));
+        let table = page.listing(table, self.sorted(self.rows, &data.row_totals), |row| {
             let (key, mut name) = (&row.keys[0], Cell::text(self.name(data, self.rows, &row.keys[0])));
             if !key.is_empty() && Self::filters().any(|dimension| dimension == self.rows) {
                 name = name.link(self.link(STATISTICS, Some((self.rows.name(), key))));
@@ -344,13 +348,14 @@ impl<'a> View<'a> {
                     data.cells.binary_search_by(|cell| (&cell.keys[0], &cell.keys[1]).cmp(&(key, &column.keys[0])));
                 found.map_or_else(|_| Cell::count(""), |index| self.measure.cell(&data.cells[index].figures))
             });
-            table.row([name].into_iter().chain(cells).chain(measures.iter().map(|measure| measure.cell(&row.figures))));
-        }
+            let totals = measures.iter().map(|measure| measure.cell(&row.figures));
+            [name].into_iter().chain(cells).chain(totals).collect::<Vec<_>>()
+        });
+        let mut table = table.exported_at(self.link("/statistics/file", None));
         let cells = columns.iter().map(|column| self.measure.cell(&column.figures));
         let totals = measures.iter().map(|measure| measure.cell(&data.total));
         table.total([Cell::text(total)].into_iter().chain(cells).chain(totals));
         page.table_or(table, console.t("该期间没有符合条件的交易。", "No purchases match in this period."));
-        page.pagination(pages);
         if is_cut {
             page.hint(console.t(
                 "列数过多，仅显示部分；合计和 CSV 文件包含全部数据。",
@@ -365,6 +370,10 @@ fn borrowed<'a>(parameters: &'a [(&'static str, String)]) -> Vec<(&'a str, &'a s
 }
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
+    // The page's table may lack columns, and its headings are names that merchants have chosen.
+    if request.wants_csv() {
+        return Box::pin(file(request)).await;
+    }
     let view = View::of(Console::open(&request, Permission::StatisticsRead).await?);
     let call = endpoints::statistics(&borrowed(&view.parameters()));
     let result = request.api().call(call).await;
@@ -375,9 +384,14 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
         view.caveats(&mut page, data);
         if let Some(chart) = view.chart(data) {
             page.chart(chart);
+            if !matches!(view.rows, Dimension::Day | Dimension::Hour) && data.row_totals.len() > CHART_ROWS_MAX {
+                page.hint(&request.t(
+                    format!("图表仅显示前 {CHART_ROWS_MAX} 名。"),
+                    format!("The chart shows the largest {CHART_ROWS_MAX} rows."),
+                ));
+            }
         }
         view.table(&mut page, data);
-        page.links(vec![Cell::text(request.t("导出 CSV", "Export as CSV")).link(view.link("/statistics/file", None))]);
         page.hint(request.t(
             "交易按发货日计入受理省；冲正、退款和派奖计入发生当日。用户数按日、按受理省去重，仅适用于日期、商户和省份维度。",
             "A sale counts in the serving province on the day of delivery; a reversal, refund or prize on its own day. \

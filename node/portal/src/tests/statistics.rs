@@ -26,10 +26,15 @@ async fn page_shows_names_totals_and_the_ledger_check_to_permitted_users() {
     let page = finance.get("/statistics").await.text;
     assert!(["<svg", "¥3.00", "equal the ledger"].iter().all(|part| page.contains(part)), "{page}");
     let page = finance.get("/statistics?rows=product&columns=sp&measure=amount&channel=").await.text;
-    assert!(["tea &#60;b&#62;", ">rival</th>", "¥2.00", "¥3.00"].iter().all(|part| page.contains(part)), "{page}");
+    assert!(["tea &#60;b&#62;", ">rival</a></th>", "¥2.00", "¥3.00"].iter().all(|part| page.contains(part)), "{page}");
     for (name, _) in mpss_core::statistics::query::Dimension::ALL {
         let page = finance.get(&format!("/statistics?rows={name}&columns=channel&measure=orders")).await;
         assert!(page.status == StatusCode::OK && page.text.contains("class=\"total\""), "{}", page.text);
+    }
+    for (sort, top) in [("", "rival"), ("2", "first")] {
+        let page = finance.assert_contains(&format!("/statistics?rows=sp&sort={sort}"), &["class=\"card plot\""]).await;
+        let (_, rows) = page.rsplit_once("<tbody>").unwrap();
+        assert!(rows.split_once("</th>").unwrap().0.contains(top), "{rows}");
     }
     let file = finance.get(&format!("/statistics/file?rows=sp&sp={other}")).await.text;
     assert!(file.contains(",rival,2,0,2,2.00,") && !file.contains("first"), "{file}");
@@ -67,7 +72,7 @@ async fn overview_shows_recent_purchases_and_leads_to_the_cause_of_a_merchants_f
     let roaming = operator.assert_contains(&link_to(&overview, "Yesterday"), &["Scope: "]).await;
     assert!(!roaming.contains("Rows: "), "only filters are listed as filters: {roaming}");
     let merchants = operator.assert_contains(&link_to(&overview, "Sales by merchant and day"), &["¥1.00"]).await;
-    let row = link_to(merchants.split_once("<tbody>").unwrap().1, "first");
+    let row = link_to(merchants.rsplit_once("<tbody>").unwrap().1, "first");
     let merchant = operator.assert_contains(&row, &["This merchant is suspended"]).await;
     operator.assert_contains(&link_to(&merchant, "Failures by day and reason"), &["Merchant: first"]).await;
 
