@@ -34,7 +34,14 @@ pub(super) async fn list(request: PageRequest) -> PageResult {
         console.t("金额", "Amount"),
         console.t("未认款", "Unapplied"),
     ]);
-    let table = page.listing(table, entries, |row| {
+    let total = [
+        Cell::text(console.t("合计", "Total")),
+        Cell::default(),
+        Cell::default(),
+        Cell::money(entries.iter().map(|row| row.amount).sum()),
+        Cell::money(entries.iter().map(|row| state.unapplied(row.id)).sum()),
+    ];
+    let mut table = page.listing(table, entries, |row| {
         [
             Cell::day(row.day).link(format!("{CASH}/{}", row.id)),
             Cell::text(console.party(&row.custody)),
@@ -43,6 +50,7 @@ pub(super) async fn list(request: PageRequest) -> PageResult {
             Cell::money_if_any(state.unapplied(row.id)),
         ]
     });
+    table.total(total);
     page.table_or(table, console.t("暂无银行流水。", "No statement entries."));
     Ok(page.render(None))
 }

@@ -4,7 +4,7 @@ use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::http::{HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
 use mpss_api::ApiProblem;
-use mpss_api_types::{OrderResponse, endpoints};
+use mpss_api_types::{OrderResponse, endpoints, fen};
 use mpss_core::amount::Yuan;
 use mpss_core::request_error::RequestError;
 use mpss_core::sp_orders::SpOrders;
@@ -80,7 +80,17 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
         request.t("已退款", "Refunded"),
         status,
     ]);
-    let table = page.listing(table, found, |row| {
+    let sum = |of: fn(&Row) -> &str| Cell::fen(found.iter().filter_map(|row| fen(of(row))).sum());
+    let total = [
+        Cell::text(request.t("所列订单合计", "All listed orders")),
+        Cell::default(),
+        Cell::default(),
+        Cell::count(found.iter().map(|row| u64::from(row.quantity)).sum::<u64>()),
+        sum(|row| row.amount.as_str()),
+        sum(|row| row.refunded.as_str()),
+        Cell::default(),
+    ];
+    let mut table = page.listing(table, found, |row| {
         [
             Cell::text(&row.title).link(format!("/sp/orders/{}", row.order_id)).caption(&row.order_id),
             Cell::timestamp(&row.at),
@@ -91,6 +101,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
             Cell::status(request.lang, row.status),
         ]
     });
+    table.total(total);
     let filter = query.without("page").filter(|(name, _)| !matches!(*name, "lang" | "before" | "sort"));
     let filter = filter.map(|(name, value)| format!("{name}={}", encoded(value))).collect::<Vec<_>>().join("&");
     let table = table.exported_at(format!("/sp/orders.csv?{filter}"));
