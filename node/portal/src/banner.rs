@@ -8,14 +8,15 @@ use mpss_domain::staff::{Permission, Principal};
 use crate::labels::Tone;
 use crate::lang::Lang;
 use crate::layout::Notice;
-use crate::routes::ALARMS;
+use crate::routes::{ALARMS, CLUSTER};
 
 /// Maximum number of lines.
 const NOTICES_MAX: usize = 3;
 /// Alarms that announce a failure, and are therefore shown at any severity.
 const EARLY_WARNINGS: [&str; 2] = ["certificate_expiring", "upgrade_incomplete"];
 
-/// Returns one notice for each kind of critical or major alarm, as this node last knew them.
+/// Returns one notice for each kind of critical or major alarm, as this node last knew them, and one for
+/// mixed state versions.
 pub(crate) fn notices(context: &Context, lang: Lang, user: &Principal) -> Vec<Notice> {
     if !user.may_initiate(Permission::AlarmRead) {
         return Vec::new();
@@ -44,5 +45,35 @@ pub(crate) fn notices(context: &Context, lang: Lang, user: &Principal) -> Vec<No
         let title = lang.t(format!("另有 {more} 类告警"), format!("{more} more"));
         notices.push(Notice { tone: Tone::Warn, title, detail: String::new(), link: ALARMS.to_owned() });
     }
+    // The alarm is raised only after a day.
+    if user.may_initiate(Permission::GroupRead) && !open.iter().any(|alarm| alarm.name == "upgrade_incomplete") {
+        let newest = context.replica.versions().supported.into_iter().map(|(node, range)| (node, range.newest.0));
+        notices.extend(mixed_versions(lang, &newest.collect::<Vec<_>>()));
+    }
     notices
+}
+
+/// Returns a notice that names the outdated nodes, if there are any. `newest` has each node's newest state version.
+fn mixed_versions(lang: Lang, newest: &[(u64, u16)]) -> Option<Notice> {
+    let highest = newest.iter().map(|(_, version)| *version).max()?;
+    let outdated = newest.iter().filter(|(_, version)| *version < highest);
+    let nodes = outdated.map(|(node, _)| node.to_string()).collect::<Vec<_>>().join(lang.t("、", ", "));
+    (!nodes.is_empty()).then(|| Notice {
+        tone: Tone::Warn,
+        title: lang.t("节点版本不一致", "Mixed versions").to_owned(),
+        detail: lang.t(format!("节点 {nodes} 尚未升级"), format!("Not yet upgraded: node {nodes}")),
+        link: CLUSTER.to_owned(),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn mixed_versions_name_the_outdated_nodes() {
+        let detail = |newest: &[(u64, u16)]| mixed_versions(Lang::English, newest).map(|notice| notice.detail);
+        assert_eq!(detail(&[(1, 4), (2, 4)]), None);
+        assert_eq!(detail(&[(1, 4), (2, 5), (3, 4)]).as_deref(), Some("Not yet upgraded: node 1, 3"));
+    }
 }
