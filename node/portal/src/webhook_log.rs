@@ -71,10 +71,10 @@ pub(crate) fn add(page: &mut PageBuilder<'_>, sp: SpId, log: WebhookLogResponse,
     let table = Table::new([
         lang.t("订单", "Order"),
         lang.t("事件", "Event"),
-        lang.t("产生时间", "Queued at"),
-        lang.t("已尝试次数", "Attempts"),
+        lang.t("生成时间", "Queued at"),
+        lang.t("已发送次数", "Attempts"),
         lang.t("最近结果", "Last result"),
-        lang.t("下次尝试", "Next attempt"),
+        lang.t("下次发送", "Next attempt"),
     ]);
     page.table_or(table.with_rows(rows), lang.t("没有待发送的通知。", "No webhooks are pending."));
     let (shown, count) = (log.pending.len() as u64, log.pending_count);
@@ -92,7 +92,7 @@ pub(crate) fn add(page: &mut PageBuilder<'_>, sp: SpId, log: WebhookLogResponse,
         lang.t("订单", "Order"),
         lang.t("事件", "Event"),
         lang.t("时间", "Time"),
-        lang.t("第几次尝试", "Attempt"),
+        lang.t("发送次序", "Attempt"),
         lang.t("结果", "Result"),
     ]);
     let table = page.listing(table, log.attempts, |attempt| {

@@ -141,7 +141,7 @@ impl ProvinceMap {
             })
         };
         let states = [LinkState::Own, LinkState::Up, LinkState::Down, LinkState::Disconnected, LinkState::NotConnected];
-        let money = ("flow", lang.t("资金流向：归属省 → 销售省", "Money: home → serving province"));
+        let money = ("flow", lang.t("资金流向：归属省 → 受理省", "Money: home → serving province"));
         Self {
             summary: lang.t("各省连接状态与资金流向示意图", "Diagram of the links and money flows between provinces"),
             tiles: corners().map(tile).collect(),

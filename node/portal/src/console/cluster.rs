@@ -32,7 +32,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     let voters = || group.replicas.iter().filter(|replica| replica.votes);
     let (up, all) = (voters().filter(|replica| !replica.is_down()).count(), voters().count());
     let spare = match up.checked_sub(all / 2 + 1) {
-        Some(0) => Cell::badge(lang.t("再故障一个即停止服务", "One more failure stops service"), Tone::Warn),
+        Some(0) => Cell::badge(lang.t("再有一个节点故障即停止服务", "One more failure stops service"), Tone::Warn),
         Some(spare) => {
             Cell::badge(&lang.t(format!("可容忍 {spare} 个节点故障"), format!("{spare} more may fail")), Tone::Good)
         }

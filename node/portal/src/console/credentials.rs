@@ -264,7 +264,7 @@ pub(super) async fn keys(request: PageRequest) -> PageResult {
         let Some((NodeKeys { keys }, started_at_ms)) = found else {
             let node = replica.node;
             page.warning(&request.t(
-                format!("节点 {node} 未响应，本页不含它的密钥和证书。"),
+                format!("节点 {node} 未响应，本页不含该节点的密钥和证书。"),
                 format!("Node {node} does not respond, so its keys and certificates are missing."),
             ));
             continue;
@@ -301,7 +301,7 @@ pub(super) async fn keys(request: PageRequest) -> PageResult {
     page.heading(request.t("密钥", "Keys"));
     page.table_or(table, request.t("未配置密钥。", "No keys are configured."));
     page.hint(request.t(
-        "节点在启动时加载密钥；并非所有节点都持有的版本以高亮标出。私钥不离开节点，因此轮换密钥和续期证书须在节点上执行 mpss keys 和 mpss ca。",
+        "节点在启动时加载密钥；仅部分节点持有的版本高亮显示。私钥不离开节点，因此轮换密钥和续期证书须在节点上执行 mpss keys 和 mpss ca。",
         "A node loads its keys when it starts; a version that only some nodes have is highlighted. Private keys never leave a node, so rotate keys and renew certificates there, with mpss keys and mpss ca.",
     ));
     Ok(page.render(None))

@@ -79,7 +79,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
         let [home, serving] = [flow.home, flow.serving].map(|code| Cell::text(province_name(lang, code)));
         [home, serving, Cell::fen(flow.fen).share(flow.fen, total)]
     });
-    let headings = [lang.t("归属省", "Home"), lang.t("销售省", "Serving"), lang.t("成交金额", "Sales")];
+    let headings = [lang.t("归属省", "Home"), lang.t("受理省", "Serving"), lang.t("成交金额", "Sales")];
     page.columns(|page| {
         page.map(ProvinceMap::new(lang, state, &flows));
         page.panel(&lang.t(format!("{day} 省际交易"), format!("Between provinces on {day}")), None, |page| {
@@ -162,7 +162,7 @@ fn add_disconnections(console: &Console<'_>, page: &mut PageBuilder<'_>) {
         ));
     }
     let mut table = Table::new(lang.t(
-        ["省", "决定方", "断开时间", "操作人", "原因", "操作"],
+        ["省份", "决定方", "断开时间", "操作人", "原因", "操作"],
         ["Province", "Decided in", "Since", "By", "Reason", "Action"],
     ));
     for row in &all {
@@ -175,7 +175,7 @@ fn add_disconnections(console: &Console<'_>, page: &mut PageBuilder<'_>) {
             if row.decided_in == here { action(page, CONNECT, &row.province) } else { Cell::default() },
         ]);
     }
-    page.section(lang.t("已断开的省", "Disconnected provinces"), table);
+    page.section(lang.t("已断开的省份", "Disconnected provinces"), table);
 }
 
 /// Adds each known province with its link and its part in the close of the last day that is cut.
@@ -198,7 +198,7 @@ fn add_provinces(console: &Console<'_>, page: &mut PageBuilder<'_>, links: &BTre
     let day = last.map(|day| format!(" {}", day.cut.day)).unwrap_or_default();
     let may_disconnect = console.request.can(Permission::ProvinceDisconnect);
     let headings = [
-        lang.t("省", "Province").to_owned(),
+        lang.t("省份", "Province").to_owned(),
         lang.t("连接", "Link").to_owned(),
         lang.t("状态起始时间", "Since").to_owned(),
         format!("{}{day}", lang.t("应收净额", "Net receivable")),
@@ -227,7 +227,7 @@ fn add_provinces(console: &Console<'_>, page: &mut PageBuilder<'_>, links: &BTre
     }
     page.section(lang.t("各省状态", "Provinces"), table);
     page.hint(lang.t(
-        "断开仅暂停新业务。新省入网或吊销一个省的证书需要根 CA 的私钥，不在控制台办理：入网用 mpss ca sign 和 mpss join nation，吊销用 mpss ca revoke。",
+        "断开仅暂停新业务。省份入网和吊销省级证书须使用根 CA 私钥，请通过命令行办理：入网执行 mpss ca sign 和 mpss join nation，吊销执行 mpss ca revoke。",
         "A disconnection stops only new business. Admitting a province and revoking its certificates need the root CA's key: use mpss ca sign and mpss join nation, or mpss ca revoke.",
     ));
 }

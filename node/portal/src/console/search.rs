@@ -206,7 +206,7 @@ async fn add_payment(page: &mut PageBuilder<'_>, id: PaymentId) -> Result<(), Ap
         (request.t("金额", "Amount"), Cell::money(payment.amount)),
         (request.t("已退款", "Refunded"), Cell::money_if_any(payment.refunded)),
         (request.t("时间", "Time"), Cell::time(payment.at)),
-        (request.t("销售省", "Serving province"), Cell::text(province_name(request.lang, payment.serving))),
+        (request.t("受理省", "Serving province"), Cell::text(province_name(request.lang, payment.serving))),
         (request.t("订单号", "Order number"), Cell::maybe(payment.order).link_if(link)),
     ]);
     Ok(())
