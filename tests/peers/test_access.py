@@ -341,16 +341,25 @@ def test_console_pages_are_accessible_and_refresh_themselves(request, staff, wid
     demo, seen = staff.demo, set()
     browser = Browser(os.getcwd(), width, 900, language, staff.screenshots, has_scripts=True)
     request.addfinalizer(browser.close)
-    for name in ("zhu", "shen", "wei"):
+    sp, order = demo.users["zhu"]["sp_id"], demo.buy(staff.buyer, staff.product)
+    # Pages that no sidebar links to.
+    details = {
+        "hua": [],
+        "zhu": [f"/sp/orders/{order}", f"/sp/products/{staff.product}"],
+        "shen": ["/users/cai", f"/merchants/products/{staff.product}", "/audit/changes?kind=user&object=mei", "/statistics?rows=sp&columns=channel"],
+        "wei": ["/tokens/counter", f"/merchants/{sp}", f"/merchants/{sp}/webhooks", "/cluster?replace=1", "/alarms/runbooks/no_leader", "/search?for=a", "/operations/set_channel"],
+    }
+    for name, paths in details.items():
         browser.driver.delete_all_cookies()
         browser.open(demo.operator.url)
         browser.fill("main", name=name, password=demo.users[name]["password"], one_time_code=demo.users[name]["recovery_codes"].pop())
         browser.press("main button")
-        for page in [link.get_attribute("href") for link in browser.find("#menu li a")]:
+        for page in [link.get_attribute("href") for link in browser.find("#menu li a")] + [demo.operator.url + path for path in paths]:
             if page not in seen:
                 seen.add(page)
                 browser.open(page)
-                browser.screenshot(page.rsplit("/", 1)[-1])
+                browser.screenshot(re.sub(r"\W+", "-", page.removeprefix(f"{demo.operator.url}/")))
+                expect(f"errors on {page}", len(browser.find("[role=alert][data-code]")), 0)
                 expect(f"accessibility violations of {page}", browser.violations(), [])
     expect("the requested origins", browser.origins, {demo.operator.url})
 
