@@ -17,7 +17,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     let extra = vec![
         (request.t("商户", "Merchant"), merchant),
         (request.t("付款账户", "Paid from"), Cell::maybe(account)),
-        (request.t("归属省 → 销售省", "Home → serving province"), Cell::text(format!("{home} → {serving}"))),
+        (request.t("归属省 → 受理省", "Home → serving province"), Cell::text(format!("{home} → {serving}"))),
         (request.t("支付编号", "Payment ID"), Cell::text(&order.payment_id)),
     ];
     let mut page = crate::orders::details(&request, ORDERS, &order, extra);
