@@ -1,13 +1,12 @@
-"""Planted faults in a province with production settings. Each raises and clears its alarm in the API, at a webhook
-receiver, in snmptrapd, and through Prometheus in Alertmanager."""
+"""Planted faults in a province with production settings. Each raises and clears its alarm in the API, in the console, at
+a webhook receiver, in snmptrapd, and through Prometheus in Alertmanager."""
 
 import contextlib
 import functools
+import html
 import json
 import re
-import shlex
 import signal
-import tomllib
 import uuid
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -16,19 +15,34 @@ import pytest
 
 from support.checks import TIMEOUT, CheckFailed, expect, json_server, until
 from support.monitoring import CONSOLE, DEPLOY, Prometheus, TrapReceiver, WebhookReceiver
-from support.processes import FIRST_PORT, Process, reserve_network, run, toml_lines
-from support.secure_demo import PASSWORD, ListenerClient, PageClient, cli, one_time_code
-from support.tls_nation import HTTP_SETTINGS, ROOT_OPTIONS, SETTINGS
+from support.processes import FIRST_PORT, Process, reserve_network, run
+from support.production import CA, Staff, cli_ok, configure
+from support.secure_demo import PASSWORD, ListenerClient
+from support.tls_nation import ROOT_OPTIONS
 
-CA, STAFF_PASSWORD, BUYER = "root/root.pem", "correct horse battery", "18922000001"
+BUYER = "18922000001"
 PUBLIC, PEER, OPERATOR, METRICS = (FIRST_PORT + offset for offset in (0, 1, 5, 6))
 
 
-def dotted(table, prefix=""):
-    flat = {}
-    for key, value in table.items():
-        flat |= dotted(value, f"{prefix}{key}.") if isinstance(value, dict) else {prefix + key: value}
-    return flat
+class Console:
+    """The page of open alarms, as a signed-in operator sees it."""
+
+    SEVERITIES = {"紧急": "critical", "重要": "major", "次要": "minor", "提示": "warning"}
+
+    def __init__(self, site, pages):
+        self.site, self.pages = site, pages
+
+    def raised(self):
+        self.pages.client = self.site.running_operator()
+        page = self.pages.go("/alarms")
+        expect("the page of alarms", page.status, 200)
+        found = {}
+        for row in re.findall(r"<tr\b.*?</tr>", page.body, re.DOTALL):
+            if name := re.search(r'/alarms/runbooks/(\w+)', row):
+                severity = next(severity for word, severity in self.SEVERITIES.items() if f">{word}<" in row)
+                about = html.unescape(re.search(r'name="object" value="(.*?)"', row)[1])
+                found[f"44/{name[1]}/{about}"] = severity
+        return found
 
 
 class Site:
@@ -36,10 +50,11 @@ class Site:
 
     def __init__(self, mpss, stack):
         self.mpss, self.stack, self.processes, self.down = mpss, stack, {}, set()
+        self.cli = functools.partial(cli_ok, mpss)
         network = reserve_network()
         self.hosts = {number: f"{network}.{number}" for number in (1, 2, 3)}
         self.other, self.tools = f"{network}.51", f"{network}.100"
-        Path("passphrase").write_text(STAFF_PASSWORD)
+        Path("passphrase").write_text("correct horse battery")
         self.cli(f"ca init --nation 中国电信 {ROOT_OPTIONS}")
         for code, hosts in (("44", self.hosts.values()), ("51", [self.other, f"{network}.52", f"{network}.53"])):
             self.cli(f"init {code} --province {code} --port {FIRST_PORT} --hosts {','.join(hosts)}")
@@ -47,7 +62,7 @@ class Site:
         self.webhook, self.traps = WebhookReceiver("44/tls/partners/alarms.ca.pem"), stack.enter_context(TrapReceiver(self.tools))
         self.sp_url, sms_url = json_server(self.sp), json_server(self.smsc)
         for number, host in self.hosts.items():
-            self.configure("44", number, self.traps.settings | {
+            configure("44", number, self.traps.settings | {
                 "alarms.interval_ms": 250, "alarms.webhook_url": self.webhook.url, "alarms.console_url": CONSOLE,
                 # The same loopback address, in a form that the node takes for a remote one: it needs TLS and a token.
                 "listen.metrics": f"[::ffff:{host}]:{METRICS}",
@@ -58,7 +73,7 @@ class Site:
                 "rails.bank_institution": "48120001", "rails.bank_terminal": "PEER0001", "rails.bank_merchant": "898440148140001",
                 "rails.ismp_url": f"http://{self.tools}:{FIRST_PORT + 4}",
             })  # fmt: skip
-        self.configure("51", 1, {"provinces.44.peer_urls": [f"https://{host}:{PEER}" for host in self.hosts.values()]})
+        configure("51", 1, {"provinces.44.peer_urls": [f"https://{host}:{PEER}" for host in self.hosts.values()]})
         for code in ("44", "51"):
             Path(f"{code}.csr").write_text(Path(f"{code}/tls/{code}.csr").read_text())
         root = self.cli(f"ca sign 44.csr 51.csr --yes {ROOT_OPTIONS}")[0].split()[-1]
@@ -72,20 +87,10 @@ class Site:
             self.cli(f"join nation {code}.chain.pem --root {root} --config {code}/node-1.toml")
         until("the nodes have the nation's certificates", TIMEOUT, lambda: all(node.is_ready() for node in self.operators.values()))
         self.webhook.trust(self.public.request_ok("GET /v1/keys")["keys"])
-        self.add_users()
+        self.staff = Staff(mpss, "44", self.operators[1], self.public)
+        self.monitor = self.cli("token create prometheus --role monitor", **self.staff.wei)[0]
+        self.console = Console(self, self.staff.console("fang", "operator"))
         self.prometheus = Prometheus(stack, self.tools, [f"{host}:{METRICS}" for host in self.hosts.values()], CA, self.monitor)
-
-    def cli(self, line, stdin="", **environment):
-        code, *output = cli(self.mpss, line, stdin, **environment)
-        expect(f"mpss {line}: {output}", code, 0)
-        return output
-
-    def configure(self, code, number, more):
-        path = Path(f"{code}/node-{number}.toml")
-        settings = dotted(tomllib.loads(path.read_text() + SETTINGS + HTTP_SETTINGS))
-        settings = {key: value for key, value in settings.items() if code == "44" or not re.match(r"initial_members\.[23]", key)}
-        own = {"tls.dir": f"{code}/tls", "node.data_dir": f"data-{code}-{number}"}
-        path.write_text("\n".join(toml_lines(settings | own | more)) + "\n")
 
     def start(self, name, **environment):
         arguments = {
@@ -107,34 +112,6 @@ class Site:
     def smsc(self, _url, _headers, body):
         return (503, {}) if "smsc" in self.down else (200, {"accepted": [sms["message_id"] for sms in json.loads(body)["messages"]]})
 
-    def enrol(self, name, link, approver_code=""):
-        pages = PageClient(self.operators[1])
-        pages.go(link[link.index("/operator") :])
-        code = one_time_code(pages.hidden["totp"], 1)
-        pages.go("/operator/enrol", name=name, password=STAFF_PASSWORD, password_again=STAFF_PASSWORD, code=code, approver_code=approver_code)
-        exports = self.cli(f"login {self.operators[1].url} --province 44 --name {name}", f"{STAFF_PASSWORD}\n{code}\n", MPSS_CA=CA)[0]
-        return dict(word.split("=", 1) for word in shlex.split(exports)[1:]) | {"MPSS_CA": CA}
-
-    def request_as(self, user, line, body=None):
-        return self.operators[1].request_ok(line, user["MPSS_TOKEN"], body)
-
-    def approve(self, checker, approval):
-        self.request_as(checker, f"POST /v1/approvals/{approval}/decision", {"approved": True})
-        return self.request_as(checker, f"GET /v1/approvals/{approval}")
-
-    def approved(self, line, maker):
-        secret, pending = self.cli(line, **maker)
-        return secret, self.approve(self.bao, pending.split()[0]).get("approver_code")
-
-    def add_users(self):
-        self.an, self.bao = (self.enrol(name, self.cli(f"user first {name} --config 44/node-1.toml")[0]) for name in ("an", "bao"))
-        self.wei = self.enrol("wei", *self.approved("user add wei --role operator", self.an))
-        self.monitor = self.cli("token create prometheus --role monitor", **self.wei)[0]
-        self.app = self.approved("token channel app", self.wei)[0]
-
-    def open_account(self, msisdn, kind="virtual"):
-        return self.public.request_ok("POST /v1/accounts", self.app, {"msisdn": msisdn, "kind": kind, "payment_password": PASSWORD})["account_id"]
-
     def post_once(self, path, body):
         return self.public.request_once("POST", path, body, {"content-type": "application/json", "idempotency-key": uuid.uuid4().hex})
 
@@ -145,17 +122,14 @@ class Site:
     @functools.cached_property
     def shop(self):
         """The ids of an SP and of its product."""
-        hua, lin = (self.enrol(name, *self.approved(f"user add {name} --role reviewer", self.an)) for name in ("hua", "lin"))
-        self.approve(lin, self.request_as(hua, "POST /v1/sps", {"name": "茶庄", "webhook_url": self.sp_url})["approval_id"])
-        sp = re.search(r'"sp_id": "([^"]+)"', json.dumps(self.request_as(hua, "GET /v1/sps")))[1]
-        terms = {"sp_id": sp, "title": "茶", "application": "pay_per_use", "scope": "local", "price": "0.10", "delivery_deadline_ms": 600_000}
-        product = self.request_as(hua, "POST /v1/products", terms)["product_id"]
-        self.request_as(lin, f"POST /v1/products/{product}/review", {"decision": "approve"})
-        self.request_as(hua, f"POST /v1/products/{product}/publish")
-        return sp, product
+        sp = self.staff.add_sp("茶庄", self.sp_url)
+        return sp, self.staff.add_product(sp, "0.10")
+
+    def running_operator(self):
+        return self.operators[min(self.hosts.keys() & self.processes.keys())]
 
     def get(self, path):
-        return self.operators[min(self.hosts.keys() & self.processes.keys())].request_ok(f"GET {path}", self.monitor)
+        return self.running_operator().request_ok(f"GET {path}", self.monitor)
 
     def follower(self):
         """Returns a follower other than node 1, to which the clients talk."""
@@ -166,7 +140,7 @@ class Site:
         return {f"44/{alarm['name']}/{alarm['object']}": alarm["severity"] for alarm in alarms if alarm["state"] != "cleared"}
 
     def wait_everywhere(self, expected, keep_up=None):
-        """Waits until each key has its severity, or None for a cleared alarm, at all four receivers."""
+        """Waits until each key has its severity, or None for a cleared alarm, at all five receivers."""
 
         def agrees(receiver):
             if keep_up:
@@ -174,11 +148,12 @@ class Site:
             raised = receiver.raised()
             return {key: raised.get(key) for key in expected} == expected
 
-        for receiver in (self, self.webhook, self.traps, self.prometheus):
+        for receiver in (self, self.console, self.webhook, self.traps, self.prometheus):
             try:
                 until("they agree", TIMEOUT, lambda: agrees(receiver))
             except CheckFailed as error:
                 raise CheckFailed(f"{type(receiver).__name__} has {receiver.raised()}, expected {expected}: {error}") from None
+            print(f"{type(receiver).__name__} has {expected}")
 
 
 @pytest.fixture(scope="module")
@@ -204,8 +179,7 @@ def bank_link_cut(site):
 
 
 def sp_silent(site):
-    agent = site.approved("token channel counter --daily-limit 1000.00", site.wei)[0]
-    site.public.request_ok(f"POST /v1/accounts/{site.open_account(BUYER)}/top-ups", agent, {"method": "cash", "amount": "100.00"})
+    site.staff.open_account(BUYER, cash="100.00")
     site.down.add("sp")
     expect("the order", site.order(BUYER, "virtual").status // 100, 2)
     yield {f"webhook_failing/sp:{site.shop[0]}": "minor"}
@@ -214,13 +188,13 @@ def sp_silent(site):
 
 def smsc_down(site):
     site.down.add("smsc")
-    site.open_account("18922000002")
+    site.staff.open_account("18922000002")
     yield {"smsc_link_down/link:smsc": "major", "outbox_backlog/queue:sms": "minor"}
     site.down.remove("smsc")
 
 
 def ismp_down(site):
-    site.open_account("18922000003", "communication")
+    site.staff.open_account("18922000003", "communication")
     site.stop("ismp")
     yield {"rail_timeouts/link:ismp": "major"}, lambda: site.order("18922000003", "communication")
     site.start("ismp")
@@ -229,7 +203,7 @@ def ismp_down(site):
 def province_cut_off(site):
     site.stop(51)
     # The audit log grows, and requests are forwarded to 51.
-    site.cli("token create audited --role monitor", **site.wei)
+    site.cli("token create audited --role monitor", **site.staff.wei)
     forward = lambda: site.post_once("/v1/accounts/A20260101120000000-51-00001/freeze", {"payment_password": PASSWORD})
     yield {"province_unreachable/province:51": "major", "audit_not_witnessed/province:51": "major"}, forward
     site.start(51)
@@ -260,7 +234,7 @@ def node_overloaded(site):
     site.start(node, MPSS__HTTP__REQUESTS_IN_FLIGHT_MAX="1")
     client = ListenerClient(f"https://{site.hosts[node]}:{PUBLIC}", "44", CA)
     # Each request waits for the leader to confirm its token.
-    request = lambda _: client.request_once("POST", "/v1/accounts", {}, {"authorization": f"Bearer {site.app}"})
+    request = lambda _: client.request_once("POST", "/v1/accounts", {}, {"authorization": f"Bearer {site.staff.app}"})
     with ThreadPoolExecutor(8) as pool:
         yield {f"overload/node:{node}": "major"}, lambda: list(pool.map(request, range(32)))
     site.stop(node)
@@ -317,7 +291,7 @@ def test_metrics_follow_the_conventions_of_prometheus(site):
 
 
 def test_test_alarm_is_delivered(site):
-    expect("the command", site.cli("alarm test", **site.wei)[0], "raised, and sent by snmp and webhook")
+    expect("the command", site.cli("alarm test", **site.staff.wei)[0], "raised, and sent by snmp and webhook")
     (event,) = (event for key, event in site.webhook.last.copy().items() if key.startswith("44/test/"))
     expect("the link", event["alarm"]["runbook_url"], f"{CONSOLE}/alarms/runbooks/test")
     expect("the runbook", "mpss alarm test" in site.operators[1].request_ok("GET /alarms/runbooks/test"), True)
@@ -333,7 +307,7 @@ def test_test_alarm_is_delivered(site):
     ],
 )
 def test_fault_raises_and_clears_its_alarms_at_every_receiver(site, fault):
-    steps = fault(site)
+    before, steps = site.webhook.last.copy(), fault(site)
     planted = next(steps)
     # A fault that consists of requests is kept up while the test waits.
     alarms, keep_up = planted if isinstance(planted, tuple) else (planted, None)
@@ -344,15 +318,40 @@ def test_fault_raises_and_clears_its_alarms_at_every_receiver(site, fault):
     finally:
         next(steps, None)
     site.wait_everywhere(dict.fromkeys(alarms))
+    others = {key: event["alarm"]["severity"] for key, event in site.webhook.last.copy().items() if key not in alarms and event != before.get(key)}
+    print(f"other alarms that changed meanwhile: {others}")
+    expect("critical ones among them", [key for key, severity in others.items() if severity == "critical"], [])
 
 
-def test_dashboard_queries_run_and_name_real_metrics(site):
+def trade(site):
+    """Returns a function that causes a sample of every metric that the dashboards show."""
+    site.staff.open_account("18922000004", cash="100.00")
+    site.staff.open_account("18922000005", "communication")
+    site.cli("alarm test", **site.staff.wei)
+    return lambda: (site.order("18922000004", "virtual"), site.order("18922000005", "communication"))
+
+
+@pytest.mark.parametrize("traffic", [None, *full(trade)])
+def test_dashboard_queries_run_and_name_real_metrics(site, traffic):
     described = (DEPLOY.parent / "node/src/telemetry.rs").read_text()
     # These appear only with traffic.
     needs_traffic = r"mpss_(alarm|purchases|webhooks|sms|calls|ledger)|/v1/orders"
+    keep_up = traffic and traffic(site)
+
+    def has_result(query):
+        if site.prometheus.query(query) or (not keep_up and re.search(needs_traffic, query)):
+            return True
+        if keep_up:
+            keep_up()
+
     for path in sorted((DEPLOY / "grafana").glob("*.json")):
-        for panel in json.loads(path.read_text())["panels"]:
-            query = panel["targets"][0]["expr"].replace("$province", "44").replace("$__rate_interval", "5m")
+        dashboard = json.loads(path.read_text())
+        for variable in dashboard["templating"]["list"]:
+            if variable["type"] == "query":
+                metric, label = re.fullmatch(r"label_values\((\w+), (\w+)\)", variable["query"]).groups()
+                until(variable["query"], TIMEOUT, lambda: {series["metric"][label] for series in site.prometheus.query(metric)} == {"44"})
+        for target in (target for panel in dashboard["panels"] for target in panel["targets"]):
+            query = target["expr"].replace("$province", "44").replace("$__rate_interval", "5m")
             names = [name.removesuffix("_bucket") for name in re.findall(r"\b(?:mpss|process)_\w+", query)]
             expect(f"unknown metrics in {query}", [name for name in names if f'"{name}"' not in described], [])
-            until(f"a result of {query}", TIMEOUT, lambda: site.prometheus.query(query) or re.search(needs_traffic, query))
+            until(f"a result of {query}", TIMEOUT, lambda: has_result(query))

@@ -1,0 +1,115 @@
+"""The configuration, staff and merchants of provinces with production settings. Paths are relative to the current directory."""
+
+import functools
+import re
+import shlex
+import tomllib
+from pathlib import Path
+
+from support.checks import expect
+from support.processes import toml_lines
+from support.secure_demo import PASSWORD, PageClient, cli, one_time_code
+from support.tls_nation import HTTP_SETTINGS, SETTINGS
+
+CA, STAFF_PASSWORD = "root/root.pem", "correct horse battery"
+
+
+def cli_ok(mpss, line, stdin="", **environment):
+    """Runs an `mpss` command that must succeed, and returns its standard output and standard error."""
+    code, *output = cli(mpss, line, stdin, **environment)
+    expect(f"mpss {line}: {output}", code, 0)
+    return output
+
+
+def dotted(table, prefix=""):
+    flat = {}
+    for key, value in table.items():
+        flat |= dotted(value, f"{prefix}{key}.") if isinstance(value, dict) else {prefix + key: value}
+    return flat
+
+
+def configure(code, number, more):
+    """Adds settings to a file that `mpss init` wrote. Province 44 keeps its three members; any other has only one."""
+    path = Path(f"{code}/node-{number}.toml")
+    settings = dotted(tomllib.loads(path.read_text() + SETTINGS + HTTP_SETTINGS))
+    settings = {key: value for key, value in settings.items() if code == "44" or not re.match(r"initial_members\.[23]", key)}
+    own = {"tls.dir": f"{code}/tls", "node.data_dir": f"data-{code}-{number}"}
+    path.write_text("\n".join(toml_lines(settings | own | more)) + "\n")
+
+
+class Staff:
+    """The users of a province, who work at its node 1. A user is the environment of a command with that user's session."""
+
+    def __init__(self, mpss, code, operator, public):
+        self.cli, self.code, self.operator, self.public = functools.partial(cli_ok, mpss), code, operator, public
+        first = lambda name: self.cli(f"user first {name} --config {code}/node-1.toml")[0]
+        self.an, self.bao = (self.login(name, self.enrol(name, first(name))) for name in ("an", "bao"))
+        self.wei = self.add_user("wei", "operator")
+
+    def enrol(self, name, link, approver_code=""):
+        """Accepts an invitation, and returns a one-time code with which the user can sign in."""
+        pages = PageClient(self.operator)
+        pages.go(link[link.index("/operator") :])
+        code = one_time_code(pages.hidden["totp"], 1)
+        pages.go("/operator/enrol", name=name, password=STAFF_PASSWORD, password_again=STAFF_PASSWORD, code=code, approver_code=approver_code)
+        return code
+
+    def login(self, name, code):
+        exports = self.cli(f"login {self.operator.url} --province {self.code} --name {name}", f"{STAFF_PASSWORD}\n{code}\n", MPSS_CA=CA)[0]
+        return dict(word.split("=", 1) for word in shlex.split(exports)[1:]) | {"MPSS_CA": CA}
+
+    def invite(self, name, role):
+        return self.enrol(name, *self.approved(f"user add {name} --role {role}", self.an))
+
+    def add_user(self, name, role):
+        return self.login(name, self.invite(name, role))
+
+    def console(self, name, role):
+        """Adds a user, and returns a client that is signed in to the console."""
+        pages = PageClient(self.operator)
+        pages.go("/operator/sign-in")
+        signed_in = pages.go("/operator/sign-in", name=name, password=STAFF_PASSWORD, one_time_code=self.invite(name, role))
+        expect(f"the sign-in of {name}", signed_in.status, 200)
+        return pages
+
+    def request_as(self, user, line, body=None):
+        return self.operator.request_ok(line, user["MPSS_TOKEN"], body)
+
+    def approve(self, checker, approval):
+        self.request_as(checker, f"POST /v1/approvals/{approval}/decision", {"approved": True})
+        return self.request_as(checker, f"GET /v1/approvals/{approval}")
+
+    def approved(self, line, maker):
+        secret, pending = self.cli(line, **maker)
+        return secret, self.approve(self.bao, pending.split()[0]).get("approver_code")
+
+    @functools.cached_property
+    def app(self):
+        """The token of a channel, which `auth.verifying_channels` must list."""
+        return self.approved("token channel app", self.wei)[0]
+
+    @functools.cached_property
+    def agent(self):
+        return self.approved("token channel counter --daily-limit 100000.00", self.wei)[0]
+
+    @functools.cached_property
+    def reviewers(self):
+        return [self.add_user(name, "reviewer") for name in ("hua", "lin")]
+
+    def open_account(self, msisdn, kind="virtual", cash=None):
+        account = self.public.request_ok("POST /v1/accounts", self.app, {"msisdn": msisdn, "kind": kind, "payment_password": PASSWORD})["account_id"]
+        if cash:
+            self.public.request_ok(f"POST /v1/accounts/{account}/top-ups", self.agent, {"method": "cash", "amount": cash})
+
+    def add_sp(self, name, webhook_url):
+        hua, lin = self.reviewers
+        self.approve(lin, self.request_as(hua, "POST /v1/sps", {"name": name, "webhook_url": webhook_url})["approval_id"])
+        return next(sp["sp_id"] for sp in self.request_as(hua, "GET /v1/sps")["sps"] if sp["name"] == name)
+
+    def add_product(self, sp, price, scope="local"):
+        hua, lin = self.reviewers
+        terms = {"sp_id": sp, "title": "茶", "application": "pay_per_use", "scope": scope, "price": price, "delivery_deadline_ms": 600_000}
+        product = self.request_as(hua, "POST /v1/products", terms)["product_id"]
+        self.request_as(lin, f"POST /v1/products/{product}/review", {"decision": "approve"})
+        self.request_as(hua, f"POST /v1/products/{product}/publish")
+        return product
