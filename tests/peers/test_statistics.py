@@ -321,6 +321,8 @@ def test_search_and_statistics_pages_find_their_records(nation):
 
 def test_replica_with_an_empty_disk_computes_the_same_statistics(nation):
     nation.processes.pop(("44", 3)).kill()
+    until("another node leads", TIMEOUT, lambda: nation.get("/v1/cluster")["leader"] in (1, 2))
+    nation.wait_until_ready()
     config = Path("44/node-4.toml")
     with ThreadPoolExecutor(1) as pool:
         joining = pool.submit(nation.cli, f"join group --template 44/node-1.toml --host {nation.host('44', 4)} --replace 3 --data-dir new --config {config}")
