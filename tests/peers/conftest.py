@@ -17,6 +17,7 @@ import pytest
 
 # These files start first, so that no worker begins a long file when the others are about to finish.
 LONGEST_FIRST = [
+    "test_statistics.py",
     "test_openapi.py",
     "test_demo.py",
     "test_bank.py",
