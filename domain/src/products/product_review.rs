@@ -30,14 +30,19 @@ pub struct UploadProduct {
 impl StaffCommand for UploadProduct {
     fn case(&self, state: &State) -> Case {
         let case = match self.target {
-            UploadTarget::Existing(id) => Case::of_product(state, Permission::ProductUpload, id),
+            UploadTarget::Existing(id) => Case::of_product(state, Permission::ProductUpload, id)
+                .before(state.product(id).map(|product| audit_json(product.terms()))),
             UploadTarget::New | UploadTarget::Referenced(_) => Case::of_sp(Permission::ProductUpload, self.terms.sp),
         };
-        Case { sp: case.sp.filter(|sp| *sp == self.terms.sp), ..case }.after(json!({
-            "delivery_deadline_ms": self.terms.delivery_deadline_ms, "price": self.terms.price.to_string(),
-            "title": self.terms.title,
-        }))
+        Case { sp: case.sp.filter(|sp| *sp == self.terms.sp), ..case }.after(audit_json(&self.terms))
     }
+}
+
+fn audit_json(terms: &Terms) -> serde_json::Value {
+    json!({
+        "application": terms.application.name(), "delivery_deadline_ms": terms.delivery_deadline_ms,
+        "price": terms.price.to_string(), "scope": terms.scope.name(), "title": terms.title,
+    })
 }
 
 /// The product that an [`UploadProduct`] creates or changes.
