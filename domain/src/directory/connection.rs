@@ -45,13 +45,18 @@ impl StaffCommand for SetProvinceConnected {
 /// Records or removes this province's own disconnection. A repeated disconnection keeps the first record.
 ///
 /// # Errors
-/// [`Refusal::OwnProvince`]; for a connection, [`Refusal::ProvinceNotDisconnected`].
+/// [`Refusal::OwnProvince`]; for a connection, [`Refusal::ProvinceNotDisconnected`], and [`Refusal::ApprovalExpired`]
+/// if it was requested before the current disconnection.
 pub(crate) fn set_province_connected(state: &mut State, command: &SetProvinceConnected) -> Result<Outcome, Refusal> {
     if command.province == state.province {
         return Err(Refusal::OwnProvince);
     }
-    if command.connected && !state.own_disconnections().contains_key(&command.province) {
-        return Err(Refusal::ProvinceNotDisconnected);
+    if command.connected {
+        let current = state.own_disconnections().get(&command.province).ok_or(Refusal::ProvinceNotDisconnected)?;
+        let request = state.entry.approval.and_then(|(id, _)| state.approval_request(id));
+        if request.is_some_and(|request| request.at < current.at) {
+            return Err(Refusal::ApprovalExpired);
+        }
     }
     state.entry.digest.feed(command);
     let row = Disconnection { at: state.now, by: state.entry.actor_name(), reason: command.reason.clone() };

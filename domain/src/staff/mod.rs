@@ -285,7 +285,7 @@ pub struct ApprovalRequest {
     pub status: ApprovalStatus,
     /// The user or token that made the request, and must still have the permission at approval.
     by: Option<Actor>,
-    at: LogTime,
+    pub(crate) at: LogTime,
     pending: ApprovalSubject,
     /// Stable name of the permission.
     permission: String,
