@@ -169,12 +169,21 @@ async fn add_requests(page: &mut PageBuilder<'_>, text: &str) -> Result<bool, Ap
     let view = request.portal.api.read(|state| Box::new(state.clone())).await?;
     let keys: Vec<(SpId, u128)> = view.sps().map(|sp| (sp.id, key.of_sp(sp.id).number())).collect();
     let names: Vec<ColdRef> = keys.iter().map(|(_, key)| ColdRef::Request(*key)).collect();
-    let state = request.portal.context.replica.with_cold_rows(&view, names).await.map_err(RequestError::from)?;
+    let replica = &request.portal.context.replica;
+    let state = Box::new(replica.with_cold_rows(&view, names).await.map_err(RequestError::from)?);
 
     let mut table =
         Table::new([request.t("商户", "Merchant"), request.t("结果", "Result"), request.t("记录", "Record")]);
     for (sp, key) in keys {
         let Some(reply) = state.reply_to(key) else { continue };
+        // The record names what was found, because the text may be a phone number.
+        if let Outcome::Order(order) | Outcome::OrderDeclined(order, _) | Outcome::Refund(order, _) = reply.outcome {
+            let read = move |state: &State| state.order(order).map(|row| row.msisdn);
+            let buyer = replica.read_linearizable_with_cold(order, read).await.map_err(RequestError::from)?;
+            request.audit_read(Permission::OrderRead, order.to_string(), buyer).await?;
+        } else {
+            request.audit_read(Permission::OrderRead, sp.to_string(), None).await?;
+        }
         let (record, refusal) = match reply.outcome {
             Outcome::Refused(refusal) => (Cell::default(), Some(refusal)),
             Outcome::OrderDeclined(order, refusal) => (order_link(order), Some(refusal)),
@@ -216,9 +225,11 @@ async fn add_payment(page: &mut PageBuilder<'_>, id: PaymentId) -> Result<(), Ap
 async fn add_order_of_payment(page: &mut PageBuilder<'_>, id: PaymentId) -> Result<(), ApiProblem> {
     // An order's id is issued immediately before that of its payment.
     let (request, order) = (page.request, OrderId::from_bits(id.bits().saturating_sub(1)));
-    let read = move |state: &State| state.order(order).filter(|row| row.payment == id).map(|row| row.home);
-    let home = request.portal.context.replica.read_linearizable_with_cold(order, read).await;
-    let home = home.map_err(RequestError::from)?.ok_or(RequestError::refused(Refusal::PaymentNotFound))?;
+    let read =
+        move |state: &State| state.order(order).filter(|row| row.payment == id).map(|row| (row.home, row.msisdn));
+    let found = request.portal.context.replica.read_linearizable_with_cold(order, read).await;
+    let (home, buyer) = found.map_err(RequestError::from)?.ok_or(RequestError::refused(Refusal::PaymentNotFound))?;
+    request.audit_read(Permission::OrderRead, id.to_string(), Some(buyer)).await?;
     page.facts(vec![
         (request.t("订单号", "Order number"), order_link(order)),
         (request.t("归属省", "Home province"), Cell::text(province_name(request.lang, home))),

@@ -308,6 +308,10 @@ async fn search_finds_tickets_request_ids_and_visitors_payments() {
 
     let payment = site.node.order(requested).payment;
     agent.assert_contains(&format!("/search?for={payment}"), &[&link, "Sichuan"]).await;
+    let mut auditor = site.staff_user("shen").await;
+    for object in [requested.to_string(), payment.to_string()] {
+        auditor.assert_contains(&format!("/audit?user=mei&object={object}"), &["1–1 of 1"]).await;
+    }
 }
 
 #[tokio::test(start_paused = true)]
