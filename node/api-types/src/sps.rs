@@ -198,6 +198,8 @@ pub struct WebhookLogResponse {
     pub pending: Vec<PendingWebhook>,
     /// Number of all webhooks that the SP has not answered.
     pub pending_count: u64,
+    /// Whether the outbox has more than 100 000 rows. `pending` and `pending_count` then cover only the oldest 100 000.
+    pub pending_incomplete: bool,
     /// Recent attempts, newest first.
     pub attempts: Vec<WebhookAttemptInfo>,
     /// The time from which the next manual retry is possible; absent if it is possible now.

@@ -27,6 +27,12 @@ fn result(lang: Lang, attempt: &WebhookAttemptInfo) -> Cell {
 /// Adds a warning if webhooks are failing.
 fn add_warning(page: &mut PageBuilder<'_>, log: &WebhookLogResponse) {
     let (lang, count) = (page.layout.lang, log.pending_count);
+    if log.pending_incomplete {
+        page.warning(lang.t(
+            "本省待发送队列积压过多，该商户可能还有未列出的待发送通知。",
+            "The province's outbox is too long to search in full. More webhooks may be pending.",
+        ));
+    }
     let failures = log.pending.iter().filter_map(|webhook| webhook.last_failure.as_ref());
     if let Some(last) = failures.max_by(|one, other| one.at.cmp(&other.at)) {
         let cause = result(lang, last).plain_text();

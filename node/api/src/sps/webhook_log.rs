@@ -19,6 +19,8 @@ use crate::node::cluster::remote_leader;
 
 /// The audit action of a manual retry, which has no permission of its own.
 const RETRY_ACTION: &str = "sp.webhook_retry";
+/// Maximum number of outbox rows that one request reads. The outbox has no index by SP.
+const SCAN_ROWS_MAX: usize = 100_000;
 
 pub(crate) fn routes() -> Vec<Route> {
     // Only replicas have `AlarmShare`. It admits the node that has checked the caller and forwards the request.
@@ -49,13 +51,13 @@ fn event_name(kind: WebhookKind) -> String {
     name.to_owned()
 }
 
-/// Returns the webhooks of `sp` in the outbox, oldest first.
-fn outbox_of(state: &ProvinceState, sp: SpId) -> impl Iterator<Item = (&EffectRow, OrderId, WebhookKind)> {
-    state.effects_from(EffectId(0)).filter_map(move |row| match row.effect {
+/// Returns the order and the type of `row`, if it is a webhook of `sp`.
+fn as_webhook(row: &EffectRow, sp: SpId) -> Option<(&EffectRow, OrderId, WebhookKind)> {
+    match row.effect {
         Effect::DeliveryWebhook { sp: to, order } if to == sp => Some((row, order, WebhookKind::Deliver)),
         Effect::CancelWebhook { sp: to, order } if to == sp => Some((row, order, WebhookKind::Cancel)),
         _ => None,
-    })
+    }
 }
 
 /// Get an SP's webhook log.
@@ -72,8 +74,14 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     if let Some(response) = ask_leader(&api, &call).await {
         return response;
     }
-    let (log, pending_count) = (&api.context.webhooks, outbox_of(&state, sp).count() as u64);
-    let oldest: Vec<_> = outbox_of(&state, sp).take(ATTEMPTS_MAX).collect();
+    let (oldest, pending_count, pending_incomplete) = {
+        let mut rows = state.effects_from(EffectId(0));
+        let mut webhooks = rows.by_ref().take(SCAN_ROWS_MAX).filter_map(|row| as_webhook(row, sp));
+        let oldest: Vec<_> = webhooks.by_ref().take(ATTEMPTS_MAX).collect();
+        let count = (oldest.len() + webhooks.count()) as u64;
+        (oldest, count, rows.next().is_some())
+    };
+    let log = &api.context.webhooks;
     let ids: Vec<EffectId> = oldest.iter().map(|(row, ..)| row.id).collect();
     let schedule = log.schedule(sp, ids).await;
 
@@ -103,6 +111,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     Ok(response::found(&WebhookLogResponse {
         pending: pending.collect(),
         pending_count,
+        pending_incomplete,
         attempts: log.attempts(sp).into_iter().map(describe).collect(),
         retry_allowed_at: if_future(log.retry_from(sp)),
     }))
@@ -122,6 +131,9 @@ async fn retry(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.no_body()?;
     let (sp, _) = known_sp(&api, &call).await?;
     if let CallerIdentity::Staff(principal, reason) = &call.caller.identity {
+        if !api.context.webhooks.admit_retry(sp, api.context.env.clock.monotonic()) {
+            return Ok(response::found(&WebhookRetryResponse { started: false }));
+        }
         let event = AuditEvent {
             action: RETRY_ACTION.to_owned(),
             actor: principal.to_string(),

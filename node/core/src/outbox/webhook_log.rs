@@ -101,6 +101,8 @@ struct SpLog {
     mailbox: Option<Mailbox>,
     /// Monotonic time before which a manual retry is ignored.
     retry_from: Duration,
+    /// Monotonic time before which this node admits no user's request for a retry.
+    admit_from: Duration,
 }
 
 /// The webhook attempts of one node. Cheap to clone.
@@ -184,6 +186,19 @@ impl WebhookLog {
     #[must_use]
     pub fn retry_from(&self, sp: SpId) -> Duration {
         self.0.lock().get(&sp).map_or(Duration::ZERO, |log| log.retry_from)
+    }
+
+    /// Returns `true` for at most one user's request to retry `sp` in each [`RETRY_INTERVAL`]. This bounds the audit
+    /// records, which a node writes before the leader says whether the retry has an effect.
+    #[must_use]
+    pub fn admit_retry(&self, sp: SpId, now: Duration) -> bool {
+        let mut all = self.0.lock();
+        let log = all.entry(sp).or_default();
+        let is_admitted = now >= log.admit_from;
+        if is_admitted {
+            log.admit_from = now + RETRY_INTERVAL;
+        }
+        is_admitted
     }
 
     /// Ends the backoff of the webhooks of `sp` at the monotonic time `now`. A pause that the SP's server has requested

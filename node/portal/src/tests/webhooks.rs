@@ -33,5 +33,6 @@ async fn failing_webhook_is_shown_to_staff_and_retried_but_hidden_from_other_mer
     operator.assert_contains(&log, &[order, "Retry now", "in memory"]).await;
     assert_eq!(operator.submit(&log, "/operations/retry_webhooks", &form).await.location, log);
     operator.assert_contains(&log, &["A retry has been requested"]).await;
+    assert_eq!(operator.submit(&log, "/operations/retry_webhooks", &form).await.location, log);
     auditor.assert_contains("/audit?user=wei&permission=sp.webhook_retry", &[&id, "1–1 of 1"]).await;
 }
