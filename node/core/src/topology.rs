@@ -74,6 +74,13 @@ pub fn drain(context: &Context) -> BoxFuture<'_, Result<(), MembershipError>> {
         let voters = || members.iter().filter(|member| member.votes);
         let serving = voters().filter(|voter| voter.has_responded && !is_draining(voter.health.as_ref())).count();
         let all = voters().count();
+        if all < 3 && voters().any(|voter| voter.node == context.number) {
+            return Err(MembershipError::Refused(
+                "a group with fewer than 3 voters has no majority without this node: add voters first, or stop the node \
+                 without a drain and accept the outage"
+                    .to_owned(),
+            ));
+        }
         if serving * 2 <= all {
             return Err(MembershipError::Refused(format!(
                 "only {serving} of {all} voters would be up and not draining: start or undrain another one first"
@@ -81,6 +88,32 @@ pub fn drain(context: &Context) -> BoxFuture<'_, Result<(), MembershipError>> {
         }
         hand_over(context).await.or_else(|error| if is_leader(context) { Err(error) } else { Ok(()) })?;
         context.drain.confirm().then_some(()).ok_or(MembershipError::Unknown)
+    })
+}
+
+/// Transfers the leadership to the voter `to`.
+///
+/// # Errors
+/// [`MembershipError::Refused`] if `to` is draining, because it would hand the leadership over again; any error of the
+/// transfer.
+pub fn transfer_leadership(context: &Context, to: u64) -> BoxFuture<'_, Result<(), MembershipError>> {
+    Box::pin(async move {
+        let is_drained = || {
+            if to == context.number {
+                context.drain.since_ms().is_some()
+            } else {
+                is_draining(context.alarms.health_of(to).as_ref())
+            }
+        };
+        if is_drained() {
+            // A node reports the start of its drain at once, but not the end.
+            alarms::exchange(context).await;
+            if is_drained() {
+                let reason = format!("replica {to} is draining: undrain it first, or choose another voter");
+                return Err(MembershipError::Refused(reason));
+            }
+        }
+        context.replica.transfer_leadership(to).await
     })
 }
 

@@ -48,9 +48,10 @@ fn drained_and_stopped_replicas_are_shown_audited_and_logged_once() {
         let drained = cluster.leader("44").await;
         let (url, catalogue) = (drained.url(), endpoints::catalogue("13300041100"));
         let start = drained.process.log().lines().count();
+        let drain = endpoints::set_drained(drained.number, true).with_key("drain".to_owned());
         // A replica that is late with its report causes a refusal.
         poll::until("the leader is drained", TIMEOUT, async || {
-            let response = harness.send("44", &endpoints::set_drained(drained.number, true)).await.expect("a response");
+            let response = harness.send("44", &drain).await.expect("a response");
             if response.is_success() { Ok(()) } else { Err(response.to_string()) }
         })
         .await;
@@ -67,8 +68,12 @@ fn drained_and_stopped_replicas_are_shown_audited_and_logged_once() {
         until_state(harness, drained.number, TopologyState::Draining).await;
         let second = harness.send("44", &endpoints::set_drained(leader.number, true)).await.expect("a response");
         assert_eq!(second.status, 422, "one serving voter of three is no majority: {second}");
+        let back = harness.send("44", &endpoints::transfer_leadership(drained.number)).await.expect("a response");
+        assert!(back.status == 422 && back.body.to_string().contains("undrain it first"), "{back}");
 
         harness.send_ok("44", &endpoints::set_drained(drained.number, false)).await;
+        // The repeated request must not drain the node again.
+        harness.send_ok("44", &drain).await;
         cluster.all_ready().await;
         let served = harness.client.send_once(&url, &catalogue).await.expect("a response");
         assert!(!served.body.to_string().contains("draining"), "{served}");

@@ -10,12 +10,12 @@ use mpss_api_base::api_state::ApiState;
 use mpss_api_base::leader::TO_LEADER;
 use mpss_api_types::{MembersRequest, Topology};
 use mpss_cluster::{Contact, Member, MembershipError, ReplicaStatus, Role};
-use mpss_core::request_error::RequestError;
+use mpss_core::request_error::{RequestError, accepted};
 use mpss_core::topology;
-use mpss_domain::ProvinceId;
 use mpss_domain::alarms::AlarmCode;
 use mpss_domain::command::PermitGroupChange;
 use mpss_domain::staff::Permission;
+use mpss_domain::{Command, ProvinceId};
 use mpss_http::validation::field::{self, AsString};
 use mpss_http::validation::json::Str;
 use mpss_http::validation::text;
@@ -338,25 +338,53 @@ const CHANGES: [(&str, MembersChange); 6] = [
     responses((status = 200, description = "Done; the cluster as the node that made the change sees it now", body = ClusterResponse)),
 )]
 pub(crate) async fn change_members(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    call.key()?;
+    let key = call.key()?;
     let input: MembersRequest<'_> = call.json()?;
     let change = field::choice("change", input.change.as_str(), &CHANGES)?;
     check_fields(&input, change)?;
     let permit = permit_command(&input, change)?;
+    if !matches!(change, MembersChange::Drain | MembersChange::Undrain) || call.caller.principal().is_none() {
+        return Box::pin(apply_change(&api, &call, &input, change, permit)).await;
+    }
+    // A drain is not in the replicated state, so a second command stores the key. That command follows the change,
+    // because a refused drain must not be replayed as a success.
+    let (request, replica) = (call.request(key, &permit.change), &api.context.replica);
+    let done = format!("{}: done", permit.change);
+    let record = || Command::PermitGroupChange(PermitGroupChange { of_members: false, change: done.clone() });
+    let id = request.command(record()).request;
+    replica.recall_response(id).await.map_err(RequestError::from)?;
+    if let Some(first) = replica.read(|state| id.and_then(|id| state.stored_reply(id))) {
+        return Ok(response::changed(StatusCode::OK, &ClusterResponse::new(&api), &accepted(first)?));
+    }
+    let applied = Box::pin(apply_change(&api, &call, &input, change, permit)).await?;
+    if applied.status() == StatusCode::OK && api.context.propose(&request, record()).await.is_err() {
+        return Err(ErrorCode::OutcomeUnknown.into());
+    }
+    Ok(applied)
+}
+
+/// Authorizes and audits a change, and makes it or forwards it to the node that can.
+async fn apply_change(
+    api: &ApiState,
+    call: &ApiRequest,
+    input: &MembersRequest<'_>,
+    change: MembersChange,
+    permit: PermitGroupChange,
+) -> HandlerResult {
     if call.caller.principal().is_some() {
-        permit_group_change(&api, &call, permit).await?;
+        permit_group_change(api, call, permit).await?;
     } else {
         let permission = if permit.of_members { Permission::GroupChange } else { Permission::LeaderTransfer };
-        api.audit_request(&call, permission, permit.change, None).await?;
+        api.audit_request(call, permission, permit.change, None).await?;
     }
     let replica = &api.context.replica;
     let done = match change {
-        MembersChange::AddLearner => replica.add_learner(requested_node(&input)?, requested_member(&input)?).await,
-        MembersChange::ChangeVoters => replica.change_voters(requested_voters(&input)?).await,
-        MembersChange::RemoveLearner => replica.remove_learner(requested_node(&input)?).await,
-        MembersChange::TransferLeadership => replica.transfer_leadership(requested_node(&input)?).await,
-        MembersChange::Drain | MembersChange::Undrain if requested_node(&input)? != api.context.number => {
-            return forward_to_node(&api, &call, requested_node(&input)?).await;
+        MembersChange::AddLearner => replica.add_learner(requested_node(input)?, requested_member(input)?).await,
+        MembersChange::ChangeVoters => replica.change_voters(requested_voters(input)?).await,
+        MembersChange::RemoveLearner => replica.remove_learner(requested_node(input)?).await,
+        MembersChange::TransferLeadership => topology::transfer_leadership(&api.context, requested_node(input)?).await,
+        MembersChange::Drain | MembersChange::Undrain if requested_node(input)? != api.context.number => {
+            return forward_to_node(api, call, requested_node(input)?).await;
         }
         MembersChange::Drain => topology::drain(&api.context).await,
         MembersChange::Undrain => {
@@ -367,9 +395,9 @@ pub(crate) async fn change_members(State(api): State<ApiState>, call: ApiRequest
     match done {
         Ok(()) => {
             tracing::warn!(change = input.change.as_str(), node = input.node, voters = ?input.voters, "the group was changed");
-            Ok(response::found(&ClusterResponse::new(&api)))
+            Ok(response::found(&ClusterResponse::new(api)))
         }
-        Err(MembershipError::NotLeader(Some(leader))) => api.leader.forward(&call, &leader).await,
+        Err(MembershipError::NotLeader(Some(leader))) => api.leader.forward(call, &leader).await,
         Err(MembershipError::NotLeader(None)) => {
             Err(RequestError::Unavailable("the province has no leader now".to_owned()).into())
         }

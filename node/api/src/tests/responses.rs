@@ -467,6 +467,15 @@ async fn membership_is_changed_by_naming_the_target_members() {
     let voter = api.post(members, "voter", json!({"change": "remove_learner", "node": 1})).await;
     voter.problem(422, "cluster_change_refused");
     api.post(members, "nobody", json!({"change": "remove_learner", "node": 9})).await.is(200);
+    for _ in 0..2 {
+        let refused = api.post(members, "drain", json!({"change": "drain", "node": 1})).await;
+        refused.problem(422, "cluster_change_refused");
+        assert!(refused.json().to_string().contains("add voters first"));
+    }
+    for is_replay in [false, true] {
+        let response = api.post(members, "undrain", json!({"change": "undrain", "node": 1})).await.is(200);
+        assert_eq!(response.header("idempotent-replayed").is_some(), is_replay);
+    }
     for (body, code, field) in [
         (json!({"change": "remove_learner"}), "missing_field", "node"),
         (json!({"change": "add_learner", "node": 2}), "missing_field", "http_url"),
