@@ -24,6 +24,9 @@ pub struct Topology {
     /// The disconnections that this province or the national platform has made. A link to a disconnected province stays
     /// up, because accepted business still finishes.
     pub disconnections: Vec<TopologyDisconnection>,
+    /// At the national platform, the provinces that do not copy its directory. Its disconnections do not reach them, so
+    /// their staff must disconnect too. Empty in a province.
+    pub provinces_without_directory: Vec<String>,
 }
 
 /// A decision to start no new business with a province.
@@ -162,7 +165,15 @@ impl Topology {
             members.iter().filter(|member| member.has_responded).filter_map(|member| member.health.as_ref()).collect();
         let nodes: Vec<_> = members.iter().map(|member| node_of(member, leader, &current)).collect();
         let links = current.iter().copied().flat_map(links_of).collect();
-        Self { province, reported_by, sites: sites_of(&nodes), nodes, links, disconnections: Vec::new() }
+        Self {
+            province,
+            reported_by,
+            sites: sites_of(&nodes),
+            nodes,
+            links,
+            disconnections: Vec::new(),
+            provinces_without_directory: Vec::new(),
+        }
     }
 }
 

@@ -6,6 +6,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use mpss_alarms::topology::{Member, Topology, TopologyDisconnection};
 use mpss_cluster::{MembershipError, ReplicaStatus, Role};
+use mpss_domain::ProvinceId;
 use mpss_domain::audit::NODE_EVENT;
 use mpss_domain::audit::events::AuditEvent;
 use mpss_domain::directory::Directory;
@@ -30,8 +31,24 @@ pub fn describe(context: &Context) -> BoxFuture<'_, Topology> {
         let members = members(context).await;
         let leader = context.replica.watch().borrow().leader;
         let disconnections = context.replica.read(TopologyDisconnection::all);
-        Topology { disconnections, ..Topology::new(context.province.to_string(), context.number, leader, &members) }
+        let provinces_without_directory =
+            provinces_without_directory(context).iter().map(ToString::to_string).collect();
+        let group = Topology::new(context.province.to_string(), context.number, leader, &members);
+        Topology { disconnections, provinces_without_directory, ..group }
     })
+}
+
+/// At the national platform, returns the provinces that its disconnections do not reach: those that it knows only from
+/// its settings, or all if it keeps no directory. Returns none in a province.
+#[must_use]
+pub fn provinces_without_directory(context: &Context) -> Vec<ProvinceId> {
+    if !context.province.is_national() {
+        return Vec::new();
+    }
+    let directory = context.replica.read(|state| state.directory().clone());
+    let has_directory = context.settings.nation.has_directory();
+    let configured = context.settings.other_provinces().into_keys();
+    configured.filter(|province| !(has_directory && directory.provinces.contains_key(province))).collect()
 }
 
 async fn members(context: &Context) -> Vec<Member> {
@@ -249,8 +266,8 @@ async fn audit(context: &Context, action: String, actor: String, about: Vec<Stri
 
 #[cfg(test)]
 mod tests {
+    use mpss_domain::LogTime;
     use mpss_domain::directory::Disconnection;
-    use mpss_domain::{LogTime, ProvinceId};
 
     use super::*;
 

@@ -1,6 +1,7 @@
 //! Disconnection of a province through the API.
 
-use mpss_test_province::visitor;
+use mpss_core::topology::provinces_without_directory;
+use mpss_test_province::{sichuan, visitor};
 
 use super::*;
 
@@ -33,4 +34,12 @@ async fn disconnected_province_gets_no_transfer_until_a_checker_approves() {
     api.post_as("dev-operator-2", &decision, "approve", json!({ "approved": true })).await.is(200);
     api.post_as("dev-operator", CONNECT, "resume", reason()).await.is(200);
     assert_eq!(api.get("/v1/topology").await.is(200).json()["disconnections"], json!([]));
+}
+
+#[tokio::test(start_paused = true)]
+async fn national_platform_names_a_configured_province_that_has_announced_no_node() {
+    let node = TestNode::start().await;
+    let national = Context { province: ProvinceId::NATIONAL, ..node.context.clone() };
+    assert!(provinces_without_directory(&national).contains(&sichuan()));
+    assert!(provinces_without_directory(&node.context).is_empty());
 }

@@ -161,6 +161,15 @@ fn add_disconnections(console: &Console<'_>, page: &mut PageBuilder<'_>) {
             "The directory is off (nation.directory), so a disconnection stops only national products. Ask each province to disconnect too.",
         ));
     }
+    let unreached = mpss_core::topology::provinces_without_directory(context);
+    if !unreached.is_empty() && context.settings.nation.has_directory() {
+        let names: Vec<_> = unreached.iter().map(|code| format!("{code} {}", province_name(lang, *code))).collect();
+        let names = names.join(lang.t("、", ", "));
+        page.warning(&lang.t(
+            format!("以下省份未同步省际目录（nation.directory），全国平台的断开决定对其不生效，须通知其自行断开：{names}。"),
+            format!("A disconnection made here does not reach {names}, which do not copy the directory (nation.directory). Ask their staff to disconnect too."),
+        ));
+    }
     let mut table = Table::new(lang.t(
         ["省份", "决定方", "断开时间", "操作人", "原因", "操作"],
         ["Province", "Decided in", "Since", "By", "Reason", "Action"],
