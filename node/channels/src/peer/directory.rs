@@ -1,6 +1,7 @@
 //! Endpoints for the node directory, connectivity probes and certificate revocation lists.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use axum::Json;
 use axum::extract::State;
@@ -11,6 +12,7 @@ use mpss_domain::directory::{Announcement, DirectoryChange};
 use mpss_domain::{Command, ProvinceId};
 use mpss_http::{ErrorCode, Problem};
 use mpss_runtime::NodeName;
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 use super::{HandlerResult, Message, PeerState};
@@ -22,6 +24,32 @@ pub const PROBE_PATH: &str = "/peer/v1/probe";
 /// Path that accepts certificate revocation lists.
 pub const REVOCATIONS_PATH: &str = "/peer/v1/revocations";
 
+/// Number of changes that a province may announce at once: enough for the largest group to join and to move.
+const CHANGE_BURST: u32 = 32;
+/// Time in which a province regains one change.
+const CHANGE_INTERVAL: Duration = Duration::from_secs(60);
+
+/// Limits the changes of the directory, each of which is a permanent audit record. It counts by province, because a
+/// province can issue itself certificates for any number of nodes. The value is the monotonic time at which the
+/// province has its whole burst again.
+#[derive(Default)]
+pub(super) struct ChangeLimit(Mutex<BTreeMap<ProvinceId, Duration>>);
+
+impl ChangeLimit {
+    fn admit(&self, province: ProvinceId, now: Duration) -> Result<(), Problem> {
+        let mut all = self.0.lock();
+        let full_at = all.entry(province).or_default();
+        let next = now.max(*full_at) + CHANGE_INTERVAL;
+        let wait = next.saturating_sub(now + CHANGE_INTERVAL * CHANGE_BURST);
+        if !wait.is_zero() {
+            let detail = "this province changes its addresses too often: check nation.peer_address on its nodes";
+            return Err(Problem::detailed(ErrorCode::TooManyRequests, detail).retry_after(wait));
+        }
+        *full_at = next;
+        Ok(())
+    }
+}
+
 type Certificate = Option<axum::Extension<NodeName>>;
 
 fn authenticated_node(certificate: Certificate) -> Result<(ProvinceId, u64), Problem> {
@@ -31,7 +59,7 @@ fn authenticated_node(certificate: Certificate) -> Result<(ProvinceId, u64), Pro
 }
 
 pub(super) async fn announce(
-    State(PeerState { context, .. }): State<PeerState>,
+    State(PeerState { context, directory_changes, .. }): State<PeerState>,
     node: Certificate,
     message: Message,
 ) -> HandlerResult {
@@ -43,6 +71,7 @@ pub(super) async fn announce(
     let known =
         context.replica.read_linearizable(|state| state.directory().clone()).await.map_err(RequestError::from)?;
     let Some(new) = known.changed(&change) else { return Ok(Json(known).into_response()) };
+    directory_changes.admit(province, context.env.clock.monotonic())?;
     mpss_core::topology::audit_directory(&context, format!("node:{province}/{number}"), &known, &new).await?;
     context.propose(&CallerRequest::without_id(message.caller), Command::ChangeDirectory(Box::new(change))).await?;
     Ok(Json(new).into_response())
@@ -95,4 +124,22 @@ pub(super) async fn probe(
         (province.to_string(), ProbeResult { urls, failure })
     });
     Ok(Json(BTreeMap::from_iter(futures::future::join_all(probes).await)).into_response())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn province_gets_a_burst_of_changes_and_then_one_a_minute() {
+        let (limit, start) = (ChangeLimit::default(), Duration::from_secs(5));
+        let admitted = |code: u8, now: Duration| {
+            let province = ProvinceId::new(code).expect("a province");
+            (0..100).filter(|_| limit.admit(province, now).is_ok()).count()
+        };
+        assert_eq!(admitted(51, start), 32);
+        assert_eq!(admitted(44, start), 32);
+        assert_eq!(admitted(51, start + Duration::from_secs(59)), 0);
+        assert_eq!(admitted(51, start + CHANGE_INTERVAL), 1);
+    }
 }

@@ -102,6 +102,7 @@ struct PeerState {
     body_timeout: Duration,
     /// Rate limit of each province.
     rates: Arc<RateLimiter>,
+    directory_changes: Arc<directory::ChangeLimit>,
 }
 
 type HandlerResult = Result<Response, Problem>;
@@ -169,7 +170,7 @@ pub fn router(context: Context, home: Home) -> (Router, InFlight) {
         .fallback(|| async { Problem::new(ErrorCode::UnknownRoute) })
         .method_not_allowed_fallback(|| async { Problem::new(ErrorCode::MethodNotAllowed) })
         .layer(guard)
-        .with_state(PeerState { context, home, body_timeout, rates });
+        .with_state(PeerState { context, home, body_timeout, rates, directory_changes: Arc::default() });
     (router, in_flight)
 }
 
