@@ -345,7 +345,7 @@ def test_maker_writes_off_a_difference_and_checker_approves(site):
         checker.open(f"{site.staff}/operator/approvals")
         checker.wait_for_text("¥5.66")
         checker.press("button[value=approve]")
-        checker.wait_for_text("Nothing is awaiting approval")
+        checker.wait_for_text("Nothing is awaiting your approval")
 
         for browser in (maker, checker):
             pages = [link.get_attribute("href") for link in browser.find("#menu li a")]

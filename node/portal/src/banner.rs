@@ -16,7 +16,7 @@ const NOTICES_MAX: usize = 3;
 const EARLY_WARNINGS: [&str; 2] = ["certificate_expiring", "upgrade_incomplete"];
 
 /// Returns one notice for each kind of critical or major alarm, as this node last knew them, and one for
-/// mixed state versions.
+/// mixed state versions or builds.
 pub(crate) fn notices(context: &Context, lang: Lang, user: &Principal) -> Vec<Notice> {
     if !user.may_initiate(Permission::AlarmRead) {
         return Vec::new();
@@ -48,7 +48,9 @@ pub(crate) fn notices(context: &Context, lang: Lang, user: &Principal) -> Vec<No
     // The alarm is raised only after a day.
     if user.may_initiate(Permission::GroupRead) && !open.iter().any(|alarm| alarm.name == "upgrade_incomplete") {
         let newest = context.replica.versions().supported.into_iter().map(|(node, range)| (node, range.newest.0));
-        notices.extend(mixed_versions(lang, &newest.collect::<Vec<_>>()));
+        let newest: Vec<(u64, u16)> = newest.collect();
+        let builds: Vec<_> = newest.iter().filter_map(|(node, _)| Some((*node, build_of(context, *node)?))).collect();
+        notices.extend(mixed_versions(lang, &newest).or_else(|| mixed_builds(lang, &builds)));
     }
     notices
 }
@@ -66,6 +68,29 @@ fn mixed_versions(lang: Lang, newest: &[(u64, u16)]) -> Option<Notice> {
     })
 }
 
+/// Returns the build that a replica has last reported, if any.
+fn build_of(context: &Context, node: u64) -> Option<String> {
+    let build = if node == context.number {
+        Some(context.alarms.health().build_version.clone())
+    } else {
+        context.alarms.with_table(|table, _| table.health_of(node).map(|health| health.build_version.clone()))
+    };
+    build.filter(|build| !build.is_empty())
+}
+
+/// Returns a notice with each node's build, unless all are the same.
+fn mixed_builds(lang: Lang, builds: &[(u64, String)]) -> Option<Notice> {
+    let (_, first) = builds.first()?;
+    let describe =
+        |(node, build): &(u64, String)| lang.t(format!("节点 {node}：{build}"), format!("Node {node}: {build}"));
+    builds.iter().any(|(_, build)| build != first).then(|| Notice {
+        tone: Tone::Warn,
+        title: lang.t("节点版本不一致", "Mixed versions").to_owned(),
+        detail: builds.iter().map(describe).collect::<Vec<_>>().join(lang.t("；", "; ")),
+        link: CLUSTER.to_owned(),
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -75,5 +100,14 @@ mod tests {
         let detail = |newest: &[(u64, u16)]| mixed_versions(Lang::English, newest).map(|notice| notice.detail);
         assert_eq!(detail(&[(1, 4), (2, 4)]), None);
         assert_eq!(detail(&[(1, 4), (2, 5), (3, 4)]).as_deref(), Some("Not yet upgraded: node 1, 3"));
+    }
+
+    #[test]
+    fn mixed_builds_are_listed_by_node() {
+        let detail = |second: &str| {
+            mixed_builds(Lang::English, &[(1, "0.1.0".to_owned()), (2, second.to_owned())]).map(|notice| notice.detail)
+        };
+        assert_eq!(detail("0.1.0"), None);
+        assert_eq!(detail("0.1.1").as_deref(), Some("Node 1: 0.1.0; Node 2: 0.1.1"));
     }
 }

@@ -93,6 +93,7 @@ const LABELS: &[(&str, &str, &str)] = &[
     ("delivered", "交易成功", "Completed"),
     ("declined", "支付失败", "Payment failed"),
     ("expired", "已过期", "Expired"),
+    ("ended", "已终止", "Ended"),
     ("reversing", "款项退回中", "Reversing"),
     ("reversal_requested", "已申请退回款项", "Reversal requested"),
     ("reversed", "款项已退回", "Reversed"),

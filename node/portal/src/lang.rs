@@ -56,11 +56,48 @@ impl Lang {
             Self::English => en,
         }
     }
+
+    /// Formats a duration without loss, so that two different values never look the same: `2 d 1 s`.
+    pub(crate) fn exact_duration(self, ms: u64) -> String {
+        let (mut rest, mut parts) = (ms, Vec::new());
+        for (size, zh, en) in TIME_UNITS {
+            if rest >= size || (size == 1 && ms == 0) {
+                parts.push(format!("{} {}", rest / size, self.t(zh, en)));
+                rest %= size;
+            }
+        }
+        parts.join(" ")
+    }
+
+    /// Formats a measured duration, rounded down to its two largest units, and to whole seconds from 10 s.
+    pub(crate) fn duration(self, ms: u64) -> String {
+        let step = match ms {
+            0..10_000 => 1,
+            10_000..3_600_000 => 1_000,
+            3_600_000..86_400_000 => 60_000,
+            _ => 3_600_000,
+        };
+        self.exact_duration(ms - ms % step)
+    }
 }
+
+/// Each unit's length in ms, and its Chinese and English name.
+const TIME_UNITS: [(u64, &str, &str); 5] =
+    [(86_400_000, "天", "d"), (3_600_000, "小时", "h"), (60_000, "分钟", "min"), (1_000, "秒", "s"), (1, "毫秒", "ms")];
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn measured_duration_has_at_most_two_units() {
+        for (ms, text) in
+            [(0, "0 ms"), (1_000, "1 s"), (2_500, "2 s 500 ms"), (61_999, "1 min 1 s"), (600_055_000, "6 d 22 h")]
+        {
+            assert_eq!(Lang::English.duration(ms), text);
+        }
+        assert_eq!(Lang::Chinese.duration(86_400_000), "1 天");
+    }
 
     #[test]
     fn first_supported_language_is_chosen() {

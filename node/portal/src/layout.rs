@@ -55,6 +55,10 @@ impl Layout {
         self.lang.t(zh, en)
     }
 
+    pub(crate) fn is_english(&self) -> bool {
+        self.lang == Lang::English
+    }
+
     /// Returns the navigation of the subscriber portal.
     pub(crate) fn subscriber_links(&self) -> Vec<NavItem> {
         let all = if self.display_name.is_some() {

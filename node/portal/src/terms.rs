@@ -25,7 +25,7 @@ const AMOUNTS: [&str; 11] = [
 ];
 
 /// Units in labels. A formatted value has its own.
-const UNITS: [&str; 6] = ["（毫秒）", " (ms)", "（元）", " (yuan)", "（百万分之一）", " (ppm)"];
+const UNITS: [&str; 4] = ["（元）", " (yuan)", "（百万分之一）", " (ppm)"];
 
 /// Returns the API's name of a policy field. Audit records have array positions where the API has names.
 fn api_name(field: &str) -> String {
@@ -42,11 +42,21 @@ fn api_name(field: &str) -> String {
     renamed.unwrap_or_else(|| field.to_owned())
 }
 
-/// Formats a duration in the largest unit that loses nothing, so that two different values never look the same.
-fn exact_duration(lang: Lang, ms: i128) -> String {
-    let units = [(86_400_000, "天", "d"), (3_600_000, "小时", "h"), (60_000, "分钟", "min"), (1_000, "秒", "s")];
-    let (size, zh, en) = units.into_iter().find(|(size, ..)| ms % size == 0).unwrap_or((1, "毫秒", "ms"));
-    format!("{} {}", ms / size, lang.t(zh, en))
+/// Formats a duration or a size with its unit and without loss. Returns `None` for any other field.
+pub(crate) fn quantity(lang: Lang, field: &str, text: &str) -> Option<String> {
+    let (number, field) = (text.parse::<u64>().ok()?, field.trim_end_matches("_max"));
+    if field.ends_with("_ms") {
+        return Some(lang.exact_duration(number));
+    }
+    let units = [(20, "MiB"), (10_u32, "KiB")];
+    let exact = units.into_iter().find(|(shift, _)| number > 0 && number.trailing_zeros() >= *shift);
+    let (shift, unit) = exact.unwrap_or((0, "B"));
+    field.ends_with("bytes").then(|| format!("{} {unit}", number >> shift))
+}
+
+/// Returns the label of a field whose value [`quantity`] may format, without the unit of a duration.
+pub(crate) fn quantity_label(lang: Lang, field: &str) -> String {
+    field_labels::label(lang, field).replace(lang.t("（毫秒）", " (ms)"), "")
 }
 
 /// Formats parts per million as a percentage.
@@ -61,17 +71,16 @@ fn value(lang: Lang, field: &str, text: &str) -> Cell {
     match text.parse::<i128>() {
         Ok(fen) if is_amount => Cell::fen(fen),
         Err(_) if is_amount => Cell::yuan(text),
-        Ok(ms) if field.ends_with("_ms") => Cell::text(exact_duration(lang, ms)),
         Ok(ppm) if field.ends_with("ppm") => Cell::text(per_cent(ppm)),
         _ if field.ends_with("application") || field == "scope" => Cell::text(label(lang, text)),
-        _ => Cell::text(text),
+        _ => Cell::text(quantity(lang, field, text).as_deref().unwrap_or(text)),
     }
 }
 
 /// Returns the label, the old value and the new value of a term.
 fn term(lang: Lang, change: &ApprovalChange) -> [Cell; 3] {
     let field = api_name(&change.field);
-    let name = UNITS.iter().fold(field_labels::label(lang, &field), |name, unit| name.replace(unit, ""));
+    let name = UNITS.iter().fold(quantity_label(lang, &field), |name, unit| name.replace(unit, ""));
     [Cell::text(name), value(lang, &field, &change.before), value(lang, &field, &change.after)]
 }
 
@@ -135,7 +144,9 @@ mod tests {
         assert_eq!(shown("limits.1.2.daily", "50000", "5"), ["Wallet · fully verified · per day", "¥500.00", "¥0.05"]);
         assert_eq!(shown("price_max.1", "", "100"), ["Price limit of grade B", "", "¥1.00"]);
         assert_eq!(shown("finance_from", "1.00", "200.00"), ["Finance approves from", "¥1.00", "¥200.00"]);
-        assert_eq!(shown("retention_ms", "172800000", "172801000"), ["Retention", "2 d", "172801 s"]);
+        assert_eq!(shown("retention_ms", "172800000", "172801000"), ["Retention", "2 d", "2 d 1 s"]);
+        assert_eq!(shown("open_ms_max", "900000", "1"), ["Maximum CDR file duration", "15 min", "1 ms"]);
+        assert_eq!(shown("bytes_max", "10485760", "10485761")[1..], ["10 MiB", "10485761 B"]);
         assert_eq!(shown("tax_ppm", "200000", "1"), ["Tax rate", "20%", "0.0001%"]);
     }
 }

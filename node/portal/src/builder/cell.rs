@@ -23,6 +23,8 @@ pub(crate) struct Cell {
     /// Never wrapped.
     is_nowrap: bool,
     is_highlighted: bool,
+    /// The value to sort by, if the text does not begin with it.
+    sort_key: Option<i128>,
     /// Length of a bar below the value, in percent.
     share: Option<i128>,
     /// Value of the row's checkbox, if it has one.
@@ -61,8 +63,23 @@ impl Cell {
         if money == Money::ZERO { Self::count("") } else { Self::money(money) }
     }
 
+    /// A duration in ms, as [`Lang::duration`] rounds it.
+    pub(crate) fn duration(lang: Lang, ms: u64) -> Self {
+        Self { sort_key: Some(ms.into()), ..Self::count(lang.duration(ms)) }
+    }
+
+    /// Like [`Cell::duration`], without rounding.
+    pub(crate) fn exact_duration(lang: Lang, ms: u64) -> Self {
+        Self { sort_key: Some(ms.into()), ..Self::count(lang.exact_duration(ms)) }
+    }
+
+    /// A short text that is never wrapped.
+    pub(crate) fn nowrap(text: impl ToString) -> Self {
+        Self { is_nowrap: true, ..Self::text(text) }
+    }
+
     pub(crate) fn day(day: BusinessDay) -> Self {
-        Self { is_nowrap: true, ..Self::text(day) }
+        Self::nowrap(day)
     }
 
     /// A log time, shown in China Standard Time.
@@ -91,7 +108,7 @@ impl Cell {
 
     /// An RFC 3339 timestamp, shown in China Standard Time.
     pub(crate) fn timestamp(time: &str) -> Self {
-        Self { is_nowrap: true, ..Self::text(china_time(time, 19)) }
+        Self::nowrap(china_time(time, 19))
     }
 
     /// Rendered forms; `html` is written without escaping.
@@ -143,6 +160,9 @@ impl Cell {
 
     /// Returns the first number of a numeric cell without its decimal point, for comparing the cells of one column.
     pub(super) fn number(&self) -> Option<i128> {
+        if self.sort_key.is_some() {
+            return self.sort_key;
+        }
         self.text.split(' ').next().filter(|_| self.is_number)?.replace(['¥', ',', '.', '%'], "").parse().ok()
     }
 

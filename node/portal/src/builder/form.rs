@@ -34,7 +34,7 @@ pub(crate) struct Field {
     is_required: bool,
     /// In a form that filters a list, the field is one of the filters.
     is_filter: bool,
-    /// An explanation in English, shown below the control.
+    /// An explanation in English, shown below the control. A Chinese page collapses it.
     help: &'static str,
 }
 

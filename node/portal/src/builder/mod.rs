@@ -62,6 +62,8 @@ enum Block {
     CardEnd,
     ColumnsStart,
     ColumnsEnd,
+    ButtonRowStart,
+    ButtonRowEnd,
 }
 
 /// A link to one of several lists on the same page.
@@ -118,6 +120,13 @@ impl<'a> PageBuilder<'a> {
         self.blocks.push(Block::ColumnsStart);
         content(self);
         self.blocks.push(Block::ColumnsEnd);
+    }
+
+    /// Shows the forms and links that `content` adds as buttons of equal style, in one row that wraps.
+    pub(crate) fn button_row(&mut self, content: impl FnOnce(&mut Self)) {
+        self.blocks.push(Block::ButtonRowStart);
+        content(self);
+        self.blocks.push(Block::ButtonRowEnd);
     }
 
     /// Adds a titled card around the blocks that `content` adds. `details` is the URL of a page with more.
@@ -178,7 +187,7 @@ impl<'a> PageBuilder<'a> {
         self.blocks.push(Block::Text("soft", text.to_owned()));
     }
 
-    /// Like [`PageBuilder::hint`], for a text that exists only in English.
+    /// Like [`PageBuilder::hint`], for a text that exists only in English. A Chinese page collapses it.
     pub(crate) fn english_hint(&mut self, text: &str) {
         self.blocks.push(Block::EnglishHint(text.to_owned()));
     }

@@ -85,7 +85,11 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
         let cells = [
             severity_badge(request.lang, alarm.severity),
             title.link(format!("{}/{}", runbook::PATH, alarm.name)),
-            Cell::text(&alarm.object).caption(&alarm.description),
+            Cell::text(&alarm.object).caption(if alarm.description == alarm.object {
+                ""
+            } else {
+                alarm.description.as_str()
+            }),
             Cell::timestamp(&alarm.since),
             Cell::count(alarm.count).caption(if alarm.flapping { request.t("频繁闪断", "flapping") } else { "" }),
             Cell::text(numbers(&alarm.nodes)),

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use axum::http::StatusCode;
 use mpss_api::{ApiProblem, ApprovalChange};
 use mpss_api_types::{AuditCheckpoint, endpoints};
-use mpss_domain::LogTime;
 use mpss_domain::audit::RECORDS;
 use mpss_domain::staff::Permission;
+use mpss_domain::{LogTime, Refusal};
 use mpss_http::validation::field;
 use serde::Deserialize;
 use serde_json::Value;
@@ -47,12 +47,25 @@ pub(super) struct Record {
     pub(super) after: Value,
 }
 
-/// Returns the title of the permission called `action`, or `action` itself if there is none.
-pub(super) fn action_title(lang: Lang, action: &str) -> &str {
-    Permission::from_name(action).map_or(action, |known| lang.t(known.rule().zh, known.rule().en))
+/// Returns the title of the permission called `action`, or `action` itself if there is none. `is_own` is true if users
+/// acted on themselves without a checker, which distinguishes an enrolment from the invitation to it.
+pub(super) fn action_title(lang: Lang, action: &str, is_own: bool) -> &str {
+    match Permission::from_name(action) {
+        Some(Permission::UserFactor) if is_own => lang.t("受邀激活", "Enrol by invitation"),
+        Some(known) => lang.t(known.rule().zh, known.rule().en),
+        None => action,
+    }
 }
 
 impl Record {
+    pub(super) fn title(&self, lang: Lang) -> &str {
+        // Any other outcome is that of a request to be invited again.
+        let may_be_enrolment =
+            self.outcome == "done" || self.code.as_deref() == Some(Refusal::InvitationUnknown.code());
+        let is_own = self.checker.is_none() && self.about.first() == Some(&self.actor);
+        action_title(lang, &self.action, is_own && may_be_enrolment)
+    }
+
     fn matches(&self, request: &PageRequest) -> bool {
         let query = &request.query;
         query.non_empty("user").is_none_or(|user| self.actor == user || self.checker.as_deref() == Some(user))
@@ -64,15 +77,20 @@ impl Record {
         let changes = ApprovalChange::between([&self.before, &self.after]);
         let shown = changes.iter().take(CHANGES_MAX).map(|change| {
             let [name, before, after] = terms::cells(lang, &self.action, change).map(|cell| cell.plain_text());
-            format!("{name}: {before} → {after}")
+            match (before.is_empty(), after.is_empty()) {
+                (true, _) => format!("{name}: {after}"),
+                (false, true) => format!("{name}: {before} → {}", lang.t("无", "none")),
+                (false, false) => format!("{name}: {before} → {after}"),
+            }
         });
         let changes = shown.chain((changes.len() > CHANGES_MAX).then(|| "…".to_owned())).collect::<Vec<_>>();
+        let title = Cell::text(self.title(lang));
         [
             Cell::count(self.n),
             Cell::timestamp(&self.at),
             Cell::text(self.actor),
             Cell::maybe(self.checker),
-            Cell::text(action_title(lang, &self.action)).caption(self.reason.unwrap_or_default()),
+            title.caption(self.reason.unwrap_or_default()),
             Cell::text(self.about.join(" · ")).caption(changes.join("; ")),
             Cell::status(lang, &self.outcome).caption(self.code.unwrap_or_default()),
         ]

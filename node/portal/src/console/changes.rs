@@ -14,7 +14,7 @@ use crate::finance::console::Console;
 use crate::lang::Lang;
 use crate::layout::FormError;
 use crate::request::{PageRequest, PageResult};
-use crate::routes::CHANGES;
+use crate::routes::{AUDIT, CHANGES};
 use crate::terms;
 
 /// Returns the changes if the user may read them and they are up to date. Otherwise the page says what is wrong.
@@ -47,9 +47,10 @@ async fn read(page: &mut PageBuilder<'_>, kind: &str, object: Option<&str>) -> O
 /// Returns the time, action and users of a change, linked to the object's history.
 fn summary(lang: Lang, kind: &str, change: &LastChange) -> Cell {
     let users: Vec<&str> = std::iter::once(change.actor.as_str()).chain(change.checker.as_deref()).collect();
+    let is_own = change.checker.is_none() && change.actor == change.object;
     Cell::timestamp(&change.at)
         .link(format!("{CHANGES}?kind={kind}&object={}", encoded(&change.object)))
-        .caption(format!("{} · {}", action_title(lang, &change.action), users.join(", ")))
+        .caption(format!("{} · {}", action_title(lang, &change.action, is_own), users.join(", ")))
 }
 
 /// Adds the last change of one object. `kind` is as in `GET /v1/audit-changes`.
@@ -88,6 +89,15 @@ impl LastChanges {
 pub(super) async fn show(request: PageRequest) -> PageResult {
     let console = Console::open(&request, Permission::AuditRead).await?;
     let (lang, kind, object) = (console.lang, request.query.get("kind"), request.query.get("object"));
+    if kind.is_empty() || object.is_empty() {
+        let mut page = console.page(lang.t("变更记录", "History"), CHANGES);
+        page.empty_state(lang.t(
+            "未指定对象。请在商户、商品、人员、令牌或策略页面点击“最近变更”。",
+            "No object is selected. Follow “Last change” on the page of a merchant, product, user, token or policy.",
+        ));
+        page.links(vec![Cell::text(lang.t("审计日志", "Audit log")).link(AUDIT)]);
+        return Ok(page.render(None));
+    }
     let mut page = console.page(&format!("{} · {object}", lang.t("变更记录", "History")), CHANGES);
     let Some(changes) = read(&mut page, kind, Some(object)).await else { return Ok(page.render(None)) };
     let records: Vec<Record> = changes.lines.iter().filter_map(|line| serde_json::from_str(line).ok()).collect();
@@ -109,7 +119,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
 
 fn add_record(console: &Console<'_>, page: &mut PageBuilder<'_>, record: &Record) {
     let lang = console.lang;
-    page.heading(action_title(lang, &record.action));
+    page.heading(record.title(lang));
     page.facts(vec![
         (lang.t("时间", "Time"), Cell::timestamp(&record.at)),
         (lang.t("经办人", "Actor"), Cell::text(&record.actor)),

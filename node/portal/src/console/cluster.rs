@@ -4,7 +4,7 @@ use mpss_api_types::{NodeHealth, StorageResponse, TopologyNode, TopologyState, b
 use mpss_domain::LogTime;
 use mpss_domain::staff::Permission;
 
-use super::health::{Group, Replica, days_left, duration, link_status};
+use super::health::{Group, Replica, days_left, link_status};
 use crate::builder::{Cell, PageBuilder, Table, Tone};
 use crate::labels::label;
 use crate::lang::Lang;
@@ -98,7 +98,7 @@ fn add_replica(page: &mut PageBuilder<'_>, group: &Group, replica: &Replica, pla
     let views = group.leading().map_or(&[][..], |health| &health.replicas[..]);
     let lag_ms = views.iter().find(|view| view.node == replica.node).and_then(|view| view.lag_ms);
     let lag = replica.lag.map(|entries| lang.t(format!("{entries} 条"), format!("{entries} entries")));
-    let lag_time = lag_ms.filter(|_| lag.is_some()).map(|ms| duration(lang, ms));
+    let lag_time = lag_ms.filter(|_| lag.is_some()).map(|ms| lang.duration(ms));
     let mut facts = vec![
         (lang.t("状态", "Status"), status.caption(status_since.unwrap_or_default())),
         (lang.t("站点", "Site"), Cell::maybe(place.and_then(|place| place.site.as_deref()))),
@@ -139,12 +139,14 @@ fn add_replica(page: &mut PageBuilder<'_>, group: &Group, replica: &Replica, pla
     let role = label(lang, if is_down { "unreachable" } else { replica.role.as_str() });
     page.panel(&format!("{} · {role}", node_name(lang, replica.node)), None, |page| {
         page.facts(facts);
-        for form in forms {
-            page.form(form);
-        }
-        if let Some(link) = link {
-            page.links(vec![link]);
-        }
+        page.button_row(|page| {
+            for form in forms {
+                page.form(form);
+            }
+            if let Some(link) = link {
+                page.links(vec![link]);
+            }
+        });
     });
 }
 
@@ -177,8 +179,8 @@ fn add_replacement(page: &mut PageBuilder<'_>, group: &Group, old: u64) {
 /// Returns what a replica reports about itself.
 fn details(lang: Lang, report: &StorageResponse, replica: &Replica) -> Vec<(&'static str, Cell)> {
     let (health, disk) = (&report.health, &report.health.disk);
-    let ago = |ms| lang.t(format!("{}前", duration(lang, ms)), format!("{} ago", duration(lang, ms)));
-    let until_full = disk.hours_until_full.map(|hours| duration(lang, hours.saturating_mul(3_600_000)));
+    let ago = |ms| lang.t(format!("{}前", lang.duration(ms)), format!("{} ago", lang.duration(ms)));
+    let until_full = disk.hours_until_full.map(|hours| lang.duration(hours.saturating_mul(3_600_000)));
     let until_full = until_full.map(|time| lang.t(format!("预计 {time}后写满"), format!("full in about {time}")));
     let free =
         Cell::text(byte_size(disk.free_bytes)).highlighted(report.disk.low).caption(until_full.unwrap_or_default());
@@ -191,18 +193,22 @@ fn details(lang: Lang, report: &StorageResponse, replica: &Replica) -> Vec<(&'st
     let rebuilt = rebuilt.map(|percent| lang.t(format!("重建中 {percent}%"), format!("rebuilding, {percent}%")));
     let version =
         replica.newest_state_version.map(|version| format!("{} {version}", lang.t("状态版本", "state version")));
+    let sign = if health.clock_ahead_ms < 0 { "-" } else { "" };
     let expiry = health.certificates.iter().map(|certificate| certificate.days_left).min();
     vec![
         (lang.t("磁盘可用", "Disk free"), free.share(disk.free_bytes.into(), disk.total_bytes.unwrap_or(0).into())),
         (
             lang.t("落盘耗时 P99", "Sync time, p99"),
-            Cell::maybe(disk.sync_p99_ms.map(|ms| format!("≤ {}", duration(lang, ms)))),
+            Cell::maybe(disk.sync_p99_ms.map(|ms| format!("≤ {}", lang.duration(ms)))),
         ),
         (lang.t("流水", "Journal"), Cell::text(byte_size(report.journal.bytes)).caption(rebuilt.unwrap_or_default())),
         (lang.t("最近快照", "Last snapshot"), Cell::maybe(health.snapshot_age_ms.map(ago))),
         (lang.t("最近备份", "Last backup"), backup),
         (lang.t("证书剩余天数", "Certificate days left"), expiry.map(days_left).unwrap_or_default()),
-        (lang.t("时钟偏差", "Clock offset"), Cell::text(format!("{} ms", health.clock_ahead_ms))),
+        (
+            lang.t("时钟偏差", "Clock offset"),
+            Cell::text(format!("{sign}{}", lang.duration(health.clock_ahead_ms.unsigned_abs()))),
+        ),
         (lang.t("版本", "Build"), Cell::text(&health.build_version).caption(version.unwrap_or_default())),
         (lang.t("启动时间", "Started"), Cell::time(LogTime(health.started_at_ms))),
     ]
@@ -211,11 +217,7 @@ fn details(lang: Lang, report: &StorageResponse, replica: &Replica) -> Vec<(&'st
 fn queues(lang: Lang, health: &NodeHealth) -> Table {
     let rows = health.queues.iter().filter(|queue| queue.count > 0).map(|queue| {
         let age = queue.oldest_age_ms.unwrap_or(0);
-        [
-            Cell::text(&queue.name),
-            Cell::count(queue.count),
-            Cell::count(duration(lang, age)).highlighted(age > OLD_ITEM_MS),
-        ]
+        [Cell::text(&queue.name), Cell::count(queue.count), Cell::duration(lang, age).highlighted(age > OLD_ITEM_MS)]
     });
     Table::new([lang.t("队列", "Queue"), lang.t("积压", "Items"), lang.t("最长等待", "Oldest")]).with_rows(rows)
 }

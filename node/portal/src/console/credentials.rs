@@ -93,6 +93,12 @@ impl User {
         invite.into_iter().chain(suspend.filter(|_| self.status != "suspended")).collect()
     }
 
+    /// Returns the company account. That of a built-in user is a random placeholder, which is not shown.
+    fn company_account(&self, lang: Lang) -> &str {
+        let account = self.grant.company_account.as_deref().unwrap_or_default();
+        if account.starts_with("built-in:") { lang.t("内置", "Built-in") } else { account }
+    }
+
     fn merchant(&self) -> Cell {
         self.grant.sp_id.as_deref().map(|sp| name_link(MERCHANTS, sp)).unwrap_or_default()
     }
@@ -159,7 +165,7 @@ pub(super) async fn users(request: PageRequest) -> PageResult {
     let table = page.listing(last.table(request.lang, headings), users, |user: User| {
         let change = user.roles_form(&request, USERS).map(|(_, link)| link);
         let cells = [
-            name_link(USERS, &user.name).caption(user.grant.company_account.as_deref().unwrap_or_default()),
+            name_link(USERS, &user.name).caption(user.company_account(request.lang)),
             Cell::count(user.staff_number),
             Cell::text(role_names(request.lang, &user.grant.roles)).link_if(change),
             user.merchant(),
@@ -189,13 +195,15 @@ pub(super) async fn user(request: PageRequest) -> PageResult {
         (lang.t("工号", "Staff number"), Cell::text(user.staff_number)),
         (lang.t("角色", "Roles"), Cell::text(role_names(lang, &user.grant.roles))),
         (lang.t("所属商户", "Merchant"), user.merchant()),
-        (lang.t("企业账号", "Company account"), Cell::maybe(user.grant.company_account.as_deref())),
+        (lang.t("企业账号", "Company account"), Cell::text(user.company_account(lang))),
         (lang.t("手机号码", "Phone number"), Cell::maybe(user.grant.msisdn.as_deref())),
     ]);
     changes::add_last(&mut page, "user", &user.name).await;
-    for form in user.actions(&request, &path) {
-        page.form(form);
-    }
+    page.button_row(|page| {
+        for form in user.actions(&request, &path) {
+            page.form(form);
+        }
+    });
     let mut tokens = Token::all(&request).await?;
     tokens.retain(|token| token.maker.as_ref() == Some(&user.name));
     page.heading(lang.t("令牌", "Tokens"));

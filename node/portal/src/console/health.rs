@@ -112,10 +112,3 @@ pub(super) fn link_status(lang: Lang, link: &LinkHealth) -> Cell {
         None => Cell::badge(lang.t("尚无请求", "Not used yet"), Tone::Plain),
     }
 }
-
-/// Formats a duration in its largest unit that leaves at least 2.
-pub(super) fn duration(lang: Lang, ms: u64) -> String {
-    let units = [(86_400_000, "天", "d"), (3_600_000, "小时", "h"), (60_000, "分钟", "min"), (1_000, "秒", "s")];
-    let (size, zh, en) = units.into_iter().find(|(size, ..)| ms >= 2 * size).unwrap_or((1, "毫秒", "ms"));
-    format!("{} {}", ms / size, lang.t(zh, en))
-}

@@ -21,12 +21,12 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     let console = Console::open(&request, Permission::ProductRead).await?;
     let (lang, mut page) = (console.lang, PageBuilder::named(&request, HOME));
     page.live();
-    sales::add_of_province(&mut page, console.now()).await;
 
     let approvals: Vec<ApprovalResponse> =
         request.or_error_page(request.api().call(Request::at("GET", &["approvals"])).await)?;
     let tasks = own_tasks(&console, approvals.iter().filter(|approval| approval.refusal.is_none()).count());
     let group = if request.can(Permission::GroupRead) { Group::read(&request).await.ok() } else { None };
+    let sold = sales::add_figures_of_province(&mut page, console.now()).await;
     page.columns(|page| {
         page.panel(lang.t("我的待办", "My tasks"), None, |page| match tasks.is_empty() {
             true => page.empty_state(lang.t("暂无待办事项。", "No pending tasks.")),
@@ -39,6 +39,9 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
             page.panel(lang.t("集群", "Cluster"), Some(CLUSTER.to_owned()), |page| page.list(replicas.collect()));
         }
     });
+    if let Some(sold) = sold {
+        sales::add_charts_of_province(&mut page, sold);
+    }
     Ok(page.render(None))
 }
 

@@ -1,7 +1,7 @@
 //! The products of all merchants, and one product with its terms and the differences between its versions.
 
 use mpss_core::amount::Yuan;
-use mpss_domain::products::Terms;
+use mpss_domain::products::{Application, Terms};
 use mpss_domain::staff::Permission;
 use mpss_domain::{ProductId, State};
 use serde_json::{Value, json};
@@ -50,7 +50,10 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     let product = console.lookup(|state, id: ProductId| state.product(id))?;
     let row = ProductRow::of(&console.state, product);
     let mut page = console.page(&row.title, &format!("{PRODUCTS}/{}", row.product_id));
-    page.operation_buttons(&["change_product", "get_stock"], &[("id", &row.product_id)]);
+    page.operation_buttons(&["change_product"], &[("id", &row.product_id)]);
+    if matches!(product.terms().application, Application::CardSale) {
+        page.operation_buttons(&["get_stock"], &[("id", &row.product_id)]);
+    }
     page.facts(vec![
         (console.t("状态", "Status"), row.status_cell(console.lang)),
         (console.t("商户", "Merchant"), Cell::text(&row.merchant).link(format!("{MERCHANTS}/{}", row.sp))),

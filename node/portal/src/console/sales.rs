@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use mpss_api_types::{Figures, StatisticsGroup, StatisticsResponse, endpoints, fen};
+use mpss_api_types::{Figures, PurchasePeriod, StatisticsGroup, StatisticsResponse, endpoints, fen};
 use mpss_domain::staff::Permission;
 use mpss_domain::{BusinessDay, LogTime, SpId};
 
@@ -32,15 +32,31 @@ pub(super) fn amount(figures: &Figures) -> i128 {
     fen(&figures.amount).unwrap_or(0)
 }
 
-/// Adds the province's sales of today, and of the last hour and day.
-pub(super) async fn add_of_province(page: &mut PageBuilder<'_>, now: LogTime) {
+/// The data of the overview's charts and rankings.
+pub(super) struct ProvinceSales {
+    today: BusinessDay,
+    day: StatisticsResponse,
+    periods: Option<Vec<PurchasePeriod>>,
+}
+
+/// Adds the province's key figures of today, and of the last hour and day.
+pub(super) async fn add_figures_of_province(page: &mut PageBuilder<'_>, now: LogTime) -> Option<ProvinceSales> {
     let (lang, today) = (page.layout.lang, now.business_day());
     let to = today.to_string();
-    let Some(day) = read(page, &[("rows", "sp"), ("columns", "result"), ("to", &to)]).await else { return };
+    let day = read(page, &[("rows", "sp"), ("columns", "result"), ("to", &to)]).await?;
     let links = presets::of_province(page.request, today);
     page.links(links);
     page.figures(key_figures(lang, Some(&day.total)));
-    service_levels::add_recent(page).await;
+    let periods = service_levels::add_recent(page).await;
+    Some(ProvinceSales { today, day, periods })
+}
+
+/// Adds the province's charts, and its rankings of today.
+pub(super) fn add_charts_of_province(page: &mut PageBuilder<'_>, sales: ProvinceSales) {
+    let (lang, to, day) = (page.layout.lang, sales.today.to_string(), sales.day);
+    if let Some(periods) = sales.periods {
+        service_levels::add_charts(page, &periods);
+    }
     page.columns(|page| {
         let title = lang.t("今日成交最多的商户", "Top merchants today");
         page.panel(title, Some(format!("{STATISTICS}?rows=sp&from={to}&to={to}")), |page| {

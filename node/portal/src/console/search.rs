@@ -6,8 +6,10 @@ use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::cold::ColdRef;
 use mpss_domain::fulfilment::tickets::{Ticket, TicketId};
+use mpss_domain::rails::call::Subject;
+use mpss_domain::rails::funding::BindingStatus;
 use mpss_domain::staff::Permission;
-use mpss_domain::{AnyId, Msisdn, OrderId, Outcome, PaymentId, Refusal, SpId, State, half_width};
+use mpss_domain::{AnyId, BindingId, CallId, Msisdn, OrderId, Outcome, PaymentId, Refusal, SpId, State, half_width};
 use mpss_http::validation::request_id::RequestKey;
 
 use super::changes::LastChanges;
@@ -26,7 +28,9 @@ enum View {
     /// The result of this operation of the API.
     Operation(&'static str),
     Payment,
-    /// The record appears only on its order.
+    Call,
+    Binding,
+    /// The record has no index, and appears only on its order.
     None,
 }
 
@@ -50,13 +54,24 @@ const IDS: [(char, View, &str, &str); 20] = [
     ('M', View::Operation("get_approval"), "复核申请编号", "an approval ID"),
     ('V', View::None, "冲正编号", "a reversal ID"),
     ('R', View::None, "退款编号", "a refund ID"),
-    ('C', View::None, "通道请求编号", "the ID of a call to a payment rail"),
-    ('B', View::None, "绑卡编号", "a card binding ID"),
+    ('C', View::Call, "通道请求编号", "the ID of a call to a payment rail"),
+    ('B', View::Binding, "绑卡编号", "a card binding ID"),
 ];
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
     request.require_staff(Permission::ProductRead)?;
-    let (input, mut page) = (request.query.get("for"), PageBuilder::new(&request, request.t("搜索", "Search"), SEARCH));
+    let input = request.query.non_empty("for").unwrap_or_else(|| request.query.get("q"));
+    let mut page = PageBuilder::new(&request, request.t("搜索", "Search"), SEARCH);
+    if input.is_empty() {
+        page.empty_state(request.t(
+            "请在搜索框中输入编号、手机号码，或商户、商品的名称。",
+            "Enter an ID, a phone number, or the name of a merchant or product in the search field.",
+        ));
+        return Ok(page.render(None));
+    }
+    if let Some(field) = &mut page.layout.search {
+        input.clone_into(field);
+    }
     let id: String = input.chars().map(half_width).collect::<String>().to_ascii_uppercase();
     let kind = IDS.into_iter().find(|(letter, ..)| id.starts_with(*letter) && id.parse::<AnyId>().is_ok());
     let mut explain = |zh: &str, en: &str| {
@@ -67,7 +82,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
         let link = match view {
             View::Page(path, permission) => request.can(permission).then(|| format!("{path}/{id}")),
             View::Operation(name) => request.operation_link(name, "", &[("id", &id)]).map(|(_, link)| link),
-            View::Payment | View::None => None,
+            View::Payment | View::Call | View::Binding | View::None => None,
         };
         match (link, view, id.parse()) {
             (Some(link), ..) => match check_exists(&request, &id).await {
@@ -83,10 +98,12 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
             (_, View::Payment, Ok(payment)) if request.can(Permission::OrderRead) => {
                 add_payment(&mut page, payment).await
             }
+            (_, View::Call, _) if request.can(Permission::OrderRead) => add_call(&mut page, &id).await,
+            (_, View::Binding, _) if request.can(Permission::SubscriberRead) => add_binding(&mut page, &id).await,
             (_, View::None, _) => {
                 page.empty_state(request.t(
-                    "此类编号不支持检索，请按订单号查找。",
-                    "Such IDs are not indexed. Search for the order instead.",
+                    "退款和冲正记录在所属订单中，请按订单号、支付编号或商户请求号查找。",
+                    "Refunds and reversals appear on their order. Search for the order ID, the payment ID or the merchant's request ID instead.",
                 ));
                 Ok(())
             }
@@ -160,6 +177,50 @@ fn order_link(order: OrderId) -> Cell {
     Cell::text(order).link(format!("{ORDERS}/{order}"))
 }
 
+fn search_link(id: &str) -> Cell {
+    Cell::text(id).link(format!("{SEARCH}?for={id}"))
+}
+
+/// Adds a link to the record that a call to a payment rail belongs to. That record has its own permission.
+async fn add_call(page: &mut PageBuilder<'_>, text: &str) -> Result<(), ApiProblem> {
+    let (request, Ok(id)) = (page.request, text.parse::<CallId>()) else { return Ok(()) };
+    let read = move |state: &State| state.call(id).map(|call| (call.subject, call.msisdn));
+    let found = request.portal.context.replica.read_linearizable_with_cold(id, read).await;
+    let Some((subject, msisdn)) = found.map_err(RequestError::from)? else {
+        page.empty_state(request.t("本省没有该通道请求。", "This province has no such call."));
+        return Ok(());
+    };
+    let subscriber = (!matches!(subject, Subject::Payout(_))).then_some(msisdn);
+    request.audit_read(Permission::OrderRead, id.to_string(), subscriber).await?;
+    let record = match subject {
+        Subject::Payment(payment) | Subject::Refund(payment, _) | Subject::Remainder(payment) => payment.to_string(),
+        Subject::Award(award) => award.to_string(),
+        Subject::Recharge(top_up) | Subject::BankTopUp(top_up) => top_up.to_string(),
+        Subject::AdjustmentRefund(difference) => difference.to_string(),
+        Subject::Payout(settlement) => settlement.to_string(),
+    };
+    page.facts(vec![(request.t("所属记录", "Belongs to"), search_link(&record))]);
+    Ok(())
+}
+
+/// Adds the status of a card binding and the account that it funds, without the card and the confirmation code.
+async fn add_binding(page: &mut PageBuilder<'_>, text: &str) -> Result<(), ApiProblem> {
+    let (request, Ok(id)) = (page.request, text.parse::<BindingId>()) else { return Ok(()) };
+    let read = move |state: &State| state.binding(id).map(|binding| (binding.status, binding.msisdn));
+    let Some((status, msisdn)) = request.portal.api.read(read).await? else {
+        page.empty_state(request.t("本省没有该绑卡记录。", "This province has no such card binding."));
+        return Ok(());
+    };
+    request.audit_read(Permission::SubscriberRead, id.to_string(), Some(msisdn)).await?;
+    let account =
+        if let BindingStatus::Active(account) = status { search_link(&account.to_string()) } else { Cell::default() };
+    page.facts(vec![
+        (request.t("状态", "Status"), Cell::status(request.lang, status.name())),
+        (request.t("账户", "Account"), account),
+    ]);
+    Ok(())
+}
+
 /// Adds the requests that merchants have sent with the request id `text`, with one index lookup per merchant. Returns
 /// `true` if there are any.
 async fn add_requests(page: &mut PageBuilder<'_>, text: &str) -> Result<bool, ApiProblem> {
@@ -189,7 +250,7 @@ async fn add_requests(page: &mut PageBuilder<'_>, text: &str) -> Result<bool, Ap
             Outcome::OrderDeclined(order, refusal) => (order_link(order), Some(refusal)),
             Outcome::Order(order) => (order_link(order), None),
             Outcome::Refund(order, refund) => (order_link(order).caption(refund), None),
-            Outcome::Award(award) => (Cell::text(award).link(format!("{SEARCH}?for={award}")), None),
+            Outcome::Award(award) => (search_link(&award.to_string()), None),
             _ => (Cell::default(), None),
         };
         let result = refusal.map_or_else(

@@ -67,17 +67,8 @@ fn percent(ppm: u64) -> String {
     format!("{}.{:03}%", ppm / 10_000, ppm % 10_000 / 10)
 }
 
-fn duration(ms: u64) -> String {
-    match ms {
-        0..2_000 => format!("{ms} ms"),
-        2_000..60_000 => format!("{} s", ms / 1_000),
-        _ if ms % 60_000 < 1_000 => format!("{} min", ms / 60_000),
-        _ => format!("{} min {} s", ms / 60_000, ms % 60_000 / 1_000),
-    }
-}
-
-fn p99(bound_ms: Option<u64>) -> String {
-    bound_ms.map_or_else(|| NONE.to_owned(), |ms| format!("≤ {}", duration(ms)))
+fn p99(lang: Lang, bound_ms: Option<u64>) -> String {
+    bound_ms.map_or_else(|| NONE.to_owned(), |ms| format!("≤ {}", lang.exact_duration(ms)))
 }
 
 fn achieved(indicator: &ServiceIndicator) -> Cell {
@@ -92,12 +83,12 @@ fn add_summary(page: &mut PageBuilder<'_>, report: &ServiceLevelsResponse) {
         ["Indicator", "Result", "Achieved", "Target", "Measured", "Missed", "p99"],
     ));
     for indicator in &report.indicators {
-        let meaning = match indicator.limit_ms.map(duration) {
+        let meaning = match indicator.limit_ms.map(|ms| lang.exact_duration(ms)) {
             Some(limit) => lang.t(format!("{limit} 内完成的比例"), format!("share within {limit}")),
             None => lang.t("可受理交易的时间比例", "share of the time that purchases are accepted").to_owned(),
         };
         let quantity =
-            |value: u64| if indicator.limit_ms.is_some() { Cell::count(value) } else { Cell::count(duration(value)) };
+            |value: u64| if indicator.limit_ms.is_some() { Cell::count(value) } else { Cell::duration(lang, value) };
         table.row([
             Cell::text(title(lang, indicator)).caption(meaning),
             match indicator.met {
@@ -109,7 +100,7 @@ fn add_summary(page: &mut PageBuilder<'_>, report: &ServiceLevelsResponse) {
             Cell::count(percent(indicator.target_ppm)),
             quantity(indicator.total),
             quantity(indicator.total.saturating_sub(indicator.good)),
-            Cell::count(p99(indicator.p99_ms)),
+            Cell::count(p99(lang, indicator.p99_ms)),
         ]);
     }
     page.table(table);
@@ -140,16 +131,19 @@ fn add_days(page: &mut PageBuilder<'_>, report: &ServiceLevelsResponse) {
     });
     page.section(lang.t("每日明细", "By day"), table);
     let outages = report.outages.iter();
-    let outages = outages.map(|outage| [Cell::timestamp(&outage.from), Cell::count(duration(outage.duration_ms))]);
+    let outages = outages.map(|outage| [Cell::timestamp(&outage.from), Cell::duration(lang, outage.duration_ms)]);
     let table = Table::new(lang.t(["开始时间", "持续时间"], ["Start", "Duration"])).with_rows(outages);
     page.section(lang.t("持续最久的服务中断", "Longest outages"), table);
 }
 
 /// A key figure of a period, as text.
-type Figure = fn(&PurchasePeriod) -> String;
+type Figure = fn(Lang, &PurchasePeriod) -> String;
 
 fn rate(period: &PurchasePeriod) -> String {
     let hundredths = period.delivered.saturating_mul(100_000) / period.duration_ms.max(1);
+    if hundredths == 0 && period.delivered > 0 {
+        return "< 0.01".to_owned();
+    }
     format!("{}.{:02}", hundredths / 100, hundredths % 100)
 }
 
@@ -161,34 +155,43 @@ fn success(period: &PurchasePeriod) -> String {
     success_per_mille(period).map_or_else(|| NONE.to_owned(), |rate| format!("{}.{}%", rate / 10, rate % 10))
 }
 
-/// Adds the purchases of the last hour and day to the overview, if the user may read them. The parameter `period`
-/// selects which of the two is charted.
-pub(super) async fn add_recent(page: &mut PageBuilder<'_>) {
+/// Returns `true` if the parameter `period` selects the last day for the charts, and not the last hour.
+fn charts_day(request: &PageRequest) -> bool {
+    request.query.get("period") == "day"
+}
+
+/// Adds the figures of the last hour and day to the overview, if the user may read them. Returns the periods for
+/// [`add_charts`].
+pub(super) async fn add_recent(page: &mut PageBuilder<'_>) -> Option<Vec<PurchasePeriod>> {
     let (request, lang) = (page.request, page.layout.lang);
     if !request.can(Permission::BooksRead) {
-        return;
+        return None;
     }
     let recent = match request.api().call(endpoints::recent_purchases()).await {
         Ok(recent) => recent,
         Err(problem) => {
             page.warning(&FormError::of(&problem, lang).text);
-            return;
+            return None;
         }
     };
     warn_of_missing(page, &recent.missing_nodes);
     let figures: [(&'static str, Figure); 4] = [
-        (lang.t("近 1 小时每秒成交", "Purchases a second, last hour"), rate),
-        (lang.t("近 1 小时成功率", "Success rate, last hour"), success),
-        (lang.t("近 1 小时成交金额", "Sales, last hour"), |period| Cell::yuan(&period.amount).plain_text()),
-        (lang.t("近 1 小时 p99 响应时间", "p99 latency, last hour"), |period| p99(period.p99_ms)),
+        (lang.t("近 1 小时每秒成交", "Purchases a second, last hour"), |_, period| rate(period)),
+        (lang.t("近 1 小时成功率", "Success rate, last hour"), |_, period| success(period)),
+        (lang.t("近 1 小时成交金额", "Sales, last hour"), |_, period| Cell::yuan(&period.amount).plain_text()),
+        (lang.t("近 1 小时 p99 响应时间", "p99 latency, last hour"), |lang, period| p99(lang, period.p99_ms)),
     ];
     let figures = figures.map(|(name, of)| {
-        let day = format!("{}{}", lang.t("近 24 小时：", "last 24 hours: "), of(&recent.last_day));
-        (name, Cell::count(of(&recent.last_hour)).caption(day))
+        let day = format!("{}{}", lang.t("近 24 小时：", "last 24 hours: "), of(lang, &recent.last_day));
+        (name, Cell::count(of(lang, &recent.last_hour)).caption(day))
     });
     page.figures(figures.into());
+    Some(if charts_day(request) { recent.hours } else { recent.minutes })
+}
 
-    let is_day = request.query.get("period") == "day";
+/// Adds the overview's charts, and the tabs that select their period.
+pub(super) fn add_charts(page: &mut PageBuilder<'_>, periods: &[PurchasePeriod]) {
+    let (lang, is_day) = (page.layout.lang, charts_day(page.request));
     let tab = |label: &'static str, period: &str, is_current: bool| Tab {
         label,
         count: None,
@@ -199,11 +202,6 @@ pub(super) async fn add_recent(page: &mut PageBuilder<'_>) {
         tab(lang.t("近 1 小时（按分钟）", "Last hour, by minute"), "hour", !is_day),
         tab(lang.t("近 24 小时（按小时）", "Last 24 hours, by hour"), "day", is_day),
     ]);
-    add_charts(page, if is_day { &recent.hours } else { &recent.minutes });
-}
-
-fn add_charts(page: &mut PageBuilder<'_>, periods: &[PurchasePeriod]) {
-    let lang = page.layout.lang;
     let labels: Vec<_> = periods.iter().map(|period| china_time(&period.from, "2026-11-23 10:00".len())).collect();
     let series = |name: &str, value: fn(&PurchasePeriod) -> Option<i128>| -> Series {
         (name.to_owned(), periods.iter().map(value).collect())

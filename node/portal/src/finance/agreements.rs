@@ -17,17 +17,17 @@ use crate::builder::{Cell, PageBuilder, Table};
 use crate::field_labels;
 use crate::request::{PageRequest, PageResult};
 use crate::routes::AGREEMENTS;
-use crate::terms::{add_comparison, per_cent};
+use crate::terms::{add_comparison, per_cent, quantity, quantity_label};
 
 /// Returns the label of a field, falling back to its API name.
 pub(crate) fn name(console: &Console<'_>, field: &str) -> Cell {
     if let Some(class) = field.strip_prefix("auto.").and_then(Class::from_name) {
         return Cell::text(format!("{}{}", console.t("自动处理：", "Automatic: "), class.label(console.lang)));
     }
-    Cell::text(field_labels::label(console.lang, field))
+    Cell::text(quantity_label(console.lang, field))
 }
 
-/// Formats a field's value as an amount, a percentage or a label.
+/// Formats a field's value as an amount, a percentage, a duration, a size or a label.
 pub(crate) fn value(console: &Console<'_>, field: &str, value: &str) -> Cell {
     let word = match (field, value) {
         (_, "true") => Some(console.t("是", "Yes")),
@@ -48,7 +48,7 @@ pub(crate) fn value(console: &Console<'_>, field: &str, value: &str) -> Cell {
     match value.parse() {
         Ok(fen) if field.ends_with("_fen") => Cell::fen(fen),
         Ok(ppm) if field.ends_with("ppm") => Cell::text(per_cent(ppm)),
-        _ => Cell::text(word.unwrap_or(value)),
+        _ => Cell::text(quantity(console.lang, field, value).as_deref().or(word).unwrap_or(value)),
     }
 }
 
@@ -82,8 +82,8 @@ pub(super) async fn list(request: PageRequest) -> PageResult {
     let mut page = console.nav_page(AGREEMENTS);
     page.operation_buttons(&["set_agreement", "set_accounting_policy", "set_layout"], &[]);
     page.hint(console.t(
-        "协议、费率和收款账户通过接口提交（如 PUT /v1/agreements/bank），由他人在“待复核”中复核后生效。",
-        "Agreements, fee plans and payout accounts are submitted through the API (for example PUT /v1/agreements/bank). They take effect once another user approves them under “Pending approvals”.",
+        "点击签约方可查看其协议、费率和收款账户。变更经他人复核后生效。",
+        "Open a counterparty for its agreement, fees and payout account. A change takes effect once another user approves it.",
     ));
     let sps = console.state.sps().map(|sp| Counterparty::Sp(sp.id));
     let agreed = console.state.agreements().map(|terms| terms.counterparty.clone());

@@ -44,7 +44,7 @@ pub(super) async fn list(request: PageRequest) -> PageResult {
     let mut table = page.listing(table, entries, |row| {
         [
             Cell::day(row.day).link(format!("{CASH}/{}", row.id)),
-            Cell::text(console.party(&row.custody)),
+            Cell::nowrap(console.party(&row.custody)),
             Cell::text(&row.line.note).caption(&row.line.our_id),
             Cell::money(row.amount),
             Cell::money_if_any(state.unapplied(row.id)),

@@ -31,14 +31,12 @@ fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Response {
     }
     let mut all: Vec<_> = console.state.journal_entries().collect();
     all.reverse();
-    if all.is_empty() {
-        page.empty_state(console.t("暂无手工凭证。", "No manual journal entries yet."));
-    }
-    let (rows, paged) = page.paginate(all);
-    for row in rows {
-        page.card(&row.id.to_string(), |page| add_entry(console, page, row));
-    }
-    page.pagination(paged);
+    let table = Table::new(console.t(
+        ["摘要", "入账时间", "借方", "贷方", "金额", "制单人", "复核人", "冲销"],
+        ["Memo", "Posted", "Debit", "Credit", "Amount", "Maker", "Checker", "Reversal"],
+    ));
+    let table = page.listing(table, all, |row| cells(console, &page, row));
+    page.table_or(table, console.t("暂无手工凭证。", "No manual journal entries yet."));
     page.render(problem)
 }
 
@@ -74,28 +72,35 @@ fn add_form(console: &Console<'_>, page: &mut PageBuilder<'_>) {
     page.form(form.button(console.t("提交复核", "Submit for approval")));
 }
 
-fn add_entry(console: &Console<'_>, page: &mut PageBuilder<'_>, row: &JournalEntry) {
-    page.heading(&row.memo);
-    page.facts(vec![
-        (console.t("凭证编号", "Entry ID"), Cell::text(row.id)),
-        (console.t("入账时间", "Posted"), Cell::time(row.at)),
-        (console.t("制单人", "Maker"), Cell::text(&row.maker)),
-        (console.t("复核人", "Checker"), Cell::text(&row.checker)),
-        (console.t("原凭证", "Reverses"), Cell::maybe(row.reverses)),
-        (console.t("冲销凭证", "Reversed by"), Cell::maybe(row.reversal)),
-    ]);
-    let mut table = Table::new([console.t("科目", "Account"), console.t("借方", "Debit"), console.t("贷方", "Credit")]);
-    for &(account, amount) in &row.lines {
-        let [debit, credit] = [amount, -amount].map(|side| Cell::money_if_any(side.max(Money::ZERO)));
-        table.row([Cell::text(days::account(console, &account.to_string())), debit, credit]);
-    }
-    page.table(table);
-    if row.reverses.or(row.reversal).is_none() && console.request.can(Permission::JournalPost) {
-        let form = Form::post(format!("{ENTRIES}/{}/reversal", row.id))
-            .field(Field::text("note", console.t("原因", "Reason")).required());
-        let consequence = console.t("复核通过后作反向分录。", "After approval, a reversing entry is posted.");
-        page.form(form.confirm(console.t("申请冲销", "Request reversal"), consequence));
-    }
+fn cells(console: &Console<'_>, page: &PageBuilder<'_>, row: &JournalEntry) -> [Cell; 8] {
+    let [debits, credits] = [true, false].map(|is_debit| {
+        let lines = row.lines.iter().filter(|(_, amount)| amount.is_positive() == is_debit).map(|(account, amount)| {
+            format!("{} {}", days::account(console, &account.to_string()), Cell::money(amount.abs()).plain_text())
+        });
+        Cell::text(lines.collect::<Vec<_>>().join(console.t("；", "; ")))
+    });
+    let total: Money = row.lines.iter().map(|&(_, amount)| amount.max(Money::ZERO)).sum();
+    let reversal = match (row.reverses, row.reversal) {
+        (Some(original), _) => Cell::text(console.t("原凭证", "Reverses")).caption(original),
+        (None, Some(reversal)) => Cell::text(console.t("冲销凭证", "Reversed by")).caption(reversal),
+        (None, None) if console.request.can(Permission::JournalPost) => {
+            let form = Form::post(format!("{ENTRIES}/{}/reversal", row.id))
+                .field(Field::text("note", console.t("原因", "Reason")).required());
+            let consequence = console.t("复核通过后作反向分录。", "After approval, a reversing entry is posted.");
+            page.actions(&[form.confirm(console.t("申请冲销", "Request reversal"), consequence)])
+        }
+        (None, None) => Cell::default(),
+    };
+    [
+        Cell::text(&row.memo).caption(row.id),
+        Cell::time(row.at),
+        debits,
+        credits,
+        Cell::money(total),
+        Cell::text(&row.maker),
+        Cell::text(&row.checker),
+        reversal,
+    ]
 }
 
 /// Converts the submitted form to the API's request, skipping blank lines.

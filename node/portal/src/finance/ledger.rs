@@ -38,8 +38,12 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
         Cell::text(console.t("手工凭证", "Manual journal entries")).link(ENTRIES),
         Cell::text(console.t("会计科目表", "Chart of accounts")).link(CHART),
     ]);
-    let label = console.t("会计期间（2026、2026-11 或 2026-11-23）", "Period (2026, 2026-11 or 2026-11-23)");
+    let label = console.t("会计期间", "Period");
     page.form(Form::get(LEDGER).field(Field::text("period", label).value(text)).button(console.t("查询", "Show")));
+    page.hint(console.t(
+        "可按年、月或日查询，如 2026、2026-11、2026-11-23。",
+        "Enter a year, a month or a day: 2026, 2026-11 or 2026-11-23.",
+    ));
     let (period, lines) = match figures {
         Ok(figures) => figures,
         Err(problem) => return Ok(page.render(Some(&problem))),

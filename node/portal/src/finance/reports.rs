@@ -23,7 +23,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     let books = console.state.books_at(console.today()).unwrap_or_default();
     let accounts = books.iter().map(|line| (&line.name, days::account(&console, &line.name)));
     let form = Form::get(format!("{REPORTS}/file"))
-        .field(Field::radio("report", console.t("报表", "Report"), all))
+        .field(Field::radio("report", console.t("报表", "Report"), all).value(reports::REPORTS[0].name))
         .field(Field::day("from", request.t("开始日期", "Start date")).value(console.days_ago(7)).required())
         .field(Field::day("to", request.t("结束日期", "End date")).value(console.today()).required())
         .field(Field::select("account", console.t("科目（仅明细账）", "Account (journal only)"), accounts));

@@ -122,6 +122,16 @@ fn has_type(schema: &'static Value, name: &str) -> bool {
     is_named(schema) || items(&schema["oneOf"]).any(is_named)
 }
 
+/// Returns `true` if `help` has no word, other than articles and the like, that `label` lacks.
+fn repeats_label(help: &str, label: &str) -> bool {
+    let words = |text: &str| -> Vec<String> {
+        let all = text.split(|letter: char| !letter.is_alphanumeric());
+        all.filter(|word| !word.is_empty()).map(str::to_lowercase).collect()
+    };
+    let known = words(&format!("{label} a an the of its s"));
+    words(help).iter().all(|word| known.contains(word))
+}
+
 impl Operation {
     /// Returns the operation with this id, if `user` may request it.
     pub(super) fn find(user: &Principal, id: &str) -> Option<&'static Self> {
@@ -217,6 +227,9 @@ impl Operation {
             let unit = if matches!(kind, Kind::Fen) { lang.t("（元）", " (yuan)") } else { "" };
             label.map_or_else(|| field_labels::label(lang, &name), str::to_owned) + unit
         });
+        if repeats_label(&help, &labels[1]) {
+            help.clear();
+        }
         self.inputs.push(Input { name, part, kind, is_required, is_nullable: has_type(field, "null"), labels, help });
     }
 
@@ -260,6 +273,12 @@ mod tests {
             }));
         }
         assert!(titles.len() > 100 && missing.is_empty(), "{missing:#?}");
+    }
+
+    #[test]
+    fn help_is_dropped_only_if_it_adds_nothing_to_the_label() {
+        assert!(repeats_label("The order's id.", "Order ID"));
+        assert!(!repeats_label("The order's id, or that of its payment.", "Order ID"));
     }
 
     #[test]

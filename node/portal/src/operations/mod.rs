@@ -51,7 +51,7 @@ pub(crate) fn pages() -> Pages {
 }
 
 impl PageRequest {
-    /// Returns the title and URL of an operation's form, with `values` filled in, if the user may request it. A read
+    /// Returns the button label and URL of an operation's form, with `values` filled in, if the user may request it. A read
     /// runs at once. The form links `back` to the given path.
     pub(crate) fn operation_link(
         &self,
@@ -62,7 +62,8 @@ impl PageRequest {
         let operation = Operation::find(self.principal.as_deref()?, id)?;
         let mut query = form_urlencoded::Serializer::new(String::new());
         query.extend_pairs(values).append_pair(BACK, back).extend_pairs(operation.is_read().then_some((RUN, "1")));
-        Some((operation.title(self.lang), format!("{OPERATIONS}/{id}?{}", query.finish())))
+        let label = titles::of_button(self.lang, id).unwrap_or_else(|| operation.title(self.lang));
+        Some((label, format!("{OPERATIONS}/{id}?{}", query.finish())))
     }
 
     /// Returns a form without controls that requests an operation with `values` and then returns to the path `back`,

@@ -1,4 +1,5 @@
-//! Chinese titles of the operations that share their permission with others, and the titles of the API's tags.
+//! Chinese titles of the operations that share their permission with others, labels of buttons, and the titles of the
+//! API's tags.
 
 use crate::lang::Lang;
 
@@ -24,6 +25,47 @@ pub(super) fn of_tag(lang: Lang, tag: &'static str) -> (usize, &'static str) {
 pub(super) fn chinese(operation: &str) -> Option<&'static str> {
     TITLES.iter().find(|(id, _)| *id == operation).map(|(_, title)| *title)
 }
+
+/// Returns the short label of the button that opens an operation's form from another page.
+pub(super) fn of_button(lang: Lang, operation: &str) -> Option<&'static str> {
+    BUTTONS.iter().find(|(id, ..)| *id == operation).map(|(_, zh, en)| lang.t(*zh, *en))
+}
+
+const BUTTONS: &[(&str, &str, &str)] = &[
+    ("add_user", "新增人员", "Add user"),
+    ("admit_sp", "直接入驻", "Add merchant"),
+    ("change_members", "变更成员", "Change members"),
+    ("change_product", "修改商品", "Edit product"),
+    ("create_token", "创建令牌", "Create token"),
+    ("disconnect_province", "断开省份", "Disconnect a province"),
+    ("get_prize_pool", "奖池余额", "Prize pool"),
+    ("get_prizes", "待领奖金", "Prizes"),
+    ("get_stock", "卡密库存", "Card stock"),
+    ("install_number_plan", "更新号段表", "Install plan"),
+    ("list_sms", "短信记录", "SMS messages"),
+    ("list_sp_keys", "商户密钥", "Keys"),
+    ("port_number", "携号转网", "Port a number"),
+    ("record_delivery", "登记交付", "Record delivery"),
+    ("record_tier", "登记实名等级", "Record identity tier"),
+    ("refund_order", "退款", "Refund"),
+    ("request_sp_admission", "提交入网申请", "New application"),
+    ("reverse_order", "冲正", "Reverse"),
+    ("set_accounting_policy", "修改策略", "Edit policy"),
+    ("set_agreement", "修改协议", "Edit agreement"),
+    ("set_approval_policy", "修改策略", "Edit policy"),
+    ("set_award_policy", "修改策略", "Edit policy"),
+    ("set_bill_policy", "修改策略", "Edit policy"),
+    ("set_channel", "设置渠道", "Set up channel"),
+    ("set_fee_plan", "修改费率", "Edit fees"),
+    ("set_layout", "对账文件格式", "Edit file layout"),
+    ("set_payout_account", "修改收款账户", "Edit payout account"),
+    ("set_policy", "修改策略", "Edit policy"),
+    ("set_roles", "变更角色", "Edit roles"),
+    ("set_sp_admission_policy", "修改策略", "Edit policy"),
+    ("set_sp_payout_account", "修改收款账户", "Edit payout account"),
+    ("set_sp_webhook", "修改通知地址", "Edit webhook URL"),
+    ("start_scrub", "校验本节点数据", "Check this node's data"),
+];
 
 const TITLES: &[(&str, &str)] = &[
     ("create_adjustment", "处理差错"),

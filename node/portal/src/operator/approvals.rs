@@ -55,7 +55,7 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
         }
     }
     if approvals.is_empty() {
-        page.empty_state(request.t("暂无待复核事项。", "Nothing is awaiting approval."));
+        page.empty_state(request.t("暂无待您复核的事项。", "Nothing is awaiting your approval."));
     }
     let console = Console::open(request, Permission::AccountingRead).await.ok();
     for approval in &approvals {
@@ -154,13 +154,17 @@ fn add_request(
     }
 
     let action = format!("{PENDING_APPROVALS}/{}", approval.approval_id);
-    match &approval.refusal {
-        Some(code) => page.refusal(code),
-        None => page.form(Form::post(&action).approving(request.t("通过", "Approve"))),
+    if let Some(code) = &approval.refusal {
+        page.refusal(code);
     }
-    if approval.refusal.as_deref() != Some("not_permitted") {
-        page.form(Form::rejection(request.lang, &action));
-    }
+    page.button_row(|page| {
+        if approval.refusal.is_none() {
+            page.form(Form::post(&action).approving(request.t("通过", "Approve")));
+        }
+        if approval.refusal.as_deref() != Some("not_permitted") {
+            page.form(Form::rejection(request.lang, &action));
+        }
+    });
 }
 
 pub(super) async fn decide(request: PageRequest) -> PageResult {

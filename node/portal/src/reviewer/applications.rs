@@ -56,8 +56,10 @@ fn add_application(request: &PageRequest, page: &mut PageBuilder<'_>, applicatio
 
     let action = format!("/review/applications/{application_id}/review");
     let grade = Field::select("risk_grade", request.t("风险等级", "Risk grade"), [("a", "A"), ("b", "B"), ("c", "C")]);
-    page.form(Form::post(&action).field(grade.value("b")).approving(request.t("通过", "Approve")));
-    page.form(Form::rejection(request.lang, &action));
+    page.button_row(|page| {
+        page.form(Form::post(&action).field(grade.value("b")).approving(request.t("通过", "Approve")));
+        page.form(Form::rejection(request.lang, &action));
+    });
 }
 
 pub(super) async fn review(request: PageRequest) -> PageResult {

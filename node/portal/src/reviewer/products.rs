@@ -56,7 +56,7 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
             Cell::text(&row.merchant),
             Cell::text(label(request.lang, row.application)).caption(label(request.lang, row.scope)),
             Cell::yuan(&row.price),
-            Cell::count(format!("{} {}", seconds(row.delivery_deadline_ms), request.t("秒", "s"))),
+            Cell::exact_duration(request.lang, row.delivery_deadline_ms.into()),
             Cell::timestamp(&row.uploaded_at).caption(&row.uploaded_by),
             row.status_cell(request.lang),
             page.actions(&forms(request, &row)),
@@ -64,11 +64,6 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
     });
     page.table_or(table, request.t("没有符合条件的商品。", "No matching products."));
     Ok(page.render(problem))
-}
-
-/// Formats milliseconds as seconds without trailing zeros: `30`, `1.5`.
-fn seconds(ms: u32) -> String {
-    format!("{}.{:03}", ms / 1_000, ms % 1_000).trim_end_matches('0').trim_end_matches('.').to_owned()
 }
 
 /// Returns the forms that apply to a product in its current status.

@@ -258,6 +258,13 @@ async fn search_recognizes_ids_numbers_and_names() {
     agent.assert_contains(&search(&format!("+86 {}", local(1))), &["read as a phone number", "Wallet balance"]).await;
     site.staff_user("shen").await.assert_contains(&format!("/audit?user=mei&object={payment}"), &["1–1 of 1"]).await;
     agent.assert_contains(&search("FIRS"), &[&format!("/merchants/{sp}")]).await;
+    agent.assert_contains("/search?q=FIRS", &[&format!("/merchants/{sp}")]).await;
+    assert!(!agent.assert_contains("/search?q=", &["Enter an ID"]).await.contains(&format!("/merchants/{sp}")));
+    for letter in ['B', 'C'] {
+        let unknown = search(&format!("{letter}20260101120000000-44-00001"));
+        agent.assert_contains(&unknown, &["This province has no such"]).await;
+        operator.get(&unknown).await.assert_error(403, "not_permitted");
+    }
     let shown = agent.get(&search(&product.to_string())).await.location;
     agent.assert_contains(&shown, &["a thing", "On sale"]).await;
 

@@ -367,6 +367,9 @@ async fn manual_entry_and_chart_change_reach_the_vouchers_after_approval() {
         checker.approve(&request).await;
     }
     maker.assert_contains(entries, &["VAT", "/reversal"]).await;
+    maker
+        .assert_contains(&format!("{entries}?sort=-5&format=csv"), &["Output VAT ¥1,200.50", ",1200.50,cai,jin"])
+        .await;
     maker.assert_contains("/finance/ledger", &["22210102"]).await;
     maker.assert_contains("/finance/ledger/vouchers", &["6021,Fees", "1200.50,0.00,CNY,cai,jin"]).await;
 }
