@@ -122,10 +122,9 @@ impl ProvinceMap {
     /// Draws the provinces in the colour of their `state`, and the first of the `flows`, which are ordered by size.
     pub(crate) fn new(lang: Lang, state: impl Fn(ProvinceId) -> LinkState, flows: &[Flow]) -> Self {
         let tile = |(code, x, y)| {
-            // Two English names are wider than a tile.
+            // This English name is wider than a tile.
             let name = match province_name(lang, code) {
                 "National platform" => "National",
-                "Inner Mongolia" => "Nei Mongol",
                 name => name,
             };
             let state = state(code);

@@ -2,6 +2,7 @@
 
 use askama::Template;
 use askama::filters::HtmlSafe;
+use mpss_domain::BusinessDay;
 use mpss_formats::csv;
 
 use super::Cell;
@@ -68,6 +69,13 @@ struct Column<'a> {
     /// The value of `aria-sort`, if the list is sorted by this column.
     order: Option<&'static str>,
     sort_link: Option<String>,
+}
+
+impl Column<'_> {
+    /// Returns `true` if the heading is a date, which must not wrap at its hyphens.
+    fn is_day(&self) -> bool {
+        self.heading.split(' ').next().is_some_and(|first| first.parse::<BusinessDay>().is_ok())
+    }
 }
 
 impl Table {

@@ -276,30 +276,45 @@ impl<'a> View<'a> {
         }
     }
 
-    /// Charts the measure over time or for the largest rows, stacked by the largest columns.
+    /// Returns the dimensions of the chart's x axis and of its series. Time is always on the axis.
+    fn chart_dimensions(&self) -> (Dimension, Option<Dimension>) {
+        match self.columns {
+            Some(columns) if is_time(columns) && !is_time(self.rows) => (columns, Some(self.rows)),
+            columns => (self.rows, columns),
+        }
+    }
+
+    /// Charts the measure over time or for the largest rows, stacked by the largest values of the other dimension.
     fn chart(&self, data: &StatisticsResponse) -> Option<Chart> {
+        let (axis, stacked) = self.chart_dimensions();
+        // The position of the axis among the keys of a cell.
+        let position = usize::from(axis != self.rows);
+        let totals = [&data.row_totals, &data.column_totals];
+        let (axis_totals, series_totals) = (totals[position], totals[1 - position]);
         let days = (self.period.0.0..=self.period.1.0).map(|day| BusinessDay(day).to_string());
-        let keys: Vec<String> = match self.rows {
+        let keys: Vec<String> = match axis {
             Dimension::Day => days.collect(),
             Dimension::Hour => days.flat_map(|day| (0..24).map(move |hour| format!("{day}T{hour:02}"))).collect(),
             _ => {
-                let largest = self.sorted(self.rows, &data.row_totals).into_iter().take(CHART_ROWS_MAX);
+                let largest = self.sorted(axis, axis_totals).into_iter().take(CHART_ROWS_MAX);
                 largest.map(|row| row.keys[0].clone()).collect()
             }
         };
         let values = |groups: &[StatisticsGroup], columns: &[&StatisticsGroup]| {
             let mut sums = BTreeMap::<&str, i128>::new();
-            let is_included = |group: &&StatisticsGroup| {
-                group.keys.get(1).is_none_or(|key| columns.iter().any(|column| column.keys[0] == *key))
-            };
-            for group in groups.iter().filter(is_included) {
-                *sums.entry(&group.keys[0]).or_default() += (self.measure.of)(&group.figures).unwrap_or(0);
+            for group in groups {
+                let key = match &group.keys[..] {
+                    [key] => key,
+                    both if columns.iter().any(|one| one.keys[0] == both[1 - position]) => &both[position],
+                    _ => continue,
+                };
+                *sums.entry(key.as_str()).or_default() += (self.measure.of)(&group.figures).unwrap_or(0);
             }
             keys.iter().map(|key| Some(sums.get(key.as_str()).copied().unwrap_or(0))).collect::<Vec<_>>()
         };
-        let series: Vec<_> = match self.columns.filter(|_| self.measure.name != "buyers") {
+        let series: Vec<_> = match stacked.filter(|_| self.measure.name != "buyers") {
             Some(dimension) => {
-                let columns = self.sorted(dimension, &data.column_totals);
+                let columns = self.sorted(dimension, series_totals);
                 let (named, others) =
                     columns.split_at(if columns.len() > COLOURS { COLOURS - 1 } else { columns.len() });
                 let named =
@@ -308,18 +323,22 @@ impl<'a> View<'a> {
                     .then(|| (self.console.t("其他", "Others").to_owned(), values(&data.cells, others)));
                 named.chain(others).collect()
             }
-            None => vec![(self.measure_title(self.measure).to_owned(), values(&data.row_totals, &[]))],
+            None => vec![(self.measure_title(self.measure).to_owned(), values(axis_totals, &[]))],
         };
-        let labels: Vec<_> = keys.iter().map(|key| self.name(data, self.rows, key)).collect();
+        let labels: Vec<_> = keys.iter().map(|key| self.name(data, axis, key)).collect();
         let unit = if self.measure.is_amount { Unit::Fen } else { Unit::Count };
-        let has_values = (self.measure.of)(&data.total).is_some() && !data.row_totals.is_empty();
-        has_values.then(|| Chart::new(self.console.lang, unit, (self.title(self.rows), &labels), &series, None))
+        let has_values = (self.measure.of)(&data.total).is_some() && !data.row_totals.is_empty() && !series.is_empty();
+        has_values.then(|| Chart::new(self.console.lang, unit, (self.title(axis), &labels), &series, None))
     }
 
     /// Returns times in ascending order, and other values with the largest first.
     fn sorted<'d>(&self, dimension: Dimension, groups: &'d [StatisticsGroup]) -> Vec<&'d StatisticsGroup> {
         let mut sorted = Vec::from_iter(groups);
-        if !matches!(dimension, Dimension::Day | Dimension::Hour) {
+        // Completed orders are not a kind of failure.
+        if dimension == Dimension::Result && self.columns.is_some() && self.measure.name == "rejected" {
+            sorted.retain(|group| group.keys[0] != "delivered");
+        }
+        if !is_time(dimension) {
             sorted.sort_by_cached_key(|group| Reverse(((self.measure.of)(&group.figures), group.figures.rejected)));
         }
         sorted
@@ -365,6 +384,10 @@ impl<'a> View<'a> {
     }
 }
 
+const fn is_time(dimension: Dimension) -> bool {
+    matches!(dimension, Dimension::Day | Dimension::Hour)
+}
+
 fn borrowed<'a>(parameters: &'a [(&'static str, String)]) -> Vec<(&'a str, &'a str)> {
     parameters.iter().map(|(name, value)| (*name, value.as_str())).collect()
 }
@@ -384,7 +407,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
         view.caveats(&mut page, data);
         if let Some(chart) = view.chart(data) {
             page.chart(chart);
-            if !matches!(view.rows, Dimension::Day | Dimension::Hour) && data.row_totals.len() > CHART_ROWS_MAX {
+            if !is_time(view.chart_dimensions().0) && data.row_totals.len() > CHART_ROWS_MAX {
                 page.hint(&request.t(
                     format!("图表仅显示前 {CHART_ROWS_MAX} 名。"),
                     format!("The chart shows the largest {CHART_ROWS_MAX} rows."),

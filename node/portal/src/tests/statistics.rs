@@ -36,6 +36,12 @@ async fn page_shows_names_totals_and_the_ledger_check_to_permitted_users() {
         let (_, rows) = page.rsplit_once("<tbody>").unwrap();
         assert!(rows.split_once("</th>").unwrap().0.contains(top), "{rows}");
     }
+    let mut charts = Vec::new();
+    for query in ["rows=sp&columns=day", "rows=day&columns=sp"] {
+        let page = finance.get(&format!("/statistics?{query}")).await.text;
+        charts.push(page.split_once("class=\"card plot\"").unwrap().1.split_once("</svg>").unwrap().0.to_owned());
+    }
+    assert_eq!(charts[0], charts[1], "time is the x axis in both");
     let file = finance.get(&format!("/statistics/file?rows=sp&sp={other}")).await.text;
     assert!(file.contains(",rival,2,0,2,2.00,") && !file.contains("first"), "{file}");
     finance.get("/statistics?channel=fax").await.assert_error(400, "invalid_choice");
