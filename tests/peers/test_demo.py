@@ -16,6 +16,8 @@ STARTS_AT, YESTERDAY, TODAY = "2026-11-23T12:00:00+08:00", "2026-11-22", "2026-1
 # A page that only this role's session opens, and a text on it.
 ROLES = {
     "operator": ("/merchants", "羊城地铁"),
+    "second-operator": ("/cluster", "Voters up"),
+    "national-checker": ("/nation", "Roaming sales"),
     "national": (f"/nation?day={YESTERDAY}", "Roaming sales"),
     "finance": ("/finance/differences", "88.00"),
     "checker": ("/operator/approvals", "羊城地铁"),

@@ -4,8 +4,14 @@ use askama::Template;
 use mpss_domain::ProvinceId;
 
 pub use crate::assets::CONSOLE_CSS;
-use crate::builder::{Flow, LinkState, ProvinceMap};
+use crate::builder::{Cell, Flow, LinkState, ProvinceMap};
 use crate::lang::Lang;
+
+/// Formats an amount in fen as the console does: `¥1,277.00`.
+#[must_use]
+pub fn amount(fen: i128) -> String {
+    Cell::fen(fen).plain_text()
+}
 
 /// Returns the HTML of the map of provinces, which needs [`CONSOLE_CSS`].
 ///

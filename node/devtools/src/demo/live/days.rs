@@ -1,4 +1,4 @@
-//! The course of the live demo: a week of history, then a purchase every few seconds and a close whenever a day ends.
+//! The course of the live demo: a week of history, then about a purchase a second and a close whenever a day ends.
 //!
 //! One task does all of it, so none of its purchases is in flight when the clock jumps.
 
@@ -14,6 +14,7 @@ use super::nation::{HISTORY_DAYS, HOUR_MS, Nation, Phase, Sale, Timeline};
 use super::shop::{FEATURED, Product};
 use super::subscribers::{CROWD, Subscriber, TOP_UP};
 use crate::command_line::{Failure, Paint, Printer};
+use crate::demo::cluster::SP_PROVINCE;
 use crate::demo::subscribers::PASSWORD;
 
 /// The hours at which a day of the history sells each product once, with the preferred kind of account.
@@ -21,7 +22,7 @@ const ROUNDS: [(u64, &str); 3] = [(9, "virtual"), (13, "bank"), (19, "communicat
 /// Number of days at the end of the history on which the featured merchant refuses all orders.
 const OUTAGE_DAYS: u32 = 2;
 /// Interval between two background purchases.
-const INTERVAL: Duration = Duration::from_millis(2_500);
+const INTERVAL: Duration = Duration::from_millis(1_200);
 /// Highest price of a background purchase, in fen. Dearer ones would soon dwarf the history and reach the daily limits.
 const EVERYDAY_PRICE_MAX: i128 = 1_000;
 /// Number of purchases shown.
@@ -33,7 +34,12 @@ pub(super) async fn run(nation: &Nation, timeline: &Timeline, printer: &mut Prin
     let history = Box::pin(days.add_history(timeline)).await;
     days.resume(history, printer);
     let everyday: Vec<_> = nation.shop.products.iter().filter(|product| product.price <= EVERYDAY_PRICE_MAX).collect();
-    for product in everyday.into_iter().cycle() {
+    // Most roles see Guangdong, so its local products sell three times as often.
+    let is_popular =
+        |product: &&Product| product.serving.code() == SP_PROVINCE && product.is_offered_to(product.serving);
+    let popular = everyday.iter().copied().filter(is_popular);
+    let round: Vec<_> = everyday.iter().copied().chain(popular.clone()).chain(popular).collect();
+    for product in round.into_iter().cycle() {
         let is_requested = tokio::time::timeout(INTERVAL, nation.next_day.notified()).await.is_ok();
         if is_requested || nation.cluster.now().business_day() > days.open_day {
             nation.view.lock().phase = Phase::Closing;

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use askama::Template;
 use axum::Router;
 use axum::extract::{Path, State};
+use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::http::{HeaderMap, StatusCode, Uri};
 use axum::response::{Html, IntoResponse, Redirect, Response};
 use axum::routing::{get, post};
@@ -12,23 +13,26 @@ use mpss_api_types::{Request, encoded, yuan};
 use mpss_cluster::Role as RaftRole;
 use mpss_domain::{BusinessDay, ProvinceId};
 use mpss_portal::Lang;
-use mpss_portal::embed::province_map;
+use mpss_portal::embed::{amount, province_map};
 
 use super::finance::LATE_CHANNEL;
 use super::nation::{HISTORY_DAYS, HOUR_MS, Nation, Phase, Sale, View};
 use super::watch::RECHARGE_FEN;
 use super::web::{self, RoleLink};
-use crate::demo::cluster::{SP_PROVINCE, provinces};
+use crate::demo::cluster::{SP_PROVINCE, province, provinces};
 use crate::demo::subscribers::PASSWORD;
 use crate::launcher::Node;
 
 /// A card number with a valid check digit. The simulated bank accepts any such number.
 const TEST_CARD: &str = "6222020200112230";
+/// The path of the file that the demo has withheld.
+const WITHHELD_FILE: &str = "/withheld-file";
 
 /// Returns the routes of the start page.
 pub(super) fn router(nation: Arc<Nation>) -> Router {
     let router = Router::new()
         .route("/", get(show))
+        .route(WITHHELD_FILE, get(withheld_file))
         .route("/next-day", post(next_day))
         .route("/nodes/{name}/{action}", post(stop_or_start));
     web::finish(router.with_state(nation))
@@ -94,9 +98,6 @@ impl StartPage {
         let (view, roles) = (nation.view.lock(), web::role_links(&nation.role_urls, lang));
         let now = nation.cluster.now().plus_ms(8 * HOUR_MS).to_string().replace('T', " ");
         let crossing: Vec<_> = view.flows.iter().copied().filter(|flow| flow.0 != flow.1).collect();
-        let file_url = |day: BusinessDay| {
-            format!("{}/simulator/books/{day}?province={SP_PROVINCE}", nation.cluster.simulators()[LATE_CHANNEL])
-        };
         let group =
             |province: ProvinceId| (name_of(lang, province), node_rows(&nation.cluster.nodes_of(province), lang));
         Self {
@@ -108,7 +109,7 @@ impl StartPage {
             map: province_map(lang, &provinces(), &crossing),
             sales: view.sales.iter().map(|sale| sale_row(sale, lang)).collect(),
             leads: leads(nation, &view, &roles, lang),
-            missing_file: view.missing_file.map(file_url),
+            missing_file: view.missing_file.map(|_| WITHHELD_FILE.to_owned()),
             test_data: test_data(&view, lang),
             groups: provinces().into_iter().map(group).collect(),
             roles,
@@ -149,8 +150,8 @@ fn figures(view: &View, lang: Lang) -> Vec<(&'static str, &'static str, String)>
     let ledgers =
         if view.violations.is_empty() { lang.t("平衡", "Balanced") } else { lang.t("不平", "Unbalanced") };
     vec![
-        ("sales", lang.t("今日全国成交", "Sales today, nationwide"), format!("¥{}", yuan(all))),
-        ("roaming", lang.t("其中省际漫游", "Of which roaming"), format!("¥{}", yuan(roaming))),
+        ("sales", lang.t("今日全国成交", "Sales today, nationwide"), amount(all)),
+        ("roaming", lang.t("其中省际漫游", "Of which roaming"), amount(roaming)),
         ("closed", lang.t("最近轧账日", "Last closed day"), closed),
         ("ledgers", lang.t("各省账簿与省间清算", "Ledgers and clearing"), ledgers.to_owned()),
     ]
@@ -161,7 +162,7 @@ fn sale_row(sale: &Sale, lang: Lang) -> SaleRow {
     SaleRow {
         what: format!("{} · {}", sale.buyer, sale.title),
         route: lang.t(format!("{serving}销售，{home}扣款"), format!("Sold by {serving}, debited in {home}")),
-        amount: format!("¥{}", yuan(sale.fen)),
+        amount: amount(sale.fen),
         refusal: sale.refusal.clone(),
     }
 }
@@ -180,7 +181,7 @@ fn leads(nation: &Nation, view: &View, roles: &[RoleLink], lang: Lang) -> Vec<Le
         lead(
             "national",
             &format!("/nation?day={yesterday}"),
-            ["昨天的漫游成交额是多少？", "What was yesterday's roaming turnover?"],
+            ["昨天全国的漫游成交额是多少？", "What was yesterday's roaming turnover nationwide?"],
             [
                 "全国平台汇总各省之间的交易，并轧差清算。",
                 "The national platform adds up and nets what provinces owe each other.",
@@ -217,7 +218,9 @@ fn leads(nation: &Nation, view: &View, roles: &[RoleLink], lang: Lang) -> Vec<Le
             ["广州塔观光票等待审核。", "A ticket for the Canton Tower awaits its review."],
         ),
     ];
-    if view.missing_file.is_some() {
+    let mut contexts = nation.cluster.nodes_of(province(SP_PROVINCE)).into_iter().filter_map(|node| node.context());
+    let is_raised = contexts.any(|context| context.alarms.open().iter().any(|alarm| alarm.name == "file_missing"));
+    if view.missing_file.is_some() && is_raised {
         leads.push(lead(
             "finance",
             "/alarms",
@@ -267,6 +270,20 @@ async fn show(State(nation): State<Arc<Nation>>, uri: Uri, headers: HeaderMap) -
     match StartPage::new(&nation, web::language(&uri, &headers)).render() {
         Ok(html) => Html(html).into_response(),
         Err(error) => (StatusCode::INTERNAL_SERVER_ERROR, error.to_string()).into_response(),
+    }
+}
+
+/// Returns the simulator's file under a name with an extension.
+async fn withheld_file(State(nation): State<Arc<Nation>>) -> Response {
+    let missing_file = nation.view.lock().missing_file;
+    let Some(day) = missing_file else { return StatusCode::NOT_FOUND.into_response() };
+    let request = Request::get(format!("/simulator/books/{day}?province={SP_PROVINCE}"));
+    match nation.control(LATE_CHANNEL, request).await {
+        Ok(response) => {
+            let disposition = format!("attachment; filename=\"{LATE_CHANNEL}-{day}.csv\"");
+            ([(CONTENT_TYPE, "text/csv".to_owned()), (CONTENT_DISPOSITION, disposition)], response.file).into_response()
+        }
+        Err(failure) => (StatusCode::BAD_GATEWAY, failure.message).into_response(),
     }
 }
 

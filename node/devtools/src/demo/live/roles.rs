@@ -30,7 +30,7 @@ pub(super) struct DemoRole {
 }
 
 /// All roles, in the order in which they are shown.
-pub(super) const ROLES: [DemoRole; 11] = [
+pub(super) const ROLES: [DemoRole; 13] = [
     DemoRole {
         key: "operator",
         province: 44,
@@ -39,11 +39,25 @@ pub(super) const ROLES: [DemoRole; 11] = [
         purpose: ["广东的销售、集群和告警", "Guangdong's sales, cluster and alarms"],
     },
     DemoRole {
+        key: "second-operator",
+        province: 44,
+        identity: Identity::Staff("liu", Role::Operator),
+        name: ["运维复核", "Second operator"],
+        purpose: ["复核恢复连接和集群成员变更", "Approves reconnections and membership changes"],
+    },
+    DemoRole {
         key: "national",
         province: 0,
         identity: Identity::Staff("zheng", Role::National),
         name: ["全国平台", "National"],
         purpose: ["省际漫游和清算", "Roaming and clearing between provinces"],
+    },
+    DemoRole {
+        key: "national-checker",
+        province: 0,
+        identity: Identity::Staff("luo", Role::National),
+        name: ["全国复核", "National checker"],
+        purpose: ["复核全国平台的恢复连接", "Approves the national platform's reconnections"],
     },
     DemoRole {
         key: "finance",
