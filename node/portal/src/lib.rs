@@ -44,6 +44,7 @@ mod lang;
 mod layout;
 mod merchant;
 mod navigation;
+mod notice;
 mod operations;
 mod operator;
 mod orders;

@@ -31,7 +31,10 @@ impl PageRequest {
 
     /// Returns `path` with the query of this request, in which `changes` are set last. An empty value removes one.
     pub(crate) fn link(&self, path: &str, changes: &[(&str, &str)]) -> String {
-        let kept = self.query.without("lang").filter(|(name, _)| changes.iter().all(|(changed, _)| changed != name));
+        let kept = self
+            .query
+            .without("lang")
+            .filter(|(name, _)| *name != crate::notice::DONE && changes.iter().all(|(changed, _)| changed != name));
         let pairs = kept.chain(changes.iter().copied()).filter(|(_, value)| !value.is_empty());
         format!("{path}?{}", form_urlencoded::Serializer::new(String::new()).extend_pairs(pairs).finish())
     }

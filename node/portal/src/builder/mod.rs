@@ -10,9 +10,9 @@ use axum::response::{IntoResponse, Response};
 use mpss_api::ApiProblem;
 
 use crate::layout::{FormError, Layout, status_of};
-use crate::navigation;
 use crate::paging::ListPage;
 use crate::request::PageRequest;
+use crate::{navigation, notice};
 
 mod cell;
 mod chart;
@@ -54,7 +54,7 @@ enum Block {
     Codes(Vec<String>),
     Status(String),
     /// An error code.
-    Refusal(String),
+    Refusal(String, Option<&'static str>),
     /// Starts a card with this element id.
     CardStart(String),
     /// Starts a card with a title, and optionally a link to its details.
@@ -102,7 +102,8 @@ pub(crate) struct PageBuilder<'a> {
 impl<'a> PageBuilder<'a> {
     /// Starts an empty page. `path` is the path that reloads it with GET.
     pub(crate) fn new(request: &'a PageRequest, title: &str, path: &str) -> Self {
-        Self { request, layout: request.layout(title, path), buttons: Vec::new(), blocks: Vec::new() }
+        let blocks = notice::text(request).map(Block::Status).into_iter().collect();
+        Self { request, layout: request.layout(title, path), buttons: Vec::new(), blocks }
     }
 
     /// Starts the page at `path`, titled as in the sidebar.
@@ -167,9 +168,9 @@ impl<'a> PageBuilder<'a> {
         self.blocks.push(Block::Status(text));
     }
 
-    /// Adds the message for an error code.
-    pub(crate) fn refusal(&mut self, code: &str) {
-        self.blocks.push(Block::Refusal(code.to_owned()));
+    /// Adds the message for an error code, or `message` in its place.
+    pub(crate) fn refusal(&mut self, code: &str, message: Option<&'static str>) {
+        self.blocks.push(Block::Refusal(code.to_owned(), message));
     }
 
     /// Returns a table cell that holds the forms for one row.

@@ -4,7 +4,7 @@ use mpss_api_types::{NodeHealth, StorageResponse, TopologyNode, TopologyState, b
 use mpss_domain::LogTime;
 use mpss_domain::staff::Permission;
 
-use super::health::{Group, Replica, days_left, link_status};
+use super::health::{Group, Replica, days_left, link_status, since, since_caption};
 use crate::builder::{Cell, PageBuilder, Table, Tone};
 use crate::labels::label;
 use crate::lang::Lang;
@@ -71,12 +71,6 @@ pub(super) fn node_name(lang: Lang, node: u64) -> String {
     format!("{} {node}", lang.t("节点", "Node"))
 }
 
-/// Returns the time since which a node is in `state`, if it is and the time is known.
-fn since(place: Option<&TopologyNode>, state: TopologyState) -> Option<String> {
-    let time = place.filter(|place| place.state == state)?.since.as_deref()?;
-    Some(Cell::timestamp(time).plain_text())
-}
-
 fn down_warning(lang: Lang, node: u64, since: Option<String>) -> String {
     let (zh, en) = since.map(|time| (format!("自 {time} 起"), format!(" since {time}"))).unwrap_or_default();
     lang.t(
@@ -87,23 +81,17 @@ fn down_warning(lang: Lang, node: u64, since: Option<String>) -> String {
 
 fn add_replica(page: &mut PageBuilder<'_>, group: &Group, replica: &Replica, place: Option<&TopologyNode>) {
     let (request, lang, node) = (page.request, page.layout.lang, replica.node.to_string());
-    let (is_down, draining_since) = (replica.is_down(), since(place, TopologyState::Draining));
-    let is_draining = draining_since.is_some();
-    let (status, status_since) = if is_draining && !is_down {
-        (Cell::status(lang, "draining"), draining_since)
-    } else {
-        (replica.status(lang), since(place, TopologyState::Down).filter(|_| is_down))
-    };
-    let status_since = status_since.map(|time| lang.t(format!("自 {time} 起"), format!("since {time}")));
+    let (is_down, is_draining) = (replica.is_down(), since(place, TopologyState::Draining).is_some());
     let views = group.leading().map_or(&[][..], |health| &health.replicas[..]);
     let lag_ms = views.iter().find(|view| view.node == replica.node).and_then(|view| view.lag_ms);
-    let lag = replica.lag.map(|entries| lang.t(format!("{entries} 条"), format!("{entries} entries")));
+    let lag = replica.lag().map(|entries| lang.t(format!("{entries} 条"), format!("{entries} entries")));
     let lag_time = lag_ms.filter(|_| lag.is_some()).map(|ms| lang.duration(ms));
+    let lag = lag.unwrap_or_else(|| lang.t("未知", "Unknown").to_owned());
     let mut facts = vec![
-        (lang.t("状态", "Status"), status.caption(status_since.unwrap_or_default())),
+        (lang.t("状态", "Status"), replica.status(lang, place)),
         (lang.t("站点", "Site"), Cell::maybe(place.and_then(|place| place.site.as_deref()))),
         (lang.t("地址", "Address"), Cell::text(&replica.raft_address)),
-        (lang.t("同步延迟", "Lag"), Cell::maybe(lag).caption(lag_time.unwrap_or_default())),
+        (lang.t("同步延迟", "Lag"), Cell::text(lag).caption(lag_time.unwrap_or_default())),
     ];
     facts.extend(replica.report.iter().flat_map(|report| details(lang, report, replica)));
 
@@ -230,14 +218,14 @@ fn links(lang: Lang, health: &NodeHealth) -> Table {
         lang.t("无响应", "Unanswered"),
     ];
     Table::new(headings).with_rows(health.links.iter().map(|link| {
-        let since = link.is_up.map(|_| Cell::time(LogTime(link.since_ms)).plain_text());
+        let time = link.is_up.map(|_| Cell::time(LogTime(link.since_ms)).plain_text());
         [
             Cell::text(match link.name.as_str() {
                 "recharge" => lang.t("充值平台", "Recharge platform").to_owned(),
                 name if name.starts_with("bank") => name.replacen("bank", lang.t("银行", "Bank"), 1).replace('_', " "),
                 name => name.to_uppercase(),
             }),
-            link_status(lang, link).caption(since.unwrap_or_default()),
+            link_status(lang, link).caption(since_caption(lang, time)),
             Cell::count(link.calls),
             Cell::count(link.unanswered).highlighted(link.unanswered > 0),
         ]

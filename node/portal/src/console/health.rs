@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use futures::future::{Either, join_all, select};
 use mpss_api::ApiProblem;
-use mpss_api_types::{LinkHealth, NodeHealth, StorageResponse, endpoints};
+use mpss_api_types::{LinkHealth, NodeHealth, StorageResponse, TopologyNode, TopologyState, endpoints};
 use serde::Deserialize;
 
 use crate::builder::{Cell, Table, Tone};
@@ -33,7 +33,8 @@ pub(super) struct Replica {
     pub(super) role: String,
     pub(super) votes: bool,
     pub(super) raft_address: String,
-    pub(super) lag: Option<u64>,
+    replicated: Option<u64>,
+    lag: Option<u64>,
     health: String,
     pub(super) newest_state_version: Option<u16>,
     /// The replica's own report; `None` if it did not respond.
@@ -46,9 +47,33 @@ impl Replica {
         self.health == "unreachable" || self.health == "unknown" && self.report.is_none()
     }
 
-    pub(super) fn status(&self, lang: Lang) -> Cell {
-        Cell::status(lang, if self.is_down() { "unreachable" } else { &self.health })
+    /// Returns the number of entries that the replica lacks, if it is known. A new leader reports the index 0 for a
+    /// replica that has not responded to it.
+    pub(super) fn lag(&self) -> Option<u64> {
+        self.lag.filter(|_| self.replicated != Some(0))
     }
+
+    /// Returns the replica's status, with the time since which it is down or draining. `place` is its entry in the
+    /// topology.
+    pub(super) fn status(&self, lang: Lang, place: Option<&TopologyNode>) -> Cell {
+        let (status, time) = match since(place, TopologyState::Draining) {
+            _ if self.is_down() => ("unreachable", since(place, TopologyState::Down)),
+            Some(time) => ("draining", Some(time)),
+            None => (self.health.as_str(), None),
+        };
+        Cell::status(lang, status).caption(since_caption(lang, time))
+    }
+}
+
+/// Returns the time since which a node is in `state`, if it is and the time is known.
+pub(super) fn since(place: Option<&TopologyNode>, state: TopologyState) -> Option<String> {
+    let time = place.filter(|place| place.state == state)?.since.as_deref()?;
+    Some(Cell::timestamp(time).plain_text())
+}
+
+/// Returns the caption of a status that began at `time`; empty without one.
+pub(super) fn since_caption(lang: Lang, time: Option<String>) -> String {
+    time.map(|time| lang.t(format!("自 {time} 起"), format!("since {time}"))).unwrap_or_default()
 }
 
 impl Group {
@@ -109,6 +134,6 @@ pub(super) fn link_status(lang: Lang, link: &LinkHealth) -> Cell {
     match link.is_up {
         Some(true) => Cell::badge(lang.t("连接正常", "Reachable"), Tone::Good),
         Some(false) => Cell::badge(label(lang, "unreachable"), Tone::Bad),
-        None => Cell::badge(lang.t("尚无请求", "Not used yet"), Tone::Plain),
+        None => Cell::badge(lang.t("当前主节点尚无请求", "No calls from this leader yet"), Tone::Plain),
     }
 }

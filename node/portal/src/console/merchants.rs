@@ -80,7 +80,10 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     let sp = console.lookup(|state, id: SpId| state.sp(id))?;
     let id = sp.id.to_string();
     let mut page = console.page(&sp.name, &format!("{MERCHANTS}/{id}"));
-    page.operation_buttons(&["list_sp_keys", "set_sp_webhook", "get_prize_pool"], &[("id", &id)]);
+    page.operation_buttons(&["set_sp_webhook", "get_prize_pool"], &[("id", &id)]);
+    if let Some((_, link)) = request.operation_link("list_sp_keys", &page.layout.here, &[("id", &id)]) {
+        page.quiet_button(console.t("签名密钥", "Signing keys"), link);
+    }
     if request.can(Permission::AccountingRead) {
         page.quiet_button(console.t("协议与费率", "Agreement and fees"), format!("{AGREEMENTS}/sp%3A{id}"));
         page.quiet_button(console.t("结算", "Settlement"), format!("{BALANCES}/sp%3A{id}"));

@@ -4,7 +4,8 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use mpss_api_types::{LinkHealth, TopologyDisconnection};
+use mpss_api::ApprovalResponse;
+use mpss_api_types::{LinkHealth, Request, TopologyDisconnection};
 use mpss_domain::staff::Permission;
 use mpss_domain::{BusinessDay, LogTime, Money, ProvinceId};
 
@@ -15,7 +16,7 @@ use crate::finance::console::Console;
 use crate::finance::{days, positions};
 use crate::labels::province_name;
 use crate::request::{PageRequest, PageResult};
-use crate::routes::{DAYS, NATION};
+use crate::routes::{DAYS, NATION, PENDING_APPROVALS};
 
 /// Number of flows in the table beside the map.
 const FLOWS_MAX: usize = 10;
@@ -40,7 +41,11 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     ]);
 
     page.operation_buttons(&[DISCONNECT], &[]);
-    add_disconnections(&console, &mut page);
+    let mut approvals: Vec<ApprovalResponse> = Vec::new();
+    if !console.state.own_disconnections().is_empty() {
+        approvals = Box::pin(request.api().call(Request::at("GET", &["approvals"]))).await.unwrap_or_default();
+    }
+    add_disconnections(&console, &mut page, &approvals);
 
     let flows = flows(&mut page, day).await;
     let group = request.or_error_page(Group::read(&request).await)?;
@@ -144,8 +149,9 @@ fn action(page: &PageBuilder<'_>, operation: &str, province: &str) -> Cell {
     page.actions(&[form.field(Field::text("reason", lang.t("原因", "Reason")).required()).confirm(label, consequence)])
 }
 
-/// Adds the disconnections that this province and the national platform have made, if there are any.
-fn add_disconnections(console: &Console<'_>, page: &mut PageBuilder<'_>) {
+/// Adds the disconnections that this province and the national platform have made, if there are any. `approvals` are
+/// the pending requests that the user may read.
+fn add_disconnections(console: &Console<'_>, page: &mut PageBuilder<'_>, approvals: &[ApprovalResponse]) {
     let (request, lang, all) = (console.request, console.lang, TopologyDisconnection::all(&console.state));
     let context = &request.portal.context;
     let here = context.province.to_string();
@@ -175,13 +181,23 @@ fn add_disconnections(console: &Console<'_>, page: &mut PageBuilder<'_>) {
         ["Province", "Decided in", "Since", "By", "Reason", "Action"],
     ));
     for row in &all {
+        let subject = format!("province:{}", row.province);
+        let pending = approvals.iter().find(|approval| {
+            approval.permission == Permission::ProvinceConnect.rule().name && approval.about.contains(&subject)
+        });
+        let next_step = match pending {
+            _ if row.decided_in != here => Cell::default(),
+            Some(approval) => Cell::badge(lang.t("恢复连接待复核", "Reconnection awaits approval"), Tone::Warn)
+                .link(format!("{PENDING_APPROVALS}?id={}", approval.approval_id)),
+            None => action(page, CONNECT, &row.province),
+        };
         table.row([
             Cell::text(format!("{} {}", row.province, request.province_name(&row.province))),
             Cell::text(request.province_name(&row.decided_in)),
             Cell::timestamp(&row.since),
             Cell::text(&row.by),
             Cell::text(&row.reason),
-            if row.decided_in == here { action(page, CONNECT, &row.province) } else { Cell::default() },
+            next_step,
         ]);
     }
     page.section(lang.t("已断开的省份", "Disconnected provinces"), table);
@@ -201,16 +217,27 @@ fn add_provinces(console: &Console<'_>, page: &mut PageBuilder<'_>, links: &BTre
             false if province == here || netting.is_some() => days::status(console, day.cut.day),
             false => Cell::default(),
         };
-        let net: Money = positions::net(pairs, province);
+        let net: Money = if here.is_national() || province == here {
+            positions::net(pairs, province)
+        } else {
+            let own = pairs.iter().filter_map(|pair| pair.seen_by(here));
+            own.filter(|(peer, ..)| *peer == province).map(|(_, owes, is_owed)| is_owed - owes).sum()
+        };
         Some([Cell::money_if_any(net), status.link(format!("{DAYS}/{}", day.cut.day))])
     };
     let day = last.map(|day| format!(" {}", day.cut.day)).unwrap_or_default();
     let may_disconnect = console.request.can(Permission::ProvinceDisconnect);
+    let own_name = province_name(lang, here);
+    let net_heading = if here.is_national() {
+        lang.t("应收净额", "Net receivable").to_owned()
+    } else {
+        lang.t(format!("应付{own_name}净额"), format!("Net owed to {own_name}"))
+    };
     let headings = [
         lang.t("省份", "Province").to_owned(),
         lang.t("连接", "Link").to_owned(),
         lang.t("状态起始时间", "Since").to_owned(),
-        format!("{}{day}", lang.t("应收净额", "Net receivable")),
+        format!("{net_heading}{day}"),
         format!("{}{day}", lang.t("日终轧账", "Day-end close")),
         lang.t("省际业务", "Business").to_owned(),
     ];
@@ -235,6 +262,12 @@ fn add_provinces(console: &Console<'_>, page: &mut PageBuilder<'_>, links: &BTre
         table.row(cells.chain([business]).chain(may_disconnect.then_some(button)));
     }
     page.section(lang.t("各省状态", "Provinces"), table);
+    if !here.is_national() && last.is_some() {
+        page.hint(&lang.t(
+            format!("净额为负表示{own_name}应付该省；{own_name}一行为合计。"),
+            format!("A negative amount is what {own_name} owes that province. The row of {own_name} has the total."),
+        ));
+    }
     page.hint(lang.t(
         "断开仅暂停新业务。省份入网和吊销省级证书须使用根 CA 私钥，请通过命令行办理：入网执行 mpss ca sign 和 mpss join nation，吊销执行 mpss ca revoke。",
         "A disconnection stops only new business. Admitting a province and revoking its certificates need the root CA's key: use mpss ca sign and mpss join nation, or mpss ca revoke.",

@@ -1,7 +1,7 @@
 //! The start page of staff: sales, the user's tasks and the replicas, as far as the user's permissions reach.
 
 use mpss_api::ApprovalResponse;
-use mpss_api_types::Request;
+use mpss_api_types::{Request, endpoints};
 use mpss_domain::products::ProductStatus;
 use mpss_domain::sps::admission::AdmissionStatus;
 use mpss_domain::staff::Permission;
@@ -27,6 +27,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     let tasks = own_tasks(&console, approvals.iter().filter(|approval| approval.refusal.is_none()).count());
     let group = if request.can(Permission::GroupRead) { Group::read(&request).await.ok() } else { None };
     let sold = sales::add_figures_of_province(&mut page, console.now()).await;
+    let topology = if group.is_some() { Box::pin(request.api().call(endpoints::topology())).await.ok() } else { None };
     page.columns(|page| {
         page.panel(lang.t("我的待办", "My tasks"), None, |page| match tasks.is_empty() {
             true => page.empty_state(lang.t("暂无待办事项。", "No pending tasks.")),
@@ -34,7 +35,9 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
         });
         if let Some(group) = group {
             let replicas = group.replicas.iter().map(|replica| {
-                (Cell::text(node_name(lang, replica.node)).caption(label(lang, &replica.role)), replica.status(lang))
+                let place = topology.iter().flat_map(|all| &all.nodes).find(|known| known.node == replica.node);
+                let name = Cell::text(node_name(lang, replica.node)).caption(label(lang, &replica.role));
+                (name, replica.status(lang, place))
             });
             page.panel(lang.t("集群", "Cluster"), Some(CLUSTER.to_owned()), |page| page.list(replicas.collect()));
         }

@@ -19,6 +19,7 @@ use serde_json::Value;
 use crate::builder::{Cell, Field, Form, PageBuilder};
 use crate::form::Fields;
 use crate::layout::{FormError, status_of};
+use crate::notice;
 use crate::request::{ErrorPage, PageRequest, PageResult};
 use crate::routes::{BOTH, GET, OPERATIONS, PENDING_APPROVALS, POST, Pages};
 use crate::upload::Upload;
@@ -66,8 +67,8 @@ impl PageRequest {
         Some((label, format!("{OPERATIONS}/{id}?{}", query.finish())))
     }
 
-    /// Returns a form without controls that requests an operation with `values` and then returns to the path `back`,
-    /// if the user may request it. The caller adds the button.
+    /// Returns a form without controls that requests an operation with `values` and then returns to the path `back`
+    /// with a notice, if the user may request it. The caller adds the button.
     pub(crate) fn row_action(&self, id: &str, back: &str, values: &[(&'static str, &str)]) -> Option<Form> {
         Operation::find(self.principal.as_deref()?, id)?;
         let form = Form::post(format!("{OPERATIONS}/{id}")).hidden(BACK, [back]);
@@ -89,7 +90,12 @@ impl PageBuilder<'_> {
     pub(crate) fn operation_buttons(&mut self, ids: &[&str], values: &[(&str, &str)]) {
         for id in ids {
             if let Some((title, link)) = self.request.operation_link(id, &self.layout.here, values) {
-                self.button(title, link);
+                let is_read = catalogue::OPERATIONS.iter().any(|known| known.id == *id && known.is_read());
+                if is_read {
+                    self.quiet_button(title, link);
+                } else {
+                    self.button(title, link);
+                }
             }
         }
     }
@@ -154,10 +160,15 @@ async fn submit(mut request: PageRequest) -> PageResult {
     }
     let outcome = send(&request, operation, &request.form, file).await;
     let next = match &outcome {
-        Ok(Outcome::Json(response)) if response["secret"].is_null() && operation.id != REPEATED => {
-            let approval = response["approval_id"].as_str().map(|id| format!("{PENDING_APPROVALS}?id={id}"));
-            approval.or(back(&request.form).filter(|_| !matches!(operation.body, Body::File(_))).map(str::to_owned))
-        }
+        Ok(Outcome::Json(response)) if response["secret"].is_null() => match response["approval_id"].as_str() {
+            Some(id) => (operation.id != REPEATED).then(|| format!("{PENDING_APPROVALS}?id={id}")),
+            None => {
+                // A drain and a transfer of the leadership are kinds of one operation.
+                let kind = request.form.non_empty("change").filter(|kind| notice::exists(kind));
+                let path = back(&request.form).filter(|_| !matches!(operation.body, Body::File(_)));
+                path.map(|path| notice::link(path, kind.unwrap_or(operation.id)))
+            }
+        },
         _ => None,
     };
     next.map_or_else(|| render(&request, operation, &request.form, Some(outcome)), |path| Ok(request.redirect(&path)))

@@ -6,6 +6,7 @@ use mpss_domain::State;
 use super::submit;
 use crate::builder::{Cell, Form, PageBuilder, Tab, Table};
 use crate::labels::label;
+use crate::notice;
 use crate::products::{ProductRow, rows, withdraw_form};
 use crate::request::{PageRequest, PageResult};
 
@@ -83,23 +84,24 @@ fn forms(request: &PageRequest, row: &ProductRow) -> Vec<Form> {
 }
 
 pub(super) async fn review(request: PageRequest) -> PageResult {
-    change(request, "review").await
+    let done = if request.form.get("decision") == "approve" { "product_approved" } else { "product_rejected" };
+    change(request, "review", done).await
 }
 
 pub(super) async fn publish(request: PageRequest) -> PageResult {
-    change(request, "publish").await
+    change(request, "publish", "product_published").await
 }
 
 pub(super) async fn withdraw(request: PageRequest) -> PageResult {
-    change(request, "withdraw").await
+    change(request, "withdraw", "product_withdrawn").await
 }
 
-/// Applies `action` to a product and redirects to the list it was in.
-async fn change(request: PageRequest, action: &str) -> PageResult {
+/// Applies `action` to a product and redirects to the list it was in, with the notice `done`.
+async fn change(request: PageRequest, action: &str, done: &str) -> PageResult {
     let reviewer = request.require_reviewer()?;
     match submit(&request, &reviewer, ["products", action]).await {
-        Ok(()) if list_of(&request) == LISTS[0] => Ok(request.redirect("/review")),
-        Ok(()) => Ok(request.redirect(&format!("/review?list={}", list_of(&request)))),
+        Ok(()) if list_of(&request) == LISTS[0] => Ok(request.redirect(&notice::link("/review", done))),
+        Ok(()) => Ok(request.redirect(&notice::link(&format!("/review?list={}", list_of(&request)), done))),
         Err(problem) => render(&request, Some(&problem)).await,
     }
 }

@@ -92,6 +92,8 @@ async fn disconnected_province_is_listed_with_its_reason_and_a_button_to_connect
     let expected = ["Disconnected provinces", "51 Sichuan", "suspected fraud", "/operations/connect_province"];
     let page = browser.assert_contains("/nation", &expected).await;
     assert!(page.contains("<title>Sichuan: Disconnected</title>") && page.contains("tile cut"), "{page}");
+    browser.edit("/operations/connect_province", &[("id", "51"), ("reason", "cleared")]).await;
+    browser.assert_contains("/nation", &["Reconnection awaits approval"]).await;
 }
 
 #[tokio::test(start_paused = true)]
@@ -130,7 +132,9 @@ async fn user_is_added_with_a_checker_and_suspended_from_the_list() {
     maker.assert_contains("/users?q=new", &["Customer service, tier 1", "Reviewer", "Invited"]).await;
 
     let suspend = |back| [("id", "new"), ("back", back)];
-    assert_eq!(maker.submit("/users", "/operations/suspend_user", &suspend("/users")).await.location, "/users");
+    let done = maker.submit("/users", "/operations/suspend_user", &suspend("/users")).await.location;
+    assert_eq!(done, "/users?done=suspend_user");
+    maker.assert_contains(&done, &["The user was suspended."]).await;
     maker.assert_contains("/users?q=new", &["Suspended"]).await;
     for foreign in ["//evil.test", "/\\evil.test", "https://evil.test", "/\t/evil.test"] {
         let response = maker.submit("/users", "/operations/suspend_user", &suspend(foreign)).await;

@@ -55,7 +55,8 @@ async fn reviewer_cannot_approve_own_upload() {
     assert_eq!(refused.status, StatusCode::UNPROCESSABLE_ENTITY, "{}", refused.text);
     refused.assert_error(422, "decided_by_maker");
     let done = browser.submit("/review", &format!("/review/products/{others}/review"), &approve).await;
-    assert_eq!(done.location, "/review", "{}", done.text);
+    assert_eq!(done.location, "/review?done=product_approved", "{}", done.text);
+    browser.assert_contains(&done.location, &["The product was approved."]).await;
     browser.submit("/review", &format!("/review/products/{others}/publish"), &[]).await;
     let status = |id| site.node.context.replica.read(|state| state.product(id).unwrap().status.name().to_owned());
     assert_eq!((status(own), status(others)), ("in_review".to_owned(), "published".to_owned()));

@@ -25,14 +25,18 @@ async fn failing_webhook_is_shown_to_staff_and_retried_but_hidden_from_other_mer
     merchant.submit("/sp", "/operations/retry_webhooks", &form).await.assert_error(404, "sp_not_found");
     let own = own.to_string();
     let own_form = [("id", own.as_str()), ("back", "/sp/webhooks")];
-    assert_eq!(merchant.submit("/sp", "/operations/retry_webhooks", &own_form).await.location, "/sp/webhooks");
+    assert_eq!(
+        merchant.submit("/sp", "/operations/retry_webhooks", &own_form).await.location,
+        "/sp/webhooks?done=retry_webhooks"
+    );
     assert!(!auditor.assert_contains(&log, &[order]).await.contains("Retry now"));
 
     let mut operator = site.staff_user("wei").await;
     operator.assert_contains(&format!("/merchants/{sp}"), &["Webhooks are failing (Invalid response)"]).await;
     operator.assert_contains(&log, &[order, "Retry now", "in memory"]).await;
-    assert_eq!(operator.submit(&log, "/operations/retry_webhooks", &form).await.location, log);
-    operator.assert_contains(&log, &["A retry has been requested"]).await;
-    assert_eq!(operator.submit(&log, "/operations/retry_webhooks", &form).await.location, log);
+    let done = format!("{log}?done=retry_webhooks");
+    assert_eq!(operator.submit(&log, "/operations/retry_webhooks", &form).await.location, done);
+    operator.assert_contains(&done, &["Done: ", "A retry has been requested"]).await;
+    assert_eq!(operator.submit(&log, "/operations/retry_webhooks", &form).await.location, done);
     auditor.assert_contains("/audit?user=wei&permission=sp.webhook_retry", &[&id, "1–1 of 1"]).await;
 }

@@ -1,0 +1,43 @@
+//! The notice that confirms a change on the page to which the user returns.
+//!
+//! The URL carries only the name of the change, so a link cannot put other text on a page.
+
+use crate::request::PageRequest;
+
+/// The query parameter with the name of the change.
+pub(crate) const DONE: &str = "done";
+
+/// Name, Chinese and English. An operation that is not listed is confirmed with its title.
+const NOTICES: [(&str, &str, &str); 11] = [
+    ("drain", "已开始排空该节点。", "The node was told to drain."),
+    ("undrain", "该节点已恢复服务。", "The node has resumed service."),
+    ("transfer_leadership", "已切换主节点。", "The leadership was transferred."),
+    ("disconnect_province", "已断开该省。", "The province was disconnected."),
+    ("suspend_sp", "已停用该商户。", "The merchant was suspended."),
+    ("suspend_user", "已停用该用户。", "The user was suspended."),
+    ("revoke_token", "已吊销该令牌。", "The token was revoked."),
+    ("product_approved", "商品已通过审核。", "The product was approved."),
+    ("product_rejected", "商品已驳回。", "The product was rejected."),
+    ("product_published", "商品已上架。", "The product was published."),
+    ("product_withdrawn", "商品已下架。", "The product was withdrawn."),
+];
+
+/// Returns `true` if the change `name` has a notice of its own.
+pub(crate) fn exists(name: &str) -> bool {
+    NOTICES.iter().any(|(known, ..)| *known == name)
+}
+
+/// Returns the URL of the page at `path` with the notice of the change `name`.
+pub(crate) fn link(path: &str, name: &str) -> String {
+    format!("{path}{}{DONE}={name}", if path.contains('?') { '&' } else { '?' })
+}
+
+/// Returns the notice that the URL of a signed-in user's request names.
+pub(crate) fn text(request: &PageRequest) -> Option<String> {
+    let name = request.query.non_empty(DONE).filter(|_| request.principal.is_some())?;
+    if let Some(&(_, zh, en)) = NOTICES.iter().find(|(known, ..)| *known == name) {
+        return Some(request.t(zh, en).to_owned());
+    }
+    let (title, _) = request.operation_link(name, "", &[])?;
+    Some(request.t(format!("已完成：{title}。"), format!("Done: {title}.")))
+}
