@@ -155,13 +155,11 @@ fn add_request(
 
     let action = format!("{PENDING_APPROVALS}/{}", approval.approval_id);
     if let Some(code) = &approval.refusal {
-            // The general message also mentions uploaded files, which concern only settlements.
-            let is_own = code == "decided_by_maker" && approval.permission != Permission::SettlementCreate.rule().name;
-            let own = request.t(
-                "发起人不能复核自己的操作，请由他人复核。",
-                "You made this request, so another user must approve it.",
-            );
-            page.refusal(code, is_own.then_some(own));
+        // The general message also mentions uploaded files, which concern only settlements.
+        let is_own = code == "decided_by_maker" && approval.permission != Permission::SettlementCreate.rule().name;
+        let own = request
+            .t("发起人不能复核自己的操作，请由他人复核。", "You made this request, so another user must approve it.");
+        page.refusal(code, is_own.then_some(own));
     }
     page.button_row(|page| {
         if approval.refusal.is_none() {
