@@ -139,8 +139,9 @@ impl Token {
         ]
     }
 
-    fn revocation(&self, request: &PageRequest, back: &str) -> Option<Form> {
-        let form = request.row_action("revoke_token", back, &[("id", self.name.as_str())]).filter(|_| self.valid)?;
+    /// Returns the button, which leads to the list because a revoked token has no page.
+    fn revocation(&self, request: &PageRequest) -> Option<Form> {
+        let form = request.row_action("revoke_token", TOKENS, &[("id", self.name.as_str())]).filter(|_| self.valid)?;
         let consequence =
             request.t("使用该令牌的请求立即被拒绝。", "Requests with this token are rejected immediately.");
         Some(form.confirm(request.t("吊销", "Revoke"), consequence))
@@ -227,7 +228,7 @@ fn add_tokens(page: &mut PageBuilder<'_>, tokens: Vec<Token>, last: &LastChanges
     let (request, lang) = (page.request, page.layout.lang);
     let headings = [lang.t("名称", "Name")].into_iter().chain(Token::headings(lang)).chain([lang.t("操作", "Actions")]);
     let table = page.listing(last.table(lang, headings), tokens, |token: Token| {
-        let revoke = page.actions(token.revocation(request, &page.layout.here).as_slice());
+        let revoke = page.actions(token.revocation(request).as_slice());
         last.row(&token.name, [name_link(TOKENS, &token.name)].into_iter().chain(token.cells(lang)).chain([revoke]))
     });
     page.table_or(table, lang.t("没有符合条件的令牌。", "No matching tokens."));
@@ -245,7 +246,7 @@ pub(super) async fn token(request: PageRequest) -> PageResult {
     }
     page.facts(Token::headings(lang).into_iter().zip(token.cells(lang)).collect());
     changes::add_last(&mut page, "token", &token.name).await;
-    if let Some(form) = token.revocation(&request, &path) {
+    if let Some(form) = token.revocation(&request) {
         page.form(form);
     }
     Ok(page.render(None))

@@ -151,9 +151,10 @@ async fn token_is_found_from_its_makers_page_and_revoked_on_its_own() {
     let (mut officer, link) = (site.staff_user("an").await, "href=\"/tokens/books\"");
     officer.assert_contains("/users/cai", &[link, "/operations/set_roles?id=cai"]).await;
     assert!(!officer.assert_contains("/users/mei", &[]).await.contains(link));
-    officer.assert_contains("/tokens/books", &["href=\"/users/cai\"", ">Valid<"]).await;
+    let page = officer.assert_contains("/tokens/books", &["href=\"/users/cai\"", ">Valid<"]).await;
+    assert!(page.contains("value=\"/tokens\""), "the button returns to the list: {page}");
     officer.submit("/tokens/books", "/operations/revoke_token", &[("id", "books")]).await;
-    officer.assert_contains("/tokens/books", &["No longer valid"]).await;
+    assert!(!officer.assert_contains("/tokens", &[]).await.contains(link));
 
     officer.get("/users/unknown").await.assert_error(404, "not_found");
     let mut merchant = site.staff_user("zhu").await;
