@@ -360,8 +360,11 @@ async fn sample_requests_pass_validation() {
             "statement-entries" => 'D',
             _ => 'Q',
         };
-        let is_named = matches!(path.split('/').nth(2), Some("channels" | "users" | "tokens"));
-        let id = if is_named { "sample".to_owned() } else { format!("{letter}20260101120000000-44-00001") };
+        let id = match path.split('/').nth(2) {
+            Some("channels" | "users" | "tokens") => "sample".to_owned(),
+            Some("provinces") => "51".to_owned(),
+            _ => format!("{letter}20260101120000000-44-00001"),
+        };
         let path = path.replace("{id}", &id).replace("{msisdn}", &local(1).to_string());
         let path = path.replace("{counterparty}", "bank").replace("{name}", "canonical");
         let body: Value = serde_json::from_str(sample).unwrap();
