@@ -54,7 +54,11 @@ async fn create(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult 
 /// The response contains the channel's new token, which replaces the old one on approval.
 #[utoipa::path(
     put, path = "/v1/channels/{id}", tag = "staff", operation_id = "set_channel", request_body = ChannelTerms,
-    params(("id" = String, Path, description = "The channel's name, under which a cash agent's top-ups are recorded", example = "counter-7")), responses(),
+    params((
+        "id" = String, Path, description = "The channel's name, under which a cash agent's top-ups are recorded",
+        example = "counter-7", pattern = "^[a-z0-9_-]{1,32}$",
+    )),
+    responses(),
 )]
 async fn set_channel(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (_, key, body) = (call.staff()?, call.key()?, call.json::<ChannelTerms>()?);
