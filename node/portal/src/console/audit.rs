@@ -48,7 +48,7 @@ pub(super) struct Record {
 }
 
 /// Returns the title of the permission called `action`, or `action` itself if there is none. `is_own` is true if users
-/// acted on themselves without a checker, which distinguishes an enrolment from the invitation to it.
+/// changed their own record without a checker, which distinguishes an enrolment from the invitation to it.
 pub(super) fn action_title(lang: Lang, action: &str, is_own: bool) -> &str {
     match Permission::from_name(action) {
         Some(Permission::UserFactor) if is_own => lang.t("受邀激活", "Enrol by invitation"),
