@@ -43,7 +43,7 @@ def non_negative(text):
 
 def pytest_addoption(parser):
     group = parser.getgroup("mpss")
-    group.addoption("--share", type=non_negative, default=0, metavar="N", help="schemathesis tests quarter N mod 4 of the operations")
+    group.addoption("--share", type=non_negative, default=0, metavar="N", help="schemathesis tests share N mod 6 of the operations")
     group.addoption("--examples", type=non_negative, default=6, metavar="N", help="schemathesis generates N requests per operation")
     group.addoption("--screenshots", type=Path, metavar="DIR", help="save images of the pages that the browser visits")
 
@@ -130,4 +130,4 @@ def pytest_terminal_summary(terminalreporter, config):
         for name, seconds in wall.most_common():
             terminalreporter.line(f"{tests[name]:5} {cpu[name]:7.0f} {seconds:7.0f}  {name}")
         terminalreporter.line(f"{tests.total():5} {cpu.total():7.0f} {wall.total():7.0f}  total")
-        terminalreporter.line(f"schemathesis share of the CI selection: --share {config.getoption('share') % 4}")
+        terminalreporter.line(f"schemathesis share of the CI selection: --share {config.getoption('share') % 6}")

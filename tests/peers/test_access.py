@@ -336,8 +336,12 @@ def test_user_enrols_by_qr_code_signs_in_and_approves(request, staff, width, lan
     expect("after signing out", at_nodes(), [401] * 3)
 
 
-@pytest.mark.parametrize(("width", "language"), [(1440, "en"), pytest.param(390, "zh-CN", marks=pytest.mark.full)])
-def test_console_pages_are_accessible_and_refresh_themselves(request, staff, width, language):
+@pytest.mark.parametrize(
+    ("width", "language", "stride"),
+    [(1440, "en", 4), pytest.param(1440, "en", 1, marks=pytest.mark.full), pytest.param(390, "zh-CN", 1, marks=pytest.mark.full)],
+)
+def test_console_pages_are_accessible_and_refresh_themselves(request, staff, width, language, stride):
+    """Opens every page, and runs axe-core on one page in `stride`: it is slow, and the pages share their components."""
     demo, seen = staff.demo, set()
     browser = Browser(os.getcwd(), width, 900, language, staff.screenshots, has_scripts=True)
     request.addfinalizer(browser.close)
@@ -360,7 +364,8 @@ def test_console_pages_are_accessible_and_refresh_themselves(request, staff, wid
                 browser.open(page)
                 browser.screenshot(re.sub(r"\W+", "-", page.removeprefix(f"{demo.operator.url}/")))
                 expect(f"errors on {page}", len(browser.find("[role=alert][data-code]")), 0)
-                expect(f"accessibility violations of {page}", browser.violations(), [])
+                if len(seen) % stride == 0:
+                    expect(f"accessibility violations of {page}", browser.violations(), [])
     expect("the requested origins", browser.origins, {demo.operator.url})
 
     browser.open(f"{demo.operator.url}/cluster")

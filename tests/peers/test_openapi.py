@@ -3,8 +3,8 @@
 Each operation receives requests that the document allows and requests that it forbids. No response may be a server
 error or differ from the document, valid requests must not be refused for their form, and invalid ones must be.
 
-The operations are divided into four shares, each tested in a new country. The CI selection tests the share that
-`--share` names; `-m full` tests all four.
+The operations are divided into six shares, each tested in a new country. The CI selection tests the share that
+`--share` names; `-m full` tests all six.
 """
 
 import json
@@ -18,7 +18,7 @@ import pytest
 
 from support.nation import PASSWORD, SERVING, Nation
 
-SHARES = 4
+SHARES = 6
 SEED = 1
 # Operations that affect the others run last: first policies and the number plan, then cluster membership.
 RULES = "^/v1/(.*policy|number-plan.*|sps/[^/]*/(suspend|resume)|provinces/.*|sms/inbound)$"
