@@ -45,10 +45,10 @@ pub use accounts::transfer::{Transfer, TransferStatus};
 pub use accounts::{Account, AccountKind, AccountSelector, AccountStatus, Subscriber};
 pub use base::bank_name::BankName;
 pub use base::ids::{
-    AccountId, AdjustmentId, AnyId, ApprovalId, AwardId, BindingId, BindingRequestId, CallId, CustomerCode,
-    DifferenceId, EffectId, LayoutName, Msisdn, OrderId, PaymentId, PayoutFileId, ProductId, ProductReference,
-    ProvinceId, RailName, RecordPosition, RefundId, ReversalId, RunId, SettlementId, SpApplicationId, SpId, TopUpId,
-    TransferId, UppNumber, half_width, without_grouping,
+    AccountId, AdjustmentId, AnyId, ApprovalId, AwardId, BindingId, BindingRequestId, CallId, ClosingRefundId,
+    CustomerCode, DifferenceId, EffectId, LayoutName, Msisdn, OrderId, PaymentId, PayoutFileId, ProductId,
+    ProductReference, ProvinceId, RailName, RecordPosition, RefundId, ReversalId, RunId, SettlementId, SpApplicationId,
+    SpId, TopUpId, TransferId, UppNumber, half_width, without_grouping,
 };
 pub use base::money::Money;
 pub use base::refusal::{HiddenReason, Refusal};

@@ -10,7 +10,8 @@ use crate::accounting::notes::Note;
 use crate::accounting::settlement::expected;
 use crate::accounts::transfer::Transfer;
 use crate::base::ids::{
-    AccountId, AnyId, AwardId, CallId, IssuedId, Msisdn, PaymentId, ProvinceId, RailName, SpId, TopUpId, TransferId,
+    AccountId, AnyId, AwardId, CallId, ClosingRefundId, IssuedId, Msisdn, PaymentId, ProvinceId, RailName, SpId,
+    TopUpId, TransferId,
 };
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
@@ -359,6 +360,23 @@ pub(crate) fn cash_received(state: &mut State, id: TopUpId, msisdn: Msisdn, amou
 /// Records that an agent paid out the balance of a closed account.
 pub(crate) fn cash_paid(state: &mut State, account: AccountId, msisdn: Msisdn, amount: Money, agent: &str) {
     cash(state, cdrs::plain(state, CdrKind::PayOut, msisdn, amount), ClearingKind::CashOut, AnyId::of(account), agent);
+}
+
+/// Records the debit of a closed wallet whose balance `call` credits to a bank card or a phone bill.
+pub(crate) fn closing_refund_started(state: &mut State, id: ClosingRefundId, call: CallId) {
+    cdrs::charge(state, |state| {
+        let call = state.call(call).expect("the call has just been added");
+        cdrs::plain(state, CdrKind::PayOut, call.msisdn, call.amount).about(id).via_call(call)
+    });
+}
+
+/// Records that a closing refund was not credited, and is in the closed wallet again.
+pub(crate) fn closing_refund_returned(state: &mut State, id: ClosingRefundId, wallet: AccountId, amount: Money) {
+    cdrs::charge(state, |state| {
+        let msisdn = state.account(wallet).expect("an account is never removed").msisdn;
+        let record = cdrs::plain(state, CdrKind::CorrectionCredit, msisdn, amount).about(id);
+        Cdr { reason: "not_executed".to_owned(), ..record }
+    });
 }
 
 fn cash(state: &mut State, record: Cdr, kind: ClearingKind, id: AnyId, agent: &str) {

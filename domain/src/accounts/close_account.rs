@@ -1,18 +1,19 @@
 //! 销户, account closure (`docs/SPEC.md` §2).
 //!
-//! Closing is refused while money or open orders remain. A final purchase can still be reversed or refunded weeks
-//! later. The money is then credited to the closed account and the subscriber is notified; closing the account again at
-//! an agent pays it out. So no refund is lost, and an account need not stay open for one.
+//! Closing is refused while open orders remain, or money that cannot be paid out. A final purchase can still be reversed
+//! or refunded weeks later. The money is then credited to the closed account and the subscriber is notified; closing the
+//! account again pays it out. So no refund is lost, and an account need not stay open for one.
 //!
-//! Only the cash share is paid out (`cash.rs`). Other money must be spent before closing; if it is returned to a closed
-//! account, it moves to the account that the subscriber has opened since.
+//! An agent pays out only the cash share (`cash.rs`), and moves the rest of a closed account to the wallet that the
+//! subscriber has opened since. Any other balance goes to the bank card or the phone bill (`closing_refund/`).
 
 use crate::accounting::events as accounting;
 use crate::accounts::movement::{Movement, OpenOrders, Step};
 use crate::accounts::password::PasswordCheck;
 use crate::accounts::{AccountKind, AccountSelector, AccountStatus};
-use crate::accounts::{movement, open_account, password_check};
+use crate::accounts::{closing_refund, default_account, movement, open_account, password_check};
 use crate::base::ids::{AccountId, Msisdn};
+use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::ledger::LedgerAccount;
 use crate::sms;
@@ -29,15 +30,16 @@ pub struct CloseAccount {
     pub account: AccountId,
     /// Result of checking the current payment password.
     pub password_check: PasswordCheck,
-    /// The agent who pays out the balance in cash. If `None`, the balance must be zero.
+    /// The agent who pays out the cash share of the balance, if any.
     pub pay_out_agent: Option<String>,
 }
 
-/// Closes an account, and pays out its balance in cash if an agent is given.
+/// Closes an account, and pays out its balance.
 ///
 /// # Errors
 /// Checks in this order: account, password, status (a closed account is accepted if money was returned to it), open
-/// orders, balance, [`Refusal::BalanceNotCash`].
+/// orders; for a balance that needs a closing refund, [`Refusal::BalanceRemains`] or, at an agent,
+/// [`Refusal::BalanceNotCash`] if it has no destination, then [`Refusal::ClosingRefundTooLarge`].
 pub(crate) fn close_account(
     state: &mut State,
     &CloseAccount { account: id, password_check, ref pay_out_agent }: &CloseAccount,
@@ -45,7 +47,8 @@ pub(crate) fn close_account(
     let pay_out_agent = pay_out_agent.as_deref();
     let msisdn = password_check::owner_of(state, id, password_check)?;
     let account = state.account(id).expect("the account was looked up above");
-    let (kind, balance, cash) = (account.kind, account.available, state.payable_in_cash(account));
+    let (kind, balance) = (account.kind, account.available);
+    let cash = if pay_out_agent.is_some() { state.payable_in_cash(account) } else { Money::ZERO };
     let closed_before = account.status == AccountStatus::Closed;
     if !(closed_before && balance.is_positive()) {
         account.check_active()?;
@@ -54,14 +57,16 @@ pub(crate) fn close_account(
     if account.open_orders > 0 || waits {
         return Err(Refusal::OpenOrdersRemain);
     }
-    if balance.is_positive() && pay_out_agent.is_none() {
-        return Err(Refusal::BalanceRemains);
-    }
     let rest = balance - cash;
-    let successor = successor_of(state, id, msisdn).filter(|_| closed_before);
-    if rest.is_positive() && successor.is_none() {
-        return Err(Refusal::BalanceNotCash);
-    }
+    let successor = successor_of(state, id, msisdn).filter(|_| closed_before && pay_out_agent.is_some());
+    let destination = if rest.is_positive() && successor.is_none() {
+        let refusal = if pay_out_agent.is_some() { Refusal::BalanceNotCash } else { Refusal::BalanceRemains };
+        let destination = state.closing_refund_destination(msisdn).ok_or(refusal)?;
+        closing_refund::credit::check_limit(state, msisdn, rest)?;
+        Some(destination)
+    } else {
+        None
+    };
 
     // All checks have passed; nothing below may fail.
     let pay_out = |amount, against, counterparty| Movement {
@@ -74,19 +79,24 @@ pub(crate) fn close_account(
     };
     if cash.is_positive() {
         movement::move_money(state, id, pay_out(cash, LedgerAccount::AgentCash, None));
-        let agent = pay_out_agent.expect("a balance without an agent was refused above");
+        let agent = pay_out_agent.expect("only an agent pays out cash");
         movement::record_payout_agent(state, id, agent);
         accounting::cash_paid(state, id, msisdn, cash, agent);
     }
     if let Some(successor) = successor.filter(|_| rest.is_positive()) {
         movement::move_money(state, id, pay_out(rest, LedgerAccount::Wallet(successor), Some(msisdn)));
-        movement::credit_from_wallet(state, successor, rest, PostingReason::PayOut(id), msisdn);
+        let balance = movement::credit_from_wallet(state, successor, rest, PostingReason::PayOut(id), msisdn);
+        sms::notify::notify(state, msisdn, SmsContent::ToppedUp { amount: rest, balance });
     }
     if !closed_before {
         state.accounts.by_id.get_mut(&id).expect("the account was looked up above").status = AccountStatus::Closed;
         movement::record_change(state, id, AccountChange::Closed);
     }
     sms::notify::notify(state, msisdn, SmsContent::AccountClosed { kind, paid_out: cash });
+    default_account::replace_if_closed(state, msisdn);
+    if let Some(destination) = destination {
+        closing_refund::credit::start(state, id, destination, rest);
+    }
     Ok(open_account::view_of(state, id, cash))
 }
 

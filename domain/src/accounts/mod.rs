@@ -6,6 +6,8 @@ pub(crate) mod cash;
 pub(crate) mod cash_top_up;
 pub(crate) mod change_account;
 pub(crate) mod close_account;
+pub mod closing_refund;
+pub(crate) mod default_account;
 pub(crate) mod freeze_account;
 pub mod lines;
 pub(crate) mod movement;
@@ -22,6 +24,7 @@ pub(crate) mod transfer_money;
 
 use serde::{Deserialize, Serialize};
 
+use crate::accounts::closing_refund::ClosingRefunds;
 use crate::accounts::lines::Line;
 use crate::accounts::password::Credential;
 use crate::accounts::transfer::IncomingTransfer;
@@ -54,6 +57,7 @@ pub(crate) struct AccountRows {
     pub(crate) cash_spent: Table<AccountId, Money, 64>,
     /// Accounts frozen by the bank or customer service, with the name of the party that froze each.
     pub(crate) back_office_freezes: Table<AccountId, String, 32>,
+    pub(crate) closing_refunds: ClosingRefunds,
 }
 
 /// A kind of attempt that is limited per phone number and business day.
@@ -276,15 +280,32 @@ pub struct Subscriber {
     pub credential: Credential,
     /// The newest account of each kind, indexed by [`AccountKind`].
     pub accounts: [Option<AccountId>; 3],
+    /// The kind of the default account, which pays if a purchase names no account (source §4.2). That account is closed
+    /// only if all others are.
+    pub default_kind: AccountKind,
 }
 
-/// The way a request selects an account: by id or by kind.
+impl Subscriber {
+    /// Returns the id that `selector` refers to. An id in the selector is returned unchecked.
+    #[must_use]
+    pub const fn account_id(&self, selector: AccountSelector) -> Option<AccountId> {
+        match selector {
+            AccountSelector::Id(id) => Some(id),
+            AccountSelector::Kind(kind) => self.accounts[kind as usize],
+            AccountSelector::Default => self.accounts[self.default_kind as usize],
+        }
+    }
+}
+
+/// The way a request selects an account: by id, by kind or not at all.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum AccountSelector {
     /// The account with this id.
     Id(AccountId),
     /// The subscriber's account of this kind.
     Kind(AccountKind),
+    /// The subscriber's default account, which only the home province knows.
+    Default,
 }
 
 /// Maximum limits for one account kind and real-name tier.

@@ -3,7 +3,7 @@
 use crate::accounts::movement;
 use crate::accounts::password::{Credential, PasswordCheck, PasswordVerifier};
 use crate::accounts::{
-    Account, AccountKind, AccountStatus, Language, Limits, Subscriber, Tier, password_check, real_name,
+    Account, AccountKind, AccountSelector, AccountStatus, Language, Limits, Subscriber, Tier, password_check, real_name,
 };
 use crate::base::ids::{AccountId, CustomerCode, Msisdn};
 use crate::base::money::Money;
@@ -103,7 +103,12 @@ fn open(state: &mut State, opening: &OpenAccount) -> Result<AccountId, Refusal> 
     if known.is_none() {
         register(state, opening);
     }
+    let default = state.select_account(msisdn, AccountSelector::Default);
+    let has_default = default.is_some_and(|account| account.status != AccountStatus::Closed);
     let subscriber = state.accounts.subscribers.get_mut(&msisdn).expect("registered");
+    if !has_default {
+        subscriber.default_kind = kind;
+    }
     subscriber.accounts[kind as usize] = Some(id);
     (subscriber.tier, subscriber.language) = (tier, language);
     let account = Account {
@@ -145,6 +150,7 @@ fn register(state: &mut State, opening: &OpenAccount) {
             sign_outs: 0,
         },
         accounts: [None; 3],
+        default_kind: opening.kind,
     };
     state.accounts.subscribers.insert(opening.msisdn, subscriber);
 }

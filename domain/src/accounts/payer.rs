@@ -128,10 +128,7 @@ pub(crate) fn check_payer(
 /// Returns the subscriber's slot, and the id and slot of the selected account if it is the subscriber's.
 fn find_account(state: &State, msisdn: Msisdn, selector: AccountSelector) -> Option<(Slot, AccountId, Slot)> {
     let subscriber = state.accounts.subscribers.find(&msisdn)?;
-    let id = match selector {
-        AccountSelector::Id(id) => id,
-        AccountSelector::Kind(kind) => state.accounts.subscribers.at(subscriber).accounts[kind as usize]?,
-    };
+    let id = state.accounts.subscribers.at(subscriber).account_id(selector)?;
     let account = state.accounts.by_id.find(&id)?;
     (state.accounts.by_id.at(account).msisdn == msisdn).then_some((subscriber, id, account))
 }

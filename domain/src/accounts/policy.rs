@@ -27,6 +27,8 @@ pub struct Policy {
     pub payment_takeover_ms: u64,
     /// Time without a payment result after which the order is reversed, in ms.
     pub payment_timeout_ms: u64,
+    /// Maximum sum of one subscriber's closing refunds within 30 days, in fen. Zero disables them.
+    pub closing_refund_max: Money,
 }
 
 impl Policy {
@@ -49,6 +51,8 @@ impl Policy {
                 && limits.balance <= AMOUNT_SUM_MAX
         });
         limits
+            && !self.closing_refund_max.is_negative()
+            && self.closing_refund_max <= Money::REQUEST_MAX
             && self.password_failures_max > 0
             && self.duplicate_window_ms > 0
             && self.reversal_window_ms <= self.retention_ms
@@ -78,6 +82,7 @@ impl Default for Policy {
             retention_ms: 90 * 86_400_000,
             payment_takeover_ms: 5_000,
             payment_timeout_ms: 30_000,
+            closing_refund_max: Money::yuan(100),
         }
     }
 }

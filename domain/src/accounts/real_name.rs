@@ -6,6 +6,8 @@ use crate::base::ids::{AccountId, Msisdn};
 use crate::base::refusal::Refusal;
 use crate::fulfilment::lottery::awards;
 use crate::number_plan::home_check;
+use crate::sms::notify;
+use crate::sms::templates::SmsContent;
 use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
@@ -47,10 +49,13 @@ pub(crate) fn record_tier(state: &mut State, RecordTier { msisdn, tier }: &Recor
     let subscriber = state.accounts.subscribers.get_mut(msisdn).ok_or(Refusal::AccountNotFound)?;
 
     // All checks have passed; nothing below may fail.
-    subscriber.tier = *tier;
+    let before = std::mem::replace(&mut subscriber.tier, *tier);
     let newest: AccountId = subscriber.accounts.into_iter().flatten().max().expect("a subscriber has had an account");
     let change = AccountChange::TierRecorded { tier: *tier, checked_by: state.entry.actor_name() };
     movement::record_change(state, newest, change);
+    if before != *tier {
+        notify::notify(state, *msisdn, SmsContent::TierChanged { tier: *tier });
+    }
     awards::credit::wake_prizes(state, *msisdn);
     Ok(Outcome::Done)
 }

@@ -549,6 +549,8 @@ issued_ids! {
     SettlementId 'N' "a settlement id looks like N20260101120000000-44-00001";
     /// A payout instruction file for the bank.
     PayoutFileId 'I' "a payout file id looks like I20260101120000000-44-00001";
+    /// A closing refund; issued by the home province.
+    ClosingRefundId 'Z' "a closing refund id looks like Z20260101120000000-44-00001";
 }
 
 /// The sequence number of an effect, in creation order.

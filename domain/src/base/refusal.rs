@@ -120,8 +120,9 @@ refusals! {
     AccountClosed = 3004 "account_closed" never "账户已注销" "The account is closed.";
     /// The account has not been confirmed yet.
     AccountPending = 3005 "account_pending" retry "账户未激活" "The account has not been confirmed yet.";
-    /// Money remains in the account.
-    BalanceRemains = 3006 "balance_remains" never "账户尚有余额" "Money remains in the account.";
+    /// Money remains in the account, and the subscriber has no account to which it can be paid.
+    BalanceRemains = 3006 "balance_remains" never "账户尚有余额，请先用完或转出；小额余额可在绑定银行卡或开通话费账户后退回"
+        "Money remains in the account. Spend or transfer it, or open a bank or phone-bill account to receive a small balance.";
     /// Orders that use the account are still open.
     OpenOrdersRemain = 3007 "open_orders_remain" retry "尚有未完成的订单"
         "Orders that use the account are still open.";
@@ -454,8 +455,8 @@ refusals! {
         "The subscriber did not confirm in time.";
 
     /// Part of the balance was not paid in as cash, so it cannot be paid out in cash.
-    BalanceNotCash = 10801 "balance_not_cash" never "余额中有非现金充值的款项，不能提取现金，请先用于消费"
-        "Part of the balance was not paid in as cash and cannot be paid out in cash; spend it first.";
+    BalanceNotCash = 10801 "balance_not_cash" never "余额中有非现金充值的款项，不能提取现金，请先用于消费；小额余额可在绑定银行卡或开通话费账户后退回"
+        "Part of the balance was not paid in as cash and cannot be paid out in cash. Spend it first, or open a bank or phone-bill account to receive a small balance.";
     /// The product has no such draw, or its bets were pruned.
     DrawUnknown = 10802 "draw_unknown" missing "期次不存在" "There is no such draw of this product.";
     /// The draw was cancelled by its SP.
@@ -695,6 +696,9 @@ refusals! {
     /// This province has not disconnected the other, although the national platform or the other province may have.
     ProvinceNotDisconnected = 11802 "province_not_disconnected" never "本省未断开该省；全国平台或对方省的断开须由其自行恢复"
         "The province was not disconnected here. Only the platform that made a disconnection can undo it.";
+    /// The balance exceeds what may still be paid to the subscriber's bank card or phone bill on closing.
+    ClosingRefundTooLarge = 11803 "closing_refund_too_large" never "余额超过销户退款限额，请先消费或转出；以现金充值的部分可到代理点退还"
+        "The balance exceeds the limit for closing refunds. Spend or transfer it first; an agent can pay out what was paid in as cash.";
 }
 
 impl Refusal {

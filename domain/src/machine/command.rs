@@ -39,6 +39,7 @@ pub use crate::accounts::back_office_freeze::{FreezeByBackOffice, UnfreezeByBack
 pub use crate::accounts::cash_top_up::TopUpCash;
 pub use crate::accounts::change_account::ChangeAccount;
 pub use crate::accounts::close_account::CloseAccount;
+pub use crate::accounts::default_account::SetDefaultAccount;
 pub use crate::accounts::freeze_account::{FreezeAccount, UnfreezeAccount};
 pub use crate::accounts::lines::claim::{ClaimBalance, ClaimPayee};
 pub use crate::accounts::lines::events::{LineEvent, RecordLineEvent};
@@ -329,6 +330,7 @@ commands! {
     staff ReturnReceipt(Box<ReturnReceipt>) => accounting::cash::returns::return_receipt;
     staff AcknowledgeAlarm(Box<AcknowledgeAlarm>) => crate::alarms::acknowledge::acknowledge_alarm;
     staff SetProvinceConnected(Box<SetProvinceConnected>) => directory::connection::set_province_connected;
+    plain SetDefaultAccount(SetDefaultAccount) => accounts::default_account::set_default_account;
     plain NoOp since TEST => machine::raise_version::no_op;
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::accounting;
-use crate::accounts::{back_office_freeze, cash, freeze_account};
+use crate::accounts::{back_office_freeze, cash, closing_refund, default_account, freeze_account};
 use crate::base::ids::AccountId;
 use crate::base::time::LogTime;
 use crate::cold;
@@ -83,6 +83,12 @@ pub(crate) const MODULE_HOOKS: &[ModuleHooks] = &[
     ModuleHooks { check: |state, _| reference::check_references(state), ..NO_HOOKS },
     ModuleHooks { check: |state, _| national_products::check::check_national_products(state), ..NO_HOOKS },
     ModuleHooks { check: |state, _| cash::check_cash(state), ..NO_HOOKS },
+    ModuleHooks { check: |state, _| default_account::check_defaults(state), ..NO_HOOKS },
+    ModuleHooks {
+        check: |state, _| closing_refund::check::check_closing_refunds(state),
+        prune: closing_refund::credit::prune_closing_refunds,
+        ..NO_HOOKS
+    },
     ModuleHooks { check: |state, _| back_office_freeze::check_back_office_freezes(state), ..NO_HOOKS },
     ModuleHooks {
         check: |state, _| cancellation::check_cancellations(state),

@@ -5,7 +5,6 @@
 
 use std::hint::black_box;
 
-use crate::accounts::AccountSelector;
 use crate::base::ids::OrderId;
 use crate::base::table::LANES;
 use crate::machine::batch::CommandEnvelope;
@@ -48,10 +47,7 @@ fn buyers(state: &State, commands: &[CommandEnvelope]) {
     let accounts = subscribers.into_iter().zip(selectors).filter_map(|(subscriber, selector)| {
         let subscriber = subscriber?;
         black_box((subscriber.credential.version, subscriber.tier));
-        match selector {
-            AccountSelector::Id(id) => Some(id),
-            AccountSelector::Kind(kind) => subscriber.accounts[kind as usize],
-        }
+        subscriber.account_id(selector)
     });
     let accounts: Vec<_> = accounts.collect();
     for account in state.accounts.by_id.get_many(&accounts).into_iter().flatten() {

@@ -2,9 +2,9 @@
 
 use crate::accounting::events as accounting;
 use crate::accounting::events::PayableChange;
-use crate::accounts::movement;
 use crate::accounts::movement::{LimitScope, Movement, OpenOrders, Step};
 use crate::accounts::payer::{Debit, Payer};
+use crate::accounts::{AccountSelector, movement};
 use crate::fulfilment::bills;
 use crate::ledger::LedgerAccount;
 use crate::orders::payment::{Payment, PaymentStatus};
@@ -20,6 +20,10 @@ use crate::{orders, sms};
 
 /// Debits the payer of an order whose home is this province; with `reserve`, only places a hold.
 pub(crate) fn pay_here(state: &mut State, order: &mut Order, payer: Payer, reserve: bool) {
+    if order.account == AccountSelector::Default {
+        // The order's refunds and statistics must not follow a later change of the default account.
+        order.account = AccountSelector::Kind(state.accounts.by_id.at(payer.account).kind);
+    }
     let is_external = payer.rail.is_some();
     let details = Debit {
         payment: order.payment,

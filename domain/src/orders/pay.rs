@@ -46,7 +46,7 @@ fn outcome_of(status: PaymentStatus, account: AccountId) -> Outcome {
 /// Returns the reply to a repeated payment id whose purchase confirmation is still open.
 fn replay_confirmation(open: &Confirmation, request: &PayRequest) -> Result<Outcome, Refusal> {
     let same_content = (open.order, open.msisdn, open.amount) == (request.order, request.msisdn, request.amount);
-    if same_content && open.account == request.account {
+    if same_content && (open.account == request.account || request.account == AccountSelector::Default) {
         Ok(Outcome::ConfirmationRequested(open.payment))
     } else {
         Err(Refusal::PaymentMismatch)

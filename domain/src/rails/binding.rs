@@ -14,7 +14,7 @@ use crate::accounts::Language;
 use crate::accounts::movement::{Movement, OpenOrders, Step};
 use crate::accounts::open_account::OpenAccount;
 use crate::accounts::password::{PasswordCheck, PasswordVerifier};
-use crate::accounts::{AccountKind, AccountStatus, Attempt, Tier, attempts, movement, open_account};
+use crate::accounts::{AccountKind, AccountStatus, Attempt, Tier, attempts, default_account, movement, open_account};
 use crate::base::bank_name::BankName;
 use crate::base::ids::{BindingId, EffectId, Msisdn, RailName, TopUpId};
 use crate::base::money::Money;
@@ -224,6 +224,7 @@ pub(crate) fn unbind_card(
                     msisdn,
                     SmsContent::AccountClosed { kind: AccountKind::Bank, paid_out: Money::ZERO },
                 );
+                default_account::replace_if_closed(state, msisdn);
             }
             close_binding(state, id, BindingStatus::Ended);
         }

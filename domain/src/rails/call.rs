@@ -14,7 +14,8 @@
 use serde::{Deserialize, Serialize};
 
 use crate::base::ids::{
-    AccountId, AwardId, CallId, DifferenceId, EffectId, Msisdn, PaymentId, RailName, RefundId, SettlementId, TopUpId,
+    AccountId, AwardId, CallId, ClosingRefundId, DifferenceId, EffectId, Msisdn, PaymentId, RailName, RefundId,
+    SettlementId, TopUpId,
 };
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
@@ -97,6 +98,8 @@ pub enum Subject {
     AdjustmentRefund(DifferenceId),
     /// The payout of a settlement.
     Payout(SettlementId),
+    /// The balance of a closed wallet.
+    ClosingRefund(ClosingRefundId),
 }
 
 impl Subject {

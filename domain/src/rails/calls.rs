@@ -41,6 +41,7 @@ subject_rows! {
     Subject::BankTopUp(id) => rails.bank_top_ups.rows[id], |state, id| state.bank_top_up(id).map(|row| (row.msisdn, row.bank));
     Subject::AdjustmentRefund(id) => accounting.balancing.differences[id], |state, id| state.difference(id)?.case.as_ref().map(|case| (case.call.msisdn, case.call.account));
     Subject::Payout(id) => accounting.settlements.rows[id], |_, _| Some((Msisdn::PLACEHOLDER, AccountId::from_bits(0)));
+    Subject::ClosingRefund(id) => accounts.closing_refunds.rows[id], |state, id| state.closing_refund(id).map(|row| (row.msisdn, row.destination));
 }
 
 impl State {

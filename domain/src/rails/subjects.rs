@@ -4,6 +4,7 @@
 //! variant of [`Subject`], an entry here, and an entry in `calls.rs` that names its table.
 
 use crate::accounting::balancing::refunds;
+use crate::accounts::closing_refund;
 use crate::base::ids::CallId;
 use crate::fulfilment::lottery::awards::credit;
 use crate::rails::call::{Call, Subject};
@@ -45,6 +46,7 @@ subjects! {
     Subject::BankTopUp(id) => id: bank_top_up::request::approved, bank_top_up::request::failed, bank_top_up::request::abandoned;
     Subject::AdjustmentRefund(id) => id: refunds::approved, refunds::failed, never_abandoned;
     Subject::Payout(id) => id: already_handled, already_handled, never_abandoned;
+    Subject::ClosingRefund(id) => id: closing_refund::credit::credited, closing_refund::credit::not_credited, never_abandoned;
 }
 
 /// Handler for payouts, whose calls are ended by the code that posts their outcome.

@@ -1,6 +1,6 @@
 //! Formatting helpers shared by the SMS templates, in Chinese and English.
 
-use crate::accounts::AccountKind;
+use crate::accounts::{AccountKind, Tier};
 use crate::base::time::{LogTime, civil};
 
 /// China is eight hours ahead of UTC all year.
@@ -19,6 +19,35 @@ pub(crate) const fn kind_en(kind: AccountKind) -> &'static str {
         AccountKind::Communication => "phone bill account",
         AccountKind::StoredValue => "wallet account",
         AccountKind::Bank => "bank account",
+    }
+}
+
+/// Names the paying account in a confirmation request; `None` if the number has no such account. All names have the same
+/// length, because the requester can count the parts of the SMS and must learn nothing about the accounts.
+pub(crate) const fn paying_account_zh(kind: Option<AccountKind>) -> &'static str {
+    match kind {
+        Some(AccountKind::Communication) => "话费账户",
+        Some(AccountKind::StoredValue) => "钱包余额",
+        Some(AccountKind::Bank) => "银行账户",
+        None => "尚未开通",
+    }
+}
+
+/// English version of [`paying_account_zh`], padded to one length.
+pub(crate) const fn paying_account_en(kind: Option<AccountKind>) -> &'static str {
+    match kind {
+        Some(AccountKind::Communication) => "phone bill.",
+        Some(AccountKind::StoredValue) => "wallet.    ",
+        Some(AccountKind::Bank) => "bank card. ",
+        None => "none open. ",
+    }
+}
+
+pub(crate) const fn tier_zh(tier: Tier) -> &'static str {
+    match tier {
+        Tier::Anonymous => "未实名",
+        Tier::Basic => "基础实名",
+        Tier::Full => "完整实名",
     }
 }
 

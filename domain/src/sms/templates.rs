@@ -3,13 +3,17 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::accounts::{AccountKind, Language};
+use crate::accounts::closing_refund::ClosingRefundStatus;
+use crate::accounts::{AccountKind, Language, Tier};
 use crate::base::ids::{Msisdn, OrderId, TrackingNumber, TransferId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
 use crate::rails::binding_request::BindingRequestRefusal;
-use crate::sms::formats::{kind_en, kind_zh, name_en, name_zh, time_en, time_zh, title_en, title_zh};
+use crate::sms::formats::{
+    kind_en, kind_zh, name_en, name_zh, paying_account_en, paying_account_zh, tier_zh, time_en, time_zh, title_en,
+    title_zh,
+};
 use crate::sms::reply::SmsReply;
 
 impl SmsContent {
@@ -144,17 +148,42 @@ impl SmsContent {
             Self::BankTopUpRefused { amount, reason } => {
                 format!("银行卡充值{amount}元未成功：{}。", reason.message_zh())
             }
-            Self::ConfirmPurchase { merchant, title, amount, code, until, reserve, .. } => {
-                let (merchant, title) = (name_zh(merchant), title_zh(title));
+            Self::ConfirmPurchase { merchant, title, amount, code, until, reserve, kind, .. } => {
+                let (merchant, title, account) = (name_zh(merchant), title_zh(title), paying_account_zh(*kind));
                 let pay = if *reserve { "预留" } else { "支付" };
                 let until = time_zh(*until);
                 format!(
-                    "{merchant}请求您为{title}{pay}{amount}元。同意请回复Y{code:06}，不同意请回复N{code:06}，{until}前有效。请勿将验证码告知他人。"
+                    "{merchant}请求您为{title}{pay}{amount}元，付款账户：{account}。同意请回复Y{code:06}，不同意请回复N{code:06}，{until}前有效。请勿将验证码告知他人。"
                 )
             }
             Self::PartlyCharged { order, charged, released, kind } => {
                 format!("订单{order}实扣{charged}元，{}上其余预留的{released}元已解除。", kind_zh(*kind))
             }
+            Self::DefaultAccountChanged { kind } => {
+                format!("您的默认付款账户已设为{}，未指定账户的支付将从该账户扣款。", kind_zh(*kind))
+            }
+            Self::ClosingRefund { amount, kind, status } => {
+                let kind = kind_zh(*kind);
+                match status {
+                    ClosingRefundStatus::Paying => format!("销户余额{amount}元正在退往您的{kind}，到账后另行通知。"),
+                    ClosingRefundStatus::Paid => format!("销户余额{amount}元已退至您的{kind}。"),
+                    ClosingRefundStatus::InDoubt => {
+                        format!("销户余额{amount}元退往您的{kind}的结果尚未确认，对账后另行通知，无需重复办理。")
+                    }
+                    ClosingRefundStatus::Returned => {
+                        format!(
+                            "销户余额{amount}元未能退至您的{kind}，仍保留在已注销的钱包中。请再次办理销户以重新退款。"
+                        )
+                    }
+                }
+            }
+            Self::TierChanged { tier } => {
+                format!("您的实名等级已变更为{}，限额上限随之调整。如有疑问，请联系客服。", tier_zh(*tier))
+            }
+            Self::NumberChanged { old } => format!(
+                "您在原号码{}下的钱包和支付密码已转至本号码。话费账户和银行账户不随号码转移，如需使用请重新开通。",
+                old.masked()
+            ),
             Self::Reply(response) => response.chinese(),
             Self::FromSp { sender, content } => format!("{sender}：{content}"),
         }
@@ -298,13 +327,13 @@ impl SmsContent {
             Self::BankTopUpRefused { amount, reason } => {
                 format!("The top-up of {amount} yuan from your bank card failed: {}.", reason.code().replace('_', " "))
             }
-            Self::ConfirmPurchase { merchant, title, amount, code, until, reserve, .. } => {
-                let (merchant, title) = (name_en(merchant), title_en(title));
+            Self::ConfirmPurchase { merchant, title, amount, code, until, reserve, kind, .. } => {
+                let (merchant, title, account) = (name_en(merchant), title_en(title), paying_account_en(*kind));
                 let pay = if *reserve { "set aside" } else { "pay" };
                 let until = time_en(*until);
                 format!(
                     "{merchant} asks you to {pay} {amount} yuan for {title}. Reply Y{code:06} to agree, N{code:06} to \
-                     refuse, by {until}. Never share the code."
+                     refuse, by {until}. Never share the code. Paying account: {account}"
                 )
             }
             Self::PartlyCharged { order, charged, released, kind } => {
@@ -313,6 +342,29 @@ impl SmsContent {
                     kind_en(*kind)
                 )
             }
+            Self::DefaultAccountChanged { kind } => {
+                format!("Your {} is now your default account: it pays unless you choose another.", kind_en(*kind))
+            }
+            Self::ClosingRefund { amount, kind, status } => {
+                let (balance, kind) = (format!("The {amount} yuan left in your closed wallet"), kind_en(*kind));
+                match status {
+                    ClosingRefundStatus::Paying => format!("{balance} is being paid to your {kind}."),
+                    ClosingRefundStatus::Paid => format!("{balance} was paid to your {kind}."),
+                    ClosingRefundStatus::InDoubt => {
+                        format!("{balance} may not have reached your {kind}. We will check and let you know.")
+                    }
+                    ClosingRefundStatus::Returned => {
+                        format!("{balance} could not be paid to your {kind}. Close the wallet again to retry.")
+                    }
+                }
+            }
+            Self::TierChanged { tier } => {
+                format!("Your real-name tier is now {}, which determines your maximum limits.", tier.name())
+            }
+            Self::NumberChanged { old } => format!(
+                "Your wallet and payment password have moved from {} to this number. Phone bill and bank accounts must be opened again.",
+                old.masked()
+            ),
             Self::Reply(response) => response.english(),
             Self::FromSp { sender, content } => format!("{sender}: {content}"),
         }
@@ -574,6 +626,8 @@ pub enum SmsContent {
         until: LogTime,
         /// Whether only a pre-authorisation hold is requested.
         reserve: bool,
+        /// Kind of the account that would pay; `None` if the number has no such account.
+        kind: Option<AccountKind>,
     },
     /// A part of a reservation was charged, and the rest released.
     PartlyCharged {
@@ -624,6 +678,30 @@ pub enum SmsContent {
         code: u32,
         /// Log time at which the code expires.
         until: LogTime,
+    },
+    /// The subscriber has chosen a default account, or has closed the previous one.
+    DefaultAccountChanged {
+        /// Kind of the new default account.
+        kind: AccountKind,
+    },
+    /// A closing refund has started or has a new status.
+    ClosingRefund {
+        /// Amount in fen.
+        amount: Money,
+        /// Kind of the account to credit.
+        kind: AccountKind,
+        /// The new status.
+        status: ClosingRefundStatus,
+    },
+    /// An identity check has changed the real-name tier.
+    TierChanged {
+        /// The new tier.
+        tier: Tier,
+    },
+    /// The wallet and the password have followed the subscriber to a new number.
+    NumberChanged {
+        /// The previous number.
+        old: Msisdn,
     },
 }
 

@@ -312,4 +312,6 @@ pub enum AccountChange {
         /// Name of the authenticated actor who recorded the identity check.
         checked_by: String,
     },
+    /// The account became the subscriber's default account, other than by being opened.
+    MadeDefault,
 }

@@ -271,7 +271,9 @@ impl State {
     pub fn select_account(&self, msisdn: Msisdn, selector: AccountSelector) -> Option<&Account> {
         match selector {
             AccountSelector::Id(id) => self.account(id).filter(|account| account.msisdn == msisdn),
-            AccountSelector::Kind(kind) => self.account(self.subscriber(msisdn)?.accounts[kind as usize]?),
+            AccountSelector::Kind(_) | AccountSelector::Default => {
+                self.account(self.subscriber(msisdn)?.account_id(selector)?)
+            }
         }
     }
 

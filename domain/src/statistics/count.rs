@@ -133,11 +133,13 @@ fn key_of(state: &State, order: &Order) -> CellKey {
     }
 }
 
-/// Returns `None` for an account that a visitor has named by its id.
+/// Returns `None` for an account that a visitor has named by its id, and for a default account that has not paid here:
+/// its kind would tell a seller that the number has an account.
 fn account_kind(state: &State, msisdn: Msisdn, selector: AccountSelector) -> Option<AccountKind> {
     match selector {
         AccountSelector::Kind(kind) => Some(kind),
         AccountSelector::Id(_) => state.select_account(msisdn, selector).map(|account| account.kind),
+        AccountSelector::Default => None,
     }
 }
 

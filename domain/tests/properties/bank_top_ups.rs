@@ -133,6 +133,8 @@ impl Race {
         let mut world = World::new(44);
         let mut policy = world.state.policy().clone();
         policy.version += 1;
+        // The model of the bank knows only top-ups.
+        policy.closing_refund_max = Money::ZERO;
         policy.limits[AccountKind::StoredValue as usize][Tier::Basic as usize].balance = BALANCE_LIMIT;
         let of_bank = &mut policy.limits[AccountKind::Bank as usize][Tier::Basic as usize];
         (of_bank.per_payment, of_bank.daily) = (PER_PAYMENT, DAILY);

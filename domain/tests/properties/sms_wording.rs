@@ -1,6 +1,7 @@
 //! The exact wording of every outbound SMS, in both languages (source §5.4).
 
-use mpss_domain::accounts::Language;
+use mpss_domain::accounts::closing_refund::ClosingRefundStatus;
+use mpss_domain::accounts::{Language, Tier};
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::rails::binding_request::BindingRequestRefusal;
 use mpss_domain::sms::keyword::Keyword;
@@ -27,7 +28,43 @@ fn samples() -> Vec<(SmsContent, &'static str, &'static str)> {
             limits,
         },
     ];
+    let refund = |status| SmsContent::ClosingRefund { amount, kind: AccountKind::Bank, status };
     vec![
+        (
+            SmsContent::DefaultAccountChanged { kind: AccountKind::Communication },
+            "您的默认付款账户已设为话费账户，未指定账户的支付将从该账户扣款。",
+            "Your phone bill account is now your default account: it pays unless you choose another.",
+        ),
+        (
+            refund(ClosingRefundStatus::Paying),
+            "销户余额12.30元正在退往您的银行账户，到账后另行通知。",
+            "The 12.30 yuan left in your closed wallet is being paid to your bank account.",
+        ),
+        (
+            refund(ClosingRefundStatus::Paid),
+            "销户余额12.30元已退至您的银行账户。",
+            "The 12.30 yuan left in your closed wallet was paid to your bank account.",
+        ),
+        (
+            refund(ClosingRefundStatus::InDoubt),
+            "销户余额12.30元退往您的银行账户的结果尚未确认，对账后另行通知，无需重复办理。",
+            "The 12.30 yuan left in your closed wallet may not have reached your bank account. We will check and let you know.",
+        ),
+        (
+            refund(ClosingRefundStatus::Returned),
+            "销户余额12.30元未能退至您的银行账户，仍保留在已注销的钱包中。请再次办理销户以重新退款。",
+            "The 12.30 yuan left in your closed wallet could not be paid to your bank account. Close the wallet again to retry.",
+        ),
+        (
+            SmsContent::TierChanged { tier: Tier::Basic },
+            "您的实名等级已变更为基础实名，限额上限随之调整。如有疑问，请联系客服。",
+            "Your real-name tier is now basic, which determines your maximum limits.",
+        ),
+        (
+            SmsContent::NumberChanged { old: other },
+            "您在原号码189****5678下的钱包和支付密码已转至本号码。话费账户和银行账户不随号码转移，如需使用请重新开通。",
+            "Your wallet and payment password have moved from 189****5678 to this number. Phone bill and bank accounts must be opened again.",
+        ),
         (
             SmsContent::AccountOpened { kind: KIND, limits },
             "您的钱包已开通，单笔限额200.00元，每日限额1000.00元。",
@@ -222,9 +259,10 @@ fn samples() -> Vec<(SmsContent, &'static str, &'static str)> {
                 code: 42,
                 until: midnight,
                 reserve: false,
+                kind: Some(AccountKind::Communication),
             },
-            "音乐台请求您为“一首歌”支付12.30元。同意请回复Y000042，不同意请回复N000042，2026年11月24日00:00前有效。请勿将验证码告知他人。",
-            "音乐台 asks you to pay 12.30 yuan for \"一首歌\". Reply Y000042 to agree, N000042 to refuse, by 2026-11-24 00:00. Never share the code.",
+            "音乐台请求您为“一首歌”支付12.30元，付款账户：话费账户。同意请回复Y000042，不同意请回复N000042，2026年11月24日00:00前有效。请勿将验证码告知他人。",
+            "音乐台 asks you to pay 12.30 yuan for \"一首歌\". Reply Y000042 to agree, N000042 to refuse, by 2026-11-24 00:00. Never share the code. Paying account: phone bill.",
         ),
         (
             SmsContent::ConfirmPurchase {
@@ -235,9 +273,10 @@ fn samples() -> Vec<(SmsContent, &'static str, &'static str)> {
                 code: 123_456,
                 until: midnight,
                 reserve: true,
+                kind: Some(KIND),
             },
-            "酒店请求您为“一晚”预留12.30元。同意请回复Y123456，不同意请回复N123456，2026年11月24日00:00前有效。请勿将验证码告知他人。",
-            "酒店 asks you to set aside 12.30 yuan for \"一晚\". Reply Y123456 to agree, N123456 to refuse, by 2026-11-24 00:00. Never share the code.",
+            "酒店请求您为“一晚”预留12.30元，付款账户：钱包余额。同意请回复Y123456，不同意请回复N123456，2026年11月24日00:00前有效。请勿将验证码告知他人。",
+            "酒店 asks you to set aside 12.30 yuan for \"一晚\". Reply Y123456 to agree, N123456 to refuse, by 2026-11-24 00:00. Never share the code. Paying account: wallet.    ",
         ),
         (
             SmsContent::PartlyCharged { order, charged: amount, released: Money::fen(70), kind: KIND },
@@ -340,6 +379,27 @@ fn every_sms_renders_expected_wording() {
     for (text, chinese, english) in samples() {
         assert_eq!(text.render(Language::Chinese), format!("【移动支付】{chinese}"));
         assert_eq!(text.render(Language::English), format!("[Mobile Payment] {english}"));
+    }
+}
+
+/// The requester can count the parts of the SMS.
+#[test]
+fn confirmation_sms_has_one_length_for_every_account() {
+    let request = |kind| SmsContent::ConfirmPurchase {
+        order: OrderId::issue(START, province(44), 7),
+        merchant: "shop".into(),
+        title: "song".into(),
+        amount: Money::yuan(1),
+        code: 1,
+        until: START,
+        reserve: false,
+        kind,
+    };
+    for language in [Language::Chinese, Language::English] {
+        let length = |kind| request(kind).render(language).chars().count();
+        for kind in [AccountKind::Communication, KIND, AccountKind::Bank] {
+            assert_eq!(length(Some(kind)), length(None), "{kind:?} in {language:?}");
+        }
     }
 }
 

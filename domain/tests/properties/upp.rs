@@ -132,7 +132,7 @@ impl Race {
         let request = PayUpp {
             number: number(&format!("N{at}")),
             msisdn: msisdn(44, payer),
-            kind: KINDS[self.draw.below(3)],
+            kind: Some(KINDS[self.draw.below(3)]),
             amount: Money::fen(100 + i64::try_from(self.draw.below(500)).expect("small")),
             title: "national product".into(),
             password_check: RIGHT,
@@ -314,7 +314,7 @@ impl Race {
                 assert_eq!(view.amount, side.request.amount);
                 let left = (view.amount - acknowledged).as_fen();
                 owed += i128::from(left);
-                of_wallets += if side.request.kind == AccountKind::StoredValue { left } else { 0 };
+                of_wallets += if side.request.kind == Some(AccountKind::StoredValue) { left } else { 0 };
             }
             assert!(side.notifications.windows(2).all(|pair| pair[0] == pair[1]), "{number}: {:?}", side.notifications);
             assert!(

@@ -6,9 +6,10 @@
 //! change alice daily=50.00 new_password=yes password=wrong -> refused wrong_password
 //! freeze alice for=1h
 //! sign-in msisdn=18900000001 password=wrong -> refused wrong_password
-//! close alice agent=a1
+//! close alice agent=a1                           `alice` then also names the newest closing refund and its call
+//! make-default alice                             `account=default` in a purchase selects it
 //! checked msisdn=18900000001 tier=full           the subscriber's identity was verified
-//! account alice balance=100.00 held=0.00 used=0.00 open_orders=0 status=active
+//! account alice balance=100.00 held=0.00 used=0.00 open_orders=0 status=active default=yes refund=paying
 //! ```
 
 use mpss_domain::accounts::{Language, Tier};
@@ -98,6 +99,7 @@ impl Runner {
                 };
                 Command::FreezeAccount(command::FreezeAccount { account, password_check, until })
             }
+            "make-default" => Command::SetDefaultAccount(command::SetDefaultAccount { account, password_check }),
             "unfreeze" => Command::UnfreezeAccount(command::UnfreezeAccount { account, password_check }),
             _ => Command::TopUpCash(command::TopUpCash { account, amount: step.money("amount")? }),
         })
@@ -117,6 +119,7 @@ impl Runner {
         Ok(match step.get("account") {
             Some("communication") => AccountSelector::Kind(AccountKind::Communication),
             Some("bank") => AccountSelector::Kind(AccountKind::Bank),
+            Some("default") => AccountSelector::Default,
             Some(name) => AccountSelector::Id(self.account(name)?),
             None => AccountSelector::Kind(AccountKind::StoredValue),
         })
@@ -133,6 +136,14 @@ impl Runner {
                 "per_payment" => same(key, account.per_payment_limit, money(value)?)?,
                 "open_orders" => same(key, account.open_orders.to_string().as_str(), value)?,
                 "status" => same(key, account.status.name(), value)?,
+                "default" => {
+                    let default = self.state.select_account(account.msisdn, AccountSelector::Default);
+                    same(key, if default == Some(account) { "yes" } else { "no" }, value)?;
+                }
+                "refund" => {
+                    let newest = self.state.closing_refunds().filter(|row| row.wallet == account.id).last();
+                    same(key, newest.map_or("none", |row| row.status.name()), value)?;
+                }
                 "unfreezes_in" => {
                     let AccountStatus::Frozen { until: Some(until) } = account.status else {
                         return Err("it has no unfreeze date".into());

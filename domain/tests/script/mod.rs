@@ -307,9 +307,8 @@ impl Runner {
 
     fn command(&mut self, step: &ScriptStep<'_>) -> Result<Command, String> {
         Ok(match step.keyword {
-            "open" | "change" | "close" | "freeze" | "unfreeze" | "top-up" | "sign-in" | "sign-out" | "checked" => {
-                self.account_command(step)?
-            }
+            "open" | "change" | "close" | "freeze" | "unfreeze" | "top-up" | "sign-in" | "sign-out" | "checked"
+            | "make-default" => self.account_command(step)?,
             "admit" | "suspend" | "resume" | "upload" | "list" | "review" | "publish" | "withdraw" | "delete" => {
                 self.catalogue_command(step)?
             }

@@ -156,6 +156,10 @@ impl Runner {
     }
 
     pub(super) fn subject(&self, name: &str) -> Result<Subject, String> {
+        let wallet = self.accounts.get(name);
+        if let Some(refund) = self.state.closing_refunds().filter(|row| Some(&row.wallet) == wallet).last() {
+            return Ok(Subject::ClosingRefund(refund.id));
+        }
         Ok(match (self.awards.get(name), self.top_ups.get(name)) {
             (Some(award), _) => Subject::Award(*award),
             (None, Some(top_up)) if self.state.bank_top_up(*top_up).is_some() => Subject::BankTopUp(*top_up),

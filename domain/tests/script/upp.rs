@@ -29,8 +29,9 @@ impl Runner {
                 number: order,
                 msisdn,
                 kind: match self.selector(step)? {
-                    AccountSelector::Kind(kind) => kind,
-                    AccountSelector::Id(_) => AccountKind::StoredValue,
+                    AccountSelector::Kind(kind) => Some(kind),
+                    AccountSelector::Id(_) => Some(AccountKind::StoredValue),
+                    AccountSelector::Default => None,
                 },
                 amount: step.money("amount")?,
                 title: step.get("title").unwrap_or("national product").into(),

@@ -11,15 +11,16 @@ use crate::accounting::counterparty::Counterparty;
 use crate::accounting::days::value_dates;
 use crate::accounting::reconciliation::Class;
 use crate::accounting::{events, posting};
+use crate::accounts::closing_refund::{self, ClosingRefundStatus};
 use crate::accounts::movement::{Movement, OpenOrders, Step};
 use crate::accounts::{Account, AccountKind, AccountSelector, movement};
-use crate::base::ids::{AccountId, AdjustmentId, IssuedId, SpId};
+use crate::base::ids::{AccountId, AdjustmentId, ClosingRefundId, IssuedId, SpId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::BusinessDay;
 use crate::fulfilment::lottery::awards::{PrizeStatus, credit};
 use crate::ledger::LedgerAccount;
-use crate::rails::call::{CallStep, Phase, Subject};
+use crate::rails::call::{Call, CallStep, Phase, Subject};
 use crate::rails::{calls, payment_calls};
 use crate::restore::hold;
 use crate::sms::notify;
@@ -34,6 +35,8 @@ enum Move {
     Book,
     /// A prize was not paid.
     PayAgain,
+    /// A closing refund was not paid.
+    ReturnToWallet(ClosingRefundId),
     /// A fee is accepted as charged.
     ToChannelFees,
     Refund,
@@ -73,9 +76,13 @@ fn move_of(state: &State, row: &Difference, resolution: Resolution, sp: Option<S
     let prize =
         case.and_then(|case| if let Subject::Award(award) = case.subject { Some(state.prize(award)) } else { None });
     let (is_prize, is_doubt) = (prize.flatten().is_some(), is_doubt && prize != Some(None));
+    let is_doubt = is_doubt && !is_returned_closing_refund(state, row);
+    let unpaid_refund = unpaid_closing_refund(state, row, is_undone).map(Move::ReturnToWallet);
     match resolution {
         Resolution::AcceptCounterparty if is_doubt && row.doubt_outcome == DoubtOutcome::Done => Some(Move::Book),
         Resolution::AcceptCounterparty if is_undone && is_prize => Some(Move::PayAgain),
+        Resolution::AcceptCounterparty if is_undone && unpaid_refund.is_some() => unpaid_refund,
+        Resolution::Refund if !is_undone && unpaid_refund.is_some() => unpaid_refund,
         Resolution::AcceptCounterparty if is_undone && is_owed_back => Some(Move::Refund),
         Resolution::AcceptCounterparty if row.class == Class::FeeDiffers && row.item != Money::ZERO => {
             Some(Move::ToChannelFees)
@@ -102,9 +109,31 @@ fn move_of(state: &State, row: &Difference, resolution: Resolution, sp: Option<S
 /// Returns `true` if a prize counts as paid only because of the unexecuted credit that `row` concerns.
 fn is_unpaid_prize(state: &State, row: &Difference) -> bool {
     let Some(CallCase { call, subject: Subject::Award(award), .. }) = row.case.as_deref() else { return false };
+    state.prize(*award).is_some_and(|prize| prize.status == PrizeStatus::Paid(call.account))
+        && is_unexecuted_credit(state, row, call)
+}
+
+/// Returns `true` if `row` concerns a closing refund whose money is in the wallet again, so that it cannot be booked.
+fn is_returned_closing_refund(state: &State, row: &Difference) -> bool {
+    let Some(CallCase { subject: Subject::ClosingRefund(id), .. }) = row.case.as_deref() else { return false };
+    state.closing_refund(*id).is_none_or(|refund| refund.status == ClosingRefundStatus::Returned)
+}
+
+/// Returns the closing refund that `row` shows to be unpaid. `is_undone` says that no file lists a call in doubt.
+fn unpaid_closing_refund(state: &State, row: &Difference, is_undone: bool) -> Option<ClosingRefundId> {
+    let Some(CallCase { call, subject: Subject::ClosingRefund(id), .. }) = row.case.as_deref() else { return None };
+    let is_unpaid = match state.closing_refund(*id)?.status {
+        ClosingRefundStatus::InDoubt => is_undone && row.item == call.amount,
+        ClosingRefundStatus::Paid => is_unexecuted_credit(state, row, call),
+        ClosingRefundStatus::Paying | ClosingRefundStatus::Returned => false,
+    };
+    is_unpaid.then_some(*id)
+}
+
+/// Returns `true` if `row` shows that `call`, the approved last credit of its subject, was not executed.
+fn is_unexecuted_credit(state: &State, row: &Difference, call: &Call) -> bool {
     matches!(row.class, Class::StatusDiffers | Class::OursOnly)
         && (row.fen, row.item) == (call.amount, call.amount)
-        && state.prize(*award).is_some_and(|prize| prize.status == PrizeStatus::Paid(call.account))
         && state.calls_about(call.subject).last().is_some_and(|last| last.id == call.id)
         && related::is_unexecuted(state, row)
         && !related::has_loss(state, call)
@@ -134,7 +163,10 @@ impl State {
 
 /// Returns `true` if `resolution` sends money to a subscriber.
 pub(super) fn pays_subscriber(state: &State, row: &Difference, resolution: Resolution) -> bool {
-    matches!(move_of(state, row, resolution, None), Some(Move::Refund | Move::PayAgain | Move::CreditWallet(_)))
+    matches!(
+        move_of(state, row, resolution, None),
+        Some(Move::Refund | Move::PayAgain | Move::ReturnToWallet(_) | Move::CreditWallet(_))
+    )
 }
 
 /// Posts a validated decision. Only `charge_wallet` may resolve an `amount` less than the item.
@@ -176,6 +208,16 @@ pub(super) fn post(state: &mut State, id: AdjustmentId, decision: &Decision, amo
             );
             credit::prize_is_paid(state, award, call);
         }
+        (Move::Book, Subject::ClosingRefund(refund)) => {
+            let reason = PostingReason::Adjustment(id);
+            payment_calls::journal_with_statement(state, call.account, reason, Vec::new(), call.amount);
+            closing_refund::credit::set_status(state, refund, ClosingRefundStatus::Paid);
+        }
+        // The approval added a line to the statement of the bank or communication account.
+        (Move::ReturnToWallet(_), _) if call.phase == Phase::Approved => {
+            let reason = PostingReason::Adjustment(id);
+            payment_calls::journal_with_statement(state, call.account, reason, Vec::new(), -amount);
+        }
         (Move::Book, _) if matches!(call.step, CallStep::Void | CallStep::Refund) => {
             payment_calls::journal_with_statement(
                 state,
@@ -213,6 +255,10 @@ fn move_item(state: &mut State, id: AdjustmentId, row: &Difference, effect: Move
         Move::Refund => (LedgerAccount::RailReturning(rail()), None),
         Move::ToSp(sp) => (LedgerAccount::SpPayable(sp), Some(Counterparty::Sp(sp))),
         Move::WriteOff => (LedgerAccount::WrittenOff, None),
+        Move::ReturnToWallet(refund) => {
+            let reason = PostingReason::Adjustment(id);
+            return closing_refund::credit::return_to_wallet(state, refund, reason, LedgerAccount::Suspense, item);
+        }
         Move::CreditWallet(account) => return move_wallet(state, id, row, account, item),
         Move::ChargeWallet(account) => {
             suspense::change(state, row.id, |row| row.recovered -= item);
@@ -354,6 +400,12 @@ fn unbook(state: &mut State, id: AdjustmentId, row: &Difference, case: &CallCase
     let kind = match (case.call.step.is_debit(), case.subject) {
         (true, Subject::Payment(_)) => CdrKind::CorrectionCredit,
         (true, _) => return,
+        // Its only CDR is the wallet's, which stays valid.
+        (false, Subject::ClosingRefund(refund)) => {
+            let (reason, call) = (PostingReason::Adjustment(id), &case.call);
+            payment_calls::journal_with_statement(state, call.account, reason, Vec::new(), -call.amount);
+            return closing_refund::credit::set_status(state, refund, ClosingRefundStatus::InDoubt);
+        }
         (false, _) => CdrKind::CorrectionDebit,
     };
     cdrs::charge(state, |state| refunds::correction(state, kind, case, row.order, id).via_external(state, &case.call));

@@ -18,6 +18,8 @@ use crate::number_plan::home_check;
 use crate::orders::confirmation::reply;
 use crate::rails::binding;
 use crate::rails::binding_request::{BindingRequestStatus, commands};
+use crate::sms::notify;
+use crate::sms::templates::SmsContent;
 use crate::state::State;
 use crate::state::journal::AccountChange;
 use crate::state::outcome::Outcome;
@@ -120,12 +122,14 @@ fn change_number(state: &mut State, old: Msisdn, new: Msisdn, sequence: u64) {
     let Some((mut subscriber, wallet)) = moving else { return };
     (subscriber.msisdn, subscriber.accounts) = (new, [None; 3]);
     subscriber.accounts[AccountKind::StoredValue as usize] = Some(wallet);
+    subscriber.default_kind = AccountKind::StoredValue;
     subscriber.credential.version = state.password_version(new);
     let line = line_mut(state, new);
     line.moved_password = Some((subscriber.credential.verifier.salt, password_number));
     line.sim_is_new_until = line.sim_is_new_until.max(sim_is_new_until);
     state.accounts.by_id.get_mut(&wallet).expect("an account is never removed").msisdn = new;
     state.accounts.subscribers.insert(new, subscriber);
+    notify::notify(state, new, SmsContent::NumberChanged { old });
 }
 
 /// Removes the subscriber of a number, if any, and closes every account except the wallet. Returns both.

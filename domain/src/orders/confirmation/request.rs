@@ -1,6 +1,6 @@
 //! 二次确认, purchase confirmation: the request to the subscriber.
 
-use crate::accounts::{Attempt, attempts};
+use crate::accounts::{AccountSelector, Attempt, attempts};
 use crate::base::ids::Msisdn;
 use crate::base::refusal::Refusal;
 use crate::orders::confirmation::{CONFIRM_WITHIN_MS, Confirmation, ConfirmationRequest, OPEN_MAX};
@@ -56,14 +56,20 @@ pub(crate) fn request_for_province(
 }
 
 /// Stores a confirmation and sends its SMS. The code is incremented until it is unique among the number's open
-/// confirmations, so that it identifies the purchase.
+/// confirmations, so that it identifies the purchase. The default account is resolved now, so that the reply debits the
+/// account that the SMS names.
 pub(crate) fn request_confirmation(state: &mut State, row: Confirmation, merchant: &str) {
     let open: Vec<u32> = state.confirmations_of(row.msisdn).map(|row| row.code).collect();
     let mut code = row.code % 1_000_000;
     while open.contains(&code) {
         code = (code + 1) % 1_000_000;
     }
-    let row = Confirmation { code, ..row };
+    let kind = state.select_account(row.msisdn, row.account).map(|account| account.kind);
+    let account = match (row.account, kind) {
+        (AccountSelector::Default, Some(kind)) => AccountSelector::Kind(kind),
+        (named, _) => named,
+    };
+    let row = Confirmation { code, account, ..row };
     state.timers.insert(Timer::new(row.until, TimerKind::ConfirmationExpiry(row.payment)), ());
     state.entry.digest.feed(&row);
     let Confirmation { msisdn, amount, until, reserve, .. } = row;
@@ -80,6 +86,7 @@ pub(crate) fn request_confirmation(state: &mut State, row: Confirmation, merchan
             code,
             until,
             reserve,
+            kind,
         },
     );
     let rows = &mut state.orders.confirmations;

@@ -40,7 +40,8 @@ pub(crate) fn pay_upp(state: &mut State, command: &PayUpp) -> Result<Outcome, Re
     }
     command.amount.check_request()?;
     check_upp_number(state, command.msisdn)?;
-    let (kind, authorization) = (AccountSelector::Kind(command.kind), Authorization::Password(command.password_check));
+    let kind = command.kind.map_or(AccountSelector::Default, AccountSelector::Kind);
+    let authorization = Authorization::Password(command.password_check);
     let payer = payer::check_payer(state, command.msisdn, kind, authorization, command.amount);
     if let Err(refusal) = payer
         && refusal.is_transient()

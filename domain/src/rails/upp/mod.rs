@@ -40,8 +40,8 @@ pub struct PayUpp {
     pub number: UppNumber,
     /// The payer's number.
     pub msisdn: Msisdn,
-    /// The kind of account to debit.
-    pub kind: AccountKind,
+    /// The kind of account to debit; `None` for the default account.
+    pub kind: Option<AccountKind>,
     /// Amount in fen.
     pub amount: Money,
     /// The product's title, for the SMS.
@@ -53,8 +53,8 @@ pub struct PayUpp {
 /// Content of a payment request, stored to detect an order number reused with different content.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct UppRequest {
-    /// The kind of account to debit.
-    pub kind: AccountKind,
+    /// The kind of account to debit; `None` for the default account.
+    pub kind: Option<AccountKind>,
     /// Amount in fen.
     pub amount: Money,
     /// The product's title.

@@ -1,0 +1,26 @@
+//! Invariants of closing refunds.
+
+use crate::accounts::AccountStatus;
+use crate::accounts::closing_refund::ClosingRefundStatus;
+use crate::rails::call::Subject;
+use crate::state::State;
+
+/// Checks that each refund is indexed, is of a closed wallet, and has one call, which is open exactly while it is paying.
+pub(crate) fn check_closing_refunds(state: &State) -> Result<(), String> {
+    let tables = &state.accounts.closing_refunds;
+    for row in state.closing_refunds() {
+        let is_open = state.calls_about(Subject::ClosingRefund(row.id)).any(|call| !call.phase.is_final());
+        if row.calls.len() != 1 || is_open != (row.status == ClosingRefundStatus::Paying) {
+            return Err(format!("{} is {:?} and has the calls {:?}", row.id, row.status, row.calls));
+        }
+        let is_closed = state.account(row.wallet).is_some_and(|wallet| wallet.status == AccountStatus::Closed);
+        if !is_closed || tables.by_customer.get(&(row.customer, row.id)).is_none() {
+            return Err(format!("{} is not indexed, or its wallet is open", row.id));
+        }
+    }
+    if tables.by_customer.len() == tables.rows.len() {
+        Ok(())
+    } else {
+        Err("the index lists a closing refund that does not exist".into())
+    }
+}
