@@ -51,6 +51,7 @@ pub use base::ids::{
     SpId, TopUpId, TransferId, UppNumber, half_width, without_grouping,
 };
 pub use base::money::Money;
+pub use base::product_code::ProductCode;
 pub use base::refusal::{HiddenReason, Refusal};
 pub use base::time::{BusinessDay, LogTime};
 pub use base::version::{StateVersion, VersionRange};

@@ -8,11 +8,10 @@ use mpss_domain::{Batch, CommandEnvelope, Refusal, State};
 use crate::script;
 
 /// Refusals that this crate's rules cannot produce yet, each with its intended source.
-const NOT_COVERED: [(&str, &str); 5] = [
+const NOT_COVERED: [(&str, &str); 4] = [
     ("account_pending", "the binding of bank accounts, which wait for a confirmation"),
     ("payout_file_expired", "the download of a payout file"),
     ("period_not_retained", "the download of a report"),
-    ("price_changed", "APIs that pass the price that the buyer saw"),
     ("top_up_not_found", "the endpoint that reads a top-up; no command refers to one"),
 ];
 

@@ -261,7 +261,7 @@ impl CustomerCode {
     }
 }
 
-fn luhn_check_digit(mut body: u64) -> u64 {
+pub(crate) fn luhn_check_digit(mut body: u64) -> u64 {
     let (mut sum, mut double) = (0, true);
     while body > 0 {
         let digit = body % 10;

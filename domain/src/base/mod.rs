@@ -10,6 +10,7 @@ pub mod ids;
 pub mod money;
 #[cfg(feature = "mutants")]
 pub mod mutant;
+pub mod product_code;
 pub mod refusal;
 pub mod table;
 pub mod time;

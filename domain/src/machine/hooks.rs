@@ -10,7 +10,7 @@ use crate::cold;
 use crate::fulfilment::lottery::{awards, cancellation, draws};
 use crate::fulfilment::{bills, payment_codes, pin_cards, shipping, tickets};
 use crate::orders::{confirmation, reservation, reversal};
-use crate::products::{national_products, reference};
+use crate::products::{codes, national_products, reference};
 use crate::rails::{bank_top_up, binding, binding_request, payment_calls, recharge, upp};
 use crate::sms;
 use crate::sps::{admission, events, keys};
@@ -80,7 +80,10 @@ pub(crate) const MODULE_HOOKS: &[ModuleHooks] = &[
     ModuleHooks { check: |state, _| confirmation::check::check_confirmations(state), ..NO_HOOKS },
     ModuleHooks { check: |state, _| keys::check::check_sp_keys(state), ..NO_HOOKS },
     ModuleHooks { check: |state, _| events::check::check_sp_events(state), ..NO_HOOKS },
-    ModuleHooks { check: |state, _| reference::check_references(state), ..NO_HOOKS },
+    ModuleHooks {
+        check: |state, _| reference::check_references(state).and_then(|()| codes::check_codes(state)),
+        ..NO_HOOKS
+    },
     ModuleHooks { check: |state, _| national_products::check::check_national_products(state), ..NO_HOOKS },
     ModuleHooks { check: |state, _| cash::check_cash(state), ..NO_HOOKS },
     ModuleHooks { check: |state, _| default_account::check_defaults(state), ..NO_HOOKS },

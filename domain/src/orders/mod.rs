@@ -509,6 +509,8 @@ pub enum PurchaseKind {
     Code(Option<PaymentCode>),
     /// A purchase that the subscriber confirms by SMS (二次确认).
     Confirmed(ConfirmationRequest),
+    /// Like `Plain`, and refused unless the total is this amount, which the buyer has heard or written.
+    Quoted(Money),
 }
 
 impl PurchaseKind {

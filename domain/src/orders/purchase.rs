@@ -15,7 +15,7 @@
 //! 2. the number: [`Refusal::UnknownNumber`], [`Refusal::ForeignOperator`], [`Refusal::NotHome`]
 //! 3. the product: [`Refusal::ProductNotFound`], [`Refusal::ProductNotPublished`]
 //! 4. its SP: [`Refusal::SpSuspended`]
-//! 5. the scope: [`Refusal::NotVisible`]
+//! 5. the scope: [`Refusal::NotVisible`]; the amount that the buyer expects: [`Refusal::PriceChanged`]
 //! 6. the vault's stock: [`Refusal::OutOfStock`], or [`Refusal::PasswordNeeded`] if it is too low to await a
 //!    confirmation; the bill: [`Refusal::BillNeeded`], [`Refusal::NotForBills`],
 //!    [`Refusal::BillBeingPaid`], [`Refusal::BillPaid`]; the recipient: [`Refusal::RecipientNeeded`],
@@ -113,6 +113,9 @@ fn check_purchase(state: &State, purchase: &Purchase) -> Result<Quote, Refusal> 
         return Err(Refusal::SpSuspended);
     }
     visible(terms.scope, state.province, purchase.home, purchase.location).map_err(Refusal::NotVisible)?;
+    if matches!(purchase.kind, PurchaseKind::Quoted(quoted) if quoted != amount) {
+        return Err(Refusal::PriceChanged);
+    }
     if from_vault && !pin_cards::reservation::has_in_stock(state, product.id, purchase.quantity) {
         return Err(Refusal::OutOfStock);
     }
@@ -147,7 +150,9 @@ fn place_local(state: &mut State, purchase: &Purchase, quote: &Quote) -> Result<
         PurchaseKind::Bill { ref bill, without_password } => {
             Authorization::Bill(bill.customer, if without_password { None } else { Some(purchase.password()?) })
         }
-        PurchaseKind::Plain | PurchaseKind::Shipped(_) => Authorization::Password(purchase.password()?),
+        PurchaseKind::Plain | PurchaseKind::Shipped(_) | PurchaseKind::Quoted(_) => {
+            Authorization::Password(purchase.password()?)
+        }
         PurchaseKind::Confirmed(terms) => return place_local_for_confirmation(state, purchase, quote, terms),
     };
     let payer = payer::check_payer(state, purchase.msisdn, purchase.account, authorization, quote.amount)?;
@@ -260,7 +265,7 @@ fn new_order(state: &mut State, purchase: &Purchase, quote: &Quote) -> Order {
         draws::bet_on(state, order.id, draw);
     }
     match &purchase.kind {
-        PurchaseKind::Plain | PurchaseKind::Code(_) | PurchaseKind::Confirmed(_) => {}
+        PurchaseKind::Plain | PurchaseKind::Code(_) | PurchaseKind::Confirmed(_) | PurchaseKind::Quoted(_) => {}
         PurchaseKind::Bill { bill, .. } => bills::queries::hold_bill(state, &order, **bill),
         PurchaseKind::Shipped(recipient) => shipping::order_hooks::create_shipment(state, &order, recipient),
     }

@@ -1,5 +1,6 @@
 //! Products of SPs: applications, terms, versions (`docs/SPEC.md` §3, source §5.5).
 
+pub(crate) mod codes;
 pub mod national_products;
 pub(crate) mod product_review;
 pub(crate) mod reference;
@@ -17,6 +18,7 @@ use crate::number_plan::visibility::Scope;
 pub(crate) struct ProductRows {
     pub(crate) by_id: Table<ProductId, Product, 32>,
     pub(crate) references: ProductReferences,
+    pub(crate) codes: ProductCodes,
 }
 
 /// The application a product belongs to (`docs/SPEC.md` §3).
@@ -174,4 +176,13 @@ pub struct ProductRef {
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct ProductReferences {
     pub(crate) rows: Table<(SpId, ProductReference), ProductId, 64>,
+}
+
+/// The serial numbers of this province's products. Entries are never removed.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub(crate) struct ProductCodes {
+    /// The highest serial number that may have been issued.
+    pub(crate) last: u64,
+    pub(crate) products: Table<u64, ProductId, 64>,
+    pub(crate) serials: Table<ProductId, u64, 64>,
 }

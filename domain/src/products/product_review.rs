@@ -8,7 +8,7 @@
 use crate::base::ids::{ProductId, ProductReference};
 use crate::base::refusal::Refusal;
 use crate::number_plan::visibility::Scope;
-use crate::products::{Product, ProductStatus, Terms, national_products};
+use crate::products::{Product, ProductStatus, Terms, codes, national_products};
 use crate::sps::admission;
 use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand, check_not_maker};
@@ -169,6 +169,7 @@ pub(crate) fn upload_product(state: &mut State, product: Option<ProductId>, term
                 uploaded_at: state.now,
             };
             state.products.by_id.insert(id, product);
+            codes::assign_code(state, id);
             false
         }
     };

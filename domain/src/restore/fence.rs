@@ -43,6 +43,8 @@ const WIDE: Rate = Rate { peak: 1_000_000, sustained: 1_000_000 };
 const CALLS: Rate = Rate { peak: 20_000, sustained: 500 };
 /// The serial in a customer code has 10 digits.
 const CUSTOMERS: Rate = Rate { peak: 500, sustained: 5 };
+/// The serial in a product code has at most 10 digits.
+const PRODUCTS: Rate = Rate { peak: 100, sustained: 1 };
 /// The serial in a payout reference has 8 digits. It may wrap, because the reference also has the date.
 const PAYOUTS: Rate = Rate { peak: 100, sustained: 100 };
 /// The number in a file name has 10 digits. The policy gives no bound, because the lost group may have changed it.
@@ -76,6 +78,7 @@ pub(crate) fn begin_entry(state: &mut State, leader_time: LogTime) {
         (&mut state.sms.inbound.last, WIDE),
         (&mut state.rails.last_serial, CALLS),
         (&mut state.accounts.customers, CUSTOMERS),
+        (&mut state.products.codes.last, PRODUCTS),
         (&mut state.accounting.settlements.last_payout, PAYOUTS),
     ] {
         *last = fence(*last, rate);
@@ -130,7 +133,7 @@ mod tests {
 
     #[test]
     fn second_restore_to_a_later_point_continues_above_the_first() {
-        for rate in [WIDE, CALLS, CUSTOMERS, CDR_FILES] {
+        for rate in [WIDE, CALLS, CUSTOMERS, PRODUCTS, CDR_FILES] {
             for age_ms in [30 * HOUR_MS, YEAR_MS] {
                 let first = rate.fence(1_000, 24 * HOUR_MS, age_ms);
                 assert!(rate.fence(2_000, 2 * HOUR_MS, age_ms + HOUR_MS) >= first + 3_600 * rate.sustained);
@@ -140,7 +143,7 @@ mod tests {
 
     #[test]
     fn numbers_after_a_lost_decade_fit_their_fields() {
-        for (rate, digits) in [(CALLS, 12), (CUSTOMERS, 10), (CDR_FILES, 10)] {
+        for (rate, digits) in [(CALLS, 12), (CUSTOMERS, 10), (PRODUCTS, 10), (CDR_FILES, 10)] {
             let last = rate.fence(0, YEAR_MS, 40 * YEAR_MS);
             assert!(rate.fence(last, 10 * YEAR_MS, 50 * YEAR_MS) < 10_u64.pow(digits));
         }

@@ -3,6 +3,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::accounts::AccountKind;
+
 /// An SMS command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Keyword {
@@ -36,6 +38,16 @@ pub enum Keyword {
     Accounts,
     /// Show help (帮助).
     Help,
+    /// Show a product's price, or buy it (购买).
+    Buy,
+    /// Show the balance of the bound bank card.
+    BankBalance,
+    /// Top up from the bound bank card.
+    BankTopUp,
+    /// Choose the default account.
+    DefaultAccount,
+    /// Open an account with the code that was sent to the number (验证).
+    Verify,
 }
 
 /// The keywords and usage of one command.
@@ -57,14 +69,39 @@ pub const TABLE: &[Usage] = &[
     usage(Keyword::Balance, &["YE", "余额", "BALANCE", "余额查询", "查询余额", "查余额"], "YE", "BALANCE"),
     usage(Keyword::Statement, &["MX", "明细", "STATEMENT", "明细查询", "查询明细", "查明细"], "MX", "STATEMENT"),
     usage(Keyword::TopUp, &["CZ", "充值", "TOPUP"], "CZ 卡密，CZ 号码 卡密", "TOPUP card, TOPUP number card"),
+    usage(Keyword::BankTopUp, &["YHCZ", "银行卡充值", "BANKTOPUP"], "YHCZ 金额 密码", "BANKTOPUP amount password"),
+    usage(
+        Keyword::BankBalance,
+        &["YHYE", "银行卡余额查询", "BANKBALANCE", "银行卡余额"],
+        "YHYE 密码",
+        "BANKBALANCE password",
+    ),
+    usage(
+        Keyword::Buy,
+        &["DG", "购买", "BUY", "订购"],
+        "DG 商品码，DG 商品码 金额 密码",
+        "BUY product, BUY product amount password",
+    ),
     usage(Keyword::Pay, &["ZF", "支付", "PAY"], "ZF 号码 金额 密码", "PAY number amount password"),
     usage(Keyword::Yes, &["Y", "是", "YES"], "Y 确认码", "Y code"),
     usage(Keyword::No, &["N", "否", "NO"], "N 确认码", "N code"),
     usage(Keyword::Bind, &["BK", "绑卡", "BIND"], "BK 验证码 密码", "BIND code password"),
-    usage(Keyword::Freeze, &["DJ", "冻结", "FREEZE"], "DJ 密码", "FREEZE password"),
+    usage(
+        Keyword::Freeze,
+        &["DJ", "冻结", "FREEZE"],
+        "DJ 密码，DJ 解冻日期 密码",
+        "FREEZE password, FREEZE date password",
+    ),
     usage(Keyword::Unfreeze, &["JD", "解冻", "UNFREEZE"], "JD 密码", "UNFREEZE password"),
     usage(Keyword::Limits, &["XE", "限额", "LIMIT"], "XE 单笔 每日 密码", "LIMIT payment day password"),
     usage(Keyword::Password, &["GM", "改密", "PASSWORD"], "GM 旧密码 新密码", "PASSWORD old new"),
+    usage(
+        Keyword::DefaultAccount,
+        &["MR", "设置默认账户", "DEFAULT", "默认"],
+        "MR XN/TX/YH 密码",
+        "DEFAULT XN/TX/YH password",
+    ),
+    usage(Keyword::Verify, &["YZ", "验证", "VERIFY"], "YZ 验证码 密码", "VERIFY code password"),
     usage(Keyword::Close, &["ZX", "注销", "CLOSE"], "ZX 密码", "CLOSE password"),
     usage(Keyword::Accounts, &["0000", "00000", "查询", "MINE"], "0000", "0000"),
     usage(Keyword::Help, &["BZ", "帮助", "HELP"], "BZ", "HELP"),
@@ -72,6 +109,16 @@ pub const TABLE: &[Usage] = &[
 
 const fn usage(keyword: Keyword, content: &'static [&'static str], zh: &'static str, en: &'static str) -> Usage {
     Usage { keyword, keywords: content, zh, en }
+}
+
+/// Returns the words for an account kind in a command, in upper case: pinyin, Chinese, English.
+#[must_use]
+pub const fn kind_words(kind: AccountKind) -> [&'static str; 3] {
+    match kind {
+        AccountKind::StoredValue => ["XN", "虚拟", "VIRTUAL"],
+        AccountKind::Communication => ["TX", "通信", "COMMUNICATION"],
+        AccountKind::Bank => ["YH", "银行", "BANK"],
+    }
 }
 
 impl Keyword {

@@ -6,10 +6,11 @@ use serde::{Deserialize, Serialize};
 use crate::accounts::{AccountKind, AccountStatus};
 use crate::base::ids::ProvinceId;
 use crate::base::money::Money;
+use crate::base::product_code::ProductCode;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
-use crate::sms::formats::{kind_en, kind_zh, time_en, time_zh};
-use crate::sms::keyword::{Keyword, TABLE};
+use crate::sms::formats::{kind_en, kind_zh, name_en, name_zh, time_en, time_zh, title_en, title_zh};
+use crate::sms::keyword::{Keyword, TABLE, kind_words};
 
 /// Summary of an account for its owner.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -18,10 +19,37 @@ pub struct AccountSummary {
     pub kind: AccountKind,
     /// Current status.
     pub status: AccountStatus,
-    /// Available balance in fen; `None` for an externally funded account.
+    /// Available balance in fen; `None` for a phone-bill or bank account, and for a wallet whose keeper did not
+    /// respond.
     pub balance: Option<Money>,
     /// Limits in fen: per payment, per day.
     pub limits: (Money, Money),
+}
+
+/// Details of an account for its owner (source §5.2).
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AccountDetails {
+    /// Kind, status, balance and limits.
+    pub summary: AccountSummary,
+    /// Log time at which the account was opened.
+    pub opened_at: LogTime,
+    /// The part of the daily limit that is used today, in fen.
+    pub used_today: Money,
+    /// Whether it pays for purchases that name no account.
+    pub is_default: bool,
+}
+
+/// A product on sale, as its buyer reads or hears it before paying.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Offer {
+    /// The product's code.
+    pub code: ProductCode,
+    /// The product's title.
+    pub title: String,
+    /// The SP's name.
+    pub merchant: String,
+    /// Unit price, in fen.
+    pub price: Money,
 }
 
 /// The reply to an SMS command.
@@ -41,8 +69,8 @@ pub enum SmsReply {
     HomeElsewhere(ProvinceId),
     /// The subscriber's accounts, with balances.
     Accounts(Vec<AccountSummary>),
-    /// The latest movements of the stored-value account, newest first, and its balance; in fen.
-    Statement(Vec<(LogTime, Money)>, Money),
+    /// The latest movements of an account, newest first, and its balance if it is known; in fen.
+    Statement(Vec<(LogTime, Money)>, Option<Money>),
     /// A confirmation lacked its code, so the charge cannot be identified.
     CodeNeeded(Keyword),
     /// A charge was confirmed or declined.
@@ -50,7 +78,24 @@ pub enum SmsReply {
     /// The SMS duplicates a recent one and was not executed again.
     Duplicate(Keyword),
     /// Like `Statement`, when a lost record hides the earlier movements.
-    IncompleteStatement(Vec<(LogTime, Money)>, Money),
+    IncompleteStatement(Vec<(LogTime, Money)>, Option<Money>),
+    /// The subscriber's accounts, with their details.
+    Details(Vec<AccountDetails>),
+    /// The available balance of the bound card, as its bank reports it.
+    BankBalance {
+        /// Last four digits of the card number.
+        last_four: String,
+        /// Amount in fen.
+        available: Money,
+    },
+    /// A product's title and price, and the command that buys it.
+    Offer(Offer),
+    /// A code was sent, with which the subscriber must complete the opening of an account of this kind.
+    OpeningCodeSent(AccountKind),
+    /// Another province did not receive the request, so it had no effect.
+    Unavailable,
+    /// Another province did not respond, and may have executed the request.
+    OutcomeUnknown,
 }
 
 impl SmsReply {
@@ -68,9 +113,10 @@ impl SmsReply {
                 format!("您尚未开通账户，开通请发送：{}。", Keyword::Open.usage().zh)
             }
             Self::Accounts(accounts) => join_list("", accounts.iter().map(own_zh), "；", "。"),
+            Self::Statement(moves, None) if moves.is_empty() => "暂无交易记录。".into(),
             Self::Statement(moves, balance) => {
                 let moves = moves.iter().map(|(at, amount)| format!("{} {}元", time_zh(*at), signed(*amount)));
-                join_list("", moves.chain([format!("可用余额{balance}元")]), "；", "。")
+                join_list("", moves.chain(balance.map(|balance| format!("可用余额{balance}元"))), "；", "。")
             }
             Self::IncompleteStatement(moves, balance) => {
                 format!("{}部分记录已丢失，明细不完整。", Self::Statement(moves.clone(), *balance).chinese())
@@ -84,6 +130,17 @@ impl SmsReply {
                     keyword.usage().keywords[1]
                 )
             }
+            Self::Details(accounts) => join_list("", accounts.iter().map(details_zh), "；", "。"),
+            Self::BankBalance { last_four, available } => format!("您尾号{last_four}的银行卡可用余额{available}元。"),
+            Self::Offer(Offer { code, title, merchant, price }) => {
+                let (merchant, title) = (name_zh(merchant), title_zh(title));
+                format!("{merchant}的{title}售价{price}元。购买请发送：DG {code} {price} 密码。")
+            }
+            Self::OpeningCodeSent(kind) => {
+                format!("验证码已另行发送。开通{}请发送：YZ {} 验证码 密码。", kind_zh(*kind), kind_words(*kind)[0])
+            }
+            Self::Unavailable => "系统繁忙，本次未能办理，请稍后再试。".into(),
+            Self::OutcomeUnknown => "办理结果暂时无法确认，如已成功将另行短信通知。请先查询，不要重复发送。".into(),
         }
     }
 
@@ -103,9 +160,10 @@ impl SmsReply {
                 format!("You have no account yet. To open one, send: {}.", Keyword::Open.usage().en)
             }
             Self::Accounts(accounts) => join_list("", accounts.iter().map(own_en), "; ", "."),
+            Self::Statement(moves, None) if moves.is_empty() => "There are no transactions.".into(),
             Self::Statement(moves, balance) => {
                 let moves = moves.iter().map(|(at, amount)| format!("{} {} yuan", time_en(*at), signed(*amount)));
-                join_list("", moves.chain([format!("available: {balance} yuan")]), "; ", ".")
+                join_list("", moves.chain(balance.map(|balance| format!("available: {balance} yuan"))), "; ", ".")
             }
             Self::IncompleteStatement(moves, balance) => {
                 format!(
@@ -120,6 +178,24 @@ impl SmsReply {
                 "The same message ({}) was accepted a moment ago and was not carried out again. To repeat it, send it again in two minutes.",
                 keyword.usage().keywords[2]
             ),
+            Self::Details(accounts) => join_list("", accounts.iter().map(details_en), "; ", "."),
+            Self::BankBalance { last_four, available } => {
+                format!("Available on your card ending in {last_four}: {available} yuan.")
+            }
+            Self::Offer(Offer { code, title, merchant, price }) => {
+                let (merchant, title) = (name_en(merchant), title_en(title));
+                format!("{title} from {merchant} costs {price} yuan. To buy it, send: BUY {code} {price} password.")
+            }
+            Self::OpeningCodeSent(kind) => format!(
+                "A code was sent separately. To open your {}, send: VERIFY {} code password.",
+                kind_en(*kind),
+                kind_words(*kind)[0]
+            ),
+            Self::Unavailable => "The service is busy, and nothing was done. Please try again later.".into(),
+            Self::OutcomeUnknown => {
+                "The result is not known yet. If it succeeded, another SMS will follow. Check before you send it again."
+                    .into()
+            }
         }
     }
 }
@@ -147,14 +223,42 @@ fn own_zh(account: &AccountSummary) -> String {
         AccountStatus::Frozen { .. } => "已冻结",
         AccountStatus::Closed => "已注销",
     };
-    let balance = account.balance.map(|balance| format!("，可用余额{balance}元")).unwrap_or_default();
+    let balance = match account.balance {
+        Some(balance) => format!("，可用余额{balance}元"),
+        None if account.kind == AccountKind::StoredValue => "，余额暂时无法查询".to_owned(),
+        None => String::new(),
+    };
     let (per_payment, daily) = account.limits;
     format!("{}{status}{balance}，单笔限额{per_payment}元，每日限额{daily}元", kind_zh(account.kind))
 }
 
 fn own_en(account: &AccountSummary) -> String {
-    let balance = account.balance.map(|balance| format!(", available {balance} yuan")).unwrap_or_default();
+    let balance = match account.balance {
+        Some(balance) => format!(", available {balance} yuan"),
+        None if account.kind == AccountKind::StoredValue => ", balance unknown at present".to_owned(),
+        None => String::new(),
+    };
     let (per_payment, daily) = account.limits;
     let (kind, status) = (kind_en(account.kind), account.status.name());
     format!("{kind} {status}{balance}, limits {per_payment} yuan per payment and {daily} per day")
+}
+
+fn details_zh(account: &AccountDetails) -> String {
+    let until = match account.summary.status {
+        AccountStatus::Frozen { until: Some(until) } => format!("，{}自动解冻", time_zh(until)),
+        _ => String::new(),
+    };
+    let default = if account.is_default { "，默认支付账户" } else { "" };
+    let (summary, opened) = (own_zh(&account.summary), time_zh(account.opened_at));
+    format!("{summary}，今日已用{}元，{opened}开通{until}{default}", account.used_today)
+}
+
+fn details_en(account: &AccountDetails) -> String {
+    let until = match account.summary.status {
+        AccountStatus::Frozen { until: Some(until) } => format!(", frozen until {}", time_en(until)),
+        _ => String::new(),
+    };
+    let default = if account.is_default { ", your default account" } else { "" };
+    let (summary, opened) = (own_en(&account.summary), time_en(account.opened_at));
+    format!("{summary}, {} used today, opened {opened}{until}{default}", account.used_today)
 }

@@ -5,8 +5,10 @@ use mpss_domain::accounts::{Language, Tier};
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::rails::binding_request::BindingRequestRefusal;
 use mpss_domain::sms::keyword::Keyword;
-use mpss_domain::sms::reply::{AccountSummary, SmsReply};
-use mpss_domain::{AccountKind, AccountStatus, LogTime, Money, Msisdn, OrderId, Refusal, SmsContent, TransferId};
+use mpss_domain::sms::reply::{AccountDetails, AccountSummary, Offer, SmsReply};
+use mpss_domain::{
+    AccountKind, AccountStatus, LogTime, Money, Msisdn, OrderId, ProductCode, Refusal, SmsContent, TransferId,
+};
 
 use crate::properties::world::{START, province};
 
@@ -290,8 +292,8 @@ fn samples() -> Vec<(SmsContent, &'static str, &'static str)> {
         ),
         (
             SmsContent::Reply(Box::new(SmsReply::Help)),
-            "可发送：KT 密码；YE；MX；CZ 卡密，CZ 号码 卡密；ZF 号码 金额 密码；Y 确认码；N 确认码；BK 验证码 密码；DJ 密码；JD 密码；XE 单笔 每日 密码；GM 旧密码 新密码；ZX 密码；0000；BZ。",
-            "You may send: OPEN password; BALANCE; STATEMENT; TOPUP card, TOPUP number card; PAY number amount password; Y code; N code; BIND code password; FREEZE password; UNFREEZE password; LIMIT payment day password; PASSWORD old new; CLOSE password; 0000; HELP.",
+            "可发送：KT 密码；YE；MX；CZ 卡密，CZ 号码 卡密；YHCZ 金额 密码；YHYE 密码；DG 商品码，DG 商品码 金额 密码；ZF 号码 金额 密码；Y 确认码；N 确认码；BK 验证码 密码；DJ 密码，DJ 解冻日期 密码；JD 密码；XE 单笔 每日 密码；GM 旧密码 新密码；MR XN/TX/YH 密码；YZ 验证码 密码；ZX 密码；0000；BZ。",
+            "You may send: OPEN password; BALANCE; STATEMENT; TOPUP card, TOPUP number card; BANKTOPUP amount password; BANKBALANCE password; BUY product, BUY product amount password; PAY number amount password; Y code; N code; BIND code password; FREEZE password, FREEZE date password; UNFREEZE password; LIMIT payment day password; PASSWORD old new; DEFAULT XN/TX/YH password; VERIFY code password; CLOSE password; 0000; HELP.",
         ),
         (
             SmsContent::Reply(Box::new(SmsReply::Usage(Keyword::Pay))),
@@ -331,13 +333,13 @@ fn samples() -> Vec<(SmsContent, &'static str, &'static str)> {
         (
             SmsContent::Reply(Box::new(SmsReply::Statement(
                 vec![(START, Money::ZERO - amount), (START, amount)],
-                balance,
+                Some(balance),
             ))),
             "2026年11月23日10:00 -12.30元；2026年11月23日10:00 +12.30元；可用余额987.70元。",
             "2026-11-23 10:00 -12.30 yuan; 2026-11-23 10:00 +12.30 yuan; available: 987.70 yuan.",
         ),
         (
-            SmsContent::Reply(Box::new(SmsReply::IncompleteStatement(Vec::new(), balance))),
+            SmsContent::Reply(Box::new(SmsReply::IncompleteStatement(Vec::new(), Some(balance)))),
             "可用余额987.70元。部分记录已丢失，明细不完整。",
             "available: 987.70 yuan. This list is incomplete: some records are lost.",
         ),
@@ -400,6 +402,51 @@ fn confirmation_sms_has_one_length_for_every_account() {
         for kind in [AccountKind::Communication, KIND, AccountKind::Bank] {
             assert_eq!(length(Some(kind)), length(None), "{kind:?} in {language:?}");
         }
+    }
+}
+
+#[test]
+fn replies_to_queries_and_purchases_render_expected_wording() {
+    let (amount, limits) = (Money::fen(1_230), (Money::yuan(200), Money::yuan(1_000)));
+    let status = AccountStatus::Frozen { until: Some(LogTime(START.0 + 14 * 3_600_000)) };
+    let summary = AccountSummary { kind: KIND, status, balance: None, limits };
+    let code = ProductCode::new(province(44), 1);
+    for (reply, chinese, english) in [
+        (
+            SmsReply::Details(vec![AccountDetails { summary, opened_at: START, used_today: amount, is_default: true }]),
+            "钱包已冻结，余额暂时无法查询，单笔限额200.00元，每日限额1000.00元，今日已用12.30元，2026年11月23日10:00开通，2026年11月24日00:00自动解冻，默认支付账户。",
+            "wallet account frozen, balance unknown at present, limits 200.00 yuan per payment and 1000.00 per day, 12.30 used today, opened 2026-11-23 10:00, frozen until 2026-11-24 00:00, your default account.",
+        ),
+        (SmsReply::Statement(Vec::new(), None), "暂无交易记录。", "There are no transactions."),
+        (
+            SmsReply::BankBalance { last_four: "1234".into(), available: amount },
+            "您尾号1234的银行卡可用余额12.30元。",
+            "Available on your card ending in 1234: 12.30 yuan.",
+        ),
+        (
+            SmsReply::Offer(Offer { code, title: "一首歌".into(), merchant: "音乐台".into(), price: amount }),
+            "音乐台的“一首歌”售价12.30元。购买请发送：DG 4400016 12.30 密码。",
+            "\"一首歌\" from 音乐台 costs 12.30 yuan. To buy it, send: BUY 4400016 12.30 password.",
+        ),
+        (
+            SmsReply::OpeningCodeSent(AccountKind::Communication),
+            "验证码已另行发送。开通话费账户请发送：YZ TX 验证码 密码。",
+            "A code was sent separately. To open your phone bill account, send: VERIFY TX code password.",
+        ),
+        (
+            SmsReply::Unavailable,
+            "系统繁忙，本次未能办理，请稍后再试。",
+            "The service is busy, and nothing was done. Please try again later.",
+        ),
+        (
+            SmsReply::OutcomeUnknown,
+            "办理结果暂时无法确认，如已成功将另行短信通知。请先查询，不要重复发送。",
+            "The result is not known yet. If it succeeded, another SMS will follow. Check before you send it again.",
+        ),
+    ] {
+        let text = SmsContent::Reply(Box::new(reply));
+        assert_eq!(text.render(Language::Chinese), format!("【移动支付】{chinese}"));
+        assert_eq!(text.render(Language::English), format!("[Mobile Payment] {english}"));
     }
 }
 

@@ -202,6 +202,10 @@ impl Runner {
             "see-product" => {
                 let id = self.products[parsed.name(0)?];
                 same("status", self.state.product(id).expect("made").status.name(), parsed.need("status")?)?;
+                if let Some(code) = parsed.get("code") {
+                    let found = code.parse().ok().and_then(|code| self.state.product_by_code(code));
+                    same("the product has the code", found == Some(id), parsed.get("has") != Some("no"))?;
+                }
             }
             "books" => self.see_books(&parsed)?,
             "see-losses" => {

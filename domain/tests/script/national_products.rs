@@ -9,7 +9,7 @@
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::products::national_products::{ImportNationalProducts, NationalProduct, NationalSp, ProductChange};
 use mpss_domain::products::{Application, Terms};
-use mpss_domain::{Command, Money, ProductId, ProvinceId, Scope, SpId};
+use mpss_domain::{Command, Money, ProductCode, ProductId, ProvinceId, Scope, SpId};
 
 use super::step::{ScriptStep, same};
 use super::{Runner, START};
@@ -41,8 +41,9 @@ impl Runner {
                 price: Money::yuan(1),
                 delivery_deadline_ms: 60_000,
             };
+            let code = ProductCode::new(ProvinceId::NATIONAL, 1);
             let version = u32::try_from(number(step, "version")?).map_err(|_| "a version is small")?;
-            changes.push(ProductChange::OnSale(NationalProduct { id: national(name), version, terms }));
+            changes.push(ProductChange::OnSale(NationalProduct { id: national(name), version, terms, code }));
         }
         if let Some(name) = step.get("gone") {
             changes.push(ProductChange::Gone(national::<ProductId>(name)));

@@ -50,6 +50,9 @@ impl Runner {
                             without_password: bills::without_password(step),
                         }
                     }
+                    (None, None) if step.get("quoted").is_some() => {
+                        command::PurchaseKind::Quoted(step.money("quoted")?)
+                    }
                     (None, None) => command::PurchaseKind::Plain,
                 };
                 Command::PlaceOrder(Purchase { kind, ..self.purchase(step)? })

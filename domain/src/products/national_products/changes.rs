@@ -67,7 +67,8 @@ fn to_feed_entry(state: &State, changed: ChangeSubject) -> ProductChange {
                 return ProductChange::Gone(id);
             }
             let version = u32::try_from(product.versions.len()).expect("versions are counted in 32 bits");
-            ProductChange::OnSale(NationalProduct { id, version, terms: product.terms().clone() })
+            let code = state.product_code(id).expect("every product has a code");
+            ProductChange::OnSale(NationalProduct { id, version, terms: product.terms().clone(), code })
         }
     }
 }

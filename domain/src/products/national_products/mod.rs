@@ -19,6 +19,7 @@ pub(crate) mod copies;
 use serde::{Deserialize, Serialize};
 
 use crate::base::ids::{ProductId, SpId};
+use crate::base::product_code::ProductCode;
 use crate::base::table::Table;
 use crate::products::Terms;
 
@@ -65,6 +66,8 @@ pub struct NationalProduct {
     pub version: u32,
     /// The terms of that version.
     pub terms: Terms,
+    /// Its code for SMS and voice.
+    pub code: ProductCode,
 }
 
 /// One entry of the change feed, as sent to a province.
