@@ -125,7 +125,7 @@ pub(crate) fn payment_moved(
     }
 }
 
-/// Home province: records the debit, reversal or refund of a stored-value payment.
+/// Home province: records the debit, reversal or refund of a stored-value payment, or of a free order.
 pub(crate) fn wallet_payment(
     state: &mut State,
     id: PaymentId,
@@ -136,12 +136,16 @@ pub(crate) fn wallet_payment(
     let (kind, event) = match how {
         PayableChange::Reversed(reversal) => (CdrKind::Reversal, Some(reversal)),
         PayableChange::Refunded(refund) => (CdrKind::Refund, Some(refund)),
+        _ if amount == Money::ZERO => (CdrKind::Free, None),
         _ => (CdrKind::Charge, None),
     };
     cdrs::charge(state, |state| {
         let row = state.payment(id).expect("a payment that moves money is retained");
         let plain = cdrs::plain(state, kind, row.msisdn.expect("the payment has a payer"), amount);
-        Cdr { event, order: row.order, ..plain }.for_payment(state, id)
+        // Only a free order comes here from another kind of account.
+        let payer = row.account.filter(|_| amount == Money::ZERO).and_then(|payer| state.account(payer));
+        let account = payer.map_or(plain.account, |payer| payer.kind);
+        Cdr { event, order: row.order, account, ..plain }.for_payment(state, id)
     });
     payment_moved(state, id, against, how, amount);
 }
@@ -407,4 +411,12 @@ pub(crate) fn top_up_pushed(
 /// Records a top-up by recharge card or bank card, whose call succeeded or is in doubt.
 pub(crate) fn top_up_credited(state: &mut State, id: TopUpId, call: &Call) {
     cdrs::charge(state, |state| cdrs::plain(state, CdrKind::TopUp, call.msisdn, call.amount).about(id).via_call(call));
+}
+
+/// Records that the sweep `id` has changed a wallet's row by the amount of `call`.
+pub(crate) fn swept(state: &mut State, kind: CdrKind, id: TransferId, call: CallId) {
+    cdrs::charge(state, |state| {
+        let call = state.call(call).expect("a sweep is retained with its calls");
+        cdrs::plain(state, kind, call.msisdn, call.amount).about(id).via_call(call)
+    });
 }

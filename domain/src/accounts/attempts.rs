@@ -1,4 +1,5 @@
-//! Daily limits per phone number on sending and guessing SMS codes (`docs/decisions/0902-subscriber-proof.md`).
+//! Daily limits per phone number on sending and guessing SMS codes (`docs/decisions/0902-subscriber-proof.md`), and on
+//! free orders.
 //!
 //! Numbers without an account are counted too, so that a limit does not reveal who is a subscriber.
 
@@ -28,6 +29,7 @@ pub(crate) fn check(state: &State, msisdn: Msisdn, attempt: Attempt, count: usiz
         Attempt::ReplyCode => (15, Refusal::SmsCodesLocked),
         Attempt::OpeningSms => (5, Refusal::SmsLimitReached),
         Attempt::OpeningCode => (5, Refusal::SmsCodesLocked),
+        Attempt::FreeOrder => (10, Refusal::DailyLimitExceeded),
         Attempt::Password => {
             (usize::from(state.policy.password_failures_max), Refusal::PasswordLocked(today.next().start()))
         }
@@ -55,9 +57,9 @@ pub(crate) fn release(state: &mut State, msisdn: Msisdn, attempt: Attempt) {
 
 /// Clears today's counts of a number, so that its next owner inherits no lock.
 pub(super) fn reset(state: &mut State, msisdn: Msisdn) {
-    use Attempt::{BindingCode, ConfirmationSms, OpeningCode, OpeningSms, OrderCode, Password, ReplyCode};
+    use Attempt::{BindingCode, ConfirmationSms, FreeOrder, OpeningCode, OpeningSms, OrderCode, Password, ReplyCode};
     let today = state.now.business_day();
-    for attempt in [ConfirmationSms, OrderCode, ReplyCode, BindingCode, Password, OpeningSms, OpeningCode] {
+    for attempt in [ConfirmationSms, OrderCode, ReplyCode, BindingCode, Password, OpeningSms, OpeningCode, FreeOrder] {
         state.accounts.attempts.remove(&(today, (msisdn, attempt)));
     }
 }

@@ -9,13 +9,13 @@ use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::ledger::LedgerAccount;
 use crate::number_plan::home_check;
+use crate::sms;
 use crate::sms::templates::SmsContent;
 use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::journal::{PostingReason, TopUpSource};
 use crate::state::outcome::Outcome;
-use crate::{rails, sms};
 use serde::{Deserialize, Serialize};
 
 /// Cash top-up at an agent. Runs in the home province.
@@ -48,7 +48,6 @@ pub(crate) fn top_up_cash(
     if account.kind != AccountKind::StoredValue {
         return Err(Refusal::AccountKindUnsupported);
     }
-    rails::calls::check_held_locally(state, id)?;
     let msisdn = account.msisdn;
     home_check::check_home_is_here(state, msisdn)?;
     if !movement::fits_balance_limit(state, id, amount) {

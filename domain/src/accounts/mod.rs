@@ -77,6 +77,8 @@ pub(crate) enum Attempt {
     OpeningSms,
     /// A wrong account opening code.
     OpeningCode,
+    /// An order of a free product. Its reversal does not return the attempt.
+    FreeOrder,
 }
 
 /// The three kinds of account. All support the same operations: reserve, capture, release, reverse, credit and query.

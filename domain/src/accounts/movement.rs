@@ -3,24 +3,26 @@
 
 use crate::accounts::Account;
 use crate::accounts::cash::CashFlow;
-use crate::base::ids::{AccountId, Msisdn, TopUpId};
+use crate::base::ids::{AccountId, CallId, Msisdn, TopUpId};
 use crate::base::money::Money;
 #[cfg(feature = "mutants")]
 use crate::base::mutant::Mutant;
 use crate::base::table::Slot;
-use crate::base::time::BusinessDay;
+use crate::base::time::{BusinessDay, LogTime};
 use crate::ledger::LedgerAccount;
+use crate::rails::funding::FundingSource;
 use crate::rails::stored_value::{Rail, StoredValue};
 use crate::rails::{bank_top_up, recharge};
 use crate::state::State;
 use crate::state::journal::{AccountChange, JournalBody, PostingReason, StatementLine, TopUpSource};
+use crate::state::timer::{Timer, TimerKind};
 
 /// The daily limit that a debit counts against.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum LimitScope {
     /// The account's daily limit.
     Daily,
-    /// A separate limit, such as that of bills.
+    /// A separate limit, such as that of bills, or one that the caller has counted.
     Separate,
 }
 
@@ -88,6 +90,8 @@ fn step(account: &mut Account, movement: &Movement, today: BusinessDay) -> Money
     let mut rail = StoredValue(account);
     let before = rail.query().total();
     match movement.step {
+        // A free order appears on the statement, but moves nothing.
+        _ if amount == Money::ZERO => {}
         Step::Debit(_) | Step::PayOut => {
             rail.reserve(amount).expect("the rule has checked the funds");
             rail.capture(amount);
@@ -182,7 +186,33 @@ pub(crate) fn move_money_at(state: &mut State, account: Slot, movement: Movement
     let balance = account.available;
     let after = balance + account.held;
     cash.apply(state, id, after - change, after);
+    if matches!(movement.step, Step::Credit | Step::Reverse(_) | Step::ReleaseHeld(_)) {
+        schedule_sweep(state, id, state.now);
+    }
     balance
+}
+
+/// Schedules a sweep of the account's balance at `at`, if the UPP keeps the account.
+pub(crate) fn schedule_sweep(state: &mut State, id: AccountId, at: LogTime) {
+    if state.link(id).is_some_and(|link| link.source == FundingSource::Upp) {
+        state.timers.insert(Timer::new(at, TimerKind::Sweep(id)), ());
+    }
+}
+
+/// Changes a wallet's row by `change` for a sweep's `call`. The subscriber's statement does not show it.
+pub(crate) fn sweep(state: &mut State, id: AccountId, call: CallId, against: LedgerAccount, change: Money) {
+    let account = state.accounts.by_id.get_mut(&id).expect("an account is never removed");
+    let before = account.available + account.held;
+    account.available += change;
+    assert!(!account.available.is_negative(), "broken invariant: a wallet is below zero");
+    state.books.wallet_changed(change);
+    let wallet = LedgerAccount::Wallet(id);
+    let (debit, credit) = if change.is_negative() { (wallet, against) } else { (against, wallet) };
+    post(state, PostingReason::Settled(call), debit, credit, change.abs());
+    // Only a declined credit restores the cash share; money from the UPP has an unknown source.
+    let is_return = matches!(against, LedgerAccount::RailReturning(_));
+    let cash = if is_return { CashFlow::Unchanged } else { CashFlow::OtherMoney };
+    cash.apply(state, id, before, before + change);
 }
 
 /// Credits an account from another wallet and returns the new available balance. The payer's movement has already
@@ -203,6 +233,7 @@ pub(crate) fn credit_from_wallet(
     let body = JournalBody::Posted { reason, postings: Vec::new(), statement: Some(statement) };
     account.last_record = Some(state.entry.record(account.last_record, body));
     CashFlow::OtherMoney.apply(state, id, before, before + amount);
+    schedule_sweep(state, id, state.now);
     balance
 }
 
@@ -237,7 +268,8 @@ pub(crate) fn record_change(state: &mut State, id: AccountId, change: AccountCha
 }
 
 /// Returns `true` if crediting `amount` keeps a stored-value account within its maximum balance, counting pending
-/// top-ups by recharge card and bank card. Only new money is checked; returned money is always credited.
+/// top-ups and sweeps. Only new money is checked; returned money is always credited. The UPP limits the balance that it
+/// keeps itself.
 pub(crate) fn fits_balance_limit(state: &State, id: AccountId, amount: Money) -> bool {
     if state.former_owner_of(id).is_some() {
         return false;
@@ -248,6 +280,7 @@ pub(crate) fn fits_balance_limit(state: &State, id: AccountId, amount: Money) ->
         + account.held
         + recharge::queries::pending_by_card(state, id)
         + bank_top_up::queries::pending_from_bank(state, id)
+        + state.in_flight_to_upp(id)
         + amount
         <= state.policy.limits(account.kind, tier).balance
 }

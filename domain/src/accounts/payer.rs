@@ -8,7 +8,7 @@
 
 use crate::accounts::movement::OpenOrders;
 use crate::accounts::password::PasswordCheck;
-use crate::accounts::{AccountKind, AccountSelector, password_check};
+use crate::accounts::{AccountKind, AccountSelector, Attempt, attempts, password_check};
 use crate::base::ids::{AccountId, Msisdn, OrderId, PaymentId, ProvinceId, RailName};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
@@ -37,7 +37,7 @@ pub(crate) struct Payer {
     pub(crate) id: AccountId,
     pub(crate) account: Slot,
     pub(crate) subscriber: Slot,
-    /// The rail of an external account; `None` for local stored value.
+    /// The rail of an external account; `None` for local stored value, and for a free order.
     pub(crate) rail: Option<RailName>,
     /// For a bill payment, the customer and how the payer was authenticated.
     pub(crate) bill: Option<BillPayer>,
@@ -122,6 +122,10 @@ pub(crate) fn check_payer(
             })
         }
     };
+    if amount == Money::ZERO {
+        attempts::check(state, msisdn, Attempt::FreeOrder, 1)?;
+        return Ok(Payer { id, account, subscriber, rail: None, bill, _checked: () });
+    }
     Ok(Payer { id, account, subscriber, rail, bill, _checked: () })
 }
 

@@ -15,8 +15,10 @@ pub enum TransferStatus {
     Crediting,
     /// Debited and credited. Final.
     Completed,
-    /// The payee's province refused, and the money was returned to the payer. Final.
+    /// The payee's province or the UPP refused, and any debited money was returned to the payer. Final.
     Returned(Refusal),
+    /// The amount is requested from the payer's account at the UPP.
+    Debiting,
 }
 
 impl TransferStatus {
@@ -27,6 +29,7 @@ impl TransferStatus {
             Self::Crediting => "crediting",
             Self::Completed => "completed",
             Self::Returned(_) => "returned",
+            Self::Debiting => "debiting",
         }
     }
 }
@@ -48,9 +51,9 @@ pub struct Transfer {
     pub amount: Money,
     /// The current status.
     pub status: TransferStatus,
-    /// Log time of the debit.
+    /// Log time of the request.
     pub at: LogTime,
-    /// Index of the log entry that debited it.
+    /// Index of the log entry that accepted it.
     pub index: u64,
     /// Log time and log index at which it became final; `None` while it is open.
     pub final_at: Option<(LogTime, u64)>,

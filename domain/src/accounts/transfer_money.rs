@@ -5,6 +5,7 @@
 //!  one province   debit and credit in one step
 //!  two provinces  payer's home: debit, `crediting` ─▶ payee's home: credit or refuse, irrevocably
 //!                 ─▶ payer's home: completed or returned
+//!  payer at UPP   `debiting`: hold and capture at the UPP ─▶ as above, or returned
 //! ```
 
 use crate::accounting::events as accounting;
@@ -19,12 +20,16 @@ use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::ledger::LedgerAccount;
 use crate::number_plan::home_check;
+use crate::rails::call::CallStep;
+use crate::rails::payment_calls;
+use crate::rails::upp_wallet::sweep;
+use crate::sms;
 use crate::sms::templates::SmsContent;
+use crate::sms::upp_wallet::UppWalletSms;
 use crate::state::State;
 use crate::state::effect::Effect;
 use crate::state::journal::PostingReason;
 use crate::state::outcome::Outcome;
-use crate::{rails, sms};
 use serde::{Deserialize, Serialize};
 
 /// Transfers money to another subscriber. Runs in the payer's home province.
@@ -89,16 +94,11 @@ pub(crate) fn transfer_money(state: &mut State, command: &TransferOrder) -> Resu
         command.amount,
     )?
     .id;
-    rails::calls::check_held_locally(state, payer)?;
-    let local_payee = if command.payee_home == state.province {
-        Some(check_payee(state, command.payee, command.amount)?)
-    } else {
-        None
-    };
+    let local_payee = check_local_payee(state, command.payee_home, command.payee, command.amount)?;
 
     // All checks have passed; nothing below may fail.
     let id: TransferId = state.ids.issue(state.now, state.province);
-    let mut transfer = Transfer {
+    let transfer = Transfer {
         id,
         payer: command.payer,
         payer_account: payer,
@@ -111,6 +111,31 @@ pub(crate) fn transfer_money(state: &mut State, command: &TransferOrder) -> Resu
         final_at: None,
         pending_effect: EffectId(0),
     };
+    let account = state.accounts.by_id.get_mut(&payer).expect("the payer was checked");
+    account.count_use(command.amount, state.now.business_day());
+    // Only a wallet at the UPP passes the checks without the funds in its row.
+    if account.available < command.amount {
+        account.open_orders += 1;
+        state.accounts.transfers.insert(id, Transfer { status: TransferStatus::Debiting, ..transfer });
+        sweep::begin(state, id, payer, CallStep::Hold, command.amount);
+    } else {
+        debit_payer(state, transfer, local_payee);
+    }
+    Ok(Outcome::Transfer(id))
+}
+
+/// Runs [`check_payee`] if the payee's home is this province; returns `None` otherwise.
+fn check_local_payee(
+    state: &State,
+    home: ProvinceId,
+    payee: Msisdn,
+    amount: Money,
+) -> Result<Option<AccountId>, Refusal> {
+    (home == state.province).then(|| check_payee(state, payee, amount)).transpose()
+}
+
+/// Debits a transfer that already counts against the daily limit, and stores it.
+fn debit_payer(state: &mut State, mut transfer: Transfer, local_payee: Option<AccountId>) {
     match local_payee {
         Some(payee) => {
             transfer_locally(state, &transfer, payee);
@@ -119,8 +144,31 @@ pub(crate) fn transfer_money(state: &mut State, command: &TransferOrder) -> Resu
         }
         None => transfer.pending_effect = send_transfer(state, &transfer),
     }
-    state.accounts.transfers.insert(id, transfer);
-    Ok(Outcome::Transfer(id))
+    state.accounts.transfers.insert(transfer.id, transfer);
+}
+
+/// Continues a transfer whose amount has arrived from the UPP.
+///
+/// # Errors
+/// The connection to the payee's home, and [`check_payee`]; nothing has changed.
+pub(crate) fn resume_transfer(state: &mut State, id: TransferId) -> Result<(), Refusal> {
+    let transfer = state.transfer(id).expect("an open transfer is retained").clone();
+    state.check_connected(transfer.payee_home)?;
+    let local_payee = check_local_payee(state, transfer.payee_home, transfer.payee, transfer.amount)?;
+    payment_calls::decrement_open_orders(state, transfer.payer_account);
+    debit_payer(state, Transfer { status: TransferStatus::Crediting, ..transfer }, local_payee);
+    Ok(())
+}
+
+/// Ends a transfer that is still `debiting`, and restores the daily limit.
+pub(crate) fn fail_transfer(state: &mut State, id: TransferId, reason: Refusal) {
+    let row = state.accounts.transfers.get_mut(&id).expect("an open transfer is retained");
+    (row.status, row.final_at) = (TransferStatus::Returned(reason), Some((state.now, state.index)));
+    let (payer, day, amount) = (row.payer_account, row.at.business_day(), row.amount);
+    payment_calls::decrement_open_orders(state, payer);
+    payment_calls::uncount(state, payer, day, amount);
+    let content = SmsContent::UppWallet(UppWalletSms::TransferFailed { transfer: id, reason });
+    sms::notify::notify_owner(state, payer, content);
 }
 
 /// Debits the payer of a transfer to another province and returns the effect that forwards the credit.
@@ -130,7 +178,7 @@ fn send_transfer(state: &mut State, transfer: &Transfer) -> EffectId {
         state,
         transfer.payer_account,
         Movement {
-            step: Step::Debit(LimitScope::Daily),
+            step: Step::Debit(LimitScope::Separate),
             amount,
             reason: PostingReason::Transfer(id),
             against: LedgerAccount::DueTo(payee_home),
@@ -139,7 +187,11 @@ fn send_transfer(state: &mut State, transfer: &Transfer) -> EffectId {
         },
     );
     accounting::transfer_sent(state, transfer);
-    sms::notify::notify(state, transfer.payer, SmsContent::TransferSent { transfer: id, payee, amount, balance });
+    sms::notify::notify_owner(
+        state,
+        transfer.payer_account,
+        SmsContent::TransferSent { transfer: id, payee, amount, balance },
+    );
     state.add_effect(Effect::CreditTransfer { transfer: id, payee_home })
 }
 
@@ -150,7 +202,7 @@ fn transfer_locally(state: &mut State, transfer: &Transfer, payee_account: Accou
         state,
         transfer.payer_account,
         Movement {
-            step: Step::Debit(LimitScope::Daily),
+            step: Step::Debit(LimitScope::Separate),
             amount,
             reason: PostingReason::Transfer(id),
             against: LedgerAccount::Wallet(payee_account),
@@ -161,7 +213,11 @@ fn transfer_locally(state: &mut State, transfer: &Transfer, payee_account: Accou
     let balance = movement::credit_from_wallet(state, payee_account, amount, PostingReason::Transfer(id), payer);
     accounting::transfer_sent(state, transfer);
     accounting::transfer_credited(state, id, (payer, payee), amount);
-    sms::notify::notify(state, payer, SmsContent::TransferSent { transfer: id, payee, amount, balance: sent });
+    sms::notify::notify_owner(
+        state,
+        transfer.payer_account,
+        SmsContent::TransferSent { transfer: id, payee, amount, balance: sent },
+    );
     sms::notify::notify(state, payee, SmsContent::TransferReceived { transfer: id, payer, amount, balance });
 }
 
@@ -169,14 +225,13 @@ fn transfer_locally(state: &mut State, transfer: &Transfer, payee_account: Accou
 ///
 /// # Errors
 /// In this order: [`Refusal::PayeeNotFound`] (also if the account is closed), [`Refusal::PayeeNotActive`],
-/// [`Refusal::AccountKindUnsupported`] for an account held at the UPP, [`Refusal::PayeeLimitExceeded`].
+/// [`Refusal::PayeeLimitExceeded`].
 fn check_payee(state: &State, payee: Msisdn, amount: Money) -> Result<AccountId, Refusal> {
     let account = state
         .select_account(payee, AccountSelector::Kind(AccountKind::StoredValue))
         .filter(|account| account.status != AccountStatus::Closed)
         .ok_or(Refusal::PayeeNotFound)?;
     account.check_active().map_err(|_| Refusal::PayeeNotActive)?;
-    rails::calls::check_held_locally(state, account.id)?;
     if !movement::fits_balance_limit(state, account.id, amount) {
         return Err(Refusal::PayeeLimitExceeded);
     }

@@ -73,6 +73,14 @@ impl Money {
         if self.is_positive() && self <= Self::REQUEST_MAX { Ok(()) } else { Err(Refusal::AmountOutOfRange) }
     }
 
+    /// Like [`Money::check_request`], but accepts zero: the price of a free product.
+    ///
+    /// # Errors
+    /// [`Refusal::AmountOutOfRange`].
+    pub(crate) fn check_price(self) -> Result<(), Refusal> {
+        if self == Self::ZERO { Ok(()) } else { self.check_request() }
+    }
+
     /// Returns the sum, or `None` on overflow.
     #[must_use]
     pub fn checked_add(self, other: Self) -> Option<Self> {

@@ -164,10 +164,15 @@ fn check_transfers(state: &State, open: &mut OpenOrders) -> Result<(), String> {
         let crediting = transfer.status == TransferStatus::Crediting;
         let effect = state.outbox.effects.get(&transfer.pending_effect).map(|row| &row.effect);
         let forwarded = matches!(effect, Some(Effect::CreditTransfer { transfer, .. }) if transfer == id);
-        ensure(crediting == forwarded && crediting == transfer.final_at.is_none(), || {
+        let debiting = transfer.status == TransferStatus::Debiting;
+        let is_funding = state
+            .calls_about(Subject::Sweep(*id))
+            .any(|call| matches!(call.step, CallStep::Hold | CallStep::Capture) && !call.phase.is_final());
+        ensure(debiting == is_funding, || format!("{id} is {:?} and awaits the UPP: {is_funding}", transfer.status))?;
+        ensure(crediting == forwarded && (crediting || debiting) == transfer.final_at.is_none(), || {
             format!("{id} is {:?} and waits for {effect:?}", transfer.status)
         })?;
-        *open.entry(transfer.payer_account).or_default() += u32::from(crediting);
+        *open.entry(transfer.payer_account).or_default() += u32::from(crediting || debiting);
     }
     Ok(())
 }
@@ -197,6 +202,8 @@ fn check_calls(state: &State) -> Result<(), String> {
             _ if call.rail == RailName::Custody => {}
             // Nothing is posted for a top-up by bank card before the bank has debited it.
             _ if matches!(call.subject, Subject::BankTopUp(_)) => {}
+            // Nor for a transfer before the UPP has debited it.
+            (CallStep::Capture, _) if matches!(call.subject, Subject::Sweep(_)) => {}
             (CallStep::Capture, phase) if !phase.is_final() => add(LedgerAccount::RailHeld(call.rail), call.amount),
             (CallStep::Void, Phase::Declined(_)) => {}
             (CallStep::Void | CallStep::Refund | CallStep::Credit, phase) if !phase.is_final() => {

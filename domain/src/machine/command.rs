@@ -100,6 +100,7 @@ pub use crate::rails::engine::{BeginCalls, RecordCalls};
 pub use crate::rails::recharge::request::TopUpByCard;
 pub use crate::rails::upp::PayUpp;
 pub use crate::rails::upp::commands::{ConfirmUpp, RefundUpp, ReverseUpp};
+pub use crate::rails::upp_wallet::migrate::{MigrateWallet, MigrateWallets};
 pub use crate::restore::release::ReleasePayouts;
 pub use crate::sms::SendSms;
 pub use crate::sms::inbound::{RecordInboundSms, ReplyBySms, SmsCommandKind};
@@ -331,6 +332,9 @@ commands! {
     staff AcknowledgeAlarm(Box<AcknowledgeAlarm>) => crate::alarms::acknowledge::acknowledge_alarm;
     staff SetProvinceConnected(Box<SetProvinceConnected>) => directory::connection::set_province_connected;
     plain SetDefaultAccount(SetDefaultAccount) => accounts::default_account::set_default_account;
+    plain MigrateWallet(MigrateWallet) => rails::upp_wallet::migrate::migrate_wallet;
+    staff MigrateWallets(MigrateWallets) => rails::upp_wallet::migrate::migrate_wallets;
+    staff ReverseOrRefundOrder(RefundOrder) => orders::refund::reverse_or_refund;
     plain NoOp since TEST => machine::raise_version::no_op;
 }
 

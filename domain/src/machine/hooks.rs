@@ -11,7 +11,7 @@ use crate::fulfilment::lottery::{awards, cancellation, draws};
 use crate::fulfilment::{bills, payment_codes, pin_cards, shipping, tickets};
 use crate::orders::{confirmation, reservation, reversal};
 use crate::products::{codes, national_products, reference};
-use crate::rails::{bank_top_up, binding, binding_request, payment_calls, recharge, upp};
+use crate::rails::{bank_top_up, binding, binding_request, payment_calls, recharge, upp, upp_wallet};
 use crate::sms;
 use crate::sps::{admission, events, keys};
 use crate::staff::requests;
@@ -46,6 +46,11 @@ pub(crate) const MODULE_HOOKS: &[ModuleHooks] = &[
         check: bank_top_up::check::check_bank_top_ups,
         prune_due: bank_top_up::request::prune_bank_top_ups_due,
         prune: bank_top_up::request::prune_bank_top_ups,
+    },
+    ModuleHooks {
+        check: |state, _| upp_wallet::sweep::check_sweeps(state),
+        prune_due: upp_wallet::sweep::prune_sweeps_due,
+        prune: upp_wallet::sweep::prune_sweeps,
     },
     ModuleHooks {
         check: |state, _| binding_request::check::check_binding_requests(state),
@@ -133,6 +138,7 @@ pub(crate) fn fire(state: &mut State, timer: Timer) {
         TimerKind::DrawCancelled(cancellation) => cancellation::return_bets(state, timer, cancellation),
         TimerKind::ApprovalExpiry(id) => requests::on_approval_timer(state, timer, id),
         TimerKind::Unfreeze(account) => freeze_account::unfreeze_due(state, timer, account),
+        TimerKind::Sweep(account) => upp_wallet::sweep::on_timer(state, timer, account),
         TimerKind::CashApplication => accounting::cash::automatic::on_timer(state, timer),
         TimerKind::AfterDayCut(day) => accounting::retention::after_day_cut(state, timer, day),
         TimerKind::ReserveRelease(party) => accounting::settlement::settle::release_reserve(state, timer, party),

@@ -113,6 +113,7 @@ fn reply_to(state: &mut State, command: &CommandEnvelope) -> Reply {
     let order = match command.command {
         Command::ReverseOrder(ReverseOrder { order, .. })
         | Command::RefundOrder(RefundOrder { order, .. })
+        | Command::ReverseOrRefundOrder(RefundOrder { order, .. })
         | Command::RevealCards(RevealCards { order, .. }) => Some(order),
         _ => None,
     };

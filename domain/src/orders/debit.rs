@@ -4,7 +4,8 @@ use crate::accounting::events as accounting;
 use crate::accounting::events::PayableChange;
 use crate::accounts::movement::{LimitScope, Movement, OpenOrders, Step};
 use crate::accounts::payer::{Debit, Payer};
-use crate::accounts::{AccountSelector, movement};
+use crate::accounts::{AccountSelector, Attempt, attempts, movement};
+use crate::base::money::Money;
 use crate::fulfilment::bills;
 use crate::ledger::LedgerAccount;
 use crate::orders::payment::{Payment, PaymentStatus};
@@ -97,9 +98,11 @@ pub(crate) fn debit(state: &mut State, debit: Debit) {
     } else {
         accounting::wallet_payment(state, debit.payment, debit.against, PayableChange::Debited, amount);
     }
-    sms::notify::notify_at(
-        state,
-        debit.payer.subscriber,
-        SmsContent::Debited { order, title: debit.title, amount, balance },
-    );
+    let content = if amount == Money::ZERO {
+        attempts::count(state, debit.msisdn, Attempt::FreeOrder);
+        SmsContent::FreeOrderPlaced { order, title: debit.title }
+    } else {
+        SmsContent::Debited { order, title: debit.title, amount, balance }
+    };
+    sms::notify::notify_at(state, debit.payer.subscriber, content);
 }

@@ -84,7 +84,9 @@ pub(crate) fn book_payment(state: &mut State, order: &mut Order) {
     let both_sides = true;
     if both_sides {
         let (home, sp) = (LedgerAccount::DueFrom(order.home), LedgerAccount::SpPayable(order.sp));
-        movement::post(state, PostingReason::Clearing(order.id), home, sp, order.amount);
+        if order.amount.is_positive() {
+            movement::post(state, PostingReason::Clearing(order.id), home, sp, order.amount);
+        }
         order.booked = true;
     }
     accounting::order_booked(state, order);

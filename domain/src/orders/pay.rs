@@ -113,7 +113,12 @@ pub(crate) fn pay(state: &mut State, request: &PayRequest) -> Result<Outcome, Re
 }
 
 fn try_pay(state: &mut State, request: &PayRequest) -> Result<Outcome, Refusal> {
-    request.amount.check_request()?;
+    let may_be_free = match &request.kind {
+        PaymentKind::Plain | PaymentKind::Code(_) => true,
+        PaymentKind::Confirmed { confirmation: terms, .. } => !terms.reserve,
+        PaymentKind::Hold | PaymentKind::Bill { .. } => false,
+    };
+    (if may_be_free { request.amount.check_price() } else { request.amount.check_request() })?;
     state.check_connected(request.serving)?;
     if state.province.is_national() {
         return Err(Refusal::NotHome);

@@ -11,7 +11,7 @@
 //! ([`Refusal::DuplicateRequest`]). The serving province then checks:
 //!
 //! 1. quantity and amount, including the maximum number of cards per order and the product's maximum bill amount:
-//!    [`Refusal::AmountOutOfRange`]
+//!    [`Refusal::AmountOutOfRange`]. A free product is sold one unit at a time, and is never reserved.
 //! 2. the number: [`Refusal::UnknownNumber`], [`Refusal::ForeignOperator`], [`Refusal::NotHome`]
 //! 3. the product: [`Refusal::ProductNotFound`], [`Refusal::ProductNotPublished`]
 //! 4. its SP: [`Refusal::SpSuspended`]
@@ -32,7 +32,7 @@
 //! 8. the account: [`Refusal::AccountNotFound`], [`Refusal::AccountKindUnsupported`]
 //! 9. the account's status: [`Refusal::AccountPending`], [`Refusal::AccountFrozen`], [`Refusal::AccountClosed`]
 //! 10. the account's limits, or for a bill the bill limits: [`Refusal::PerPaymentLimitExceeded`], then
-//!     [`Refusal::DailyLimitExceeded`]
+//!     [`Refusal::DailyLimitExceeded`], which also limits the number of free orders
 //! 11. funds: [`Refusal::InsufficientFunds`]
 
 use crate::accounts::payer;
@@ -84,7 +84,7 @@ pub(crate) fn place_order(state: &mut State, purchase: &Purchase) -> Result<Outc
 /// Runs the serving province's checks (steps 1 to 6) and returns the quote.
 fn check_purchase(state: &State, purchase: &Purchase) -> Result<Quote, Refusal> {
     let product = state.product(purchase.product);
-    // The minimum price is one fen, so such a quantity is too large for any product.
+    // Such a quantity is too large for any product, even at one fen.
     if purchase.quantity == 0 || i64::from(purchase.quantity) > Money::REQUEST_MAX.as_fen() {
         return Err(Refusal::AmountOutOfRange);
     }
@@ -93,7 +93,10 @@ fn check_purchase(state: &State, purchase: &Purchase) -> Result<Quote, Refusal> 
         None => product.terms().price.checked_mul(purchase.quantity),
     });
     if let Some(amount) = amount {
-        amount.ok_or(Refusal::AmountOutOfRange)?.check_request()?;
+        let amount = amount.ok_or(Refusal::AmountOutOfRange)?;
+        let is_reservation = matches!(purchase.kind, PurchaseKind::Confirmed(terms) if terms.reserve);
+        let may_be_free = purchase.quantity == 1 && purchase.kind.bill().is_none() && !is_reservation;
+        (if may_be_free { amount.check_price() } else { amount.check_request() })?;
     }
     let from_vault =
         product.is_some_and(|product| pin_cards::reservation::sells_from_vault(state, product.id, product.terms()));

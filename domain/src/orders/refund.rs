@@ -15,7 +15,8 @@ use crate::fulfilment::lottery::{awards, draws};
 use crate::fulfilment::{bills, pin_cards, tickets};
 use crate::ledger::LedgerAccount;
 use crate::orders::payment::PaymentStatus;
-use crate::orders::{OrderEvent, OrderStatus};
+use crate::orders::reversal::{ReverseOrder, reverse_order};
+use crate::orders::{OrderEvent, OrderStatus, ReversalReason};
 use crate::rails::payment_calls;
 use crate::sms::templates::SmsContent;
 use crate::staff::Permission;
@@ -92,6 +93,23 @@ pub(crate) fn refund_order(
     let refund = begin_refund(state, id, amount);
     state.entry.record_initiator(ManualChange::Refund(id, refund), "", note);
     Ok(Outcome::Refund(id, refund))
+}
+
+/// Reverses a paid order if the amount is all of it and the order can still be reversed; refunds the amount otherwise.
+/// It serves SPs whose protocol has one operation for both (source §6.5.3). The outcome says which was done.
+///
+/// # Errors
+/// Those of [`refund_order`].
+pub(crate) fn reverse_or_refund(state: &mut State, command: &RefundOrder) -> Result<Outcome, Refusal> {
+    let is_whole = state.order(command.order).is_some_and(|order| {
+        order.amount == command.amount && matches!(order.status, OrderStatus::Delivering | OrderStatus::Delivered)
+    });
+    if !is_whole {
+        return refund_order(state, command);
+    }
+    let reversal =
+        ReverseOrder { order: command.order, reason: ReversalReason::SpRequested, note: command.note.clone() };
+    reverse_order(state, &reversal).or_else(|_| refund_order(state, command))
 }
 
 /// Starts a refund that has passed all checks and returns its id.

@@ -185,7 +185,7 @@ fn finish_reversal(state: &mut State, order: &mut Order) {
     if order.home != state.province {
         accounting::on_reversal_response(state, order);
     }
-    if std::mem::take(&mut order.booked) {
+    if std::mem::take(&mut order.booked) && order.amount.is_positive() {
         let (sp, home) = (LedgerAccount::SpPayable(order.sp), LedgerAccount::DueFrom(order.home));
         movement::post(state, PostingReason::Reversal(order.id), sp, home, order.amount);
     }
@@ -231,5 +231,9 @@ pub(crate) fn undo_payment(
         },
     );
     accounting::wallet_payment(state, id, against, PayableChange::Reversed(AnyId::of(reversal)), amount);
-    sms::notify::notify_owner(state, account, SmsContent::Reversed { order, amount, balance });
+    let content = match amount {
+        Money::ZERO => SmsContent::FreeOrderReversed { order },
+        _ => SmsContent::Reversed { order, amount, balance },
+    };
+    sms::notify::notify_owner(state, account, content);
 }

@@ -77,7 +77,7 @@ pub struct Terms {
     pub application: Application,
     /// The subscribers it is sold to.
     pub scope: Scope,
-    /// Unit price, in fen.
+    /// Unit price, in fen; zero for a free product.
     pub price: Money,
     /// Time for the SP to respond to the delivery webhook, in ms.
     pub delivery_deadline_ms: u32,

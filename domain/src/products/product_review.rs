@@ -128,7 +128,7 @@ pub(crate) fn upload_product(state: &mut State, product: Option<ProductId>, term
     if (terms.scope == Scope::National) != state.province.is_national() {
         return Err(Refusal::WrongPlatformForScope);
     }
-    terms.price.check_request()?;
+    terms.price.check_price()?;
     admission::grade::check_grade(state, terms.sp, terms.price)?;
     let terms = terms.with_deadline();
     if let Some(id) = product {

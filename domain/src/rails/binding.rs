@@ -22,13 +22,13 @@ use crate::base::refusal::Refusal;
 use crate::ledger::LedgerAccount;
 use crate::number_plan::home_check;
 use crate::rails::funding::{Binding, BindingStatus, Card, FundingSource};
+use crate::sms;
 use crate::sms::templates::SmsContent;
 use crate::state::State;
 use crate::state::effect::Effect;
 use crate::state::journal::{AccountChange, PostingReason, TopUpSource};
 use crate::state::outcome::Outcome;
 use crate::state::timer::{Timer, TimerKind};
-use crate::{rails, sms};
 use serde::{Deserialize, Serialize};
 
 /// Time for the subscriber to confirm before a binding expires, in ms.
@@ -250,7 +250,7 @@ pub struct PushTopUp {
 /// Credits a top-up pushed by the bank (划账充值) to the subscriber's stored-value account.
 ///
 /// # Errors
-/// In this order: invalid amount; number not homed here; account unknown, inactive or kept by the UPP;
+/// In this order: invalid amount; number not homed here; account unknown or inactive;
 /// [`Refusal::BalanceLimitExceeded`].
 pub(crate) fn push_top_up(
     state: &mut State,
@@ -263,7 +263,6 @@ pub(crate) fn push_top_up(
         .ok_or(Refusal::AccountNotFound)?;
     account.check_active()?;
     let id = account.id;
-    rails::calls::check_held_locally(state, id)?;
     if !movement::fits_balance_limit(state, id, amount) {
         return Err(Refusal::BalanceLimitExceeded);
     }

@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::base::ids::{
     AccountId, AwardId, CallId, ClosingRefundId, DifferenceId, EffectId, Msisdn, PaymentId, RailName, RefundId,
-    SettlementId, TopUpId,
+    SettlementId, TopUpId, TransferId,
 };
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
@@ -100,6 +100,8 @@ pub enum Subject {
     Payout(SettlementId),
     /// The balance of a closed wallet.
     ClosingRefund(ClosingRefundId),
+    /// A sweep of a wallet's balance to the UPP, or the sweep from the UPP that funds this transfer.
+    Sweep(TransferId),
 }
 
 impl Subject {

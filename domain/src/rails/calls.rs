@@ -42,6 +42,7 @@ subject_rows! {
     Subject::AdjustmentRefund(id) => accounting.balancing.differences[id], |state, id| state.difference(id)?.case.as_ref().map(|case| (case.call.msisdn, case.call.account));
     Subject::Payout(id) => accounting.settlements.rows[id], |_, _| Some((Msisdn::PLACEHOLDER, AccountId::from_bits(0)));
     Subject::ClosingRefund(id) => accounts.closing_refunds.rows[id], |state, id| state.closing_refund(id).map(|row| (row.msisdn, row.destination));
+    Subject::Sweep(id) => rails.sweeps.rows[id], |state, id| state.account(state.rails.sweeps.rows.get(&id)?.account).map(|row| (row.msisdn, row.id));
 }
 
 impl State {

@@ -16,7 +16,7 @@
 //! phase (`engine.rs`). A [`RailProfile`] lists the provider's capabilities, and missing ones are emulated.
 //!
 //! A stored-value account can also be kept by the UPP (统一支付平台), whose rail supports all six operations and
-//! partial capture.
+//! partial capture. `upp_wallet/` moves its top-ups and transfers.
 //!
 //! The same engine holds, captures, releases and queries cards at the recharge platform; [`crate::rails::recharge`]
 //! applies the results to the account.
@@ -37,6 +37,7 @@ pub mod recharge;
 pub(crate) mod stored_value;
 pub(crate) mod subjects;
 pub mod upp;
+pub(crate) mod upp_wallet;
 
 use crate::base::ids::AccountId;
 use crate::base::ids::BindingId;
@@ -63,6 +64,7 @@ pub(crate) struct RailRows {
     pub(crate) recharges: recharge::Recharges,
     pub(crate) bank_top_ups: bank_top_up::BankTopUps,
     pub(crate) upp: upp::UppOrders,
+    pub(crate) sweeps: upp_wallet::Sweeps,
 }
 
 /// How the result of an unanswered call is determined.

@@ -8,7 +8,7 @@ use crate::accounts::closing_refund;
 use crate::base::ids::CallId;
 use crate::fulfilment::lottery::awards::credit;
 use crate::rails::call::{Call, Subject};
-use crate::rails::{bank_top_up, payment_outcomes, recharge};
+use crate::rails::{bank_top_up, payment_outcomes, recharge, upp_wallet};
 use crate::state::State;
 
 /// Final result of a call, as reported to its subject.
@@ -47,6 +47,7 @@ subjects! {
     Subject::AdjustmentRefund(id) => id: refunds::approved, refunds::failed, never_abandoned;
     Subject::Payout(id) => id: already_handled, already_handled, never_abandoned;
     Subject::ClosingRefund(id) => id: closing_refund::credit::credited, closing_refund::credit::not_credited, never_abandoned;
+    Subject::Sweep(id) => id: upp_wallet::outcomes::approved, upp_wallet::outcomes::failed, upp_wallet::outcomes::abandoned;
 }
 
 /// Handler for payouts, whose calls are ended by the code that posts their outcome.

@@ -31,6 +31,7 @@ pub(crate) mod record;
 pub mod reply;
 pub(crate) mod retention;
 pub mod templates;
+pub mod upp_wallet;
 
 use serde::{Deserialize, Serialize};
 

@@ -1,17 +1,41 @@
 //! SMS notifications, sent to a subscriber for every account change (source §5.4).
 
-use crate::accounts::Subscriber;
+use crate::accounts::{AccountKind, Subscriber};
 use crate::base::ids::{AccountId, Msisdn};
 use crate::base::table::Slot;
 use crate::sms::templates::SmsContent;
+use crate::sms::upp_wallet::UppWalletSms;
 use crate::state::State;
 use crate::state::effect::Effect;
 
 /// Queues an SMS to a subscriber, in the subscriber's language. Does nothing if the number has no subscriber.
 pub(crate) fn notify(state: &mut State, msisdn: Msisdn, sms: SmsContent) {
     if let Some(subscriber) = state.accounts.subscribers.find(&msisdn) {
-        notify_at(state, subscriber, sms);
+        let wallet = state.accounts.subscribers.at(subscriber).accounts[AccountKind::StoredValue as usize];
+        let is_at_upp = wallet.is_some_and(|wallet| state.is_kept_by_upp(wallet));
+        notify_at(state, subscriber, if is_at_upp { without_balance(sms) } else { sms });
     }
+}
+
+/// Replaces an SMS that names a wallet's balance, because the row of a wallet at the UPP holds only money in transit.
+fn without_balance(sms: SmsContent) -> SmsContent {
+    let kind = AccountKind::StoredValue;
+    SmsContent::UppWallet(match sms {
+        SmsContent::ToppedUp { amount, .. }
+        | SmsContent::RechargedByCard { amount, .. }
+        | SmsContent::ToppedUpByBank { amount, .. } => UppWalletSms::ToppedUp { amount },
+        SmsContent::TransferSent { transfer, payee, amount, .. } => {
+            UppWalletSms::TransferSent { transfer, payee, amount }
+        }
+        SmsContent::TransferReceived { transfer, payer, amount, .. } => {
+            UppWalletSms::TransferReceived { transfer, payer, amount }
+        }
+        SmsContent::TransferReturned { transfer, amount, .. } => UppWalletSms::TransferReturned { transfer, amount },
+        SmsContent::Corrected { amount, .. } => UppWalletSms::Corrected { amount },
+        SmsContent::Reversed { order, amount, .. } => return SmsContent::ReversedExternal { order, amount, kind },
+        SmsContent::Refunded { order, amount, .. } => return SmsContent::RefundedExternal { order, amount, kind },
+        other => return other,
+    })
 }
 
 /// Queues an SMS to the owner of an account, unless the owner's line has ended. Use this for any event that can follow

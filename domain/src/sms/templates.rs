@@ -15,6 +15,7 @@ use crate::sms::formats::{
     title_zh,
 };
 use crate::sms::reply::SmsReply;
+use crate::sms::upp_wallet::UppWalletSms;
 
 impl SmsContent {
     /// Renders the SMS in `language`.
@@ -184,6 +185,9 @@ impl SmsContent {
                 "您在原号码{}下的钱包和支付密码已转至本号码。话费账户和银行账户不随号码转移，如需使用请重新开通。",
                 old.masked()
             ),
+            Self::UppWallet(sms) => sms.chinese(),
+            Self::FreeOrderPlaced { order, title } => format!("您已免费订购{}。订单号{order}。", title_zh(title)),
+            Self::FreeOrderReversed { order } => format!("免费订单{order}已取消。"),
             Self::Reply(response) => response.chinese(),
             Self::FromSp { sender, content } => format!("{sender}：{content}"),
         }
@@ -365,6 +369,11 @@ impl SmsContent {
                 "Your wallet and payment password have moved from {} to this number. Phone bill and bank accounts must be opened again.",
                 old.masked()
             ),
+            Self::UppWallet(sms) => sms.english(),
+            Self::FreeOrderPlaced { order, title } => {
+                format!("You ordered {} free of charge. Order {order}.", title_en(title))
+            }
+            Self::FreeOrderReversed { order } => format!("The free order {order} was cancelled."),
             Self::Reply(response) => response.english(),
             Self::FromSp { sender, content } => format!("{sender}: {content}"),
         }
@@ -702,6 +711,20 @@ pub enum SmsContent {
     NumberChanged {
         /// The previous number.
         old: Msisdn,
+    },
+    /// An event of a wallet that the UPP keeps.
+    UppWallet(UppWalletSms),
+    /// A free product was ordered.
+    FreeOrderPlaced {
+        /// The order.
+        order: OrderId,
+        /// The product's title.
+        title: String,
+    },
+    /// The order of a free product was reversed.
+    FreeOrderReversed {
+        /// The order.
+        order: OrderId,
     },
 }
 

@@ -314,4 +314,6 @@ pub enum AccountChange {
     },
     /// The account became the subscriber's default account, other than by being opened.
     MadeDefault,
+    /// The wallet has moved to the UPP.
+    MovedToUpp,
 }

@@ -53,6 +53,8 @@ pub(crate) enum TimerKind {
     SettlementDraw(u64),
     /// The due settlements of all counterparties from this key on are drawn.
     SettlementScan(u64),
+    /// The balance of a wallet that the UPP keeps is swept there.
+    Sweep(AccountId),
 }
 
 /// All timers, ordered by due time.

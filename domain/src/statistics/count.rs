@@ -84,7 +84,9 @@ pub(crate) fn charged(state: &mut State, cdr: &Cdr) {
     }
     let (details, amount) = (cdr.product_details, cdr.amount.as_fen());
     let amounts: &[_] = match cdr.kind {
-        CdrKind::Charge => &[(Orders, 1), (Units, details.map_or(0, |of| of.quantity.into())), (Amount, amount)],
+        CdrKind::Charge | CdrKind::Free => {
+            &[(Orders, 1), (Units, details.map_or(0, |of| of.quantity.into())), (Amount, amount)]
+        }
         CdrKind::Reversal => &[(Reversed, amount)],
         CdrKind::Refund => &[(Refunded, amount)],
         CdrKind::Prize => &[(Prizes, amount + cdr.tax.as_fen())],
@@ -102,7 +104,7 @@ pub(crate) fn charged(state: &mut State, cdr: &Cdr) {
         result: PurchaseResult::Delivered,
         hour: hour(state),
     };
-    add(state, key, amounts, (cdr.kind == CdrKind::Charge).then_some(cdr.msisdn));
+    add(state, key, amounts, matches!(cdr.kind, CdrKind::Charge | CdrKind::Free).then_some(cdr.msisdn));
 }
 
 /// Journals the last batch of the open day, with the day's totals in the SPs' subledger.

@@ -227,7 +227,7 @@ fn roaming_payment_with_two_faults_returns_earlier_refusal() {
     // Each fault is the expected refusal code and a function that modifies the request or the state.
     type PaymentFault = (&'static str, fn(&mut World, &mut PayRequest));
     let faults: [PaymentFault; 9] = [
-        ("amount_out_of_range", |_, pay| pay.amount = Money::ZERO),
+        ("amount_out_of_range", |_, pay| pay.amount = Money::fen(-1)),
         ("wrong_platform_for_scope", |_, pay| pay.scope = Scope::National),
         ("password_changed", |_, pay| pay.password_check = PasswordCheck { verifier_version: 7, matches: false }),
         ("wrong_password", |_, pay| pay.password_check = WRONG),

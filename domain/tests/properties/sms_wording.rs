@@ -6,6 +6,7 @@ use mpss_domain::base::ids::IssuedId;
 use mpss_domain::rails::binding_request::BindingRequestRefusal;
 use mpss_domain::sms::keyword::Keyword;
 use mpss_domain::sms::reply::{AccountDetails, AccountSummary, Offer, SmsReply};
+use mpss_domain::sms::upp_wallet::UppWalletSms;
 use mpss_domain::{
     AccountKind, AccountStatus, LogTime, Money, Msisdn, OrderId, ProductCode, Refusal, SmsContent, TransferId,
 };
@@ -284,6 +285,26 @@ fn samples() -> Vec<(SmsContent, &'static str, &'static str)> {
             SmsContent::PartlyCharged { order, charged: amount, released: Money::fen(70), kind: KIND },
             "订单O20261123020000000-44-00007实扣12.30元，钱包上其余预留的0.70元已解除。",
             "Order O20261123020000000-44-00007: 12.30 yuan was charged, the other 0.70 yuan on your wallet account was released.",
+        ),
+        (
+            SmsContent::UppWallet(UppWalletSms::Migrated { balance }),
+            "您的钱包已迁至统一支付账户，余额987.70元将随之转入。",
+            "Your wallet is now your unified payment account. Its 987.70 yuan will follow.",
+        ),
+        (
+            SmsContent::UppWallet(UppWalletSms::TransferFailed { transfer, reason: Refusal::InsufficientFunds }),
+            "转账T20261123020000000-44-00008未成功：余额不足。",
+            "Transfer T20261123020000000-44-00008 failed: insufficient funds.",
+        ),
+        (
+            SmsContent::FreeOrderPlaced { order, title: "铃声".into() },
+            "您已免费订购“铃声”。订单号O20261123020000000-44-00007。",
+            "You ordered \"铃声\" free of charge. Order O20261123020000000-44-00007.",
+        ),
+        (
+            SmsContent::FreeOrderReversed { order },
+            "免费订单O20261123020000000-44-00007已取消。",
+            "The free order O20261123020000000-44-00007 was cancelled.",
         ),
         (
             SmsContent::FromSp { sender: "音乐台".into(), content: "您的歌已就绪。".into() },

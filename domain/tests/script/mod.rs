@@ -68,6 +68,7 @@ mod step;
 mod tickets;
 mod transfers;
 mod upp;
+mod upp_wallets;
 
 use step::{ScriptStep, duration_ms, operator, province, same};
 
@@ -316,6 +317,8 @@ impl Runner {
             "admit" | "suspend" | "resume" | "upload" | "list" | "review" | "publish" | "withdraw" | "delete" => {
                 self.catalogue_command(step)?
             }
+            "migrate" | "migrate-batch" => self.migration_command(step)?,
+            "reverse-or-refund" => self.order_command(step)?,
             "line" | "claim" => self.line_command(step)?,
             "import-products" => Self::import_command(step)?,
             "apply" | "decide" | "renew" | "grades" => self.admission_command(step)?,

@@ -6,6 +6,7 @@
 //! deliver o1 accepted
 //! reverse o1 reason=sp_requested
 //! refund o1 amount=5.00 as=r1
+//! reverse-or-refund o1 amount=5.00          the SP's `refundAmount`
 //! see-order o1 status=delivered amount=60.00 timeline=created,paid,delivery_requested,delivered
 //! ```
 
@@ -76,6 +77,11 @@ impl Runner {
                 order,
                 amount: step.money("amount")?,
                 note: "on request".into(),
+            }),
+            "reverse-or-refund" => Command::ReverseOrRefundOrder(command::RefundOrder {
+                order,
+                amount: step.money("amount")?,
+                note: "refundAmount".into(),
             }),
             "record-reversal" => Command::RecordReversal(command::RecordReversal { order }),
             _ => Command::RecordRefund(command::RecordRefund {

@@ -160,6 +160,9 @@ impl Runner {
         if let Some(refund) = self.state.closing_refunds().filter(|row| Some(&row.wallet) == wallet).last() {
             return Ok(Subject::ClosingRefund(refund.id));
         }
+        if let Some(sweep) = self.sweep(name) {
+            return Ok(sweep);
+        }
         Ok(match (self.awards.get(name), self.top_ups.get(name)) {
             (Some(award), _) => Subject::Award(*award),
             (None, Some(top_up)) if self.state.bank_top_up(*top_up).is_some() => Subject::BankTopUp(*top_up),

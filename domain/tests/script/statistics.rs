@@ -32,9 +32,15 @@ pub(super) fn check(province: ProvinceId, log: &[Batch]) -> Result<(), String> {
                 JournalBody::Counted(batch) => batches.push(*batch),
                 JournalBody::OrderMoved {
                     order,
-                    event: OrderEvent::Delivered | OrderEvent::Declined(_) | OrderEvent::Reversed,
+                    event: event @ (OrderEvent::Delivered | OrderEvent::Declined(_) | OrderEvent::Reversed),
                 } => {
                     ended.insert(order);
+                    // A free order has no clearing entry.
+                    let free = state.order(order).filter(|row| !row.amount.is_positive());
+                    if let Some(row) = free.filter(|_| event == OrderEvent::Delivered) {
+                        let sums = expected.entry((day, province, Some(row.sp), Some(row.product.id))).or_default();
+                        sums[Measure::Orders] += 1;
+                    }
                 }
                 JournalBody::Cleared(entry) => {
                     let Counterparty::Sp(sp) = entry.counterparty else { continue };
@@ -51,7 +57,9 @@ pub(super) fn check(province: ProvinceId, log: &[Batch]) -> Result<(), String> {
                     sums[Measure::Fees] += entry.kind.signed_fee(entry.fee).as_fen();
                     sums[Measure::Orders] += i64::from(measure == Measure::Amount);
                 }
-                JournalBody::Charged(cdr) if cdr.serving != province && cdr.kind == CdrKind::Charge => {
+                JournalBody::Charged(cdr)
+                    if cdr.serving != province && matches!(cdr.kind, CdrKind::Charge | CdrKind::Free) =>
+                {
                     let sums = expected.entry((day, cdr.serving, None, None)).or_default();
                     sums[Measure::Amount] += cdr.amount.as_fen();
                     sums[Measure::Orders] += 1;

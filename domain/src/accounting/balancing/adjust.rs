@@ -270,7 +270,7 @@ pub(crate) fn auto_resolve(state: &mut State, id: DifferenceId, day: BusinessDay
             let undoing = state.reversal_call_of(call.id).map(|undo| undo.phase);
             undoing.is_none_or(|phase| phase.is_final() && phase != Phase::Approved).then_some(Resolution::Refund)
         }
-        (Class::InDoubt, Some((_, Subject::Recharge(_) | Subject::BankTopUp(_))))
+        (Class::InDoubt, Some((_, Subject::Recharge(_) | Subject::BankTopUp(_) | Subject::Sweep(_))))
             if row.doubt_outcome == DoubtOutcome::NotDone && row.item.is_negative() =>
         {
             agreed.filter(|_| row.claim_due.is_none()).map(|_| Resolution::Claim)

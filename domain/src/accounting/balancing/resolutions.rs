@@ -78,7 +78,13 @@ fn move_of(state: &State, row: &Difference, resolution: Resolution, sp: Option<S
     let (is_prize, is_doubt) = (prize.flatten().is_some(), is_doubt && prize != Some(None));
     let is_doubt = is_doubt && !is_returned_closing_refund(state, row);
     let unpaid_refund = unpaid_closing_refund(state, row, is_undone).map(Move::ReturnToWallet);
+    // The money of a sweep that did not reach the UPP returns to its wallet, and is swept again.
+    let swept_from = case
+        .filter(|case| matches!((case.subject, case.call.step), (Subject::Sweep(_), CallStep::Credit)))
+        .map(|case| Move::CreditWallet(case.call.account));
     match resolution {
+        Resolution::AcceptCounterparty if is_undone && swept_from.is_some() && row.item.is_positive() => swept_from,
+        Resolution::Refund if swept_from.is_some() && is_unexecuted_credit(state, row) => swept_from,
         Resolution::AcceptCounterparty if is_doubt && row.doubt_outcome == DoubtOutcome::Done => Some(Move::Book),
         Resolution::AcceptCounterparty if is_undone && is_prize => Some(Move::PayAgain),
         Resolution::AcceptCounterparty if is_undone && unpaid_refund.is_some() => unpaid_refund,
@@ -110,7 +116,7 @@ fn move_of(state: &State, row: &Difference, resolution: Resolution, sp: Option<S
 fn is_unpaid_prize(state: &State, row: &Difference) -> bool {
     let Some(CallCase { call, subject: Subject::Award(award), .. }) = row.case.as_deref() else { return false };
     state.prize(*award).is_some_and(|prize| prize.status == PrizeStatus::Paid(call.account))
-        && is_unexecuted_credit(state, row, call)
+        && is_last_credit_unexecuted(state, row, call)
 }
 
 /// Returns `true` if `row` concerns a closing refund whose money is in the wallet again, so that it cannot be booked.
@@ -124,17 +130,22 @@ fn unpaid_closing_refund(state: &State, row: &Difference, is_undone: bool) -> Op
     let Some(CallCase { call, subject: Subject::ClosingRefund(id), .. }) = row.case.as_deref() else { return None };
     let is_unpaid = match state.closing_refund(*id)?.status {
         ClosingRefundStatus::InDoubt => is_undone && row.item == call.amount,
-        ClosingRefundStatus::Paid => is_unexecuted_credit(state, row, call),
+        ClosingRefundStatus::Paid => is_last_credit_unexecuted(state, row, call),
         ClosingRefundStatus::Paying | ClosingRefundStatus::Returned => false,
     };
     is_unpaid.then_some(*id)
 }
 
 /// Returns `true` if `row` shows that `call`, the approved last credit of its subject, was not executed.
-fn is_unexecuted_credit(state: &State, row: &Difference, call: &Call) -> bool {
+fn is_last_credit_unexecuted(state: &State, row: &Difference, call: &Call) -> bool {
+    state.calls_about(call.subject).last().is_some_and(|last| last.id == call.id) && is_unexecuted_credit(state, row)
+}
+
+/// Returns `true` if the files say that the approved credit that `row` concerns was not executed at all.
+fn is_unexecuted_credit(state: &State, row: &Difference) -> bool {
+    let Some(CallCase { call, .. }) = row.case.as_deref() else { return false };
     matches!(row.class, Class::StatusDiffers | Class::OursOnly)
         && (row.fen, row.item) == (call.amount, call.amount)
-        && state.calls_about(call.subject).last().is_some_and(|last| last.id == call.id)
         && related::is_unexecuted(state, row)
         && !related::has_loss(state, call)
 }
@@ -146,7 +157,7 @@ pub(super) fn wallet_part(state: &State, row: &Difference) -> Option<(AccountId,
     // A top-up whose capture is in doubt was credited too.
     let is_credited = matches!(case.subject, Subject::BankTopUp(_) | Subject::Recharge(_))
         && matches!((case.call.step, case.call.phase), (_, Phase::Approved) | (CallStep::Capture, Phase::Abandoned));
-    let wallet = wallet_of(state, row).filter(|wallet| is_credited && state.link(wallet.id).is_none())?;
+    let wallet = wallet_of(state, row).filter(|_| is_credited)?;
     let recovered = chargebacks::recovered(state, row).clamp(Money::ZERO, case.call.amount);
     let part = row.item.clamp(-wallet.available.min(case.call.amount - recovered), recovered);
     (part != Money::ZERO).then_some((wallet.id, part))
@@ -399,7 +410,7 @@ pub(super) fn undo(state: &mut State, posted: AdjustmentId, id: AdjustmentId, de
 fn unbook(state: &mut State, id: AdjustmentId, row: &Difference, case: &CallCase) {
     let kind = match (case.call.step.is_debit(), case.subject) {
         (true, Subject::Payment(_)) => CdrKind::CorrectionCredit,
-        (true, _) => return,
+        (true, _) | (_, Subject::Sweep(_)) => return,
         // Its only CDR is the wallet's, which stays valid.
         (false, Subject::ClosingRefund(refund)) => {
             let (reason, call) = (PostingReason::Adjustment(id), &case.call);

@@ -48,12 +48,16 @@ named_enum! {
         TopUp "60",
         /// 销户退款: the balance of a closed account was paid out.
         PayOut "70",
-        /// 免费: an order of price 0 was delivered.
+        /// 免费: an order of price 0 was accepted.
         Free "80",
         /// 调账: an adjustment debited the subscriber.
         CorrectionDebit "90",
         /// 调账: an adjustment credited the subscriber.
         CorrectionCredit "91",
+        /// 划出: a wallet's balance was swept to its account at the UPP.
+        SweptToUpp "71",
+        /// 划入: money came from the UPP, for a transfer or because it declined a sweep.
+        SweptFromUpp "72",
     }
 }
 
@@ -61,7 +65,7 @@ impl CdrKind {
     /// Returns `true` if the event debits the subscriber.
     #[must_use]
     pub const fn is_debit(self) -> bool {
-        matches!(self, Self::Charge | Self::TransferOut | Self::PayOut | Self::CorrectionDebit)
+        matches!(self, Self::Charge | Self::TransferOut | Self::PayOut | Self::CorrectionDebit | Self::SweptToUpp)
     }
 }
 
@@ -130,7 +134,7 @@ pub struct Cdr {
     pub tax: Money,
     /// The order.
     pub order: Option<OrderId>,
-    /// The payment. Its id appears in exactly one record of type 10.
+    /// The payment. Its id appears in exactly one record of type 10 or 80.
     pub payment: Option<PaymentId>,
     /// The reversal, refund, transfer, top-up, prize or adjustment.
     pub event: Option<AnyId>,
@@ -156,9 +160,16 @@ impl Cdr {
     /// Returns this record's effect on the ledger account `wallets`, in fen (accounting 1.2).
     #[must_use]
     pub fn wallet_change(&self) -> Money {
+        let is_sweep = matches!(self.kind, CdrKind::SweptToUpp | CdrKind::SweptFromUpp);
         match self {
-            Self { account: AccountKind::StoredValue, source, .. } if *source != Source::Rail(RailName::Upp) => {
-                if self.kind.is_debit() { -self.amount } else { self.amount }
+            Self { account: AccountKind::StoredValue, source, .. }
+                if is_sweep || *source != Source::Rail(RailName::Upp) =>
+            {
+                if self.kind.is_debit() {
+                    -self.amount
+                } else {
+                    self.amount
+                }
             }
             _ => Money::ZERO,
         }

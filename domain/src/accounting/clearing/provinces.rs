@@ -21,6 +21,10 @@ pub fn effect_of(peer: ProvinceId, requested: bool, kind: ClearingKind, amount: 
 
 /// Writes the entry for an event that `peer` requested, and stores its day for the response.
 pub(crate) fn record_inbound(state: &mut State, peer: ProvinceId, kind: ClearingKind, id: AnyId, amount: Money) {
+    // A free order has no entry in either province.
+    if amount == Money::ZERO {
+        return;
+    }
     let today = state.accounting.days.open.day;
     state.accounting.clearing.response_days.insert(id.bits(), today);
     write_entry(state, peer, true, Some(today), (kind, Some(id), amount));
@@ -35,6 +39,9 @@ pub(crate) fn record_outbound(
     amount: Money,
     day: Option<BusinessDay>,
 ) {
+    if amount == Money::ZERO {
+        return;
+    }
     #[cfg(feature = "mutants")]
     let day = if state.is_mutant(crate::base::mutant::Mutant::DayChosenByRequester) {
         Some(state.accounting.days.open.day)

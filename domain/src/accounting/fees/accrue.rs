@@ -62,8 +62,11 @@ pub(crate) fn set_fee_plan(state: &mut State, new: &FeePlan) -> Result<Outcome, 
     Ok(Outcome::Done)
 }
 
-/// Computes the fee of a delivered order and writes its `sale` entry.
+/// Computes the fee of a delivered order and writes its `sale` entry. A free order is only counted.
 pub(crate) fn sold(state: &mut State, order: &Order) {
+    if order.amount == Money::ZERO {
+        return count::sold(state, order, Money::ZERO);
+    }
     let (today, month) = (state.open_day(), state.open_day().month());
     let party = write::party_mut(state, &Counterparty::Sp(order.sp));
     let before = if party.month.0 == month { party.month.1 } else { Money::ZERO };
@@ -95,6 +98,9 @@ pub(crate) fn sold(state: &mut State, order: &Order) {
 /// Records that `amount` of a delivered order was reversed, or refunded by the refund `id`. `order` already reflects
 /// it.
 pub(crate) fn returned(state: &mut State, order: &Order, kind: ClearingKind, id: AnyId, amount: Money) {
+    if amount == Money::ZERO {
+        return;
+    }
     write::party_mut(state, &Counterparty::Sp(order.sp)).pending += amount;
     let left = if kind == ClearingKind::Reversal { Money::ZERO } else { order.amount - order.refunded };
     let applied_fee = state.accounting.fees.applied.get(&order.id).copied();

@@ -5,13 +5,12 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use crate::accounting::events as accounting;
-use crate::accounts::movement;
 use crate::accounts::movement::{Movement, OpenOrders, Step};
+use crate::accounts::{AccountKind, movement};
 use crate::base::ids::AccountId;
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::ledger::LedgerAccount;
-use crate::rails::calls;
 use crate::sms::notify;
 use crate::sms::templates::SmsContent;
 use crate::staff::case::{Case, StaffCommand};
@@ -79,7 +78,9 @@ pub(crate) fn claim_balance(
             let row = state.account(wallet).ok_or(Refusal::AccountNotFound)?;
             let claimant = row.msisdn;
             row.check_active()?;
-            calls::check_held_locally(state, wallet)?;
+            if row.kind != AccountKind::StoredValue {
+                return Err(Refusal::AccountKindUnsupported);
+            }
             if !movement::fits_balance_limit(state, wallet, amount) {
                 return Err(Refusal::BalanceLimitExceeded);
             }

@@ -61,7 +61,7 @@ pub(crate) fn check_vault(state: &State) -> Result<(), String> {
             (status, _) => return Err(format!("{id} is {status:?} and has cards")),
         };
         let price = order.amount.as_fen() / i64::from(order.quantity);
-        let kept = i64::from(order.quantity) - order.refunded.as_fen() / price;
+        let kept = i64::from(order.quantity) - order.refunded.as_fen().checked_div(price).unwrap_or(0);
         if cards.len() as i64 != kept {
             return Err(format!("{id} should have {kept} cards but has {}", cards.len()));
         }

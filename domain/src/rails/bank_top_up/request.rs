@@ -25,7 +25,7 @@ use crate::{rails, sms};
 ///
 /// # Errors
 /// In this order: invalid amount; unknown account; number not homed here; password
-/// ([`password_check::check_password`]); unsupported account kind or funding source; inactive account;
+/// ([`password_check::check_password`]); unsupported account kind; inactive account;
 /// [`Refusal::NoBankAccount`]; the bank account's status and limits ([`crate::accounts::Account::check_debit`]);
 /// [`Refusal::BalanceLimitExceeded`].
 pub(crate) fn top_up_by_bank(state: &mut State, command: &TopUpByBank) -> Result<Outcome, Refusal> {
@@ -38,7 +38,6 @@ pub(crate) fn top_up_by_bank(state: &mut State, command: &TopUpByBank) -> Result
     if account.kind != AccountKind::StoredValue {
         return Err(Refusal::AccountKindUnsupported);
     }
-    rails::calls::check_held_locally(state, id)?;
     account.check_active()?;
     let bank = state.select_account(msisdn, AccountSelector::Kind(AccountKind::Bank));
     let bank = bank.filter(|row| row.status != AccountStatus::Closed).ok_or(Refusal::NoBankAccount)?;

@@ -63,7 +63,6 @@ pub(crate) fn top_up_by_card(
     if account.kind != AccountKind::StoredValue {
         return Err(disclosed(Refusal::AccountKindUnsupported));
     }
-    rails::calls::check_held_locally(state, id).map_err(disclosed)?;
     home_check::check_home_is_here(state, msisdn).map_err(disclosed)?;
     #[cfg(feature = "mutants")]
     let by_owner = by_owner || state.is_mutant(crate::base::mutant::Mutant::PinFailuresShared);

@@ -1,0 +1,110 @@
+//! Start, queries, invariants and retention of sweeps.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::accounting::cdrs::CdrKind;
+use crate::accounting::events as accounting;
+use crate::accounts::movement;
+use crate::accounts::movement::{Movement, OpenOrders, Step};
+use crate::base::ids::{AccountId, CallId, IssuedId, RailName, TransferId};
+use crate::base::money::Money;
+use crate::base::time::LogTime;
+use crate::ledger::LedgerAccount;
+use crate::rails::call::{CallStep, Subject};
+use crate::rails::calls;
+use crate::rails::funding::FundingSource;
+use crate::rails::upp_wallet::Sweep;
+use crate::state::State;
+use crate::state::journal::PostingReason;
+use crate::state::timer::{Timer, TimerKind};
+
+impl State {
+    /// Returns `true` if `account` is a wallet that the UPP keeps.
+    #[must_use]
+    pub fn is_kept_by_upp(&self, account: AccountId) -> bool {
+        self.link(account).is_some_and(|link| link.source == FundingSource::Upp)
+    }
+
+    /// Returns the amount that was sent to a wallet's account at the UPP and is not acknowledged yet, in fen.
+    #[must_use]
+    pub fn in_flight_to_upp(&self, account: AccountId) -> Money {
+        self.rails.sweeps.in_flight.get(&account).copied().unwrap_or_default()
+    }
+}
+
+/// Sweeps a wallet's available balance to the UPP when its timer fires.
+pub(crate) fn on_timer(state: &mut State, timer: Timer, account: AccountId) {
+    state.timers.remove(&timer);
+    let row = state.account(account).expect("an account is never removed");
+    let (msisdn, amount) = (row.msisdn, row.available.min(Money::REQUEST_MAX));
+    if !amount.is_positive() {
+        return;
+    }
+    if row.available > amount {
+        movement::schedule_sweep(state, account, state.now);
+    }
+    // The UPP identifies accounts by number, so a former owner's money goes to the wallet that the owner can claim.
+    if let Some(wallet) = state.former_owner_of(account).map(|owner| owner.wallet) {
+        let reason = PostingReason::PayOut(account);
+        let pay_out = Movement {
+            step: Step::PayOut,
+            amount,
+            reason: reason.clone(),
+            against: LedgerAccount::Wallet(wallet),
+            counterparty: None,
+            open_orders: OpenOrders::Same,
+        };
+        movement::move_money(state, account, pay_out);
+        movement::credit_from_wallet(state, wallet, amount, reason, msisdn);
+        return;
+    }
+    let id: TransferId = state.ids.issue(state.now, state.province);
+    let call = begin(state, id, account, CallStep::Credit, amount);
+    *state.rails.sweeps.in_flight.get_or_insert_with(account, Money::default) += amount;
+    movement::sweep(state, account, call, LedgerAccount::RailReturning(RailName::Upp), -amount);
+    accounting::swept(state, CdrKind::SweptToUpp, id, call);
+}
+
+/// Creates the sweep `id` and queues its first call: a credit, or the hold that funds a transfer.
+pub(crate) fn begin(state: &mut State, id: TransferId, account: AccountId, step: CallStep, amount: Money) -> CallId {
+    state.rails.sweeps.rows.insert(id, Sweep { account, calls: Vec::new() });
+    calls::add_call(state, RailName::Upp, step, Subject::Sweep(id), amount, None)
+}
+
+/// Checks that the amounts in flight equal the open credits, and that every balance awaits a sweep.
+pub(crate) fn check_sweeps(state: &State) -> Result<(), String> {
+    let mut open = BTreeMap::<AccountId, Money>::new();
+    for call in state.calls().filter(|call| matches!(call.subject, Subject::Sweep(_))) {
+        if call.step == CallStep::Credit && !call.phase.is_final() {
+            *open.entry(call.account).or_default() += call.amount;
+        }
+    }
+    if !open.iter().eq(state.rails.sweeps.in_flight.iter()) {
+        return Err(format!("the amounts in flight to the UPP differ from its open credits: {open:?}"));
+    }
+    let scheduled: BTreeSet<AccountId> = state
+        .timers
+        .iter()
+        .filter_map(|(timer, ())| if let TimerKind::Sweep(account) = timer.kind { Some(account) } else { None })
+        .collect();
+    let stranded = state
+        .accounts()
+        .find(|row| row.available.is_positive() && state.is_kept_by_upp(row.id) && !scheduled.contains(&row.id));
+    stranded.map_or(Ok(()), |row| Err(format!("{} has {} and no sweep timer", row.id, row.available)))
+}
+
+/// Returns the log time at which [`prune_sweeps`] next has work, given a retention of `retention_ms`.
+pub(crate) fn prune_sweeps_due(state: &State, retention_ms: u64) -> Option<LogTime> {
+    state.rails.sweeps.rows.first().map(|(id, _)| id.issued_at().plus_ms(retention_ms))
+}
+
+/// Removes up to `rows_max` finished sweeps that began before `before`, with their calls.
+pub(crate) fn prune_sweeps(state: &mut State, before: LogTime, rows_max: usize) {
+    let old = state.rails.sweeps.rows.iter().map(|(id, _)| *id).take_while(|id| id.issued_at() < before);
+    let finished = old.filter(|id| state.calls_about(Subject::Sweep(*id)).all(|call| call.phase.is_final()));
+    for id in finished.take(rows_max).collect::<Vec<_>>() {
+        for call in state.rails.sweeps.rows.remove(&id).into_iter().flat_map(|row| row.calls) {
+            state.rails.calls.remove(&call);
+        }
+    }
+}
