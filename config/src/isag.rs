@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use mpss_domain::{AccountKind, SpId};
+use mpss_domain::SpId;
 use serde::Deserialize;
 
 use crate::check::{CheckedValues, number};
@@ -14,7 +14,6 @@ pub(crate) const KEYS: &[Key] = &[
     Key { path: "isag.header_check", kind: Kind::OneOf(&["md5", "none"]) },
     number("isag.time_stamp_window_ms", 1_000, 3_600_000, "ms"),
     number("isag.replays_max", 1, 10_000_000, "messages"),
-    Key { path: "isag.account_kind", kind: Kind::OneOf(&["virtual", "communication", "bank"]) },
     number("isag.confirm_timeout_ms", 100, 600_000, "ms"),
     number("isag.requests_in_flight_max", 1, 100_000, "requests"),
     number("isag.message_bytes_max", 1_024, 1_048_576, "bytes"),
@@ -36,8 +35,6 @@ pub struct IsagSettings {
     pub time_stamp_window_ms: u64,
     /// Capacity of the replay cache, in messages. While it is full, further messages are rejected.
     pub replays_max: usize,
-    /// Kind of account to debit: "virtual", "communication" or "bank".
-    pub account_kind: String,
     /// Time for which a charge request waits for the subscriber's confirmation, in ms. After it, the SP gets an unknown
     /// outcome and retries.
     pub confirm_timeout_ms: u64,
@@ -54,13 +51,6 @@ impl IsagSettings {
     #[must_use]
     pub fn checks_headers(&self) -> bool {
         self.header_check == "md5"
-    }
-
-    /// Kind of account to debit.
-    #[must_use]
-    pub fn account(&self) -> AccountKind {
-        let kinds = [AccountKind::Communication, AccountKind::Bank];
-        kinds.into_iter().find(|kind| kind.name() == self.account_kind).unwrap_or(AccountKind::StoredValue)
     }
 
     /// Returns [`Self::time_stamp_window_ms`] as a duration.

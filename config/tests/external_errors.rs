@@ -104,7 +104,6 @@ fn isag_sps_are_keyed_by_number() {
         (sp("35100123", 1).replace("S2026", "G2026"), "isag_sps.35100123.sp_id"),
         (sp("35100123", 1).replace("\"\"", "\"ftp://h:1/\""), "isag_sps.35100123.webhook_url"),
         ("[isag]\nheader_check = \"perhaps\"\n".to_owned(), "isag.header_check"),
-        ("[isag]\naccount_kind = \"gold\"\n".to_owned(), "isag.account_kind"),
     ] {
         assert!(message(&text, &[])[0].starts_with(key), "{text}");
     }

@@ -149,6 +149,17 @@ pub struct UnfreezeAccountRequest<'a> {
     pub payment_password: Secret<'a>,
 }
 
+/// A request to make an account the default account.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = SetDefaultAccount)]
+pub struct SetDefaultAccountRequest<'a> {
+    /// The payment password.
+    #[serde(borrow)]
+    #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{6}$")]
+    pub payment_password: Secret<'a>,
+}
+
 /// A request to close an account.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -158,7 +169,7 @@ pub struct CloseAccountRequest<'a> {
     #[serde(borrow)]
     #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{6}$")]
     pub payment_password: Secret<'a>,
-    /// Pays a remaining balance out in cash; the caller must be a cash agent. Without it an account with a balance is not closed.
+    /// Pays out in cash the part of the balance that was paid in as cash. The caller must be a cash agent.
     #[serde(default)]
     pub pay_out: bool,
 }
@@ -231,8 +242,30 @@ pub struct AccountResponse {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "12.30")]
     pub paid_out: Option<String>,
+    /// The newest closing refund of a closed wallet.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub closing_refund: Option<ClosingRefundInfo>,
     /// Position in the home province's log at which this was read.
     pub log_index: u64,
+}
+
+/// The payment of a closed wallet's balance to the subscriber's bank card or phone bill (销户退款).
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[schema(as = ClosingRefund)]
+pub struct ClosingRefundInfo {
+    /// Id of the refund, as in its charging record.
+    #[schema(example = "Z20260101120000000-44-00001")]
+    pub closing_refund_id: String,
+    /// Amount in yuan.
+    #[schema(example = "0.37")]
+    pub amount: String,
+    /// Kind of the account that is credited: `bank` or `communication`.
+    #[schema(example = "bank")]
+    pub kind: String,
+    /// `paying`; `paid`; `in_doubt` until reconciliation decides; or `returned` to the closed wallet, which must then be
+    /// closed again.
+    #[schema(example = "paid")]
+    pub status: String,
 }
 
 impl AccountResponse {
@@ -240,6 +273,12 @@ impl AccountResponse {
     #[must_use]
     pub fn held(&self) -> Option<&str> {
         self.held.as_deref().filter(|held| *held != "0.00")
+    }
+
+    /// Returns `true` if this platform holds available money in the account.
+    #[must_use]
+    pub fn has_balance(&self) -> bool {
+        self.balance.as_deref().and_then(fen).is_some_and(|balance| balance > 0)
     }
 
     /// Returns the remaining daily limit, in yuan.
@@ -273,6 +312,9 @@ pub struct SubscriberResponse {
     pub language: String,
     /// The newest account of each kind.
     pub accounts: Vec<AccountResponse>,
+    /// Kind of the default account, which pays if a purchase names no account.
+    #[schema(example = "virtual")]
+    pub default_kind: String,
     /// Position in the home province's log at which this was read.
     pub log_index: u64,
 }
@@ -295,6 +337,61 @@ pub struct StatementResponse {
     /// `true` if older entries cannot be shown because a journal record is lost; otherwise absent.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub incomplete: bool,
+}
+
+/// An account's statement for a calendar month (月账单).
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[schema(as = AccountMonth)]
+pub struct AccountMonthResponse {
+    /// Id of the account.
+    #[schema(example = "A20260101120000000-44-00001")]
+    pub account_id: String,
+    /// The month, in China time.
+    #[schema(example = "2026-11")]
+    pub month: String,
+    /// `true` if the month has not ended, so that entries may follow.
+    pub provisional: bool,
+    /// `true` if the oldest entries are missing from the list and the totals, because a journal record is lost or the
+    /// account has too many records since the month's start. The paged statement has no such limit.
+    pub incomplete: bool,
+    /// Available balance at the start of the month, in yuan. Absent if it is unknown, or another system holds the money.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(example = "100.00")]
+    pub opening_balance: Option<String>,
+    /// Available balance at the end of the month or, if provisional, now. Absent like `opening_balance`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(example = "87.70")]
+    pub closing_balance: Option<String>,
+    /// Sum of all debits, in yuan.
+    #[schema(example = "12.30")]
+    pub debits: String,
+    /// Sum of all credits, in yuan.
+    #[schema(example = "0.00")]
+    pub credits: String,
+    /// Totals of each kind of entry that occurs.
+    pub totals: Vec<AccountMonthTotal>,
+    /// The entries, the newest last; at most the newest 1000.
+    pub entries: Vec<StatementEntry>,
+    /// Number of older entries that are in the totals but not listed.
+    pub entries_omitted: u32,
+    /// Position in the home province's log at which this was read.
+    pub log_index: u64,
+}
+
+/// The totals of one kind of entry in a month.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct AccountMonthTotal {
+    /// The kind, as in a statement entry.
+    #[schema(example = "purchase")]
+    pub kind: String,
+    /// Number of entries.
+    pub count: u32,
+    /// Sum of the debits, in yuan.
+    #[schema(example = "12.30")]
+    pub debits: String,
+    /// Sum of the credits, in yuan.
+    #[schema(example = "0.00")]
+    pub credits: String,
 }
 
 /// One line of a statement.

@@ -29,7 +29,13 @@ pub fn unfreeze_account(id: &str, password: &str) -> Request<AccountResponse> {
     Request::at("POST", &["accounts", id, "unfreeze"]).json(body)
 }
 
-/// Closes an account that has no balance.
+/// Makes an account the one that pays if a purchase names none.
+pub fn set_default_account(id: &str, password: &str) -> Request<AccountResponse> {
+    let body = SetDefaultAccountRequest { payment_password: password.into() };
+    Request::at("POST", &["accounts", id, "make-default"]).json(body)
+}
+
+/// Closes an account. A small balance is paid to the subscriber's bank card or phone bill.
 pub fn close_account(id: &str, password: &str) -> Request<AccountResponse> {
     let body = CloseAccountRequest { payment_password: password.into(), pay_out: false };
     Request::at("POST", &["accounts", id, "close"]).json(body)
@@ -38,6 +44,11 @@ pub fn close_account(id: &str, password: &str) -> Request<AccountResponse> {
 /// Reads a page of an account's statement.
 pub fn statement(account: &str) -> Request<StatementResponse> {
     Request::at("GET", &["accounts", account, "statement"])
+}
+
+/// Reads an account's statement for a month such as `2026-11`.
+pub fn account_month(account: &str, month: &str) -> Request<AccountMonthResponse> {
+    Request::at("GET", &["accounts", account, "monthly-statements", month])
 }
 
 /// Signs a subscriber in.
@@ -206,15 +217,9 @@ pub fn decide_approval(id: &str, approved: bool) -> Request {
     Request::at("POST", &["approvals", id, "decision"]).json(ApprovalDecision { approved, reason: None })
 }
 
-/// Requests a payment from the stored-value account, to be confirmed by SMS. The SP must sign the request.
+/// Requests a payment from the subscriber's default account, to be confirmed by SMS. The SP must sign the request.
 pub fn sp_request_charge(msisdn: &str, product: &str, quantity: u32) -> Request {
-    let body = SpChargeRequest {
-        msisdn: msisdn.into(),
-        product_id: product.into(),
-        quantity,
-        account_kind: None,
-        reserve: false,
-    };
+    let body = SpChargeRequest { msisdn: msisdn.into(), product_id: product.into(), quantity, reserve: false };
     Request::at("POST", &["sp", "charges"]).json(body)
 }
 

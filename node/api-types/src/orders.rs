@@ -28,7 +28,8 @@ pub struct PlaceOrderRequest<'a> {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "A20260101120000000-44-00001")]
     pub account_id: Option<Str<'a>>,
-    /// Kind of the account to debit: `virtual` (default), `communication` or `bank`.
+    /// Kind of the account to debit: `virtual`, `communication` or `bank`. Without this field and `account_id`, the
+    /// subscriber's default account pays.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "virtual")]
     pub account_kind: Option<Str<'a>>,
@@ -241,7 +242,7 @@ pub struct OrderResponse {
     /// Id of the order's payment.
     #[schema(value_type = String, example = "P20260101120000000-44-00001")]
     pub payment_id: Text,
-    /// Kind of the paying account; null if only another province knows it.
+    /// Kind of the paying account; null while the order awaits confirmation, or if only another province knows it.
     #[schema(value_type = Option<String>, example = "virtual")]
     pub account_kind: Option<Text>,
     /// Id of the paying account, if the request named one.
@@ -410,10 +411,6 @@ pub struct SpChargeRequest<'a> {
     /// Quantity.
     #[schema(minimum = 1, maximum = 1000, example = 1)]
     pub quantity: u32,
-    /// Kind of account to debit: `virtual` (when not given), `communication` or `bank`.
-    #[serde(default, borrow, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "virtual")]
-    pub account_kind: Option<Str<'a>>,
     /// If true, the amount is only reserved until the SP captures it.
     #[serde(default)]
     pub reserve: bool,

@@ -30,6 +30,10 @@ pub struct PolicyDocument<'a> {
     pub payment_takeover_ms: u64,
     /// Time after which a payment with an unknown outcome is reversed, in ms, 1 to 316224000000.
     pub payment_timeout_ms: u64,
+    /// Most that one subscriber's closed wallets pay to a bank card or phone bill within 30 days, in yuan; may be zero.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "100.00")]
+    pub closing_refund_max: Str<'a>,
 }
 
 /// Limits by account kind.

@@ -18,10 +18,10 @@ pub struct PayUppRequest<'a> {
     #[serde(borrow)]
     #[schema(value_type = String, example = "18912345678")]
     pub msisdn: Str<'a>,
-    /// Kind of account to debit: `virtual`, `communication` or `bank`.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "virtual")]
-    pub account_kind: Str<'a>,
+    /// Kind of account to debit: `virtual`, `communication` or `bank`. If absent, the subscriber's default account pays.
+    #[serde(default, borrow, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, example = "virtual")]
+    pub account_kind: Option<Str<'a>>,
     /// Amount in fen.
     #[schema(minimum = 1, maximum = 1_000_000_000, example = 2000)]
     pub amount_fen: i64,

@@ -254,6 +254,7 @@ mod tests {
                 sign_outs: 0,
             },
             accounts: [None; 3],
+            default_kind: mpss_domain::AccountKind::StoredValue,
         }
     }
 

@@ -102,7 +102,7 @@ impl Cell {
             let pay = Command::PayUpp(Box::new(PayUpp {
                 number: upp_number("order"),
                 msisdn: msisdn(),
-                kind: self.home.account().kind,
+                kind: Some(self.home.account().kind),
                 amount: Money::fen(PRICE * i64::from(quantity)),
                 title: "a flight".into(),
                 password_check: VERIFIED,

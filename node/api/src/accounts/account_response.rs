@@ -1,8 +1,9 @@
 //! Conversion of an account to its API response.
 
-use mpss_api_types::AccountResponse;
+use mpss_api_types::{AccountResponse, ClosingRefundInfo};
+use mpss_domain::accounts::closing_refund::{ClosingRefund, ClosingRefundStatus};
 use mpss_domain::base::ids::IssuedId;
-use mpss_domain::{Account, AccountStatus, BusinessDay, Money, ProvinceId};
+use mpss_domain::{Account, AccountStatus, BusinessDay, Money, ProvinceId, State};
 
 /// Describes `account` on `today` at `log_index`. The balance is included only if the platform holds the funds
 /// (`is_held_here`).
@@ -32,6 +33,32 @@ pub(crate) fn account_response(
         open_orders: account.open_orders,
         opened_at: account.opened_at.to_string(),
         paid_out: None,
+        closing_refund: None,
         log_index,
+    }
+}
+
+/// Describes `account` as it is in `state`.
+pub(crate) fn current_account(state: &State, account: &Account, today: BusinessDay) -> AccountResponse {
+    let refund = state.closing_refunds_of(account.msisdn).into_iter().rfind(|refund| refund.wallet == account.id);
+    AccountResponse {
+        closing_refund: refund.map(|refund| closing_refund_info(state, refund, refund.status)),
+        ..account_response(account, state.link(account.id).is_none(), today, state.index())
+    }
+}
+
+/// Describes the closing refund that log entry `index` started from `account`, as it was then.
+pub(crate) fn started_refund(state: &State, account: &Account, index: u64) -> Option<ClosingRefundInfo> {
+    let mut refunds = state.closing_refunds_of(account.msisdn).into_iter();
+    let refund = refunds.find(|refund| refund.wallet == account.id && refund.index == index)?;
+    Some(closing_refund_info(state, refund, ClosingRefundStatus::Paying))
+}
+
+fn closing_refund_info(state: &State, refund: &ClosingRefund, status: ClosingRefundStatus) -> ClosingRefundInfo {
+    ClosingRefundInfo {
+        closing_refund_id: refund.id.to_string(),
+        amount: refund.amount.to_string(),
+        kind: state.account(refund.destination).map_or("", |account| account.kind.name()).to_owned(),
+        status: status.name().to_owned(),
     }
 }

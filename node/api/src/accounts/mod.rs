@@ -1,4 +1,4 @@
-//! Account endpoints: open, get, change, freeze, unfreeze and close.
+//! Account endpoints: open, get, change, make default, freeze, unfreeze and close.
 
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -8,7 +8,7 @@ use mpss_api_base::api_state::ApiState;
 use mpss_api_base::errors::{of_path, unexpected};
 use mpss_api_types::{
     AccountResponse, ChangeAccountRequest, CloseAccountRequest, FreezeAccountRequest, OpenAccountRequest,
-    UnfreezeAccountRequest,
+    SetDefaultAccountRequest, UnfreezeAccountRequest,
 };
 use mpss_core::home::{ChangeAccount, OpenAccount};
 use mpss_core::request_error::RequestError;
@@ -20,7 +20,7 @@ use mpss_http::validation::amount::amount;
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
 
-use self::account_response::account_response;
+use self::account_response::{account_response, current_account, started_refund};
 
 pub(crate) mod account_response;
 pub(crate) mod lines;
@@ -37,6 +37,7 @@ pub(super) fn routes() -> Vec<Route> {
         route!(change, AccountUse).forward_by_id::<AccountId>(),
         route!(freeze, AccountUse).forward_by_id::<AccountId>(),
         route!(unfreeze, AccountUse).forward_by_id::<AccountId>(),
+        route!(make_default, AccountUse).forward_by_id::<AccountId>(),
         route!(close, AccountUse),
     ]
 }
@@ -103,8 +104,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
     let wall = api.wall_time();
     let found = api.context.replica.read_linearizable(|state| {
         let today = state.now().max(wall).business_day();
-        let is_held_here = state.link(id).is_none();
-        state.account(id).map(|account| account_response(account, is_held_here, today, state.index()))
+        state.account(id).map(|account| current_account(state, account, today))
     });
     let body = found.await.map_err(RequestError::from)?;
     Ok(response::found(&body.ok_or_else(|| Problem::refused(Refusal::AccountNotFound).for_path_resource())?))
@@ -175,9 +175,30 @@ pub(crate) async fn unfreeze(State(api): State<ApiState>, call: ApiRequest) -> H
     account_changed(&api, StatusCode::OK, &reply.map_err(of_path)?).await
 }
 
+/// Make an account the default account (默认付款账户).
+///
+/// The default account pays if a purchase names no account. It is the subscriber's first account until another is
+/// chosen. If it is closed, the oldest open account replaces it.
+#[utoipa::path(
+    post, path = "/v1/accounts/{id}/make-default", tag = "accounts", operation_id = "set_default_account",
+    params(("id" = String, Path, description = "The account", example = "A20260101120000000-44-00001")),
+    request_body = SetDefaultAccountRequest<'_>,
+    responses((status = 200, description = "The new default account", body = AccountResponse)),
+)]
+pub(crate) async fn make_default(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let (key, account): (_, AccountId) = (call.key()?, call.id()?);
+    let input: SetDefaultAccountRequest<'_> = call.json()?;
+    let password = field::password("payment_password", input.payment_password.reveal())?;
+    api.admit(call.source(), account.bits())?;
+    let reply = api.home.set_default_account(call.request(key, &input), account, password).await;
+    account_changed(&api, StatusCode::OK, &reply.map_err(of_path)?).await
+}
+
 /// Close an account (销户).
 ///
-/// Refused while money or open orders remain.
+/// Refused while orders are open. A balance up to the policy's `closing_refund_max` is paid to the subscriber's bank
+/// account or, without one, to the phone bill; `closing_refund` reports the progress. Money that returns to a closed
+/// account is paid out by closing it again.
 #[utoipa::path(
     post, path = "/v1/accounts/{id}/close", tag = "accounts", operation_id = "close_account",
     params(("id" = String, Path, description = "The account", example = "A20260101120000000-44-00001")),
@@ -204,17 +225,20 @@ pub(crate) async fn close(State(api): State<ApiState>, call: ApiRequest) -> Hand
 /// Returns the account as of `reply`. The funding source never changes, so a replay gets the same response.
 pub(crate) async fn account_changed(api: &ApiState, status: StatusCode, reply: &Reply) -> HandlerResult {
     let Outcome::Account(view) = &reply.outcome else { return Err(unexpected(reply)) };
-    let is_held_here = match view.account.kind {
+    let (is_held_here, closing_refund) = match view.account.kind {
         AccountKind::StoredValue => {
-            let id = view.account.id;
-            let cached = api.context.replica.read_at(reply.index, |state| state.link(id).is_none()).await;
+            let read = |state: &mpss_domain::State| {
+                (state.link(view.account.id).is_none(), started_refund(state, &view.account, reply.index))
+            };
+            let cached = api.context.replica.read_at(reply.index, read).await;
             // The change is applied. If this replica cannot read it in time, the caller must retry.
             cached.map_err(|_| Problem::new(ErrorCode::OutcomeUnknown))?
         }
-        AccountKind::Communication | AccountKind::Bank => false,
+        AccountKind::Communication | AccountKind::Bank => (false, None),
     };
     // Use the day of the change, not today, so that a replay gets the same response.
     let mut body = account_response(&view.account, is_held_here, view.account.used_day, reply.index);
+    body.closing_refund = closing_refund;
     if view.paid_out.is_positive() {
         body.paid_out = Some(view.paid_out.to_string());
     }

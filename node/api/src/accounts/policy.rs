@@ -69,6 +69,7 @@ fn show_policy(policy: &Policy) -> PolicyDocument<'static> {
         retention_ms: policy.retention_ms,
         payment_takeover_ms: policy.payment_takeover_ms,
         payment_timeout_ms: policy.payment_timeout_ms,
+        closing_refund_max: Str::from_display(&policy.closing_refund_max),
     }
 }
 
@@ -87,6 +88,7 @@ fn validate_policy(input: &PolicyDocument<'_>) -> Result<Policy, Problem> {
         retention_ms: span("retention_ms", input.retention_ms)?,
         payment_takeover_ms: span("payment_takeover_ms", input.payment_takeover_ms)?,
         payment_timeout_ms: span("payment_timeout_ms", input.payment_timeout_ms)?,
+        closing_refund_max: amount("closing_refund_max", input.closing_refund_max.as_str())?,
     })
 }
 

@@ -1,19 +1,25 @@
 //! Account statements, read backwards along the account's chain of journal records.
 
+use std::collections::BTreeMap;
+
 use axum::extract::State;
 use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::{ApiParts, ApiState};
-use mpss_api_types::{StatementEntry, StatementResponse};
+use mpss_api_types::{AccountMonthResponse, AccountMonthTotal, StatementEntry, StatementResponse};
 use mpss_core::request_error::RequestError;
+use mpss_domain::base::ids::IssuedId;
 use mpss_domain::state::journal::{JournalBody, PostingReason, StatementLine};
-use mpss_domain::{AccountId, JournalRecord, LogTime, RecordPosition, Refusal};
+use mpss_domain::{AccountId, BusinessDay, JournalRecord, LogTime, Money, RecordPosition, Refusal};
 use mpss_http::query::Query;
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(show, SubscriberRead).forward_by_id::<AccountId>()]
+    vec![
+        route!(show, SubscriberRead).forward_by_id::<AccountId>(),
+        route!(show_month, SubscriberRead).forward_by_id::<AccountId>(),
+    ]
 }
 
 /// The maximum page size.
@@ -24,6 +30,11 @@ const PAGE_DEFAULT: usize = 100;
 const RECORDS_MAX: usize = 5_000;
 /// The number of records in one journal read.
 const RECORDS_PER_READ: usize = 128;
+
+/// The maximum number of records scanned for a monthly statement, including those of later months.
+const MONTH_RECORDS_MAX: usize = 50_000;
+/// The maximum number of entries that a monthly statement lists.
+const MONTH_ENTRIES_MAX: usize = 1_000;
 
 /// Returns the statement entry of `account` in `record`, if any.
 fn statement_entry(record: &JournalRecord, account: AccountId) -> Option<StatementEntry> {
@@ -178,4 +189,118 @@ fn belongs_to(record: &JournalRecord, account: AccountId) -> bool {
         JournalBody::AccountChanged { account: changed, .. } => *changed == account,
         _ => false,
     }
+}
+
+/// Get an account's monthly statement (月账单).
+///
+/// Has the opening and closing balance, the totals by kind and the entries. An amount on hold counts as spent.
+#[utoipa::path(
+    get, path = "/v1/accounts/{id}/monthly-statements/{month}", tag = "accounts", operation_id = "get_account_month",
+    params(
+        ("id" = String, Path, description = "The account", example = "A20260101120000000-44-00001"),
+        ("month" = String, Path, pattern = "^20[0-9]{2}-(0[1-9]|1[0-2])$", description = "A calendar month in China", example = "2026-11"),
+    ),
+    responses((status = 200, description = "The statement", body = AccountMonthResponse)),
+)]
+pub(crate) async fn show_month(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    call.query(&[])?;
+    let (account, month): (AccountId, _) = (call.id()?, call.param("month"));
+    let first_day: BusinessDay = format!("{month}-01")
+        .parse()
+        .map_err(|_| Problem::field(ErrorCode::InvalidTime, "month", "a month is written as 2026-11"))?;
+    api.admit(call.source(), account.bits())?;
+    let read = |state: &mpss_domain::State| {
+        Some((state.account(account)?.last_record, state.link(account).is_none(), state.now(), state.index()))
+    };
+    let found = api.context.replica.read_linearizable(read).await.map_err(RequestError::from)?;
+    let (newest, is_held_here, now, log_index) =
+        found.ok_or_else(|| Problem::refused(Refusal::AccountNotFound).for_path_resource())?;
+    let mut scan = scan_month(&api, account, newest, first_day.month()).await?;
+    scan.entries.reverse();
+    let balance = |amount: Option<Money>| amount.filter(|_| is_held_here).map(|amount| amount.to_string());
+    let total = |(kind, (count, debits, credits)): (&String, &(u32, Money, Money))| AccountMonthTotal {
+        kind: kind.clone(),
+        count: *count,
+        debits: debits.to_string(),
+        credits: credits.to_string(),
+    };
+    Ok(response::found(&AccountMonthResponse {
+        account_id: account.to_string(),
+        month: month.to_owned(),
+        provisional: now.max(api.wall_time()).business_day().month() <= first_day.month(),
+        incomplete: scan.opening.is_none(),
+        opening_balance: balance(scan.opening),
+        closing_balance: balance(scan.closing.or(scan.opening)),
+        debits: scan.totals.values().map(|(_, debits, _)| *debits).sum::<Money>().to_string(),
+        credits: scan.totals.values().map(|(_, _, credits)| *credits).sum::<Money>().to_string(),
+        totals: scan.totals.iter().map(total).collect(),
+        entries: scan.entries,
+        entries_omitted: scan.omitted,
+        log_index,
+    }))
+}
+
+/// The figures of one month of an account.
+#[derive(Default)]
+struct MonthScan {
+    /// `None` if the scan did not reach the start of the month.
+    opening: Option<Money>,
+    /// The balance after the month's last entry, if it has one.
+    closing: Option<Money>,
+    /// Number of entries, debits and credits by kind.
+    totals: BTreeMap<String, (u32, Money, Money)>,
+    /// Newest first.
+    entries: Vec<StatementEntry>,
+    omitted: u32,
+}
+
+impl MonthScan {
+    /// Adds an entry that is older than all others.
+    fn add(&mut self, line: &StatementLine, entry: StatementEntry) {
+        self.closing = self.closing.or(Some(line.balance));
+        let (count, debits, credits) = self.totals.entry(entry.kind.clone()).or_default();
+        *count += 1;
+        *debits -= line.amount.min(Money::ZERO);
+        *credits += line.amount.max(Money::ZERO);
+        if self.entries.len() < MONTH_ENTRIES_MAX {
+            self.entries.push(entry);
+        } else {
+            self.omitted += 1;
+        }
+    }
+}
+
+/// Reads an account's records from `newest` back to its last entry before `month`, which is written as `yyyyMM`.
+async fn scan_month(
+    api: &ApiParts,
+    account: AccountId,
+    newest: Option<RecordPosition>,
+    month: u32,
+) -> Result<MonthScan, Problem> {
+    let (mut scan, mut next) = (MonthScan::default(), newest);
+    for _ in 0..MONTH_RECORDS_MAX / RECORDS_PER_READ {
+        let Some(position) = next else { return Ok(MonthScan { opening: Some(Money::ZERO), ..scan }) };
+        let records = match api.home.records_back_from(position, RECORDS_PER_READ).await {
+            Err(RequestError::RecordLost) => break,
+            records => records?,
+        };
+        for record in records {
+            next = record.previous;
+            let JournalBody::Posted { statement: Some(line), .. } = &record.body else { continue };
+            let month_of_record = record.at.business_day().month();
+            if month_of_record < month {
+                return Ok(MonthScan { opening: Some(line.balance), ..scan });
+            }
+            // The capture of a hold changes nothing: the hold was listed as the debit.
+            if month_of_record == month
+                && line.amount != Money::ZERO
+                && let Some(entry) = statement_entry(&record, account)
+            {
+                scan.add(line, entry);
+            }
+        }
+        // Purchases share this thread.
+        tokio::task::yield_now().await;
+    }
+    Ok(scan)
 }

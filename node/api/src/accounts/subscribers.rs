@@ -16,7 +16,7 @@ use mpss_routing::plan_file::operator_name;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::account_response::account_response;
+use super::account_response::current_account;
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![
@@ -57,12 +57,8 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
                 mpss_domain::accounts::Language::English => "en",
             }
             .to_owned(),
-            accounts: accounts
-                .map(|account| {
-                    let is_held_here = state.link(account.id).is_none();
-                    account_response(account, is_held_here, now.business_day(), state.index())
-                })
-                .collect(),
+            accounts: accounts.map(|account| current_account(state, account, now.business_day())).collect(),
+            default_kind: subscriber.default_kind.name().to_owned(),
             log_index: state.index(),
         }))
     });
@@ -100,7 +96,7 @@ pub(crate) struct TierResponse {
 
 /// Record an identity check of a subscriber (实名核验).
 ///
-/// The tier's limits apply immediately. Limits set on individual accounts do not change.
+/// The tier's limits apply immediately, and an SMS reports a change of tier. Limits set on individual accounts do not change.
 #[utoipa::path(
     put, path = "/v1/subscribers/{msisdn}/tier", tag = "accounts", operation_id = "record_tier",
     params(("msisdn" = String, Path, description = "The number", example = "18912345678")),

@@ -17,9 +17,7 @@ use mpss_domain::cold::ColdRef;
 use mpss_domain::command;
 use mpss_domain::fulfilment::bills::Bill;
 use mpss_domain::orders::ReversalReason;
-use mpss_domain::{
-    AccountKind, AccountSelector, Channel, Command, OrderId, Outcome, ProductId, ProvinceId, Refusal, Reply,
-};
+use mpss_domain::{AccountSelector, Channel, Command, OrderId, Outcome, ProductId, ProvinceId, Refusal, Reply};
 use mpss_http::prefer::{preferences, requested_wait};
 use mpss_http::validation::amount::amount;
 use mpss_http::validation::field::{self, QUANTITY_MAX};
@@ -66,7 +64,7 @@ pub(super) fn validate_order(request: &PlaceOrderRequest<'_>, requested_at: Prov
         }
         (Some(id), None) => AccountSelector::Id(field::id("account_id", id.as_str())?),
         (None, Some(kind)) => AccountSelector::Kind(field::account_kind("account_kind", kind.as_str())?),
-        (None, None) => AccountSelector::Kind(AccountKind::StoredValue),
+        (None, None) => AccountSelector::Default,
     };
     Ok(PlaceOrder {
         msisdn: field::msisdn("msisdn", request.msisdn.as_str())?,

@@ -39,6 +39,8 @@ impl OrderSnapshot {
         let order = state.order(id)?;
         let account_kind = match order.account {
             AccountSelector::Kind(kind) => Some(kind),
+            // An order that is paid here has its account's kind instead.
+            AccountSelector::Default => None,
             // The kind of another province's account is unknown here.
             AccountSelector::Id(_) if order.home != state.province() => None,
             // Any caller can name any account in an order that needs confirmation.
@@ -111,8 +113,10 @@ impl OrderSnapshot {
         let request = request.filter(|_| !is_from_stock(then.timeline));
         let account_id = match order.account {
             AccountSelector::Id(id) => Some(Text::new(&id)),
-            AccountSelector::Kind(_) => None,
+            AccountSelector::Kind(_) | AccountSelector::Default => None,
         };
+        // The default account is known only after the confirmation, and a replayed response must not change.
+        let account_kind = self.account_kind.filter(|_| then.status != mpss_domain::OrderStatus::AwaitingConfirmation);
         OrderResponse {
             order_id: Text::new(&order.id),
             status: then.status.name().into(),
@@ -137,7 +141,7 @@ impl OrderSnapshot {
             refunded: Text::new(&then.refunded),
             refund_pending: Text::new(&then.refund_pending),
             payment_id: Text::new(&order.payment),
-            account_kind: self.account_kind.map(AccountKind::name).map(Text::from),
+            account_kind: account_kind.map(AccountKind::name).map(Text::from),
             account_id,
             channel: order.channel.name().into(),
             deliver_by: request.map(|entry| {

@@ -170,7 +170,7 @@ pub(crate) async fn pay(State(api): State<ApiState>, call: ApiRequest) -> Handle
     let order = PayUpp {
         number: number("order_number", input.order_number.as_str())?,
         msisdn: field::msisdn("msisdn", input.msisdn.as_str())?,
-        kind: field::account_kind("account_kind", input.account_kind.as_str())?,
+        kind: input.account_kind.as_ref().map(|kind| field::account_kind("account_kind", kind.as_str())).transpose()?,
         amount: fen("amount_fen", input.amount_fen)?,
         title: text::text("title", input.title.as_str(), text::TITLE_CHARS_MAX)?,
         // A placeholder: the home province verifies the password.

@@ -10,7 +10,7 @@ use mpss_api_base::api_state::ApiState;
 use mpss_api_base::errors::{of_path, unexpected};
 use mpss_api_types::SpChargeRequest;
 use mpss_core::serving::ChargeRequest;
-use mpss_domain::{AccountKind, AccountSelector, Channel, Outcome, SpId};
+use mpss_domain::{AccountSelector, Channel, Outcome, SpId};
 use mpss_http::validation::field::{self, QUANTITY_MAX};
 use mpss_http::{Problem, response};
 use serde::{Deserialize, Serialize};
@@ -26,16 +26,12 @@ pub(crate) fn routes() -> Vec<Route> {
 }
 
 pub(super) fn validate(input: &SpChargeRequest<'_>, sp: SpId) -> Result<ChargeRequest, Problem> {
-    let kind = input
-        .account_kind
-        .as_ref()
-        .map_or(Ok(AccountKind::StoredValue), |kind| field::account_kind("account_kind", kind.as_str()))?;
     Ok(ChargeRequest {
         sp,
         product: field::id("product_id", input.product_id.as_str())?,
         msisdn: field::msisdn("msisdn", input.msisdn.as_str())?,
         quantity: field::within("quantity", input.quantity, 1..=QUANTITY_MAX)?,
-        account: AccountSelector::Kind(kind),
+        account: AccountSelector::Default,
         channel: Channel::Web,
         reserve: input.reserve,
     })

@@ -34,8 +34,11 @@ async fn termination_ends_sessions_hides_history_and_leaves_the_balance_claimabl
     let api = start().await;
     let (account, product) = (api.account(1, 10).await, api.product(Scope::Local).await);
     let order = api.post("/v1/orders", "buy", purchase(1, &product)).await.is(201).json();
-    let history =
-        [format!("/v1/orders/{}", order["order_id"].as_str().unwrap()), format!("/v1/accounts/{account}/statement")];
+    let history = [
+        format!("/v1/orders/{}", order["order_id"].as_str().unwrap()),
+        format!("/v1/accounts/{account}/statement"),
+        format!("/v1/accounts/{account}/monthly-statements/2026-11"),
+    ];
     // A sign-out raises the session version, which the next owner's must exceed too.
     api.node
         .propose(mpss_domain::Command::RevokeSessions(mpss_domain::command::RevokeSessions { msisdn: local(1) }))

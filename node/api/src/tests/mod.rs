@@ -27,6 +27,7 @@ use tower::ServiceExt;
 use super::{HttpOptions, Listener, api, development};
 
 mod accounting_files;
+mod accounts;
 mod alarms;
 mod awards;
 mod bank_balance;

@@ -133,7 +133,7 @@ impl Charging<'_> {
                     product,
                     msisdn: user.0,
                     quantity,
-                    account: AccountSelector::Kind(self.isag.context.settings.isag.account()),
+                    account: AccountSelector::Default,
                     channel: Channel::Isag,
                     reserve: matches!(operation, Operation::ReserveAmount { .. }),
                 };

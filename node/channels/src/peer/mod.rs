@@ -283,8 +283,9 @@ async fn pay(State(peer): State<PeerState>, mut message: Message) -> HandlerResu
     let account = match (&request.account_id, &request.account_kind) {
         (Some(id), None) => AccountSelector::Id(field::id("account_id", id)?),
         (None, Some(kind)) => AccountSelector::Kind(field::account_kind("account_kind", kind)?),
-        _ => {
-            let detail = "either account_id or account_kind";
+        (None, None) => AccountSelector::Default,
+        (Some(_), Some(_)) => {
+            let detail = "name the account by account_id or by account_kind, not both";
             return Err(Problem::field(ErrorCode::ConflictingFields, "account_kind", detail));
         }
     };

@@ -203,7 +203,7 @@ async fn invalid_message_names_the_field_and_moves_no_money() {
         (PAYMENTS, &pay, "scope", json!("local"), "invalid_choice"),
         (PAYMENTS, &pay, "location", json!(""), "invalid_choice"),
         (PAYMENTS, &pay, "account_kind", json!("gold"), "invalid_choice"),
-        (PAYMENTS, &pay, "account_kind", Value::Null, "conflicting_fields"),
+        (PAYMENTS, &pay, "account_id", json!("A20260101120000000-44-00001"), "conflicting_fields"),
         (PAYMENTS, &pay, "amount_fen", json!(0), "out_of_range"),
         (PAYMENTS, &pay, "amount_fen", json!(1_000_000_001), "out_of_range"),
         (PAYMENTS, &pay, "amount_fen", json!(1.5), "wrong_type"),

@@ -226,7 +226,22 @@ impl Home {
         propose_verified(&self.context, &request, Owner::Account(account), password, build).await
     }
 
-    /// Closes an account. `pay_out_agent` is the agent that pays out any remaining balance in cash.
+    /// Makes an account the one that pays if a purchase names none.
+    ///
+    /// # Errors
+    /// [`RequestError`] if the request is refused or cannot be committed.
+    pub async fn set_default_account(
+        &self,
+        request: CallerRequest,
+        account: AccountId,
+        password: PaymentPassword,
+    ) -> Result<Reply, RequestError> {
+        let build = |check| Command::SetDefaultAccount(command::SetDefaultAccount { account, password_check: check });
+        propose_verified(&self.context, &request, Owner::Account(account), password, build).await
+    }
+
+    /// Closes an account. `pay_out_agent` is the agent that pays out the cash share of the balance; the rest becomes a
+    /// closing refund.
     ///
     /// # Errors
     /// [`RequestError`] if the request is refused or cannot be committed.

@@ -210,6 +210,7 @@ fn message(state: &State, order: &Order) -> Option<PaymentMessage> {
     let (account_id, account_kind) = match order.account {
         AccountSelector::Id(id) => (Some(id.to_string()), None),
         AccountSelector::Kind(kind) => (None, Some(kind.name().to_owned())),
+        AccountSelector::Default => (None, None),
     };
     Some(PaymentMessage {
         payment_id: order.payment.to_string(),

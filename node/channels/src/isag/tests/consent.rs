@@ -86,3 +86,34 @@ async fn reservation_is_partly_captured_or_released() {
     let whole = format!("{}<charge/><referenceCode>C3</referenceCode>", id(reserved[1]));
     assert_eq!(fixture.call(INTERFACE, "chargeReservation", &whole).await.fault_line(), "SVC0270", "it was released");
 }
+
+#[tokio::test(start_paused = true)]
+async fn charge_goes_to_the_subscribers_default_account() {
+    use mpss_domain::accounts::{Language, Tier};
+    use mpss_domain::rails::funding::{Billing, FundingSource};
+    use mpss_domain::{AccountKind, Command, PasswordCheck, RailName, command};
+
+    let fixture = Fixture::open_served(|settings| settings.isag.confirm_timeout_ms = 100).await;
+    let replica = &fixture.node.context.replica;
+    let credential = replica.read(|state| state.subscriber(local(1)).unwrap().credential.clone());
+    let password_check = PasswordCheck { verifier_version: credential.version, matches: true };
+    let opening = command::OpenAccount {
+        msisdn: local(1),
+        kind: AccountKind::Communication,
+        tier: Tier::Basic,
+        language: Language::Chinese,
+        verifier: credential.verifier,
+        password_check,
+        per_payment_limit: None,
+        daily_limit: None,
+        funding: Some(FundingSource::PhoneBill(Billing::Postpaid)),
+    };
+    fixture.node.propose(Command::OpenAccount(opening)).await;
+    // Closing the wallet leaves the phone bill as the only account.
+    let close = command::CloseAccount { account: fixture.account, password_check, pay_out_agent: Some("shop".into()) };
+    fixture.node.propose(Command::CloseAccount(close)).await;
+
+    assert!(fixture.charges("R1", &fixture.code()).await.fault_line().starts_with("SVC0001 outcome_unknown"));
+    let payment = fixture.node.order(fixture.confirm(1, true).await).payment;
+    assert_eq!(replica.read(|state| state.rail_payment(payment).map(|row| row.rail)), Some(RailName::Communication));
+}
