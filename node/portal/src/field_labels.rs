@@ -234,6 +234,7 @@ const FIELDS: &[(&str, &str, &str)] = &[
     ("reversal_window_ms", "冲正时限（毫秒）", "Reversal window (ms)"),
     ("duplicate_window_ms", "重复请求识别时长（毫秒）", "Duplicate detection window (ms)"),
     ("retention_ms", "记录保留时长（毫秒）", "Retention (ms)"),
+    ("closing_refund_max", "销户退款上限（元，30天内）", "Closing refund limit (yuan in 30 days)"),
     ("payment_takeover_ms", "支付接管时限（毫秒）", "Payment takeover time (ms)"),
     ("payment_timeout_ms", "支付超时（毫秒）", "Payment timeout (ms)"),
     ("limits", "限额", "Limits"),

@@ -197,6 +197,10 @@ async fn add_call(page: &mut PageBuilder<'_>, text: &str) -> Result<(), ApiProbl
         Subject::Award(award) => award.to_string(),
         Subject::Recharge(top_up) | Subject::BankTopUp(top_up) => top_up.to_string(),
         Subject::AdjustmentRefund(difference) => difference.to_string(),
+        Subject::ClosingRefund(refund) => {
+            let wallet = request.portal.context.replica.read(|state| Some(state.closing_refund(refund)?.wallet));
+            wallet.map_or_else(|| refund.to_string(), |wallet| wallet.to_string())
+        }
         Subject::Payout(settlement) => settlement.to_string(),
     };
     page.facts(vec![(request.t("所属记录", "Belongs to"), search_link(&record))]);

@@ -128,6 +128,7 @@ const TITLES: &[(&str, &str)] = &[
     ("set_accounting_policy", "修改账务策略"),
     ("get_account", "查看账户"),
     ("get_statement", "查询账户明细"),
+    ("get_account_month", "查询账户月账单"),
     ("get_top_up", "查看充值记录"),
     ("get_transfer", "查看转账记录"),
     ("get_prizes", "查询待领奖金"),

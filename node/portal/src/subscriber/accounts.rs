@@ -1,8 +1,8 @@
-//! Account pages: balances, limits, freezing, unfreezing and closing, each with the payment password.
+//! Account pages: balances, limits, the default account, freezing, unfreezing and closing, each with the payment password.
 
 use askama::Template;
 use mpss_api::ApiProblem;
-use mpss_api_types::{AccountResponse, ChangeAccountRequest, endpoints};
+use mpss_api_types::{AccountResponse, ChangeAccountRequest, SubscriberResponse, endpoints};
 use mpss_domain::Msisdn;
 
 use crate::layout::Layout;
@@ -13,6 +13,7 @@ use crate::request::{PageRequest, PageResult};
 struct Accounts {
     p: Layout,
     accounts: Vec<AccountResponse>,
+    default_kind: String,
     /// The account whose form was submitted. That form is shown expanded, with its error.
     about: String,
     form: &'static str,
@@ -24,6 +25,7 @@ enum Change {
     Limits,
     Freeze,
     Unfreeze,
+    MakeDefault,
     Close,
 }
 
@@ -33,6 +35,7 @@ impl Change {
             Self::Limits => "limits",
             Self::Freeze => "freeze",
             Self::Unfreeze => "unfreeze",
+            Self::MakeDefault => "make-default",
             Self::Close => "close",
         }
     }
@@ -41,12 +44,17 @@ impl Change {
 impl PageRequest {
     /// Returns the subscriber's accounts, wallet first.
     pub(super) async fn accounts_of(&self, msisdn: Msisdn) -> Result<Vec<AccountResponse>, ApiProblem> {
-        let found = self.api().call(endpoints::subscriber(&msisdn.to_string())).await;
-        let mut accounts = found?.accounts;
+        Ok(self.subscriber_of(msisdn).await?.accounts)
+    }
+
+    /// Returns the subscriber, with the wallet as the first account.
+    pub(super) async fn subscriber_of(&self, msisdn: Msisdn) -> Result<SubscriberResponse, ApiProblem> {
+        let mut subscriber = self.api().call(endpoints::subscriber(&msisdn.to_string())).await?;
         // Most used first.
-        accounts
+        subscriber
+            .accounts
             .sort_by_key(|account| ["virtual", "communication", "bank"].iter().position(|kind| *kind == account.kind));
-        Ok(accounts)
+        Ok(subscriber)
     }
 }
 
@@ -56,11 +64,12 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
 }
 
 async fn render(request: &PageRequest, msisdn: Msisdn, problem: Option<(&ApiProblem, Change)>) -> PageResult {
-    let accounts = request.or_error_page(request.accounts_of(msisdn).await)?;
+    let SubscriberResponse { accounts, default_kind, .. } =
+        request.or_error_page(request.subscriber_of(msisdn).await)?;
     let (p, status) =
         request.layout_with_error(request.t("账户", "Accounts"), "/accounts", problem.map(|(problem, _)| problem));
     let form = problem.map_or("", |(_, change)| change.form());
-    Ok(request.render(status, &Accounts { p, accounts, about: request.id().to_owned(), form }))
+    Ok(request.render(status, &Accounts { p, accounts, default_kind, about: request.id().to_owned(), form }))
 }
 
 pub(super) async fn set_limits(request: PageRequest) -> PageResult {
@@ -73,6 +82,10 @@ pub(super) async fn freeze(request: PageRequest) -> PageResult {
 
 pub(super) async fn unfreeze(request: PageRequest) -> PageResult {
     change(request, Change::Unfreeze).await
+}
+
+pub(super) async fn make_default(request: PageRequest) -> PageResult {
+    change(request, Change::MakeDefault).await
 }
 
 pub(super) async fn close(request: PageRequest) -> PageResult {
@@ -107,6 +120,7 @@ async fn call_api(request: &PageRequest, msisdn: Msisdn, change: Change) -> Resu
             endpoints::freeze_account(account, password, until)
         }
         Change::Unfreeze => endpoints::unfreeze_account(account, password),
+        Change::MakeDefault => endpoints::set_default_account(account, password),
         Change::Close => endpoints::close_account(account, password),
     };
     request.api().call(call.with_key(request.idempotency_key(&msisdn.to_string())?)).await

@@ -10,6 +10,7 @@ mod buy;
 mod cards;
 mod confirm;
 mod home;
+mod monthly_bill;
 mod open;
 mod order;
 mod orders;
@@ -42,7 +43,9 @@ pub(crate) fn pages() -> Pages {
         ("/accounts/{id}/limits", post(accounts::set_limits), POST),
         ("/accounts/{id}/freeze", post(accounts::freeze), POST),
         ("/accounts/{id}/unfreeze", post(accounts::unfreeze), POST),
+        ("/accounts/{id}/make-default", post(accounts::make_default), POST),
         ("/accounts/{id}/close", post(accounts::close), POST),
+        ("/monthly-bill", get(monthly_bill::show), GET),
         ("/password", get(password::show).post(password::change), BOTH),
         ("/pay-code", get(pay_code::show).post(pay_code::issue), BOTH),
         ("/top-up", get(top_up::show).post(top_up::make), BOTH),

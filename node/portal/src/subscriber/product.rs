@@ -114,14 +114,17 @@ pub(super) async fn render(
             None => request.not_found(),
         };
     };
-    let accounts = if let Some(msisdn) = request.subscriber() {
+    let (accounts, default) = if let Some(msisdn) = request.subscriber() {
         // If the accounts are unavailable, checkout still reports account errors.
-        let accounts = request.accounts_of(msisdn).await.unwrap_or_default();
+        let found = request.subscriber_of(msisdn).await;
+        let (accounts, default) = found.map(|found| (found.accounts, found.default_kind)).unwrap_or_default();
         let open = accounts.into_iter().filter(|account| account.status != "closed");
         let stopped = |status: String| (status != "active").then_some(status);
-        open.map(|AccountResponse { kind, balance, status, .. }| (kind, balance, stopped(status))).collect::<Vec<_>>()
+        let options = open.map(|AccountResponse { kind, balance, status, .. }| (kind, balance, stopped(status)));
+        (options.collect::<Vec<_>>(), default)
     } else {
-        ["virtual", "communication", "bank"].map(|kind| (kind.to_owned(), None, None)).into()
+        // A guest is not told which account is the default; the empty kind selects it.
+        (Vec::from(["", "virtual", "communication", "bank"].map(|kind| (kind.to_owned(), None, None))), String::new())
     };
     let mut input = input;
     if input.bill_number.is_empty() {
@@ -132,8 +135,6 @@ pub(super) async fn render(
         number if product.application == "bill_payment" => Some(due(request, number, &product.price).await),
         _ => None,
     };
-    let default = accounts.iter().any(|(kind, ..)| kind == "virtual").then_some("virtual");
-    let default = default.or_else(|| accounts.first().map(|(kind, ..)| kind.as_str())).unwrap_or_default().to_owned();
     let wanted = if input.account_kind.is_empty() { &default } else { &input.account_kind };
     let choice = |(kind, balance, stopped)| AccountOption { chosen: kind == *wanted, kind, balance, stopped };
     let accounts = accounts.into_iter().map(choice).collect();

@@ -10,6 +10,8 @@ use crate::request::{PageRequest, PageResult};
 
 /// Entries per page.
 const LINES: &str = "20";
+/// Maximum number of entries that get a product title, because each needs a request.
+const TITLES_MAX: usize = 50;
 /// Milliseconds per day.
 const DAY_MS: u64 = 86_400_000;
 
@@ -28,12 +30,12 @@ struct StatementPage {
 }
 
 /// A statement entry with its display names.
-struct Line {
-    entry: StatementEntry,
+pub(super) struct Line {
+    pub(super) entry: StatementEntry,
     /// Product title, or the entry kind if there is no product.
-    title: String,
+    pub(super) title: String,
     /// The merchant, or the other side of a transfer.
-    with: Option<String>,
+    pub(super) with: Option<String>,
 }
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
@@ -58,8 +60,9 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
 }
 
 /// Adds display names to the entries and orders them newest first.
-async fn with_titles(request: &PageRequest, entries: Vec<StatementEntry>) -> Vec<Line> {
-    let orders = request.orders_by_id(entries.iter().filter_map(StatementEntry::order).collect()).await;
+pub(super) async fn with_titles(request: &PageRequest, entries: Vec<StatementEntry>) -> Vec<Line> {
+    let newest = entries.iter().rev().filter_map(StatementEntry::order).take(TITLES_MAX);
+    let orders = request.orders_by_id(newest.collect()).await;
     let named = entries.into_iter().rev().map(|entry| {
         let product = entry.order().and_then(|id| orders.get(id)).map(|order| &order.product);
         let kind = || crate::labels::label(request.lang, &entry.kind).to_owned();

@@ -166,3 +166,45 @@ async fn accounts_are_opened_limited_and_closed() {
     let opened = browser.submit("/open", "/open", &[("kind", "virtual"), ("payment_password", TEST_PASSWORD)]).await;
     assert_eq!(opened.location, "/accounts", "{}", opened.text);
 }
+
+#[tokio::test(start_paused = true)]
+async fn default_account_is_chosen_and_the_monthly_bill_shows_the_closing_refund() {
+    use mpss_domain::accounts::{Language, Tier};
+    use mpss_domain::rails::funding::{Billing, FundingSource};
+
+    let site = Site::open().await;
+    let wallet = site.node.open(local(1), Money::fen(37)).await;
+    let credential = site.node.context.replica.read(|state| state.subscriber(local(1)).unwrap().credential.clone());
+    let opening = mpss_domain::command::OpenAccount {
+        msisdn: local(1),
+        kind: mpss_domain::AccountKind::Communication,
+        tier: Tier::Basic,
+        language: Language::Chinese,
+        password_check: mpss_domain::PasswordCheck { verifier_version: credential.version, matches: true },
+        verifier: credential.verifier,
+        per_payment_limit: None,
+        daily_limit: None,
+        funding: Some(FundingSource::PhoneBill(Billing::Postpaid)),
+    };
+    site.node.propose(mpss_domain::Command::OpenAccount(opening)).await;
+    let phone_bill = site.node.context.replica.read(|state| state.subscriber(local(1)).unwrap().accounts[0].unwrap());
+    let product = site.node.product(Scope::Local).await;
+    let mut browser = site.browser();
+    browser.sign_in(local(1), TEST_PASSWORD).await;
+    let password = [("payment_password", TEST_PASSWORD)];
+
+    let chosen = browser.submit("/accounts", &format!("/accounts/{phone_bill}/make-default"), &password).await;
+    assert_eq!(chosen.location, "/accounts", "{}", chosen.text);
+    let checkout = browser.get(&format!("/products/{product}")).await.text;
+    assert!(checkout.contains("value=\"communication\" required checked"), "{checkout}");
+
+    let closed = browser.submit("/accounts", &format!("/accounts/{wallet}/close"), &password).await;
+    assert_eq!(closed.location, "/accounts", "{}", closed.text);
+    assert!(browser.get("/accounts").await.text.contains("Being paid"));
+    let bill = browser.get("/monthly-bill").await.text;
+    for part in ["Opening balance", "+¥0.37", "Account closure payout", "No transactions in this month."] {
+        assert!(bill.contains(part), "{part}: {bill}");
+    }
+    browser.get("/monthly-bill?month=soon").await.assert_error(400, "invalid_time");
+    site.browser().get("/monthly-bill").await.assert_error(401, "not_signed_in");
+}
