@@ -369,6 +369,7 @@ impl Oracles {
                 Some(Subject::Award(award)) => award.to_string(),
                 Some(Subject::Recharge(top_up) | Subject::BankTopUp(top_up)) => top_up.to_string(),
                 Some(Subject::AdjustmentRefund(difference)) => difference.to_string(),
+                Some(Subject::ClosingRefund(refund)) => refund.to_string(),
                 Some(Subject::Payout(settlement)) => settlement.to_string(),
                 None => "a pruned row".to_owned(),
             };

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 
+use mpss_domain::accounts::closing_refund::ClosingRefundStatus;
 use mpss_domain::fulfilment::lottery::awards::PrizeStatus;
 use mpss_domain::rails::bank_top_up::BankTopUpStatus;
 use mpss_domain::rails::call::{Call, CallStep, Phase};
@@ -67,6 +68,9 @@ fn debits(state: &State) -> BTreeMap<AccountId, ProviderDebits> {
             BankTopUpStatus::Capturing => debits.held += row.amount,
             BankTopUpStatus::Pending | BankTopUpStatus::Refused(_) => {}
         }
+    }
+    for refund in state.closing_refunds().filter(|refund| refund.status == ClosingRefundStatus::Paid) {
+        all.entry(refund.destination).or_default().gone -= refund.amount;
     }
     for prize in state.prizes() {
         if let PrizeStatus::Paid(account) = prize.status {

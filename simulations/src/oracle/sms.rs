@@ -43,9 +43,16 @@ impl Property for SmsDelivery {
         }
         let mut owed: BTreeMap<Msisdn, i64> = BTreeMap::new();
         let (mut opened, mut locked) = (BTreeSet::new(), BTreeSet::new());
+        let mut adjusted = Vec::new();
         for record in entry.journal {
             let account = match &record.body {
-                // The SMS about the closing includes the payout.
+                // Money of a closed account that moves to another wallet is reported as a top-up.
+                JournalBody::Posted { reason: PostingReason::PayOut(_), statement: Some(line), .. }
+                    if line.amount.is_positive() && line.counterparty.is_some() =>
+                {
+                    line.account
+                }
+                // The SMS about the closing includes the payout, and a closing refund has one for each status.
                 JournalBody::Posted { reason: PostingReason::PayOut(_), .. } => continue,
                 // One SMS covers both the bank debit and the wallet credit.
                 JournalBody::Posted { reason: PostingReason::TopUp(_), statement: Some(line), .. }
@@ -65,6 +72,9 @@ impl Property for SmsDelivery {
             };
             if let Some(account) = entry.state.account(account) {
                 *owed.entry(account.msisdn).or_default() += 1;
+                if matches!(record.body, JournalBody::Posted { reason: PostingReason::Adjustment(_), .. }) {
+                    adjusted.push(account.msisdn);
+                }
                 if let JournalBody::AccountChanged { change, .. } = &record.body {
                     if matches!(change, AccountChange::Opened) {
                         opened.insert(account.msisdn);
@@ -94,9 +104,18 @@ impl Property for SmsDelivery {
                         | SmsContent::RechargeLocked { .. }
                         | SmsContent::BankTopUpRefused { .. }
                         | SmsContent::Shipped { .. }
+                        | SmsContent::ClosingRefund { .. }
+                        | SmsContent::NumberChanged { .. }
                         | SmsContent::BindingRequestRefused { .. }
                         | SmsContent::BindingRequestExpired { .. }
                 );
+                // One SMS covers the lines of the adjustment that decides a closing refund.
+                if matches!(content, SmsContent::ClosingRefund { .. }) {
+                    for number in adjusted.iter().filter(|number| *number == to) {
+                        *owed.entry(*number).or_default() -= 1;
+                    }
+                    adjusted.retain(|number| number != to);
+                }
                 if !is_unrelated && !is_lock_without_account {
                     *owed.entry(*to).or_default() -= 1;
                 }

@@ -129,7 +129,7 @@ impl Reference {
     }
 
     /// Checks, in order: account, password, status (a closed account only if money has returned to it), open orders,
-    /// balance, non-cash balance.
+    /// balance, non-cash balance. The model has no external accounts, so a closing refund has no destination.
     pub(super) fn close_account(
         &mut self,
         id: AccountId,
@@ -165,7 +165,9 @@ impl Reference {
             self.record(None, JournalBody::PaidOutBy { account: id, agent });
         }
         if let Some(newest) = newest.filter(|_| rest.is_positive()) {
-            self.move_between((msisdn, id), (msisdn, newest), rest, Money::ZERO, &PostingReason::PayOut(id));
+            let (_, balance) =
+                self.move_between((msisdn, id), (msisdn, newest), rest, Money::ZERO, &PostingReason::PayOut(id));
+            self.send_sms(msisdn, SmsContent::ToppedUp { amount: rest, balance });
         }
         if !closed_before {
             self.wallets.get_mut(&id).expect("it has an owner").status = AccountStatus::Closed;

@@ -80,7 +80,7 @@ impl Decision {
         if let Some(order) = self.order {
             let other_account = match request.account {
                 AccountSelector::Id(requested) => self.account.is_some_and(|used| used != requested),
-                AccountSelector::Kind(_) => false,
+                AccountSelector::Kind(_) | AccountSelector::Default => false,
             };
             let requested = (request.order, Some(request.msisdn), request.amount);
             if requested != (order, self.msisdn, self.amount) || other_account {

@@ -79,6 +79,9 @@ impl Reference {
 
         let id: OrderId = self.ids.next(self.now, self.province);
         let payment: PaymentId = self.ids.next(self.now, self.province);
+        // An order that is paid here records the kind of the default account.
+        let is_resolved = account == AccountSelector::Default && paid_here;
+        let account = if is_resolved { AccountSelector::Kind(AccountKind::StoredValue) } else { account };
         let sale = Sale {
             payment,
             msisdn,
@@ -192,6 +195,8 @@ impl Reference {
         let named = match selector {
             AccountSelector::Id(id) => Some(id),
             AccountSelector::Kind(kind) => self.newest_account(msisdn, kind),
+            // The model has no other kind of account.
+            AccountSelector::Default => self.newest_account(msisdn, AccountKind::StoredValue),
         };
         let Some(id) = named.filter(|id| self.wallets.get(id).is_some_and(|wallet| wallet.msisdn == msisdn)) else {
             // Only the password reveals that the account is missing.

@@ -52,5 +52,6 @@ fn contradicts_itself(policy: &Policy) -> bool {
         || policy.reversal_window_ms > policy.retention_ms
         || policy.payment_timeout_ms > policy.reversal_window_ms
         || policy.payment_takeover_ms > policy.payment_timeout_ms;
-    invalid_limits || nothing_locks || windows_do_not_nest
+    let invalid_refund = policy.closing_refund_max < Money::ZERO || policy.closing_refund_max > Money::REQUEST_MAX;
+    invalid_limits || invalid_refund || nothing_locks || windows_do_not_nest
 }

@@ -121,6 +121,7 @@ impl Reference {
             | Command::SendSms(_)
             | Command::CancelDraw(_)
             | Command::RecordTier(_)
+            | Command::SetDefaultAccount(_)
             | Command::RecordLineEvent(_)
             | Command::ClaimBalance(_)
             | Command::UnfreezeByBackOffice(_)

@@ -50,7 +50,7 @@ impl SubscriberWorkload {
         let order = PayUppRequest {
             order_number: number.as_str().into(),
             msisdn: self.me.msisdn.as_str().into(),
-            account_kind: kind.into(),
+            account_kind: Some(kind.into()),
             amount_fen: fen,
             title: "机票".into(),
             payment_password: self.password.into(),

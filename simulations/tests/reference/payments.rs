@@ -127,6 +127,7 @@ impl Walk {
         let account = match draw.below(8) {
             0 => AccountSelector::Kind(draw.of(&KINDS)),
             1 => AccountSelector::Id(self.provinces[at].some_account(draw)),
+            2..=4 => AccountSelector::Default,
             _ => AccountSelector::Kind(AccountKind::StoredValue),
         };
         let check_result = self.provinces[at].password_check_of(draw, Some(buyer));

@@ -39,6 +39,8 @@ fn kind_of_posting(reason: &PostingReason, debit: Money) -> Option<CdrKind> {
         (PostingReason::TransferReturned(_), false) => CdrKind::TransferReturned,
         (PostingReason::TopUp(_), false) => CdrKind::TopUp,
         (PostingReason::PayOut(_), true) => CdrKind::PayOut,
+        // A closing refund that was declined.
+        (PostingReason::PayOut(_), false) => CdrKind::CorrectionCredit,
         (PostingReason::Adjustment(_), true) => CdrKind::CorrectionDebit,
         (PostingReason::Adjustment(_), false) => CdrKind::CorrectionCredit,
         _ => return None,
@@ -55,7 +57,17 @@ fn kind_of_call(entry: &AppliedEntry<'_>, id: CallId) -> Option<Charge> {
         (_, (Subject::Payment(_) | Subject::Remainder(_), _)) => CdrKind::Reversal,
         (_, (Subject::Refund(..), _)) => CdrKind::Refund,
         (_, (Subject::Award(_), _)) => CdrKind::Prize,
-        (_, (Subject::Recharge(_) | Subject::BankTopUp(_) | Subject::AdjustmentRefund(_) | Subject::Payout(_), _)) => {
+        (
+            _,
+            (
+                Subject::Recharge(_)
+                | Subject::BankTopUp(_)
+                | Subject::ClosingRefund(_)
+                | Subject::AdjustmentRefund(_)
+                | Subject::Payout(_),
+                _,
+            ),
+        ) => {
             return None;
         }
     };

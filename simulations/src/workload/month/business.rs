@@ -190,7 +190,7 @@ impl Business {
         let order = PayUppRequest {
             order_number: number.as_str().into(),
             msisdn: me.msisdn.as_str().into(),
-            account_kind: "virtual".into(),
+            account_kind: Some("virtual".into()),
             amount_fen: fen,
             title: "机票".into(),
             payment_password: PASSWORD.into(),
