@@ -66,7 +66,7 @@ pub(crate) struct Purchase<'a> {
     pub(crate) requested_at: Option<ProvinceId>,
     /// The payment password to send.
     pub(crate) password: &'a str,
-    /// The kind of account that pays.
+    /// The kind of account that pays, or `default` for an external default account that the request does not name.
     pub(crate) account: &'a str,
     /// The number of the bill to pay, and its amount in fen.
     pub(crate) bill: Option<(&'a str, i128)>,
@@ -111,7 +111,8 @@ impl<'a> Purchase<'a> {
     /// Returns the request with which `msisdn` makes this purchase.
     pub(crate) fn request(&self, msisdn: Msisdn) -> Request<OrderResponse> {
         let (bill_number, bill_amount) = self.bill.map(|(number, fen)| (number.into(), yuan(fen).into())).unzip();
-        let (msisdn, quantity, account_kind) = (msisdn.to_string(), self.quantity, Some(self.account.into()));
+        let (msisdn, quantity) = (msisdn.to_string(), self.quantity);
+        let account_kind = (self.account != "default").then(|| self.account.into());
         let single = PlaceOrderRequest::new(&msisdn, &self.product.id, self.password);
         endpoints::place_order(&PlaceOrderRequest { quantity, account_kind, bill_number, bill_amount, ..single })
             .with_field("location", self.place().to_string())
@@ -123,6 +124,7 @@ impl<'a> Purchase<'a> {
         let account = match self.account {
             "communication" => ", on the phone bill",
             "bank" => ", from the bank",
+            "default" => ", naming no account",
             _ => "",
         };
         let place = self.place();

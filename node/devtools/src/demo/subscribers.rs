@@ -47,6 +47,8 @@ pub(crate) struct Subscribers {
     pub(crate) former_owner: DemoSubscriber,
     /// 广东: the same person, with another number.
     pub(crate) claimant: DemoSubscriber,
+    /// 广东: changes to the phone bill and closes the wallet.
+    pub(crate) leaver: DemoSubscriber,
     /// 广东: the concurrent buyers.
     pub(crate) crowd: Vec<DemoSubscriber>,
     /// A number in no range of the number plan.
@@ -76,11 +78,11 @@ impl Subscribers {
         };
         let [traveller] = take(draw(11, &["李娜"])?);
         let [payee, careful] = take(draw(51, &["张丽", "刘洋"])?);
-        let mut names = vec!["陈静", "黄伟", "何敏", "林涛", "周明", "周明"];
+        let mut names = vec!["陈静", "黄伟", "何敏", "林涛", "周明", "周明", "吴芳"];
         names.extend(["区一", "区二", "区三", "区四", "区五", "区六", "区七", "区八"]);
         let mut guangdong = draw(44, &names)?;
         let crowd = guangdong.split_off(names.len() - CROWD);
-        let [local, poor, thrifty, forgetful, former_owner, claimant] = take(guangdong);
+        let [local, poor, thrifty, forgetful, former_owner, claimant, leaver] = take(guangdong);
         let (unknown, foreign) = (unassigned(&plan, None)?, unassigned(&plan, Some(Operator::ChinaMobile))?);
         Ok(Self {
             traveller,
@@ -92,6 +94,7 @@ impl Subscribers {
             forgetful,
             former_owner,
             claimant,
+            leaver,
             crowd,
             unknown,
             foreign,

@@ -38,6 +38,53 @@ pub(super) async fn phone_bill(runner: &mut DayRunner<'_>, products: &DemoProduc
     wait_for_capture(runner, &local, "ismp", "credit_fen", before, 3 * products.lottery.price).await
 }
 
+/// A subscriber makes the phone bill the default account, closes the wallet with a remainder, and reads the bill.
+pub(super) async fn default_and_closing(runner: &mut DayRunner<'_>, products: &DemoProducts) -> Result<(), Failure> {
+    const REMAINDER: i128 = 37;
+    runner.section("默认账户与销户", "The default account, a wallet closed with a remainder, and the monthly bill");
+    let leaver = runner.subscribers.leaver.clone();
+    let (actor, urls) = (DayRunner::actor(&leaver), runner.urls(leaver.home));
+    runner.opens(&leaver, REMAINDER, None).await?;
+    let Some(wallet) = runner.wallets.get(&leaver.msisdn).map(|wallet| wallet.account.clone()) else { return Ok(()) };
+    let close = endpoints::close_account(&wallet, PASSWORD);
+    let refused = runner.caller.send(&urls, &close).await?;
+    runner.refused(&actor, "closes her only account", "balance_remains", &refused);
+
+    let number = leaver.msisdn.to_string();
+    let open = endpoints::open_account(&OpenAccountRequest::new(&number, "communication", PASSWORD));
+    let opened = runner.caller.send(&urls, &open).await?;
+    let Some(opened) = runner.expect_success(&actor, "opens a communication account", opened) else { return Ok(()) };
+    let choose = endpoints::set_default_account(opened.text("account_id"), PASSWORD);
+    let chosen = runner.caller.send(&urls, &choose).await?;
+    runner.responded(&actor, "opens a communication account and makes it the default", 200, &chosen);
+    runner.moved(leaver.msisdn, 0, 2);
+    let before = external_balance(runner, &leaver, "ismp", "credit_fen").await?;
+    runner.buys(&leaver, Purchase::of(&products.lottery, 1).from("default")).await?;
+    wait_for_capture(runner, &leaver, "ismp", "credit_fen", before, products.lottery.price).await?;
+
+    let close = endpoints::close_account(&wallet, PASSWORD);
+    let closed = runner.caller.send(&urls, &close).await?;
+    let Some(closed) = runner.expect_success(&actor, "closes the wallet", closed) else { return Ok(()) };
+    // One SMS reports the closing, and two the start and the end of the refund.
+    runner.moved(leaver.msisdn, -REMAINDER, 3);
+    let what = "closes the wallet: the remainder goes to the phone bill";
+    runner.report_success(&actor, what, Some(-REMAINDER), closed.elapsed);
+    wait_for_capture(runner, &leaver, "ismp", "credit_fen", before, products.lottery.price - REMAINDER).await?;
+
+    let today = runner.cluster.now().business_day().to_string();
+    let request = endpoints::account_month(&wallet, &today[.."2026-11".len()]);
+    let session = runner.session_of(&leaver).await?;
+    let bill = session.send(&urls, &request).await?;
+    let (credits, debits, closing) = (bill.text("credits"), bill.text("debits"), bill.text("closing_balance"));
+    if [credits, debits].iter().all(|total| *total == yuan(REMAINDER)) && closing == yuan(0) {
+        let what = format!("reads the monthly bill: {credits} in, {debits} out, {closing} left");
+        runner.report_success(&actor, &what, None, bill.elapsed);
+    } else {
+        runner.report_failure(&actor, format!("the monthly bill must show the top-up and the refund: {bill}"));
+    }
+    Ok(())
+}
+
 /// The bank binds two cards: one is debited at once, the other is held and captured on delivery. A second bank
 /// binds a third.
 pub(super) async fn bank(runner: &mut DayRunner<'_>, products: &DemoProducts) -> Result<(), Failure> {

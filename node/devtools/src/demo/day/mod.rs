@@ -47,6 +47,7 @@ pub(crate) async fn run(runner: &mut DayRunner<'_>) -> Result<DemoProducts, Fail
     purchases::transfer(runner).await?;
     external_accounts::phone_bill(runner, &products).await?;
     external_accounts::bank(runner, &products).await?;
+    external_accounts::default_and_closing(runner, &products).await?;
     upp::orders(runner).await?;
     applications::bill(runner, &products).await?;
     applications::cards(runner, &products).await?;
