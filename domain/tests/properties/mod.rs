@@ -28,6 +28,7 @@ mod staff;
 mod subscriber_proof;
 mod tickets;
 mod upp;
+mod upp_wallets;
 mod versions;
 mod visibility_table;
 mod world;
