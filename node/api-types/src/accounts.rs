@@ -160,6 +160,17 @@ pub struct SetDefaultAccountRequest<'a> {
     pub payment_password: Secret<'a>,
 }
 
+/// A request to move a wallet to the UPP.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = MigrateWallet)]
+pub struct MigrateWalletRequest<'a> {
+    /// The payment password.
+    #[serde(borrow)]
+    #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{6}$")]
+    pub payment_password: Secret<'a>,
+}
+
 /// A request to close an account.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -216,14 +227,19 @@ pub struct AccountResponse {
     /// The subscriber's home province.
     #[schema(example = "44")]
     pub home_province: String,
-    /// Available balance in yuan. Present only for a virtual account whose money this platform holds.
+    /// Available balance in yuan. Present only for a virtual account. If the UPP keeps the account, it is present
+    /// only in the response to a read, and only if the UPP has responded.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "100.00")]
     pub balance: Option<String>,
-    /// Amount on hold for payments that are not captured yet, in yuan. Present together with `balance`.
+    /// Amount on hold for payments that are not captured yet, in yuan. Present only for a virtual account whose money this platform holds.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "0.00")]
     pub held: Option<String>,
+    /// Money that has not reached the UPP yet, in yuan. Present only when reading a virtual account that the UPP keeps.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(example = "0.00")]
+    pub in_transit: Option<String>,
     /// Daily spending limit, in yuan.
     #[schema(example = "5000.00")]
     pub daily_limit: String,
@@ -408,7 +424,7 @@ pub struct StatementEntry {
     /// Change of the balance, in yuan; negative for a debit.
     #[schema(example = "-12.30")]
     pub amount: String,
-    /// The balance after it, in yuan.
+    /// The balance after it, in yuan. It has no meaning if a bank, the ISMP or the UPP held the money.
     #[schema(example = "87.70")]
     pub balance: String,
     /// The order, top-up or transfer it belongs to.

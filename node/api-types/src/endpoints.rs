@@ -23,6 +23,12 @@ pub fn freeze_account(id: &str, password: &str, until: Option<String>) -> Reques
     Request::at("POST", &["accounts", id, "freeze"]).json(body)
 }
 
+/// Moves a wallet to the UPP. Needs the owner's session.
+pub fn migrate_wallet(id: &str, password: &str) -> Request<AccountResponse> {
+    let body = MigrateWalletRequest { payment_password: password.into() };
+    Request::at("POST", &["accounts", id, "migration"]).json(body)
+}
+
 /// Unfreezes an account.
 pub fn unfreeze_account(id: &str, password: &str) -> Request<AccountResponse> {
     let body = UnfreezeAccountRequest { payment_password: password.into() };

@@ -13,6 +13,7 @@ pub mod accounting;
 pub mod actors;
 pub mod alarms;
 pub mod amount;
+pub mod balance;
 pub mod caller;
 pub mod context;
 pub mod drain;

@@ -16,7 +16,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use mpss_domain::rails::call::{CallResult, CallStep};
-use mpss_domain::{Msisdn, Refusal};
+use mpss_domain::{Money, Msisdn, Refusal};
 use mpss_runtime::{BoxFuture, Clock};
 use serde::{Deserialize, Serialize};
 
@@ -161,13 +161,14 @@ impl UppRail {
         }
     }
 
-    /// Returns `true` if the subscriber has an account at the UPP.
+    /// Returns the available balance of the subscriber's account at the UPP, or `None` if there is no account.
     ///
     /// # Errors
     /// Returns [`ExchangeError`] if there is no usable response.
-    pub async fn has_account(&self, msisdn: Msisdn) -> Result<bool, ExchangeError> {
+    pub async fn balance(&self, msisdn: Msisdn) -> Result<Option<Money>, ExchangeError> {
         match self.link.exchange(UppRequest::Account(msisdn), ACCOUNT_STATUS_TIMEOUT).await? {
-            UppResponse::Account(account) => Ok(account != UppAccount::None),
+            UppResponse::Account(UppAccount::Open { balance_fen }) => Ok(Some(Money::fen(balance_fen))),
+            UppResponse::Account(UppAccount::None) => Ok(None),
             UppResponse::Call(_) => Err(ExchangeError::Unknown),
         }
     }

@@ -119,6 +119,8 @@ const FIELDS: &[(&str, &str, &str)] = &[
     ("order_ids", "订单号", "Order numbers"),
     ("trace_id", "调用链编号", "Trace ID"),
     ("account_id", "账户编号", "Account ID"),
+    ("account_ids", "账户编号", "Account IDs"),
+    ("in_transit", "在途金额（元）", "In transit (yuan)"),
     ("run_id", "对账批次编号", "Reconciliation ID"),
     ("difference_ids", "差错编号", "Difference IDs"),
     ("settlement_ids", "结算单号", "Settlement IDs"),

@@ -17,7 +17,7 @@ TOKENS = [
     (r"\w+ /v1/(traces|cluster|topology|provinces|number-plan|channels|alarms|statistics|service-levels)\b", "dev-operator"),
     (r"GET /v1/audit", "dev-auditor"),
     (r"\w+ /v1/(trial-balance|clearing|awards|cdr-files|reconciliations|agreements|layouts|difference|suspense)", "dev-finance"),
-    (r"\w+ /v1/(adjustments|settlements|payout|reports|accounting|positions|custody)", "dev-finance"),
+    (r"\w+ /v1/(adjustments|wallet-migrations|settlements|payout|reports|accounting|positions|custody)", "dev-finance"),
     (r"\w+ /v1/(statement-entries|open-items|fee-sweeps|journal-entries|chart-of-accounts|voucher)", "dev-finance"),
 ]
 # The built-in users of each role that approves.

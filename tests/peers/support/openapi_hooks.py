@@ -36,7 +36,7 @@ NON_SCHEMA_ERRORS = {
     "invalid_choice": {"holder_checked", "fallback", "auto", "node", "area"},
     "invalid_cursor": None,
     # The document gives no pattern for the query parameter sp_id.
-    "invalid_id": {"difference_ids", "settlement_ids", "sp_id"},
+    "invalid_id": {"account_ids", "difference_ids", "settlement_ids", "sp_id"},
     "invalid_number_plan": None,
     "invalid_policy": None,
     "invalid_text": None,

@@ -2,8 +2,10 @@
 
 use mpss_api_types::{AccountResponse, ClosingRefundInfo};
 use mpss_domain::accounts::closing_refund::{ClosingRefund, ClosingRefundStatus};
+use mpss_core::balance::wallet_balance;
+use mpss_core::context::Context;
 use mpss_domain::base::ids::IssuedId;
-use mpss_domain::{Account, AccountStatus, BusinessDay, Money, ProvinceId, State};
+use mpss_domain::{Account, AccountId, AccountStatus, BusinessDay, Money, ProvinceId, State};
 
 /// Describes `account` on `today` at `log_index`. The balance is included only if the platform holds the funds
 /// (`is_held_here`).
@@ -27,6 +29,7 @@ pub(crate) fn account_response(
         home_province: account.id.province().unwrap_or(ProvinceId::NATIONAL).to_string(),
         balance: money(account.available),
         held: money(account.held),
+        in_transit: None,
         daily_limit: account.daily_limit.to_string(),
         per_payment_limit: account.per_payment_limit.to_string(),
         used_today: account.used_on(today).to_string(),
@@ -60,5 +63,18 @@ fn closing_refund_info(state: &State, refund: &ClosingRefund, status: ClosingRef
         amount: refund.amount.to_string(),
         kind: state.account(refund.destination).map_or("", |account| account.kind.name()).to_owned(),
         status: status.name().to_owned(),
+    }
+}
+
+/// Adds the amounts of a wallet that the UPP keeps. The balance is left out if the UPP does not report it.
+pub(crate) async fn add_upp_balance(context: &Context, body: &mut AccountResponse) {
+    let Ok(id) = body.account_id.parse::<AccountId>() else { return };
+    let in_transit = context.replica.read(|state| {
+        let account = state.account(id).filter(|_| state.is_kept_by_upp(id))?;
+        Some(account.available + state.in_flight_to_upp(id))
+    });
+    if let Some(in_transit) = in_transit {
+        body.in_transit = Some(in_transit.to_string());
+        body.balance = Box::pin(wallet_balance(context, id)).await.ok().map(|balance| balance.to_string());
     }
 }

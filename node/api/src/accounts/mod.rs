@@ -20,10 +20,11 @@ use mpss_http::validation::amount::amount;
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
 
-use self::account_response::{account_response, current_account, started_refund};
+use self::account_response::{account_response, current_account, started_refundadd_upp_balance};
 
 pub(crate) mod account_response;
 pub(crate) mod lines;
+pub(crate) mod migration;
 pub(crate) mod policy;
 pub(crate) mod statement;
 pub(crate) mod subscribers;
@@ -107,7 +108,9 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
         state.account(id).map(|account| current_account(state, account, today))
     });
     let body = found.await.map_err(RequestError::from)?;
-    Ok(response::found(&body.ok_or_else(|| Problem::refused(Refusal::AccountNotFound).for_path_resource())?))
+    let mut body = body.ok_or_else(|| Problem::refused(Refusal::AccountNotFound).for_path_resource())?;
+    add_upp_balance(&api.context, &mut body).await;
+    Ok(response::found(&body))
 }
 
 /// Change limits or payment password.
@@ -222,7 +225,8 @@ pub(crate) async fn close(State(api): State<ApiState>, call: ApiRequest) -> Hand
     account_changed(&api, StatusCode::OK, &reply.map_err(of_path)?).await
 }
 
-/// Returns the account as of `reply`. The funding source never changes, so a replay gets the same response.
+/// Returns the account as of `reply`. A replay gets the same response, but omits the balance if the wallet has moved
+/// to the UPP since.
 pub(crate) async fn account_changed(api: &ApiState, status: StatusCode, reply: &Reply) -> HandlerResult {
     let Outcome::Account(view) = &reply.outcome else { return Err(unexpected(reply)) };
     let (is_held_here, closing_refund) = match view.account.kind {

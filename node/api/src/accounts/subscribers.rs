@@ -16,7 +16,7 @@ use mpss_routing::plan_file::operator_name;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::account_response::current_account;
+use super::account_response::current_account{account_response, add_upp_balance};
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![
@@ -66,7 +66,11 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
         .await
         .map_err(RequestError::from)?
         .map_err(|refusal: Refusal| Problem::refused(refusal).for_path_resource())?;
-    Ok(response::found(&found.ok_or(ErrorCode::SubscriberNotFound)?))
+    let mut body = found.ok_or(ErrorCode::SubscriberNotFound)?;
+    for account in &mut body.accounts {
+        add_upp_balance(&api.context, account).await;
+    }
+    Ok(response::found(&body))
 }
 
 /// Result of an identity check.

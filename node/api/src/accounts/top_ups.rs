@@ -102,7 +102,8 @@ impl TopUpSnapshot {
             },
             status: row.status.name(),
             amount: row.amount,
-            balance: (row.status == RechargeStatus::Credited).then_some(row.balance),
+            balance: (row.status == RechargeStatus::Credited && !state.is_kept_by_upp(row.account))
+                .then_some(row.balance),
             refused: match row.status {
                 RechargeStatus::Refused(refusal) => Some(refusal),
                 _ => None,
@@ -129,7 +130,8 @@ impl TopUpSnapshot {
                 },
                 status: row.status.name(),
                 amount: row.amount,
-                balance: (row.status == BankTopUpStatus::Credited).then_some(row.balance),
+                balance: (row.status == BankTopUpStatus::Credited && !state.is_kept_by_upp(row.account))
+                    .then_some(row.balance),
                 refused: match row.status {
                     BankTopUpStatus::Refused(refusal) => Some(refusal),
                     _ => None,

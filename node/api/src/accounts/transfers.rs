@@ -19,6 +19,7 @@ pub(crate) fn routes() -> Vec<Route> {
 /// Returns `transfer` as it was after log entry `index`.
 fn transfer_as_of(transfer: &Transfer, index: u64) -> TransferResponse {
     let ended = transfer.final_at.filter(|(_, ended)| *ended <= index);
+    // `debiting` is reported as `crediting` too, so that a replay gets the same response.
     let status = if ended.is_some() { transfer.status } else { TransferStatus::Crediting };
     TransferResponse {
         transfer_id: transfer.id.to_string(),
@@ -40,11 +41,12 @@ fn transfer_as_of(transfer: &Transfer, index: u64) -> TransferResponse {
 
 /// Transfer money to another subscriber (手机转账).
 ///
-/// The payee may belong to any province.
+/// The payee may belong to any province. If the UPP keeps the payer's account and declines the debit, the transfer ends
+/// as `returned`.
 #[utoipa::path(
     post, path = "/v1/transfers", tag = "transfers", operation_id = "create_transfer",
     request_body = TransferRequest<'_>,
-    responses((status = 201, description = "Debited; `completed` once it is credited", body = TransferResponse)),
+    responses((status = 201, description = "Accepted; `completed` once it is credited", body = TransferResponse)),
 )]
 pub(crate) async fn create(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let key = call.key()?;

@@ -440,11 +440,8 @@ async fn virtual_account_held_by_upp_is_opened_and_pays() {
     assert_eq!(here.api.post("/v1/accounts", "o-2", open(1)).await.is(201).bytes, opened.bytes);
     let id = body["account_id"].as_str().unwrap().to_owned();
     let shown = here.api.get(&format!("/v1/accounts/{id}")).await.is(200).json();
-    assert!(shown.get("balance").is_none(), "{shown}");
+    assert_eq!((&shown["balance"], shown.get("held")), (&json!("50.00"), None), "{shown}");
     assert_eq!(here.balance(&old).await, "50.00");
-    let top_up = json!({"method": "cash", "amount": "1.00"});
-    let response = here.api.post(&format!("/v1/accounts/{id}/top-ups"), "t-1", top_up).await;
-    response.problem(422, "account_kind_unsupported");
     here.upp
         .accounts
         .faults
@@ -462,6 +459,35 @@ async fn virtual_account_held_by_upp_is_opened_and_pays() {
         Some(VirtualAccount { balance_fen: 4_900, reserved_fen: 0 })
     );
     here.api.router = before;
+}
+
+#[tokio::test(start_paused = true)]
+async fn migrated_wallets_are_topped_up_and_transfer_at_the_upp() {
+    let here = UppFixture::open().await;
+    let (alice, bob) = (here.api.account(1, 50).await, here.api.account(2, 20).await);
+    let (path, proof) = (format!("/v1/accounts/{alice}/migration"), json!({"payment_password": TEST_PASSWORD}));
+    let batch = json!({"account_ids": [bob]});
+    here.api.post(&path, "m-1", proof.clone()).await.problem(422, "account_not_found");
+    here.api.post("/v1/wallet-migrations", "m-2", batch.clone()).await.problem(422, "account_not_found");
+    for last in [1, 2] {
+        here.upp.accounts.book.lock().set_account(local(last), VirtualAccount::default());
+    }
+    let at_upp = |last| here.upp.accounts.book.lock().account(local(last)).unwrap().balance_fen;
+    here.api.post(&path, "m-3", proof).await.is(200);
+    here.api.post("/v1/wallet-migrations", "m-4", batch).await.is(200);
+    let top_up = json!({"method": "cash", "amount": "1.00"});
+    here.api.post(&format!("/v1/accounts/{alice}/top-ups"), "t-1", top_up).await.is(201);
+    eventually("the sweeps", || (at_upp(1), at_upp(2)) == (5_100, 2_000)).await;
+
+    let transfer = json!({
+        "payer_msisdn": local(1).to_string(), "payee_msisdn": local(2).to_string(), "amount": "11.00",
+        "payment_password": TEST_PASSWORD,
+    });
+    here.api.post("/v1/transfers", "t-2", transfer).await.is(201);
+    eventually("the transfer", || (at_upp(1), at_upp(2)) == (4_000, 3_100)).await;
+    assert_eq!(here.balance(&alice).await, "40.00");
+    let subscriber = here.api.get(&format!("/v1/subscribers/{}", local(2))).await.is(200).json();
+    assert_eq!(subscriber["accounts"][0]["balance"], "31.00");
 }
 
 #[tokio::test(start_paused = true)]

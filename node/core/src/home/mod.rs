@@ -146,7 +146,8 @@ impl Home {
         let funding = match kind {
             AccountKind::Communication => Some(FundingSource::PhoneBill(self.billing_of(msisdn).await?)),
             AccountKind::StoredValue if self.context.settings.upp.keeps_virtual_accounts() => {
-                self.check_at_upp(msisdn).await?;
+                // The account must already exist at the UPP.
+                crate::balance::balance_at_upp(&self.context, msisdn).await?;
                 Some(FundingSource::Upp)
             }
             AccountKind::StoredValue | AccountKind::Bank => None,
@@ -184,16 +185,19 @@ impl Home {
         }
     }
 
-    /// Checks that the subscriber has a virtual account at the UPP, which is required to open one here.
-    async fn check_at_upp(&self, msisdn: Msisdn) -> Result<(), RequestError> {
-        let Some(upp) = &self.context.rails.upp else {
-            return Err(RequestError::refused(Refusal::AccountKindUnsupported));
-        };
-        match upp.has_account(msisdn).await {
-            Ok(true) => Ok(()),
-            Ok(false) => Err(RequestError::refused(Refusal::AccountNotFound)),
-            Err(_) => Err(RequestError::Unavailable("the UPP is not responding".into())),
-        }
+    /// Moves a wallet to the account that its number has at the UPP.
+    ///
+    /// # Errors
+    /// [`RequestError`] if there is no such account, or the request is refused or cannot be committed.
+    pub async fn migrate_wallet(
+        &self,
+        request: CallerRequest,
+        account: AccountId,
+        password: PaymentPassword,
+    ) -> Result<Reply, RequestError> {
+        crate::balance::balance_at_upp(&self.context, self.owner_of(account).await?).await?;
+        let build = |check| Command::MigrateWallet(command::MigrateWallet { account, password_check: check });
+        propose_verified(&self.context, &request, Owner::Account(account), password, build).await
     }
 
     /// Changes the password or the limits.

@@ -195,6 +195,7 @@ async fn add_call(page: &mut PageBuilder<'_>, text: &str) -> Result<(), ApiProbl
     let record = match subject {
         Subject::Payment(payment) | Subject::Refund(payment, _) | Subject::Remainder(payment) => payment.to_string(),
         Subject::Award(award) => award.to_string(),
+        Subject::Sweep(transfer) => transfer.to_string(),
         Subject::Recharge(top_up) | Subject::BankTopUp(top_up) => top_up.to_string(),
         Subject::AdjustmentRefund(difference) => difference.to_string(),
         Subject::ClosingRefund(refund) => {

@@ -138,6 +138,7 @@ const TITLES: &[(&str, &str)] = &[
     ("set_policy", "修改账户策略"),
     ("get_award_policy", "查看派奖策略"),
     ("set_award_policy", "修改派奖策略"),
+    ("migrate_wallets", "批量将钱包迁至统一支付平台"),
     ("get_bill_policy", "查看缴费限额"),
     ("set_bill_policy", "修改缴费限额"),
     ("get_sp_admission_policy", "查看商户价格上限"),
