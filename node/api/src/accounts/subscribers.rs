@@ -16,7 +16,7 @@ use mpss_routing::plan_file::operator_name;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::account_response::current_account{account_response, add_upp_balance};
+use super::account_response::{add_upp_balance, current_account};
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![

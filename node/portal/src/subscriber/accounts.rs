@@ -17,6 +17,8 @@ struct Accounts {
     /// The account whose form was submitted. That form is shown expanded, with its error.
     about: String,
     form: &'static str,
+    /// Whether wallets can move to the UPP.
+    has_upp: bool,
 }
 
 /// A change of an account that needs the payment password.
@@ -26,6 +28,7 @@ enum Change {
     Freeze,
     Unfreeze,
     MakeDefault,
+    Migrate,
     Close,
 }
 
@@ -36,6 +39,7 @@ impl Change {
             Self::Freeze => "freeze",
             Self::Unfreeze => "unfreeze",
             Self::MakeDefault => "make-default",
+            Self::Migrate => "migration",
             Self::Close => "close",
         }
     }
@@ -69,7 +73,8 @@ async fn render(request: &PageRequest, msisdn: Msisdn, problem: Option<(&ApiProb
     let (p, status) =
         request.layout_with_error(request.t("账户", "Accounts"), "/accounts", problem.map(|(problem, _)| problem));
     let form = problem.map_or("", |(_, change)| change.form());
-    Ok(request.render(status, &Accounts { p, accounts, default_kind, about: request.id().to_owned(), form }))
+    let has_upp = request.portal.context.rails.upp.is_some();
+    Ok(request.render(status, &Accounts { p, accounts, default_kind, about: request.id().to_owned(), form, has_upp }))
 }
 
 pub(super) async fn set_limits(request: PageRequest) -> PageResult {
@@ -86,6 +91,10 @@ pub(super) async fn unfreeze(request: PageRequest) -> PageResult {
 
 pub(super) async fn make_default(request: PageRequest) -> PageResult {
     change(request, Change::MakeDefault).await
+}
+
+pub(super) async fn migrate(request: PageRequest) -> PageResult {
+    change(request, Change::Migrate).await
 }
 
 pub(super) async fn close(request: PageRequest) -> PageResult {
@@ -121,6 +130,7 @@ async fn call_api(request: &PageRequest, msisdn: Msisdn, change: Change) -> Resu
         }
         Change::Unfreeze => endpoints::unfreeze_account(account, password),
         Change::MakeDefault => endpoints::set_default_account(account, password),
+        Change::Migrate => endpoints::migrate_wallet(account, password),
         Change::Close => endpoints::close_account(account, password),
     };
     request.api().call(call.with_key(request.idempotency_key(&msisdn.to_string())?)).await
