@@ -129,7 +129,7 @@ fn subject_of_command(envelope: &CommandEnvelope) -> Option<Subject> {
     Some(match &envelope.command {
         Command::PlaceOrder(_) => Subject::Request(envelope.request?.key),
         Command::ReverseOrder(command) => Subject::Order(command.order),
-        Command::RefundOrder(command) => Subject::Order(command.order),
+        Command::RefundOrder(command) | Command::ReverseOrRefundOrder(command) => Subject::Order(command.order),
         Command::Pay(command) => Subject::Payment(command.payment),
         Command::CapturePayment(command) => Subject::Payment(command.payment),
         Command::ReversePayment(command) => Subject::Payment(command.payment),

@@ -148,7 +148,8 @@ impl Charging<'_> {
         }
     }
 
-    /// Refunds all or part of the charge that `charge.code` names, by order id or reference code.
+    /// Refunds all or part of the charge that `charge.code` names, by order id or reference code. All of it within the
+    /// reversal window is a reversal (source §6.5.3).
     async fn refund(&self, request: CallerRequest, operation: &Operation, charge: &Charge) -> Result<(), Fault> {
         let Operation::RefundAmount { user, .. } = operation else { unreachable!("only this gives money back") };
         let code = charge.code.as_deref().ok_or_else(|| Code::Charging.with([]))?;
@@ -166,9 +167,14 @@ impl Charging<'_> {
         }
         let amount = charge.amount.unwrap_or(order.amount);
         let note = charge.description.clone().unwrap_or_else(|| "refundAmount".to_owned());
-        let reply = self.isag.serving.refund_order(request, order.id, amount, note).await;
+        let reply = self.isag.serving.reverse_or_refund(request, order.id, amount, note).await;
         let reply = or_fault(reply)?;
-        let Outcome::Refund(_, refund) = reply.outcome else { return Err(unknown()) };
+        let refund = match reply.outcome {
+            // The home province cannot refuse a reversal, so it is certain even while it is in flight.
+            Outcome::Order(_) => return Ok(()),
+            Outcome::Refund(_, refund) => refund,
+            _ => return Err(unknown()),
+        };
         let is_refunded = |event| matches!(event, OrderEvent::Refunded(id, _) if id == refund);
         let refunded =
             |state: &State| state.order(order.id)?.timeline.iter().find(|entry| is_refunded(entry.event)).map(drop);
@@ -233,9 +239,9 @@ fn or_fault(reply: Result<Reply, RequestError>) -> Result<Reply, Fault> {
     Ok(reply.and_then(accepted)?)
 }
 
-/// Returns the quantity that `amount` buys at `price`; 1 if no amount is given.
+/// Returns the quantity that `amount` buys at `price`; 1 if no amount is given, or if both are zero.
 fn quantity_of(price: Money, amount: Option<Money>) -> Result<u32, Fault> {
-    let Some(amount) = amount else { return Ok(1) };
+    let Some(amount) = amount.filter(|amount| *amount != price) else { return Ok(1) };
     let (price, amount) = (price.as_fen(), amount.as_fen());
     let quantity = if price > 0 && amount % price == 0 { amount / price } else { 0 };
     let quantity = u32::try_from(quantity).ok().filter(|quantity| (1..=QUANTITY_MAX).contains(quantity));
@@ -251,9 +257,10 @@ mod tests {
         let quantity = |price, amount: Option<i64>| quantity_of(Money::fen(price), amount.map(Money::fen)).ok();
         assert_eq!(quantity(200, None), Some(1));
         assert_eq!(quantity(200, Some(200)), Some(1));
+        assert_eq!(quantity(0, Some(0)), Some(1));
         assert_eq!(quantity(200, Some(600)), Some(3));
         assert_eq!(quantity(1, Some(1_000)), Some(QUANTITY_MAX));
-        for (price, amount) in [(200, 100), (200, 300), (200, 0), (1, 1_001), (0, 0), (0, 100)] {
+        for (price, amount) in [(200, 100), (200, 300), (200, 0), (1, 1_001), (0, 100)] {
             assert_eq!(quantity(price, Some(amount)), None, "{price} {amount}");
         }
     }

@@ -291,6 +291,27 @@ impl Serving {
         Ok(self.settled_reversal(order, reply).await)
     }
 
+    /// Reverses an order if `amount` is all of it and it can still be reversed, and refunds `amount` otherwise. Waits like
+    /// [`Self::reverse_order`] and [`Self::refund_order`].
+    ///
+    /// # Errors
+    /// [`RequestError`] if the request is refused or cannot be committed.
+    pub async fn reverse_or_refund(
+        &self,
+        request: CallerRequest,
+        order: OrderId,
+        amount: Money,
+        note: String,
+    ) -> Result<Reply, RequestError> {
+        let command = Command::ReverseOrRefundOrder(command::RefundOrder { order, amount, note });
+        let reply = self.propose(&request, command).await?;
+        match reply.outcome {
+            Outcome::Order(_) => Ok(self.settled_reversal(order, reply).await),
+            Outcome::Refund(_, refund) => self.settled_refund(order, refund, reply).await,
+            _ => Ok(reply),
+        }
+    }
+
     /// Refunds `amount` of an order. Returns when the money is back or the home province has refused, or after a
     /// timeout.
     ///

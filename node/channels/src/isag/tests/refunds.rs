@@ -96,3 +96,19 @@ async fn refund_requires_the_same_sp_and_subscriber() {
     assert_eq!(fixture.balance(), Money::yuan(45));
     actors.stop().await;
 }
+
+#[tokio::test(start_paused = true)]
+async fn full_refund_is_a_reversal_only_within_the_window() {
+    let fixture = Fixture::open().await;
+    let actors = fixture.node.actors().await;
+    let (early, late) = (fixture.charged("R1", 5).await, fixture.charged("R2", 4).await);
+    assert_eq!(fixture.refunds("F1", "<amount>5</amount><code>R1</code>").await.status, 200);
+    fixture.node.change_policy(|policy| policy.reversal_window_ms = policy.payment_timeout_ms).await;
+    fixture.node.advance_time(31_000).await;
+    // The window has ended between the two tries.
+    assert_eq!(fixture.refunds("F1", "<amount>5</amount><code>R1</code>").await.status, 200);
+    assert_eq!(fixture.refunds("F2", "<amount>4</amount><code>R2</code>").await.status, 200);
+    assert_eq!([early, late].map(|id| fixture.node.order(id).status), [OrderStatus::Reversed, OrderStatus::Refunded]);
+    assert_eq!(fixture.balance(), Money::yuan(50));
+    actors.stop().await;
+}
