@@ -26,7 +26,7 @@ pub struct ProductRequest<'a> {
     #[serde(borrow)]
     #[schema(value_type = String, example = "local")]
     pub scope: Str<'a>,
-    /// Price of one, in yuan.
+    /// Price of one, in yuan. A product of price 0 is sold one unit at a time.
     #[serde(borrow)]
     #[schema(value_type = String, example = "12.30")]
     pub price: Str<'a>,

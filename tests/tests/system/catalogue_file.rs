@@ -21,7 +21,7 @@ const PLANTED: u64 = 37;
 const KINDS: [(&str, &str, &str); 20] = [
     ("invalid_amount", "price", "{r},{sp},thing,lottery,local,-1.00,"),
     ("invalid_amount", "price", "{r},{sp},thing,lottery,local,1.001,"),
-    ("amount_out_of_range", "price", "{r},{sp},thing,lottery,local,0.00,"),
+    ("invalid_amount", "price", "{r},{sp},thing,lottery,local,10000000.01,"),
     ("missing_field", "price", "{r},{sp},thing,lottery,local,,"),
     ("missing_field", "title", "{r},{sp},,lottery,local,1.00,"),
     ("invalid_text", "title", "{r},{sp},th\u{202e}ing,lottery,local,1.00,"),

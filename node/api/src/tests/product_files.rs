@@ -52,7 +52,7 @@ async fn each_line_of_product_file_has_own_result() {
          2.00,\"one, two\",r2,roaming,ticketing,{sp},\r\n\
          1.0.0,a,r3,local,lottery,{sp},\r\n\
          1.001,a,r4,local,lottery,{sp},\r\n\
-         0.00,a,r5,local,lottery,{sp},\r\n\
+         10000000.01,a,r5,local,lottery,{sp},\r\n\
          1.00,,r6,local,lottery,{sp},\r\n\
          1.00,{long},r7,local,lottery,{sp},\r\n\
          1.00,a\u{202e}b,r8,local,lottery,{sp},\r\n\
@@ -80,7 +80,7 @@ async fn each_line_of_product_file_has_own_result() {
         [
             (4, "invalid_amount", "price"),
             (5, "invalid_amount", "price"),
-            (6, "amount_out_of_range", "price"),
+            (6, "invalid_amount", "price"),
             (7, "missing_field", "title"),
             (8, "invalid_text", "title"),
             (9, "invalid_text", "title"),
