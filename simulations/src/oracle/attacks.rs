@@ -118,6 +118,7 @@ const fn needs_two_users(command: &Command) -> bool {
         Command::FundPool(_)
             | Command::RefundOrder(_)
             | Command::ReverseOrder(_)
+            | Command::MigrateWallets(_)
             | Command::TopUpCash(_)
             | Command::ClaimBalance(_)
             | Command::SetPayoutAccount(_)

@@ -75,11 +75,10 @@ impl Property for BalanceReads {
         for read in &rest.client_log.reads {
             let Ok(account) = read.account.parse::<AccountId>() else { continue };
             let then = self.balances.range((account, 0)..=(account, read.index)).next_back();
-            // The balance of an account at the UPP is neither stored nor shown here.
+            // The UPP reports the balance of its accounts, regardless of the log.
             let elsewhere = account.province().is_some_and(|home| rest.country.plan().upp_accounts.contains(&home));
-            let then = then.map_or(Money::ZERO, |(_, balance)| *balance);
-            let then = if elsewhere { String::new() } else { then.to_string() };
-            if then != read.balance {
+            let then = then.map_or(Money::ZERO, |(_, balance)| *balance).to_string();
+            if !elsewhere && then != read.balance {
                 violations.push(format!(
                     "{} was shown {} of account {account} at entry {}; it was {then}",
                     read.caller, read.balance, read.index

@@ -28,12 +28,19 @@ pub(super) fn is_done(country: &Country) -> bool {
     let done = |state: &State| {
         state.effects_from(EffectId::default()).next().is_none()
             && state.orders().all(|order| order.status.is_final())
-            && state.transfers().all(|transfer| transfer.status != TransferStatus::Crediting)
+            && state.transfers().all(|transfer| transfer.final_at.is_some())
+            && !is_sweep_due(state)
     };
     let provinces = &country.plan().provinces;
     provinces
         .iter()
         .all(|province| country.leader(*province).is_some_and(|leader| country.read(&leader, done) == Some(true)))
+}
+
+/// Returns `true` if the next tick may sweep a wallet to the UPP.
+fn is_sweep_due(state: &State) -> bool {
+    state.next_timer().is_some_and(|due| due <= state.now())
+        && state.accounts().any(|account| account.available.is_positive() && state.is_kept_by_upp(account.id))
 }
 
 /// Describes everything that is still pending.
@@ -53,8 +60,11 @@ pub(crate) fn open(country: &Country) -> Vec<String> {
 pub(crate) fn open_in(machine: &str, state: &State) -> Vec<String> {
     let orders = state.orders().filter(|order| !order.status.is_final());
     let orders = orders.map(|order| format!("{machine}: order {} is {}", order.id, order.status.name()));
-    let transfers = state.transfers().filter(|transfer| transfer.status == TransferStatus::Crediting);
-    let transfers = transfers.map(|transfer| format!("{machine}: transfer {} is crediting", transfer.id));
+    let transfers = state
+        .transfers()
+        .filter(|transfer| matches!(transfer.status, TransferStatus::Crediting | TransferStatus::Debiting));
+    let transfers =
+        transfers.map(|transfer| format!("{machine}: transfer {} is {}", transfer.id, transfer.status.name()));
     let waiting = state.effects_from(EffectId::default()).count();
     let first = state.effects_from(EffectId::default()).next();
     let effects = first.map(|first| format!("{machine}: {waiting} effects are pending, first {first:?}"));

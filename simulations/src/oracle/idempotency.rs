@@ -31,8 +31,13 @@ impl Idempotency {
     ) -> Option<String> {
         let request = command.request?;
         // A request on an order is remembered as long as the order, any other for the duplicate window.
-        let of_order =
-            matches!(command.command, Command::ReverseOrder(_) | Command::RefundOrder(_) | Command::RevealCards(_));
+        let of_order = matches!(
+            command.command,
+            Command::ReverseOrder(_)
+                | Command::RefundOrder(_)
+                | Command::ReverseOrRefundOrder(_)
+                | Command::RevealCards(_)
+        );
         let first = self.known.get_mut(&(province, request.key));
         let first = first.filter(|first| of_order || at.ms_since(first.at) <= window_ms);
         let Some(first) = first else {

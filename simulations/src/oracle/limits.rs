@@ -152,6 +152,9 @@ impl Property for Limits {
                             let mut payments = entry.state.payments();
                             payments.find(|payment| payment.order == Some(*order)).map(|payment| payment.at)
                         }
+                        PostingReason::Transfer(transfer) if entry.state.link(id).is_some() => {
+                            entry.state.transfer(*transfer).map(|row| row.at)
+                        }
                         PostingReason::TopUp(top_up) => entry.state.bank_top_up(*top_up).map(|row| row.at),
                         _ => None,
                     };

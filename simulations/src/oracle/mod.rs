@@ -367,6 +367,7 @@ impl Oracles {
                     order_of(payment).map_or_else(|| payment.to_string(), |order| order.to_string())
                 }
                 Some(Subject::Award(award)) => award.to_string(),
+                Some(Subject::Sweep(sweep)) => sweep.to_string(),
                 Some(Subject::Recharge(top_up) | Subject::BankTopUp(top_up)) => top_up.to_string(),
                 Some(Subject::AdjustmentRefund(difference)) => difference.to_string(),
                 Some(Subject::ClosingRefund(refund)) => refund.to_string(),

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use mpss_domain::accounts::closing_refund::ClosingRefundStatus;
 use mpss_domain::fulfilment::lottery::awards::PrizeStatus;
 use mpss_domain::rails::bank_top_up::BankTopUpStatus;
-use mpss_domain::rails::call::{Call, CallStep, Phase};
+use mpss_domain::rails::call::{Call, CallStep, Phase, Subject};
 use mpss_domain::rails::funding::FundingSource;
 use mpss_domain::state::journal::JournalBody;
 use mpss_domain::{AccountId, CallId, Money, Msisdn, PaymentStatus, State};
@@ -71,6 +71,14 @@ fn debits(state: &State) -> BTreeMap<AccountId, ProviderDebits> {
     }
     for refund in state.closing_refunds().filter(|refund| refund.status == ClosingRefundStatus::Paid) {
         all.entry(refund.destination).or_default().gone -= refund.amount;
+    }
+    for call in state.calls().filter(|call| matches!(call.subject, Subject::Sweep(_)) && call.phase == Phase::Approved)
+    {
+        match call.step {
+            CallStep::Capture => all.entry(call.account).or_default().gone += call.amount,
+            CallStep::Credit => all.entry(call.account).or_default().gone -= call.amount,
+            _ => {}
+        }
     }
     for prize in state.prizes() {
         if let PrizeStatus::Paid(account) = prize.status {

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use mpss_domain::sms::SmsStatus;
+use mpss_domain::sms::upp_wallet::UppWalletSms;
 use mpss_domain::state::journal::{AccountChange, JournalBody, PostingReason};
 use mpss_domain::{Command, Effect, EffectId, Msisdn, ProvinceId, SmsContent};
 
@@ -103,6 +104,9 @@ impl Property for SmsDelivery {
                         | SmsContent::RechargeRefused { .. }
                         | SmsContent::RechargeLocked { .. }
                         | SmsContent::BankTopUpRefused { .. }
+                        | SmsContent::UppWallet(
+                            UppWalletSms::TransferFailed { .. } | UppWalletSms::CreditDeclined { .. }
+                        )
                         | SmsContent::Shipped { .. }
                         | SmsContent::ClosingRefund { .. }
                         | SmsContent::NumberChanged { .. }

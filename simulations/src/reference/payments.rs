@@ -126,7 +126,9 @@ impl Reference {
     }
 
     fn try_to_pay(&mut self, request: &PayRequest, by: Authorization) -> Result<AccountId, Refusal> {
-        check_amount(request.amount)?;
+        if request.amount != Money::ZERO || matches!(by, Authorization::Bill(..)) {
+            check_amount(request.amount)?;
+        }
         if self.province == ProvinceId::NATIONAL {
             return Err(Refusal::NotHome);
         }

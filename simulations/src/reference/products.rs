@@ -37,7 +37,9 @@ impl Reference {
         if at_the_national_platform != (terms.scope == Scope::National) {
             return Err(Refusal::WrongPlatformForScope);
         }
-        check_amount(terms.price)?;
+        if terms.price.as_fen() != 0 {
+            check_amount(terms.price)?;
+        }
         let mut terms = terms.clone();
         if terms.delivery_deadline_ms == 0 {
             terms.delivery_deadline_ms = if terms.application == Application::PayPerUse { 15_000 } else { 60_000 };

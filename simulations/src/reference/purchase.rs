@@ -24,6 +24,9 @@ use super::payments::Decision;
 use super::pin_cards::CARDS_PER_ORDER_MAX;
 use super::wallet::Movement;
 
+/// Maximum number of free orders per subscriber and day.
+const FREE_ORDERS_MAX: usize = 10;
+
 /// Checks that an amount is within the range of one request.
 pub(super) fn check_amount(amount: Money) -> Result<(), Refusal> {
     if amount <= Money::ZERO || amount > Money::REQUEST_MAX {
@@ -141,7 +144,7 @@ impl Reference {
     ) -> Result<Quote, Refusal> {
         let &Purchase { msisdn, home, epoch, location, product, quantity, .. } = purchase;
         let known = self.products.get(&product);
-        // The minimum price is one fen, so a quantity can be too large even for an unknown product.
+        // A quantity can be too large even for an unknown product, which counts as one fen.
         let price = known.map_or(1, |product| product.versions[product.versions.len() - 1].price.as_fen());
         let mut fen = i128::from(price) * i128::from(quantity);
         if let (Some(bill), Some(_)) = (bill, known) {
@@ -149,7 +152,8 @@ impl Reference {
             let fits = quantity == 1 && bill.amount.as_fen() <= price;
             fen = if fits { i128::from(bill.amount.as_fen().max(0)) } else { 0 };
         }
-        if fen == 0 || fen > i128::from(Money::REQUEST_MAX.as_fen()) {
+        let is_free = price == 0 && quantity == 1 && bill.is_none();
+        if fen == 0 && !is_free || fen > i128::from(Money::REQUEST_MAX.as_fen()) {
             return Err(Refusal::AmountOutOfRange);
         }
         let amount = Money::fen(i64::try_from(fen).expect("at most what one request may move"));
@@ -230,7 +234,16 @@ impl Reference {
         if amount > wallet.balance() {
             return Err(disclosed(Refusal::InsufficientFunds));
         }
+        if amount == Money::ZERO && self.free_orders_today(msisdn) >= FREE_ORDERS_MAX {
+            return Err(Refusal::DailyLimitExceeded);
+        }
         Ok((id, Self::of_bill(kind, by)))
+    }
+
+    /// Counts reversed orders too.
+    fn free_orders_today(&self, msisdn: Msisdn) -> usize {
+        let paid = self.payments.values().filter(|payment| payment.account.is_some() && payment.msisdn == Some(msisdn));
+        paid.filter(|payment| payment.amount == Money::ZERO && payment.day == day_of(self.now)).count()
     }
 
     fn check_limits(&self, id: AccountId, amount: Money) -> Result<(), Refusal> {
@@ -272,7 +285,12 @@ impl Reference {
         if let Some(bill) = bill {
             self.know_customer(debit.msisdn, bill);
         }
-        self.send_sms(debit.msisdn, SmsContent::Debited { order, title: debit.title.to_owned(), amount, balance });
+        let title = debit.title.to_owned();
+        let content = match amount {
+            Money::ZERO => SmsContent::FreeOrderPlaced { order, title },
+            _ => SmsContent::Debited { order, title, amount, balance },
+        };
+        self.send_sms(debit.msisdn, content);
     }
 }
 

@@ -106,6 +106,10 @@ impl Reference {
         let use_undone = if counted { -amount } else { Money::ZERO };
         let back = Movement::of(amount, PostingReason::Reversal(order), against).using(use_undone);
         let balance = self.move_money(account, &back);
-        self.send_sms(msisdn, SmsContent::Reversed { order, amount, balance });
+        let content = match amount {
+            Money::ZERO => SmsContent::FreeOrderReversed { order },
+            _ => SmsContent::Reversed { order, amount, balance },
+        };
+        self.send_sms(msisdn, content);
     }
 }

@@ -153,7 +153,9 @@ impl Wallet {
 impl Reference {
     /// Applies a movement to an account and returns the new balance.
     pub(super) fn move_money(&mut self, id: AccountId, movement: &Movement) -> Money {
-        let postings = vec![(LedgerAccount::Wallet(id), -movement.change), (movement.against, movement.change)];
+        let mut postings = vec![(LedgerAccount::Wallet(id), -movement.change), (movement.against, movement.change)];
+        // A free order has a statement line, but no postings.
+        postings.retain(|(_, amount)| *amount != Money::ZERO);
         self.add_to_books(&postings);
         self.follow_cash(id, movement);
         let (sp, province) = match movement.against {
@@ -225,6 +227,9 @@ impl Reference {
 
     /// Posts between two ledger accounts that are not wallets.
     pub(super) fn post(&mut self, reason: PostingReason, debit: LedgerAccount, credit: LedgerAccount, amount: Money) {
+        if amount == Money::ZERO {
+            return;
+        }
         let postings = vec![(debit, amount), (credit, -amount)];
         self.add_to_books(&postings);
         self.record(None, JournalBody::Posted { reason, postings, statement: None });

@@ -126,7 +126,14 @@ impl CdrFiles {
             self.records[positions.clone()].iter().filter(|(_, cdr)| !lost.contains(&cdr.number)).collect();
         let day = digits(*day);
         let takes = |cdr: &Cdr| {
-            matches!(cdr.kind, CdrKind::Charge | CdrKind::TransferOut | CdrKind::PayOut | CdrKind::CorrectionDebit)
+            matches!(
+                cdr.kind,
+                CdrKind::Charge
+                    | CdrKind::TransferOut
+                    | CdrKind::PayOut
+                    | CdrKind::CorrectionDebit
+                    | CdrKind::SweptToUpp
+            )
         };
         let sum = |is_debit| {
             records.iter().filter(|(_, cdr)| takes(cdr) == is_debit).map(|(_, cdr)| cdr.amount.as_fen()).sum::<i64>()

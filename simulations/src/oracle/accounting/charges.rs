@@ -41,6 +41,8 @@ fn kind_of_posting(reason: &PostingReason, debit: Money) -> Option<CdrKind> {
         (PostingReason::PayOut(_), true) => CdrKind::PayOut,
         // A closing refund that was declined.
         (PostingReason::PayOut(_), false) => CdrKind::CorrectionCredit,
+        (PostingReason::Settled(_), true) => CdrKind::SweptToUpp,
+        (PostingReason::Settled(_), false) => CdrKind::SweptFromUpp,
         (PostingReason::Adjustment(_), true) => CdrKind::CorrectionDebit,
         (PostingReason::Adjustment(_), false) => CdrKind::CorrectionCredit,
         _ => return None,
@@ -53,6 +55,7 @@ fn kind_of_call(entry: &AppliedEntry<'_>, id: CallId) -> Option<Charge> {
     let kind = match (call.step, entry.state.purpose_of(call)) {
         (CallStep::Hold | CallStep::Release | CallStep::Undo, _) => return None,
         (_, (_, true)) => CdrKind::CorrectionCredit,
+        (_, (Subject::Sweep(_), _)) => return None,
         (CallStep::Debit | CallStep::Capture, (Subject::Payment(_), _)) => CdrKind::Charge,
         (_, (Subject::Payment(_) | Subject::Remainder(_), _)) => CdrKind::Reversal,
         (_, (Subject::Refund(..), _)) => CdrKind::Refund,
@@ -98,6 +101,8 @@ impl Charges {
                 JournalBody::CallMoved { call, phase: Phase::Approved, .. } if self.approved.insert(*call) => {
                     kind_of_call(entry, *call).into_iter().for_each(|charge| charges.expected(charge));
                 }
+                // A free order has a record, but moves nothing.
+                JournalBody::Charged(cdr) if cdr.amount == Money::ZERO => {}
                 JournalBody::Charged(cdr) if is_of_wallet(cdr) => {
                     charges.found((cdr.kind, cdr.msisdn, cdr.amount, None))
                 }

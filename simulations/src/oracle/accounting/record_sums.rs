@@ -23,7 +23,8 @@ pub(super) struct RecordSums {
 
 /// Returns `true` if a record concerns stored value held by this platform.
 pub(super) fn is_of_wallet(cdr: &Cdr) -> bool {
-    cdr.account == AccountKind::StoredValue && cdr.source != Source::Rail(RailName::Upp)
+    matches!(cdr.kind, CdrKind::SweptToUpp | CdrKind::SweptFromUpp)
+        || cdr.account == AccountKind::StoredValue && cdr.source != Source::Rail(RailName::Upp)
 }
 
 /// Returns the account of a clearing entry and its debit, or `None` if the entry is not trade. A province counts as one
@@ -81,7 +82,7 @@ impl Property for RecordSums {
             match &record.body {
                 JournalBody::Charged(cdr) if is_of_wallet(cdr) => {
                     use CdrKind::*;
-                    let takes = matches!(cdr.kind, Charge | TransferOut | PayOut | CorrectionDebit);
+                    let takes = matches!(cdr.kind, Charge | TransferOut | PayOut | CorrectionDebit | SweptToUpp);
                     *wallets += i128::from(cdr.amount.as_fen()) * if takes { -1 } else { 1 };
                 }
                 JournalBody::DayCut(cut) => {
