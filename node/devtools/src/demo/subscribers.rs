@@ -37,6 +37,8 @@ pub(crate) struct Subscribers {
     pub(crate) payee: DemoSubscriber,
     /// 四川: freezes the account.
     pub(crate) careful: DemoSubscriber,
+    /// 四川: moves the wallet to the UPP.
+    pub(crate) mover: DemoSubscriber,
     /// 广东: has a very low balance.
     pub(crate) poor: DemoSubscriber,
     /// 广东: has low limits.
@@ -77,7 +79,7 @@ impl Subscribers {
             Ok(users)
         };
         let [traveller] = take(draw(11, &["李娜"])?);
-        let [payee, careful] = take(draw(51, &["张丽", "刘洋"])?);
+        let [payee, careful, mover] = take(draw(51, &["张丽", "刘洋", "罗平"])?);
         let mut names = vec!["陈静", "黄伟", "何敏", "林涛", "周明", "周明", "吴芳"];
         names.extend(["区一", "区二", "区三", "区四", "区五", "区六", "区七", "区八"]);
         let mut guangdong = draw(44, &names)?;
@@ -89,6 +91,7 @@ impl Subscribers {
             local,
             payee,
             careful,
+            mover,
             poor,
             thrifty,
             forgetful,

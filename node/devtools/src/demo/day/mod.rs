@@ -14,12 +14,14 @@ mod demo_products;
 mod disk_damage;
 mod external_accounts;
 mod finance;
+mod free_product;
 mod purchases;
 mod reassigned_number;
 mod refusals;
 mod returns;
 mod sp_charges;
 mod upp;
+mod upp_wallet;
 
 use demo_products::DemoProducts;
 
@@ -49,6 +51,8 @@ pub(crate) async fn run(runner: &mut DayRunner<'_>) -> Result<DemoProducts, Fail
     external_accounts::bank(runner, &products).await?;
     external_accounts::default_and_closing(runner, &products).await?;
     upp::orders(runner).await?;
+    Box::pin(upp_wallet::run(runner)).await?;
+    Box::pin(free_product::run(runner, &products)).await?;
     applications::bill(runner, &products).await?;
     applications::cards(runner, &products).await?;
     applications::gate(runner, &products).await?;
