@@ -102,7 +102,7 @@ async fn sends_data(partner: Partner, scheme: &str, trusted_for: Partner, name: 
             }
             (Partner::Smsc, "https") => assert!(external.sms.as_ref().unwrap().send(Vec::new()).await.is_err()),
             (Partner::Ismp, _) => assert!(rails.ismp.as_ref().unwrap().billing_of(local(1)).await.is_err()),
-            (Partner::Upp, _) => assert!(rails.upp.as_ref().unwrap().has_account(local(1)).await.is_err()),
+            (Partner::Upp, _) => assert!(rails.upp.as_ref().unwrap().balance(local(1)).await.is_err()),
             (Partner::Recharge, _) => {
                 let _result = rails.recharge.as_ref().unwrap().query(&recharge_request()).await;
             }

@@ -33,7 +33,8 @@ pub(super) async fn run(runner: &mut DayRunner<'_>) -> Result<(), Failure> {
     let transfer = endpoints::make_transfer(&mover.msisdn.to_string(), &payee.msisdn.to_string(), &yuan(all), PASSWORD);
     let response = runner.caller.send(&urls, &transfer).await?;
     runner.moved(payee.msisdn, all, 1);
-    check(runner, &mover, response, (&format!("sends it all to {}", payee.name), -all)).await
+    let what = format!("sends it all to {}", payee.name);
+    check(runner, &mover, response, (what.as_str(), -all)).await
 }
 
 /// Waits until nothing is open and the UPP reports the balance that `change`, in fen, must leave.
