@@ -49,14 +49,15 @@ const MAY_USE: &[(&str, &str)] = &[
         "node",
         "domain runtime config routing cluster secrets api-types gateways formats core http channels api portal tls alarms traces",
     ),
+    ("acceptance", "domain runtime routing secrets api-types gateways simulators core http"),
     (
         "devtools",
-        "domain runtime config routing cluster secrets api-types gateways simulators core http channels api portal tls node",
+        "domain runtime config routing cluster secrets api-types gateways simulators core http channels api portal tls node acceptance",
     ),
     ("mpss", "node devtools"),
     (
         "simulations",
-        "domain runtime config routing cluster secrets api-types gateways formats simulators core http channels api node devtools",
+        "domain runtime config routing cluster secrets api-types gateways formats simulators core http channels api node devtools acceptance",
     ),
     (
         "tests",

@@ -1,0 +1,18 @@
+//! Acceptance tests of the business flows (§6). A development tool, never linked into the server.
+//!
+//! A [`Script`] is a validated list of steps in the language of `docs/STEPS.md`. [`run`] executes it on a [`TestBed`],
+//! which is either the simulator or a cluster of real nodes, and returns a [`RunResult`]. [`FLOWS`] has one script for
+//! each flow of the specification.
+
+mod flows;
+mod interpreter;
+mod result;
+mod script;
+pub mod sp_signing;
+mod test_bed;
+
+pub use flows::{FLOWS, Flow, flow};
+pub use interpreter::run;
+pub use result::*;
+pub use script::{Mistake, Mistakes, Script, Topology, steps_line};
+pub use test_bed::*;
