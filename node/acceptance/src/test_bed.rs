@@ -63,6 +63,14 @@ pub trait TestBed: Send + Sync {
     /// be read now. Earlier records may be included. See [`read_journal`].
     fn journal(&self, province: ProvinceId, since: LogTime) -> BoxFuture<'_, Option<Vec<JournalRecord>>>;
 
+    /// Is called before each step, with the number of its line.
+    fn before_step(&self, _line: usize) {}
+
+    /// Waits until the messages that the steps so far have caused are sent. It is called after each case.
+    fn settle(&self) -> BoxFuture<'_, ()> {
+        Box::pin(std::future::ready(()))
+    }
+
     /// Returns the recorded messages in order of time. It is called once, after the last step.
     fn messages(&self) -> Vec<Message>;
 
