@@ -65,6 +65,8 @@ impl Flow {
     /// # Errors
     /// Returns the mistakes in its file.
     pub fn script(&self) -> Result<Script, Mistakes> {
-        Script::from_scenario(self.file)
+        let mut script = Script::from_scenario(self.file)?;
+        script.title = self.title();
+        Ok(script)
     }
 }

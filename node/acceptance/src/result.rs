@@ -189,7 +189,8 @@ pub struct Posting {
     pub reason: String,
     /// The script's name of the order, award, subscriber or SP.
     pub subject: String,
-    /// The ledger accounts, as the trial balance names them, with amounts in fen: positive debits, negative credits.
+    /// The ledger accounts with amounts in fen: positive debits, negative credits. They have the names of the trial
+    /// balance, with the script's name of an SP in place of its id.
     pub lines: Vec<(String, i64)>,
 }
 

@@ -1,0 +1,127 @@
+//! Steps that open and use accounts.
+
+use mpss_api_types::{BankBindRequest, ChangeAccountRequest, OpenAccountRequest, Request, Str, endpoints};
+use mpss_core::staff::built_in::CHANNEL;
+use mpss_domain::Refusal;
+
+use super::client::Actual;
+use super::handset::{as_entered, verification_code};
+use super::{Interpreter, Subscriber, password};
+use crate::script::REAL_TIME;
+use crate::script::step::Step;
+use crate::test_bed::{Caller, ExternalAccount, card_token};
+
+/// The institution code of the simulated bank.
+const BANK: &str = "01020000";
+
+impl Interpreter<'_> {
+    /// Opens an account through the built-in channel, with an SMS code if the province does not trust that channel.
+    pub(super) async fn open(&mut self, step: &Step) -> Result<Actual, String> {
+        let Subscriber { msisdn, home, .. } = self.subscriber_or_new(step)?;
+        let (number, kind) = (msisdn.to_string(), step.get("kind").unwrap_or("virtual"));
+        if kind == "communication" {
+            self.note_balance(step, ExternalAccount::Line).await?;
+        }
+        let request: Request = endpoints::open_account(&OpenAccountRequest {
+            daily_limit: step.get("daily").map(Str::from),
+            per_payment_limit: step.get("per_payment").map(Str::from),
+            ..OpenAccountRequest::new(&number, kind, password(step))
+        })
+        .header("authorization", format!("Bearer {}", CHANNEL.token))
+        .cast();
+        let mut actual = self.send(step, home, Caller::Subscriber(msisdn), request.clone()).await;
+        if actual.is_refused(Refusal::SmsCodeNeeded) && !step.expected.contains(&actual.outcome) {
+            let code = self.next_code(step, msisdn, verification_code).await?;
+            self.read_codes.insert(code.clone());
+            let request = request.with_field("sms_code", code).with_key(self.key(step, 2));
+            actual = self.send(step, home, Caller::Subscriber(msisdn), request).await;
+        }
+        self.note_account(step, &actual);
+        Ok(actual)
+    }
+
+    /// Has the bank request the binding of the subscriber's card.
+    pub(super) async fn bind(&mut self, step: &Step) -> Result<Actual, String> {
+        let Subscriber { msisdn, home, .. } = self.subscriber_or_new(step)?;
+        self.note_balance(step, ExternalAccount::Card).await?;
+        self.codes.remove(step.name());
+        let token = card_token(msisdn);
+        let request = endpoints::bank_bind_card(&BankBindRequest {
+            msisdn: msisdn.to_string().into(),
+            bank: BANK.into(),
+            card_token: token.as_str().into(),
+            card_last_four: token[token.len() - 4..].into(),
+            mode: step.get("mode").unwrap_or(REAL_TIME).into(),
+            holder_checked: true,
+            binding_request_id: None,
+        });
+        Ok(self.send(step, home, Caller::Bank, request).await)
+    }
+
+    pub(super) async fn confirm_card(&mut self, step: &Step) -> Result<Actual, String> {
+        let &Subscriber { msisdn, home, .. } = self.subscriber(step.name());
+        let code = self.code_of(step, msisdn, verification_code).await?;
+        let request = endpoints::confirm_binding(&msisdn.to_string(), &as_entered(step, &code), password(step));
+        let actual = self.send(step, home, Caller::Subscriber(msisdn), request).await;
+        self.note_account(step, &actual);
+        Ok(actual)
+    }
+
+    pub(super) async fn use_account(&self, step: &Step) -> Result<Actual, String> {
+        let &Subscriber { msisdn, home, .. } = self.subscriber(step.name());
+        if step.keyword() == "top-up" {
+            let request = endpoints::top_up_in_cash(self.account(step.name(), Some("virtual"))?, step.value("amount"));
+            return Ok(self.send(step, home, Caller::Staff, request).await);
+        }
+        let (account, password) = (self.account(step.name(), step.get("kind"))?, password(step));
+        let request: Request = match step.keyword() {
+            "freeze" => {
+                let until = step.duration("for").map(|lasts| self.time_in(lasts));
+                endpoints::freeze_account(account, password, until).cast()
+            }
+            "unfreeze" => endpoints::unfreeze_account(account, password).cast(),
+            "close" => endpoints::close_account(account, password).cast(),
+            _ => {
+                let body = ChangeAccountRequest {
+                    payment_password: password.into(),
+                    new_payment_password: None,
+                    daily_limit: step.get("daily").map(Str::from),
+                    per_payment_limit: step.get("per_payment").map(Str::from),
+                };
+                endpoints::change_account(account, &body).cast()
+            }
+        };
+        Ok(self.send(step, home, Caller::Subscriber(msisdn), request).await)
+    }
+
+    pub(super) async fn transfer(&mut self, step: &Step) -> Result<Actual, String> {
+        let &Subscriber { msisdn, home, .. } = self.subscriber(step.value("payer"));
+        let payee = self.subscriber(step.value("payee")).msisdn.to_string();
+        let request = endpoints::make_transfer(&msisdn.to_string(), &payee, step.value("amount"), password(step));
+        let actual = self.send(step, home, Caller::Subscriber(msisdn), request.cast()).await;
+        self.define(step, actual.text("transfer_id"), "");
+        Ok(actual)
+    }
+
+    /// Returns the id of the subscriber's newest account of `kind`, or of any kind.
+    pub(super) fn account(&self, name: &str, kind: Option<&str>) -> Result<&str, String> {
+        let mut accounts = self.subscriber(name).accounts.iter();
+        let found = accounts.rfind(|(known, _)| kind.is_none_or(|kind| kind == known.as_str()));
+        found.map(|(_, id)| id.as_str()).ok_or_else(|| format!("{name} has no such account"))
+    }
+
+    fn note_account(&mut self, step: &Step, actual: &Actual) {
+        if actual.is_accepted() {
+            let (kind, id) = (actual.text("kind").to_owned(), actual.text("account_id").to_owned());
+            self.names.insert(id.clone(), step.name().to_owned());
+            self.subscriber_mut(step.name()).accounts.push((kind, id));
+        }
+    }
+
+    async fn note_balance(&mut self, step: &Step, account: ExternalAccount) -> Result<(), String> {
+        let msisdn = self.subscriber(step.name()).msisdn;
+        let balance = self.bed.external_balance(account, msisdn).await?;
+        self.subscriber_mut(step.name()).first_balances.entry(account).or_insert(balance);
+        Ok(())
+    }
+}

@@ -1,0 +1,152 @@
+//! Steps that poll until a condition holds, because effects complete after the response.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use mpss_api_types::{Request, endpoints};
+use mpss_domain::{Money, ProvinceId};
+use serde_json::Value;
+
+use super::handset::find_sms;
+use super::{Interpreter, Verdict};
+use crate::result::Posting;
+use crate::script::step::{self, Step};
+use crate::test_bed::{Caller, ExternalAccount, UppOperation, UppOperationKind};
+
+/// The keys of a step whose field in the response has another name.
+const FIELDS: [(&str, &str); 3] =
+    [("used", "used_today"), ("daily", "daily_limit"), ("per_payment", "per_payment_limit")];
+
+fn verdict(holds: bool, actual: String) -> Verdict {
+    if holds { Ok(actual) } else { Err(actual) }
+}
+
+/// Compares the values of a step with the fields of a response.
+fn compare(step: &Step, body: &Value) -> Verdict {
+    let (mut holds, mut actual) = (true, Vec::new());
+    for (key, expected) in step.values.iter().filter(|(key, _)| !matches!(key.as_str(), "within" | "kind")) {
+        let field = FIELDS.iter().find(|(known, _)| *known == key.as_str()).map_or(key.as_str(), |(_, field)| *field);
+        let value = body[field].as_str().unwrap_or("(none)");
+        holds &= expected.split('|').any(|alternative| alternative == value);
+        actual.push(format!("{key}={value}"));
+    }
+    verdict(holds, actual.join(" "))
+}
+
+fn describe(posting: &Posting) -> String {
+    let lines = posting.lines.iter().map(|(account, fen)| {
+        format!("{} {account} {}", if *fen < 0 { "credit" } else { "debit" }, Money::fen(*fen).abs())
+    });
+    format!("{}: {}", posting.reason, lines.collect::<Vec<_>>().join(", "))
+}
+
+impl Interpreter<'_> {
+    /// Polls until the assertion holds. The error describes the last mismatch.
+    pub(super) async fn wait_for(&self, step: &Step) -> Verdict {
+        let deadline = self.deadline(step);
+        loop {
+            let verdict = self.check(step).await;
+            if verdict.is_ok() || !deadline.pause().await {
+                return verdict;
+            }
+        }
+    }
+
+    async fn check(&self, step: &Step) -> Verdict {
+        match step.keyword() {
+            "see-sms" => {
+                let texts = self.bed.received_sms(self.subscriber(step.name()).msisdn).await;
+                find_sms(&texts, &self.expand(step.argument(1))?)
+            }
+            "see-card" => self.check_balance(step, ExternalAccount::Card).await,
+            "see-line" => self.check_balance(step, ExternalAccount::Line).await,
+            "see-catalogue" => self.check_catalogue(step).await,
+            "see-posting" => self.check_posting(step).await,
+            "see-cdrs" => self.check_cdrs(step).await,
+            _ => {
+                let (province, caller, request) = self.resource(step)?;
+                compare(step, &self.read(province, caller, request).await?)
+            }
+        }
+    }
+
+    /// Returns the request that reads the resource whose fields a step asserts.
+    fn resource(&self, step: &Step) -> Result<(ProvinceId, Caller, Request), String> {
+        if step.keyword() == "account" {
+            let request = endpoints::account(self.account(step.name(), step.get("kind"))?).cast();
+            return Ok((self.subscriber(step.name()).home, Caller::Staff, request));
+        }
+        let object = self.object(step.name())?;
+        let id = object.id.as_str();
+        let request: Request = match step.keyword() {
+            "see-order" => endpoints::order(id).cast(),
+            "see-transfer" => endpoints::transfer(id).cast(),
+            "see-product" => endpoints::product(id).cast(),
+            "see-award" => Request::at("GET", &["awards", id]),
+            "see-pool" => Request::at("GET", &["sps", id, "prize-pool"]),
+            "see-upp" => {
+                let msisdn = self.subscriber(&object.payer).msisdn;
+                let operation = UppOperation { order_number: id.to_owned(), msisdn, kind: UppOperationKind::Query };
+                let request = Request::get(format!("/v1/upp/payments/{id}?msisdn={msisdn}"));
+                return Ok((object.province, Caller::Upp(operation), request));
+            }
+            other => unreachable!("{other} reads no resource"),
+        };
+        Ok((object.province, Caller::Staff, request))
+    }
+
+    async fn check_balance(&self, step: &Step, account: ExternalAccount) -> Verdict {
+        let subscriber = self.subscriber(step.name());
+        let first = *subscriber.first_balances.get(&account).expect("validated");
+        let change = self.bed.external_balance(account, subscriber.msisdn).await? - first;
+        verdict(step::amount(step.value("change")) == Some(change), format!("change={change}"))
+    }
+
+    async fn check_catalogue(&self, step: &Step) -> Verdict {
+        let (subscriber, product) = (self.subscriber(step.name()), self.object(step.argument(1))?);
+        let request: Request = endpoints::catalogue(&subscriber.msisdn.to_string()).cast();
+        let catalogue = self.read(subscriber.location, Caller::Subscriber(subscriber.msisdn), request).await?;
+        let mut products = catalogue["products"].as_array().into_iter().flatten();
+        let listed = if products.any(|row| row["product_id"] == product.id) { "yes" } else { "no" };
+        verdict(listed == step.value("listed"), format!("listed={listed}"))
+    }
+
+    /// Checks that the posting was made exactly once.
+    async fn check_posting(&self, step: &Step) -> Verdict {
+        let province = step.province("in").expect("validated");
+        let fen = step::amount(step.value("amount")).expect("validated").as_fen();
+        let wanted = [(step.value("debit").to_owned(), fen), (step.value("credit").to_owned(), -fen)];
+        let records = self.journal(province).await?;
+        let postings = records.iter().filter_map(|record| self.posting(province, record));
+        let postings: Vec<_> = postings.filter(|posting| posting.subject == step.name()).collect();
+        let matching: Vec<_> =
+            postings.iter().filter(|posting| wanted.iter().all(|line| posting.lines.contains(line))).collect();
+        match matching[..] {
+            [posting] => Ok(describe(posting)),
+            _ if postings.is_empty() => Err("no posting".to_owned()),
+            _ => Err(postings.iter().map(describe).collect::<Vec<_>>().join("; ")),
+        }
+    }
+
+    /// Checks the total of each CDR type, and that there is no other type.
+    async fn check_cdrs(&self, step: &Step) -> Verdict {
+        let homes: BTreeSet<ProvinceId> = self.subscribers.values().map(|subscriber| subscriber.home).collect();
+        let (mut totals, mut accounts) = (BTreeMap::<String, i64>::new(), BTreeSet::<String>::new());
+        for home in homes {
+            let records = self.journal(home).await?;
+            for cdr in records.iter().filter_map(|record| self.cdr(home, record)) {
+                if cdr.subject == step.name() {
+                    *totals.entry(cdr.kind).or_default() += cdr.amount_fen;
+                    accounts.insert(cdr.account);
+                }
+            }
+        }
+        let mut actual: BTreeMap<String, String> =
+            totals.into_iter().map(|(kind, fen)| (kind, Money::fen(fen).to_string())).collect();
+        if step.get("account").is_some() && !accounts.is_empty() {
+            actual.insert("account".to_owned(), Vec::from_iter(accounts).join(","));
+        }
+        let holds = actual.iter().eq(step.values.iter().filter(|(key, _)| *key != "within"));
+        let actual: Vec<_> = actual.iter().map(|(key, value)| format!("{key}={value}")).collect();
+        verdict(holds, if actual.is_empty() { "none".to_owned() } else { actual.join(" ") })
+    }
+}

@@ -1,0 +1,120 @@
+//! A subscriber's phone: SMS in both directions, the codes in them, and voice calls.
+
+use std::time::Duration;
+
+use mpss_api_types::Request;
+use mpss_domain::{LogTime, Msisdn};
+use serde_json::{Value, json};
+
+use super::{Interpreter, Subscriber, Verdict};
+use crate::script::step::Step;
+use crate::test_bed::Caller;
+
+/// The time after which a subscriber sends an unanswered SMS again. The province executes identical messages once.
+pub(super) const RESEND_AFTER: Duration = Duration::from_secs(10);
+/// The number of digits in a code.
+const CODE_DIGITS: usize = 6;
+
+/// Extracts a code from the text of an SMS.
+pub(super) type CodeReader = fn(&str) -> Option<&str>;
+
+/// Extracts the code that opens an account or confirms a card.
+pub(super) fn verification_code(text: &str) -> Option<&str> {
+    let code = text.split_once("验证码")?.1.get(..CODE_DIGITS)?;
+    code.bytes().all(|byte| byte.is_ascii_digit()).then_some(code)
+}
+
+/// Returns `code`, or another one if the step has `code=wrong`.
+pub(super) fn as_entered(step: &Step, code: &str) -> String {
+    let wrong = if code == "000000" { "111111" } else { "000000" };
+    if step.get("code").is_some() { wrong } else { code }.to_owned()
+}
+
+/// Finds the SMS that contains `part`. The error lists all of them.
+pub(super) fn find_sms(texts: &[String], part: &str) -> Verdict {
+    match texts.iter().rfind(|text| text.contains(part)) {
+        Some(text) => Ok(text.clone()),
+        None if texts.is_empty() => Err("no SMS has arrived".to_owned()),
+        None => Err(format!("only these SMS have arrived: {}", texts.join(" | "))),
+    }
+}
+
+impl Interpreter<'_> {
+    /// Waits for an SMS with a code that no step has read, and returns the newest such code.
+    pub(super) async fn next_code(&self, step: &Step, to: Msisdn, reader: CodeReader) -> Result<String, String> {
+        let deadline = self.deadline(step);
+        loop {
+            let texts = self.bed.received_sms(to).await;
+            for text in texts.iter().rev() {
+                if let Some(code) = reader(text).filter(|code| !self.read_codes.contains(*code)) {
+                    return Ok(code.to_owned());
+                }
+            }
+            if !deadline.pause().await {
+                return Err("no SMS with a new code has arrived".to_owned());
+            }
+        }
+    }
+
+    /// Returns the code for the order or the card binding that the step names. Later steps get the same code.
+    pub(super) async fn code_of(&mut self, step: &Step, to: Msisdn, reader: CodeReader) -> Result<String, String> {
+        if !self.codes.contains_key(step.name()) {
+            let code = self.next_code(step, to, reader).await?;
+            self.read_codes.insert(code.clone());
+            self.codes.insert(step.name().to_owned(), code);
+        }
+        Ok(self.codes[step.name()].clone())
+    }
+
+    /// Sends an SMS. With `reply=`, waits for that reply and sends the SMS again meanwhile.
+    pub(super) async fn send_sms(&self, step: &Step) -> Verdict {
+        let &Subscriber { msisdn, home, .. } = self.subscriber(step.name());
+        let (text, earlier) = (self.expand(step.argument(1))?, self.bed.received_sms(msisdn).await.len());
+        let (deadline, mut next_at) = (self.deadline(step), Duration::ZERO);
+        loop {
+            let now = self.bed.clock().monotonic();
+            if now >= next_at {
+                self.bed.send_sms(home, msisdn, &text).await?;
+                next_at = now + RESEND_AFTER;
+            }
+            let Some(reply) = step.get("reply") else { return Ok("sent".to_owned()) };
+            let texts = self.bed.received_sms(msisdn).await;
+            let verdict = find_sms(texts.get(earlier..).unwrap_or_default(), &self.expand(reply)?);
+            if verdict.is_ok() || !deadline.pause().await {
+                return verdict;
+            }
+        }
+    }
+
+    /// Calls the home province and enters each group of keys after a prompt. The result is the last prompt.
+    pub(super) async fn call(&self, step: &Step) -> Verdict {
+        let &Subscriber { msisdn, home, .. } = self.subscriber(step.name());
+        let (keys, wanted) = (self.expand(step.argument(1))?, self.expand(step.value("hears"))?);
+        let mut entries = vec![None];
+        entries.extend(keys.split_whitespace().map(Some));
+        let path = format!("/v1/ivr/calls/{}/steps", self.key(step, 0));
+        let started_at = LogTime(self.bed.clock().real_ms()).to_string();
+        let (mut state, mut heard) = (Value::Null, String::new());
+        for (number, digits) in (1_u32..).zip(entries) {
+            if digits.is_some() && state.is_null() {
+                return Err(format!("the call ended early, after: {heard}"));
+            }
+            let body = json!({
+                "caller": msisdn.to_string(), "started_at": started_at, "step": number, "state": state, "digits": digits,
+            });
+            let request = Request::post(path.as_str(), body).with_key(self.key(step, number));
+            let actual = self.send(step, home, Caller::VoiceGateway(msisdn), request).await;
+            if !actual.is_accepted() {
+                return Err(actual.to_string());
+            }
+            heard = spoken(&actual.body);
+            state = actual.body["state"].clone();
+        }
+        if heard.contains(&wanted) { Ok(heard) } else { Err(heard) }
+    }
+}
+
+/// Returns the text of the prompts in a step of a call.
+fn spoken(response: &Value) -> String {
+    response["prompts"].as_array().into_iter().flatten().filter_map(|prompt| prompt["text"].as_str()).collect()
+}

@@ -1,0 +1,309 @@
+//! Runs the steps of a script on a test bed.
+//!
+//! A step must hold whatever faults the nodes meet. So a request is repeated with one idempotency key until it has a
+//! definite response, and an assertion is polled until it holds.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use mpss_domain::{LogTime, Money, Msisdn, ProvinceId};
+
+use crate::result::{CaseResult, RunResult, StepResult, StepStatus};
+use crate::script::step::{self, Step};
+use crate::script::{Class, PASSWORD_PLACEHOLDER, Script};
+use crate::test_bed::{ExternalAccount, Fault, Partner, PartnerChange, Sp, SpBehaviour, TestBed};
+
+mod accounts;
+mod assertions;
+mod books;
+mod client;
+mod handset;
+mod isag;
+mod orders;
+mod products;
+#[cfg(test)]
+mod tests;
+
+use client::Actual;
+
+/// The payment password of every subscriber.
+const PASSWORD: &str = "482913";
+/// A password that no subscriber has.
+const WRONG_PASSWORD: &str = "739164";
+/// The time by which the log time of a province may be behind the test bed's clock, in ms.
+const CLOCK_SKEW_MS: u64 = 60_000;
+
+/// The actual result of a step: `Ok` if it is as expected.
+type Verdict = Result<String, String>;
+
+#[derive(Debug, Clone)]
+struct Subscriber {
+    msisdn: Msisdn,
+    home: ProvinceId,
+    location: ProvinceId,
+    /// The kind and the id of each account, in the order of opening.
+    accounts: Vec<(String, String)>,
+    /// The balances at partners when the accounts were opened.
+    first_balances: BTreeMap<ExternalAccount, Money>,
+}
+
+/// An SP, a product, an order, a transfer, an award or an order of the UPP.
+#[derive(Debug, Clone)]
+struct Object {
+    id: String,
+    /// The province that keeps it.
+    province: ProvinceId,
+    /// The name of the SP of a product or an order.
+    sp: String,
+    /// The name of the subscriber who pays an order.
+    payer: String,
+}
+
+struct Interpreter<'a> {
+    bed: &'a dyn TestBed,
+    run_id: String,
+    provinces: &'a [ProvinceId],
+    /// The monotonic time of the start.
+    start: Duration,
+    /// A log time before the first step.
+    since: LogTime,
+    subscribers: BTreeMap<String, Subscriber>,
+    sps: BTreeMap<String, Sp>,
+    objects: BTreeMap<String, Object>,
+    /// The script's name for each id.
+    names: BTreeMap<String, String>,
+    /// The ids of the SPs that have a signing key.
+    signing_sps: BTreeSet<String>,
+    /// The SMS code of each order and pending card binding, by the name of the order or subscriber.
+    codes: BTreeMap<String, String>,
+    /// All SMS codes that have been read.
+    read_codes: BTreeSet<String>,
+    /// The number of the next journal position to report, by province.
+    reported: BTreeMap<ProvinceId, u64>,
+}
+
+/// Runs the steps in order. The steps after the first unexpected result are skipped.
+pub async fn run(bed: &dyn TestBed, script: &Script) -> RunResult {
+    let mut interpreter = Interpreter {
+        bed,
+        run_id: bed.run_id(),
+        provinces: script.provinces(),
+        start: bed.clock().monotonic(),
+        since: LogTime(bed.clock().wall_ms().saturating_sub(CLOCK_SKEW_MS)),
+        subscribers: BTreeMap::new(),
+        sps: BTreeMap::new(),
+        objects: BTreeMap::new(),
+        names: BTreeMap::new(),
+        signing_sps: BTreeSet::new(),
+        codes: BTreeMap::new(),
+        read_codes: BTreeSet::new(),
+        reported: BTreeMap::new(),
+    };
+    let now_ms = || u64::try_from(bed.clock().monotonic().as_millis()).unwrap_or(u64::MAX);
+    let (mut cases, mut starts_ms, mut has_failed) = (Vec::new(), Vec::new(), false);
+    for case in &script.cases {
+        let mut result = CaseResult { kind: case.kind, title: case.title.clone(), ..CaseResult::default() };
+        let is_skipped = has_failed;
+        starts_ms.push(if is_skipped { u64::MAX } else { now_ms() });
+        for step in &case.steps {
+            let (line, text, comment) = (step.line, step.text.clone(), step.comment.clone());
+            let mut row = StepResult { line, text, comment, expected: expectation(step), ..StepResult::default() };
+            if !has_failed {
+                bed.before_step(line);
+                row.start_ms = now_ms();
+                let verdict = Box::pin(interpreter.execute(step)).await;
+                row.duration_ms = now_ms() - row.start_ms;
+                has_failed = verdict.is_err();
+                row.status = if has_failed { StepStatus::Failed } else { StepStatus::Passed };
+                let (Ok(actual) | Err(actual)) = verdict;
+                row.actual = actual;
+            }
+            result.steps.push(row);
+        }
+        if !is_skipped {
+            bed.settle().await;
+            interpreter.report_books(&mut result).await;
+        }
+        cases.push(result);
+    }
+    for message in bed.messages() {
+        if let Some(case) = starts_ms.iter().rposition(|start_ms| *start_ms <= message.sent_ms) {
+            cases[case].messages.push(message);
+        }
+    }
+    RunResult { name: script.name.clone(), title: script.title.clone(), cases, faults: bed.faults(), error: None }
+}
+
+/// Describes the result that a step expects.
+fn expectation(step: &Step) -> String {
+    match (step.usage.class, step.keyword()) {
+        (Class::Request | Class::Isag, _) => {
+            step.expected.iter().map(ToString::to_string).collect::<Vec<_>>().join(" or ")
+        }
+        (Class::Handset, _) => step.get("reply").or(step.get("hears")).unwrap_or_default().to_owned(),
+        (Class::Assertion, "see-sms") => step.argument(1).to_owned(),
+        (Class::Assertion, _) => {
+            let values = step.values.iter().filter(|(key, _)| *key != "within");
+            let values: Vec<_> = values.map(|(key, value)| format!("{key}={value}")).collect();
+            if values.is_empty() { "none".to_owned() } else { values.join(" ") }
+        }
+        (Class::Control, _) => String::new(),
+    }
+}
+
+/// Returns the payment password that a step enters.
+fn password(step: &Step) -> &'static str {
+    if step.get("password").is_some() { WRONG_PASSWORD } else { PASSWORD }
+}
+
+fn behaviour(word: &str) -> SpBehaviour {
+    match word {
+        "refuses" => SpBehaviour::Refuses,
+        "silent" => SpBehaviour::Silent,
+        "slow" => SpBehaviour::Slow,
+        _ => SpBehaviour::Accepts,
+    }
+}
+
+/// Returns the province that issued an id such as `O20260101120000000-44-00001`.
+fn province_of(id: &str) -> ProvinceId {
+    id.split('-').nth(1).and_then(|code| code.parse().ok()).unwrap_or(ProvinceId::NATIONAL)
+}
+
+impl Interpreter<'_> {
+    async fn execute(&mut self, step: &Step) -> Verdict {
+        let actual = match step.usage.class {
+            Class::Control => return self.control(step).await.map(|()| String::new()),
+            Class::Assertion => return self.wait_for(step).await,
+            Class::Handset if step.keyword() == "sms" => return self.send_sms(step).await,
+            Class::Handset => return self.call(step).await,
+            Class::Isag => self.isag_request(step).await?,
+            Class::Request => Box::pin(self.request(step)).await?,
+        };
+        if step.expected.contains(&actual.outcome) { Ok(actual.to_string()) } else { Err(actual.to_string()) }
+    }
+
+    async fn request(&mut self, step: &Step) -> Result<Actual, String> {
+        match step.keyword() {
+            "open" => self.open(step).await,
+            "bind" => self.bind(step).await,
+            "confirm-card" => self.confirm_card(step).await,
+            "top-up" | "change" | "freeze" | "unfreeze" | "close" => self.use_account(step).await,
+            "transfer" => self.transfer(step).await,
+            "admit" => self.admit(step).await,
+            "upload" => self.upload(step).await,
+            "suspend" | "resume" | "fund-pool" | "review" | "publish" | "withdraw" | "draw" | "reverse" | "refund" => {
+                self.manage(step).await
+            }
+            "order" => self.order(step).await,
+            "confirm" => self.confirm(step).await,
+            "sp-charge" | "sp-reverse" | "sp-refund" | "award" => self.sp_request(step).await,
+            "upp-pay" | "upp-confirm" | "upp-reverse" => self.upp_request(step).await,
+            other => unreachable!("{other} is not a request"),
+        }
+    }
+
+    async fn control(&mut self, step: &Step) -> Result<(), String> {
+        let (bed, name, word) = (self.bed, step.name(), step.argument(1));
+        let (time, lasts) = (step::duration(name).unwrap_or_default(), step.duration("for"));
+        let node = || step::node(name).expect("validated");
+        match step.keyword() {
+            "subscriber" => self.subscriber_or_new(step).map(drop),
+            "travel" => {
+                let (msisdn, to) = (self.subscriber(name).msisdn, step.province("to").expect("validated"));
+                self.subscriber_mut(name).location = to;
+                bed.change_partner(PartnerChange::Location(msisdn, to)).await
+            }
+            "behave" => bed.change_partner(PartnerChange::Sp(self.sp(name)?.clone(), behaviour(word))).await,
+            "card" => {
+                let msisdn = self.subscriber(name).msisdn;
+                bed.change_partner(PartnerChange::Card { msisdn, is_blocked: word == "blocked" }).await
+            }
+            "line" => {
+                let msisdn = self.subscriber(name).msisdn;
+                bed.change_partner(PartnerChange::Line { msisdn, is_in_service: word == "in_service" }).await
+            }
+            "at" | "later" => {
+                let now = bed.clock().monotonic();
+                let from = if step.keyword() == "at" { self.start } else { now };
+                bed.clock().sleep_until((from + time).max(now)).await;
+                Ok(())
+            }
+            "cut" => {
+                let province = name.parse::<ProvinceId>().expect("validated");
+                bed.inject(Fault::Cut(province), lasts).await
+            }
+            "crash" => bed.inject(Fault::Crash(node()), lasts).await,
+            "pause" => bed.inject(Fault::Pause(node()), lasts).await,
+            "outage" => {
+                let partner = match name {
+                    "bank" => Partner::Bank,
+                    "ismp" => Partner::Ismp,
+                    "smsc" => Partner::Smsc,
+                    _ => Partner::Upp,
+                };
+                bed.inject(Fault::Outage(partner), lasts).await
+            }
+            "heal" => bed.heal().await,
+            other => unreachable!("{other} does not control the test bed"),
+        }
+    }
+
+    /// Returns a subscriber. Unlike other names, a subscriber exists whatever the result of the step that defines it.
+    fn subscriber(&self, name: &str) -> &Subscriber {
+        &self.subscribers[name]
+    }
+
+    fn subscriber_mut(&mut self, name: &str) -> &mut Subscriber {
+        self.subscribers.get_mut(name).expect("validated")
+    }
+
+    /// Returns the subscriber that a step names, with a new number if the name is new.
+    fn subscriber_or_new(&mut self, step: &Step) -> Result<Subscriber, String> {
+        if !self.subscribers.contains_key(step.name()) {
+            let home = step.province("in").expect("validated");
+            let (msisdn, accounts, first_balances) = (self.bed.new_number(home)?, Vec::new(), BTreeMap::new());
+            let subscriber = Subscriber { msisdn, home, location: home, accounts, first_balances };
+            self.subscribers.insert(step.name().to_owned(), subscriber);
+            self.names.insert(msisdn.to_string(), step.name().to_owned());
+        }
+        Ok(self.subscriber(step.name()).clone())
+    }
+
+    fn object(&self, name: &str) -> Result<Object, String> {
+        self.objects.get(name).cloned().ok_or_else(|| format!("{name} does not exist: its request created nothing"))
+    }
+
+    fn sp(&self, name: &str) -> Result<&Sp, String> {
+        self.sps.get(name).ok_or_else(|| format!("{name} was not admitted"))
+    }
+
+    /// Gives the step's name to `id`, unless that is empty. `sp` is the name of the SP, if there is one.
+    fn define(&mut self, step: &Step, id: &str, sp: &str) {
+        if !id.is_empty() {
+            let payer = step.get("buyer").unwrap_or(step.value("payer")).to_owned();
+            let object = Object { id: id.to_owned(), province: province_of(id), sp: sp.to_owned(), payer };
+            self.objects.insert(step.name().to_owned(), object);
+            self.names.insert(id.to_owned(), step.name().to_owned());
+        }
+    }
+
+    /// Returns the log time that is `duration` from now, in RFC 3339.
+    fn time_in(&self, duration: Duration) -> String {
+        LogTime(self.bed.clock().wall_ms() + u64::try_from(duration.as_millis()).unwrap_or_default()).to_string()
+    }
+
+    /// Replaces the placeholders in `template` with the password, phone numbers and ids.
+    fn expand(&self, template: &str) -> Result<String, String> {
+        let mut text = template.to_owned();
+        for name in step::placeholders(template) {
+            let value = match self.subscribers.get(name) {
+                Some(subscriber) => subscriber.msisdn.to_string(),
+                None if name == PASSWORD_PLACEHOLDER => PASSWORD.to_owned(),
+                None => self.object(name)?.id,
+            };
+            text = text.replace(&format!("{{{name}}}"), &value);
+        }
+        Ok(text)
+    }
+}

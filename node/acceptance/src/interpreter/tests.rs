@@ -1,0 +1,169 @@
+//! The interpreter's retries and reports, on a test bed with scripted responses.
+
+use std::collections::VecDeque;
+use std::time::Duration;
+
+use mpss_domain::{JournalRecord, LogTime, Money, Msisdn, ProvinceId};
+use mpss_routing::PeerReply;
+use mpss_runtime::real::TokioClock;
+use mpss_runtime::{BoxFuture, Clock};
+use parking_lot::Mutex;
+use serde_json::{Value, json};
+
+use crate::{
+    ApiCall, ExternalAccount, Fault, FaultPeriod, Message, PartnerChange, RunResult, Script, Sp, StepStatus, TestBed,
+    Timing, Topology, run,
+};
+
+/// Gives each response once, and none after the last. Status 0 is a lost response.
+struct ScriptedBed {
+    clock: TokioClock,
+    responses: Mutex<VecDeque<(u16, Value)>>,
+    keys: Mutex<Vec<String>>,
+}
+
+fn ready<'a, T: Send + 'a>(value: T) -> BoxFuture<'a, T> {
+    Box::pin(std::future::ready(value))
+}
+
+impl TestBed for ScriptedBed {
+    fn clock(&self) -> &dyn Clock {
+        &self.clock
+    }
+
+    fn timing(&self) -> Timing {
+        Timing { step_timeout: Duration::from_secs(5), poll_interval: Duration::from_secs(1) }
+    }
+
+    fn run_id(&self) -> String {
+        "r".to_owned()
+    }
+
+    fn new_number(&self, _: ProvinceId) -> Result<Msisdn, String> {
+        Ok(Msisdn::new(18_912_345_678).expect("a number"))
+    }
+
+    fn webhook_url(&self, name: &str) -> String {
+        format!("http://{name}")
+    }
+
+    fn isag_sp(&self, _: ProvinceId) -> BoxFuture<'_, Result<Sp, String>> {
+        ready(Err("there is no ISAG".to_owned()))
+    }
+
+    fn send(&self, call: ApiCall) -> BoxFuture<'_, Option<PeerReply>> {
+        self.keys.lock().extend(call.request.key);
+        let response = self.responses.lock().pop_front().filter(|(status, _)| *status != 0);
+        ready(response.map(|(status, body)| PeerReply { status, headers: Vec::new(), body: body.to_string().into() }))
+    }
+
+    fn send_sms<'a>(&'a self, _: ProvinceId, _: Msisdn, _: &'a str) -> BoxFuture<'a, Result<(), String>> {
+        ready(Ok(()))
+    }
+
+    fn received_sms(&self, _: Msisdn) -> BoxFuture<'_, Vec<String>> {
+        ready(Vec::new())
+    }
+
+    fn change_partner(&self, _: PartnerChange) -> BoxFuture<'_, Result<(), String>> {
+        ready(Ok(()))
+    }
+
+    fn external_balance(&self, _: ExternalAccount, _: Msisdn) -> BoxFuture<'_, Result<Money, String>> {
+        ready(Ok(Money::ZERO))
+    }
+
+    fn inject(&self, _: Fault, _: Option<Duration>) -> BoxFuture<'_, Result<(), String>> {
+        ready(Ok(()))
+    }
+
+    fn heal(&self) -> BoxFuture<'_, Result<(), String>> {
+        ready(Ok(()))
+    }
+
+    fn journal(&self, _: ProvinceId, _: LogTime) -> BoxFuture<'_, Option<Vec<JournalRecord>>> {
+        ready(Some(Vec::new()))
+    }
+
+    fn messages(&self) -> Vec<Message> {
+        Vec::new()
+    }
+
+    fn faults(&self) -> Vec<FaultPeriod> {
+        Vec::new()
+    }
+}
+
+/// Runs `steps` from line 4 on, after a product and a subscriber are set up. Returns the keys that they sent, too.
+async fn run_steps(steps: &str, responses: Vec<(u16, Value)>) -> (RunResult, Vec<String>) {
+    let set_up = [
+        (201, json!({ "sp_id": "S1-44-1" })),
+        (201, json!({ "product_id": "G1-44-1" })),
+        (201, json!({ "account_id": "A1-44-1", "kind": "virtual" })),
+    ];
+    let responses = Mutex::new(set_up.into_iter().chain(responses).collect());
+    let bed = ScriptedBed { clock: TokioClock::new(), responses, keys: Mutex::default() };
+    let text = format!("admit shop in=44\nupload tea sp=shop price=3.00\nopen alice in=44\n{steps}");
+    let topology = Topology { provinces: vec!["44".parse().expect("a province")], replicas: 3, seconds: None };
+    let script = Script::parse(&text, 1, &topology).expect("valid steps");
+    let result = Box::pin(run(&bed, &script)).await;
+    (result, bed.keys.into_inner().split_off(3))
+}
+
+/// Returns the response for an order that has `events` in its timeline.
+fn order(id: &str, status: &str, events: &[(&str, &str)]) -> (u16, Value) {
+    let item = |(event, detail): &(&str, &str)| json!({ "at": "", "event": event, "detail": detail, "log_index": 1 });
+    let product = json!({
+        "product_id": "", "version": 1, "sp_id": "", "sp_name": "", "title": "", "application": "", "price": "",
+    });
+    let timeline: Vec<Value> = events.iter().map(item).collect();
+    let body = json!({
+        "order_id": id, "status": status, "msisdn": "", "serving_province": "", "home_province": "", "location": "",
+        "scope": "", "product": product, "quantity": 1, "amount": "3.00", "refunded": "", "refund_pending": "",
+        "payment_id": "", "account_kind": null, "channel": "", "timeline": timeline, "log_index": 1,
+    });
+    (200, body)
+}
+
+#[tokio::test(start_paused = true)]
+async fn indefinite_response_is_retried_with_the_same_key() {
+    let transient = json!({ "code": "upgrade_in_progress", "number": 10_001 });
+    let responses = vec![(0, Value::Null), (503, Value::Null), (422, transient), (200, Value::Null)];
+    let (result, keys) = run_steps("freeze alice", responses).await;
+    assert!(result.has_passed(), "{result:#?}");
+    assert_eq!(keys, ["r-4-1"; 4]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn unexpected_result_is_described_and_later_steps_are_skipped() {
+    let steps = "order o1 buyer=alice product=tea -> refused unavailable\nheal";
+    let (result, _) = run_steps(steps, vec![order("O1-44-1", "paying", &[])]).await;
+    let failed = result.failed_step().expect("a failed step");
+    assert_eq!((failed.expected.as_str(), failed.actual.as_str()), ("refused unavailable", "accepted, status paying"));
+    assert_eq!(result.steps().last().map(|step| step.status), Some(StepStatus::Skipped));
+}
+
+#[tokio::test(start_paused = true)]
+async fn assertion_that_never_holds_fails_with_the_last_value() {
+    let responses = vec![(200, json!({ "balance": "1.00" })); 10];
+    let (result, _) = run_steps("account alice balance=2.00", responses).await;
+    assert_eq!(result.failed_step().map(|step| step.actual.as_str()), Some("balance=1.00"));
+    let (result, _) =
+        run_steps("order o1 buyer=alice product=tea\nsee-cdrs o1 charge=3.00", vec![order("O1", "", &[])]).await;
+    assert_eq!(result.failed_step().map(|step| step.actual.as_str()), Some("none"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn order_is_placed_again_after_a_timeout_but_not_after_a_refusal() {
+    let responses = vec![
+        order("O1-44-1", "paying", &[]),
+        order("O1-44-1", "reversing", &[]),
+        order("O1-44-1", "reversed", &[("late_payment", "")]),
+        order("O1-44-2", "paying", &[]),
+        order("O1-44-2", "declined", &[("declined", "insufficient_funds: too low")]),
+    ];
+    let (result, keys) = run_steps("order o1 buyer=alice product=tea attempts=5", responses).await;
+    let actual = result.failed_step().map(|step| step.actual.as_str());
+    assert_eq!(actual, Some("refused insufficient_funds: status declined, in attempt 2"));
+    assert_eq!(keys, ["r-4-1", "r-4-2"]);
+}

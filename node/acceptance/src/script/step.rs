@@ -1,0 +1,107 @@
+//! A validated step, and the parsers of its values.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::time::Duration;
+
+use mpss_domain::{Money, ProvinceId};
+
+use super::keywords::Usage;
+use crate::test_bed::NodeTarget;
+
+/// The outcome of a request.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Outcome {
+    Accepted,
+    /// Refused with this error code or SOAP fault code.
+    Refused(String),
+    /// No definite response arrived.
+    Unknown,
+}
+
+impl fmt::Display for Outcome {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Accepted => f.write_str("accepted"),
+            Self::Refused(code) => write!(f, "refused {code}"),
+            Self::Unknown => f.write_str("no definite response"),
+        }
+    }
+}
+
+/// A step. In a [`Script`](super::Script) it has all arguments and required keys, and all its values are valid.
+#[derive(Debug, Clone)]
+pub(crate) struct Step {
+    /// The number of its line in the file.
+    pub(crate) line: usize,
+    pub(crate) text: String,
+    pub(crate) comment: String,
+    pub(crate) usage: &'static Usage,
+    pub(crate) arguments: Vec<String>,
+    pub(crate) values: BTreeMap<String, String>,
+    /// The acceptable outcomes of its request.
+    pub(crate) expected: Vec<Outcome>,
+}
+
+impl Step {
+    pub(crate) const fn keyword(&self) -> &'static str {
+        self.usage.keyword
+    }
+
+    /// Returns the first argument.
+    pub(crate) fn name(&self) -> &str {
+        self.argument(0)
+    }
+
+    /// Returns an argument without a key; empty if there is none.
+    pub(crate) fn argument(&self, position: usize) -> &str {
+        self.arguments.get(position).map_or("", String::as_str)
+    }
+
+    pub(crate) fn get(&self, key: &str) -> Option<&str> {
+        self.values.get(key).map(String::as_str)
+    }
+
+    /// Returns the value of a required key.
+    pub(crate) fn value(&self, key: &str) -> &str {
+        self.get(key).unwrap_or_default()
+    }
+
+    pub(crate) fn duration(&self, key: &str) -> Option<Duration> {
+        self.get(key).and_then(duration)
+    }
+
+    pub(crate) fn count(&self, key: &str) -> Option<u32> {
+        self.get(key)?.parse().ok()
+    }
+
+    pub(crate) fn province(&self, key: &str) -> Option<ProvinceId> {
+        self.get(key)?.parse().ok()
+    }
+}
+
+/// Parses a duration such as `500ms`, `12s`, `5m` or `2h`.
+pub(crate) fn duration(text: &str) -> Option<Duration> {
+    let units = [("ms", 1), ("s", 1_000), ("m", 60_000), ("h", 3_600_000)];
+    let ms = units.iter().find_map(|&(unit, ms)| Some(u64::from(text.strip_suffix(unit)?.parse::<u32>().ok()?) * ms));
+    ms.map(Duration::from_millis)
+}
+
+/// Parses yuan with two decimals.
+pub(crate) fn amount(text: &str) -> Option<Money> {
+    mpss_api_types::fen(text).and_then(|fen| i64::try_from(fen).ok()).map(Money::fen)
+}
+
+/// Parses `44-2` or `leader:44`.
+pub(crate) fn node(text: &str) -> Option<NodeTarget> {
+    if let Some(province) = text.strip_prefix("leader:") {
+        return province.parse().ok().map(NodeTarget::Leader);
+    }
+    let (province, number) = text.split_once('-')?;
+    Some(NodeTarget::Replica(province.parse().ok()?, number.parse().ok()?))
+}
+
+/// Returns the names between braces in `text`.
+pub(crate) fn placeholders(text: &str) -> impl Iterator<Item = &str> {
+    text.split('{').skip(1).filter_map(|rest| Some(rest.split_once('}')?.0))
+}
