@@ -90,35 +90,21 @@ pub(super) fn run(args: &SweepArguments) -> Result<u8, String> {
 }
 
 fn format_summary(summary: &SweepSummary) -> String {
-    let of = |prefix: &str| {
-        let counts = summary.counts.iter();
-        let counts = counts.filter_map(|(name, times)| Some(format!("{} {times}", name.strip_prefix(prefix)?)));
-        counts.collect::<Vec<_>>().join(", ")
-    };
-    let others = summary.counts.iter().filter(|(name, _)| !name.contains(": ") && *name != "milliseconds until idle");
-    let others: Vec<String> = others.map(|(name, times)| format!("{name} {times}")).collect();
+    let mut counts = summary.counts.clone();
+    counts.remove("milliseconds until idle");
     let seen = summary.coverage.iter();
     let seen: Vec<String> =
         seen.map(|(name, seen)| format!("{name} {} (in {} seeds)", seen.times, seen.seeds)).collect();
     let run_ms: u64 = summary.seeds.iter().map(|seed| seed.real_ms).sum();
     let virtual_ms = summary.virtual_ms();
     format!(
-        "{} seeds, 0 violations; {} virtual seconds in {} s, {} times real time ({} times in one process)\n\
-         faults        {}\nskipped       {}\ncounts        {}\nreversals     {}\ncalls         {}\ndone          {}\n\
-         refused       {}\n\
-         coverage      {}\n",
+        "{} seeds, 0 violations; {} virtual seconds in {} s, {} times real time ({} times in one process)\n{}{}",
         summary.seeds.len(),
         virtual_ms / 1_000,
         summary.real_ms / 1_000,
         virtual_ms / summary.real_ms.max(1),
         virtual_ms / run_ms.max(1),
-        of("fault: "),
-        of("skipped: "),
-        others.join(", "),
-        of("reversals: "),
-        of("calls: "),
-        of("done: "),
-        of("refused: "),
-        seen.join("\n              "),
+        text_output::format_counts(&counts),
+        text_output::row("coverage", &seen.join("\n              ")),
     )
 }

@@ -1,6 +1,6 @@
 //! Text output: the summary of a run, and the lists of scenarios, faults and properties.
 
-use std::fmt::Write as _;
+use std::collections::BTreeMap;
 
 use mpss_node::command_line::{Align, Printer, Table};
 
@@ -11,46 +11,71 @@ use crate::scenario::{FaultKind, NAMED, Scenario, named};
 
 /// Number of event log lines shown with a violation.
 const CONTEXT_LINES: usize = 40;
+/// Width of a row's name, in characters.
+const NAME_WIDTH: usize = 13;
+/// Width at which a list of counters continues on the next line, in characters.
+const LIST_WIDTH: usize = 104;
+/// The counters that have a row of their own: the name of the row, and the prefix of its counters.
+const GROUPS: [(&str, &str); 6] = [
+    ("done", "done: "),
+    ("refused", "refused: "),
+    ("faults", "fault: "),
+    ("skipped", "skipped: "),
+    ("reversals", "reversals: "),
+    ("calls", "calls: "),
+];
+
+/// Formats a row of a summary, with its line end.
+pub(super) fn row(name: &str, what: &str) -> String {
+    format!("{name:<NAME_WIDTH$} {what}\n")
+}
+
+/// Formats the rows of the counters that are not zero. A row without such a counter is omitted.
+pub(super) fn format_counts(counts: &BTreeMap<String, u64>) -> String {
+    let mut groups: [Vec<String>; GROUPS.len()] = Default::default();
+    let mut others = Vec::new();
+    for (name, times) in counts.iter().filter(|(_, times)| **times > 0) {
+        match GROUPS.iter().position(|(_, prefix)| name.starts_with(*prefix)) {
+            Some(index) => groups[index].push(format!("{} {times}", &name[GROUPS[index].1.len()..])),
+            None => others.push(format!("{name} {times}")),
+        }
+    }
+    let mut text: String = GROUPS.iter().zip(&groups).map(|((name, _), items)| list(name, items)).collect();
+    text.push_str(&list("counts", &others));
+    text
+}
+
+/// Formats `items` as a row that wraps between items.
+fn list(name: &str, items: &[String]) -> String {
+    let mut lines: Vec<String> = Vec::new();
+    for item in items {
+        match lines.last_mut() {
+            Some(last) if last.len() + 2 + item.len() <= LIST_WIDTH => last.push_str(&format!(", {item}")),
+            _ => lines.push(item.clone()),
+        }
+    }
+    lines.iter().enumerate().map(|(index, line)| row(if index == 0 { name } else { "" }, line)).collect()
+}
 
 /// Formats the summary of a run.
 pub(super) fn format_record(record: &Record) -> String {
-    let mut text = String::new();
-    let mut line = |name: &str, what: String| {
-        let _ = writeln!(text, "{name:<13} {what}");
-    };
-    line("scenario", format!("{}, seed {}", record.scenario, record.seed));
-    line("trace", format!("{} over {} events", record.trace, record.events));
     let speed = record.virtual_ms / record.real_ms.max(1);
-    line("time", format!("{} virtual ms in {} ms, {speed} times real time", record.virtual_ms, record.real_ms));
-    let groups = [
-        ("done", "done: "),
-        ("refused", "refused: "),
-        ("faults", "fault: "),
-        ("skipped", "skipped: "),
-        ("reversals", "reversals: "),
-        ("calls", "calls: "),
+    let seen = record.coverage.values().filter(|times| **times > 0).count();
+    let mut rows = vec![
+        row("scenario", &format!("{}, seed {}", record.scenario, record.seed)),
+        row("trace", &format!("{} over {} events", record.trace, record.events)),
+        row("time", &format!("{} virtual ms in {} ms, {speed} times real time", record.virtual_ms, record.real_ms)),
+        format_counts(&record.counts),
+        row("coverage", &format!("{seen} of {} required situations", record.coverage.len())),
     ];
-    for (name, prefix) in groups {
-        let counts =
-            record.counts.iter().filter_map(|(count, times)| Some(format!("{} {times}", count.strip_prefix(prefix)?)));
-        line(name, counts.collect::<Vec<_>>().join(", "));
-    }
-    let others = record.counts.iter().filter(|(name, _)| !groups.iter().any(|(_, prefix)| name.starts_with(prefix)));
-    line("counts", others.map(|(name, times)| format!("{name} {times}")).collect::<Vec<_>>().join(", "));
-    let seen = record.coverage.iter().filter(|(_, times)| **times > 0).count();
-    line("coverage", format!("{seen} of {} required situations", record.coverage.len()));
     for violation in &record.violations {
         for around in violation.context.iter().rev().take(CONTEXT_LINES).rev() {
-            line("", format!("{:>9} ms  {}", around.at_ms, around.what));
+            rows.push(row("", &format!("{:>9} ms  {}", around.at_ms, around.what)));
         }
-        line("VIOLATED", format!("{} ({}): {}", violation.property, violation.clause, violation.what));
+        rows.push(row("VIOLATED", &format!("{} ({}): {}", violation.property, violation.clause, violation.what)));
     }
-    if record.result == RunResult::Passed {
-        line("result", "passed".to_owned());
-    } else {
-        line("rerun", record.command.clone());
-    }
-    text
+    rows.push(if record.result == RunResult::Passed { row("result", "passed") } else { row("rerun", &record.command) });
+    rows.concat()
 }
 
 #[expect(clippy::print_stdout, reason = "the command's output")]
@@ -96,4 +121,23 @@ pub(super) fn properties() -> Result<u8, String> {
         println!("{name:<40} {clause}");
     }
     Ok(PASSED)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn counters_that_are_zero_and_empty_rows_are_omitted() {
+        let counts = [("done: local", 2), ("fault: crash", 0), ("messages lost", 0), ("SMS", 1), ("webhooks", 3)];
+        let counts = BTreeMap::from(counts.map(|(name, times)| (name.to_owned(), times)));
+        assert_eq!(format_counts(&counts), "done          local 2\ncounts        SMS 1, webhooks 3\n");
+    }
+
+    #[test]
+    fn long_list_of_counters_wraps_between_counters() {
+        let text = format_counts(&(10..50).map(|number| (format!("counter {number}"), 7)).collect());
+        assert!(text.lines().all(|line| line.len() <= NAME_WIDTH + 1 + LIST_WIDTH && line.ends_with(" 7")), "{text}");
+        assert_eq!((text.matches("counts").count(), text.matches("counter ").count()), (1, 40));
+    }
 }
