@@ -20,7 +20,7 @@ pub(crate) fn distribution(values: &BTreeMap<u64, u64>, label: &str, format_valu
     let mut drawing = Svg::default();
     let size = (LEFT + WIDTH + 20, TOP + HEIGHT + FOOT);
     let Some(most) = values.keys().next_back().copied() else {
-        drawing.text("t middle", (size.0 / 2, size.1 / 2), "没有 nothing to show");
+        drawing.text("t middle", (size.0 / 2, size.1 / 2), "无数据 no data");
         return drawing.finish("plot", size, label);
     };
     let step = count_step(most.saturating_add(1), BARS);

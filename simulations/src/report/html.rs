@@ -242,7 +242,7 @@ fn tiles(record: &Record) -> Vec<Tile> {
             format!("{} kinds", lanes::kinds(&record.faults).all().count()),
         ),
         tile(
-            "换主",
+            "主节点切换",
             "leader changes",
             numbers::grouped(leader_changes(record)),
             longest.map_or_else(

@@ -64,7 +64,7 @@ fn run_page_has_all_sections() {
         [
             "时间线Timeline",
             "业务Flows",
-            "订单之路Order traces",
+            "订单轨迹Order traces",
             "故障 × 业务Coverage of faults and flows",
             "计数Counts",
             "事件Events"
@@ -119,7 +119,7 @@ fn matrix_and_tables_match_computed_counts() {
         .filter(|node| node.tag_name().name() == "tr" && has_class(node, "never"))
         .map(|row| text_of(&row))
         .collect();
-    assert_eq!(never, ["ported number refused✕ 从未 never seen"]);
+    assert_eq!(never, ["ported number refused✕ 未覆盖 not covered"]);
 }
 
 #[test]
@@ -210,7 +210,7 @@ fn sweep_page_shows_every_seed() {
     assert_eq!((cells.len(), of("violated"), of("inconclusive")), (61, 1, 1));
     assert_eq!((count(&document, "violation"), count(&document, "small")), (3, 4));
     assert!(page.contains("mpss-sim run --seed 42 ") && page.contains("违反") && page.contains("signal 11"));
-    assert!(text_of(&document.root_element()).contains("ported number refused✕ 从未 never seen"));
+    assert!(text_of(&document.root_element()).contains("ported number refused✕ 未覆盖 not covered"));
 
     let nothing = sweep_html::page(&SweepSummary::new("", "", "", 0));
     save("sweep-empty.html", &nothing);

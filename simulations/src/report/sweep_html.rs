@@ -140,7 +140,7 @@ fn tiles(summary: &SweepSummary) -> Vec<Tile> {
         ),
         tile("故障", "faults", numbers::grouped(faults), String::new()),
         tile(
-            "失主",
+            "主节点切换",
             "failovers",
             numbers::grouped(failovers),
             format!("median {}", numbers::length(percentile(&summary.failovers, 50))),
@@ -200,8 +200,8 @@ fn plots(summary: &SweepSummary) -> Vec<Plot> {
         };
     let tenths = |value: u64| format!("{}.{}×", value / 10, value % 10);
     vec![
-        plot("失主时长", "Failover: without a leader", &summary.failovers, &numbers::length),
-        plot("最长失主", "Longest failover of a seed", &longest, &numbers::length),
+        plot("切换时长", "Failover time", &summary.failovers, &numbers::length),
+        plot("最长切换时长", "Longest failover of a seed", &longest, &numbers::length),
         plot("速度", "Virtual speed of a seed", &speeds, &tenths),
         plot("延迟 p99", "Latency of a seed, p99", &slowest, &numbers::length),
     ]

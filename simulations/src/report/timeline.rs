@@ -118,14 +118,14 @@ pub(crate) fn timeline(record: &Record) -> Timeline {
 /// Labels the start of the workload and the end of the faults, and returns their x coordinates.
 fn moments(canvas: &mut Canvas, record: &Record) -> Vec<i64> {
     let mut lines = Vec::new();
-    let named = [("开始 workload starts", record.workload_start_ms), ("痊愈 healed", record.healed_ms)];
+    let named = [("负载开始 workload starts", record.workload_start_ms), ("故障恢复 faults healed", record.healed_ms)];
     for (row, (name, at)) in (0_i64..).zip(named) {
         if at == 0 || at > canvas.time.until_ms {
             continue;
         }
         let x = canvas.time.x(at);
         let label = format!("{name} {} s", numbers::clock(at));
-        let (class, label_x) = if x > PLOT - 180 { ("moment-label end", x - 5) } else { ("moment-label", x + 5) };
+        let (class, label_x) = if x > PLOT - 220 { ("moment-label end", x - 5) } else { ("moment-label", x + 5) };
         canvas.plot.text(class, (label_x, 12 + row * 14), &label);
         lines.push(x);
     }
