@@ -6,6 +6,7 @@
 
 mod flows;
 mod interpreter;
+pub mod report;
 mod result;
 mod script;
 pub mod sp_signing;

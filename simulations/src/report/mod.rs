@@ -9,6 +9,8 @@
 //! A report depends only on the record and never affects a run. Coordinates are whole pixels, so that drawings are
 //! identical on every machine.
 
+use mpss_acceptance::report::{numbers, repeats, svg};
+
 pub mod coverage;
 pub mod explain;
 pub mod figures;
@@ -21,12 +23,9 @@ pub mod sweep_html;
 mod distribution;
 mod labels;
 mod lanes;
-mod numbers;
 mod panels;
-mod repeats;
 mod scale;
 mod sequence;
-mod svg;
 mod timeline;
 
 #[cfg(test)]

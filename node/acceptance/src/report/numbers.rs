@@ -4,7 +4,7 @@ use jiff::Timestamp;
 use jiff::tz::{Offset, TimeZone};
 
 /// Groups digits with narrow no-break spaces: `1 234 567`.
-pub(crate) fn grouped(number: u64) -> String {
+pub fn grouped(number: u64) -> String {
     let digits = number.to_string();
     let mut text = String::new();
     for (index, digit) in digits.chars().enumerate() {
@@ -17,12 +17,12 @@ pub(crate) fn grouped(number: u64) -> String {
 }
 
 /// Formats a time as seconds without a unit, for columns: `12.345`.
-pub(crate) fn clock(ms: u64) -> String {
+pub fn clock(ms: u64) -> String {
     format!("{}.{:03}", ms / 1_000, ms % 1_000)
 }
 
 /// Formats a duration: `840 ms`, `12.3 s`, `3 min 20 s`, `2 h 5 min`.
-pub(crate) fn length(ms: u64) -> String {
+pub fn length(ms: u64) -> String {
     match ms {
         0..1_000 => format!("{ms} ms"),
         1_000..120_000 => format!("{}.{} s", ms / 1_000, ms % 1_000 / 100),
@@ -33,7 +33,7 @@ pub(crate) fn length(ms: u64) -> String {
 }
 
 /// Formats a tick of a time axis with the precision that `step_ms` needs: `15 s`, `2:30`, `1:05 h`.
-pub(crate) fn mark(ms: u64, step_ms: u64) -> String {
+pub fn mark(ms: u64, step_ms: u64) -> String {
     let seconds = ms / 1_000;
     if step_ms < 1_000 {
         format!("{}.{} s", seconds, ms % 1_000 / 100)
@@ -47,13 +47,13 @@ pub(crate) fn mark(ms: u64, step_ms: u64) -> String {
 }
 
 /// Formats the ratio `one / other`: `25×`, `3.4×`.
-pub(crate) fn times(one: u64, other: u64) -> String {
+pub fn times(one: u64, other: u64) -> String {
     let tenths = one.saturating_mul(10) / other.max(1);
     if tenths >= 100 { format!("{}×", grouped(tenths / 10)) } else { format!("{}.{}×", tenths / 10, tenths % 10) }
 }
 
 /// Formats a percentage: `12.5 %`. A nonzero share is never shown as `0 %`.
-pub(crate) fn share(part: u64, whole: u64) -> String {
+pub fn share(part: u64, whole: u64) -> String {
     if part == 0 || whole == 0 {
         return "0 %".to_owned();
     }
@@ -62,7 +62,7 @@ pub(crate) fn share(part: u64, whole: u64) -> String {
 }
 
 /// Formats a time in ms since the Unix epoch as China time (UTC+8).
-pub(crate) fn wall_clock(at_ms: i64) -> String {
+pub fn wall_clock(at_ms: i64) -> String {
     let Ok(at) = Timestamp::from_millisecond(at_ms) else { return at_ms.to_string() };
     let china = TimeZone::fixed(Offset::constant(8));
     at.to_zoned_datetime(china).strftime("%Y-%m-%d %H:%M:%S %:z").to_string()

@@ -2,20 +2,20 @@
 
 /// A sequence of items that occurs one or more times in a row.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Repetition {
+pub struct Repetition {
     /// Index of the first item.
-    pub(crate) begin: usize,
+    pub begin: usize,
     /// Items in one repetition.
-    pub(crate) len: usize,
+    pub len: usize,
     /// Number of repetitions.
-    pub(crate) times: usize,
+    pub times: usize,
 }
 
 /// Maximum length of a repeated sequence. A request and its response are two messages; with an error, three or four.
 const PATTERN_LEN_MAX: usize = 4;
 
 /// Partitions `items` into consecutive repetitions. An item that does not repeat forms a repetition of its own.
-pub(crate) fn repetitions<T: PartialEq>(items: &[T]) -> Vec<Repetition> {
+pub fn repetitions<T: PartialEq>(items: &[T]) -> Vec<Repetition> {
     let mut found = Vec::new();
     let mut begin = 0;
     while begin < items.len() {

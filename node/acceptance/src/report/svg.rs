@@ -5,22 +5,26 @@ use std::fmt::Write;
 
 /// A rectangle, in pixels.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Area {
-    pub(crate) x: i64,
-    pub(crate) y: i64,
-    pub(crate) width: i64,
-    pub(crate) height: i64,
+pub struct Area {
+    /// Left edge.
+    pub x: i64,
+    /// Top edge.
+    pub y: i64,
+    /// Width.
+    pub width: i64,
+    /// Height.
+    pub height: i64,
 }
 
 /// An SVG drawing under construction.
 #[derive(Debug, Default)]
-pub(crate) struct Svg {
+pub struct Svg {
     below: String,
     above: String,
 }
 
 /// Escapes text for element content and attribute values. Characters that are invalid in HTML or XML become U+FFFD.
-pub(crate) fn escape(content: &str) -> String {
+pub fn escape(content: &str) -> String {
     let mut text = String::with_capacity(content.len());
     for character in content.chars() {
         match character {
@@ -37,7 +41,7 @@ pub(crate) fn escape(content: &str) -> String {
 
 /// Returns `character`, or U+FFFD if it is a noncharacter (U+FFFE, U+FFFF) or a control character other than newline or
 /// tab.
-pub(crate) fn sanitize_char(character: char) -> char {
+pub fn sanitize_char(character: char) -> char {
     match character {
         '\n' | '\t' => character,
         '\u{FFFE}' | '\u{FFFF}' => char::REPLACEMENT_CHARACTER,
@@ -48,62 +52,62 @@ pub(crate) fn sanitize_char(character: char) -> char {
 
 impl Svg {
     /// Draws a rectangle with the tooltip `title`.
-    pub(crate) fn area(&mut self, class: &str, area: Area, title: &str) {
+    pub fn area(&mut self, class: &str, area: Area, title: &str) {
         push_area(&mut self.above, class, area, title);
     }
 
     /// Draws a rectangle in the lower layer.
-    pub(crate) fn area_below(&mut self, class: &str, area: Area, title: &str) {
+    pub fn area_below(&mut self, class: &str, area: Area, title: &str) {
         push_area(&mut self.below, class, area, title);
     }
 
     /// Draws a line.
-    pub(crate) fn line(&mut self, class: &str, from: (i64, i64), to: (i64, i64)) {
+    pub fn line(&mut self, class: &str, from: (i64, i64), to: (i64, i64)) {
         push_line(&mut self.above, class, from, to);
     }
 
     /// Draws a line in the lower layer.
-    pub(crate) fn line_below(&mut self, class: &str, from: (i64, i64), to: (i64, i64)) {
+    pub fn line_below(&mut self, class: &str, from: (i64, i64), to: (i64, i64)) {
         push_line(&mut self.below, class, from, to);
     }
 
     /// Draws text that starts at `at`. With the class `end` or `middle`, it ends or is centred there instead.
-    pub(crate) fn text(&mut self, class: &str, at: (i64, i64), content: &str) {
+    pub fn text(&mut self, class: &str, at: (i64, i64), content: &str) {
         self.text_with_title(class, at, content, "");
     }
 
     /// Draws text with the tooltip `title`.
-    pub(crate) fn text_with_title(&mut self, class: &str, (x, y): (i64, i64), content: &str, title: &str) {
+    pub fn text_with_title(&mut self, class: &str, (x, y): (i64, i64), content: &str, title: &str) {
         put(&mut self.above, format_args!("<text class=\"{class}\" x=\"{x}\" y=\"{y}\">"));
         push_title(&mut self.above, title);
         put(&mut self.above, format_args!("{}</text>", escape(content)));
     }
 
     /// Draws a path; `data` is SVG path data.
-    pub(crate) fn path(&mut self, class: &str, data: &str, title: &str) {
+    pub fn path(&mut self, class: &str, data: &str, title: &str) {
         put(&mut self.above, format_args!("<path class=\"{class}\" d=\"{data}\">"));
         push_title(&mut self.above, title);
         self.above.push_str("</path>");
     }
 
     /// Draws a dot.
-    pub(crate) fn dot(&mut self, class: &str, (x, y): (i64, i64), radius: i64) {
+    pub fn dot(&mut self, class: &str, (x, y): (i64, i64), radius: i64) {
         put(&mut self.above, format_args!("<circle class=\"{class}\" cx=\"{x}\" cy=\"{y}\" r=\"{radius}\"/>"));
     }
 
     /// Opens a group with the tooltip `title`, until [`Svg::close`].
-    pub(crate) fn open(&mut self, class: &str, title: &str) {
+    pub fn open(&mut self, class: &str, title: &str) {
         put(&mut self.above, format_args!("<g class=\"{class}\">"));
         push_title(&mut self.above, title);
     }
 
     /// Closes the group that [`Svg::open`] opened.
-    pub(crate) fn close(&mut self) {
+    pub fn close(&mut self) {
         self.above.push_str("</g>");
     }
 
     /// Returns the complete `<svg>` element. `label` is its text for screen readers.
-    pub(crate) fn finish(self, class: &str, (width, height): (i64, i64), label: &str) -> String {
+    pub fn finish(self, class: &str, (width, height): (i64, i64), label: &str) -> String {
         format!(
             "<svg xmlns=\"http://www.w3.org/2000/svg\" class=\"{class}\" role=\"img\" aria-label=\"{}\" \
              width=\"{width}\" height=\"{height}\" viewBox=\"0 0 {width} {height}\">{}{}</svg>",
@@ -141,12 +145,12 @@ fn put(text: &mut String, what: std::fmt::Arguments<'_>) {
 }
 
 /// Estimates the width of `content` in the drawings' font, in pixels. Chinese characters count double.
-pub(crate) fn text_width(content: &str) -> i64 {
+pub fn text_width(content: &str) -> i64 {
     i64::try_from(unicode_width::UnicodeWidthStr::width(content)).unwrap_or(0) * 63 / 10
 }
 
 /// Truncates `content` to a width of `pixels`, adding an ellipsis if anything is cut.
-pub(crate) fn truncated(content: &str, pixels: i64) -> String {
+pub fn truncated(content: &str, pixels: i64) -> String {
     if text_width(content) <= pixels {
         return content.to_owned();
     }

@@ -1,0 +1,8 @@
+//! Drawings and formatting for reports.
+
+pub mod numbers;
+pub mod repeats;
+pub mod svg;
+
+/// The style sheet of all reports.
+pub const STYLE: &str = include_str!("../../templates/style.css");
