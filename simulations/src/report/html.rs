@@ -1,9 +1,10 @@
 //! Self-contained HTML report of one run.
 
 use askama::Template;
+use mpss_acceptance::report::sequence::province_colour;
 
 use super::machines::{Machine, failovers, leader_changes};
-use super::{coverage, figures, labels, lanes, machines, numbers, sequence, svg, timeline};
+use super::{coverage, figures, labels, lanes, machines, numbers, order_diagram, svg, timeline};
 use crate::record::{Line, OrderStory, Province, Record, RunResult};
 
 /// Maximum number of order stories on a page.
@@ -130,7 +131,7 @@ struct StoryView<'a> {
     chinese: &'static str,
     number: usize,
     summary: String,
-    drawing: sequence::Sequence,
+    drawing: String,
 }
 
 /// Event log lines, without the middle part if there are too many.
@@ -263,7 +264,7 @@ fn provinces(record: &Record) -> Vec<ProvinceView<'_>> {
 
 fn province_view(index: usize, province: &Province) -> ProvinceView<'_> {
     ProvinceView {
-        colour: lanes::province_colour(index),
+        colour: province_colour(index),
         name: labels::province(province),
         code: &province.code,
         machines: &province.machines,
@@ -378,7 +379,7 @@ fn story_view<'a>(
         story.steps.len(),
         numbers::length(duration_ms)
     );
-    let drawing = sequence::sequence(story, record, machines);
+    let drawing = order_diagram::diagram(story, record, machines).to_html();
     StoryView { story, chinese: labels::flow_zh(&story.flow), number, summary, drawing }
 }
 

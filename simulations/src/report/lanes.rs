@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use mpss_acceptance::report::sequence::province_colour;
+
 use super::machines::{self, Machine};
 use super::scale::TimeScale;
 use super::svg::{Area, truncated};
@@ -11,8 +13,6 @@ use crate::record::{FaultSpan, Province, Record};
 
 /// Number of colours for kinds of faults. With more kinds the colours repeat; the lanes are labelled anyway.
 const COLOURS: usize = 9;
-/// Number of colours for provinces.
-const PROVINCE_COLOURS: usize = 8;
 /// Maximum number of items listed in one tooltip.
 const TOOLTIP_ITEMS_MAX: usize = 6;
 
@@ -39,11 +39,6 @@ pub(crate) fn kinds(faults: &[FaultSpan]) -> Kinds {
         *times.entry(fault.kind.clone()).or_default() += 1;
     }
     Kinds(times.into_iter().enumerate().map(|(index, (kind, times))| (kind, (index, times))).collect())
-}
-
-/// Returns the colour of the province at `index` in the record.
-pub(crate) const fn province_colour(index: usize) -> usize {
-    index % PROVINCE_COLOURS
 }
 
 /// One period in a lane.

@@ -9,7 +9,7 @@
 //! A report depends only on the record and never affects a run. Coordinates are whole pixels, so that drawings are
 //! identical on every machine.
 
-use mpss_acceptance::report::{numbers, repeats, svg};
+use mpss_acceptance::report::{numbers, svg};
 
 pub mod coverage;
 pub mod explain;
@@ -23,9 +23,9 @@ pub mod sweep_html;
 mod distribution;
 mod labels;
 mod lanes;
+mod order_diagram;
 mod panels;
 mod scale;
-mod sequence;
 mod timeline;
 
 #[cfg(test)]

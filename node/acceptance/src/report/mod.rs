@@ -1,7 +1,8 @@
 //! Drawings and formatting for reports.
 
 pub mod numbers;
-pub mod repeats;
+mod repeats;
+pub mod sequence;
 pub mod svg;
 
 /// The style sheet of all reports.

@@ -2,20 +2,20 @@
 
 /// A sequence of items that occurs one or more times in a row.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Repetition {
+pub(super) struct Repetition {
     /// Index of the first item.
-    pub begin: usize,
+    pub(super) begin: usize,
     /// Items in one repetition.
-    pub len: usize,
+    pub(super) len: usize,
     /// Number of repetitions.
-    pub times: usize,
+    pub(super) times: usize,
 }
 
 /// Maximum length of a repeated sequence. A request and its response are two messages; with an error, three or four.
 const PATTERN_LEN_MAX: usize = 4;
 
 /// Partitions `items` into consecutive repetitions. An item that does not repeat forms a repetition of its own.
-pub fn repetitions<T: PartialEq>(items: &[T]) -> Vec<Repetition> {
+pub(super) fn repetitions<T: PartialEq>(items: &[T]) -> Vec<Repetition> {
     let mut found = Vec::new();
     let mut begin = 0;
     while begin < items.len() {

@@ -1,73 +1,113 @@
-//! Sequence diagram of one order: the messages between parties and the events that each province recorded.
+//! Sequence diagrams: the messages between parties, with notes, steps and faults on the same timeline.
 //!
 //! Time runs downwards, one row per event and not to scale, so that a busy millisecond stays readable and an idle
 //! minute takes no space. Lifelines show when machines were down or leading.
 
-use std::collections::BTreeMap;
+use std::ops::Range;
 
-use super::lanes::province_colour;
-use super::machines::Machine;
+use super::numbers;
 use super::repeats::repetitions;
-use super::svg::{Area, Svg, text_width, truncated};
-use super::{labels, numbers};
-use crate::record::{Hop, OrderStory, Record, Step};
+use super::svg::{Area, Svg, escape, text_width, truncated};
 
 /// Width of the time labels, in pixels.
 const GUTTER: i64 = 122;
 /// Height of the header with the parties' names, in pixels.
 const HEAD: i64 = 54;
+/// Total width of the lifelines' columns that fits the page without scrolling, in pixels.
+const WIDTH: i64 = 940;
 /// Right margin for repetition counts, in pixels.
 const MARGIN: i64 = 92;
-/// Maximum number of rows drawn for one order.
+/// Maximum number of rows drawn.
 const ROWS: usize = 400;
 /// Minimum idle period that gets a row of its own, in ms.
 const SILENCE_MS: u64 = 1_000;
+/// Number of colours for provinces in the style sheet.
+const PROVINCE_COLOURS: usize = 8;
 
-/// The SVG parts of the diagram. They are separate so that names and times stay visible during scrolling.
-#[derive(Debug)]
-pub(crate) struct Sequence {
-    pub(crate) head: String,
-    pub(crate) gutter: String,
-    pub(crate) body: String,
-    /// Number of items left out at the end.
-    pub(crate) left_out: usize,
+/// Returns the colour of the province at `index` in a report's list of provinces.
+#[must_use]
+pub const fn province_colour(index: usize) -> usize {
+    index % PROVINCE_COLOURS
 }
 
-/// A lifeline of the diagram.
-struct Party {
-    name: String,
-    /// Index of the party's province in the record.
-    province: Option<usize>,
+/// The content of a sequence diagram. Times are in ms.
+#[derive(Debug, Clone, Default)]
+pub struct Diagram {
+    /// The text for screen readers.
+    pub description: String,
+    /// The lifelines, from left to right. Events refer to them by index.
+    pub lifelines: Vec<Lifeline>,
+    /// The events with their times, from top to bottom.
+    pub events: Vec<(u64, Event)>,
+    /// The periods of faults. Their rows are shaded.
+    pub faults: Vec<Range<u64>>,
 }
 
-/// Content of a row.
-#[derive(Clone, Copy)]
-enum Item<'a> {
-    Hop(&'a Hop),
-    Step(&'a Step),
-    /// A status change of the named machine.
-    Mark(&'a str, Mark),
-    /// An idle period, in ms.
-    Silence(u64),
+/// A party of a diagram.
+#[derive(Debug, Clone, Default)]
+pub struct Lifeline {
+    /// The name in its box.
+    pub name: String,
+    /// The text above its box. Adjacent lifelines of one province share the caption of the first.
+    pub caption: String,
+    /// The index of its province in the report's list of provinces; `None` for an external party.
+    pub province: Option<usize>,
+    /// The periods in which it was down.
+    pub down: Vec<Range<u64>>,
+    /// The periods in which it was the leader.
+    pub leading: Vec<Range<u64>>,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Mark {
-    Down,
-    Up,
-    Leads(u64),
+/// The content of a row.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Event {
+    /// A message.
+    Message(Arrow),
+    /// A state change in the province of the lifeline with this index.
+    Note(usize, String),
+    /// A status change of the lifeline with this index.
+    Mark(usize, String),
+    /// A step or a fault, drawn across all lifelines.
+    Banner(Banner, String),
 }
 
-impl PartialEq for Item<'_> {
+/// A message between two lifelines.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Arrow {
+    /// The index of the sender.
+    pub from: usize,
+    /// The index of the receiver.
+    pub to: usize,
+    /// The summary.
+    pub text: String,
+    /// `true` for a response.
+    pub is_response: bool,
+    /// The time in transit; `None` if the message was lost.
+    pub transit_ms: Option<u64>,
+}
+
+/// The kind of a row that spans all lifelines.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Banner {
+    /// A step that passed.
+    Passed,
+    /// A step that failed.
+    Failed,
+    /// The start or the end of a fault.
+    Fault,
+}
+
+/// An event that equals its repetitions, whose transit times may differ.
+struct Repeatable<'a>(&'a Event);
+
+impl PartialEq for Repeatable<'_> {
     fn eq(&self, other: &Self) -> bool {
-        match (self, other) {
-            (Self::Hop(one), Self::Hop(two)) => {
-                let lost = one.arrived_ms.is_none() == two.arrived_ms.is_none();
-                (&one.from, &one.to, &one.what) == (&two.from, &two.to, &two.what) && lost
+        match (self.0, other.0) {
+            (Event::Message(one), Event::Message(two)) => {
+                let key = |arrow: &Arrow| (arrow.from, arrow.to, arrow.is_response, arrow.transit_ms.is_none());
+                key(one) == key(two) && one.text == two.text
             }
-            (Self::Step(one), Self::Step(two)) => (&one.province, &one.what) == (&two.province, &two.what),
-            (Self::Mark(one, what), Self::Mark(two, other)) => (one, what) == (two, other),
-            _ => false,
+            (one, two) => one == two,
         }
     }
 }
@@ -75,8 +115,12 @@ impl PartialEq for Item<'_> {
 struct Row<'a> {
     at_ms: u64,
     until_ms: u64,
-    item: Item<'a>,
+    /// `None` for an idle period.
+    event: Option<&'a Event>,
     times: usize,
+    /// The upper edge.
+    top: i64,
+    /// The position of the arrow, or the middle of the text.
     y: i64,
 }
 
@@ -88,113 +132,67 @@ struct Bracket {
     until_ms: u64,
 }
 
-/// Draws the sequence diagram of `story`.
-pub(crate) fn sequence(story: &OrderStory, record: &Record, machines: &BTreeMap<String, Machine>) -> Sequence {
-    let parties = parties(story, record);
-    let (mut rows, mut brackets) = rows(&items(story, &parties, machines));
-    let left_out = rows.len().saturating_sub(ROWS);
-    rows.truncate(ROWS);
-    brackets.retain(|bracket| bracket.last < rows.len());
-    let mut height = 8;
-    for row in &mut rows {
-        let space = match row.item {
-            Item::Hop(_) => 31,
-            Item::Step(_) => 27,
-            Item::Mark(..) => 22,
-            Item::Silence(_) => 26,
-        };
-        height += space;
-        row.y = height - if matches!(row.item, Item::Hop(_)) { 7 } else { space / 2 };
-    }
-    let height = height + 16;
-    let count = i64::try_from(parties.len()).unwrap_or(1).max(1);
-    let column = (940 / count).clamp(92, 170);
-    let drawing = Drawing { record, machines, parties: &parties, column, width: column * count, height };
-    Sequence {
-        head: drawing.head(),
-        gutter: gutter(&rows, height),
-        body: drawing.body(&rows, &brackets, &story.order),
-        left_out,
-    }
-}
-
-/// Returns the parties from left to right: clients, provinces, external systems.
-fn parties(story: &OrderStory, record: &Record) -> Vec<Party> {
-    let mut home: BTreeMap<&str, (usize, usize)> = BTreeMap::new();
-    for (index, province) in record.provinces.iter().enumerate() {
-        home.insert(&province.code, (index, 0));
-        for (number, machine) in province.machines.iter().enumerate() {
-            home.insert(machine, (index, number + 1));
+impl Diagram {
+    /// Draws the diagram as an HTML fragment for [`STYLE`](super::STYLE). Names, times and events are separate SVG
+    /// elements, so that names and times stay visible during scrolling.
+    #[must_use]
+    pub fn to_html(&self) -> String {
+        let (mut rows, mut brackets) = rows(&self.events);
+        let left_out = rows.len().saturating_sub(ROWS);
+        rows.truncate(ROWS);
+        brackets.retain(|bracket| bracket.last < rows.len());
+        let mut bottom = 8;
+        for row in &mut rows {
+            let (space, y) = match row.event {
+                Some(Event::Message(_)) => (31, 24),
+                Some(Event::Banner(..)) => (32, 17),
+                Some(Event::Note(..)) => (27, 14),
+                Some(Event::Mark(..)) => (22, 11),
+                None => (26, 13),
+            };
+            (row.top, row.y) = (bottom, bottom + y);
+            bottom += space;
         }
-    }
-    let named = story.hops.iter().flat_map(|hop| [&hop.from, &hop.to]).map(String::as_str);
-    // A province that recorded an event but has no machine in any message gets a lifeline under its code.
-    let in_hops: Vec<usize> = named.clone().filter_map(|name| home.get(name).map(|(index, _)| *index)).collect();
-    let silent = story
-        .steps
-        .iter()
-        .map(|step| step.province.as_str())
-        .filter(|code| home.get(code).is_none_or(|(index, _)| !in_hops.contains(index)));
-    let mut order: BTreeMap<(usize, usize, usize, &str), Party> = BTreeMap::new();
-    for name in named.chain(silent) {
-        let province = home.get(name).map(|(index, _)| *index);
-        let group = match (name, province) {
-            ("clients", _) => 0,
-            (_, Some(_)) => 1,
-            _ if name.starts_with("SP") => 2,
-            _ => 3,
-        };
-        let (index, number) = home.get(name).copied().unwrap_or_default();
-        order.insert((group, index, number, name), Party { name: name.to_owned(), province });
-    }
-    order.into_values().collect()
-}
-
-/// Returns all events in order of time. Within a millisecond, recorded events precede messages, because a node records
-/// a change before it reports it.
-fn items<'a>(
-    story: &'a OrderStory,
-    parties: &'a [Party],
-    machines: &BTreeMap<String, Machine>,
-) -> Vec<(u64, Item<'a>)> {
-    let mut items: Vec<(u64, Item<'a>)> = Vec::new();
-    items.extend(story.steps.iter().map(|step| (step.at_ms, Item::Step(step))));
-    items.extend(story.hops.iter().map(|hop| (hop.at_ms, Item::Hop(hop))));
-    let first = items.iter().map(|(at, _)| *at).min().unwrap_or(0);
-    let last = items.iter().map(|(at, _)| *at).max().unwrap_or(0);
-    let within = |at: u64| (first..=last).contains(&at);
-    let mut marks = Vec::new();
-    for party in parties {
-        let Some(machine) = machines.get(&party.name) else { continue };
-        for span in &machine.down {
-            marks.push((span.from_ms, Item::Mark(&party.name, Mark::Down)));
-            marks.push((span.to_ms, Item::Mark(&party.name, Mark::Up)));
+        let count = i64::try_from(self.lifelines.len()).unwrap_or(1).max(1);
+        let column = (WIDTH / count).clamp(92, 235);
+        let drawing = Drawing { diagram: self, rows: &rows, column, width: column * count, height: bottom + 16 };
+        let mut html = format!(
+            "<div class=\"sequence{}\" tabindex=\"0\" role=\"group\" aria-label=\"{}\">\
+             <div class=\"corner\">秒 seconds,<br/>+ since the first row</div>\
+             <div class=\"heads\">{}</div><div class=\"times\">{}</div><div>{}</div></div>",
+            if drawing.width <= WIDTH { " fits" } else { "" },
+            escape(&self.description),
+            drawing.head(),
+            drawing.gutter(),
+            drawing.body(&brackets),
+        );
+        if left_out > 0 {
+            html.push_str(&format!(
+                "<p class=\"faded\">另有 {left_out} 行未绘出 {left_out} more rows are not drawn.</p>"
+            ));
         }
-        marks.extend(machine.led.iter().map(|led| (led.span.from_ms, Item::Mark(&party.name, Mark::Leads(led.term)))));
+        html
     }
-    items.extend(marks.into_iter().filter(|(at, _)| within(*at)));
-    items.sort_by_key(|(at, item)| (*at, matches!(item, Item::Hop(_))));
-    items
 }
 
-fn rows<'a>(items: &[(u64, Item<'a>)]) -> (Vec<Row<'a>>, Vec<Bracket>) {
-    let only: Vec<Item<'a>> = items.iter().map(|(_, item)| *item).collect();
-    let (mut rows, mut brackets): (Vec<Row<'a>>, Vec<Bracket>) = (Vec::new(), Vec::new());
+fn rows(events: &[(u64, Event)]) -> (Vec<Row<'_>>, Vec<Bracket>) {
+    let only: Vec<Repeatable<'_>> = events.iter().map(|(_, event)| Repeatable(event)).collect();
+    let (mut rows, mut brackets): (Vec<Row<'_>>, Vec<Bracket>) = (Vec::new(), Vec::new());
     let mut before: Option<u64> = None;
     for repetition in repetitions(&only) {
-        let until_ms = items[repetition.begin + repetition.len * repetition.times - 1].0;
-        let begun = items[repetition.begin].0;
-        if let Some(silence) = before.and_then(|before| begun.checked_sub(before)).filter(|len| *len >= SILENCE_MS) {
-            let (at_ms, item) = (begun - silence, Item::Silence(silence));
-            rows.push(Row { at_ms, until_ms: begun, item, times: 1, y: 0 });
+        let until_ms = events[repetition.begin + repetition.len * repetition.times - 1].0;
+        let begun = events[repetition.begin].0;
+        if let Some(at_ms) = before.filter(|before| begun.saturating_sub(*before) >= SILENCE_MS) {
+            rows.push(Row { at_ms, until_ms: begun, event: None, times: 1, top: 0, y: 0 });
         }
         let first = rows.len();
-        let alone = repetition.len == 1;
-        for (at_ms, item) in &items[repetition.begin..repetition.begin + repetition.len] {
-            let times = if alone { repetition.times } else { 1 };
-            rows.push(Row { at_ms: *at_ms, until_ms, item: *item, times, y: 0 });
+        // Only an arrow has room for its own count.
+        let is_alone = repetition.len == 1 && matches!(events[repetition.begin].1, Event::Message(_));
+        for (at_ms, event) in &events[repetition.begin..repetition.begin + repetition.len] {
+            let times = if is_alone { repetition.times } else { 1 };
+            rows.push(Row { at_ms: *at_ms, until_ms, event: Some(event), times, top: 0, y: 0 });
         }
-        if !alone && repetition.times > 1 {
+        if !is_alone && repetition.times > 1 {
             brackets.push(Bracket { first, last: rows.len() - 1, times: repetition.times, until_ms });
         }
         before = Some(until_ms);
@@ -202,26 +200,23 @@ fn rows<'a>(items: &[(u64, Item<'a>)]) -> (Vec<Row<'a>>, Vec<Bracket>) {
     (rows, brackets)
 }
 
-fn gutter(rows: &[Row<'_>], height: i64) -> String {
-    let mut drawing = Svg::default();
-    let first = rows.first().map_or(0, |row| row.at_ms);
-    let mut before = None;
-    for row in rows.iter().filter(|row| !matches!(row.item, Item::Silence(_))) {
-        let y = row.y + 4;
-        if before != Some(row.at_ms) {
-            drawing.text("t mono end", (58, y), &numbers::clock(row.at_ms));
-            let since = format!("+{}", numbers::clock(row.at_ms.saturating_sub(first)));
-            drawing.text("t mono faint end", (116, y), &since);
-        }
-        before = Some(row.at_ms);
-    }
-    drawing.finish("gutter", (GUTTER, height), "times in seconds, and since the first")
+/// Adjacent lifelines of one province, or one external party.
+struct Group {
+    /// The indices of the lifelines.
+    lifelines: Range<usize>,
+    province: Option<usize>,
+    left: i64,
+    right: i64,
+}
+
+/// Returns the CSS class with the colour of a province or an external party.
+fn colour(province: Option<usize>) -> String {
+    province.map_or_else(|| "external".to_owned(), |index| format!("p{}", province_colour(index)))
 }
 
 struct Drawing<'a> {
-    record: &'a Record,
-    machines: &'a BTreeMap<String, Machine>,
-    parties: &'a [Party],
+    diagram: &'a Diagram,
+    rows: &'a [Row<'a>],
     column: i64,
     width: i64,
     height: i64,
@@ -232,125 +227,139 @@ impl Drawing<'_> {
         i64::try_from(index).unwrap_or(0) * self.column + self.column / 2
     }
 
-    fn x_of(&self, name: &str) -> i64 {
-        self.parties.iter().position(|party| party.name == name).map_or(0, |index| self.x(index))
+    fn name(&self, index: usize) -> &str {
+        self.diagram.lifelines.get(index).map_or("", |lifeline| lifeline.name.as_str())
     }
 
-    /// Returns each participating province's index in the record and its left and right x coordinates.
-    fn groups(&self) -> Vec<(usize, i64, i64)> {
-        let mut groups: Vec<(usize, i64, i64)> = Vec::new();
-        for (index, party) in self.parties.iter().enumerate() {
-            let Some(province) = party.province else { continue };
+    fn groups(&self) -> Vec<Group> {
+        let mut groups: Vec<Group> = Vec::new();
+        for (index, lifeline) in self.diagram.lifelines.iter().enumerate() {
             let (left, right) = (self.x(index) - self.column / 2 + 4, self.x(index) + self.column / 2 - 4);
             match groups.last_mut() {
-                Some(last) if last.0 == province => last.2 = right,
-                _ => groups.push((province, left, right)),
+                Some(last) if last.province.is_some() && last.province == lifeline.province => {
+                    (last.lifelines.end, last.right) = (index + 1, right);
+                }
+                _ => groups.push(Group { lifelines: index..index + 1, province: lifeline.province, left, right }),
             }
         }
         groups
     }
 
-    fn head(&self) -> String {
+    /// Returns a drawing of this height with the background colours of the provinces.
+    fn tinted(&self, height: i64) -> Svg {
         let mut drawing = Svg::default();
-        for (province, left, right) in self.groups() {
-            let area = Area { x: left, y: 0, width: right - left, height: HEAD };
-            drawing.area_below(&format!("tint p{}", province_colour(province)), area, "");
-            if let Some(province) = self.record.provinces.get(province) {
-                let long = format!("{} {}", labels::province(province), province.code);
-                let fits = if text_width(&long) <= right - left - 6 {
-                    long.clone()
-                } else {
-                    format!("{} {}", province.name_zh, province.code)
-                };
-                let fits = truncated(&fits, right - left - 6);
-                drawing.text_with_title("t strong middle", (i64::midpoint(left, right), 16), &fits, &long);
-            }
+        for group in self.groups().iter().filter(|group| group.province.is_some()) {
+            let area = Area { x: group.left, y: 0, width: group.right - group.left, height };
+            drawing.area_below(&format!("tint {}", colour(group.province)), area, "");
         }
-        for (index, party) in self.parties.iter().enumerate() {
-            let area = Area { x: self.x(index) - self.column / 2 + 8, y: 24, width: self.column - 16, height: 24 };
-            let class = match party.province {
-                Some(province) => format!("party p{}", province_colour(province)),
-                None => "party external".to_owned(),
-            };
-            drawing.area(&class, area, &party.name);
-            let name = match party.name.as_str() {
-                "clients" => "用户 street",
-                "SMSC" => "短信 SMSC",
-                other => other,
-            };
-            let class = if party.province.is_some() { "onparty middle" } else { "t strong middle" };
-            drawing.text_with_title(class, (self.x(index), 40), &truncated(name, self.column - 18), &party.name);
-        }
-        drawing.finish("head", (self.width + MARGIN, HEAD), "participants")
+        drawing
     }
 
-    fn body(&self, rows: &[Row<'_>], brackets: &[Bracket], order: &str) -> String {
-        let mut drawing = Svg::default();
-        for (province, left, right) in self.groups() {
-            let area = Area { x: left, y: 0, width: right - left, height: self.height };
-            drawing.area_below(&format!("tint p{}", province_colour(province)), area, "");
+    fn head(&self) -> String {
+        let mut drawing = self.tinted(HEAD);
+        let lifelines = &self.diagram.lifelines;
+        for Group { lifelines: indices, left, right, .. } in self.groups() {
+            let caption = &lifelines[indices.start].caption;
+            let fits = truncated(caption, right - left - 6);
+            drawing.text_with_title("t strong middle", (i64::midpoint(left, right), 16), &fits, caption);
         }
-        for (index, party) in self.parties.iter().enumerate() {
-            drawing.line_below("life", (self.x(index), 0), (self.x(index), self.height));
-            if let Some(machine) = self.machines.get(&party.name) {
-                self.life(&mut drawing, (index, party), machine, rows);
+        let width = (self.column - 16).min(154);
+        for (index, lifeline) in lifelines.iter().enumerate() {
+            let area = Area { x: self.x(index) - width / 2, y: 24, width, height: 24 };
+            drawing.area(&format!("party {}", colour(lifeline.province)), area, &lifeline.name);
+            let class = if lifeline.province.is_some() { "onparty middle" } else { "t strong middle" };
+            drawing.text_with_title(class, (self.x(index), 40), &truncated(&lifeline.name, width - 2), &lifeline.name);
+        }
+        let names: Vec<&str> = lifelines.iter().map(|lifeline| lifeline.name.as_str()).collect();
+        drawing.finish("head", (self.width + MARGIN, HEAD), &format!("participants: {}", names.join(", ")))
+    }
+
+    fn gutter(&self) -> String {
+        let mut drawing = Svg::default();
+        let first = self.rows.first().map_or(0, |row| row.at_ms);
+        let mut before = None;
+        for row in self.rows.iter().filter(|row| row.event.is_some()) {
+            if before != Some(row.at_ms) {
+                drawing.text("t mono end", (58, row.y + 4), &numbers::clock(row.at_ms));
+                let since = format!("+{}", numbers::clock(row.at_ms.saturating_sub(first)));
+                drawing.text("t mono faint end", (116, row.y + 4), &since);
+            }
+            before = Some(row.at_ms);
+        }
+        drawing.finish("gutter", (GUTTER, self.height), "times in seconds, and since the first row")
+    }
+
+    fn body(&self, brackets: &[Bracket]) -> String {
+        let mut drawing = self.tinted(self.height);
+        for (top, bottom) in self.stretches(&self.diagram.faults) {
+            let area = Area { x: 0, y: top, width: self.width, height: bottom - top };
+            drawing.area_below("during-fault", area, "");
+            drawing.area_below("mark fault", Area { width: 3, ..area }, "");
+        }
+        for (index, lifeline) in self.diagram.lifelines.iter().enumerate() {
+            let x = self.x(index);
+            drawing.line_below("life", (x, 0), (x, self.height));
+            let leading = format!("led {}", colour(lifeline.province));
+            for (periods, class, width, state) in
+                [(&lifeline.leading, leading.as_str(), 5, "leader"), (&lifeline.down, "dark", 9, "down")]
+            {
+                for (top, bottom) in self.stretches(periods) {
+                    let area = Area { x: x - width / 2, y: top, width, height: bottom - top };
+                    drawing.area_below(class, area, &format!("{}: {state}", lifeline.name));
+                }
             }
         }
-        for row in rows {
-            match row.item {
-                Item::Hop(hop) => self.hop(&mut drawing, row, hop),
-                Item::Step(step) => self.step(&mut drawing, row, step),
-                Item::Mark(name, mark) => self.mark(&mut drawing, row, name, mark),
-                Item::Silence(duration_ms) => {
+        for row in self.rows {
+            match row.event {
+                Some(Event::Message(arrow)) => self.arrow(&mut drawing, row, arrow),
+                Some(Event::Note(lifeline, text)) => self.note(&mut drawing, row, *lifeline, text),
+                Some(Event::Mark(lifeline, text)) => {
+                    let begin = (self.x(*lifeline) + 9).min(self.width + MARGIN - 8 - text_width(text)).max(4);
+                    drawing.text("say strong", (begin, row.y + 4), text);
+                }
+                Some(Event::Banner(kind, text)) => self.banner(&mut drawing, row, *kind, text),
+                None => {
                     drawing.line("silence", (0, row.y), (self.width, row.y));
-                    let label = format!("⋮ {} later", numbers::length(duration_ms));
-                    drawing.text("say faint", (8, row.y + 4), &label);
+                    let label = format!("⋮ {} 之后 later", numbers::length(row.until_ms - row.at_ms));
+                    drawing.text("say t", (8, row.y + 4), &label);
                 }
             }
         }
         for bracket in brackets {
-            let (top, bottom) = (rows[bracket.first].y - 14, rows[bracket.last].y + 6);
+            let (top, bottom) = (self.rows[bracket.first].y - 14, self.rows[bracket.last].y + 6);
             let x = self.width + 6;
             drawing.path("bracket", &format!("M{} {top}h6V{bottom}h-6", x - 6), "");
             let middle = i64::midpoint(top, bottom);
             drawing.text("say strong", (x + 6, middle), &format!("×{}", bracket.times));
             drawing.text("t", (x + 6, middle + 13), &format!("until {}", numbers::clock(bracket.until_ms)));
         }
-        let size = (self.width + MARGIN, self.height);
-        drawing.finish("body", size, &format!("the trace of order {order}"))
+        drawing.finish("body", (self.width + MARGIN, self.height), &self.diagram.description)
     }
 
-    /// Draws the machine's status on its lifeline.
-    fn life(&self, drawing: &mut Svg, (index, party): (usize, &Party), machine: &Machine, rows: &[Row<'_>]) {
-        let state = |row: &Row<'_>| match (machine.is_down(row.at_ms), machine.leads(row.at_ms)) {
-            (true, _) => "dark".to_owned(),
-            (false, true) => format!("led p{}", province_colour(party.province.unwrap_or(0))),
-            (false, false) => String::new(),
-        };
-        let mut begun = 0;
-        for (number, row) in rows.iter().enumerate() {
-            let next = rows.get(number + 1);
-            let now = state(row);
-            if next.is_some_and(|next| state(next) == now) {
+    /// Returns the top and the bottom of each run of rows whose times lie in one of `periods`.
+    fn stretches(&self, periods: &[Range<u64>]) -> Vec<(i64, i64)> {
+        let mut stretches: Vec<(i64, i64)> = Vec::new();
+        for (index, row) in self.rows.iter().enumerate() {
+            if !periods.iter().any(|period| period.contains(&row.at_ms)) {
                 continue;
             }
-            let end = next.map_or(self.height, |next| next.y);
-            if !now.is_empty() {
-                let bar_width = if now == "dark" { 9 } else { 5 };
-                let area = Area { x: self.x(index) - bar_width / 2, y: begun, width: bar_width, height: end - begun };
-                let what = if now == "dark" { "was down" } else { "led" };
-                drawing.area_below(&now, area, &format!("{} {what}", party.name));
+            let top = if index == 0 { 0 } else { row.top };
+            let bottom = self.rows.get(index + 1).map_or(self.height, |next| next.top);
+            match stretches.last_mut() {
+                Some(last) if last.1 == top => last.1 = bottom,
+                _ => stretches.push((top, bottom)),
             }
-            begun = end;
         }
+        stretches
     }
 
-    fn hop(&self, drawing: &mut Svg, row: &Row<'_>, hop: &Hop) {
-        let (from, to, y) = (self.x_of(&hop.from), self.x_of(&hop.to), row.y);
+    fn arrow(&self, drawing: &mut Svg, row: &Row<'_>, arrow: &Arrow) {
+        let (from, to, y) = (self.x(arrow.from), self.x(arrow.to), row.y);
         let direction = (to - from).signum();
-        let transit = hop.arrived_ms.map(|arrived| arrived.saturating_sub(hop.at_ms));
-        let mut label = hop.what.clone();
-        let mut title = format!("{} s  {} → {}: {}", numbers::clock(hop.at_ms), hop.from, hop.to, hop.what);
+        let transit = arrow.transit_ms;
+        let mut label = arrow.text.clone();
+        let (sender, receiver) = (self.name(arrow.from), self.name(arrow.to));
+        let mut title = format!("{} s  {sender} → {receiver}: {}", numbers::clock(row.at_ms), arrow.text);
         match transit {
             Some(0) => {}
             Some(duration_ms) => {
@@ -366,9 +375,7 @@ impl Drawing<'_> {
             label.push_str(&format!(" ×{} until {}", row.times, numbers::clock(row.until_ms)));
             title.push_str(&format!("\n{} times, the last at {} s", row.times, numbers::clock(row.until_ms)));
         }
-        // A response starts with its status code, and is drawn lighter than a request.
-        let is_response = hop.what.len() >= 3 && hop.what.bytes().take(3).all(|byte| byte.is_ascii_digit());
-        let class = match (transit, is_response) {
+        let class = match (transit, arrow.is_response) {
             (None, _) => "lost",
             (_, true) => "response",
             (_, false) => "request",
@@ -396,45 +403,35 @@ impl Drawing<'_> {
             _ => from.min(to) + 9,
         };
         let begin = begin.min(space - text_width(&label)).max(4);
-        drawing.text("say", (begin, y - 5), &truncated(&label, space - begin));
+        drawing.text("say", (begin, y - 7), &truncated(&label, space - begin));
         drawing.close();
     }
 
-    fn step(&self, drawing: &mut Svg, row: &Row<'_>, step: &Step) {
-        let group = self.groups().into_iter().find(|(province, ..)| {
-            self.record.provinces.get(*province).is_some_and(|province| province.code == step.province)
-        });
-        let (colour, left, right) = match group {
-            Some((province, left, right)) => (format!("p{}", province_colour(province)), left, right),
-            None => {
-                let x = self.x_of(&step.province);
-                ("external".to_owned(), x - self.column / 2 + 4, x + self.column / 2 - 4)
-            }
-        };
-        let mut label = format!("#{} {}", step.index, step.what);
-        if row.times > 1 {
-            label.push_str(&format!(" ×{}", row.times));
-        }
-        let space = (self.width + MARGIN - left - 8).max(40);
-        let width = (right - left - 8).max(text_width(&label) + 14).min(space);
-        let title = format!("{} s  {} wrote #{}: {}", numbers::clock(step.at_ms), step.province, step.index, step.what);
-        drawing.open("note", &title);
-        drawing.area(&format!("note-box {colour}"), Area { x: left + 4, y: row.y - 10, width, height: 20 }, "");
-        drawing.area(&format!("mark {colour}"), Area { x: left + 4, y: row.y - 10, width: 3, height: 20 }, "");
-        drawing.text("t ink", (left + 12, row.y + 4), &truncated(&label, width - 12));
+    fn note(&self, drawing: &mut Svg, row: &Row<'_>, lifeline: usize, text: &str) {
+        let Some(group) = self.groups().into_iter().find(|group| group.lifelines.contains(&lifeline)) else { return };
+        let (colour, x) = (colour(group.province), group.left + 4);
+        let space = (self.width + MARGIN - x - 4).max(40);
+        let width = (group.right - group.left - 8).max(text_width(text) + 14).min(space);
+        let area = Area { x, y: row.y - 10, width, height: 20 };
+        drawing.open("note", &format!("{} s  {text}", numbers::clock(row.at_ms)));
+        drawing.area(&format!("note-box {colour}"), area, "");
+        drawing.area(&format!("mark {colour}"), Area { width: 3, ..area }, "");
+        drawing.text("t ink", (x + 8, row.y + 4), &truncated(text, width - 12));
         drawing.close();
     }
 
-    fn mark(&self, drawing: &mut Svg, row: &Row<'_>, name: &str, mark: Mark) {
-        let label = match mark {
-            Mark::Down => format!("✕ {name} dark"),
-            Mark::Up => format!("△ {name} runs again"),
-            Mark::Leads(term) => format!("★ {name} leads, term {term}"),
+    fn banner(&self, drawing: &mut Svg, row: &Row<'_>, kind: Banner, text: &str) {
+        let class = match kind {
+            Banner::Passed => "passed",
+            Banner::Failed => "violated",
+            Banner::Fault => "fault",
         };
-        let x = self.x_of(name);
-        let class = if mark == Mark::Down { "say alarm" } else { "say strong" };
-        let begin = (x + 9).min(self.width + MARGIN - 8 - text_width(&label)).max(4);
-        drawing.text(class, (begin, row.y + 4), &label);
+        let area = Area { x: 0, y: row.y - 11, width: self.width, height: 22 };
+        drawing.open(&format!("banner {class}"), &format!("{} s  {text}", numbers::clock(row.at_ms)));
+        drawing.area("banner-box", area, "");
+        drawing.area("mark", Area { width: 3, ..area }, "");
+        drawing.text("strong", (11, row.y + 4), &truncated(text, self.width * 9 / 10));
+        drawing.close();
     }
 }
 
@@ -443,70 +440,44 @@ mod tests {
     #![allow(clippy::unwrap_used, reason = "a test")]
 
     use super::*;
-    use crate::report::{machines, sample};
 
-    fn hop(at_ms: u64, from: &str, to: &str, what: &str, arrived_ms: Option<u64>) -> Hop {
-        Hop { at_ms, arrived_ms, from: from.into(), to: to.into(), what: what.into() }
+    fn message(from: usize, to: usize, text: &str, transit_ms: Option<u64>) -> Event {
+        Event::Message(Arrow { from, to, text: text.to_owned(), is_response: from > to, transit_ms })
     }
 
-    fn drawn(story: &OrderStory) -> Sequence {
-        let record = sample::run(7);
-        sequence(story, &record, &machines::machines(&record))
-    }
-
-    #[test]
-    fn each_party_has_lifeline_and_each_message_arrow() {
-        let hops = vec![
-            hop(100, "clients", "44-1", "POST /v1/orders", Some(101)),
-            hop(101, "44-1", "51-2", "pay", None),
-            hop(900, "44-1", "SP accepts-44", "webhook", Some(903)),
-            hop(910, "SP accepts-44", "44-1", "200", Some(912)),
-        ];
-        let steps = vec![
-            Step { at_ms: 102, province: "44".into(), index: 7, what: "created".into() },
-            Step { at_ms: 905, province: "11".into(), index: 9, what: "noted".into() },
-        ];
-        let drawing = drawn(&OrderStory { order: "G1".into(), hops, steps, ..OrderStory::default() });
-        let body = roxmltree::Document::parse(&drawing.body).unwrap();
-        let of = |class: &str| {
-            body.descendants()
-                .filter(|node| {
-                    node.attribute("class").is_some_and(|classes| classes.split(' ').any(|name| name == class))
-                })
-                .count()
-        };
-        // Clients, province 11 (an event but no messages), 44-1, 51-2 and the SP.
-        assert_eq!(of("life"), 5);
-        assert_eq!((of("request"), of("response"), of("lost"), of("cross-out"), of("note")), (2, 1, 1, 1, 2));
-        let head = roxmltree::Document::parse(&drawing.head).unwrap();
-        assert_eq!(
-            head.descendants()
-                .filter(|node| node.attribute("class").is_some_and(|class| class.starts_with("party")))
-                .count(),
-            5
-        );
-        assert!(drawing.gutter.contains(">0.905<") && drawing.gutter.contains(">+0.805<"));
+    fn diagram(events: Vec<(u64, Event)>) -> Diagram {
+        let lifelines = [None, Some(0), Some(0)].map(|province| Lifeline { province, ..Lifeline::default() });
+        Diagram { lifelines: lifelines.to_vec(), events, ..Diagram::default() }
     }
 
     #[test]
     fn repeated_messages_are_drawn_once_with_count() {
-        let mut hops: Vec<Hop> = (0..5).map(|n| hop(100 + n * 10, "44-1", "51-1", "pay", None)).collect();
+        let mut events: Vec<(u64, Event)> = (0..5).map(|n| (100 + n * 10, message(0, 1, "pay", None))).collect();
         for n in 0..3 {
-            hops.push(hop(9_000 + n * 10, "44-2", "51-1", "request", Some(9_001 + n * 10)));
-            hops.push(hop(9_005 + n * 10, "51-1", "44-2", "503 busy", Some(9_006 + n * 10)));
+            events.push((9_000 + n * 10, message(1, 2, "request", Some(n))));
+            events.push((9_005 + n * 10, message(2, 1, "503 busy", Some(1))));
         }
-        let drawing = drawn(&OrderStory { hops, ..OrderStory::default() });
-        assert!(drawing.body.contains("pay · 丢失 lost ×5 until 0.140"), "{}", drawing.body);
-        assert!(drawing.body.contains(">×3</text>") && drawing.body.contains("until 9.025"), "{}", drawing.body);
-        assert!(drawing.body.contains("later"), "the idle period is shown");
-        assert_eq!(drawing.body.matches("class=\"hop ").count(), 3);
+        let html = diagram(events).to_html();
+        assert!(html.contains("pay · 丢失 lost ×5 until 0.140"), "{html}");
+        assert!(html.contains(">×3</text>") && html.contains("until 9.025"), "{html}");
+        assert!(html.contains("8.8 s 之后 later"), "the idle period is shown");
+        assert_eq!(html.matches("class=\"hop ").count(), 3);
     }
 
     #[test]
-    fn very_long_story_is_truncated_and_reports_omitted_rows() {
-        let hops = (0..50_000).map(|n| hop(n, "clients", "44-1", &format!("no {n}"), Some(n))).collect();
-        let drawing = drawn(&OrderStory { hops, ..OrderStory::default() });
-        assert!(drawing.left_out >= 50_000 - ROWS, "{}", drawing.left_out);
-        assert!(drawing.body.len() < 400_000, "{}", drawing.body.len());
+    fn only_rows_during_a_fault_are_shaded() {
+        let events = [10, 20, 30, 40].map(|at_ms| (at_ms, message(0, 1, &format!("at {at_ms}"), Some(0))));
+        let html = Diagram { faults: vec![20..25, 25..40], ..diagram(events.to_vec()) }.to_html();
+        let document = roxmltree::Document::parse(&html).unwrap();
+        let shaded = document.descendants().filter(|node| node.attribute("class") == Some("during-fault"));
+        let shaded: Vec<_> = shaded.map(|node| (node.attribute("y"), node.attribute("height"))).collect();
+        assert_eq!(shaded, [(Some("39"), Some("62"))], "the second and the third row");
+    }
+
+    #[test]
+    fn very_long_diagram_is_truncated_and_reports_omitted_rows() {
+        let html = diagram((0..5_000).map(|n| (n, message(0, 1, &format!("no {n}"), Some(0)))).collect()).to_html();
+        assert!(html.contains("4600 more rows"));
+        assert_eq!(html.matches("class=\"hop ").count(), ROWS);
     }
 }
