@@ -1,9 +1,30 @@
-//! Drawings and formatting for reports.
+//! Reports of [`RunResult`](crate::RunResult)s, and the drawing code that the simulator's reports share.
+//!
+//! ```text
+//!  RunResult ─▶ timeline ─┬─▶ case_diagram ─▶ sequence ─▶ cases ─▶ pages   HTML
+//!                         └─▶ text ─▶ junit                                terminal, XML
+//! ```
+//!
+//! The pages show Chinese and English side by side, are well-formed XML, and need no script. Times are shown in seconds
+//! since the first step.
 
+mod case_diagram;
+mod cases;
+pub mod junit;
 pub mod numbers;
+mod pages;
 mod repeats;
 pub mod sequence;
 pub mod svg;
+mod text;
+mod timeline;
+
+#[cfg(test)]
+mod tests;
+
+pub use cases::{cases, rendered};
+pub use pages::{Report, flow_page, page};
+pub use text::step_lines;
 
 /// The style sheet of all reports.
 pub const STYLE: &str = include_str!("../../templates/style.css");

@@ -158,7 +158,7 @@ impl Diagram {
         let drawing = Drawing { diagram: self, rows: &rows, column, width: column * count, height: bottom + 16 };
         let mut html = format!(
             "<div class=\"sequence{}\" tabindex=\"0\" role=\"group\" aria-label=\"{}\">\
-             <div class=\"corner\">秒 seconds,<br/>+ since the first row</div>\
+             <div class=\"corner\">秒 seconds,<br/>+ since first row</div>\
              <div class=\"heads\">{}</div><div class=\"times\">{}</div><div>{}</div></div>",
             if drawing.width <= WIDTH { " fits" } else { "" },
             escape(&self.description),

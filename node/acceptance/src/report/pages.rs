@@ -1,0 +1,149 @@
+//! The acceptance report, and the page of a single flow.
+
+use std::collections::BTreeSet;
+
+use askama::Template;
+
+use super::cases::{FAILED, NOT_RUN, PASSED, Verdict, cases, rendered};
+use super::numbers;
+use super::timeline::{duration_ms, timelines};
+use crate::flows::FLOWS;
+use crate::result::{CaseKind, Party, RunResult, StepStatus, Title};
+
+/// The content of an acceptance report.
+#[derive(Debug, Clone)]
+pub struct Report<'a> {
+    /// The version of the binary.
+    pub version: &'a str,
+    /// The command line that repeats the test.
+    pub command: &'a str,
+    /// The start time, in ms since the Unix epoch.
+    pub started_at_ms: i64,
+    /// The duration, in ms.
+    pub duration_ms: u64,
+    /// The names and values of the test bed's settings.
+    pub settings: Vec<(Title, String)>,
+    /// The results of the flows that were run.
+    pub runs: &'a [RunResult],
+}
+
+#[derive(Template)]
+#[template(path = "report.html")]
+struct ReportPage<'a> {
+    report: &'a Report<'a>,
+    verdict: Verdict,
+    passed: usize,
+    total: usize,
+    not_run: usize,
+    started_at: String,
+    /// Chinese label, English label and figure.
+    tiles: Vec<(&'static str, &'static str, String)>,
+    flows: Vec<FlowView>,
+}
+
+#[derive(Template)]
+#[template(path = "flow.html")]
+struct FlowPage<'a> {
+    flow: FlowView,
+    style_url: &'a str,
+    back_url: &'a str,
+}
+
+struct FlowView {
+    name: String,
+    title: Title,
+    verdict: Verdict,
+    /// The results of the normal cases.
+    normal: Vec<Verdict>,
+    /// The results of the failure cases.
+    failure: Vec<Verdict>,
+    steps: String,
+    took: String,
+    /// The failed step with its expected and actual result, or the error; empty if the flow passed.
+    problem: String,
+    /// The cases in HTML; empty if the flow was not run.
+    cases: String,
+}
+
+/// Renders the acceptance report as one self-contained HTML file. It lists the flows without a run as not run.
+#[must_use]
+pub fn page(report: &Report<'_>) -> String {
+    let provinces = provinces(report.runs);
+    let mut flows: Vec<FlowView> = report.runs.iter().map(|run| flow_view(run, &provinces)).collect();
+    for flow in FLOWS.iter().filter(|flow| !report.runs.iter().any(|run| run.name == flow.number)) {
+        let run = RunResult { name: flow.number.to_owned(), title: flow.title(), ..RunResult::default() };
+        let (steps, took, cases) = (String::new(), String::new(), String::new());
+        flows.push(FlowView { verdict: NOT_RUN, steps, took, cases, ..flow_view(&run, &[]) });
+    }
+    flows.sort_by_key(|view| FLOWS.iter().position(|flow| flow.number == view.name).unwrap_or(FLOWS.len()));
+    let count = |verdict: Verdict| flows.iter().filter(|flow| flow.verdict == verdict).count();
+    let (passed, not_run, total) = (count(PASSED), count(NOT_RUN), flows.len());
+    let verdict = match (count(FAILED), passed) {
+        (0, 0) => NOT_RUN,
+        (0, _) => PASSED,
+        _ => FAILED,
+    };
+    let tiles = tiles(report, &flows, passed);
+    let started_at = numbers::wall_clock(report.started_at_ms);
+    rendered(&ReportPage { report, verdict, passed, total, not_run, started_at, tiles, flows })
+}
+
+/// Renders one flow as a page with neither a script nor inline styles. `style_url` must serve [`STYLE`](super::STYLE),
+/// and `back_url` is the target of the link back.
+#[must_use]
+pub fn flow_page(run: &RunResult, style_url: &str, back_url: &str) -> String {
+    let flow = flow_view(run, &provinces(std::slice::from_ref(run)));
+    rendered(&FlowPage { flow, style_url, back_url })
+}
+
+/// Returns the codes of the provinces that sent or received a message, sorted.
+fn provinces(runs: &[RunResult]) -> Vec<&str> {
+    let mut codes = BTreeSet::new();
+    for message in runs.iter().flat_map(|run| &run.cases).flat_map(|case| &case.messages) {
+        for party in [&message.from, &message.to] {
+            if let Party::Node { province, .. } = party {
+                codes.insert(province.as_str());
+            }
+        }
+    }
+    codes.into_iter().collect()
+}
+
+fn flow_view(run: &RunResult, provinces: &[&str]) -> FlowView {
+    let timelines = timelines(run);
+    let verdicts = |kind: CaseKind| -> Vec<Verdict> {
+        let of_kind = timelines.iter().filter(|timeline| timeline.case.kind == kind);
+        of_kind.map(|timeline| Verdict::of(timeline.status())).collect()
+    };
+    FlowView {
+        name: run.name.clone(),
+        title: run.title.clone(),
+        verdict: if run.has_passed() { PASSED } else { FAILED },
+        normal: verdicts(CaseKind::Normal),
+        failure: verdicts(CaseKind::Failure),
+        steps: format!("{} / {}", passed_steps(run), run.steps().count()),
+        took: numbers::length(duration_ms(run.steps())),
+        problem: run.failed_step().map(ToString::to_string).or_else(|| run.error.clone()).unwrap_or_default(),
+        cases: cases(run, provinces),
+    }
+}
+
+fn passed_steps(run: &RunResult) -> usize {
+    run.steps().filter(|step| step.status == StepStatus::Passed).count()
+}
+
+fn tiles(report: &Report<'_>, flows: &[FlowView], passed: usize) -> Vec<(&'static str, &'static str, String)> {
+    let all_cases = || report.runs.iter().flat_map(|run| &run.cases);
+    let steps: usize = all_cases().map(|case| case.steps.len()).sum();
+    let verdicts: Vec<Verdict> =
+        flows.iter().flat_map(|flow| flow.normal.iter().chain(&flow.failure)).copied().collect();
+    let passed_cases = verdicts.iter().filter(|verdict| **verdict == PASSED).count();
+    vec![
+        ("流程", "flows", format!("{passed} / {}", flows.len())),
+        ("用例", "cases", format!("{passed_cases} / {}", verdicts.len())),
+        ("步骤", "steps", format!("{} / {steps}", report.runs.iter().map(passed_steps).sum::<usize>())),
+        ("分录", "postings", all_cases().map(|case| case.postings.len()).sum::<usize>().to_string()),
+        ("话单", "CDRs", all_cases().map(|case| case.cdrs.len()).sum::<usize>().to_string()),
+        ("用时", "duration", numbers::length(report.duration_ms)),
+    ]
+}

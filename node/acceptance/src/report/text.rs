@@ -1,0 +1,49 @@
+//! The steps of a run as plain text.
+
+use super::timeline::{Entry, Timeline, timelines};
+use super::{numbers, svg};
+use crate::result::{RunResult, StepStatus};
+
+/// Formats the cases of `run` for a terminal: one line for each step that ran and for each change of a fault, with the
+/// seconds since the first step. A failed step is followed by its expected and its actual result.
+#[must_use]
+pub fn step_lines(run: &RunResult) -> String {
+    let mut text: String = timelines(run).iter().map(case_lines).collect();
+    if let Some(error) = &run.error {
+        text.push_str(&line("ERROR", "", error));
+    }
+    text
+}
+
+/// Formats one case.
+pub(super) fn case_lines(timeline: &Timeline<'_>) -> String {
+    let mut lines = vec![printable(&format!("{}\n", timeline.name()))];
+    for (at_ms, entry) in &timeline.entries {
+        let at = format!("{} s", numbers::clock(*at_ms));
+        match entry {
+            Entry::Step(step) if step.status == StepStatus::Failed => {
+                lines.push(line("FAILED", &at, &step.to_string()))
+            }
+            Entry::Step(step) => lines.push(line("passed", &at, &format!("line {}: {}", step.line, step.text))),
+            Entry::Fault { english, .. } => lines.push(line("", &at, english)),
+        }
+    }
+    match timeline.skipped().as_slice() {
+        [] => {}
+        [only] => lines.push(line("skipped", "", &format!("line {}", only.line))),
+        [first, .., last] => lines.push(line("skipped", "", &format!("lines {} to {}", first.line, last.line))),
+    }
+    lines.concat()
+}
+
+/// Formats the three columns. Further lines of `text` stay in its column.
+fn line(status: &str, at: &str, text: &str) -> String {
+    let columns = format!("  {status:<7} {at:>9}  ");
+    let text = text.replace('\n', &format!("\n{}", " ".repeat(columns.len())));
+    printable(&format!("{columns}{text}\n"))
+}
+
+/// Replaces control characters, with which a response could send commands to the terminal.
+fn printable(text: &str) -> String {
+    text.chars().map(svg::sanitize_char).collect()
+}
