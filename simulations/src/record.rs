@@ -41,6 +41,9 @@ pub struct Record {
     pub result: RunResult,
     /// Property violations; empty if the run passed.
     pub violations: Vec<Violation>,
+    /// Results of the scenario's steps; `None` if it has no steps.
+    #[serde(default)]
+    pub steps: Option<mpss_acceptance::RunResult>,
     /// All client operations, in order of completion.
     pub operations: Vec<Operation>,
     /// Workload turns that were run, as `number:turn` (such as `13300046201:7`), sorted.

@@ -21,8 +21,20 @@ fn run_without_faults_completes_every_request() {
 fn run_writes_record_and_report() {
     let dir = tempfile::tempdir().expect("a directory");
     let file = |name: &str| dir.path().join(name).display().to_string();
-    let (record, page) = (file("run.json"), file("run.html"));
-    passes(&["run", "leader-deaths", "--seconds", "20", "--seed", "3", "--record", &record, "--html", &page]);
+    let (record, page, xml) = (file("run.json"), file("run.html"), file("junit.xml"));
+    passes(&[
+        "run",
+        "leader-deaths",
+        "--seconds=20",
+        "--seed=3",
+        "--record",
+        &record,
+        "--html",
+        &page,
+        "--junit",
+        &xml,
+    ]);
+    assert!(std::fs::read_to_string(&xml).expect("the XML was written").contains("tests=\"1\" failures=\"0\""));
     let page = std::fs::read_to_string(page).expect("the page was written");
     assert!(page.contains("<svg") && page.contains("leader-deaths"));
     let reported = passes(&["explain", &record]);
@@ -45,7 +57,10 @@ fn run_writes_record_and_report() {
         &json,
         "--html",
         &html,
+        "--junit",
+        &xml,
     ]);
+    assert!(std::fs::read_to_string(&xml).expect("the XML was written").contains("tests=\"2\" failures=\"0\""));
     assert!(std::fs::read_to_string(html).expect("the page was written").contains("calm"));
     let reported = passes(&["explain", &file("run.json"), "--order", order]);
     assert!(reported.contains(order), "{reported}");

@@ -147,6 +147,9 @@ pub(super) struct RunArguments {
     /// Write a self-contained HTML report to this file
     #[arg(long, value_name = "FILE")]
     pub(super) html: Option<PathBuf>,
+    /// Write the results to this file, as JUnit XML
+    #[arg(long, value_name = "FILE")]
+    pub(super) junit: Option<PathBuf>,
     /// Enable this mutant (needs the cargo feature `mutants`)
     #[arg(long, value_name = "NAME")]
     pub(super) mutant: Option<String>,
@@ -177,6 +180,9 @@ pub(super) struct SweepArguments {
     /// Write a self-contained HTML report to this file
     #[arg(long, value_name = "FILE")]
     pub(super) html: Option<PathBuf>,
+    /// Write the results to this file, as JUnit XML
+    #[arg(long, value_name = "FILE")]
+    pub(super) junit: Option<PathBuf>,
     /// Shrink a failing scenario and write it to this directory
     #[arg(long, value_name = "DIR")]
     pub(super) shrink_to: Option<PathBuf>,

@@ -3,7 +3,7 @@
 use super::arguments::RunArguments;
 use super::progress::real_time;
 use super::{Entropy, exit_code, mutants, outputs, text_output};
-use crate::report::{html, json};
+use crate::report::{html, json, junit};
 use crate::run::{RunPlan, run as simulate};
 
 /// Stack size of the run's thread. Debug builds need a deep stack.
@@ -24,6 +24,7 @@ pub(super) fn run(args: &RunArguments, entropy: Entropy) -> Result<u8, String> {
     let seed = args.seed.or(scenario.seed).unwrap_or(1);
     outputs::check("--record", args.record.as_deref())?;
     outputs::check("--html", args.html.as_deref())?;
+    outputs::check("--junit", args.junit.as_deref())?;
     if let Some(dir) = &args.export {
         if scenario.month.is_none() {
             return Err("--export: the scenario has no section [month]".to_owned());
@@ -46,9 +47,8 @@ pub(super) fn run(args: &RunArguments, entropy: Entropy) -> Result<u8, String> {
     if let Some(path) = &args.record {
         json::write(path, &record).map_err(|error| format!("--record {error}"))?;
     }
-    if let Some(path) = &args.html {
-        std::fs::write(path, html::page(&record)).map_err(|error| format!("--html {}: {error}", path.display()))?;
-    }
+    outputs::write("--html", args.html.as_deref(), || html::page(&record))?;
+    outputs::write("--junit", args.junit.as_deref(), || junit::of_run(&record))?;
     if args.print_json {
         println!("{}", serde_json::to_string(&record).map_err(|error| error.to_string())?);
     } else {

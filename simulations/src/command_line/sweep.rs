@@ -7,7 +7,7 @@ use super::progress::Progress;
 use super::{outputs, shrink, text_output};
 use crate::record::RunResult;
 use crate::report::sweep::SweepSummary;
-use crate::report::{json, sweep_html};
+use crate::report::{json, junit, sweep_html};
 use crate::scenario::{FaultKind, Scenario};
 use crate::tally::{ATTACK_PREFIX, MONTH_PREFIX};
 use crate::world::clock::BEGIN_MS;
@@ -26,6 +26,7 @@ pub(super) fn run(args: &SweepArguments) -> Result<u8, String> {
     let scenario = args.scenario_options.scenario()?;
     outputs::check("--json", args.json.as_deref())?;
     outputs::check("--html", args.html.as_deref())?;
+    outputs::check("--junit", args.junit.as_deref())?;
     if let Some(dir) = &args.shrink_to {
         std::fs::create_dir_all(dir).map_err(|error| format!("--shrink-to {}: {error}", dir.display()))?;
     }
@@ -51,10 +52,16 @@ pub(super) fn run(args: &SweepArguments) -> Result<u8, String> {
     if let Some(path) = &args.json {
         json::write(path, &summary).map_err(|error| format!("--json {error}"))?;
     }
-    if let Some(path) = &args.html {
-        std::fs::write(path, sweep_html::page(&summary))
-            .map_err(|error| format!("--html {}: {error}", path.display()))?;
-    }
+    outputs::write("--html", args.html.as_deref(), || sweep_html::page(&summary))?;
+    // A sweep that stopped early is not expected to reach its coverage.
+    let mut missed = if failed.is_none() { missed(&summary, &scenario) } else { Vec::new() };
+    missed.retain(|item| match args.require.as_str() {
+        "all" => true,
+        "attacks" => item.starts_with(ATTACK_PREFIX),
+        "month" => item.starts_with(MONTH_PREFIX),
+        _ => false,
+    });
+    outputs::write("--junit", args.junit.as_deref(), || junit::of_sweep(&summary, &missed))?;
     match failed {
         Some((_, Err(what))) => {
             progress.end_line();
@@ -75,13 +82,6 @@ pub(super) fn run(args: &SweepArguments) -> Result<u8, String> {
         None => {}
     }
     print!("{}", format_summary(&summary));
-    let mut missed = missed(&summary, &scenario);
-    missed.retain(|item| match args.require.as_str() {
-        "all" => true,
-        "attacks" => item.starts_with(ATTACK_PREFIX),
-        "month" => item.starts_with(MONTH_PREFIX),
-        _ => false,
-    });
     if !missed.is_empty() {
         println!("inconclusive  not covered: {}", missed.join("; "));
         return Ok(INCONCLUSIVE);

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use mpss_acceptance::report::step_lines;
 use mpss_node::command_line::{Align, Printer, Table};
 
 use super::exit_code::PASSED;
@@ -63,6 +64,7 @@ pub(super) fn format_record(record: &Record) -> String {
     let seen = record.coverage.values().filter(|times| **times > 0).count();
     let mut rows = vec![
         row("scenario", &format!("{}, seed {}", record.scenario, record.seed)),
+        record.steps.as_ref().map(step_lines).unwrap_or_default(),
         row("trace", &format!("{} over {} events", record.trace, record.events)),
         row("time", &format!("{} virtual ms in {} ms, {speed} times real time", record.virtual_ms, record.real_ms)),
         format_counts(&record.counts),

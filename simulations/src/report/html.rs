@@ -2,9 +2,11 @@
 
 use askama::Template;
 use mpss_acceptance::report::sequence::province_colour;
+use mpss_acceptance::report::{cases, rendered};
+use mpss_acceptance::{StepStatus, Title};
 
 use super::machines::{Machine, failovers, leader_changes};
-use super::{coverage, figures, labels, lanes, machines, numbers, order_diagram, svg, timeline};
+use super::{coverage, figures, labels, lanes, machines, numbers, order_diagram, timeline};
 use crate::record::{Line, OrderStory, Province, Record, RunResult};
 
 /// Maximum number of order stories on a page.
@@ -27,6 +29,7 @@ struct Page<'a> {
     wall_clock: String,
     tiles: Vec<Tile>,
     provinces: Vec<ProvinceView<'a>>,
+    steps: StepsView,
     violations: Vec<ViolationView<'a>>,
     violations_left_out: usize,
     timeline: timeline::Timeline,
@@ -62,6 +65,18 @@ struct ProvinceView<'a> {
     name: String,
     code: &'a str,
     machines: &'a [String],
+}
+
+#[derive(Default)]
+struct StepsView {
+    title: Title,
+    summary: String,
+    /// Virtual time of the first step.
+    start: String,
+    /// The cases in HTML; empty if the scenario has no steps.
+    cases: String,
+    /// Whether the steps precede the violations. A violation that no step explains comes first.
+    is_first: bool,
 }
 
 struct ViolationView<'a> {
@@ -176,6 +191,7 @@ pub fn page(record: &Record) -> String {
         wall_clock: numbers::wall_clock(record.began_at_ms),
         tiles: tiles(record),
         provinces: provinces(record),
+        steps: steps_view(record),
         violations: record.violations.iter().take(VIOLATIONS).map(violation).collect(),
         violations_left_out: record.violations.len().saturating_sub(VIOLATIONS),
         timeline: timeline::timeline(record),
@@ -192,10 +208,17 @@ pub fn page(record: &Record) -> String {
     rendered(&page)
 }
 
-/// Renders a template, replacing characters that are invalid in HTML or XML with U+FFFD.
-pub(super) fn rendered(page: &impl Template) -> String {
-    let text = page.render().expect("rendering these templates to a String cannot fail");
-    text.chars().map(svg::sanitize_char).collect()
+fn steps_view(record: &Record) -> StepsView {
+    let Some(run) = &record.steps else { return StepsView::default() };
+    let provinces: Vec<&str> = record.provinces.iter().map(|province| province.code.as_str()).collect();
+    let passed = run.steps().filter(|step| step.status == StepStatus::Passed).count();
+    StepsView {
+        title: run.title.clone(),
+        summary: format!("{passed} of {} steps passed", run.steps().count()),
+        start: numbers::clock(run.steps().next().map_or(0, |step| step.start_ms)),
+        cases: cases(run, &provinces),
+        is_first: record.violations.is_empty() || run.failed_step().is_some(),
+    }
 }
 
 pub(super) fn result_view(check_result: RunResult) -> ResultView {

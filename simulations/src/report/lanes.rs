@@ -1,7 +1,8 @@
-//! Swimlanes of the timeline: one per kind of fault and one per machine.
+//! Swimlanes of the timeline: one for the steps, one per kind of fault and one per machine.
 
 use std::collections::BTreeMap;
 
+use mpss_acceptance::StepStatus;
 use mpss_acceptance::report::sequence::province_colour;
 
 use super::machines::{self, Machine};
@@ -95,6 +96,25 @@ fn tooltip(fault: &FaultSpan) -> String {
 
 fn piece(fault: &FaultSpan) -> Piece {
     Piece { from_ms: fault.from_ms, to_ms: fault.to_ms, title: tooltip(fault) }
+}
+
+/// Draws the lane of the scenario's steps, if it has any.
+pub(crate) fn steps(canvas: &mut Canvas, record: &Record) {
+    let Some(run) = &record.steps else { return };
+    canvas.heading("步骤", "Steps", "green: passed · red: failed");
+    canvas.rule("lane", canvas.y + 8);
+    for (status, class) in [(StepStatus::Passed, "step passed"), (StepStatus::Failed, "step violated")] {
+        let pieces = run.steps().filter(|step| step.status == status).map(|step| Piece {
+            from_ms: step.start_ms,
+            to_ms: step.start_ms.saturating_add(step.duration_ms),
+            title: format!("{} s · line {}: {}", numbers::clock(step.start_ms), step.line, step.text),
+        });
+        for cluster in clusters(pieces.collect(), &canvas.time) {
+            let area = between(cluster.x1, cluster.x2.max(cluster.x1 + 3), canvas.y + 3, 10);
+            canvas.plot.area(class, area, &cluster.title);
+        }
+    }
+    canvas.y += 31;
 }
 
 /// Draws one lane per kind of fault.

@@ -3,6 +3,7 @@
 //! ```text
 //!  run ─▶ Record ─▶ json ─▶ html        one self-contained page
 //!                       ├─▶ explain     lines in the terminal
+//!                       ├─▶ junit       XML for a CI server
 //!                       └─▶ sweep ─▶ sweep_html
 //! ```
 //!
@@ -16,6 +17,7 @@ pub mod explain;
 pub mod figures;
 pub mod html;
 pub mod json;
+pub mod junit;
 pub mod machines;
 pub mod sweep;
 pub mod sweep_html;

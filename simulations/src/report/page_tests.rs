@@ -2,6 +2,7 @@
 
 #![allow(clippy::unwrap_used, reason = "a test")]
 
+use mpss_acceptance::StepStatus;
 use roxmltree::{Document, Node, ParsingOptions};
 
 use super::sweep::SweepSummary;
@@ -133,6 +134,24 @@ fn violation_is_shown_with_clause_and_history() {
         assert!(content.contains(part), "{part} in {content}");
     }
     assert!(page.contains("<h1><span lang=\"zh\">违反</span> VIOLATED</h1>"));
+}
+
+#[test]
+fn page_opens_on_steps_unless_no_step_explains_a_violation() {
+    let unexplained = Record { steps: sample::with_steps(StepStatus::Passed).steps, ..sample::violated(7) };
+    for (record, expected) in [
+        (sample::with_steps(StepStatus::Passed), ["steps", "run"]),
+        (sample::with_steps(StepStatus::Failed), ["steps", "violations"]),
+        (unexplained, ["violations", "steps"]),
+    ] {
+        let page = page_of("steps.html", &record);
+        let document = parsed(&page);
+        let sections = document.descendants().filter(|node| node.tag_name().name() == "section");
+        assert_eq!(sections.filter_map(|node| node.attribute("id")).take(2).collect::<Vec<_>>(), expected);
+        let case = first(&document, "case");
+        assert!(case.has_attribute("open") && text_of(&case).contains("MPSS 51"), "the diagram is visible");
+        assert_eq!((count(&document, "banner"), count(&document, "step"), count(&document, "tiles")), (2, 2, 1));
+    }
 }
 
 #[test]

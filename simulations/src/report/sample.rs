@@ -3,6 +3,8 @@
 
 use std::collections::BTreeMap;
 
+use mpss_acceptance::{CaseResult, Message, Party, StepResult, StepStatus};
+
 use crate::record::{
     FORMAT, FaultSpan, Hop, Leadership, Line, Operation, OrderStory, Province, Record, RequestOutcome, RunResult, Step,
     Violation,
@@ -340,6 +342,7 @@ pub(crate) fn run(seed: u64) -> Record {
         ],
         result: RunResult::Passed,
         violations: Vec::new(),
+        steps: None,
         operations,
         turns: Vec::new(),
         faults,
@@ -373,6 +376,23 @@ pub(crate) fn violated(seed: u64) -> Record {
         },
     ];
     record
+}
+
+/// Returns the record of [`run`] with two steps, of which the second has the given status.
+pub(crate) fn with_steps(status: StepStatus) -> Record {
+    let step = |line, text: &str, start_ms, status| StepResult {
+        line,
+        text: text.to_owned(),
+        start_ms,
+        status,
+        ..StepResult::default()
+    };
+    let steps = vec![step(5, "open wang in=51", 3_000, StepStatus::Passed), step(6, "account wang", 4_000, status)];
+    let [from, to] = ["44", "51"].map(|code| Party::Node { province: code.to_owned(), replica: 1 });
+    let messages = vec![Message { sent_ms: 3_001, from, to, text: "pay".to_owned(), ..Message::default() }];
+    let cases = vec![CaseResult { steps, messages, ..CaseResult::default() }];
+    let record = if status == StepStatus::Failed { violated(7) } else { run(7) };
+    Record { steps: Some(mpss_acceptance::RunResult { cases, ..Default::default() }), ..record }
 }
 
 /// Returns a record without data.

@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 
 use askama::Template;
+use mpss_acceptance::report::rendered;
 
 use super::distribution::{distribution, percentile};
-use super::html::{ResultView, Tile, rendered, result_view};
+use super::html::{ResultView, Tile, result_view};
 use super::numbers;
 use super::sweep::{SeedStats, SeedViolation, SweepSummary};
 use crate::record::RunResult;

@@ -4,6 +4,7 @@
 //!  gutter │ start of workload, end of faults
 //!  1/s    │ ▂▃▅ done, refused, unknown
 //!  ms     │ p50, p99, maximum
+//!  steps  │ passed, failed
 //!  faults │ one lane per kind
 //!  44-1   │ one lane per machine
 //! ```
@@ -92,6 +93,7 @@ pub(crate) fn timeline(record: &Record) -> Timeline {
     let kinds = lanes::kinds(&record.faults);
     let moments = moments(&mut canvas, record);
     panels::requests(&mut canvas, record, &kinds, &buckets, bucket_ms);
+    lanes::steps(&mut canvas, record);
     lanes::faults(&mut canvas, record, &kinds);
     lanes::provinces(&mut canvas, record, &kinds);
 

@@ -1,0 +1,88 @@
+//! JUnit XML of a run and of a sweep. Durations are in real time.
+
+use mpss_acceptance::report::junit::{Case, Outcome, Suite, document};
+
+use super::sweep::SweepSummary;
+use crate::record::{Record, RunResult};
+
+/// Formats a run: one test case for each case of its steps, and one for the properties.
+#[must_use]
+pub fn of_run(record: &Record) -> String {
+    let mut cases = record.steps.as_ref().map(|steps| Suite::of(steps).cases).unwrap_or_default();
+    for case in &mut cases {
+        // Steps run in virtual time.
+        case.duration_ms = 0;
+    }
+    let violations = record.violations.iter().map(|violation| format!("{}: {}", violation.property, violation.what));
+    let outcome = outcome(record.result, violations.collect(), &record.command);
+    cases.push(Case { name: "properties".to_owned(), duration_ms: record.real_ms, outcome, ..Case::default() });
+    document(&[Suite { name: record.scenario.clone(), cases }])
+}
+
+/// Formats a sweep: one test case for each seed that ran, and an error if `missed` has required coverage items.
+#[must_use]
+pub fn of_sweep(summary: &SweepSummary, missed: &[String]) -> String {
+    let mut cases = Vec::new();
+    for seed in &summary.seeds {
+        let (mut violations, mut command) = (Vec::new(), "");
+        for violation in summary.violations.iter().filter(|violation| violation.seed == seed.seed) {
+            let separator = if violation.property.is_empty() { "" } else { ": " };
+            violations.push(format!("{}{separator}{}", violation.property, violation.what));
+            command = violation.command.as_str();
+        }
+        let (name, outcome) = (format!("seed {}", seed.seed), outcome(seed.result, violations, command));
+        cases.push(Case { name, duration_ms: seed.real_ms, outcome, ..Case::default() });
+    }
+    if !missed.is_empty() {
+        let outcome = Outcome::Error(format!("not covered: {}", missed.join("; ")));
+        cases.push(Case { name: "required coverage".to_owned(), outcome, ..Case::default() });
+    }
+    document(&[Suite { name: summary.scenario.clone(), cases }])
+}
+
+fn outcome(result: RunResult, mut lines: Vec<String>, command: &str) -> Outcome {
+    lines.push(format!("rerun: {command}"));
+    match result {
+        RunResult::Passed => Outcome::Passed,
+        RunResult::Violated => Outcome::Failure(lines.join("\n")),
+        RunResult::Inconclusive => Outcome::Error(lines.join("\n")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used, reason = "a test")]
+
+    use mpss_acceptance::StepStatus;
+
+    use super::*;
+    use crate::report::sample;
+
+    /// Returns the numbers of tests, failures and errors.
+    fn totals(xml: &str) -> String {
+        let document = roxmltree::Document::parse(xml).unwrap();
+        let root = document.root_element();
+        ["tests", "failures", "errors"].map(|name| root.attribute(name).unwrap()).join(" ")
+    }
+
+    #[test]
+    fn run_has_test_cases_for_steps_and_properties() {
+        assert_eq!(totals(&of_run(&sample::with_steps(StepStatus::Passed))), "2 0 0");
+        assert_eq!(totals(&of_run(&sample::empty())), "1 0 1");
+        let xml = of_run(&sample::with_steps(StepStatus::Failed));
+        assert_eq!(totals(&xml), "2 2 0");
+        assert!(xml.contains("message=\"line 6: account wang\"") && xml.contains("rerun: mpss-sim run"), "{xml}");
+    }
+
+    #[test]
+    fn sweep_has_test_case_for_each_seed_and_for_missed_coverage() {
+        let mut summary = SweepSummary::new("0.1.0", "nation", "mpss-sim sweep", 0);
+        summary.add(&sample::run(1));
+        assert_eq!(totals(&of_sweep(&summary, &["fault crash".to_owned()])), "2 0 1");
+        summary.add(&sample::violated(2));
+        summary.add_lost(3, "mpss-sim run --seed 3", "signal 11");
+        let xml = of_sweep(&summary, &[]);
+        assert_eq!(totals(&xml), "3 1 1");
+        assert!(xml.contains("message=\"signal 11\"") && xml.contains("rerun: mpss-sim run --seed 2 "), "{xml}");
+    }
+}
