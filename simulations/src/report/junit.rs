@@ -22,6 +22,16 @@ pub fn of_run(record: &Record) -> String {
 /// Formats a sweep: one test case for each seed that ran, and an error if `missed` has required coverage items.
 #[must_use]
 pub fn of_sweep(summary: &SweepSummary, missed: &[String]) -> String {
+    document(&[sweep_suite(summary, missed)])
+}
+
+/// Formats the sweeps of several scenarios, each as a suite.
+#[must_use]
+pub fn of_sweeps(summaries: &[SweepSummary]) -> String {
+    document(&summaries.iter().map(|summary| sweep_suite(summary, &[])).collect::<Vec<_>>())
+}
+
+fn sweep_suite(summary: &SweepSummary, missed: &[String]) -> Suite {
     let mut cases = Vec::new();
     for seed in &summary.seeds {
         let (mut violations, mut command) = (Vec::new(), "");
@@ -37,7 +47,7 @@ pub fn of_sweep(summary: &SweepSummary, missed: &[String]) -> String {
         let outcome = Outcome::Error(format!("not covered: {}", missed.join("; ")));
         cases.push(Case { name: "required coverage".to_owned(), outcome, ..Case::default() });
     }
-    document(&[Suite { name: summary.scenario.clone(), cases }])
+    Suite { name: summary.scenario.clone(), cases }
 }
 
 fn outcome(result: RunResult, mut lines: Vec<String>, command: &str) -> Outcome {
@@ -83,6 +93,7 @@ mod tests {
         summary.add_lost(3, "mpss-sim run --seed 3", "signal 11");
         let xml = of_sweep(&summary, &[]);
         assert_eq!(totals(&xml), "3 1 1");
+        assert_eq!(totals(&of_sweeps(&[summary.clone(), summary])), "6 2 2");
         assert!(xml.contains("message=\"signal 11\"") && xml.contains("rerun: mpss-sim run --seed 2 "), "{xml}");
     }
 }
