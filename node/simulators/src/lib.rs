@@ -34,6 +34,7 @@ pub mod sp;
 mod sp_signing;
 pub mod upp;
 pub mod upp_accounts;
+pub mod voice;
 
 /// Serves a simulator until `shutdown` becomes `true` or its sender is dropped.
 ///

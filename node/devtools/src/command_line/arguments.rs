@@ -335,6 +335,32 @@ Set a virtual account that it holds, in fen, and its behaviour for all accounts 
        -H 'content-type: application/json' -d '{\"balance_fen\": 10000}'
   PUT, GET /simulator/upp/accounts and /simulator/upp/accounts/18912345678/faults")]
     Upp(UppArguments),
+    /// A caller behind a voice gateway: places one call and prints what the caller hears
+    #[command(after_help = "\
+Without KEYS it reads one entry per line from standard input; an empty line is silence.
+Hear the balance in English:
+  mpss simulate voice --node http://127.0.0.1:8441 --config node.toml --from 18912345678 2 1 739164")]
+    Voice(VoiceArguments),
+}
+
+/// A simulated voice call.
+#[derive(Debug, Args)]
+pub(crate) struct VoiceArguments {
+    /// Node of the caller's home province; repeat it for fallback nodes
+    #[arg(long, value_name = "URL", required = true)]
+    pub node: Vec<String>,
+
+    /// The node's settings; requests are signed with the key of the first of its ivr_gateways
+    #[arg(long, value_name = "FILE")]
+    pub config: PathBuf,
+
+    /// The calling number
+    #[arg(long, value_name = "NUMBER")]
+    pub from: mpss_domain::Msisdn,
+
+    /// The keys to press, one argument for each entry
+    #[arg(value_name = "KEYS")]
+    pub keys: Vec<String>,
 }
 
 /// Listen address of a simulated SMSC, and the nodes that receive inbound SMS.

@@ -5,20 +5,22 @@ use std::path::Path;
 use std::sync::Arc;
 
 use mpss_config::RailSettings;
+use mpss_domain::LogTime;
 use mpss_domain::accounting::Counterparty;
 use mpss_gateways::bank::wire::Wire;
-use mpss_runtime::MovableClock;
 use mpss_runtime::real::TokioClock;
+use mpss_runtime::{Clock, MovableClock};
 use mpss_simulators::bank::{BankHost, BankSimulator, BindingRequestSimulator, CustodySimulator};
 use mpss_simulators::ismp::IsmpSimulator;
 use mpss_simulators::recharge::RechargeSimulator;
 use mpss_simulators::sms::SmsSimulator;
 use mpss_simulators::sp::SpSimulator;
 use mpss_simulators::upp::UppSimulator;
+use mpss_simulators::voice::{Call, CallError, Dial, HttpTransport, Next};
 use serde_json::json;
 use tokio::sync::watch;
 
-use super::arguments::{BankArguments, SimulateArguments, Simulator, SmsArguments, UppArguments};
+use super::arguments::{BankArguments, SimulateArguments, Simulator, SmsArguments, UppArguments, VoiceArguments};
 use super::stop_signal::StopSignal;
 use super::test_clock::with_test_offset;
 use super::{Failure, Printer, client_runtime, error_chain, ready_file};
@@ -45,6 +47,7 @@ pub(super) fn run(arguments: &SimulateArguments, printer: &mut Printer) -> Resul
             (upp.listen, &upp.ready_file, upp_of(upp)?.with_clock(clock).router(), "unified payment platform")
         }
         Simulator::Bank(bank) => return runtime.block_on(serve_bank(bank, clock, printer)),
+        Simulator::Voice(voice) => return call(voice, &runtime, LogTime(clock.real_ms()), printer),
     };
     runtime.block_on(serve(listen, ready.as_deref(), router.merge(control), what, printer))
 }
@@ -70,6 +73,39 @@ fn upp_of(arguments: &UppArguments) -> Result<UppSimulator, Failure> {
         Failure::usage("--config: upp.inbound_key is empty; the UPP needs it to sign requests".to_owned())
     })?;
     Ok(UppSimulator::new(arguments.seed, &arguments.node, key.to_vec()))
+}
+
+/// Places a call with the keys of the command line, or else those of standard input, and prints what the caller hears.
+fn call(
+    arguments: &VoiceArguments,
+    runtime: &tokio::runtime::Runtime,
+    started_at: LogTime,
+    printer: &mut Printer,
+) -> Result<(), Failure> {
+    let settings = mpss_config::Settings::load(Some(&arguments.config), std::env::vars());
+    let settings = settings.map_err(|error| Failure::usage(error_chain(&error)))?;
+    let gateway = settings.ivr_gateways.values().next().ok_or_else(|| {
+        Failure::usage("--config: there is no [ivr_gateways.NAME]; the gateway needs its key to sign requests")
+    })?;
+    let http = reqwest::Client::builder().tls_certs_only([]);
+    let transport = runtime.block_on(async { HttpTransport::new(http, &arguments.node, gateway.key_bytes().to_vec()) });
+    let dial = Dial { call: format!("simulated-{}", std::process::id()), caller: arguments.from, started_at };
+    let failed = |error: CallError| Failure::check(error.to_string());
+    let mut call = runtime.block_on(Call::dial(&transport, &dial)).map_err(failed)?;
+    let (mut given, mut typed) = (arguments.keys.iter().cloned(), std::io::stdin().lines());
+    loop {
+        printer.line(call.turn().text());
+        if let Next::Transfer(to) = &call.turn().next {
+            printer.line(format!("transferred to {to}"));
+        }
+        printer.flush();
+        // A script that has keys left at the end of the call fails.
+        let is_collecting = matches!(call.turn().next, Next::Collect { .. });
+        let is_typed = arguments.keys.is_empty() && is_collecting;
+        let keys = if is_typed { typed.next().and_then(Result::ok) } else { given.next() };
+        let Some(keys) = keys else { return Ok(()) };
+        runtime.block_on(call.press(keys.trim())).map_err(failed)?;
+    }
 }
 
 fn bind(listen: SocketAddr, flag: &str) -> Result<(std::net::TcpListener, SocketAddr), Failure> {

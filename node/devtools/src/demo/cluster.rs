@@ -125,7 +125,7 @@ impl DemoCluster {
         };
         json!({
             "bank": key(Secret::Bank), "ismp": key(Secret::Ismp), "upp": key(Secret::Upp), "sms": key(Secret::Sms),
-            "bank:icbc": key(Secret::SecondBank),
+            "bank:icbc": key(Secret::SecondBank), "voice": key(Secret::Voice),
         })
     }
 

@@ -41,6 +41,8 @@ pub enum Secret {
     Sms(ProvinceId),
     /// The HMAC key of the UPP's requests to a province.
     Upp(ProvinceId),
+    /// The HMAC key of the voice gateway's requests to a province.
+    Voice(ProvinceId),
     /// The password pepper of a province, from which its staff sessions are derived.
     Pepper(ProvinceId),
 }
@@ -172,6 +174,8 @@ impl Layout {
             ("listen.metrics", node.metrics.to_string()),
             ("password.peppers.1", shared(Secret::Pepper(node.province_id()))),
             ("outbox.sms_inbound_key", shared(Secret::Sms(node.province_id()))),
+            ("ivr_gateways.simulator.key", shared(Secret::Voice(node.province_id()))),
+            own("ivr.state_key"),
         ];
         values.extend(["accounting.sign_key", "password_encryption.keys.1", "tickets.key", "vault.key"].map(own));
         if plan.mode != Mode::Plaintext {

@@ -26,6 +26,7 @@ fn every_subcommand_parses() {
         "mpss sp-conformance --sandbox http://127.0.0.1:1 --only a,b --json j --html h --timeout-s 5",
         "mpss simulate sp --listen 127.0.0.1:0",
         "mpss simulate sms",
+        "mpss simulate voice --node http://127.0.0.1:1 --config node.toml --from 18912345678 2 1 739164",
         "mpss simulate ismp --seed 7",
         "mpss simulate recharge --seed 7 --listen 127.0.0.1:0",
         "mpss simulate upp --node http://127.0.0.1:1 --node http://127.0.0.1:2 --config node.toml",
