@@ -28,6 +28,7 @@ pub mod recharge;
 pub mod retry_after;
 mod signed_webhooks;
 pub mod smpp;
+pub mod sms_link;
 pub mod smsc;
 pub mod smsc_client;
 pub mod snmp;

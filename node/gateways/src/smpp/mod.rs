@@ -6,12 +6,9 @@
 //!  Receipt, inbound SMS ◀─receipt, alphabet─ deliver_sm ◀─┘
 //! ```
 
-pub mod alphabet;
 pub mod fuzz;
-mod inbound_text;
 pub mod link;
 pub mod receipt;
-pub mod segmentation;
 mod session;
 pub mod wire;
 

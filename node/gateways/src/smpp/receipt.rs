@@ -7,9 +7,9 @@ use rusmpp::pdus::DeliverSm;
 use rusmpp::tlvs::TlvValue;
 use zeroize::Zeroizing;
 
-use super::alphabet::{coding, read, without_class};
-use super::inbound_text;
 use super::wire::message_of;
+use crate::sms_link::alphabet::{coding, read, without_class};
+use crate::sms_link::inbound_text;
 use crate::smsc_client::SmscEvent;
 
 /// Message type bits of `esm_class`.

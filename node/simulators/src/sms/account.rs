@@ -8,7 +8,7 @@ use std::time::Duration;
 use mpss_domain::Msisdn;
 use mpss_domain::sms::receipt::{Receipt, ReceiptStatus};
 use mpss_gateways::rail::ExchangeError;
-use mpss_gateways::smpp::alphabet;
+use mpss_gateways::sms_link::alphabet;
 use mpss_gateways::smsc_client::{
     AckHandle, CancelResult, InboundEvent, SmscClient, SmscEvent, Submission, SubmissionFormat, SubmitResult,
 };

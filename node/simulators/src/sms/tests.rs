@@ -101,7 +101,7 @@ async fn handset_shows_only_own_sms_newest_first() {
 
 #[test]
 fn handset_shows_a_concatenated_sms_only_when_it_is_complete() {
-    use mpss_gateways::smpp::segmentation::{Alphabet, segment};
+    use mpss_gateways::sms_link::segmentation::{Alphabet, segment};
     use mpss_gateways::smsc_client::{CancelResult, ShortMessage, Submission, SubmissionFormat};
 
     let (account, text) = (SmscAccount::new(SubmissionFormat::Segments), "支付成功".repeat(20));

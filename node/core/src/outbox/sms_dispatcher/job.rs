@@ -7,7 +7,7 @@ use std::time::Duration;
 use mpss_domain::sms::{PartStatus, PartUpdate, SmsStatus, SmsUpdate, reference_of};
 use mpss_domain::{Effect, EffectId, EffectRow, Msisdn, ProvinceId, State};
 use mpss_gateways::rail::ExchangeError;
-use mpss_gateways::smpp::segmentation::{Alphabet, Segments, segment};
+use mpss_gateways::sms_link::segmentation::{Alphabet, Segments, segment};
 use mpss_gateways::smsc_client::{ShortMessage, Submission, SubmissionFormat, SubmitResult, WholeSms, message_name};
 use ractor::ActorRef;
 

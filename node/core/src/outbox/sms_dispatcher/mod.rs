@@ -20,7 +20,7 @@ use mpss_domain::sms::SmsUpdate;
 use mpss_domain::sms::receipt::Receipt;
 use mpss_domain::{Command, EffectId, Msisdn};
 use mpss_gateways::rail::ExchangeError;
-use mpss_gateways::smpp::segmentation::Alphabet;
+use mpss_gateways::sms_link::segmentation::Alphabet;
 use mpss_gateways::smsc_client::{
     AckHandle, CancelResult, InboundEvent, SmscClient, SmscConnector, SmscEvent, SubmissionFormat, SubmitResult,
 };

@@ -12,7 +12,7 @@ use super::alphabet::{coding, read, without_class};
 const CODE_DIGITS: usize = 6;
 
 /// Decodes `bytes` in the declared coding, unless only another encoding yields a command.
-pub(super) fn decode(data_coding: u8, bytes: &[u8]) -> Zeroizing<String> {
+pub(crate) fn decode(data_coding: u8, bytes: &[u8]) -> Zeroizing<String> {
     let declared = Zeroizing::new(read(data_coding, bytes));
     if starts_with_command(&declared) {
         return declared;

@@ -65,7 +65,7 @@ pub fn ucs2(text: &str) -> Vec<u8> {
 }
 
 /// Maps a GSM 03.38 data coding scheme that includes a message class to the plain SMPP coding of its alphabet.
-pub(super) const fn without_class(data_coding: u8) -> u8 {
+pub(crate) const fn without_class(data_coding: u8) -> u8 {
     match (data_coding >> 4, (data_coding >> 2) & 0b11) {
         // Groups 4 to 7 are marked for automatic deletion; 0xc to 0xe carry a message waiting indication.
         (1..=7, 0b00) | (0xc | 0xd, _) => coding::GSM,
