@@ -235,7 +235,7 @@ const GAUGES: &[(&str, &str)] = &[
     ("mpss_webhook_targets_active", "SPs with webhooks in flight"),
     ("mpss_circuit_open", "1 while calls to a province are blocked because it is unreachable, by peer"),
     ("mpss_bank_connected", "1 while this node is signed on to the bank, by address"),
-    ("mpss_smpp_connected", "1 while this node is bound to the SMSC"),
+    ("mpss_smsc_connected", "1 while this node is logged in to the SMSC"),
 ];
 
 /// HELP of the counters.
@@ -263,9 +263,9 @@ const COUNTERS: &[(&str, &str)] = &[
     ("mpss_sms_receipts_total", "Recorded SMS delivery receipts"),
     ("mpss_sms_inbound_total", "Inbound SMS, by result"),
     ("mpss_ivr_steps_total", "IVR call steps, by next action"),
-    ("mpss_smpp_disconnects_total", "SMPP connections that were lost or could not be established"),
+    ("mpss_smsc_disconnects_total", "Connections to the SMSC that were lost or could not be established"),
     ("mpss_tls_refused_total", "Connections and messages refused for their certificate, by listener and reason"),
-    ("mpss_smpp_unusable_total", "Invalid PDUs from the SMSC"),
+    ("mpss_smsc_unusable_total", "Invalid PDUs from the SMSC"),
     ("mpss_trace_spans_exported_total", "Spans that the OpenTelemetry collector has accepted"),
     ("mpss_trace_spans_dropped_total", "Spans that were not recorded or not exported, by reason"),
     ("mpss_trace_requests_limited_total", "Requests whose sampled traceparent exceeded the limit on requested traces"),

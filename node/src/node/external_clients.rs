@@ -13,8 +13,8 @@ use mpss_gateways::bank::wire::Wire;
 use mpss_gateways::isag_sms::{IsagSms, IsagSmsOptions};
 use mpss_gateways::ismp::{HttpIsmp, IsmpRail};
 use mpss_gateways::recharge::{HttpRecharge, RechargeRail};
-use mpss_gateways::smpp::link::{LinkOptions, SmppLink};
-use mpss_gateways::smpp::wire::Identity;
+use mpss_gateways::smpp;
+use mpss_gateways::sms_link::link::LinkOptions;
 use mpss_gateways::smsc::{HttpSmsGateway, SmsGateway};
 use mpss_gateways::smsc_client::SmscConnector;
 use mpss_gateways::sp::HttpSpGateway;
@@ -157,31 +157,32 @@ fn smsc_of(settings: &Settings, tls: &PartnerTls) -> Result<Option<SmscConnector
             Arc::new(IsagSms::new(client.clone(), options.clone(), Arc::clone(&env.clock)))
         })));
     }
-    let smpp = &settings.smpp;
-    if smpp.address.is_empty() {
+    let link = &settings.smpp;
+    let options = |address: &str| LinkOptions {
+        address: address.to_owned(),
+        tls: tls.of(Partner::Smsc),
+        window: link.window,
+        response_timeout: ms(link.response_timeout_ms),
+        connect_timeout: ms(link.connect_timeout_ms),
+        keepalive: ms(link.enquire_link_ms),
+        reconnect_min: ms(link.reconnect_min_ms),
+        reconnect_max: ms(link.reconnect_max_ms),
+    };
+    if link.address.is_empty() {
         return Ok(None);
     }
-    let options = LinkOptions {
-        address: smpp.address.clone(),
-        tls: tls.of(Partner::Smsc),
-        identity: Identity {
-            system_id: smpp.system_id.clone(),
-            password: smpp.password(),
-            system_type: smpp.system_type.clone(),
-            service_type: smpp.service_type.clone(),
-            source: (smpp.source_ton, smpp.source_npi),
-            destination: (smpp.destination_ton, smpp.destination_npi),
-            prefix: smpp.destination_prefix.clone(),
-            validity_s: smpp.validity_s,
-        },
-        window: smpp.window,
-        response_timeout: ms(smpp.response_timeout_ms),
-        connect_timeout: ms(smpp.connect_timeout_ms),
-        enquire: ms(smpp.enquire_link_ms),
-        reconnect_min: ms(smpp.reconnect_min_ms),
-        reconnect_max: ms(smpp.reconnect_max_ms),
+    let options = options(&link.address);
+    let identity = smpp::wire::Identity {
+        system_id: link.system_id.clone(),
+        password: link.password(),
+        system_type: link.system_type.clone(),
+        service_type: link.service_type.clone(),
+        source: (link.source_ton, link.source_npi),
+        destination: (link.destination_ton, link.destination_npi),
+        prefix: link.destination_prefix.clone(),
+        validity_s: link.validity_s,
     };
-    Ok(Some(Arc::new(move |env: &Env| Arc::new(SmppLink::spawn(options.clone(), env)))))
+    Ok(Some(Arc::new(move |env: &Env| smpp::link::connect(options.clone(), identity.clone(), env))))
 }
 
 const fn ms(ms: u64) -> Duration {

@@ -1,9 +1,9 @@
-//! The SMSC session of a stopping node. It outlives the actor that opened it until it has unbound.
+//! The SMSC session of a stopping node. It outlives the actor that opened it until it has logged out.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use mpss_gateways::smpp::link::UNBIND_TIMEOUT;
+use mpss_gateways::sms_link::link::LOGOUT_TIMEOUT;
 use mpss_gateways::smsc_client::SmscConnector;
 use mpss_runtime::{Clock, Env};
 use parking_lot::Mutex;
@@ -26,14 +26,14 @@ impl SmscSession {
         })
     }
 
-    /// Waits until the session has ended, for at most [`UNBIND_TIMEOUT`].
+    /// Waits until the session has ended, for at most [`LOGOUT_TIMEOUT`].
     pub(super) async fn closed(&self, clock: &dyn Clock) {
         let newest = self.0.lock().take();
         let Some(mut connected) = newest else { return };
         tokio::select! {
             biased;
             _ = connected.wait_for(Option::is_none) => {}
-            () = clock.sleep(UNBIND_TIMEOUT) => {}
+            () = clock.sleep(LOGOUT_TIMEOUT) => {}
         }
     }
 }

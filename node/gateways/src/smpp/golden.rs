@@ -9,7 +9,8 @@ use mpss_domain::Msisdn;
 use rusmpp::pdus::DeliverSm;
 use rusmpp::types::{COctetString, OctetString};
 
-use super::wire::{BadLength, Identity, bytes_of, command, parse_frame};
+use super::wire::{Identity, bytes_of, command, parse_frame};
+use crate::sms_link::protocol::BadLength;
 use crate::sms_link::segmentation::{Alphabet, segment};
 use crate::smsc_client::ShortMessage;
 

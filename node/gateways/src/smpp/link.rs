@@ -1,201 +1,77 @@
-//! SMPP client: one persistent transceiver session, with keepalives, reconnection and a window of concurrent requests.
-//!
-//! ```text
-//!  connect ─▶ bind_transceiver ─▶ open: requests out; responses, receipts and inbound SMS in
-//!     ▲                            │ idle: enquire_link
-//!     └─── backoff with jitter ◀───┘ I/O error, unbind, or keepalive timeout
-//! ```
-//!
-//! A request that fails before it is written is reported as not sent; one that was written but gets no response is
-//! reported as unknown. A request that was queued for too long is never written, because a new leader may already have
-//! queried or cancelled it.
+//! The SMPP client: a transceiver session, and the meaning of its status codes.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU8, AtomicU32, Ordering};
 use std::time::Duration;
 
-use mpss_domain::Msisdn;
+use bytes::BytesMut;
 use mpss_domain::sms::receipt::ReceiptStatus;
-use mpss_runtime::{BoxFuture, Clock, Env};
-use parking_lot::Mutex;
+use mpss_domain::{LogTime, Msisdn};
+use mpss_runtime::{BoxFuture, Env};
+use rusmpp::pdus::DeliverSmResp;
 use rusmpp::{Command, CommandStatus, Pdu};
-use tokio::sync::{Semaphore, mpsc, oneshot, watch};
-use tokio_util::sync::CancellationToken;
+use tokio::sync::watch;
 
-use super::receipt::status_of_state;
-use super::session::Session;
-use super::wire::{Identity, command};
+use super::receipt::{parse_event, status_of_state};
+use super::wire::{self, Identity, bytes_of, command};
 use crate::rail::ExchangeError;
+use crate::sms_link::link::{Link, LinkOptions};
+use crate::sms_link::protocol::{BadLength, Frame, Protocol, Request};
 use crate::smsc_client::{CancelResult, InboundEvent, SmscClient, Submission, SubmissionFormat, SubmitResult};
-use crate::tls::ClientTls;
 
-/// Maximum number of unacknowledged inbound PDUs. Further ones get a temporary error and are redelivered.
-const UNACKNOWLEDGED_MAX: usize = 512;
-
-/// Time that a dropped link waits for the response to its `unbind`.
-pub const UNBIND_TIMEOUT: Duration = Duration::from_secs(1);
-
-/// Configuration of the connection to the SMSC.
-#[derive(Debug, Clone)]
-pub struct LinkOptions {
-    /// Address of the SMSC, as `tls://host:port` or `host:port`.
-    pub address: String,
-    /// TLS configuration for a `tls://` address.
-    pub tls: ClientTls,
-    /// Our `system_id`, password and system type.
-    pub identity: Identity,
-    /// Maximum number of requests in flight.
-    pub window: usize,
-    /// Response timeout.
-    pub response_timeout: Duration,
-    /// Timeout for connecting, and separately for binding.
-    pub connect_timeout: Duration,
-    /// Idle time before an `enquire_link` is sent.
-    pub enquire: Duration,
-    /// Initial reconnect backoff.
-    pub reconnect_min: Duration,
-    /// Maximum reconnect backoff.
-    pub reconnect_max: Duration,
+/// Returns a client that stays bound to the SMSC until it is dropped.
+#[must_use]
+pub fn connect(options: LinkOptions, identity: Identity, env: &Env) -> Arc<dyn SmscClient> {
+    Arc::new(Link::spawn(options, identity, env))
 }
 
-/// State of a PDU, shared by the caller that waits and the task that writes it.
-#[derive(Debug, Default)]
-pub(super) struct WriteState(AtomicU8);
+impl Protocol for Identity {
+    type Pdu = Command;
+    type DeliveryId = ();
 
-impl WriteState {
-    const QUEUED: u8 = 0;
-    const WRITTEN: u8 = 1;
-    const ABANDONED: u8 = 2;
-
-    /// Marks the PDU as being written. Returns `false` if the caller has abandoned it.
-    pub(super) fn begin(&self) -> bool {
-        self.0.compare_exchange(Self::QUEUED, Self::WRITTEN, Ordering::SeqCst, Ordering::SeqCst).is_ok()
+    fn parse_frame(received: &mut BytesMut) -> Result<Option<Frame<Command>>, BadLength> {
+        wire::parse_frame(received)
     }
 
-    /// Abandons the PDU and returns whether it may have been sent. If writing has not started, it never will.
-    fn abandon(&self) -> ExchangeError {
-        match self.0.compare_exchange(Self::QUEUED, Self::ABANDONED, Ordering::SeqCst, Ordering::SeqCst) {
-            Err(Self::WRITTEN) => ExchangeError::Unknown,
-            _ => ExchangeError::NotSent,
+    fn login(&self, sequence: u32, _now: LogTime) -> Vec<u8> {
+        bytes_of(&command(sequence, self.bind()))
+    }
+
+    fn check_login(&self, response: &Command, _sent_at: LogTime) -> Result<(), String> {
+        match response.status() {
+            CommandStatus::EsmeRok => Ok(()),
+            status => Err(format!("status {}; check smpp.system_id and smpp.password", status_hex(status))),
         }
     }
-}
 
-/// A PDU queued for writing.
-pub(super) struct QueuedPdu {
-    pub(super) pdu: Command,
-    pub(super) state: Arc<WriteState>,
-    /// Monotonic time after which the PDU must not be written.
-    pub(super) until: Duration,
-}
+    fn keepalive(sequence: u32) -> Vec<u8> {
+        bytes_of(&command(sequence, Pdu::EnquireLink))
+    }
 
-pub(super) type PduSender = mpsc::UnboundedSender<QueuedPdu>;
+    fn logout(sequence: u32) -> Vec<u8> {
+        bytes_of(&command(sequence, Pdu::Unbind))
+    }
 
-pub(super) struct Shared {
-    pub(super) waiting: Mutex<BTreeMap<u32, oneshot::Sender<Command>>>,
-    window: Semaphore,
-    pub(super) out: watch::Sender<Option<PduSender>>,
-    pub(super) connected_since: watch::Sender<Option<Duration>>,
-    sequence: AtomicU32,
-    pub(super) unacknowledged: Arc<Semaphore>,
-    /// Cancelled when the link is dropped.
-    pub(super) closing: CancellationToken,
-}
+    fn is_session_error(response: &Command) -> bool {
+        is_session_error(response.status())
+    }
 
-impl Shared {
-    /// Returns the next sequence number, 1 to 0x7fff_ffff.
-    pub(super) fn next_sequence(&self) -> u32 {
-        self.sequence.fetch_add(1, Ordering::Relaxed) % 0x7fff_ffff + 1
+    fn request(&self, sequence: u32, pdu: Option<&Command>) -> Request<()> {
+        let reply = |status: CommandStatus, pdu: Pdu| bytes_of(&Command::new(status, sequence, pdu));
+        match pdu.and_then(Command::pdu) {
+            Some(Pdu::EnquireLink) => Request::Keepalive(reply(CommandStatus::EsmeRok, Pdu::EnquireLinkResp)),
+            Some(Pdu::Unbind) => Request::Logout(reply(CommandStatus::EsmeRok, Pdu::UnbindResp)),
+            Some(Pdu::DeliverSm(deliver)) => Request::Delivery((), parse_event(deliver, &self.prefix)),
+            _ => Request::Unusable(Some(reply(CommandStatus::EsmeRinvcmdid, Pdu::GenericNack))),
+        }
+    }
+
+    fn acknowledgement(sequence: u32, (): (), is_recorded: bool) -> Vec<u8> {
+        let status = if is_recorded { CommandStatus::EsmeRok } else { CommandStatus::EsmeRxTAppn };
+        bytes_of(&Command::new(status, sequence, DeliverSmResp::default()))
     }
 }
 
-/// Guard that unregisters a pending request on drop.
-struct PendingGuard<'a> {
-    shared: &'a Shared,
-    sequence: u32,
-}
-
-impl Drop for PendingGuard<'_> {
-    fn drop(&mut self) {
-        self.shared.waiting.lock().remove(&self.sequence);
-    }
-}
-
-/// An SMPP session that is maintained until dropped. It then unbinds in the background, and
-/// [`SmscClient::connected_since`] becomes `None` within [`UNBIND_TIMEOUT`].
-pub struct SmppLink {
-    shared: Arc<Shared>,
-    options: LinkOptions,
-    clock: Arc<dyn Clock>,
-    inbound: tokio::sync::Mutex<mpsc::UnboundedReceiver<InboundEvent>>,
-}
-
-impl std::fmt::Debug for SmppLink {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("SmppLink").field("address", &self.options.address).finish_non_exhaustive()
-    }
-}
-
-impl Drop for SmppLink {
-    fn drop(&mut self) {
-        self.shared.closing.cancel();
-        metrics::gauge!("mpss_smpp_connected").set(0);
-    }
-}
-
-impl SmppLink {
-    /// Spawns the task that connects and reconnects to the SMSC.
-    #[must_use]
-    pub fn spawn(options: LinkOptions, env: &Env) -> Self {
-        let shared = Arc::new(Shared {
-            waiting: Mutex::default(),
-            window: Semaphore::new(options.window),
-            out: watch::Sender::new(None),
-            connected_since: watch::Sender::new(None),
-            sequence: AtomicU32::new(0),
-            unacknowledged: Arc::new(Semaphore::new(UNACKNOWLEDGED_MAX)),
-            closing: CancellationToken::new(),
-        });
-        let (inbound_sender, inbound) = mpsc::unbounded_channel();
-        let session = Session { shared: shared.clone(), options: options.clone(), env: env.clone(), inbound_sender };
-        env.spawner.spawn("smpp session", Box::pin(async move { session.run().await }));
-        Self { shared, options, clock: env.clock.clone(), inbound: tokio::sync::Mutex::new(inbound) }
-    }
-
-    async fn send_request(&self, pdu: Pdu) -> Result<Command, ExchangeError> {
-        let state = Arc::new(WriteState::default());
-        let sequence = self.shared.next_sequence();
-        let timeout = self.options.response_timeout;
-        let until = self.clock.monotonic() + timeout / 2;
-        let exchange = async {
-            // If the window stays full until the timeout, nothing is sent.
-            let _permit = self.shared.window.acquire().await.map_err(|_| ExchangeError::NotSent)?;
-            let Some(out) = self.shared.out.borrow().clone() else { return Err(ExchangeError::NotSent) };
-            let (sender, receiver) = oneshot::channel();
-            self.shared.waiting.lock().insert(sequence, sender);
-            // Also cleans up if the caller is cancelled.
-            let _guard = PendingGuard { shared: &self.shared, sequence };
-            let queued = QueuedPdu { pdu: command(sequence, pdu), state: state.clone(), until };
-            out.send(queued).map_err(|_| ExchangeError::NotSent)?;
-            receiver.await.map_err(|_| state.abandon())
-        };
-        within(&*self.clock, timeout, exchange).await.unwrap_or_else(|| Err(state.abandon()))
-    }
-}
-
-/// Runs `work` with a timeout. Returns `None` if it expires.
-pub(super) async fn within<R>(clock: &dyn Clock, timeout: Duration, work: impl Future<Output = R>) -> Option<R> {
-    tokio::select! {
-        biased;
-        result = work => Some(result),
-        () = clock.sleep(timeout) => None,
-    }
-}
-
-/// Returns `true` if the SMSC has lost the session (for example after a restart behind a load balancer) or confuses it
-/// with another. Every further request would fail too, so the client reconnects and binds again.
-pub(super) const fn is_session_error(status: CommandStatus) -> bool {
+const fn is_session_error(status: CommandStatus) -> bool {
     matches!(
         status,
         CommandStatus::EsmeRinvbndsts
@@ -224,11 +100,17 @@ const fn is_busy(status: CommandStatus) -> bool {
         )
 }
 
-pub(super) fn status_hex(status: CommandStatus) -> String {
+fn status_hex(status: CommandStatus) -> String {
     format!("0x{:02x}", u32::from(status))
 }
 
-impl SmscClient for SmppLink {
+impl Link<Identity> {
+    async fn exchange(&self, pdu: Pdu) -> Result<Command, ExchangeError> {
+        self.send_request(move |sequence| bytes_of(&command(sequence, pdu))).await
+    }
+}
+
+impl SmscClient for Link<Identity> {
     fn format(&self) -> SubmissionFormat {
         SubmissionFormat::Segments
     }
@@ -238,7 +120,7 @@ impl SmscClient for SmppLink {
             let Submission::Message(message) = submission else {
                 return Ok(SubmitResult::Refused("not segmented".into()));
             };
-            let response = self.send_request(self.options.identity.submit(&message)).await?;
+            let response = self.exchange(self.protocol.submit(&message)).await?;
             let status = response.status();
             Ok(match (status, response.pdu()) {
                 (CommandStatus::EsmeRok, Some(Pdu::SubmitSmResp(accepted))) if accepted.message_id().len() > 1 => {
@@ -254,7 +136,7 @@ impl SmscClient for SmppLink {
 
     fn cancel(&self, source: String, to: Msisdn) -> BoxFuture<'_, Result<CancelResult, ExchangeError>> {
         Box::pin(async move {
-            let response = self.send_request(self.options.identity.cancel(&source, to)).await?;
+            let response = self.exchange(self.protocol.cancel(&source, to)).await?;
             Ok(match response.status() {
                 CommandStatus::EsmeRok => CancelResult::Deleted,
                 CommandStatus::EsmeRcancelfail | CommandStatus::EsmeRinvmsgid => CancelResult::NotFound,
@@ -266,7 +148,7 @@ impl SmscClient for SmppLink {
 
     fn query(&self, source: String, message: String) -> BoxFuture<'_, Result<ReceiptStatus, ExchangeError>> {
         Box::pin(async move {
-            let response = self.send_request(self.options.identity.query(&source, &message)).await?;
+            let response = self.exchange(self.protocol.query(&source, &message)).await?;
             Ok(match (response.status(), response.pdu()) {
                 (CommandStatus::EsmeRok, Some(Pdu::QuerySmResp(found))) => {
                     status_of_state(u8::from(found.message_state), &format!("{:03}", found.error_code))
@@ -278,16 +160,10 @@ impl SmscClient for SmppLink {
     }
 
     fn next(&self) -> BoxFuture<'_, InboundEvent> {
-        Box::pin(async move {
-            match self.inbound.lock().await.recv().await {
-                Some(inbound) => inbound,
-                // The session task holds the sender for as long as the link exists.
-                None => std::future::pending().await,
-            }
-        })
+        self.next_event()
     }
 
     fn connected_since(&self) -> watch::Receiver<Option<Duration>> {
-        self.shared.connected_since.subscribe()
+        self.status()
     }
 }

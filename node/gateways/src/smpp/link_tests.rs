@@ -19,9 +19,10 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
 use super::golden::identity;
-use super::link::{LinkOptions, SmppLink};
+use super::link::connect;
 use super::wire::{bytes_of, parse_frame};
 use crate::rail::ExchangeError;
+use crate::sms_link::link::LinkOptions;
 use crate::smsc_client::{CancelResult, ShortMessage, SmscClient, SmscEvent, Submission, SubmitResult};
 
 /// The SMSC's end of a connection.
@@ -85,7 +86,7 @@ impl Smsc {
 }
 
 struct Fixture {
-    link: Arc<SmppLink>,
+    link: Arc<dyn SmscClient>,
     listener: TcpListener,
     _env: (Env, tempfile::TempDir),
 }
@@ -99,15 +100,14 @@ async fn fixture(window: usize) -> Fixture {
     let options = LinkOptions {
         address: listener.local_addr().unwrap().to_string(),
         tls: Default::default(),
-        identity: identity(),
         window,
         response_timeout: Duration::from_millis(400),
         connect_timeout: Duration::from_secs(5),
-        enquire: Duration::from_millis(500),
+        keepalive: Duration::from_millis(500),
         reconnect_min: Duration::from_millis(5),
         reconnect_max: Duration::from_millis(20),
     };
-    Fixture { link: Arc::new(SmppLink::spawn(options, &env)), listener, _env: (env, dir) }
+    Fixture { link: connect(options, identity(), &env), listener, _env: (env, dir) }
 }
 
 impl Fixture {

@@ -1,5 +1,5 @@
 //! SMPP 3.4 client of the SMSC (short message service centre). `rusmpp` encodes and decodes
-//! PDUs; this module adds the session, segmentation and receipt parsing.
+//! PDUs; this module adds the framing and receipt parsing. [`crate::sms_link`] maintains the session.
 //!
 //! ```text
 //!  text ─cut─▶ segments ─wire─▶ submit_sm ─link─▶ SMSC
@@ -9,7 +9,6 @@
 pub mod fuzz;
 pub mod link;
 pub mod receipt;
-mod session;
 pub mod wire;
 
 #[cfg(test)]

@@ -14,49 +14,20 @@ use rusmpp::values::{
 use rusmpp::{Command, CommandStatus, Pdu};
 use tokio_util::codec::{Decoder, Encoder};
 
+use crate::sms_link::protocol::{BadLength, Frame, split_frame};
 use crate::smsc_client::ShortMessage;
 
-/// Maximum size of a received PDU, in bytes; far above that of a 254-byte message with all its fields.
-pub const PDU_BYTES_MAX: usize = 8_192;
-
 const HEADER_BYTES: usize = 16;
-
-/// A PDU length out of range, after which the connection must be closed.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("invalid PDU length: {0} bytes")]
-pub struct BadLength(pub u32);
-
-/// A received PDU: its header, and its body if decodable.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Frame {
-    /// The command id.
-    pub command: u32,
-    /// The sequence number.
-    pub sequence: u32,
-    /// The decoded PDU, or `None` if it is malformed.
-    pub pdu: Option<Command>,
-}
 
 /// Removes the first complete PDU from `received`. Returns `None` if more bytes are needed.
 ///
 /// # Errors
 /// [`BadLength`] if the length field is out of range.
-pub fn parse_frame(received: &mut BytesMut) -> Result<Option<Frame>, BadLength> {
-    let Some(head) = received.first_chunk::<4>() else { return Ok(None) };
-    let length = u32::from_be_bytes(*head);
-    let bytes = usize::try_from(length).unwrap_or(usize::MAX);
-    if !(HEADER_BYTES..=PDU_BYTES_MAX).contains(&bytes) {
-        return Err(BadLength(length));
-    }
-    if received.len() < bytes {
-        return Ok(None);
-    }
-    let mut frame = received.split_to(bytes);
-    let text = |at: usize| u32::from_be_bytes(frame[at..at + 4].try_into().expect("a header has 16 bytes"));
-    let (command, sequence) = (text(4), text(12));
-    let bytes = frame.clone();
-    let pdu = decoded(&mut frame).or_else(|| decoded(&mut repaired(&bytes)?));
-    Ok(Some(Frame { command, sequence, pdu }))
+pub fn parse_frame(received: &mut BytesMut) -> Result<Option<Frame<Command>>, BadLength> {
+    split_frame(received, HEADER_BYTES, |_, mut frame| {
+        let bytes = frame.clone();
+        decoded(&mut frame).or_else(|| decoded(&mut repaired(&bytes)?))
+    })
 }
 
 fn decoded(frame: &mut BytesMut) -> Option<Command> {

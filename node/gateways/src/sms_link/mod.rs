@@ -1,5 +1,8 @@
-//! The encodings of short messages.
+//! The connection to an SMSC and the encodings of short messages, independent of the protocol.
 
 pub mod alphabet;
 pub(crate) mod inbound_text;
+pub mod link;
+pub mod protocol;
 pub mod segmentation;
+mod session;
