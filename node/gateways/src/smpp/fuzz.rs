@@ -3,7 +3,7 @@
 use bytes::BytesMut;
 use rusmpp::Pdu;
 
-use super::receipt::parse_event;
+use super::receipt::{parse_event, parse_segment};
 use super::wire::{bytes_of, parse_frame};
 
 /// Decodes `bytes` as a stream of PDUs. Returns `true` if at least one PDU decoded.
@@ -19,6 +19,7 @@ pub fn decodes(bytes: &[u8]) -> bool {
         decoded = true;
         if let Some(Pdu::DeliverSm(deliver)) = pdu.pdu() {
             drop(parse_event(deliver, "86"));
+            drop(parse_segment(deliver, "86"));
         }
         let written = bytes_of(&pdu);
         let again = parse_frame(&mut BytesMut::from(written.as_slice()));

@@ -11,7 +11,7 @@ use rusmpp::pdus::DeliverSmResp;
 use rusmpp::{Command, CommandStatus, Pdu};
 use tokio::sync::watch;
 
-use super::receipt::{parse_event, status_of_state};
+use super::receipt::{parse_event, parse_segment, status_of_state};
 use super::wire::{self, Identity, bytes_of, command};
 use crate::rail::ExchangeError;
 use crate::sms_link::link::{Link, LinkOptions};
@@ -60,7 +60,10 @@ impl Protocol for Identity {
         match pdu.and_then(Command::pdu) {
             Some(Pdu::EnquireLink) => Request::Keepalive(reply(CommandStatus::EsmeRok, Pdu::EnquireLinkResp)),
             Some(Pdu::Unbind) => Request::Logout(reply(CommandStatus::EsmeRok, Pdu::UnbindResp)),
-            Some(Pdu::DeliverSm(deliver)) => Request::Delivery((), parse_event(deliver, &self.prefix)),
+            Some(Pdu::DeliverSm(deliver)) => match parse_segment(deliver, &self.prefix) {
+                Some(segment) => Request::Segment((), segment),
+                None => Request::Delivery((), parse_event(deliver, &self.prefix)),
+            },
             _ => Request::Unusable(Some(reply(CommandStatus::EsmeRinvcmdid, Pdu::GenericNack))),
         }
     }

@@ -10,6 +10,7 @@ use zeroize::Zeroizing;
 use super::wire::message_of;
 use crate::sms_link::alphabet::{coding, read, without_class};
 use crate::sms_link::inbound_text;
+use crate::sms_link::reassembly::{Position, Segment};
 use crate::smsc_client::SmscEvent;
 
 /// Message type bits of `esm_class`.
@@ -24,7 +25,7 @@ const INTERMEDIATE: u8 = 0b0010_0000;
 #[must_use]
 pub fn parse_event(deliver: &DeliverSm, prefix: &str) -> Option<SmscEvent> {
     let from = number(deliver.source_addr.as_str(), prefix);
-    let message = Zeroizing::new(message_of(deliver));
+    let message = Zeroizing::new(message_of(deliver).1);
     let coding = u8::from(deliver.data_coding);
     match u8::from(deliver.esm_class) & KIND {
         0 if !has_receipt_tlvs(deliver) => {
@@ -43,6 +44,27 @@ pub fn parse_event(deliver: &DeliverSm, prefix: &str) -> Option<SmscEvent> {
         }
         _ => None,
     }
+}
+
+/// Parses a `deliver_sm` that is a segment of a subscriber's SMS, by its header or its `sar_*` parameters.
+pub(super) fn parse_segment(deliver: &DeliverSm, prefix: &str) -> Option<Segment> {
+    if u8::from(deliver.esm_class) & KIND != 0 || has_receipt_tlvs(deliver) {
+        return None;
+    }
+    let (mut reference, mut total, mut place) = (0, 0, 0);
+    for tlv in deliver.tlvs() {
+        match tlv.value() {
+            Some(TlvValue::SarMsgRefNum(value)) => reference = *value,
+            Some(TlvValue::SarTotalSegments(value)) => total = *value,
+            Some(TlvValue::SarSegmentSeqnum(value)) => place = *value,
+            _ => {}
+        }
+    }
+    let (position, bytes) = message_of(deliver);
+    let bytes = Zeroizing::new(bytes);
+    let position = position.or_else(|| Position::new(reference, total, place))?;
+    let from = number(deliver.source_addr.as_str(), prefix)?;
+    Some(Segment { from, position, coding: u8::from(deliver.data_coding), bytes })
 }
 
 /// Returns `true` if the optional parameters mark the PDU as a receipt, regardless of its `esm_class`.

@@ -15,6 +15,7 @@ use rusmpp::{Command, CommandStatus, Pdu};
 use tokio_util::codec::{Decoder, Encoder};
 
 use crate::sms_link::protocol::{BadLength, Frame, split_frame};
+use crate::sms_link::reassembly::{Position, split_header};
 use crate::smsc_client::ShortMessage;
 
 const HEADER_BYTES: usize = 16;
@@ -218,18 +219,18 @@ fn validity(seconds: u64) -> EmptyOrFullCOctetString<17> {
     EmptyOrFullCOctetString::from_str(&text).expect("16 digits and a letter")
 }
 
-/// Returns the user data of a `deliver_sm` without its header, from `short_message` or else `message_payload`.
-#[must_use]
-pub fn message_of(deliver: &DeliverSm) -> Vec<u8> {
+/// Returns the position that the header of a `deliver_sm` gives, and the user data without that header, from
+/// `short_message` or else `message_payload`.
+pub(super) fn message_of(deliver: &DeliverSm) -> (Option<Position>, Vec<u8>) {
     let payload_tlv = deliver.tlvs().iter().find_map(|tlv| match tlv.value() {
         Some(TlvValue::MessagePayload(payload)) => Some(payload.value.as_ref().to_vec()),
         _ => None,
     });
     let bytes = payload_tlv.filter(|_| deliver.short_message().is_empty());
     let bytes = bytes.unwrap_or_else(|| deliver.short_message().as_ref().to_vec());
-    let has_udh = u8::from(deliver.esm_class) & 0x40 != 0;
-    match bytes.first() {
-        Some(header) if has_udh => bytes.get(usize::from(*header) + 1..).unwrap_or_default().to_vec(),
-        _ => bytes,
+    if u8::from(deliver.esm_class) & 0x40 == 0 {
+        return (None, bytes);
     }
+    let (position, text) = split_header(&bytes);
+    (position, text.to_vec())
 }

@@ -153,8 +153,14 @@ impl<P: Protocol> Link<P> {
         });
         let (inbound_sender, inbound) = mpsc::unbounded_channel();
         let (protocol, response_timeout) = (Arc::new(protocol), options.response_timeout);
-        let session =
-            Session { protocol: protocol.clone(), shared: shared.clone(), options, env: env.clone(), inbound_sender };
+        let session = Session {
+            protocol: protocol.clone(),
+            shared: shared.clone(),
+            options,
+            env: env.clone(),
+            inbound_sender,
+            segments: Mutex::default(),
+        };
         env.spawner.spawn("SMSC session", Box::pin(async move { session.run().await }));
         Self { protocol, shared, response_timeout, clock: env.clock.clone(), inbound: tokio::sync::Mutex::new(inbound) }
     }

@@ -4,5 +4,6 @@ pub mod alphabet;
 pub(crate) mod inbound_text;
 pub mod link;
 pub mod protocol;
+pub(crate) mod reassembly;
 pub mod segmentation;
 mod session;

@@ -3,6 +3,7 @@
 use bytes::BytesMut;
 use mpss_domain::LogTime;
 
+use super::reassembly::Segment;
 use crate::smsc_client::SmscEvent;
 
 /// Maximum size of a received PDU, in bytes; far above that of a 254-byte message with all its fields.
@@ -58,6 +59,8 @@ pub(crate) enum Request<DeliveryId> {
     Logout(Vec<u8>),
     /// A receipt or an inbound SMS; `None` if its content is unusable.
     Delivery(DeliveryId, Option<SmscEvent>),
+    /// A segment of a long inbound SMS.
+    Segment(DeliveryId, Segment),
     /// A malformed or unsupported request, with the rejection if the protocol has one.
     Unusable(Option<Vec<u8>>),
 }

@@ -7,11 +7,13 @@ use std::time::Duration;
 use bytes::BytesMut;
 use mpss_domain::LogTime;
 use mpss_runtime::Env;
+use parking_lot::Mutex;
 use tokio::io::AsyncReadExt;
 use tokio::sync::mpsc;
 
 use super::link::{LOGOUT_TIMEOUT, LinkOptions, PduSender, QueuedPdu, Shared, within};
 use super::protocol::{BadLength, Frame, PDU_BYTES_MAX, Protocol, RESPONSE_BIT, Request};
+use super::reassembly::Reassembler;
 use crate::smsc_client::{AckHandle, InboundEvent, SmscEvent};
 use crate::tls::Reader;
 
@@ -22,6 +24,8 @@ pub(super) struct Session<P: Protocol> {
     pub(super) options: LinkOptions,
     pub(super) env: Env,
     pub(super) inbound_sender: mpsc::UnboundedSender<InboundEvent>,
+    /// Segments of inbound SMS. They outlive a connection.
+    pub(super) segments: Mutex<Reassembler>,
 }
 
 /// Why a connection was closed.
@@ -169,6 +173,14 @@ impl<P: Protocol> Session<P> {
             Request::Logout(reply) => return (Some(reply), Some(Disconnect::Logout)),
             Request::Keepalive(reply) => Some(reply),
             Request::Delivery(id, Some(event)) => self.deliver(sequence, id, event, out),
+            Request::Segment(id, segment) => {
+                let complete = self.segments.lock().add(segment, self.env.clock.monotonic());
+                match complete {
+                    Some(event) => self.deliver(sequence, id, event, out),
+                    // An SMSC may wait for this acknowledgement before it sends the next segment.
+                    None => Some(P::acknowledgement(sequence, id, true)),
+                }
+            }
             Request::Delivery(id, None) => {
                 // Acknowledge it, because a redelivery would be just as unusable.
                 metrics::counter!("mpss_smsc_unusable_total").increment(1);
