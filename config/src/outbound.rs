@@ -56,7 +56,7 @@ pub enum Partner {
     Oidc,
     /// The recharge platform.
     Recharge,
-    /// The SMSC, over SMPP or HTTP.
+    /// The SMSC, over SMPP, SMGP or HTTP.
     Smsc,
     /// The webhooks of all SPs.
     Sp,

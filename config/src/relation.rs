@@ -29,10 +29,14 @@ pub(crate) fn check(checked: &mut CheckedValues) {
     crate::portal::check(checked);
     crate::ivr::check(checked);
     crate::smpp::check(checked);
+    crate::smgp::check(checked);
     crate::isag_sms::check(checked);
     at_most(checked, "rails.bank_reconnect_min_ms", "rails.bank_reconnect_max_ms");
     at_most(checked, "smpp.reconnect_min_ms", "smpp.reconnect_max_ms");
     at_most(checked, "smpp.receipt_wait_ms", "smpp.give_up_ms");
+    if checked.text("smgp.address").is_some_and(|address| !address.is_empty()) {
+        at_most(checked, "smpp.receipt_wait_ms", "smgp.give_up_ms");
+    }
 }
 
 fn replication(checked: &mut CheckedValues) {

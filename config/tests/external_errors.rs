@@ -130,6 +130,32 @@ fn smpp_requires_system_id_and_excludes_other_transports() {
 }
 
 #[test]
+fn smgp_requires_credentials_that_fit_and_excludes_other_transports() {
+    let section = |text: &str| format!("[smgp]\naddress = \"tls://10.0.0.60:8890\"\n{text}\n");
+    assert_eq!(
+        message(&section(""), &[("MPSS__SMGP__SECRET", "sixteen-letters!")]),
+        [
+            "smgp.client_id = \"\" (default): must be 1 to 8 ASCII characters without spaces, with smgp.address",
+            "smgp.secret (environment variable MPSS__SMGP__SECRET): must be 1 to 15 ASCII characters without spaces, with smgp.address",
+        ]
+    );
+    let whole = section("client_id = \"35100123\"");
+    let secret = ("MPSS__SMGP__SECRET".to_owned(), "smgp-secret".to_owned());
+    let settings = Settings::parse(&format!("{VALID}{whole}"), "file x.toml", [secret]).unwrap();
+    assert_eq!(settings.smgp.secret().as_str(), "smgp-secret");
+    assert!(settings.has_sms_receipts() && !format!("{settings:?}").contains("smgp-secret"));
+    for (more, key) in [
+        ("service_id = \"elevenchars\"", "smgp.service_id"),
+        ("give_up_ms = 1000", "smpp.receipt_wait_ms"),
+        ("[outbox]\nsms_url = \"https://10.0.0.61:9/\"", "smgp.address"),
+        ("[smpp]\naddress = \"tls://10.0.0.60:1\"\nsystem_id = \"m\"", "smgp.address"),
+    ] {
+        let problems = message(&format!("{whole}{more}\n"), &[("MPSS__SMGP__SECRET", "s")]);
+        assert!(problems.len() == 1 && problems[0].starts_with(key), "{problems:?}");
+    }
+}
+
+#[test]
 fn isag_sms_requires_credentials_and_excludes_other_transports() {
     let section = |text: &str| format!("[isag_sms]\n{text}\n");
     let url = "url = \"https://10.0.0.70:8310/SendSmsService/services/SendSms\"";
@@ -250,7 +276,8 @@ fn plaintext_beyond_loopback_requires_a_listed_host() {
         "upp.webhook_url",
     ];
     let urls = urls.map(|key| (key, "http://", "https://partner.example/mpss"));
-    let addresses = ["rails.bank_address", "smpp.address"].map(|key| (key, "", "tls://partner.example:1"));
+    let addresses =
+        ["rails.bank_address", "smpp.address", "smgp.address"].map(|key| (key, "", "tls://partner.example:1"));
     for (key, plain, secure) in urls.into_iter().chain(addresses) {
         assert!(!is_refused(key, secure, ""), "{key}");
         for (address, hosts, expected) in [

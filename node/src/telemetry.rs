@@ -257,7 +257,7 @@ const COUNTERS: &[(&str, &str)] = &[
     ("mpss_calls_total", "Calls to external systems that hold subscribers' money, by rail, operation and result"),
     ("mpss_bank_unusable_total", "Bank messages that were unreadable, had a wrong MAC, or requested a transaction"),
     ("mpss_bank_network_total", "Network messages that the bank sent, by code"),
-    ("mpss_sms_total", "SMS submitted to the SMSC (parts, over SMPP), by result"),
+    ("mpss_sms_total", "SMS submitted to the SMSC (parts, over SMPP and SMGP), by result"),
     ("mpss_guesses_refused_total", "Requests refused because their sender had used up its failure budget"),
     ("mpss_isag_faults_total", "SOAP faults returned to the ISAG, by code"),
     ("mpss_sms_receipts_total", "Recorded SMS delivery receipts"),

@@ -27,6 +27,7 @@ pub mod rail;
 pub mod recharge;
 pub mod retry_after;
 mod signed_webhooks;
+pub mod smgp;
 pub mod smpp;
 pub mod sms_link;
 pub mod smsc;

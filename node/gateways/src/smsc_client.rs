@@ -2,6 +2,7 @@
 //!
 //! ```text
 //!  outbox ──ShortMessage──▶ SmscClient ──▶ smpp         SMPP 3.4
+//!                                      ├─▶ smgp         SMGP 3.0.3
 //!         ──WholeSms──────▶            └─▶ isag_sms   Parlay X SMS through the ISAG
 //!         ◀──InboundEvent── delivery receipts, inbound SMS
 //! ```
@@ -27,7 +28,7 @@ pub struct ShortMessage {
     pub source: String,
     /// Recipient's number.
     pub to: Msisdn,
-    /// SMPP `data_coding` of `bytes`.
+    /// SMPP `data_coding` or SMGP `MsgFormat` of `bytes`.
     pub coding: u8,
     /// User data; in a segment, it starts with the concatenation header.
     pub bytes: Vec<u8>,
@@ -74,7 +75,7 @@ pub enum Submission {
 /// The form of submission that the SMSC accepts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum SubmissionFormat {
-    /// Messages that we encode and segment. After a lost response, a message is cancelled before it is resent.
+    /// Messages that we encode and segment. After a lost response, a message is resent only if the SMSC can cancel it.
     Segments,
     /// Unsegmented SMS, each identified by our message name.
     WholeSms {

@@ -13,7 +13,6 @@ use mpss_gateways::bank::wire::Wire;
 use mpss_gateways::isag_sms::{IsagSms, IsagSmsOptions};
 use mpss_gateways::ismp::{HttpIsmp, IsmpRail};
 use mpss_gateways::recharge::{HttpRecharge, RechargeRail};
-use mpss_gateways::smpp;
 use mpss_gateways::sms_link::link::LinkOptions;
 use mpss_gateways::smsc::{HttpSmsGateway, SmsGateway};
 use mpss_gateways::smsc_client::SmscConnector;
@@ -23,6 +22,7 @@ use mpss_gateways::upp::HttpUppWebhooks;
 use mpss_gateways::upp_account::{HttpUppAccounts, UppRail};
 use mpss_gateways::webhook_policy::WebhookPolicy;
 use mpss_gateways::webhook_signing::WebhookSigner;
+use mpss_gateways::{smgp, smpp};
 use mpss_routing::HttpPeers;
 use mpss_runtime::Env;
 use mpss_runtime::real::TokioClock;
@@ -148,7 +148,7 @@ pub(super) fn external_systems(
     ))
 }
 
-/// Returns the factory of the SMS link with delivery receipts, if one is configured: the ISAG, or an SMSC over SMPP.
+/// Returns the factory of the SMS link with delivery receipts, if one is configured: the ISAG, SMGP or SMPP.
 fn smsc_of(settings: &Settings, tls: &PartnerTls) -> Result<Option<SmscConnector>, reqwest::Error> {
     if settings.isag_sms.is_used() {
         let options = IsagSmsOptions::of(&settings.isag_sms);
@@ -168,6 +168,17 @@ fn smsc_of(settings: &Settings, tls: &PartnerTls) -> Result<Option<SmscConnector
         reconnect_min: ms(link.reconnect_min_ms),
         reconnect_max: ms(link.reconnect_max_ms),
     };
+    if settings.smgp.is_used() {
+        let options = options(&settings.smgp.address);
+        let identity = smgp::link::Identity {
+            client_id: settings.smgp.client_id.clone(),
+            secret: settings.smgp.secret(),
+            service_id: settings.smgp.service_id.clone(),
+            enterprise_code: settings.smgp.enterprise_code.clone(),
+            validity_s: link.validity_s,
+        };
+        return Ok(Some(Arc::new(move |env: &Env| smgp::link::connect(options.clone(), identity.clone(), env))));
+    }
     if link.address.is_empty() {
         return Ok(None);
     }

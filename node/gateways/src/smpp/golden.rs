@@ -14,7 +14,7 @@ use crate::sms_link::protocol::BadLength;
 use crate::sms_link::segmentation::{Alphabet, segment};
 use crate::smsc_client::ShortMessage;
 
-pub(super) fn identity() -> Identity {
+pub(crate) fn identity() -> Identity {
     Identity {
         system_id: "mpss44".into(),
         password: zeroize::Zeroizing::new("secret08".to_owned()),

@@ -12,6 +12,4 @@ pub mod receipt;
 pub mod wire;
 
 #[cfg(test)]
-mod golden;
-#[cfg(test)]
-mod link_tests;
+pub(crate) mod golden;

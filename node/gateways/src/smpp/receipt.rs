@@ -75,7 +75,7 @@ fn has_receipt_tlvs(deliver: &DeliverSm) -> bool {
 }
 
 /// Parses a subscriber number, with or without the international prefix.
-fn number(text: &str, prefix: &str) -> Option<Msisdn> {
+pub(crate) fn number(text: &str, prefix: &str) -> Option<Msisdn> {
     let national = text.strip_prefix("00").or_else(|| text.strip_prefix('+')).unwrap_or(text);
     let bare = national.strip_prefix(prefix).filter(|rest| rest.len() == 11).unwrap_or(text);
     bare.parse().ok()
@@ -97,12 +97,16 @@ fn receipt(deliver: &DeliverSm, to: Msisdn, text: &str) -> Option<Receipt> {
     if message.is_empty() || message.len() > MESSAGE_CHARS_MAX {
         return None;
     }
-    let faults = match (state, text_field(text, "stat:")) {
-        (Some(state), _) => status_of_state(state, text_field(text, "err:").unwrap_or_default()),
-        (None, Some(stat)) => status_of_stat(stat, text_field(text, "err:").unwrap_or_default()),
-        (None, None) => return None,
+    let status = match state {
+        Some(state) => status_of_state(state, text_field(text, "err:").unwrap_or_default()),
+        None => status_of_text(text)?,
     };
-    Some(Receipt { to, message, reference, status: faults })
+    Some(Receipt { to, message, reference, status })
+}
+
+/// Returns the status in the fields `stat` and `err` of a receipt's text.
+pub(crate) fn status_of_text(text: &str) -> Option<ReceiptStatus> {
+    Some(status_of_stat(text_field(text, "stat:")?, text_field(text, "err:").unwrap_or_default()))
 }
 
 /// Returns a field of the receipt text, up to the next whitespace, comma or semicolon. Names are case-insensitive.

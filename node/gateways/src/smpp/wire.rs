@@ -210,13 +210,19 @@ impl Identity {
 }
 
 /// Formats a relative time as `YYMMDDhhmmsstnnR`, with days capped at 30. Zero gives an empty string.
+pub(crate) fn relative_time(seconds: u64) -> String {
+    if seconds == 0 {
+        return String::new();
+    }
+    let (days, rest) = (seconds / 86_400, seconds % 86_400);
+    format!("0000{:02}{:02}{:02}{:02}000R", days.min(30), rest / 3_600, rest / 60 % 60, rest % 60)
+}
+
 fn validity(seconds: u64) -> EmptyOrFullCOctetString<17> {
     if seconds == 0 {
         return EmptyOrFullCOctetString::empty();
     }
-    let (days, rest) = (seconds / 86_400, seconds % 86_400);
-    let text = format!("0000{:02}{:02}{:02}{:02}000R", days.min(30), rest / 3_600, rest / 60 % 60, rest % 60);
-    EmptyOrFullCOctetString::from_str(&text).expect("16 digits and a letter")
+    EmptyOrFullCOctetString::from_str(&relative_time(seconds)).expect("15 digits and a letter")
 }
 
 /// Returns the position that the header of a `deliver_sm` gives, and the user data without that header, from

@@ -37,7 +37,7 @@ pub mod coding {
     pub const LATIN_1: u8 = 3;
     /// UCS2, big-endian.
     pub const UCS2: u8 = 8;
-    /// GBK, as numbered by the Chinese protocols CMPP and SMGP; gateways from those protocols forward it unchanged.
+    /// GBK or its superset GB18030, as numbered by CMPP and SMGP; gateways from those protocols forward it unchanged.
     pub const GBK: u8 = 15;
 }
 

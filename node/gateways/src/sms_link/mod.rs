@@ -1,4 +1,4 @@
-//! The connection to an SMSC and the encodings of short messages, independent of the protocol.
+//! The connection to an SMSC and the encodings of short messages, shared by SMPP and SMGP.
 
 pub mod alphabet;
 pub(crate) mod inbound_text;
@@ -7,3 +7,6 @@ pub mod protocol;
 pub(crate) mod reassembly;
 pub mod segmentation;
 mod session;
+
+#[cfg(test)]
+mod tests;

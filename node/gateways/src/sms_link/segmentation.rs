@@ -5,13 +5,16 @@ use mpss_domain::sms::PARTS_MAX;
 
 use super::alphabet::{ESCAPE, coding, gsm, ucs2};
 
-/// Encoding policy for text that the GSM alphabet can represent.
+/// Encoding policy.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Alphabet {
     /// The GSM default alphabet if possible, otherwise UCS2.
     Gsm,
     /// Always UCS2, for SMSCs whose default alphabet is not GSM 03.38.
     Ucs2,
+    /// GB18030 for a single message, otherwise UCS2. An SMGP gateway converts GB18030 for the handset, which would
+    /// damage the header of a segment.
+    Gb18030,
 }
 
 /// Capacity in bytes of a single message, and of a segment without its header.
@@ -46,6 +49,13 @@ impl std::fmt::Debug for Segments {
 /// Text beyond the maximum number of segments is dropped; no SMS of ours is that long.
 #[must_use]
 pub fn segment(text: &str, alphabet: Alphabet, reference: u8) -> Segments {
+    // The gateway converts other text than ASCII to UCS2, which must also fit.
+    if alphabet == Alphabet::Gb18030 && (text.is_ascii() || 2 * text.encode_utf16().count() <= UCS2_BYTES.0) {
+        let (bytes, _, is_lossy) = encoding_rs::GB18030.encode(text);
+        if !is_lossy && bytes.len() <= UCS2_BYTES.0 {
+            return Segments { coding: coding::GBK, messages: vec![bytes.into_owned()] };
+        }
+    }
     let in_gsm = if alphabet == Alphabet::Gsm { gsm(text) } else { None };
     let (coding, bytes, (whole, part)) = match in_gsm {
         Some(bytes) => (coding::GSM, bytes, GSM_BYTES),
@@ -122,6 +132,23 @@ mod tests {
             two.messages.iter().map(|part| part[..6].to_vec()).collect::<Vec<_>>(),
             [[5, 0, 3, 9, 3, 1], [5, 0, 3, 9, 3, 2], [5, 0, 3, 9, 3, 3]]
         );
+    }
+
+    #[test]
+    fn gb18030_is_used_only_if_the_text_fits_one_message_in_both_encodings() {
+        for (text, coding, count) in [
+            ("元".repeat(70), 15, 1),
+            ("元".repeat(71), 8, 2),
+            ("a".repeat(140), 15, 1),
+            ("a".repeat(141), 8, 3),
+            (format!("元{}", "a".repeat(70)), 8, 2),
+            // This character has four bytes in GB18030.
+            ("㐀".repeat(35), 15, 1),
+            ("㐀".repeat(36), 8, 1),
+        ] {
+            let segmented = segment(&text, Alphabet::Gb18030, 7);
+            assert_eq!((segmented.coding, segmented.messages.len(), joined(&segmented)), (coding, count, text));
+        }
     }
 
     #[test]

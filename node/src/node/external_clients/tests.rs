@@ -83,6 +83,7 @@ async fn sends_data(partner: Partner, scheme: &str, trusted_for: Partner, name: 
         (Partner::Bank, "tls") => settings.rails.bank_address = url,
         (Partner::Bank, _) => settings.rails.bank_webhook_url = url,
         (Partner::Smsc, "tls") => settings.smpp.address = url,
+        (Partner::Smsc, "smgp") => settings.smgp.address = format!("tls://{address}"),
         (Partner::Smsc, _) => settings.outbox.sms_url = url,
         (Partner::Ismp, _) => settings.rails.ismp_url = url,
         (Partner::Recharge, _) => settings.recharge.url = url,
@@ -126,6 +127,7 @@ async fn partner_gets_data_only_with_its_own_ca_and_name() {
     for (partner, scheme) in [
         (Partner::Bank, "tls"),
         (Partner::Smsc, "tls"),
+        (Partner::Smsc, "smgp"),
         (Partner::Bank, "https"),
         (Partner::Ismp, "https"),
         (Partner::Recharge, "https"),

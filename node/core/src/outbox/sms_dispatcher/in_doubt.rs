@@ -7,7 +7,7 @@
 //!      │                  └──────no response, unsupported────▶ wait, then try again
 //!      ├─ resubmitted under the same name, if the SMSC deduplicates by name ──▶ accepted
 //!      ├─ a receipt arrives ──▶ accepted
-//!      └─ `smpp.give_up_ms` elapses ──▶ unknown
+//!      └─ `smpp.give_up_ms` or `smgp.give_up_ms` elapses ──▶ unknown
 //! ```
 
 use std::time::Duration;
@@ -78,7 +78,7 @@ impl DispatcherState {
             return;
         };
         let wall = LogTime(self.context.env.clock.wall_ms());
-        if wall.ms_since(sent_at) >= self.context.settings.smpp.give_up_ms {
+        if wall.ms_since(sent_at) >= self.give_up_ms {
             tracing::warn!(?to, "the status of an SMS cannot be determined");
             self.settle(to, (sms, part), PartUpdate::Unknown);
             return;

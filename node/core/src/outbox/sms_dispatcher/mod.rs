@@ -107,6 +107,8 @@ pub(crate) struct DispatcherState {
     querying: Option<Task>,
     query_from: Duration,
     alphabet: Alphabet,
+    /// Time after which a submission in doubt is recorded as unknown.
+    give_up_ms: u64,
     format: SubmissionFormat,
     _listening: [Task; 2],
 }
@@ -130,7 +132,14 @@ impl Actor for SmsDispatcher {
             min: Duration::from_millis(outbox.backoff_min_ms),
             max: Duration::from_millis(outbox.backoff_max_ms),
         };
-        let alphabet = if context.settings.smpp.alphabet == "ucs2" { Alphabet::Ucs2 } else { Alphabet::Gsm };
+        let (smpp, smgp) = (&context.settings.smpp, &context.settings.smgp);
+        let (alphabet, give_up_ms) =
+            if smgp.is_used() { (&smgp.alphabet, smgp.give_up_ms) } else { (&smpp.alphabet, smpp.give_up_ms) };
+        let alphabet = match alphabet.as_str() {
+            "ucs2" => Alphabet::Ucs2,
+            "gb18030" => Alphabet::Gb18030,
+            _ => Alphabet::Gsm,
+        };
         Ok(DispatcherState {
             inbound_handler: Arc::new(SmsCommands::new(context.clone())),
             format: smsc.format(),
@@ -157,6 +166,7 @@ impl Actor for SmsDispatcher {
             querying: None,
             query_from: Duration::ZERO,
             alphabet,
+            give_up_ms,
             _listening: listening,
             context,
         })
@@ -323,7 +333,7 @@ impl DispatcherState {
                 self.last_inbound_id += 1;
                 let number = self.last_inbound_id;
                 let report = CompletionGuard::new(myself.clone(), DispatcherMessage::InboundDone(number));
-                // This node authenticated itself when it connected. The SMSC has presented no credential.
+                // This node authenticated itself when it connected. The SMSC presents no credential for a message.
                 let by_smpp = CallerRequest::without_id(Caller::new(CallerIdentity::Smsc, AuthMethod::Unauthenticated));
                 let handler = self.inbound_handler.clone();
                 let work = async move {
