@@ -25,9 +25,12 @@ use super::fifo_map::FifoMap;
 use super::nodes::{NodeResponse, Nodes};
 
 mod account;
+mod server;
+mod smgp;
 mod smpp;
 
 pub use account::{AccountState, Message, SmscAccount, SubmitFault};
+pub use smgp::serve_smgp;
 pub use smpp::serve_smpp;
 
 /// Maximum number of message ids kept for deduplication.

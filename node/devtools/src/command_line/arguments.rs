@@ -370,6 +370,18 @@ pub(crate) struct SmsArguments {
     #[arg(long, value_name = "ADDR", default_value = "127.0.0.1:0")]
     pub listen: SocketAddr,
 
+    /// Also serve SMPP 3.4 at this address, with any password
+    #[arg(long, value_name = "ADDR")]
+    pub smpp_listen: Option<SocketAddr>,
+
+    /// Also serve SMGP 3.0.3 at this address
+    #[arg(long, value_name = "ADDR", requires = "smgp_secret")]
+    pub smgp_listen: Option<SocketAddr>,
+
+    /// The node's smgp.secret; use a test value, because other users can read a command line
+    #[arg(long, value_name = "TEXT", requires = "smgp_listen")]
+    pub smgp_secret: Option<String>,
+
     /// Node that receives inbound SMS; repeat it for fallback nodes
     #[arg(long, value_name = "URL", requires = "config")]
     pub node: Vec<String>,

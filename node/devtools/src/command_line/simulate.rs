@@ -13,7 +13,7 @@ use mpss_runtime::{Clock, MovableClock};
 use mpss_simulators::bank::{BankHost, BankSimulator, BindingRequestSimulator, CustodySimulator};
 use mpss_simulators::ismp::IsmpSimulator;
 use mpss_simulators::recharge::RechargeSimulator;
-use mpss_simulators::sms::SmsSimulator;
+use mpss_simulators::sms::{SmsSimulator, serve_smgp, serve_smpp};
 use mpss_simulators::sp::SpSimulator;
 use mpss_simulators::upp::UppSimulator;
 use mpss_simulators::voice::{Call, CallError, Dial, HttpTransport, Next};
@@ -35,7 +35,20 @@ pub(super) fn run(arguments: &SimulateArguments, printer: &mut Printer) -> Resul
         Simulator::Sp(listen) => {
             (listen.listen, &listen.ready_file, SpSimulator::new().with_clock(clock).router(), "service providers")
         }
-        Simulator::Sms(sms) => (sms.listen, &sms.ready_file, sms_of(sms)?.router(), "SMSC"),
+        Simulator::Sms(sms) => {
+            let smsc = sms_of(sms)?;
+            if let Some(listen) = sms.smpp_listen {
+                let (listener, address) = bind(listen, "--smpp-listen")?;
+                runtime.spawn(serve_smpp(listener, smsc.clone()));
+                printer.line(format!("SMPP served at {address}"));
+            }
+            if let (Some(listen), Some(secret)) = (sms.smgp_listen, &sms.smgp_secret) {
+                let (listener, address) = bind(listen, "--smgp-listen")?;
+                runtime.spawn(serve_smgp(listener, secret.clone(), smsc.clone()));
+                printer.line(format!("SMGP served at {address}"));
+            }
+            (sms.listen, &sms.ready_file, smsc.router(), "SMSC")
+        }
         Simulator::Ismp(ismp) => {
             (ismp.listen, &ismp.ready_file, IsmpSimulator::new(ismp.seed).with_clock(clock).router(), "ISMP")
         }

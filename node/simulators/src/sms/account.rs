@@ -1,4 +1,4 @@
-//! A node's account at the simulated SMSC: what SMPP and the ISAG offer, in memory and without a clock. The owner decides
+//! A node's account at the simulated SMSC: what SMPP, SMGP and the ISAG offer, in memory and without a clock. The owner decides
 //! when a message reaches its handset.
 
 use std::collections::{BTreeMap, VecDeque};

@@ -1,113 +1,77 @@
-//! SMPP 3.4 server of the simulated SMSC. It accepts any password and delivers every message at once, with a receipt.
+//! SMPP 3.4 server of the simulated SMSC. It accepts any password.
 
-use std::collections::BTreeMap;
 use std::io;
 use std::str::FromStr;
-use std::sync::Arc;
 
 use bytes::BytesMut;
-use mpss_domain::Msisdn;
-use mpss_gateways::smpp::wire::{bytes_of, command, parse_frame};
-use mpss_gateways::smsc_client::{InboundEvent, ShortMessage, SmscClient, SmscEvent, Submission, SubmissionFormat};
-use parking_lot::Mutex;
+use mpss_domain::sms::receipt::Receipt;
+use mpss_gateways::smpp::wire::{self, bytes_of, command};
+use mpss_gateways::sms_link::protocol::{BadLength, Frame};
+use mpss_gateways::smsc_client::ShortMessage;
 use rusmpp::pdus::{BindTransceiverResp, DeliverSm, SubmitSm, SubmitSmResp};
 use rusmpp::types::{COctetString, OctetString};
 use rusmpp::values::EsmClass;
 use rusmpp::{Command, CommandStatus, Pdu};
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::{TcpListener, TcpStream};
 
-use super::{ReceivedSms, SmsSimulator, SmscAccount};
+use super::SmsSimulator;
+use super::server::{Server, serve};
 
-/// Maximum number of receipts that a connection has not acknowledged.
-const WINDOW: usize = 32;
 /// Number of digits of a subscriber number without its international prefix.
 const MSISDN_DIGITS: usize = 11;
-
-/// The accounts, by `system_id`.
-type Accounts = Arc<Mutex<BTreeMap<String, Arc<SmscAccount>>>>;
 
 /// Serves SMPP on `listener` until the task is dropped, and puts delivered SMS into the inboxes of `sms`.
 ///
 /// # Errors
 /// An I/O error of the listener.
 pub async fn serve_smpp(listener: std::net::TcpListener, sms: SmsSimulator) -> io::Result<()> {
-    listener.set_nonblocking(true)?;
-    let (mut listener, accounts) = (TcpListener::from_std(listener)?, Accounts::default());
-    loop {
-        // Unlike the inherent method, this one retries after an error.
-        let (stream, _) = axum::serve::Listener::accept(&mut listener).await;
-        tokio::spawn(session(stream, accounts.clone(), sms.clone()));
-    }
+    serve(Smpp, listener, sms).await
 }
 
-/// Serves one connection until it fails or closes. Unacknowledged receipts then go to the account's next connection.
-async fn session(mut stream: TcpStream, accounts: Accounts, sms: SmsSimulator) -> Option<()> {
-    stream.set_nodelay(true).ok()?;
-    let mut buffer = BytesMut::new();
-    let first = receive(&mut stream, &mut buffer).await?;
-    let Some(Pdu::BindTransceiver(bind)) = first.pdu() else { return None };
-    let name = bind.system_id.as_str().to_owned();
-    let account =
-        accounts.lock().entry(name.clone()).or_insert_with(|| SmscAccount::new(SubmissionFormat::Segments)).clone();
-    let mut output = command(first.sequence_number(), BindTransceiverResp::default().into());
-    let (mut unacknowledged, mut sequence) = (BTreeMap::new(), 0_u32);
-    loop {
-        stream.write_all(&bytes_of(&output)).await.ok()?;
-        output = loop {
-            tokio::select! {
-                biased;
-                InboundEvent { event, acknowledge } = account.next(), if unacknowledged.len() < WINDOW => {
-                    let SmscEvent::Receipt(receipt) = event else { continue };
-                    sequence += 1;
-                    unacknowledged.insert(sequence, acknowledge);
-                    break command(sequence, delivery_receipt(receipt.to, &receipt.message)?);
-                }
-                input = receive(&mut stream, &mut buffer) => {
-                    let input = input?;
-                    if !matches!(input.pdu(), Some(Pdu::DeliverSmResp(_))) {
-                        break respond(&input, &name, &account, &sms)?;
-                    }
-                    let acknowledge = unacknowledged.remove(&input.sequence_number())?;
-                    if matches!(input.status(), CommandStatus::EsmeRok) {
-                        acknowledge.done();
-                    }
-                }
+#[derive(Clone)]
+struct Smpp;
+
+impl Server for Smpp {
+    type Pdu = Command;
+
+    fn parse_frame(buffer: &mut BytesMut) -> Result<Option<Frame<Command>>, BadLength> {
+        wire::parse_frame(buffer)
+    }
+
+    fn login(&self, sequence: u32, request: &Command) -> Option<(Vec<u8>, Option<String>)> {
+        let Some(Pdu::BindTransceiver(bind)) = request.pdu() else { return None };
+        let response = command(sequence, BindTransceiverResp::default().into());
+        Some((bytes_of(&response), Some(bind.system_id.as_str().to_owned())))
+    }
+
+    fn respond(sequence: u32, request: &Command, accept: &dyn Fn(ShortMessage) -> String) -> Option<Vec<u8>> {
+        let (status, response): (_, Pdu) = match request.pdu()? {
+            Pdu::SubmitSm(submit) => {
+                let id = accept(message_of(submit)?);
+                let response = SubmitSmResp::builder().message_id(COctetString::from_str(&id).ok()?).build();
+                (CommandStatus::EsmeRok, response.into())
             }
+            // No message is ever left to cancel.
+            Pdu::CancelSm(_) => (CommandStatus::EsmeRcancelfail, Pdu::CancelSmResp),
+            Pdu::EnquireLink => (CommandStatus::EsmeRok, Pdu::EnquireLinkResp),
+            Pdu::Unbind => (CommandStatus::EsmeRok, Pdu::UnbindResp),
+            _ => (CommandStatus::EsmeRinvcmdid, Pdu::GenericNack),
         };
+        Some(bytes_of(&Command::new(status, sequence, response)))
     }
-}
 
-/// Receives the next PDU. Cancel-safe: partial input stays in `buffer`.
-async fn receive(stream: &mut TcpStream, buffer: &mut BytesMut) -> Option<Command> {
-    loop {
-        if let Some(frame) = parse_frame(buffer).ok()? {
-            return frame.pdu;
-        }
-        if stream.read_buf(buffer).await.ok()? == 0 {
-            return None;
-        }
+    fn receipt(sequence: u32, receipt: &Receipt) -> Option<Vec<u8>> {
+        let text = format!("id:{} stat:DELIVRD err:000", receipt.message);
+        let deliver = DeliverSm::builder()
+            .source_addr(COctetString::from_str(&receipt.to.to_string()).ok()?)
+            .esm_class(EsmClass::from(4))
+            .short_message(OctetString::from_slice(text.as_bytes()).ok()?)
+            .build();
+        Some(bytes_of(&command(sequence, deliver.into())))
     }
-}
 
-fn respond(request: &Command, name: &str, account: &SmscAccount, sms: &SmsSimulator) -> Option<Command> {
-    let (status, response): (_, Pdu) = match request.pdu()? {
-        Pdu::SubmitSm(submit) => {
-            let id = account.accept(Submission::Message(message_of(submit)?));
-            if let Some((to, text)) = account.deliver_next(1) {
-                let message_id = format!("{name}-{id}");
-                sms.accept(vec![ReceivedSms { message_id, to: to.to_string(), text, language: String::new() }]);
-            }
-            let response = SubmitSmResp::builder().message_id(COctetString::from_str(&id).ok()?).build();
-            (CommandStatus::EsmeRok, response.into())
-        }
-        // No message is ever left to cancel.
-        Pdu::CancelSm(_) => (CommandStatus::EsmeRcancelfail, Pdu::CancelSmResp),
-        Pdu::EnquireLink => (CommandStatus::EsmeRok, Pdu::EnquireLinkResp),
-        Pdu::Unbind => (CommandStatus::EsmeRok, Pdu::UnbindResp),
-        _ => (CommandStatus::EsmeRinvcmdid, Pdu::GenericNack),
-    };
-    Some(Command::new(status, request.sequence_number(), response))
+    fn acknowledgement(pdu: &Command) -> Option<bool> {
+        matches!(pdu.pdu(), Some(Pdu::DeliverSmResp(_))).then_some(matches!(pdu.status(), CommandStatus::EsmeRok))
+    }
 }
 
 fn message_of(submit: &SubmitSm) -> Option<ShortMessage> {
@@ -120,13 +84,4 @@ fn message_of(submit: &SubmitSm) -> Option<ShortMessage> {
         is_part: u8::from(submit.esm_class) & 0x40 != 0,
         reference: 0,
     })
-}
-
-fn delivery_receipt(to: Msisdn, id: &str) -> Option<Pdu> {
-    let receipt = DeliverSm::builder()
-        .source_addr(COctetString::from_str(&to.to_string()).ok()?)
-        .esm_class(EsmClass::from(4))
-        .short_message(OctetString::from_slice(format!("id:{id} stat:DELIVRD err:000").as_bytes()).ok()?)
-        .build();
-    Some(receipt.into())
 }

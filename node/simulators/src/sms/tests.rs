@@ -132,3 +132,74 @@ fn code_is_found_only_in_confirmation_requests() {
         assert_eq!(code_in(text), None, "{text}");
     }
 }
+
+#[tokio::test]
+async fn long_sms_reaches_the_handset_with_receipts_over_smpp_and_smgp() {
+    use mpss_domain::sms::receipt::ReceiptStatus;
+    use mpss_gateways::sms_link::link::LinkOptions;
+    use mpss_gateways::sms_link::segmentation::{Alphabet, segment};
+    use mpss_gateways::smsc_client::{ShortMessage, SmscEvent, Submission, SubmitResult};
+    use mpss_runtime::real::{TcpTransport, TokioSpawner, env_over};
+
+    const NEVER: Duration = Duration::from_secs(600);
+    let dir = tempfile::tempdir().expect("a directory");
+    let transport = Arc::new(TcpTransport::bind("127.0.0.1:0").await.expect("a port"));
+    let env = env_over(dir.path(), transport, Arc::new(TokioSpawner::new())).expect("an environment");
+    let (to, text) = (mpss_domain::Msisdn::new(18_912_345_678).expect("a number"), "支付成功".repeat(20));
+    for is_smgp in [false, true] {
+        let (smsc, listener) = (SmsSimulator::new(), std::net::TcpListener::bind("127.0.0.1:0").expect("a port"));
+        let options = LinkOptions {
+            address: listener.local_addr().expect("an address").to_string(),
+            tls: Default::default(),
+            window: 1,
+            response_timeout: NEVER,
+            connect_timeout: NEVER,
+            keepalive: NEVER,
+            reconnect_min: NEVER,
+            reconnect_max: NEVER,
+        };
+        let link = if is_smgp {
+            tokio::spawn(serve_smgp(listener, "secret".to_owned(), smsc.clone()));
+            let identity = mpss_gateways::smgp::link::Identity {
+                client_id: "35100123".into(),
+                secret: "secret".to_owned().into(),
+                service_id: String::new(),
+                enterprise_code: String::new(),
+                validity_s: 0,
+            };
+            mpss_gateways::smgp::link::connect(options, identity, &env)
+        } else {
+            tokio::spawn(serve_smpp(listener, smsc.clone()));
+            let identity = mpss_gateways::smpp::wire::Identity {
+                system_id: "mpss44".into(),
+                password: String::new().into(),
+                system_type: String::new(),
+                service_type: String::new(),
+                source: (0, 1),
+                destination: (1, 1),
+                prefix: "86".into(),
+                validity_s: 0,
+            };
+            mpss_gateways::smpp::link::connect(options, identity, &env)
+        };
+        link.connected_since().wait_for(Option::is_some).await.expect("a session");
+        let segments = segment(&text, Alphabet::Ucs2, 7);
+        for bytes in segments.messages {
+            let message = ShortMessage {
+                source: "11888".into(),
+                to,
+                coding: segments.coding,
+                bytes,
+                is_part: true,
+                reference: 0,
+            };
+            let result = link.submit(Submission::Message(message)).await;
+            let Ok(SubmitResult::Accepted(id)) = result else { panic!("the segment is not accepted") };
+            let inbound = link.next().await;
+            let SmscEvent::Receipt(receipt) = inbound.event else { panic!("an inbound SMS") };
+            assert_eq!((receipt.to, receipt.message, receipt.status), (to, id, ReceiptStatus::Delivered));
+            inbound.acknowledge.done();
+        }
+        assert_eq!(smsc.messages_to("18912345678"), [text.as_str()]);
+    }
+}
