@@ -10,6 +10,8 @@ use mpss_runtime::Clock;
 use mpss_runtime::real::TokioClock;
 use mpss_secrets::shared_key_signature::verify;
 
+use crate::recorder::FullTarget;
+
 /// A peer's HMAC keys, with the clock used to create and verify its signatures.
 pub(super) struct SharedKey {
     /// One key for each province.
@@ -52,7 +54,8 @@ impl<S: Send + Sync> FromRequestParts<S> for SignedRequest {
 
     async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Infallible> {
         let header = parts.headers.get("mpss-signature").and_then(|value| value.to_str().ok()).unwrap_or_default();
-        let target = parts.uri.path_and_query().map_or("/", |target| target.as_str()).to_owned();
+        let uri = parts.extensions.get::<FullTarget>().map_or(&parts.uri, |full| &full.0);
+        let target = uri.path_and_query().map_or("/", |target| target.as_str()).to_owned();
         Ok(Self { method: parts.method.clone(), target, header: header.to_owned() })
     }
 }

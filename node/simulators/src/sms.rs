@@ -23,6 +23,7 @@ use tokio::sync::{Notify, mpsc};
 
 use super::fifo_map::FifoMap;
 use super::nodes::{NodeResponse, Nodes};
+use super::recorder::{Party, Recorder};
 
 mod account;
 mod server;
@@ -160,6 +161,8 @@ struct Smsc {
 /// A simulated SMSC. Cheap to clone.
 #[derive(Clone)]
 pub struct SmsSimulator {
+    /// Records submissions over SMPP and deliveries to subscribers.
+    pub recorder: Recorder,
     smsc: Arc<Mutex<Smsc>>,
     /// Notified whenever SMS arrive.
     arrived: Arc<Notify>,
@@ -184,6 +187,7 @@ impl Default for SmsSimulator {
                 listener: None,
             })),
             arrived: Arc::default(),
+            recorder: Recorder::default(),
             nodes: None,
         }
     }
@@ -265,6 +269,9 @@ impl SmsSimulator {
     /// Accepts `messages` regardless of the mode and returns their ids.
     pub fn accept(&self, messages: Vec<ReceivedSms>) -> Vec<String> {
         let ids = messages.iter().map(|message| message.message_id.clone()).collect();
+        for message in &messages {
+            self.recorder.message(Party::Smsc, Party::Subscriber, &message.text);
+        }
         self.smsc.lock().accept(messages);
         self.arrived.notify_waiters();
         ids

@@ -25,6 +25,7 @@ use super::host::{BankHost, CardState};
 use super::profiles::CardProfile;
 use crate::books::{self, DayParam, ErrorResponse, ProvinceParam, invalid};
 use crate::faults::{FaultInjector, RequestFaults};
+use crate::recorder::{Exchange, Party, Recorder};
 
 /// A simulated bank. Cheap to clone.
 #[derive(Debug, Clone)]
@@ -35,6 +36,8 @@ pub struct BankSimulator {
     pub faults: Arc<FaultInjector>,
     /// The counterparty that its daily files name; `bank` by default.
     pub counterparty: String,
+    /// Records the transactions on its socket.
+    pub recorder: Recorder,
     /// Crash counter; a change closes all existing connections.
     crashes: Arc<watch::Sender<u64>>,
     /// Late and duplicate responses for in-process callers.
@@ -49,6 +52,7 @@ impl BankSimulator {
             host: Arc::new(Mutex::new(BankHost::new(seed))),
             faults: Arc::new(FaultInjector::new(seed)),
             counterparty: "bank".to_owned(),
+            recorder: Recorder::default(),
             crashes: Arc::new(watch::Sender::new(0)),
             late: Arc::default(),
         }
@@ -84,6 +88,15 @@ impl BankSimulator {
             .map(|code| ResponseCode::new(code.as_bytes()).unwrap_or(ResponseCode::new(b"05").expect("two digits")));
         let response = self.host.lock().respond(request, refused)?;
         Some((response, faults))
+    }
+
+    /// Records a request, unless it is network management.
+    fn record(&self, request: &Message) -> Option<Exchange> {
+        let sender = self.recorder.owner_of(request.acquirer()?.digits())?;
+        let reversal = if request.kind().is_reversal() { "reversal of " } else { "" };
+        let mut text = format!("{} {reversal}{:?}", request.kind(), request.transaction()?);
+        text.extend(request.amount().map(|amount| format!(" {}", mpss_formats::amount::yuan(amount.as_fen()))));
+        Some(self.recorder.request(sender, Party::Bank, &text))
     }
 
     /// Returns the test control endpoints.
@@ -183,6 +196,7 @@ async fn serve_connection(
         while let Some((incoming, bytes)) = wire.decode(&received).map_err(std::io::Error::other)? {
             received.drain(..bytes);
             let IncomingFrame::Message(request) = incoming else { continue };
+            let exchange = bank.record(&request);
             let Some((response, faults)) = bank.process(&request) else { continue };
             if faults.crash {
                 bank.crash();
@@ -191,11 +205,15 @@ async fn serve_connection(
             if faults.response_lost {
                 continue;
             }
+            let (kind, code) = (response.kind(), response.response_code().ok().flatten());
             let frame = wire.encode(response).map_err(std::io::Error::other)?;
             let out = out.clone();
             tokio::spawn(async move {
                 if faults.after_ms > 0 {
                     tokio::time::sleep(Duration::from_millis(faults.after_ms)).await;
+                }
+                if let Some((exchange, code)) = exchange.zip(code) {
+                    exchange.respond(format!("{kind} response code {code}"));
                 }
                 for _ in 0..faults.times {
                     // The client may have disconnected.

@@ -13,6 +13,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
 use super::{ReceivedSms, SmsSimulator, SmscAccount};
+use crate::recorder::Party;
 
 /// Maximum number of receipts that a connection has not acknowledged.
 const WINDOW: usize = 32;
@@ -63,6 +64,9 @@ async fn session<S: Server>(server: S, mut stream: TcpStream, accounts: Accounts
     let account =
         accounts.lock().entry(name.clone()).or_insert_with(|| SmscAccount::new(SubmissionFormat::Segments)).clone();
     let accept = |message: ShortMessage| {
+        if let Some(sender) = sms.recorder.owner_of(&name) {
+            sms.recorder.message(sender, Party::Smsc, "submit_sm");
+        }
         let id = account.accept(Submission::Message(message));
         if let Some((to, text)) = account.deliver_next(1) {
             let message_id = format!("{name}-{id}");
