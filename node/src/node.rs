@@ -120,9 +120,23 @@ impl Node {
     /// # Errors
     /// A [`NodeError`] if a configured file is invalid or a component cannot start.
     pub fn start(settings: Settings, env: Env, listeners: Listeners) -> BoxFuture<'static, Result<Self, NodeError>> {
+        Self::start_adapted(settings, env, listeners, Box::new(|_| {}))
+    }
+
+    /// Like [`Node::start`], but `adapt` may first replace clients, for example with ones that record their calls.
+    ///
+    /// # Errors
+    /// As for [`Node::start`].
+    pub fn start_adapted(
+        settings: Settings,
+        env: Env,
+        listeners: Listeners,
+        adapt: Box<dyn FnOnce(&mut ExternalSystems) + Send>,
+    ) -> BoxFuture<'static, Result<Self, NodeError>> {
         // Boxed, so that other crates do not compile the body again (`docs/BUILDING.md`, rule 1).
         Box::pin(async move {
             let (mut external, peers) = external_clients::external_systems(&settings, &env, &listeners.tls)?;
+            adapt(&mut external);
             let tls = settings.nation.has_directory().then(|| listeners.tls.clone());
             let smsc = SmscSession::default();
             external.smsc = external.smsc.map(|connect| smsc.track(connect));

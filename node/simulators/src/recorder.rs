@@ -56,8 +56,8 @@ pub enum Party {
     Ismp,
     /// A bank.
     Bank,
-    /// The recharge platform.
-    Recharge,
+    /// The voice gateway.
+    VoiceGateway,
     /// The UPP.
     Upp,
     /// The SMSC.
@@ -69,7 +69,7 @@ pub enum Party {
 /// A recorded message.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RecordedMessage {
-    /// The time on the recorder's clock, in ms since the Unix epoch.
+    /// The monotonic time of the recorder's clock, in ms.
     pub at_ms: u64,
     /// The sender.
     pub from: Party,
@@ -104,7 +104,12 @@ impl Recorder {
     /// Creates a recorder. `accounts` has the names under which provinces are known at the bank and the SMSC.
     #[must_use]
     pub fn new(clock: Arc<dyn Clock>, accounts: BTreeMap<String, ProvinceId>) -> Self {
-        Self(Some(Arc::new(Recording { clock, accounts, messages: Mutex::default(), open_exchanges: 0.into() })))
+        Self(Some(Arc::new(Recording {
+            clock,
+            accounts,
+            messages: Mutex::default(),
+            open_exchanges: AtomicUsize::new(0),
+        })))
     }
 
     /// Returns `true` unless this is the default recorder.
@@ -147,7 +152,7 @@ impl Recorder {
     fn push(&self, (from, to): (Party, Party), text: &str, is_response: bool, is_lost: bool) {
         let Some(recording) = &self.0 else { return };
         let mut messages = recording.messages.lock();
-        let at_ms = recording.clock.wall_ms();
+        let at_ms = recording.clock.monotonic().as_millis() as u64;
         messages.push(RecordedMessage { at_ms, from, to, text: masked(text), is_response, is_lost });
     }
 
@@ -155,14 +160,20 @@ impl Recorder {
     /// requests there.
     pub fn tap(&self, router: Router, party: Party, provinces: &[ProvinceId]) -> Router {
         provinces.iter().filter(|_| self.is_on()).fold(router.clone(), |all, province| {
-            let recording = from_fn_with_state((self.clone(), *province, party), record_http);
+            let recording = from_fn_with_state((self.clone(), Some(*province), party), record_http);
             all.merge(Router::new().nest(&path_prefix(*province), router.clone()).layer(recording))
         })
     }
+
+    /// Records the JSON webhooks that the SP simulator receives. They name their sender.
+    pub fn tap_webhooks(&self, router: Router) -> Router {
+        let state = (self.clone(), None::<ProvinceId>, Party::Sp);
+        if self.is_on() { router.layer(from_fn_with_state(state, record_http)) } else { router }
+    }
 }
 
-/// Returns the path below which a [tapped](Recorder::tap) simulator serves `province`. HTTP requests do not otherwise
-/// name their sender.
+/// Returns the path below which a [tapped](Recorder::tap) simulator serves `province`. Most requests do not
+/// otherwise name their sender.
 #[must_use]
 pub fn path_prefix(province: ProvinceId) -> String {
     format!("/from/{province}")
@@ -201,12 +212,15 @@ impl Drop for Exchange {
 pub(crate) struct FullTarget(pub(crate) Uri);
 
 async fn record_http(
-    State((recorder, province, party)): State<(Recorder, ProvinceId, Party)>,
+    State((recorder, province, party)): State<(Recorder, Option<ProvinceId>, Party)>,
     request: Request,
     next: Next,
 ) -> Response {
     let (mut parts, body) = request.into_parts();
     let Ok(body) = to_bytes(body, BODY_BYTES_MAX).await else { return StatusCode::BAD_REQUEST.into_response() };
+    let Some(province) = province.or_else(|| webhook_sender(&body)) else {
+        return next.run(Request::from_parts(parts, Body::from(body))).await;
+    };
     let path = parts.uri.path().replacen(&path_prefix(province), "", 1);
     let text = request_text(parts.method.as_str(), &path, &body);
     let exchange = recorder.request(Party::Province(province), party, &text);
@@ -216,6 +230,10 @@ async fn record_http(
     let body = to_bytes(body, BODY_BYTES_MAX).await.unwrap_or_default();
     exchange.respond(response_text(parts.status.as_u16(), &body));
     Response::from_parts(parts, Body::from(body))
+}
+
+fn webhook_sender(body: &[u8]) -> Option<ProvinceId> {
+    serde_json::from_slice::<Value>(body).ok()?["webhooks"][0]["serving_province"].as_str()?.parse().ok()
 }
 
 /// Summarizes an HTTP request. Path segments with ids become `…`, and a SOAP operation replaces the method and path.

@@ -13,6 +13,7 @@ use mpss_domain::ProvinceId;
 use mpss_node::command_line::Failure;
 use mpss_routing::http::{NodeLink, client_builder, sockets_of};
 use mpss_runtime::Clock;
+use mpss_simulators::isag::{IsagSp, NOTIFICATIONS_PATH};
 use mpss_simulators::sms::SmsSimulator;
 use parking_lot::Mutex;
 
@@ -20,9 +21,10 @@ use super::clocks::Clocks;
 use super::config::{self, Layout, Routes, Secret, Simulator};
 use super::credentials::{self, Issuer, ProductionLink};
 use super::node::Node;
+use super::peer_tap::Taps;
 use super::plan::{Mode, Plan, Runner};
 use super::poll::Backoff;
-use super::simulators::Simulators;
+use super::simulators::{Simulators, partner_url};
 use super::threads::{Fatal, NodeThreads, Threads};
 
 /// Timeout for a node to become ready or a province to have a leader. A loaded two-core machine starts twelve nodes at
@@ -45,11 +47,13 @@ pub struct Cluster {
     dir: PathBuf,
     layout: Layout,
     nodes: Arc<Mutex<Vec<Arc<Node>>>>,
-    link: Arc<dyn NodeLink>,
+    /// Selects the listener and the credential of a request.
+    pub(crate) link: Arc<dyn NodeLink>,
     probes: Client,
     pub(crate) clocks: Clocks,
     fatal: Fatal,
-    simulators: Simulators,
+    pub(crate) simulators: Simulators,
+    pub(crate) taps: Taps,
     /// The simulators have their own threads, so that a caller that blocks does not stall them.
     _threads: Threads,
 }
@@ -87,9 +91,11 @@ impl Cluster {
             let peppers = provinces.iter().map(|code| (*code, layout.secret(Secret::Pepper(*code)))).collect();
             link = Arc::new(ProductionLink { nodes: nodes.clone(), peppers, sockets: link });
         }
-        let link: Arc<dyn NodeLink> = Arc::new(BuiltInUsers(link));
-        let (dir, probes, fatal) = (dir.to_owned(), Client::new("probe", link.clone()), Fatal::new(None));
-        let cluster = Self { plan, dir, layout, nodes, link, probes, clocks, fatal, simulators, _threads: threads };
+        let probes = Client::new("probe", Arc::new(BuiltInUsers(link.clone())));
+        let (dir, fatal) = (dir.to_owned(), Fatal::new(None));
+        let taps = Taps { recorder: simulators.recorder.clone(), cut_off: Arc::default() };
+        let cluster =
+            Self { plan, dir, layout, nodes, link, probes, clocks, fatal, simulators, taps, _threads: threads };
         cluster.route(&|_, node| node.addresses())?;
         Ok(cluster)
     }
@@ -133,7 +139,8 @@ impl Cluster {
             Runner::Processes(_) => node.process.start(),
             Runner::Threads => {
                 let clock = self.clocks.of(node.province_id());
-                let threads = NodeThreads::start(&node.config, node.name(), clock, self.fatal.clone()).await?;
+                let (fatal, taps) = (self.fatal.clone(), self.taps.clone());
+                let threads = NodeThreads::start(&node.config, node.name(), clock, fatal, taps).await?;
                 *node.threads.lock() = Some(threads);
             }
         }
@@ -230,6 +237,42 @@ impl Cluster {
         Ok(node)
     }
 
+    /// Puts the admitted SP `sp_id` behind the simulated ISAG, as `number`. `name` is its name at the SP simulator.
+    ///
+    /// The nodes know such SPs from their settings, so this restarts those of `province`.
+    ///
+    /// # Errors
+    /// Fails if a node does not start or does not become ready.
+    pub async fn connect_to_isag(
+        &self,
+        province: ProvinceId,
+        sp_id: &str,
+        name: &str,
+        number: &str,
+    ) -> Result<(), Failure> {
+        let nodes = self.nodes_of(province);
+        let sp = IsagSp {
+            nodes: nodes.iter().map(|node| partner_url(&self.plan, node)).collect(),
+            secret: String::new(),
+            notification_url: format!("{}/sps/{name}/isag", self.sp_url()),
+            province: Some(province),
+        };
+        self.simulators.isag.register(number, sp);
+        let gateway = self.layout.url_for(&self.plan, province, Simulator::Sp);
+        for node in &nodes {
+            node.kill();
+            node.add_setting(&format!("isag_sps.{number}.sp_id = {sp_id:?}"));
+            node.add_setting(&format!("isag_sps.{number}.webhook_url = \"{gateway}{NOTIFICATIONS_PATH}\""));
+        }
+        for node in &nodes {
+            self.start_node(node).await?;
+        }
+        for node in &nodes {
+            self.ready(node).await?;
+        }
+        Ok(())
+    }
+
     /// Kills a node and removes it from this cluster, but not from its group.
     pub fn remove_node(&self, node: &Node) {
         node.kill();
@@ -272,7 +315,7 @@ impl Cluster {
     /// necessary. In production mode it needs nodes that run as `mpss test-node`.
     #[must_use]
     pub fn new_client(&self, key_prefix: impl Into<String>) -> Client {
-        Client::new(key_prefix, self.link.clone())
+        Client::new(key_prefix, Arc::new(BuiltInUsers(self.link.clone())))
     }
 
     /// Returns the production credential in `province` of the built-in user or channel with this development token.

@@ -10,6 +10,7 @@ use mpss_domain::ProvinceId;
 use mpss_node::command_line::Failure;
 use mpss_node::command_line::secret_files::{pepper, write_private};
 use mpss_secrets::staff_keys::digest;
+use mpss_simulators::recorder::path_prefix;
 use mpss_tls::directory::{TlsDir, write};
 use mpss_tls::{CA_DAYS, ProvinceKey, Request, Root, TlsError};
 use serde::{Deserialize, Serialize};
@@ -50,7 +51,7 @@ pub enum Secret {
 /// A listener of a simulator.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Simulator {
-    /// The SPs.
+    /// The SPs and the ISAG.
     Sp,
     /// The HTTP interface of the SMSC.
     Sms,
@@ -114,6 +115,12 @@ impl Layout {
         ports::nth(self.simulators, simulator as u16)
     }
 
+    /// Returns the base URL at which the nodes of `province` call an HTTP simulator.
+    pub(super) fn url_for(&self, plan: &Plan, province: ProvinceId, simulator: Simulator) -> String {
+        let prefix = if plan.is_recorded { path_prefix(province) } else { String::new() };
+        format!("http://{}{prefix}", self.simulator(simulator))
+    }
+
     pub(super) fn secret(&self, secret: Secret) -> [u8; 32] {
         self.derive(&format!("{secret:?}"))
     }
@@ -162,7 +169,7 @@ impl Layout {
         let province = &node.province;
         let shared = |secret| hex::encode(self.secret(secret));
         let own = |key: &'static str| (key, hex::encode(self.derive(&format!("{key} {province}"))));
-        let url = |simulator, path: &str| format!("http://{}{path}", self.simulator(simulator));
+        let url = |simulator, path: &str| format!("{}{path}", self.url_for(plan, node.province_id(), simulator));
         let mut values = vec![
             ("node.province", province.clone()),
             ("node.data_dir", node.data_dir.display().to_string()),
@@ -189,7 +196,7 @@ impl Layout {
         }
         if plan.has_smpp {
             values.push(("smpp.address", self.simulator(Simulator::Smpp).to_string()));
-            values.push(("smpp.system_id", format!("mpss{province}")));
+            values.push(("smpp.system_id", smpp_system_id(node.province_id())));
         } else {
             values.push(("outbox.sms_url", url(Simulator::Sms, "/messages")));
         }
@@ -198,17 +205,18 @@ impl Layout {
                 ("rails.ismp_url", url(Simulator::Ismp, "")),
                 ("rails.bank_address", self.simulator(Simulator::BankHost).to_string()),
                 // The bank distinguishes messages by this id and by numbers that each province counts for itself.
-                ("rails.bank_institution", format!("4802{province}00")),
+                ("rails.bank_institution", institution(node.province_id())),
                 ("rails.bank_terminal", format!("DEMO{province}01")),
                 ("rails.bank_merchant", format!("898{province}0148140001")),
                 ("rails.bank_inbound_key", shared(Secret::Bank(node.province_id()))),
                 ("banks.icbc.address", self.simulator(Simulator::SecondBankHost).to_string()),
-                ("banks.icbc.institution", format!("4802{province}00")),
+                ("banks.icbc.institution", institution(node.province_id())),
                 ("banks.icbc.terminal", format!("DEMO{province}02")),
                 ("banks.icbc.merchant", format!("898{province}0148140002")),
                 ("banks.icbc.inbound_key", shared(Secret::SecondBank(node.province_id()))),
                 ("rails.ismp_inbound_key", shared(Secret::Ismp(node.province_id()))),
-                ("recharge.url", url(Simulator::Recharge, "")),
+                // It is not recorded, because no flow uses it.
+                ("recharge.url", format!("http://{}", self.simulator(Simulator::Recharge))),
                 ("upp.inbound_key", shared(Secret::Upp(node.province_id()))),
                 ("upp.webhook_url", url(Simulator::Upp, "/upp/v1/webhooks")),
                 ("upp.account_url", url(Simulator::Upp, "")),
@@ -219,6 +227,16 @@ impl Layout {
         }
         values
     }
+}
+
+/// Returns the name of a province at the SMSC.
+pub(super) fn smpp_system_id(province: ProvinceId) -> String {
+    format!("mpss{province}")
+}
+
+/// Returns the institution code of a province at the banks.
+pub(super) fn institution(province: ProvinceId) -> String {
+    format!("4802{province}00")
 }
 
 /// Returns the path at which the simulated bank receives the webhooks of a province.

@@ -6,6 +6,7 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use mpss_cluster::Role;
 use mpss_cluster::journal::{RECORDS_DIR, file_name, file_range};
 use mpss_core::context::Context;
 use mpss_domain::ProvinceId;
@@ -171,6 +172,11 @@ impl Node {
     /// Returns the context of a node that is running on threads.
     pub(crate) fn context(&self) -> Option<Context> {
         self.threads.lock().as_ref().map(|threads| threads.context.clone())
+    }
+
+    /// Returns `true` if it runs on threads and considers itself the leader.
+    pub(crate) fn leads(&self) -> bool {
+        self.context().is_some_and(|context| context.replica.watch().borrow().role == Role::Leader)
     }
 
     /// Returns the contexts of the running nodes of `province` among `nodes`, if they are a majority.

@@ -41,6 +41,8 @@ pub struct Plan {
     pub has_portal: bool,
     /// Whether nodes submit SMS over SMPP rather than HTTP.
     pub has_smpp: bool,
+    /// Whether the messages between provinces and with the simulators are recorded. Needs nodes on threads.
+    pub is_recorded: bool,
     /// Business time at the start; the system time if `None`. Child processes need the `mutants` feature for it.
     pub starts_at: Option<LogTime>,
     /// Lines of `section.key = value` for every node. A line overrides generated and earlier lines with its key.
@@ -60,6 +62,7 @@ impl Plan {
             has_card_binding: false,
             has_portal: false,
             has_smpp: false,
+            is_recorded: false,
             starts_at: None,
             settings: Vec::new(),
         }

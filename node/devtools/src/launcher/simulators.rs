@@ -8,15 +8,17 @@ use mpss_gateways::bank::wire::Wire;
 use mpss_node::command_line::Failure;
 use mpss_runtime::Clock;
 use mpss_simulators::bank::{BankHost, BankSimulator, BindingRequestSimulator, CustodySimulator, TopUpSimulator};
+use mpss_simulators::isag::IsagSimulator;
 use mpss_simulators::ismp::IsmpSimulator;
 use mpss_simulators::recharge::RechargeSimulator;
+use mpss_simulators::recorder::{Party, Recorder};
 use mpss_simulators::sms::SmsSimulator;
 use mpss_simulators::sp::SpSimulator;
 use mpss_simulators::upp::UppSimulator;
 use tokio::sync::watch;
 
 use super::agent_cash::AgentCash;
-use super::config::{Layout, Secret, Simulator, bank_webhook_path};
+use super::config::{Layout, Secret, Simulator, bank_webhook_path, institution, smpp_system_id};
 use super::credentials::tls_url;
 use super::node::Node;
 use super::plan::{Mode, Plan, Runner};
@@ -26,9 +28,22 @@ use super::sp_events::SpEvents;
 const INBOUND_SMS_PROVINCE: u8 = 44;
 
 /// The running simulators. They stop on drop.
-pub(super) struct Simulators {
+pub(crate) struct Simulators {
     pub(super) sms: SmsSimulator,
+    pub(crate) sps: SpSimulator,
+    pub(crate) isag: IsagSimulator,
+    /// `None` unless the plan has rails.
+    pub(crate) rails: Option<RailSimulators>,
+    pub(super) recorder: Recorder,
     _shutdown: watch::Sender<bool>,
+}
+
+/// The simulators that keep subscribers' money.
+pub(crate) struct RailSimulators {
+    pub(crate) ismp: IsmpSimulator,
+    /// The first bank.
+    pub(crate) bank: BankSimulator,
+    pub(crate) upp: UppSimulator,
 }
 
 impl Simulators {
@@ -53,13 +68,14 @@ impl Simulators {
             nodes.iter().filter(|node| node.province_id().code() == code).map(|node| node.url()).collect()
         };
         let partner_urls = |code: u8| -> Vec<String> {
-            let url = |node: &Arc<Node>| match plan.mode {
-                Mode::Production => tls_url(node.province_id(), node.sp.port()),
-                Mode::Development | Mode::Plaintext => node.url(),
-            };
-            nodes.iter().filter(|node| node.province_id().code() == code).map(url).collect()
+            nodes.iter().filter(|node| node.province_id().code() == code).map(|node| partner_url(plan, node)).collect()
         };
         let key = |secret: Secret| layout.secret(secret).to_vec();
+        let senders: Vec<ProvinceId> = plan.provinces.iter().map(|(province, _)| *province).collect();
+        let accounts = senders.iter().flat_map(|code| [(smpp_system_id(*code), *code), (institution(*code), *code)]);
+        let recorder =
+            if plan.is_recorded { Recorder::new(clock.clone(), accounts.collect()) } else { Recorder::default() };
+        let tap = |party: Party, router: axum::Router| recorder.tap(router, party, &senders);
 
         let (mut custody, mut cards) = (CustodySimulator::new(0, clock.clone()), axum::Router::new());
         let mut sps = SpSimulator::new().with_clock(clock.clone());
@@ -67,26 +83,33 @@ impl Simulators {
             sps = sps.with_feed(Arc::new(SpEvents(nodes.to_vec())));
             custody.add_source(AgentCash::new(nodes));
         }
-        serve(Simulator::Sp, sps.router())?;
+        let mut isag = IsagSimulator::new(http()?, 0, clock.clone());
+        isag.recorder = recorder.clone();
+        serve(Simulator::Sp, recorder.tap_webhooks(sps.router()).merge(tap(Party::Isag, isag.router())))?;
         let sms_key = key(Secret::Sms(ProvinceId::new(INBOUND_SMS_PROVINCE).expect("a province code")));
-        let sms = SmsSimulator::new().with_nodes_over(http()?, &partner_urls(INBOUND_SMS_PROVINCE), sms_key);
-        serve(Simulator::Sms, sms.router())?;
+        let mut sms = SmsSimulator::new().with_nodes_over(http()?, &partner_urls(INBOUND_SMS_PROVINCE), sms_key);
+        sms.recorder = recorder.clone();
+        serve(Simulator::Sms, tap(Party::Smsc, sms.router()))?;
         if plan.has_smpp {
             tokio::spawn(mpss_simulators::sms::serve_smpp(bind(Simulator::Smpp)?, sms.clone()));
         }
+        let mut rails = None;
         if plan.has_rails {
             let ismp = IsmpSimulator::new(0).with_clock(clock.clone());
             custody.add_payer("ismp", &ismp.book, |book| &mut book.books);
-            serve(Simulator::Ismp, ismp.router())?;
+            serve(Simulator::Ismp, tap(Party::Ismp, ismp.router()))?;
             let recharge = RechargeSimulator::new(0).with_clock(clock.clone());
             custody.add_payer("recharge", &recharge.book, |book| &mut book.books);
             serve(Simulator::Recharge, recharge.router())?;
             let keys = plan.provinces.iter().map(|(province, _)| key(Secret::Upp(*province))).collect();
             let upp = UppSimulator::with_http(http()?, 0, &partner_urls(ProvinceId::NATIONAL.code()), keys);
             custody.add_payer("upp_accounts", &upp.accounts.book, |book| &mut book.books);
-            serve(Simulator::Upp, upp.with_clock(clock.clone()).router())?;
+            let upp = upp.with_clock(clock.clone());
+            serve(Simulator::Upp, tap(Party::Upp, upp.router()))?;
 
-            let bank = BankSimulator::new(0).with_clock(clock.clone());
+            let mut bank = BankSimulator::new(0).with_clock(clock.clone());
+            bank.recorder = recorder.clone();
+            rails = Some(RailSimulators { ismp, bank: bank.clone(), upp });
             let provinces = plan.provinces.iter().map(|(province, _)| (*province, urls(province.code())));
             let pushes = TopUpSimulator::new(&bank, provinces, |province| key(Secret::Bank(province)));
             custody.add_payer("bank", &bank.host, BankHost::books);
@@ -108,9 +131,17 @@ impl Simulators {
             tokio::spawn(mpss_simulators::bank::serve(bind(Simulator::SecondBankHost)?, second, wire, stopped.clone()));
         }
         if plan.has_rails || plan.runner == Runner::Threads {
-            serve(Simulator::Bank, cards.merge(custody.into_router()))?;
+            serve(Simulator::Bank, tap(Party::Bank, cards).merge(custody.into_router()))?;
         }
-        Ok(Self { sms, _shutdown: shutdown })
+        Ok(Self { sms, sps, isag, rails, recorder, _shutdown: shutdown })
+    }
+}
+
+/// Returns the base URL at which SPs and partners call `node`.
+pub(super) fn partner_url(plan: &Plan, node: &Node) -> String {
+    match plan.mode {
+        Mode::Production => tls_url(node.province_id(), node.sp.port()),
+        Mode::Development | Mode::Plaintext => node.url(),
     }
 }
 

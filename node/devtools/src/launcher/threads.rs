@@ -8,12 +8,16 @@ use std::time::{Duration, Instant};
 
 use mpss_config::Settings;
 use mpss_core::env::real_env_over;
+use mpss_core::external::ExternalSystems;
+use mpss_domain::ProvinceId;
 use mpss_node::command_line::{Failure, error_chain, start_backup};
 use mpss_node::node::{Listeners, Node, NodeError};
 use mpss_node::telemetry::NodeMetrics;
 use mpss_runtime::real::{TcpTransport, TokioSpawner};
 use mpss_runtime::{Env, MovableClock};
 use tokio::sync::{oneshot, watch};
+
+use super::peer_tap::{PeerTap, Taps};
 
 /// Number of threads per runtime. With two, one long task does not stop heartbeats.
 const THREADS: usize = 2;
@@ -63,9 +67,12 @@ impl NodeThreads {
         name: &str,
         clock: Arc<MovableClock>,
         fatal: Fatal,
+        taps: Taps,
     ) -> Result<Self, Failure> {
         let settings = Settings::load(Some(config), []).map_err(|error| Failure::usage(error.to_string()))?;
-        let metrics = NodeMetrics::of(&settings.node.province, settings.node.number);
+        // A recorded cluster may share the process with another one, whose nodes have the same names.
+        let suffix = if taps.recorder.is_on() { "-recorded" } else { "" };
+        let metrics = NodeMetrics::of(&format!("{}{suffix}", settings.node.province), settings.node.number);
         let runtime = Threads::start(name, move || metrics.adopt_thread())?;
         let (response, started) = oneshot::channel();
         let label = format!("node {name}");
@@ -73,7 +80,7 @@ impl NodeThreads {
         let was_killed = is_killed.clone();
         runtime.handle().spawn(async move {
             // This task owns the node, so that a kill drops it with all other tasks.
-            let node = match Box::pin(start_when_free(settings, clock)).await {
+            let node = match Box::pin(start_when_free(settings, clock, taps)).await {
                 Ok((node, spawner)) => {
                     let _ = response.send(Ok((spawner, node.context().clone())));
                     node
@@ -106,10 +113,14 @@ impl Drop for NodeThreads {
     }
 }
 
-async fn start_when_free(settings: Settings, clock: Arc<MovableClock>) -> Result<(Node, Arc<TokioSpawner>), Failure> {
+async fn start_when_free(
+    settings: Settings,
+    clock: Arc<MovableClock>,
+    taps: Taps,
+) -> Result<(Node, Arc<TokioSpawner>), Failure> {
     let abandon = Instant::now() + RELEASE_TIMEOUT;
     loop {
-        match start(settings.clone(), clock.clone()).await {
+        match start(settings.clone(), clock.clone(), taps.clone()).await {
             Err(failure) if is_in_use(&failure) && Instant::now() < abandon => {
                 tokio::time::sleep(Duration::from_millis(20)).await;
             }
@@ -125,7 +136,11 @@ fn is_in_use(refused: &StartFailure) -> bool {
     refused.1
 }
 
-async fn start(settings: Settings, clock: Arc<MovableClock>) -> Result<(Node, Arc<TokioSpawner>), StartFailure> {
+async fn start(
+    settings: Settings,
+    clock: Arc<MovableClock>,
+    taps: Taps,
+) -> Result<(Node, Arc<TokioSpawner>), StartFailure> {
     let refused = |error: NodeError| {
         let passing = chain(&error).any(is_transient);
         (Failure::start(error_chain(&error)), passing)
@@ -139,7 +154,13 @@ async fn start(settings: Settings, clock: Arc<MovableClock>) -> Result<(Node, Ar
     let env = real_env_over(&settings.node.data_dir, Arc::new(transport), spawner.clone())
         .map_err(|error| refused(error.into()))?;
     let env = Env { clock: clock.over(env.clock.clone()), ..env };
-    let node = Node::start(settings, env, listeners).await.map_err(refused)?;
+    let province: ProvinceId = settings.node.province.parse().expect("loaded settings name a province");
+    let tap = move |external: &mut ExternalSystems| {
+        if taps.recorder.is_on() {
+            external.peers = Arc::new(PeerTap::new(external.peers.clone(), taps, province));
+        }
+    };
+    let node = Node::start_adapted(settings, env, listeners, Box::new(tap)).await.map_err(refused)?;
     start_backup(&node.context().settings, &node.context().replica);
     Ok((node, spawner))
 }
