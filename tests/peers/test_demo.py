@@ -166,6 +166,18 @@ def test_test_card_and_pin_top_up_the_wallet(visit):
     until("a new PIN", TIMEOUT, lambda: visit.read("#pin") != pin)
 
 
+def test_flow_runs_on_demand_and_shows_its_messages(visit):
+    browser = visit.browser
+    browser.open(visit.url)
+    browser.open(browser.attribute("a[href='/flows']", "href"))
+    expect("the number of flows", len(browser.find("[data-flow]")), 16)
+    run = urllib.request.Request(f"{visit.url}flows/6.3.3", method="POST")
+    with urllib.request.urlopen(run, timeout=3 * TIMEOUT) as page:
+        expect("the call to the home province is drawn", "POST /peer/v1/payments" in page.read().decode(), True)
+    browser.open(f"{visit.url}flows")
+    expect("the result", browser.one("[data-flow='6.3.3'] .badge").text, "Passed")
+
+
 def test_form_of_another_site_is_rejected(visit):
     with pytest.raises(urllib.error.HTTPError) as refusal:
         urllib.request.urlopen(urllib.request.Request(f"{visit.url}next-day", b"", {"origin": "http://evil.test"}), timeout=TIMEOUT)

@@ -21,7 +21,7 @@ const STARTS_AT: &str = "2026-11-23T12:00:00+08:00";
 fn run(mpss: &Path, arguments: &[&str]) -> Output {
     let data = TestDir::create();
     let child = Command::new(mpss)
-        .args(["demo", "--once", "--starts-at", STARTS_AT, "--data-dir", data.path().to_str().expect("a plain path")])
+        .args(["demo", "--starts-at", STARTS_AT, "--data-dir", data.path().to_str().expect("a plain path")])
         .args(arguments)
         .stdin(Stdio::null())
         .stdout(Stdio::piped())
@@ -145,7 +145,7 @@ fn whole_steps(text: &str) -> Vec<String> {
 
 #[test]
 fn scripted_day_prints_all_steps_and_succeeds() {
-    let output = run(binary::mpss(), &[]);
+    let output = run(binary::mpss(), &["--once"]);
     let text = printed(&output);
     assert!(output.status.success(), "{:?}\n{text}", output.status);
     let wide: Vec<_> = text.lines().filter(|line| line.contains('✓') && line.width() > 100).collect();
@@ -167,6 +167,51 @@ fn broken_ledger_is_detected() {
         text.contains("due_") || text.contains("clearing") || text.contains("invariant"),
         "it does not say what is wrong\n{text}"
     );
+}
+
+/// Runs `mpss demo --flow`, and returns its output, its HTML report and its JUnit report.
+fn run_flows(arguments: &[&str]) -> (Output, String, String) {
+    let dir = TestDir::create();
+    let [report, junit] = ["flows.html", "flows.xml"].map(|name| dir.path().join(name).display().to_string());
+    let mut arguments = arguments.to_vec();
+    arguments.extend(["--report", report.as_str(), "--junit", junit.as_str()]);
+    let output = run(binary::mpss(), &arguments);
+    let read = |path: &str| std::fs::read_to_string(path).unwrap_or_else(|_| panic!("no {path}\n{}", printed(&output)));
+    let (report, junit) = (read(&report), read(&junit));
+    (output, report, junit)
+}
+
+#[test]
+fn all_flows_pass_and_their_report_shows_every_link() {
+    let (output, report, junit) = run_flows(&["--flow", "all"]);
+    let text = printed(&output);
+    assert!(output.status.success() && text.contains("16 of 16 flows passed"), "{text}");
+    assert!(junit.contains("6.5.4") && !junit.contains("<failure") && !junit.contains("<error"), "{junit}");
+    let messages = [
+        "POST /v1/orders",
+        "POST /peer/v1/payments",
+        "chargeAmount",
+        "notifyDelivery",
+        "/webhooks deliver",
+        "/ismp/v1/",
+        "response code 00",
+        "POST /v1/upp/payments",
+        "submit_sm",
+    ];
+    let missing: Vec<_> = messages.into_iter().filter(|message| !report.contains(message)).collect();
+    assert!(missing.is_empty(), "not in the report: {missing:?}");
+    for background in ["/peer/v1/directory", "/peer/v1/audit-checkpoints", "/peer/v1/statistics"] {
+        assert!(!report.contains(background), "{background}");
+    }
+}
+
+#[test]
+fn flow_with_broken_clearing_is_reported_as_failed() {
+    let (output, _, junit) = run_flows(&["--flow", "6.3.3", "--break", "books"]);
+    let text = printed(&output);
+    assert_eq!(output.status.code(), Some(1), "{text}");
+    assert!(text.contains("✗ 6.3.3") && text.contains("0 of 1 flows passed"), "{text}");
+    assert!(junit.contains("<failure") || junit.contains("<error"), "{junit}");
 }
 
 /// A running demo or sandbox whose business time started at noon on 2026-11-23.

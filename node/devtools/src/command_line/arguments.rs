@@ -46,7 +46,8 @@ pub(super) enum Subcommand {
     /// Starts the national platform and the provinces 11 Beijing, 44 Guangdong and 51 Sichuan, three replicas each,
     /// with simulators of service providers (SP), SMSC, ISMP (phone bills), bank, recharge platform and UPP (unified
     /// payment platform), on free loopback ports. Prints a link to open, adds a week of history, and continues until
-    /// Ctrl-C. With --once it runs a scripted day, prints each step and exits.
+    /// Ctrl-C. With --once it runs a scripted day, prints each step and exits. With --flow it runs business flows of
+    /// the specification and writes an acceptance report.
     Demo(DemoArguments),
     /// Benchmark one province on this machine: purchases per second
     ///
@@ -87,11 +88,26 @@ pub(super) enum Subcommand {
 Examples:
   mpss demo                                       print a link to the demo's start page
   mpss demo --once                                run the scripted day, print it, check the ledgers
+  mpss demo --flow 6.3.3                          run the roaming purchase, write flows.html
+  mpss demo --flow all --junit flows.xml          run all 16 flows; exit 1 if one fails
   mpss demo --data-dir ./nation --ready-file r    keep state between runs; write all URLs to r")]
 pub(crate) struct DemoArguments {
     /// Run the scripted day, print it, check the ledgers, and exit 0 or 1
     #[arg(long)]
     pub once: bool,
+
+    /// Run a business flow with production settings, write a report, and exit 0 or 1: a number such as 6.3.3, all, or
+    /// the path of a scenario file
+    #[arg(long, value_name = "FLOW", conflicts_with_all = ["once", "ready_file", "secure"])]
+    pub flow: Option<String>,
+
+    /// Write the acceptance report of --flow to this HTML file
+    #[arg(long, value_name = "FILE", default_value = "flows.html", requires = "flow")]
+    pub report: PathBuf,
+
+    /// Also write the results of --flow as JUnit XML
+    #[arg(long, value_name = "FILE", requires = "flow")]
+    pub junit: Option<PathBuf>,
 
     /// Start an empty cluster, and write {"national": [url, …], "provinces": {"44": [url, …], …}, "simulators": {…}} to
     /// this file once everything is ready
@@ -120,8 +136,8 @@ pub(crate) struct DemoArguments {
     #[arg(long, value_name = "FILTER", default_value = "warn")]
     pub log: String,
 
-    /// Inject a deliberate fault, which the scripted day must detect and exit 1; with --ready-file alone it stays up
-    /// (needs a build with the cargo feature `mutants`)
+    /// Inject a deliberate fault, which the scripted day or the flows must detect and exit 1; with --ready-file alone
+    /// it stays up (needs a build with the cargo feature `mutants`)
     #[arg(long = "break", value_name = "WHAT")]
     pub breakage: Option<Breakage>,
 }
@@ -361,6 +377,23 @@ pub(crate) struct VoiceArguments {
     /// The keys to press, one argument for each entry
     #[arg(value_name = "KEYS")]
     pub keys: Vec<String>,
+    /// The ISAG (access gateway of SPs), which relays Parlay X: POST /isag/services/{interface}
+    #[command(after_help = "\
+Register an SP under its number in isag_sps; its webhook_url there is this simulator's /isag/notifications:
+  curl -X PUT localhost:9106/simulator/isag/sps/35100123 -H 'content-type: application/json' \\
+       -d '{\"nodes\": [\"http://127.0.0.1:8441\"], \"secret\": \"…\",
+            \"notification_url\": \"http://127.0.0.1:9100/sps/lotto/isag\"}'
+Make a call as that SP; a charge returns once the subscriber has confirmed it by SMS:
+  curl -X POST localhost:9106/simulator/isag/sps/35100123/calls -H 'content-type: application/json' \\
+       -d '{\"operation\": \"chargeAmount\", \"msisdn\": \"18912345678\", \"code\": \"G…\",
+            \"amount\": \"2.00\", \"reference\": \"R1\"}'
+  operations: chargeAmount, refundAmount (code is the charge's reference), reserveAmount,
+  chargeReservation and releaseReservation (with reservation)
+Set its behaviour while it runs; rates are per million:
+  curl -X PUT localhost:9106/simulator/isag -H 'content-type: application/json' \\
+       -d '{\"response_lost\": 100000, \"latency_ms\": 30, \"next\": [\"lost\", \"refused\"]}'
+  rates: lost, response_lost, late (with late_ms), refused; dead: true")]
+    Isag(IsmpArguments),
 }
 
 /// Listen address of a simulated SMSC, and the nodes that receive inbound SMS.
@@ -451,7 +484,7 @@ pub(crate) struct BankArguments {
     pub ready_file: Option<PathBuf>,
 }
 
-/// Listen address of a simulated ISMP, or recharge platform.
+/// Listen address of a simulated ISMP, ISAG or recharge platform.
 #[derive(Debug, Args)]
 pub(crate) struct IsmpArguments {
     /// Listen address; port 0 takes a free one

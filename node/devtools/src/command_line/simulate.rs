@@ -11,6 +11,7 @@ use mpss_gateways::bank::wire::Wire;
 use mpss_runtime::real::TokioClock;
 use mpss_runtime::{Clock, MovableClock};
 use mpss_simulators::bank::{BankHost, BankSimulator, BindingRequestSimulator, CustodySimulator};
+use mpss_simulators::isag::IsagSimulator;
 use mpss_simulators::ismp::IsmpSimulator;
 use mpss_simulators::recharge::RechargeSimulator;
 use mpss_simulators::sms::{SmsSimulator, serve_smgp, serve_smpp};
@@ -51,6 +52,10 @@ pub(super) fn run(arguments: &SimulateArguments, printer: &mut Printer) -> Resul
         }
         Simulator::Ismp(ismp) => {
             (ismp.listen, &ismp.ready_file, IsmpSimulator::new(ismp.seed).with_clock(clock).router(), "ISMP")
+        }
+        Simulator::Isag(isag) => {
+            let http = mpss_routing::http::client_builder();
+            (isag.listen, &isag.ready_file, IsagSimulator::new(http, isag.seed, clock).router(), "ISAG")
         }
         Simulator::Recharge(recharge) => {
             let router = RechargeSimulator::new(recharge.seed).with_clock(clock).router();

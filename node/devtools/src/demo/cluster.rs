@@ -7,6 +7,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
+use mpss_api::development::UNLIMITED_CALLERS;
 use mpss_api_types::endpoints;
 use mpss_core::staff::built_in;
 use mpss_domain::{LogTime, ProvinceId};
@@ -16,8 +18,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use tokio::sync::watch;
 
-use crate::command_line::Failure;
-use crate::launcher::{Cluster, Node, Plan, Secret, Simulator};
+use crate::command_line::{Failure, Printer};
+use crate::launcher::{Cluster, Mode, Node, Plan, Secret, Simulator, credentials};
 
 /// Provinces of the demo, by code; the national platform first.
 pub(crate) const PROVINCES: [u8; 4] = [0, 11, 44, 51];
@@ -98,6 +100,14 @@ impl DemoCluster {
         Ok(self.state.days - 1)
     }
 
+    /// Marks the data directory as used, and creates the built-in users and channels of a [`production`] plan.
+    pub(crate) async fn provision(&mut self) -> Result<(), Failure> {
+        self.begin_day()?;
+        let contexts = self.nodes().into_iter().filter_map(|node| node.context());
+        futures::future::join_all(contexts.map(credentials::provision)).await;
+        Ok(())
+    }
+
     fn save_state(&self) -> Result<(), Failure> {
         write_private(&state_file(self.dir()), &json!(self.state).to_string())
     }
@@ -152,6 +162,7 @@ impl DemoCluster {
                 ("bank:icbc", SecondBank),
                 ("recharge", Recharge),
                 ("upp", Upp),
+                ("isag", Sp),
             ]);
         }
         all.push(("custody", Bank));
@@ -184,8 +195,41 @@ impl DemoCluster {
     }
 }
 
+/// Starts `plan` in `dir`, with a progress bar on a terminal.
+pub(super) async fn start_with_bar(dir: &Path, plan: Plan, printer: &Printer) -> Result<DemoCluster, Failure> {
+    let target = if printer.is_terminal() { ProgressDrawTarget::stderr() } else { ProgressDrawTarget::hidden() };
+    let nodes: u64 = plan.provinces.iter().map(|(_, replicas)| replicas).sum();
+    let bar = ProgressBar::with_draw_target(Some(2 * nodes), target);
+    let style = ProgressStyle::with_template("  {bar:32} {pos}/{len} {msg}").expect("a valid template");
+    bar.set_style(style);
+    let started = DemoCluster::start(dir, plan, |node, state| {
+        bar.inc(1);
+        bar.set_message(format!("{} {state}", node.name()));
+    })
+    .await;
+    bar.finish_and_clear();
+    started
+}
+
+/// Gives `plan` production settings, a bank that binds cards, and SMPP. Fails if a demo has run in `dir` before.
+pub(super) fn production(plan: Plan, dir: &Path) -> Result<Plan, Failure> {
+    if state_file(dir).exists() {
+        return Err(Failure::usage(
+            "--data-dir: a demo has run in this directory, and the simulated bank keeps no data between runs; choose \
+             a new directory",
+        ));
+    }
+    let plan = Plan { has_rails: true, has_card_binding: true, has_smpp: true, ..plan };
+    // All callers have one address. The limits on guessing stay.
+    let rates = UNLIMITED_CALLERS.into_iter().filter(|line| !line.contains("failures"));
+    Ok(rates
+        .fold(plan.mode(Mode::Production), Plan::set)
+        .set("portal.address_requests_per_second = 0")
+        .set(format!("auth.verifying_channels = {:?}", built_in::CHANNEL.name)))
+}
+
 /// Returns the path of the file that marks `dir` as used by a demo.
-pub(super) fn state_file(dir: &Path) -> PathBuf {
+fn state_file(dir: &Path) -> PathBuf {
     dir.join("demo.json")
 }
 

@@ -1,5 +1,6 @@
 //! `mpss demo`: the national platform and three provinces in one process. By default it is the [`live`] demo for a
-//! browser. `--once` runs a scripted day instead, and `--ready-file` leaves the nation empty for scripts and tests.
+//! browser. `--once` runs a scripted day instead, `--flow` runs [`flows`] of the specification, and `--ready-file` leaves
+//! the nation empty for scripts and tests.
 //!
 //! The scripted day uses only the HTTP API. It prints one line per step, compares each result with the expected one,
 //! and ends with a reconciliation of all ledgers. A node is killed by dropping its runtime, so it gets no chance to
@@ -7,7 +8,6 @@
 
 use std::time::{Duration, Instant};
 
-use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use mpss_domain::ProvinceId;
 
 use crate::command_line::stop_signal::StopSignal;
@@ -17,6 +17,7 @@ use crate::launcher::{DataDir, Mode, Plan, Runner};
 pub(crate) mod cluster;
 pub(crate) mod control;
 mod day;
+mod flows;
 mod live;
 mod office;
 pub(crate) mod payout_account;
@@ -33,11 +34,15 @@ pub(crate) fn run(arguments: &DemoArguments, printer: &mut Printer) -> Result<()
     if let Some(Breakage::Books) = arguments.breakage {
         break_ledger()?;
     }
+    let scripts = arguments.flow.as_deref().map(flows::select).transpose()?;
     mpss_runtime::real::disk::restrict_umask();
     let mut dir = DataDir::open(arguments.data_dir.as_deref(), "demo")?;
     dir.start_logs(&arguments.log)?;
     let runtime = client_runtime()?;
-    let ended = runtime.block_on(demo(arguments, dir.path(), printer));
+    let ended = match &scripts {
+        Some(scripts) => runtime.block_on(Box::pin(flows::run(arguments, scripts, dir.path(), printer))),
+        None => runtime.block_on(demo(arguments, dir.path(), printer)),
+    };
     runtime.shutdown_background();
     ended.map_err(|failure| dir.keep_on_failure(failure))
 }
@@ -68,7 +73,7 @@ async fn demo(arguments: &DemoArguments, dir: &std::path::Path, printer: &mut Pr
     let plan = arguments.set.iter().fold(plan, Plan::set);
     let mut cluster = tokio::select! {
         biased;
-        cluster = start(dir, plan, printer) => cluster?,
+        cluster = cluster::start_with_bar(dir, plan, printer) => cluster?,
         signal = stop.wait() => return Err(Failure::start(format!("{signal} before it was ready"))),
     };
     if is_live {
@@ -103,21 +108,6 @@ async fn serve(cluster: DemoCluster, mut stop: StopSignal, printer: &mut Printer
     printer.line("\nstopping");
     cluster.stop();
     ended
-}
-
-async fn start(dir: &std::path::Path, plan: Plan, printer: &Printer) -> Result<DemoCluster, Failure> {
-    let target = if printer.is_terminal() { ProgressDrawTarget::stderr() } else { ProgressDrawTarget::hidden() };
-    let nodes: u64 = plan.provinces.iter().map(|(_, replicas)| replicas).sum();
-    let bar = ProgressBar::with_draw_target(Some(2 * nodes), target);
-    let style = ProgressStyle::with_template("  {bar:32} {pos}/{len} {msg}").expect("a valid template");
-    bar.set_style(style);
-    let started = DemoCluster::start(dir, plan, |node, state| {
-        bar.inc(1);
-        bar.set_message(format!("{} {state}", node.name()));
-    })
-    .await;
-    bar.finish_and_clear();
-    started
 }
 
 fn guangdong() -> ProvinceId {

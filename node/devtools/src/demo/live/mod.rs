@@ -13,17 +13,16 @@ use std::net::{Ipv4Addr, TcpListener};
 use std::path::Path;
 use std::sync::Arc;
 
-use mpss_api::development::UNLIMITED_CALLERS;
-use mpss_core::staff::built_in::CHANNEL;
 use tokio::sync::watch as signal;
 
-use super::cluster::{DemoCluster, state_file};
+use super::cluster::{DemoCluster, production};
 use crate::command_line::stop_signal::StopSignal;
 use crate::command_line::{Failure, Printer};
-use crate::launcher::{Mode, Plan, credentials};
+use crate::launcher::Plan;
 
 mod days;
 mod finance;
+mod flows;
 mod nation;
 mod page;
 mod proxy;
@@ -39,20 +38,8 @@ use roles::ROLES;
 
 /// Adapts `plan` to the live demo in `dir`. Fails if a demo has run there before.
 pub(super) fn plan(plan: Plan, dir: &Path, timeline: &Timeline) -> Result<Plan, Failure> {
-    if state_file(dir).exists() {
-        return Err(Failure::usage(
-            "--data-dir: a demo has run in this directory, and the simulated bank keeps no data between runs; choose \
-             a new directory",
-        ));
-    }
-    let plan = Plan { has_card_binding: true, has_smpp: true, starts_at: Some(timeline.start()), ..plan };
-    // All callers have one address. The limits on guessing stay.
-    let rates = UNLIMITED_CALLERS.into_iter().filter(|line| !line.contains("failures"));
-    Ok(rates
-        .fold(plan.mode(Mode::Production), Plan::set)
-        .set("portal.address_requests_per_second = 0")
-        .set(format!("auth.verifying_channels = {:?}", CHANNEL.name))
-        .set(format!("backup.dir = {:?}", dir.join("backup").display().to_string())))
+    let plan = production(Plan { starts_at: Some(timeline.start()), ..plan }, dir)?;
+    Ok(plan.set(format!("backup.dir = {:?}", dir.join("backup").display().to_string())))
 }
 
 /// Runs the live demo until a stop signal or a fatal error.
@@ -77,9 +64,7 @@ pub(super) async fn run(
 /// Sets up the nation and serves its pages. Returns only if the setup fails.
 async fn open(mut cluster: DemoCluster, timeline: &Timeline, printer: &mut Printer) -> Result<(), Failure> {
     printer.heading("MPSS: the national platform and 3 provinces, three nodes each, with production settings");
-    cluster.begin_day()?;
-    let contexts = cluster.nodes().into_iter().filter_map(|node| node.context());
-    futures::future::join_all(contexts.map(credentials::provision)).await;
+    cluster.provision().await?;
 
     let caller = cluster.new_client("live");
     Box::pin(finance::agree(&cluster, &caller, timeline.first_day())).await?;
@@ -96,14 +81,16 @@ async fn open(mut cluster: DemoCluster, timeline: &Timeline, printer: &mut Print
     let nation = Arc::new(Nation { cluster, caller, shop, subscribers, start_url, role_urls, view, next_day });
     // The servers end when the sender is dropped.
     let (_serving, ended) = signal::channel(false);
-    tokio::spawn(mpss_simulators::serve(start_listener, page::router(nation.clone()), ended.clone()));
+    let (flow_pages, flow_runner) = flows::open(nation.cluster.dir());
+    tokio::spawn(mpss_simulators::serve(start_listener, page::router(nation.clone(), flow_pages), ended.clone()));
     for (index, listener) in listeners.into_iter().enumerate() {
         tokio::spawn(mpss_simulators::serve(listener, proxy::router(nation.clone(), index)?, ended.clone()));
     }
     printer.heading(format!("Open {}/", nation.start_url));
     printer.line("  One click signs you in as staff, a merchant or a subscriber. A week of history is being added.");
     printer.line(format!("  Data and logs are in {}. Ctrl-C ends it.", nation.cluster.dir().display()));
-    futures::future::join(Box::pin(days::run(&nation, timeline, printer)), Box::pin(watch::run(&nation))).await;
+    let days = Box::pin(days::run(&nation, timeline, printer));
+    futures::future::join3(days, Box::pin(watch::run(&nation)), Box::pin(flow_runner.run())).await;
     Ok(())
 }
 

@@ -10,7 +10,6 @@ use axum::http::{HeaderMap, StatusCode, Uri};
 use axum::response::{Html, IntoResponse, Redirect, Response};
 use axum::routing::{get, post};
 use mpss_api_types::{Request, encoded, yuan};
-use mpss_cluster::Role as RaftRole;
 use mpss_domain::{BusinessDay, ProvinceId};
 use mpss_portal::Lang;
 use mpss_portal::embed::{amount, province_map};
@@ -28,14 +27,14 @@ const TEST_CARD: &str = "6222020200112230";
 /// The path of the file that the demo has withheld.
 const WITHHELD_FILE: &str = "/withheld-file";
 
-/// Returns the routes of the start page.
-pub(super) fn router(nation: Arc<Nation>) -> Router {
+/// Returns the routes of the start page, together with `other_pages`.
+pub(super) fn router(nation: Arc<Nation>, other_pages: Router) -> Router {
     let router = Router::new()
         .route("/", get(show))
         .route(WITHHELD_FILE, get(withheld_file))
         .route("/next-day", post(next_day))
         .route("/nodes/{name}/{action}", post(stop_or_start));
-    web::finish(router.with_state(nation))
+    web::finish(router.with_state(nation).merge(other_pages))
 }
 
 /// The page, in one language.
@@ -255,7 +254,7 @@ fn can_lose_node(group: &[Arc<Node>]) -> bool {
 fn node_rows(group: &[Arc<Node>], lang: Lang) -> Vec<NodeRow> {
     let stop = can_lose_node(group).then_some(("stop", lang.t("停止", "Stop")));
     let row = |node: &Arc<Node>| {
-        let is_leader = node.context().map(|context| context.replica.watch().borrow().role == RaftRole::Leader);
+        let is_leader = node.is_running().then(|| node.leads());
         let (state, tone, action) = match is_leader {
             Some(true) => (lang.t("主节点", "Leader"), "good", stop),
             Some(false) => (lang.t("从节点", "Follower"), "", stop),

@@ -12,7 +12,8 @@ use mpss_portal::embed::CONSOLE_CSS;
 
 /// The cookie with the language. Cookies ignore ports, so all roles share it.
 pub(super) const LANGUAGE_COOKIE: &str = "mpss-lang";
-const CSS: &str = "text/css; charset=utf-8";
+/// The content type of a style sheet.
+pub(super) const CSS: &str = "text/css; charset=utf-8";
 const DEMO_CSS: &str = include_str!("../../../templates/demo/style.css");
 
 /// A link that signs in as a role.
