@@ -200,6 +200,7 @@ fn all_flows_pass_and_their_report_shows_every_link() {
     ];
     let missing: Vec<_> = messages.into_iter().filter(|message| !report.contains(message)).collect();
     assert!(missing.is_empty(), "not in the report: {missing:?}");
+    assert!(!report.contains("482913"), "the report shows the payment password");
     for background in ["/peer/v1/directory", "/peer/v1/audit-checkpoints", "/peer/v1/statistics"] {
         assert!(!report.contains(background), "{background}");
     }

@@ -8,7 +8,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use mpss_acceptance::report::{self, Report, junit};
-use mpss_acceptance::{CaseKind, FLOWS, RunResult, Script, StepStatus, Title, flow};
+use mpss_acceptance::{CaseKind, FLOWS, Mistakes, RunResult, Script, StepStatus, Title, flow};
 
 use crate::command_line::stop_signal::StopSignal;
 use crate::command_line::{DemoArguments, Failure, Paint, Printer, pad};
@@ -28,17 +28,13 @@ const LEDGERS_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Returns the scripts that `--flow` names.
 pub(super) fn select(name: &str) -> Result<Vec<Script>, Failure> {
-    let parse = |name: &str, file: &str| {
-        Script::from_scenario(file).map_err(|mistakes| Failure::usage(format!("--flow {name}:\n{mistakes}")))
-    };
-    if name == "all" {
-        return FLOWS.iter().map(|flow| parse(flow.number, flow.file)).collect();
-    }
-    if let Some(flow) = flow(name) {
-        return Ok(vec![parse(name, flow.file)?]);
+    let invalid = |mistakes: Mistakes| Failure::usage(format!("--flow {name}:\n{mistakes}"));
+    if name == "all" || flow(name).is_some() {
+        let named = FLOWS.iter().filter(|flow| name == "all" || name == flow.number);
+        return named.map(|flow| flow.script().map_err(invalid)).collect();
     }
     match std::fs::read_to_string(name) {
-        Ok(file) => Ok(vec![parse(name, &file)?]),
+        Ok(file) => Ok(vec![Script::from_scenario(&file).map_err(invalid)?]),
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => {
             let list: String = FLOWS.iter().map(|flow| format!("\n  {:<6} {}", flow.number, flow.title_en)).collect();
             Err(Failure::usage(format!(

@@ -92,29 +92,16 @@ impl<'a> DemoTestBed<'a> {
         call.headers.push(("mpss-signature".to_owned(), signature));
     }
 
-    /// Sends one request, and records it if it has a `sender`.
-    async fn transmit(&self, sender: Option<Party>, node: &Node, call: PeerCall) -> Result<PeerReply, NoReply> {
-        let (receiver, text) =
-            (Party::Province(node.province_id()), request_text(&call.method, &call.path, &call.body));
-        let exchange = sender.map(|sender| self.cluster.taps.recorder.request(sender, receiver, &text));
-        let url = node.url();
-        let reply = self.cluster.link.send(&url, &call, ATTEMPT_TIMEOUT).await?;
-        if let Some(exchange) = exchange {
-            exchange.respond(response_text(reply.status, &reply.body));
-        }
-        Ok(reply)
-    }
-
     async fn send_call(&self, api_call: ApiCall) -> Option<PeerReply> {
         let ApiCall { province, caller, request, is_check } = api_call;
         let node = self.node(province)?;
-        let node: &Node = &node;
+        let (cluster, node) = (self.cluster, &*node);
         let mut call = request.message(self.clock().real_ms());
         let sender = match caller {
             Caller::Subscriber(_) => Party::Subscriber,
             Caller::Staff => {
                 let sender = (!is_check).then_some(Party::Staff);
-                return Box::pin(development::send(call, move |call| self.transmit(sender, node, call))).await.ok();
+                return Box::pin(development::send(call, move |call| transmit(cluster, sender, node, call))).await.ok();
             }
             Caller::Isag(_) => {
                 let interface = call.path.rsplit('/').next().unwrap_or_default().to_owned();
@@ -140,7 +127,7 @@ impl<'a> DemoTestBed<'a> {
                 Party::VoiceGateway
             }
         };
-        self.transmit((!is_check).then_some(sender), node, call).await.ok()
+        transmit(cluster, (!is_check).then_some(sender), node, call).await.ok()
     }
 
     fn apply(&self, change: PartnerChange) {
@@ -209,8 +196,11 @@ impl TestBed for DemoTestBed<'_> {
             let mut call = request.with_key(key).message(self.clock().real_ms());
             self.sign(&mut call, &self.keys(Secret::Sms));
             self.cluster.taps.recorder.message(Party::Subscriber, Party::Smsc, text);
-            match self.transmit(Some(Party::Smsc), &node, call).await {
-                Ok(reply) if (400..429).contains(&reply.status) => {
+            // The SMSC awaits its response even if the step has ended meanwhile.
+            let cluster = self.nation.cluster.cluster.clone();
+            let delivery = tokio::spawn(async move { transmit(&cluster, Some(Party::Smsc), &node, call).await });
+            match delivery.await {
+                Ok(Ok(reply)) if (400..429).contains(&reply.status) => {
                     Err(format!("the node rejects the SMS: {}", response_text(reply.status, &reply.body)))
                 }
                 // An SMS may be lost.
@@ -254,7 +244,11 @@ impl TestBed for DemoTestBed<'_> {
     }
 
     fn settle(&self) -> BoxFuture<'_, ()> {
-        Box::pin(wait_until_idle(self.cluster, SETTLE_TIMEOUT))
+        Box::pin(async {
+            wait_until_idle(self.cluster, SETTLE_TIMEOUT).await;
+            // A message belongs to the case that has started by its millisecond.
+            tokio::time::sleep(Duration::from_millis(1)).await;
+        })
     }
 
     fn messages(&self) -> Vec<Message> {
@@ -272,6 +266,18 @@ impl TestBed for DemoTestBed<'_> {
     fn faults(&self) -> Vec<FaultPeriod> {
         self.faults.periods()
     }
+}
+
+/// Sends one request, and records it if it has a `sender`.
+async fn transmit(cluster: &Cluster, sender: Option<Party>, node: &Node, call: PeerCall) -> Result<PeerReply, NoReply> {
+    let (receiver, text) = (Party::Province(node.province_id()), request_text(&call.method, &call.path, &call.body));
+    let exchange = sender.map(|sender| cluster.taps.recorder.request(sender, receiver, &text));
+    let url = node.url();
+    let reply = cluster.link.send(&url, &call, ATTEMPT_TIMEOUT).await?;
+    if let Some(exchange) = exchange {
+        exchange.respond(response_text(reply.status, &reply.body));
+    }
+    Ok(reply)
 }
 
 fn lifeline(party: Party) -> mpss_acceptance::Party {
