@@ -17,8 +17,6 @@ use crate::demo::cluster::{DemoCluster, production};
 use crate::demo::office::Office;
 use crate::launcher::{Cluster, Ledgers, Plan, Runner};
 
-/// The setting with the key of the voice gateway.
-const VOICE_KEY: &str = "ivr_gateways.flows.key";
 /// Timeout for the work that a flow has left to end. It exceeds a request timeout and the longest backoff of the outbox.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(15);
 /// Interval between two checks for pending work.
@@ -40,8 +38,7 @@ impl FlowNation {
     pub(crate) fn plan(scripts: &[Script], replicas: u64, dir: &Path) -> Result<Plan, Failure> {
         let provinces: BTreeSet<_> = scripts.iter().flat_map(Script::provinces).copied().collect();
         let plan = Plan::new(Runner::Threads, &Vec::from_iter(provinces), replicas).shared_machine();
-        let keys = ["sp.webhook_key", "ivr.state_key", VOICE_KEY].map(|key| format!("{key} = {:?}", pepper()));
-        let plan = keys.into_iter().fold(production(Plan { is_recorded: true, ..plan }, dir)?, Plan::set);
+        let plan = production(Plan { is_recorded: true, ..plan }, dir)?.set(format!("sp.webhook_key = {:?}", pepper()));
         // Steps poll faster than a subscriber may, and wait for national products.
         Ok(plan.set("http.subscriber_requests_per_second = 0").set("dispatch.national_products_ms = 100"))
     }
@@ -83,12 +80,6 @@ impl FlowNation {
     /// Returns a number of `home` that no flow has used.
     pub(super) fn new_number(&self, home: ProvinceId) -> Option<Msisdn> {
         self.unused_numbers.lock().get_mut(&home)?.next()
-    }
-
-    /// Returns the key with which the voice gateway signs its requests.
-    pub(super) fn voice_key(&self) -> Vec<u8> {
-        let mut values = self.cluster.plan().settings.iter().filter_map(|line| line.strip_prefix(VOICE_KEY));
-        hex::decode(values.next_back().unwrap_or_default().trim_matches([' ', '=', '"'])).unwrap_or_default()
     }
 }
 

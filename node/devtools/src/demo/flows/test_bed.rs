@@ -123,7 +123,7 @@ impl<'a> DemoTestBed<'a> {
                 Party::Bank
             }
             Caller::VoiceGateway(_) => {
-                self.sign(&mut call, &[self.nation.voice_key()]);
+                self.sign(&mut call, &self.keys(Secret::Voice));
                 Party::VoiceGateway
             }
         };
