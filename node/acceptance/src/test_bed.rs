@@ -74,7 +74,7 @@ pub trait TestBed: Send + Sync {
     /// Returns the recorded messages in order of time. It is called once, after the last step.
     fn messages(&self) -> Vec<Message>;
 
-    /// Returns the faults so far, whatever started them. It is called once, after the last step.
+    /// Returns the scripted and random faults so far. It is called once, after the last step.
     fn faults(&self) -> Vec<FaultPeriod>;
 }
 

@@ -27,7 +27,7 @@ pub(super) fn verification_code(text: &str) -> Option<&str> {
 /// Returns `code`, or another one if the step has `code=wrong`.
 pub(super) fn as_entered(step: &Step, code: &str) -> String {
     let wrong = if code == "000000" { "111111" } else { "000000" };
-    if step.get("code").is_some() { wrong } else { code }.to_owned()
+    String::from(if step.get("code").is_some() { wrong } else { code })
 }
 
 /// Finds the SMS that contains `part`. The error lists all of them.

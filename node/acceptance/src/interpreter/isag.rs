@@ -77,7 +77,7 @@ impl Interpreter<'_> {
                 Some(IsagOutcome { fault: Some(code), text }) => {
                     let is_definite = !is_indefinite(&code, &text);
                     let actual = Actual::new(Outcome::Refused(code), text);
-                    if is_definite {
+                    if is_definite || step.expected.contains(&actual.outcome) {
                         return Ok(actual);
                     }
                     last = format!("the last attempt was {actual}");

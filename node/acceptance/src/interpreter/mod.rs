@@ -1,6 +1,6 @@
 //! Runs the steps of a script on a test bed.
 //!
-//! A step must hold whatever faults the nodes meet. So a request is repeated with one idempotency key until it has a
+//! A step must also hold while the nodes have faults. So a request is repeated with one idempotency key until it has a
 //! definite response, and an assertion is polled until it holds.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -249,7 +249,7 @@ impl Interpreter<'_> {
         }
     }
 
-    /// Returns a subscriber. Unlike other names, a subscriber exists whatever the result of the step that defines it.
+    /// Returns a subscriber. Unlike other names, a subscriber exists even if the step that defines it is refused.
     fn subscriber(&self, name: &str) -> &Subscriber {
         &self.subscribers[name]
     }

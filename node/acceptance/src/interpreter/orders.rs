@@ -155,7 +155,7 @@ impl Interpreter<'_> {
                 let request = endpoints::upp_pay(&PayUppRequest {
                     order_number: number.into(),
                     msisdn: payer.as_str().into(),
-                    account_kind: step.get("account").unwrap_or("virtual").into(),
+                    account_kind: step.get("account").map(Str::from),
                     amount_fen: amount.as_fen(),
                     title: step.get("title").unwrap_or(step.name()).into(),
                     payment_password: password(step).into(),
