@@ -76,7 +76,8 @@ impl SpGateway for IsagSpGateway {
 }
 
 /// Builds the SOAP request for `webhooks`.
-fn message(sp: &IsagSp, webhooks: &[Webhook]) -> String {
+#[must_use]
+pub fn message(sp: &IsagSp, webhooks: &[Webhook]) -> String {
     // Stable across retries of the same batch.
     let transaction = webhooks.first().map(|webhook| webhook.webhook_id.as_str()).unwrap_or_default();
     // Without a secret, the password element is omitted.
@@ -130,7 +131,10 @@ fn write_webhook(xml: &mut XmlWriter, webhook: &Webhook) {
 }
 
 /// Parses the SP's response. Entries without an order id or a result are skipped.
-pub(crate) fn parse_response(bytes: &[u8]) -> Result<Vec<WebhookResult>, NoResponse> {
+///
+/// # Errors
+/// Fails if `bytes` is not a SOAP response to a delivery notification.
+pub fn parse_response(bytes: &[u8]) -> Result<Vec<WebhookResult>, NoResponse> {
     let body = Envelope::read(bytes).map_err(NoResponse::SoapError)?.body;
     if body.name != format!("{NOTIFY}Response") {
         return Err(NoResponse::SoapError(crate::soap::SoapError::Shape("not a response to a delivery notification")));

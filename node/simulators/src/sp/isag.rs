@@ -9,6 +9,13 @@ use mpss_gateways::soap::{Element, Envelope, fault_of, in_envelope};
 
 use super::{Plan, SpSimulator, Webhook, WebhookKind, respond};
 
+impl SpSimulator {
+    /// Executes a SOAP delivery notification at `sp` and returns the SOAP response at once, ignoring its latency.
+    pub fn execute_soap(&self, sp: &str, message: &[u8]) -> String {
+        parse_webhooks(message).map_or_else(invalid, |webhooks| encode_response(&self.receive(sp, &webhooks)))
+    }
+}
+
 /// Handles a SOAP message with webhooks.
 pub(super) async fn receive(
     State(simulator): State<SpSimulator>,
@@ -16,8 +23,7 @@ pub(super) async fn receive(
     message: Bytes,
 ) -> Response {
     let Some(webhooks) = parse_webhooks(&message) else {
-        let fault = fault_of("soapenv:Client", "invalid delivery notification", |_| {});
-        return xml(StatusCode::INTERNAL_SERVER_ERROR, fault);
+        return xml(StatusCode::INTERNAL_SERVER_ERROR, invalid());
     };
     let plan = simulator.receive(&name, &webhooks);
     let (count, written) = (webhooks.len(), if plan.garbage { garbage() } else { encode_response(&plan) });
@@ -26,6 +32,10 @@ pub(super) async fn receive(
 
 fn xml(status: StatusCode, text: String) -> Response {
     (status, [(header::CONTENT_TYPE, "text/xml; charset=utf-8")], text).into_response()
+}
+
+fn invalid() -> String {
+    fault_of("soapenv:Client", "invalid delivery notification", |_| {})
 }
 
 fn garbage() -> String {
