@@ -5,6 +5,9 @@ use mpss_domain::{OrderId, TransferId};
 
 use super::{FinalState, Property};
 
+/// The statuses of an order that do not report a payment.
+const UNPAID: [&str; 3] = ["declined", "paying", "awaiting_confirmation"];
+
 #[derive(Default)]
 pub(super) struct AcknowledgedChanges;
 
@@ -30,7 +33,7 @@ impl Property for AcknowledgedChanges {
             match found.flatten() {
                 None => violations
                     .push(format!("order {id} was acknowledged as {} but does not exist", acknowledged.status)),
-                Some("declined") if acknowledged.status != "declined" && acknowledged.status != "paying" => {
+                Some("declined") if !UNPAID.contains(&acknowledged.status.as_str()) => {
                     violations.push(format!("order {id} was acknowledged as {} and is declined", acknowledged.status));
                 }
                 Some(_) => {}

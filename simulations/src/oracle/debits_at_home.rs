@@ -99,6 +99,12 @@ impl Property for DebitsAtHome {
                 (Command::Pay(request), Outcome::Paid(_)) if orders.remove(&request.order) => {
                     Some((request.msisdn, request.epoch))
                 }
+                // A confirmation carries no epoch, so the province's own plan applies.
+                (Command::Confirm(confirm), Outcome::ConfirmationReply(confirmed))
+                    if orders.remove(&confirmed.order) =>
+                {
+                    Some((confirm.msisdn, 0))
+                }
                 (Command::Transfer(command::TransferOrder { payer, epoch, .. }), Outcome::Transfer(transfer))
                     if transfers.remove(transfer) =>
                 {

@@ -98,6 +98,8 @@ impl Property for SmsDelivery {
                     SmsContent::ConfirmBinding { .. }
                         | SmsContent::ConfirmOpening { .. }
                         | SmsContent::ConfirmPurchase { .. }
+                        | SmsContent::Reply(_)
+                        | SmsContent::FromSp { .. }
                         | SmsContent::Approved(..)
                         | SmsContent::AwardWaiting { .. }
                         | SmsContent::AwardTooLarge { .. }
