@@ -32,6 +32,9 @@ pub(crate) fn settings(province: ProvinceId) -> [String; 5] {
     ]
 }
 
+/// Port of the Parlay X interface.
+pub(crate) const ISAG_PORT: u16 = 86;
+
 /// Returns the port of a listener. Raft uses port 82.
 pub(crate) const fn port(listener: Listener) -> u16 {
     match listener {

@@ -26,7 +26,7 @@ pub mod reference;
 pub mod report;
 pub mod run;
 pub mod scenario;
-pub mod steps;
+mod steps;
 mod stories;
 pub mod tally;
 pub mod workload;

@@ -71,6 +71,8 @@ struct Runner {
     supervisor: Supervisor,
     /// The workload of a month, between the setup and its start.
     month: Option<MonthWorkload>,
+    /// The result of the steps, once they have ended.
+    steps: Option<mpss_acceptance::RunResult>,
     leaders: Vec<Leadership>,
     workload_start_ms: u64,
     healed_ms: u64,
@@ -86,6 +88,7 @@ async fn execute(plan: &RunPlan) -> Record {
         upp_accounts: plan.scenario.upp_accounts().collect(),
         upgraded,
         hot_ms: plan.scenario.topology.hot_ms,
+        has_steps: !plan.scenario.steps.is_empty(),
         recorded: plan.recorded,
         echo: plan.echo,
     };
@@ -95,8 +98,16 @@ async fn execute(plan: &RunPlan) -> Record {
     }
     let session = ApiSession::new(&country);
     let supervisor = Supervisor::new(&session);
-    let mut runner =
-        Runner { country, session, supervisor, month: None, leaders: Vec::new(), workload_start_ms: 0, healed_ms: 0 };
+    let mut runner = Runner {
+        country,
+        session,
+        supervisor,
+        month: None,
+        steps: None,
+        leaders: Vec::new(),
+        workload_start_ms: 0,
+        healed_ms: 0,
+    };
     let mut faults = None;
     let setup_result = runner.set_up(&plan.scenario).await;
     match setup_result {
@@ -144,9 +155,14 @@ impl Runner {
             let (session, subscribers, weights) =
                 (self.session.clone(), scenario.workload.subscribers, scenario.workload.weights);
             let staff = (!scenario.midnights_ms().is_empty()).then(|| FinanceWorkload::new(&session, province));
-            let all_sps_accept = scenario.month.is_some();
+            let (all_sps_accept, has_only_steps) = (scenario.month.is_some(), scenario.has_only_steps());
             setup_tasks.spawn(async move {
-                (province, set_up_province(&session, province, subscribers, &weights, staff, all_sps_accept).await)
+                let part = if has_only_steps {
+                    set_up_access(session.country(), province).await.map(|()| Fixtures::default())
+                } else {
+                    set_up_province(&session, province, subscribers, &weights, staff, all_sps_accept).await
+                };
+                (province, part)
             });
         }
         let mut parts = BTreeMap::new();
@@ -226,17 +242,24 @@ impl Runner {
             workloads.spawn(load_cards(self.session.clone(), product.clone(), rules.clone(), until));
         }
         attackers.start(workload, &mut workloads);
-        if !plan.scenario.steps.is_empty() {
-            workloads.spawn(steps::run(self.session.clone(), plan.scenario.steps.clone()));
-        }
         for province in &self.country.plan().provinces {
             tokio::spawn(accept_losses(self.session.clone(), *province));
         }
         let mut faults = Faults::new(&self.session, self.supervisor.clone(), &fixtures.subscribers);
-        let mut pending_injections = injections.into_iter().enumerate().peekable();
-        while clock.monotonic() < until && !self.country.oracles().is_violated() {
+        let (during_steps, timed): (Vec<_>, Vec<_>) =
+            injections.into_iter().partition(|injection| injection.step.is_some());
+        let script = (!plan.scenario.steps.is_empty()).then(|| {
+            tokio::spawn(steps::run(self.session.clone(), plan.scenario.clone(), faults.new_group(), during_steps))
+        });
+        let faults_until = if plan.scenario.has_only_steps() { begin } else { until };
+        let mut pending_injections = timed.into_iter().enumerate().peekable();
+        // Steps go on after a violation, so that the report has their results.
+        while script.as_ref().is_some_and(|script| !script.is_finished())
+            || (clock.monotonic() < faults_until && !self.country.oracles().is_violated())
+        {
             let next = pending_injections.peek().map(|(_, injection)| begin + Duration::from_millis(injection.at_ms));
-            let wake = next.unwrap_or(until).min(clock.monotonic() + POLL_INTERVAL).max(clock.monotonic());
+            let next = next.or((clock.monotonic() < faults_until).then_some(faults_until));
+            let wake = next.unwrap_or(Duration::MAX).min(clock.monotonic() + POLL_INTERVAL).max(clock.monotonic());
             clock.sleep_until(wake).await;
             while let Some((number, injection)) = pending_injections
                 .next_if(|(_, injection)| begin + Duration::from_millis(injection.at_ms) <= clock.monotonic())
@@ -244,6 +267,14 @@ impl Runner {
                 faults.inject(number, injection);
             }
             self.poll();
+        }
+        if let Some(script) = script {
+            match script.await {
+                Ok(result) => self.steps = Some(result),
+                Err(error) => {
+                    self.country.oracles().report_violation("the steps complete", SIMULATOR, error.to_string())
+                }
+            }
         }
         {
             let ending = faults.heal_all();
@@ -341,6 +372,10 @@ impl Runner {
         let operations = self.session.read_log(|reported| reported.operations.clone());
         let turns = self.session.read_log(|reported| reported.turns.iter().cloned().collect());
         let stories = if plan.recorded { stories::choose(country, &self.session, &self.leaders) } else { Vec::new() };
+        let faults = faults.map(Faults::spans).unwrap_or_default();
+        // Faults of rules end after the last step, so only now are all periods complete.
+        let steps =
+            self.steps.map(|result| mpss_acceptance::RunResult { faults: steps::fault_periods(&faults), ..result });
         Record {
             format: FORMAT,
             version: env!("CARGO_PKG_VERSION").to_owned(),
@@ -359,7 +394,8 @@ impl Runner {
             violations,
             operations,
             turns,
-            faults: faults.map(Faults::spans).unwrap_or_default(),
+            faults,
+            steps,
             leaders: self.leaders,
             stories,
             counts: tally.counts(),

@@ -2,6 +2,8 @@
 
 #![allow(clippy::expect_used, reason = "a test")]
 
+use mpss_simulations::record::Record;
+
 use crate::simulator::{count, passes, simulate};
 
 #[test]
@@ -92,6 +94,8 @@ fn scenarios_faults_and_properties_are_listed() {
     assert!(passes(&["scenarios"]).contains("roaming-partition"));
     assert!(passes(&["scenarios", "roaming-partition"]).contains("province_cut"));
     assert!(passes(&["scenarios", "products"]).contains("tickets = 420"));
+    assert!(passes(&["scenarios"]).contains("\n6.3.3 "));
+    assert!(passes(&["scenarios", "6.3.3"]).contains("scope=roaming"));
     assert!(passes(&["faults"]).contains("bit_flip_snapshot"));
     let properties = passes(&["properties"]);
     for property in [
@@ -130,30 +134,61 @@ fn invalid_option_is_named_and_exits_2() {
 }
 
 #[test]
-fn failed_step_names_its_line() {
-    let report = passes(&["run", "first-steps"]);
-    assert_eq!(count(&report, "steps as expected"), 31, "{report}");
+fn steps_inject_faults_and_record_messages_postings_and_cdrs() {
     let dir = tempfile::tempdir().expect("a directory");
-    let path = dir.path().join("mine.toml");
+    let path = dir.path().join("run.json").display().to_string();
+    let report = passes(&["run", "first-steps", "--record", &path]);
+    assert_eq!(count(&report, "steps as expected"), 36, "{report}");
+    let record: Record =
+        serde_json::from_str(&std::fs::read_to_string(path).expect("the record was written")).expect("a record");
+    let faults: Vec<_> = record.faults.iter().map(|fault| fault.kind.as_str()).collect();
+    assert_eq!(faults, ["province_cut", "crash"]);
+    let purchases = &record.steps.as_ref().expect("the results of the steps").cases[1];
+    for text in ["POST /v1/orders", "POST /peer/v1/payments", "deliver", "submit_sm"] {
+        assert!(purchases.messages.iter().any(|message| message.text == text), "{text}: {:#?}", purchases.messages);
+    }
+    assert!(!purchases.postings.is_empty() && !purchases.cdrs.is_empty(), "{purchases:#?}");
+}
+
+#[test]
+fn failed_step_exits_1_and_invalid_step_exits_2_with_the_line_of_the_file() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let path = dir.path().join("mine.toml").display().to_string();
     let run = |steps: &str| {
-        let text = format!(
-            "name = \"mine\"\nsteps = '''\n{steps}'''\n[workload]\nsubscribers = 0\n[faults]\ndefaults = false\n"
-        );
+        let text =
+            format!("name = \"mine\"\nsteps = '''\n{steps}'''\n[topology]\nprovinces = [\"44\"]\nreplicas = 1\n");
         std::fs::write(&path, text).expect("written");
-        let output = simulate(&["run", path.to_str().expect("a plain path")]);
-        (
-            output.status.code(),
-            format!("{}{}", String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr)),
-        )
+        let output = simulate(&["run", &path]);
+        (output.status.code(), String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
     };
     let (code, reported) = run("open alice in=44\ntop-up alice amount=5.00\naccount alice balance=6.00 within=2s\n");
-    assert!(
-        code == Some(1) && reported.contains("line 3: account alice") && reported.contains("balance is 5.00, not 6.00"),
-        "{reported}"
-    );
+    assert_eq!(code, Some(1), "{reported}");
+    assert!(reported.contains("line 5: account alice") && reported.contains("balance=5.00"), "{reported}");
+
+    // The step fails whatever the random faults do, so shrinking removes them.
     let smaller = dir.path().join("smaller.toml").display().to_string();
-    let shrunk = passes(&["shrink", &path.display().to_string(), "--seed", "1", "--runs", "12", "--to", &smaller]);
-    assert!(shrunk.contains("0 subscribers each"), "{shrunk}");
-    let (code, reported) = run("open alice in=44\nbuy alice\n");
-    assert!(code == Some(2) && reported.contains("steps, line 2: buy is none of: open, top-up"), "{reported}");
+    let shrunk = passes(&["shrink", &path, "--step-faults=2", "--seed=1", "--runs=4", "--jobs=1", "--to", &smaller]);
+    assert!(shrunk.contains("0 faults, 1 provinces, 0 subscribers each"), "{shrunk}");
+
+    let (code, reported) = run("open alice in=44\nbuy alice\naccount alice status=cancelled\n");
+    assert_eq!(code, Some(2), "{reported}");
+    for mistake in ["line 4: unknown keyword buy", "line 5: status=cancelled: use one of: pending, active"] {
+        assert!(reported.contains(mistake) && !reported.contains("VIOLATED"), "{reported}");
+    }
+}
+
+#[test]
+fn scenarios_in_the_documents_pass() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let path = dir.path().join("example.toml").display().to_string();
+    let documents = [include_str!("../../docs/SIMULATING.md"), include_str!("../../docs/STEPS.md")];
+    let blocks = documents.into_iter().flat_map(|document| document.split("```toml\n").skip(1));
+    let examples: Vec<&str> =
+        blocks.filter_map(|block| block.split("```").next()).filter(|block| block.starts_with("name = ")).collect();
+    assert_eq!(examples.len(), 4);
+    for example in examples {
+        std::fs::write(&path, example).expect("written");
+        // Shortens a random workload. Steps run to their end regardless.
+        passes(&["run", &path, "--seconds=2"]);
+    }
 }

@@ -26,7 +26,8 @@ pub struct Arguments {
 pub(super) enum Command {
     /// Run one seed of a scenario
     Run(RunArguments),
-    /// Run many seeds, each in its own process, and stop at the first violation
+    /// Run many seeds, each in its own process, and stop at the first violation; `sweep flows` sweeps every
+    /// flow under random faults
     Sweep(SweepArguments),
     /// Run every seed twice, in separate processes, and compare the traces
     Twice(TwiceArguments),
@@ -52,7 +53,7 @@ pub(super) enum Command {
 /// Scenario and seeds to run.
 #[derive(Debug, Clone, Args)]
 pub(super) struct ScenarioOptions {
-    /// A scenario file, or the name of a built-in scenario
+    /// A scenario file, the name of a built-in scenario, or the number of a flow, such as 6.3.3
     #[arg(default_value = DEFAULT_SCENARIO)]
     pub(super) scenario: String,
     /// Provinces, by code, such as 11,44,51; the national platform is always included
@@ -67,7 +68,10 @@ pub(super) struct ScenarioOptions {
     /// Duration of the workload, in virtual seconds
     #[arg(long)]
     seconds: Option<u64>,
-    /// Inject no faults
+    /// Number of random faults that each start during a step
+    #[arg(long, value_name = "COUNT")]
+    pub(super) step_faults: Option<u32>,
+    /// Inject no faults, except those that steps start
     #[arg(long)]
     calm: bool,
 }
@@ -105,8 +109,10 @@ impl ScenarioOptions {
         if let Some(seconds) = self.seconds {
             scenario.workload.seconds = seconds;
         }
+        scenario.faults.during_steps = self.step_faults.or(scenario.faults.during_steps);
         if self.calm {
             scenario.faults.defaults = false;
+            scenario.faults.during_steps = None;
             scenario.faults.rules.clear();
             scenario.faults.injections = None;
         }
@@ -121,6 +127,7 @@ impl ScenarioOptions {
         arguments.extend(self.replicas.map(|replicas| format!("--replicas={replicas}")));
         arguments.extend(self.subscribers.map(|subscribers| format!("--subscribers={subscribers}")));
         arguments.extend(self.seconds.map(|seconds| format!("--seconds={seconds}")));
+        arguments.extend(self.step_faults.map(|count| format!("--step-faults={count}")));
         if self.calm {
             arguments.push("--calm".to_owned());
         }

@@ -17,6 +17,7 @@ mod seeds;
 mod share;
 mod shrink;
 mod sweep;
+mod sweep_flows;
 mod text_output;
 mod twice;
 
@@ -35,6 +36,7 @@ pub type Entropy = fn(u64);
 pub fn run(arguments: Arguments, entropy: Entropy) -> ExitCode {
     let result = match arguments.command {
         Command::Run(args) => run_one::run(&args, entropy),
+        Command::Sweep(args) if args.scenario_options.scenario == sweep_flows::NAME => sweep_flows::run(&args),
         Command::Sweep(args) => sweep::run(&args),
         Command::Twice(args) => twice::run(&args),
         Command::Hunt(args) => hunt::run(&args),

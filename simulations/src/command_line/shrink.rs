@@ -166,6 +166,9 @@ impl Search {
 
     /// Tries shorter workloads, including one that ends soon after the violation.
     fn shorten(&mut self) {
+        if self.best.has_only_steps() {
+            return;
+        }
         let seen_ms = self.record.violations.first().map_or(0, |violation| violation.at_ms);
         let workload_ms = seen_ms.saturating_sub(self.record.workload_start_ms) + AFTER_MS;
         let now = self.best.workload.seconds;

@@ -14,7 +14,8 @@ use crate::world::clock::BEGIN_MS;
 
 /// Returns the coverage items and the scenario's kinds of faults that never occurred.
 fn missed(summary: &SweepSummary, scenario: &Scenario) -> Vec<String> {
-    let items = summary.never_seen().into_iter().map(str::to_owned);
+    // The coverage items need the random workload.
+    let items = summary.never_seen().into_iter().filter(|_| !scenario.has_only_steps()).map(str::to_owned);
     let rules = scenario.faults.effective_rules(scenario.machines());
     let was_injected = |kind: FaultKind| summary.counts.contains_key(&format!("fault: {kind}"));
     let faults = rules.iter().map(|rule| rule.kind).filter(|kind| !was_injected(*kind));

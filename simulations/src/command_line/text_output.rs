@@ -8,7 +8,7 @@ use mpss_node::command_line::{Align, Printer, Table};
 use super::exit_code::PASSED;
 use crate::oracle;
 use crate::record::{Record, RunResult};
-use crate::scenario::{FaultKind, NAMED, Scenario, named};
+use crate::scenario::{FaultKind, Scenario, built_in, named};
 
 /// Number of event log lines shown with a violation.
 const CONTEXT_LINES: usize = 40;
@@ -86,12 +86,12 @@ pub(super) fn scenarios(name: Option<&str>) -> Result<u8, String> {
         Some("everything") => print!("{}", Scenario::default().to_toml()),
         Some(name) => {
             let (_, text) =
-                NAMED.iter().find(|(known, _)| *known == name).ok_or_else(|| format!("{name}: no such scenario"))?;
+                built_in().find(|(known, _)| *known == name).ok_or_else(|| format!("{name}: no such scenario"))?;
             print!("{text}");
         }
         None => {
             println!("{:<24} {}", "everything", Scenario::default().description);
-            for (name, _) in NAMED {
+            for (name, _) in built_in() {
                 let about = named(name).and_then(Result::ok).map(|scenario| scenario.description).unwrap_or_default();
                 println!("{name:<24} {about}");
             }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use mpss_api::Listener;
 use mpss_cluster::scrub::DataKind;
+use mpss_config::Settings;
 use mpss_core::{context::Context, external::ExternalSystems};
 use mpss_domain::{NumberPlan, ProvinceId, State, StateVersion};
 use mpss_node::node::Node;
@@ -16,13 +17,14 @@ use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
 use crate::access;
-use crate::external::{SimRails, SimSmsc, SimSps};
+use crate::external::{Recorder, SimRails, SimSmsc, SimSps};
 use crate::oracle::{Monitor, Observation, Oracles, PropertyFactory, ReplicaTraffic};
 use crate::tally::Tally;
 use crate::world::{Calendar, Exchanges, Network, SeededRandom, SimClock, SimSpawner, Trace};
 
 mod copies;
 mod disks;
+mod isag;
 mod settings;
 
 pub(crate) use disks::{Disks, LOG, SNAPSHOT_HEAD_BYTES, SNAPSHOTS, unsynced_bytes};
@@ -43,6 +45,8 @@ pub struct CountryPlan {
     pub upp_accounts: BTreeSet<ProvinceId>,
     /// Time after which completed rows are evicted, in ms; 0 disables eviction.
     pub hot_ms: u64,
+    /// Whether the nodes accept voice calls and inbound SMS, which only steps send.
+    pub has_steps: bool,
     /// Whether to record the data for a report.
     pub recorded: bool,
     /// Whether to print events as they occur.
@@ -127,6 +131,8 @@ struct Parts {
     exchanges: Exchanges,
     disks: Disks,
     machines: Mutex<BTreeMap<String, Machine>>,
+    /// Parsed configuration files, by their text. Parsing is a quarter of the cost of starting a node.
+    settings: Mutex<BTreeMap<String, Settings>>,
 }
 
 /// Returns the name of a machine, such as `44-1`.
@@ -172,6 +178,7 @@ impl Country {
             exchanges,
             disks,
             machines: Mutex::new(BTreeMap::new()),
+            settings: Mutex::default(),
         };
         let country = Self { parts: Arc::new(parts) };
         for province in country.plan().provinces.clone() {
@@ -285,6 +292,11 @@ impl Country {
     #[must_use]
     pub fn exchanges(&self) -> &Exchanges {
         &self.parts.exchanges
+    }
+
+    /// Returns the recorder of the messages that `host` sends.
+    pub(crate) fn recorder(&self, host: &str) -> Recorder {
+        Recorder::new(self.exchanges().clone(), self.clock().clone(), host)
     }
 
     /// Returns the names of all machines except clones.
@@ -413,15 +425,17 @@ impl Country {
             let provinces = self.plan().provinces.iter().filter(|other| **other != machine.province);
             let urls = provinces.map(|other| (*other, settings::urls(self, *other))).collect();
             let link = self.network().link(name);
+            let recorder = self.recorder(name);
+            let uses_smpp = machine.province.code() != HTTP_SMS_PROVINCE;
             let external = ExternalSystems {
                 certificates: None,
                 partner_tls: Default::default(),
                 peers: Arc::new(HttpPeers::over(link.clone(), clock, urls)),
                 nodes: link,
-                sms: Some(self.smsc().clone()),
-                smsc: (machine.province.code() != HTTP_SMS_PROVINCE).then(|| self.smsc().smpp(machine.province)),
+                sms: Some(recorder.wrap(self.smsc().clone())),
+                smsc: uses_smpp.then(|| self.smsc().smpp(machine.province, recorder.clone())),
                 sps: self.sps().gateway(name),
-                rails: self.rails().for_process(machine.province, &spawner),
+                rails: self.rails().for_process(machine.province, &spawner, &recorder),
                 observer: Some(self.oracles().observer(name, machine.province)),
             };
             let (stop, stopped) = oneshot::channel();
@@ -441,6 +455,7 @@ impl Country {
                     self.network().listen_http(&format!("{name}:{}", access::port(listener)), spawner.clone(), router);
                 }
                 self.set(name, Process::On { node: Box::new(node), spawner });
+                self.serve_isag(name);
                 Ok(())
             }
             Err(error) => {

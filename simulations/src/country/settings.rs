@@ -8,7 +8,7 @@ use mpss_routing::http::ProvinceUrls;
 
 use super::{Country, Machine, name_of};
 use crate::access;
-use crate::external::{ISMP_KEY, UPP_KEY, VAULT_KEY};
+use crate::external::{ISMP_KEY, SMSC_KEY, UPP_KEY, VAULT_KEY, VOICE_KEY};
 
 /// Base URLs of the nodes of a province.
 pub(super) fn urls(country: &Country, province: ProvinceId) -> ProvinceUrls {
@@ -22,8 +22,9 @@ pub(super) fn of(country: &Country, name: &str, machine: &Machine) -> Settings {
         let _ = writeln!(text, "{what}");
     };
     line(format!("node.province = \"{}\"", machine.province));
-    line(format!("node.number = {}", machine.number));
-    line(format!("node.data_dir = \"/{name}\""));
+    // Both are replaced below, so that the replicas of a province share one parsed file.
+    line(format!("node.number = {}", if machine.is_initial_member { 1 } else { machine.number }));
+    line("node.data_dir = \"/data\"".to_owned());
     // Small, so that segments are reused and snapshots are sent within a minute.
     line("replication.segment_bytes = 65536".to_owned());
     // Small enough that a suddenly filled disk still stops some replicas.
@@ -49,6 +50,11 @@ pub(super) fn of(country: &Country, name: &str, machine: &Machine) -> Settings {
         line("upp.account_url = \"https://upp\"".to_owned());
         line("upp.virtual_accounts = \"upp\"".to_owned());
     }
+    if country.plan().has_steps {
+        line(format!("outbox.sms_inbound_key = \"{}\"", hex(&SMSC_KEY)));
+        line(format!("ivr.state_key = \"{:02x}{}\"", machine.province.code(), "1f".repeat(31)));
+        line(format!("ivr_gateways.simulated.key = \"{}\"", hex(&VOICE_KEY)));
+    }
     if machine.is_initial_member {
         for position in 1..=country.plan().replicas {
             let other = name_of(machine.province, position);
@@ -59,7 +65,12 @@ pub(super) fn of(country: &Country, name: &str, machine: &Machine) -> Settings {
     for province in country.plan().provinces.iter().filter(|other| **other != machine.province) {
         line(format!("provinces.{province}.peer_urls = {:?}", urls(country, *province)));
     }
-    Settings::parse(&text, "simulation", []).unwrap_or_else(|error| panic!("{error}\n{text}"))
+    let parse =
+        |text: &String| Settings::parse(text, "simulation", []).unwrap_or_else(|error| panic!("{error}\n{text}"));
+    let mut settings = country.parts.settings.lock().entry(text).or_insert_with_key(parse).clone();
+    settings.node.number = machine.number;
+    settings.node.data_dir = format!("/{name}").into();
+    settings
 }
 
 fn hex(bytes: &[u8]) -> String {

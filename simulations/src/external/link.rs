@@ -42,7 +42,13 @@ pub(super) enum Transit {
 pub struct Link {
     pub(super) random: Arc<SeededRandom>,
     /// The last fault id issued, and the active faults by id.
-    faults: Mutex<(u64, BTreeMap<u64, LinkFaults>)>,
+    faults: Mutex<(u64, BTreeMap<u64, ActiveFault>)>,
+}
+
+#[derive(Debug)]
+struct ActiveFault {
+    profile: LinkFaults,
+    has_met_request: bool,
 }
 
 impl Link {
@@ -54,7 +60,7 @@ impl Link {
     pub fn inject(&self, profile: LinkFaults) -> u64 {
         let (last_id, active) = &mut *self.faults.lock();
         *last_id += 1;
-        active.insert(*last_id, profile);
+        active.insert(*last_id, ActiveFault { profile, has_met_request: false });
         *last_id
     }
 
@@ -63,9 +69,17 @@ impl Link {
         self.faults.lock().1.remove(&id);
     }
 
-    /// Returns the worst value of each field among the active faults.
+    /// Returns `true` if the fault `id` is active and a request has been sent since it began.
+    #[must_use]
+    pub fn has_met_request(&self, id: u64) -> bool {
+        self.faults.lock().1.get(&id).is_some_and(|fault| fault.has_met_request)
+    }
+
+    /// Returns the faults of a request: the worst value of each field among the active faults.
     pub(super) fn profile(&self) -> LinkFaults {
-        self.faults.lock().1.values().fold(LinkFaults::default(), |worst, profile| LinkFaults {
+        let (_, active) = &mut *self.faults.lock();
+        active.values_mut().for_each(|fault| fault.has_met_request = true);
+        active.values().map(|fault| fault.profile).fold(LinkFaults::default(), |worst, profile| LinkFaults {
             lost: worst.lost.max(profile.lost),
             late_ms: worst.late_ms.max(profile.late_ms),
             each_ms: worst.each_ms.max(profile.each_ms),

@@ -3,6 +3,7 @@
 
 mod link;
 mod rails;
+mod recorder;
 mod smsc;
 mod sps;
 mod upp;
@@ -10,7 +11,13 @@ mod upp;
 pub use link::{Link, LinkFaults};
 pub(crate) use rails::{BANK_KEY, ISMP_KEY, VAULT_KEY};
 pub use rails::{Peer, SimRails, token_of};
+pub(crate) use recorder::{Recorder, host};
 pub use smsc::SimSmsc;
 pub use sps::SimSps;
 pub(crate) use upp::UPP_KEY;
 pub use upp::{SimUpp, UppOrder, UppPaymentStatus};
+
+/// HMAC key of the voice gateway's requests.
+pub(crate) const VOICE_KEY: [u8; 32] = [0x76; 32];
+/// HMAC key of the inbound SMS that the SMSC sends over HTTP.
+pub(crate) const SMSC_KEY: [u8; 32] = [0x73; 32];

@@ -19,13 +19,14 @@ use mpss_runtime::{BoxFuture, Clock, Random, Spawner};
 use mpss_secrets::card_cipher::CardCipher;
 use mpss_simulators::bank::{BankHost, CardState, Custody};
 use mpss_simulators::books::{Books, LedgerEntry};
-use mpss_simulators::ismp::IsmpBook;
+use mpss_simulators::ismp::{IsmpBook, Line};
 use mpss_simulators::recharge::{Card, RechargeBook};
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::sleep;
 
 use super::link::{Link, LinkFaults, Transit};
+use super::recorder::Recorder;
 use super::upp::{SimUpp, UPP_KEY};
 use crate::world::{SeededRandom, SimSpawner, Trace};
 
@@ -192,9 +193,28 @@ impl SimRails {
         query(&self.ismp.lock())
     }
 
+    /// Blocks or unblocks a subscriber's card.
+    pub fn set_card_blocked(&self, msisdn: Msisdn, blocked: bool) {
+        let (mut bank, token) = (self.bank.lock(), token_of(msisdn, 0));
+        let card = bank.card(&token);
+        bank.set_card(&token, CardState { blocked, ..card });
+    }
+
+    /// Resumes or suspends a line at the ISMP.
+    pub fn set_line_in_service(&self, msisdn: Msisdn, in_service: bool) {
+        let mut ismp = self.ismp.lock();
+        let line = ismp.line(msisdn);
+        ismp.set_line(msisdn, Line { in_service, ..line });
+    }
+
     /// Returns the rails for one process of `province`.
     #[must_use]
-    pub fn for_process(self: &Arc<Self>, province: ProvinceId, spawner: &SimSpawner) -> Rails {
+    pub(crate) fn for_process(
+        self: &Arc<Self>,
+        province: ProvinceId,
+        spawner: &SimSpawner,
+        recorder: &Recorder,
+    ) -> Rails {
         // The bank derives the province of a ledger entry from the institution code.
         let acquirer = Acquirer {
             institution: Institution::new(&format!("4802{province}00")).expect("a code"),
@@ -206,12 +226,12 @@ impl SimRails {
         };
         let bank_link = BankConnection { rails: self.clone(), late: Arc::default(), spawner: spawner.clone() };
         Rails {
-            ismp: Some(Arc::new(IsmpRail::new(self.clone()))),
-            bank: Some(Arc::new(BankRail::new(Arc::new(bank_link), acquirer))),
+            ismp: Some(Arc::new(IsmpRail::new(recorder.wrap(self.clone())))),
+            bank: Some(Arc::new(BankRail::new(recorder.wrap(Arc::new(bank_link)), acquirer))),
             recharge: Some(Arc::new(RechargeRail::new(self.clone(), CardCipher::new(&VAULT_KEY)))),
-            upp: Some(Arc::new(UppRail::new(self.clone()))),
+            upp: Some(Arc::new(UppRail::new(recorder.wrap(self.clone())))),
             upp_inbound_key: Some(UPP_KEY.into()),
-            upp_webhooks: Some(self.clone()),
+            upp_webhooks: Some(recorder.wrap(self.clone())),
             bank_inbound_key: Some(BANK_KEY.into()),
             bank_webhooks: None,
             named_banks: Arc::default(),

@@ -10,7 +10,7 @@ use mpss_gateways::NoResponse;
 use mpss_gateways::rail::ExchangeError;
 use mpss_gateways::smsc::{OutboundSms, SmsGateway};
 use mpss_gateways::smsc_client::{
-    CancelResult, InboundEvent, SmscClient, SmscConnector, Submission, SubmissionFormat, SubmitResult,
+    CancelResult, InboundEvent, SmscClient, SmscConnector, SmscEvent, Submission, SubmissionFormat, SubmitResult,
 };
 use mpss_runtime::{BoxFuture, Env};
 use mpss_simulators::sms::{self, SmsSimulator, SmscAccount};
@@ -18,6 +18,7 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 
 use super::link::{Link, LinkFaults, TIMEOUT};
+use super::recorder::{Recorder, host};
 use crate::oracle::{Monitor, Observation};
 use crate::world::SeededRandom;
 
@@ -44,7 +45,7 @@ impl SimSmsc {
 
     /// Returns the connector with which a node of `province` opens SMPP sessions.
     #[must_use]
-    pub fn smpp(self: &Arc<Self>, province: ProvinceId) -> SmscConnector {
+    pub(crate) fn smpp(self: &Arc<Self>, province: ProvinceId, recorder: Recorder) -> SmscConnector {
         let account = self
             .accounts
             .lock()
@@ -54,8 +55,15 @@ impl SimSmsc {
         let smsc = self.clone();
         Arc::new(move |env: &Env| -> Arc<dyn SmscClient> {
             let bound_at = watch::Sender::new(Some(env.clock.monotonic()));
-            Arc::new(Session { smsc: smsc.clone(), account: account.clone(), bound_at })
+            Arc::new(Session { smsc: smsc.clone(), account: account.clone(), bound_at, recorder: recorder.clone() })
         })
+    }
+
+    /// Queues an SMS from a handset for the SMPP sessions of `province`. Returns `false` if the province uses HTTP.
+    pub(crate) fn queue_inbound(&self, province: ProvinceId, from: Msisdn, text: &str) -> bool {
+        let Some(account) = self.accounts.lock().get(&province).cloned() else { return false };
+        account.push(SmscEvent::InboundSms { from, text: text.to_owned().into() });
+        true
     }
 
     /// Returns `true` if no accepted message waits for delivery.
@@ -88,6 +96,7 @@ struct Session {
     smsc: Arc<SimSmsc>,
     account: Arc<SmscAccount>,
     bound_at: watch::Sender<Option<Duration>>,
+    recorder: Recorder,
 }
 
 impl Session {
@@ -99,7 +108,8 @@ impl Session {
 
     /// Accepts a message and schedules its delivery, which does not depend on the node staying alive.
     fn accept(&self, submission: Submission) -> SubmitResult {
-        let (smsc, account) = (self.smsc.clone(), self.account.clone());
+        let (smsc, account, recorder) = (self.smsc.clone(), self.account.clone(), self.recorder.clone());
+        recorder.sent(host::SMSC, "submit_sm");
         let (profile, random) = (smsc.link.profile(), &smsc.link.random);
         // Short enough for a receipt to overtake the response now and then.
         let delay = Duration::from_millis(random.between(1, 2 * LATENCY_MAX_MS) + profile.late_ms);
@@ -107,6 +117,7 @@ impl Session {
         tokio::spawn(async move {
             tokio::time::sleep(delay).await;
             if let Some((to, text)) = account.deliver_next(receipts) {
+                recorder.delivered_sms(&text);
                 smsc.delivered(to, text);
             }
         });

@@ -84,6 +84,17 @@ impl SimUpp {
         self.orders.lock().insert(number.to_owned(), order);
     }
 
+    /// Records an order unless it is known. An order that was reversed before its payment has the amount zero so far.
+    pub fn ensure_order(&self, number: &str, msisdn: &str, amount: Money) {
+        if let Some(order) = self.orders.lock().get_mut(number) {
+            if !order.amount.is_positive() {
+                order.amount = amount;
+            }
+            return;
+        }
+        self.add_order(number, msisdn, amount);
+    }
+
     /// Records the status from a response or webhook. A reversal is final, but a retry may turn a decline into a
     /// payment.
     pub fn record_status(&self, number: &str, status: UppPaymentStatus) {

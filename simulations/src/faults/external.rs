@@ -3,6 +3,7 @@
 use super::Injector;
 use crate::external::{LinkFaults, Peer};
 use crate::scenario::{FaultKind, Injection};
+use crate::tally::IDLE_FAULTS;
 
 impl Injector {
     pub(super) async fn inject_external_fault(&mut self, injection: &Injection) {
@@ -36,6 +37,9 @@ impl Injector {
         let fault = link.inject(profile);
         let span = self.begin_span(injection, name, injection.strength.to_string());
         self.wait(injection.lasts_ms).await;
+        if !link.has_met_request(fault) {
+            self.country.tally().count(IDLE_FAULTS);
+        }
         link.heal(fault);
         self.end_span(span);
     }

@@ -8,7 +8,7 @@ use std::time::Duration;
 use mpss_domain::ProvinceId;
 use mpss_runtime::{Clock, Random};
 use parking_lot::Mutex;
-use tokio::sync::watch;
+use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 
 use crate::country::Country;
@@ -52,6 +52,8 @@ pub(crate) struct Injector {
     ported_numbers: Arc<Vec<SimSubscriber>>,
     /// For each province, the one machine whose clock may be wrong by days.
     wrong_clocks: Arc<Mutex<BTreeMap<ProvinceId, String>>>,
+    /// Gets a message when the fault takes effect.
+    begun: Option<mpsc::UnboundedSender<()>>,
 }
 
 impl Faults {
@@ -77,6 +79,7 @@ impl Faults {
             subscribers: Arc::new(movers),
             ported_numbers: Arc::new(porters),
             wrong_clocks: Arc::default(),
+            begun: None,
         };
         Self { injector, running: JoinSet::new(), healed }
     }
@@ -87,10 +90,41 @@ impl Faults {
         self.running.spawn(async move { Box::pin(injector.inject(injection)).await });
     }
 
-    /// Heals all faults and waits for their tasks to finish.
-    pub async fn heal_all(&mut self) {
+    /// Returns an empty group of faults that is healed separately, and recorded in the same [spans](Self::spans).
+    pub(crate) fn new_group(&self) -> Self {
+        let (healed, receiver) = watch::channel(false);
+        Self { injector: Injector { healed: receiver, ..self.injector.clone() }, running: JoinSet::new(), healed }
+    }
+
+    /// Starts a fault after `delay_ms`, unless the group is healed by then. `stream` names its random stream. `begun` gets a
+    /// message when the fault takes effect, and none if it is skipped.
+    pub(crate) fn inject_after(
+        &mut self,
+        delay_ms: u64,
+        stream: &str,
+        injection: Injection,
+        begun: Option<mpsc::UnboundedSender<()>>,
+    ) {
+        let random = self.injector.random.named(stream);
+        let mut injector = Injector { random, begun, ..self.injector.clone() };
+        self.running.spawn(async move {
+            injector.wait(delay_ms).await;
+            let is_healed = *injector.healed.borrow();
+            if !is_healed {
+                Box::pin(injector.inject(injection)).await;
+            }
+        });
+    }
+
+    /// Heals the faults of this group and waits for their tasks to finish.
+    pub(crate) async fn heal_group(&mut self) {
         self.healed.send_replace(true);
         while self.running.join_next().await.is_some() {}
+    }
+
+    /// Ends the fault phase: heals the faults of this group, and makes the silent SPs respond.
+    pub async fn heal_all(&mut self) {
+        self.heal_group().await;
         self.injector.country.sps().wake();
         self.injector.country.trace().log("all faults are healed");
     }
@@ -194,6 +228,10 @@ impl Injector {
         let (kind, now) = (injection.kind.name(), self.country.clock().elapsed_ms());
         self.country.trace().log(format!("{kind} injected at {target} {detail}").trim_end().to_owned());
         self.country.tally().count(&format!("fault: {kind}"));
+        if let Some(begun) = &self.begun {
+            // The receiver is gone once a step has seen its fault begin.
+            let _ = begun.send(());
+        }
         let span = FaultSpan { kind: kind.to_owned(), target: target.to_owned(), detail, from_ms: now, to_ms: now };
         let mut spans = self.spans.lock();
         spans.push(span);

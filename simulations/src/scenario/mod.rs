@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use mpss_acceptance::{Mistakes, Script};
 use mpss_domain::ProvinceId;
 use serde::{Deserialize, Serialize};
 
@@ -10,15 +11,17 @@ mod fault_kind;
 mod injections;
 mod month;
 mod named;
+mod source;
 mod target;
 
 pub use fault_kind::{FaultKind, TargetKind};
 pub use injections::{Injection, injections};
 pub use month::{Month, Transaction};
-pub use named::{NAMED, named};
+pub use named::{NAMED, built_in, named};
+pub use source::ScenarioError;
 pub use target::Target;
 
-use crate::steps;
+use self::source::{Source, invalid};
 use crate::workload::FlowWeights;
 
 /// Maximum number of provinces: all that exist.
@@ -26,7 +29,10 @@ const PROVINCES_MAX: usize = 31;
 /// Maximum workload duration in virtual seconds: one week.
 const SECONDS_MAX: u64 = 7 * 86_400;
 /// Maximum number of subscribers per province.
-const SUBSCRIBERS_MAX: usize = 10_000;
+pub(crate) const SUBSCRIBERS_MAX: usize = 10_000;
+
+/// Maximum number of random faults during the steps.
+const STEP_FAULTS_MAX: u32 = 1_000;
 
 /// Allowed length of a business day, in virtual ms.
 const DAY_MS: std::ops::RangeInclusive<u64> = 10_000..=3_600_000;
@@ -56,9 +62,12 @@ pub struct Scenario {
     pub workload: Workload,
     /// Faults to inject.
     pub faults: Faults,
-    /// Scripted actions and expectations of named users, one per line; see `steps`.
+    /// Scripted actions and expectations of named users, one per line; see `docs/STEPS.md`.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub steps: String,
+    /// The line of the file on which the steps start.
+    #[serde(skip)]
+    pub steps_line: usize,
 }
 
 /// The provinces and their replicas.
@@ -176,6 +185,9 @@ pub struct Faults {
     pub defaults: bool,
     /// Kinds to exclude from [`Self::defaults`].
     pub without: Vec<FaultKind>,
+    /// Number of random faults that each start during a step.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub during_steps: Option<u32>,
     /// Fault rules: kind, rate and targets.
     #[serde(rename = "rule")]
     pub rules: Vec<Rule>,
@@ -186,7 +198,7 @@ pub struct Faults {
 
 impl Default for Faults {
     fn default() -> Self {
-        Self { defaults: true, without: Vec::new(), rules: Vec::new(), injections: None }
+        Self { defaults: true, without: Vec::new(), during_steps: None, rules: Vec::new(), injections: None }
     }
 }
 
@@ -254,38 +266,49 @@ impl Default for Scenario {
             workload: Workload::default(),
             faults: Faults::default(),
             steps: String::new(),
+            steps_line: 1,
         }
     }
 }
 
-/// An invalid scenario: the offending key and the reason.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{key}: {reason}")]
-pub struct ScenarioError {
-    /// The key, such as `faults.rule[2].lasts_ms`.
-    pub key: String,
-    /// Description of the error.
-    pub reason: String,
-}
-
-fn invalid(key: impl Into<String>, reason: impl Into<String>) -> ScenarioError {
-    ScenarioError { key: key.into(), reason: reason.into() }
-}
-
 impl Scenario {
-    /// Parses and validates a scenario in TOML.
+    /// Parses and validates a scenario in TOML. With steps, there are neither random subscribers nor default faults unless
+    /// the text has their keys.
     ///
     /// # Errors
-    /// [`ScenarioError`] for the first invalid key.
+    /// [`ScenarioError`] for the first invalid key, or for all invalid steps.
     pub fn parse(text: &str) -> Result<Self, ScenarioError> {
-        let document = toml::Deserializer::parse(text).map_err(|error| invalid("(the file)", error.message()))?;
-        let scenario: Self = serde_path_to_error::deserialize(document).map_err(|error| {
-            let key = error.path().to_string();
-            let reason = error.inner().message().to_owned();
-            invalid(if key == "." { "(top level)".to_owned() } else { key }, reason)
-        })?;
-        scenario.check()?;
+        let source = Source::parse(text)?;
+        let mut scenario: Self = source.deserialize()?;
+        if !scenario.steps.is_empty() {
+            scenario.steps_line = mpss_acceptance::steps_line(text);
+            if !source.has("workload.subscribers") {
+                scenario.workload.subscribers = 0;
+            }
+            scenario.faults.defaults &= source.has("faults.defaults");
+        }
+        scenario.check().map_err(|error| source.locate(error))?;
         Ok(scenario)
+    }
+
+    /// Parses the steps, and numbers their lines from 1. Idempotency keys contain those numbers, and a run must not change
+    /// when `shrink` moves the steps within the file.
+    ///
+    /// # Errors
+    /// Returns the mistakes in the steps.
+    pub fn script(&self) -> Result<Script, Mistakes> {
+        self.script_from(1)
+    }
+
+    fn script_from(&self, first_line: usize) -> Result<Script, Mistakes> {
+        let (provinces, replicas) = (self.provinces(), self.topology.replicas);
+        Script::parse(&self.steps, first_line, &mpss_acceptance::Topology { provinces, replicas, seconds: None })
+    }
+
+    /// Returns `true` if the steps are the only workload, so that the run ends after the last one.
+    #[must_use]
+    pub fn has_only_steps(&self) -> bool {
+        !self.steps.is_empty() && self.workload.subscribers == 0 && self.midnights_ms().is_empty()
     }
 
     /// Serializes the scenario as TOML.
@@ -325,7 +348,7 @@ impl Scenario {
             && self.topology.upp_accounts.is_empty()
             && self.midnights_ms().is_empty()
             && self.month.is_none()
-            && self.steps.split_whitespace().all(|word| !word.starts_with("kind=") || word == "kind=virtual")
+            && (self.steps.is_empty() || self.script().is_ok_and(|script| script.uses_only_wallets()))
     }
 
     /// Returns the total number of machines, including the national platform's.
@@ -346,7 +369,7 @@ impl Scenario {
         let mut seen = BTreeSet::new();
         for (index, code) in self.topology.provinces.iter().enumerate() {
             let key = format!("topology.provinces[{index}]");
-            let province = code.parse::<ProvinceId>().map_err(|error| invalid(&key, error.to_string()))?;
+            let province = parse_province(&key, code)?;
             if province.is_national() {
                 return Err(invalid(key, "the national platform is always included; remove it"));
             }
@@ -359,7 +382,7 @@ impl Scenario {
         }
         for (index, code) in self.topology.upp_accounts.iter().enumerate() {
             let key = format!("topology.upp_accounts[{index}]");
-            let province = code.parse::<ProvinceId>().map_err(|error| invalid(&key, error.to_string()))?;
+            let province = parse_province(&key, code)?;
             if province.is_national() {
                 return Err(invalid(key, "the national platform has no subscribers"));
             }
@@ -370,8 +393,9 @@ impl Scenario {
         if ![1, 3, 5].contains(&self.topology.replicas) {
             return Err(invalid("topology.replicas", format!("{} is not 1, 3 or 5", self.topology.replicas)));
         }
-        steps::check(&self.steps, self.workload.seconds)
-            .map_err(|(line, reason)| invalid(format!("steps, line {line}"), reason))?;
+        if !self.steps.is_empty() {
+            self.script_from(self.steps_line).map_err(|mistakes| ScenarioError::of_steps(&mistakes))?;
+        }
         self.calendar.check()?;
         if let Some(month) = &self.month {
             month.days().ok_or_else(|| invalid("month.period", "a month from 2026-02 on"))?;
@@ -411,6 +435,13 @@ impl Workload {
     }
 }
 
+fn parse_province(key: &str, code: &str) -> Result<ProvinceId, ScenarioError> {
+    code.parse().map_err(|_| {
+        let all = (1..100).map(|code| format!("{code:02}")).filter(|code| code.parse::<ProvinceId>().is_ok());
+        invalid(key, format!("{code:?} is none of: {}", all.collect::<Vec<_>>().join(", ")))
+    })
+}
+
 fn range(key: &str, [low, high]: [u64; 2], least: u64) -> Result<(), ScenarioError> {
     if low < least || low > high {
         return Err(invalid(key, format!("[{low}, {high}] is not a range from {least} on")));
@@ -420,6 +451,9 @@ fn range(key: &str, [low, high]: [u64; 2], least: u64) -> Result<(), ScenarioErr
 
 impl Faults {
     fn check(&self, scenario: &Scenario) -> Result<(), ScenarioError> {
+        if self.during_steps.is_some_and(|count| count > STEP_FAULTS_MAX || count > 0 && scenario.steps.is_empty()) {
+            return Err(invalid("faults.during_steps", format!("0 to {STEP_FAULTS_MAX}, in a scenario with steps")));
+        }
         for (index, rule) in self.rules.iter().enumerate() {
             let key = |name: &str| format!("faults.rule[{index}].{name}");
             if rule.every_ms.is_none() && rule.at_ms.is_empty() {

@@ -1,8 +1,10 @@
 //! Built-in scenarios.
 
+use mpss_acceptance::FLOWS;
+
 use super::{Scenario, ScenarioError};
 
-/// Name and TOML source of each built-in scenario.
+/// Name and TOML source of each built-in scenario, except the flows.
 pub const NAMED: &[(&str, &str)] = &[
     ("calm", include_str!("../../scenarios/calm.toml")),
     ("first-steps", include_str!("../../scenarios/first-steps.toml")),
@@ -30,9 +32,14 @@ pub const NAMED: &[(&str, &str)] = &[
     ("attackers", include_str!("../../scenarios/attackers.toml")),
 ];
 
+/// Returns the name and TOML source of each built-in scenario. A flow's name is its number.
+pub fn built_in() -> impl Iterator<Item = (&'static str, &'static str)> {
+    NAMED.iter().copied().chain(FLOWS.iter().map(|flow| (flow.number, flow.file)))
+}
+
 /// Parses the built-in scenario `name`. Returns `None` if there is none.
 #[must_use]
 pub fn named(name: &str) -> Option<Result<Scenario, ScenarioError>> {
-    let (_, text) = NAMED.iter().find(|(known, _)| *known == name)?;
+    let (_, text) = built_in().find(|(known, _)| *known == name)?;
     Some(Scenario::parse(text))
 }

@@ -94,15 +94,20 @@ impl Target {
             Self::All => true,
         };
         if !exists {
-            return Err(format!("{self} is not part of this country"));
+            let codes: Vec<String> = scenario.provinces().iter().map(ToString::to_string).collect();
+            let (codes, replicas) = (codes.join(", "), scenario.topology.replicas);
+            return Err(format!(
+                "{self} does not exist; the provinces are {codes}, each with machines 1 to {replicas}"
+            ));
         }
-        let fits = match reach {
-            TargetKind::Machine => matches!(self, Self::Machine(..) | Self::Leader(_)),
-            TargetKind::Province => matches!(self, Self::Province(_)),
-            TargetKind::Link => matches!(self, Self::Link(..)),
-            TargetKind::Network => matches!(self, Self::All | Self::Machine(..) | Self::Leader(_)),
-            TargetKind::Nation => matches!(self, Self::All),
+        let is_machine = matches!(self, Self::Machine(..) | Self::Leader(_));
+        let (fits, needed) = match reach {
+            TargetKind::Machine => (is_machine, "a machine, such as 44-2 or leader:44"),
+            TargetKind::Province => (matches!(self, Self::Province(_)), "a province, such as 44"),
+            TargetKind::Link => (matches!(self, Self::Link(..)), "a link, such as 44-1>51-2"),
+            TargetKind::Network => (is_machine || *self == Self::All, "all, or a machine such as 44-2 or leader:44"),
+            TargetKind::Nation => (*self == Self::All, "all"),
         };
-        if fits { Ok(()) } else { Err(format!("{self} is not a valid target; this kind needs a {reach:?}")) }
+        if fits { Ok(()) } else { Err(format!("{self} is not a valid target; this kind needs {needed}")) }
     }
 }

@@ -6,11 +6,12 @@ use crate::world::SeededRandom;
 
 #[test]
 fn built_in_scenarios_round_trip_through_toml() {
-    for (name, text) in NAMED {
+    for (name, text) in built_in() {
         let scenario = Scenario::parse(text).unwrap_or_else(|error| panic!("{name}: {error}"));
-        assert_eq!(scenario.name, *name);
+        assert_eq!(scenario.name, name);
         assert!(!scenario.description.is_empty(), "{name}");
-        assert_eq!(Scenario::parse(&scenario.to_toml()).as_ref(), Ok(&scenario), "{name}");
+        let read = Scenario::parse(&scenario.to_toml()).unwrap_or_else(|error| panic!("{name}: {error}"));
+        assert_eq!(Scenario { steps_line: scenario.steps_line, ..read }, scenario, "{name}");
     }
     assert!(named("no such").is_none());
 }
@@ -97,6 +98,59 @@ fn invalid_scenario_error_names_the_key() {
         let error = Scenario::parse(text).expect_err(text);
         assert!(error.key.starts_with(key) || error.reason.contains(key), "{text}: {error}");
     }
+}
+
+#[test]
+fn mistake_in_a_file_names_its_line_and_the_allowed_values() {
+    let rule = "name = \"x\"\n[[faults.rule]]\nat_ms = [1]\n";
+    for (text, start, allowed) in [
+        ("name = \"x\"\n[workload\n".to_owned(), "line 2: ", "`]`"),
+        ("[workload]\nseconds = 5\npeple = 3".to_owned(), "line 3: workload", "`subscribers`"),
+        ("[topology]\n\nreplicas = 2".to_owned(), "line 3: topology.replicas", "1, 3 or 5"),
+        ("[topology]\nprovinces = [\n\"44\",\n\"99\"]".to_owned(), "line 4: topology.provinces[1]", "11, 12, 13"),
+        (format!("{rule}kind = \"flood\""), "line 4: faults.rule[0].kind", "`province_cut`"),
+        (
+            format!("{rule}kind = \"crash\"\ntargets = [\"31-1\"]"),
+            "line 5: faults.rule[0].targets[0]",
+            "00, 11, 44, 51",
+        ),
+        (format!("{rule}kind = \"crash\"\ntargets = [\"44\"]"), "line 5: faults.rule[0].targets[0]", "leader:44"),
+        ("[faults]\nduring_steps = 2".to_owned(), "line 2: faults.during_steps", "with steps"),
+        ("name = \"x\"\nsteps = '''\nheal\ncut 31\n'''".to_owned(), "line 4: cut 31", "00, 11, 44, 51"),
+    ] {
+        let error = Scenario::parse(&text).expect_err(&text).to_string();
+        assert!(error.starts_with(start) && error.contains(allowed), "{text}: {error}");
+    }
+}
+
+#[test]
+fn steps_turn_off_random_subscribers_and_faults_unless_their_keys_are_set() {
+    let alone = Scenario::parse("steps = 'heal'").expect("a scenario");
+    assert!(alone.has_only_steps() && injections(&alone, &SeededRandom::new(1)).is_empty());
+    let mixed =
+        Scenario::parse("steps = 'heal'\nworkload.subscribers = 6\nfaults.defaults = true").expect("a scenario");
+    assert!(!mixed.has_only_steps() && !injections(&mixed, &SeededRandom::new(1)).is_empty());
+}
+
+#[test]
+fn faults_during_steps_hit_requests_of_cases_and_survive_in_an_explicit_list() {
+    let steps = "open alice in=44\ncase normal \"a\" \"b\"\nfreeze alice\naccount alice status=frozen\nunfreeze alice";
+    let text = format!("steps = '''\n{steps}'''\nfaults.during_steps = 200");
+    let mut scenario = Scenario::parse(&text).expect("a scenario");
+    let drawn = injections(&scenario, &SeededRandom::new(1));
+    assert_eq!(
+        drawn.iter().map(|injection| injection.step).collect::<BTreeSet<_>>(),
+        BTreeSet::from([Some(3), Some(5)])
+    );
+    for injection in &drawn {
+        assert!(
+            injection.kind != FaultKind::BankLoses && !injection.target.to_string().contains("00"),
+            "{injection:?}"
+        );
+    }
+    scenario.faults.injections = Some(drawn.clone());
+    let read = Scenario::parse(&scenario.to_toml()).expect("the written scenario parses");
+    assert_eq!(injections(&read, &SeededRandom::new(2)), drawn);
 }
 
 /// Scenario authors have only the document and the binary, so the document must be complete.

@@ -1,101 +1,255 @@
-//! Scripted steps of a scenario, in the syntax of the business scripts (`domain/tests/scripts`). Each step sends a request to
-//! a node over the simulated network.
-//!
-//! ```text
-//!  at 12s                                          virtual time since the workload started
-//!  order o1 buyer=alice product=tea -> refused insufficient_funds
-//!  see-order o1 status=delivered                   polls for at most a minute
-//! ```
+//! The simulator as a test bed for the steps of a scenario. The language and its interpreter are in `mpss-acceptance`.
 
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use mpss_runtime::Clock;
+use mpss_acceptance::{
+    ApiCall, ExternalAccount, Fault, FaultPeriod, IsagLogin, Message, PartnerChange, RunResult, Sp, StepStatus,
+    TestBed, Timing, card_token,
+};
+use mpss_api_types::{Request, endpoints};
+use mpss_domain::sps::keys::SpKeyAlgorithm;
+use mpss_domain::{EffectId, JournalRecord, LogTime, Money, Msisdn, ProvinceId, State};
+use mpss_gateways::isag_sps::IsagSp;
+use mpss_routing::{PeerReply, subscribers_of};
+use mpss_runtime::{BoxFuture, Clock};
+use parking_lot::Mutex;
 
-use crate::workload::ApiSession;
+use crate::country::{Country, name_of, number_plan};
+use crate::external::{SMSC_KEY, host};
+use crate::faults::Faults;
+use crate::scenario::{Injection, SUBSCRIBERS_MAX, Scenario};
+use crate::workload::{ApiSession, post_expecting_success};
+use crate::world::SeededRandom;
 
-mod assertions;
+mod faults;
+mod messages;
 mod requests;
-mod runner;
-mod syntax;
+mod responses;
 
-use runner::StepRunner;
-use syntax::{ExpectedResult, ParsedStep};
+use faults::StepFaults;
+pub(crate) use faults::fault_periods;
+use messages::MessageLog;
 
-/// Default timeout of an assertion, in ms; `within=` overrides it.
-const WITHIN_MS: u64 = 60_000;
+const TIMING: Timing = Timing { step_timeout: Duration::from_secs(180), poll_interval: Duration::from_millis(200) };
+/// Number of polls, `SETTLE_POLL_INTERVAL` apart, for which the end of a case waits for the outboxes.
+const SETTLE_POLLS_MAX: u32 = 50;
+const SETTLE_POLL_INTERVAL: Duration = Duration::from_millis(20);
+/// Secret of every SP behind the ISAG.
+const ISAG_SECRET: &str = "simulated-secret";
 
-/// A parsed line of a scenario's steps.
-#[derive(Debug, Clone)]
-struct Step<'a> {
-    /// Number of the line, from 1.
-    line: usize,
-    text: &'a str,
-    parsed: ParsedStep<'a>,
-    expected: ExpectedResult<'a>,
+/// The simulated country, as steps use it.
+struct SimTestBed {
+    session: ApiSession,
+    random: Arc<SeededRandom>,
+    faults: StepFaults,
+    messages: MessageLog,
+    /// Number of phone numbers that the steps have taken, by province.
+    numbers_taken: Mutex<BTreeMap<ProvinceId, usize>>,
+    /// Number of attempts so far, which selects the next node.
+    attempts: AtomicU64,
+    /// Start of the current step, in ms since the start of the run.
+    step_start_ms: AtomicU64,
+    /// The UPP's orders whose last request has no definite response, with their payers.
+    upp_orders_in_doubt: Mutex<BTreeSet<(String, Msisdn)>>,
 }
 
-/// Parses steps.
+/// Runs the steps of `scenario`, and injects each of `injections` during its step. A failed step is a violation.
 ///
-/// # Errors
-/// Returns the number of the first invalid line, and the reason.
-fn read(text: &str) -> Result<Vec<Step<'_>>, (usize, String)> {
-    let lines = text
-        .lines()
-        .enumerate()
-        .map(|(position, line)| (position + 1, line.split('#').next().unwrap_or_default().trim()));
-    lines
-        .filter(|(_, text)| !text.is_empty())
-        .map(|(line, text)| {
-            let (requested, expected) =
-                text.split_once("->").map_or((text, None), |(requested, expected)| (requested, Some(expected)));
-            let parsed = ParsedStep::parse(requested.trim()).map_err(|reason| (line, reason))?;
-            let expected = ExpectedResult::parse(expected.map(str::trim)).map_err(|reason| (line, reason))?;
-            Ok(Step { line, text, parsed, expected })
-        })
-        .collect()
-}
-
-/// Validates steps without running them: keywords, keys, and that no step is scheduled after `seconds`.
-///
-/// # Errors
-/// Returns the number of the first invalid line, and the reason.
-pub fn check(text: &str, seconds: u64) -> Result<(), (usize, String)> {
-    for step in read(text)? {
-        if step.parsed.keyword == "at"
-            && step.parsed.duration_ms(0).map_err(|reason| (step.line, reason))? > seconds * 1_000
-        {
-            return Err((step.line, format!("{} is after workload.seconds = {seconds}", step.text)));
-        }
-    }
-    Ok(())
-}
-
-/// Runs steps in order. An unexpected result is a violation and stops the rest.
-pub async fn run(session: ApiSession, text: String) {
-    let steps = read(&text).expect("a scenario's steps are checked when it is read");
+/// `faults` is an empty group. All faults that the steps start have ended when the future completes.
+pub(crate) async fn run(
+    session: ApiSession,
+    scenario: Scenario,
+    faults: Faults,
+    injections: Vec<Injection>,
+) -> RunResult {
+    let script = scenario.script().expect("the steps of a scenario are checked when it is read");
     let country = session.country().clone();
-    let (clock, begin) = (country.clock().clone(), country.clock().monotonic());
-    let mut runner = StepRunner::new(session);
-    for step in &steps {
-        let done = match step.parsed.keyword {
-            "at" => {
-                let at = step.parsed.duration_ms(0).expect("checked");
-                clock.sleep_until((begin + Duration::from_millis(at)).max(clock.monotonic())).await;
-                continue;
-            }
-            "later" => {
-                clock.sleep(Duration::from_millis(step.parsed.duration_ms(0).expect("checked"))).await;
-                continue;
-            }
-            command if syntax::is_assertion(command) => runner.wait_for(&step.parsed).await,
-            _ => runner.send(step.line, &step.parsed, &step.expected).await,
-        };
-        if let Err(reason) = done {
-            let what = format!("line {}: {}\n    {reason}", step.line, step.text);
-            country.oracles().report_violation("steps are as expected", "the scenario", what);
-            return;
+    let random = country.random().named("steps");
+    let bed = SimTestBed {
+        faults: StepFaults::new(faults, injections),
+        messages: MessageLog::new(scenario.has_only_steps()),
+        numbers_taken: Mutex::default(),
+        attempts: AtomicU64::new(random.between(1, country.plan().replicas)),
+        step_start_ms: AtomicU64::new(0),
+        upp_orders_in_doubt: Mutex::default(),
+        random,
+        session,
+    };
+    let mut result = Box::pin(mpss_acceptance::run(&bed, &script)).await;
+    for step in result.cases.iter_mut().flat_map(|case| &mut case.steps) {
+        step.line += scenario.steps_line - 1;
+    }
+    result.title = match mpss_acceptance::flow(&scenario.name) {
+        Some(flow) => flow.title(),
+        None => mpss_acceptance::Title { en: scenario.description.clone(), zh: scenario.description },
+    };
+    result.name = scenario.name;
+    let passed = result.steps().filter(|step| step.status == StepStatus::Passed).count();
+    country.tally().add("steps as expected", passed as u64);
+    if let Some(what) = result.failed_step().map(ToString::to_string).or_else(|| result.error.clone()) {
+        country.oracles().report_violation("steps are as expected", "the scenario", what);
+    }
+    bed.faults.heal_all().await;
+    Box::pin(bed.reverse_upp_orders_in_doubt()).await;
+    result
+}
+
+impl SimTestBed {
+    fn country(&self) -> &Country {
+        self.session.country()
+    }
+
+    async fn admit_behind_isag(&self, province: ProvinceId) -> Result<Sp, String> {
+        let (name, number) = (format!("isag-{province}"), format!("351000{province}"));
+        let webhook_url = self.webhook_url(&name);
+        let admit = endpoints::admit_sp(&name, &webhook_url);
+        let id = post_expecting_success(&self.session, province, &name, &admit).await?.text("sp_id");
+        let set_key = endpoints::set_sp_secret(&id, "isag", SpKeyAlgorithm::IsagMd5.name(), ISAG_SECRET);
+        post_expecting_success(&self.session, province, &format!("{name}-key"), &set_key).await?;
+        let sp = id.parse().map_err(|_| format!("{id:?} is not the id of an SP"))?;
+        let secrets = vec![ISAG_SECRET.to_owned().into()];
+        self.country().connect_through_isag(province, IsagSp { number: number.clone(), sp, secrets, webhook_url });
+        Ok(Sp { id, name, isag: Some(IsagLogin { number, secret: ISAG_SECRET.to_owned() }) })
+    }
+
+    async fn deliver_inbound_sms(&self, home: ProvinceId, from: Msisdn, text: &str) -> Result<(), String> {
+        let country = self.country();
+        // The rest of the text may be a password.
+        let keyword = text.split_whitespace().next().unwrap_or_default();
+        country.recorder(host::HANDSET).sent(host::SMSC, keyword);
+        let receiver = country.leader(home).unwrap_or_else(|| name_of(home, 1));
+        country.recorder(host::SMSC).sent(&receiver, &format!("inbound SMS: {keyword}"));
+        if country.smsc().queue_inbound(home, from, text) {
+            return Ok(());
         }
-        country.trace().log(format!("step {}: {}", step.line, step.text));
-        country.tally().count("steps as expected");
+        let body = serde_json::json!({ "from": from.to_string(), "text": text });
+        let request = Request::post("/v1/sms/inbound", body).signed(&SMSC_KEY);
+        let key = format!("inbound-sms-{}", self.attempts.fetch_add(1, Ordering::Relaxed));
+        post_expecting_success(&self.session, home, &key, &request).await.map(drop)
+    }
+
+    /// Returns `true` if no leader has an effect to execute and the SMSC has delivered everything.
+    fn is_settled(&self) -> bool {
+        let country = self.country();
+        let has_empty_outbox = |state: &State| state.effects_from(EffectId::default()).next().is_none();
+        let is_settled = |province: &ProvinceId| {
+            country.leader(*province).and_then(|leader| country.read(&leader, has_empty_outbox)) == Some(true)
+        };
+        country.smsc().is_idle() && country.plan().provinces.iter().all(is_settled)
+    }
+}
+
+impl TestBed for SimTestBed {
+    fn clock(&self) -> &dyn Clock {
+        self.country().clock()
+    }
+
+    fn timing(&self) -> Timing {
+        TIMING
+    }
+
+    fn run_id(&self) -> String {
+        "step".to_owned()
+    }
+
+    fn new_number(&self, home: ProvinceId) -> Result<Msisdn, String> {
+        let mut taken = self.numbers_taken.lock();
+        let taken = taken.entry(home).or_default();
+        // The numbers before these belong to the random workload.
+        let number = subscribers_of(&number_plan(), home).nth(SUBSCRIBERS_MAX + *taken);
+        *taken += 1;
+        let number = number.ok_or_else(|| format!("province {home} has no more numbers"))?;
+        if self.country().plan().upp_accounts.contains(&home) {
+            self.country().rails().upp().open_account(number);
+        }
+        Ok(number)
+    }
+
+    fn webhook_url(&self, name: &str) -> String {
+        // Without the prefix, a name such as `slow-cinema` would select a behaviour.
+        format!("http://sp-{name}")
+    }
+
+    fn isag_sp(&self, province: ProvinceId) -> BoxFuture<'_, Result<Sp, String>> {
+        Box::pin(self.admit_behind_isag(province))
+    }
+
+    fn before_step(&self, line: usize) {
+        self.step_start_ms.store(self.country().clock().elapsed_ms(), Ordering::Relaxed);
+        self.country().trace().log(format!("line {line} of the steps starts"));
+        self.faults.start_random(line);
+    }
+
+    fn settle(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            for _ in 0..SETTLE_POLLS_MAX {
+                if self.is_settled() {
+                    return;
+                }
+                self.country().clock().sleep(SETTLE_POLL_INTERVAL).await;
+            }
+        })
+    }
+
+    fn send(&self, call: ApiCall) -> BoxFuture<'_, Option<PeerReply>> {
+        Box::pin(self.send_and_record(call))
+    }
+
+    fn send_sms<'a>(&'a self, home: ProvinceId, from: Msisdn, text: &'a str) -> BoxFuture<'a, Result<(), String>> {
+        Box::pin(self.deliver_inbound_sms(home, from, text))
+    }
+
+    fn received_sms(&self, to: Msisdn) -> BoxFuture<'_, Vec<String>> {
+        Box::pin(std::future::ready(self.country().smsc().model.messages_to(&to.to_string())))
+    }
+
+    fn change_partner(&self, change: PartnerChange) -> BoxFuture<'_, Result<(), String>> {
+        let rails = self.country().rails();
+        match change {
+            PartnerChange::Sp(sp, behaviour) => self.country().sps().set_behaviour(&sp.id, behaviour),
+            PartnerChange::Card { msisdn, is_blocked } => rails.set_card_blocked(msisdn, is_blocked),
+            PartnerChange::Line { msisdn, is_in_service } => rails.set_line_in_service(msisdn, is_in_service),
+            PartnerChange::Location(msisdn, province) => rails.move_phone(&msisdn.to_string(), province),
+        }
+        Box::pin(std::future::ready(Ok(())))
+    }
+
+    fn external_balance(&self, account: ExternalAccount, msisdn: Msisdn) -> BoxFuture<'_, Result<Money, String>> {
+        let rails = self.country().rails();
+        let balance = match account {
+            ExternalAccount::Card => rails.with_bank(|bank| bank.card(&card_token(msisdn)).balance),
+            ExternalAccount::Line => rails.read_ismp(|ismp| Money::fen(ismp.line(msisdn).credit_fen)),
+        };
+        Box::pin(std::future::ready(Ok(balance)))
+    }
+
+    fn inject(&self, fault: Fault, lasts: Option<Duration>) -> BoxFuture<'_, Result<(), String>> {
+        Box::pin(self.faults.start_scripted(self.country(), fault, lasts))
+    }
+
+    fn heal(&self) -> BoxFuture<'_, Result<(), String>> {
+        Box::pin(async move {
+            self.faults.heal_scripted().await;
+            Ok(())
+        })
+    }
+
+    /// Returns the oracles' copy of the committed records. The final checks compare it with every disk.
+    fn journal(&self, province: ProvinceId, since: LogTime) -> BoxFuture<'_, Option<Vec<JournalRecord>>> {
+        let records: Vec<JournalRecord> = self.country().oracles().expected(province, |data| {
+            data.records.iter().map(|expected| &expected.record).filter(|record| record.at >= since).cloned().collect()
+        });
+        Box::pin(std::future::ready(Some(records)))
+    }
+
+    fn messages(&self) -> Vec<Message> {
+        self.messages.of(self.country().exchanges())
+    }
+
+    fn faults(&self) -> Vec<FaultPeriod> {
+        self.faults.periods()
     }
 }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use mpss_acceptance::sp_signing;
 use mpss_api::{Listener, development};
 use mpss_api_types::{Request, endpoints};
 use mpss_core::staff::Session;
@@ -18,7 +19,7 @@ use mpss_secrets::message_signature::Signature;
 use parking_lot::Mutex;
 use serde_json::Value;
 
-use super::{Ack, ClientLog, sp_signing};
+use super::{Ack, ClientLog};
 use crate::access;
 use crate::country::{Country, name_of};
 use crate::record::{Operation, RequestOutcome};
@@ -300,6 +301,13 @@ impl ApiSession {
             sent_ms,
             responded_ms: self.country.clock().elapsed_ms(),
         }
+    }
+
+    /// Records the conclusive response to a request that was sent without this client.
+    pub(crate) fn record_reply(&self, request: &ClientRequest, reply: PeerReply, sent_ms: u64) -> ClientResponse {
+        let response = self.read(reply, 1, sent_ms);
+        self.record_operation(request, 1, sent_ms, Some(&response));
+        response
     }
 
     /// Records a request and its outcome.

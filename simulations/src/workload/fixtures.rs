@@ -1,5 +1,6 @@
 //! Test data of a run: products on sale, and subscribers by province.
 
+use mpss_acceptance::sp_signing;
 use mpss_api_types::{OpenAccountRequest, ProductRequest, Request, endpoints};
 use mpss_core::amount::yuan;
 use mpss_domain::products::Application;
@@ -7,7 +8,6 @@ use mpss_domain::{NumberPlan, ProvinceId};
 use mpss_routing::subscribers_of;
 
 use super::api_session::{ApiSession, ClientRequest, ClientResponse};
-use super::sp_signing;
 
 /// Initial payment password of all subscribers.
 pub(crate) const PASSWORD: &str = "482913";
@@ -53,7 +53,8 @@ pub struct Fixtures {
     pub subscribers: Vec<SimSubscriber>,
 }
 
-async fn post_expecting_success<T>(
+/// Sends a request as a built-in user with the permission, until it has a response. A refusal is an error.
+pub(crate) async fn post_expecting_success<T>(
     session: &ApiSession,
     province: ProvinceId,
     key: &str,

@@ -28,7 +28,6 @@ mod old_orders;
 mod proposals;
 mod recharge;
 mod shopping;
-mod sp_signing;
 mod subscriber;
 mod tickets;
 mod upp;
@@ -38,12 +37,13 @@ pub use api_session::{ApiSession, Body, ClientRequest, ClientResponse};
 pub(crate) use attackers::Attackers;
 pub use card_loader::{first_batch, load_cards, pin_of};
 pub use finance::FinanceWorkload;
-pub(crate) use fixtures::PASSWORD;
 pub use fixtures::{Fixtures, SimProduct, SimSubscriber, create_product, create_subscribers};
+pub(crate) use fixtures::{PASSWORD, post_expecting_success};
 pub use flows::{Flow, FlowWeights};
 pub(crate) use losses::accept_losses;
 pub(crate) use month::MonthWorkload;
 pub use subscriber::{WorkloadOptions, run_subscriber};
+pub(crate) use upp::payment_status;
 
 use crate::record::Operation;
 

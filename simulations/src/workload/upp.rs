@@ -101,7 +101,7 @@ impl SubscriberWorkload {
         let request = endpoints::upp_pay(order).signed(UPP_KEY);
         let Some(response) = self.send(Flow::Upp, requested, key, &request).await else { return };
         let number = order.order_number.as_str();
-        self.session.country().rails().upp().record_status(number, webhook_status(&response));
+        self.session.country().rails().upp().record_status(number, payment_status(&response));
     }
 
     /// Retries until the response is final.
@@ -155,7 +155,7 @@ impl SubscriberWorkload {
 }
 
 /// Reads a payment's status from a response.
-fn webhook_status(response: &ClientResponse) -> UppPaymentStatus {
+pub(crate) fn payment_status(response: &ClientResponse) -> UppPaymentStatus {
     match response.status {
         201 => UppPaymentStatus::Paid,
         202 => UppPaymentStatus::Pending,

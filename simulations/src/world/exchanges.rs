@@ -1,5 +1,4 @@
-//! Log of HTTP requests and responses, kept for recorded runs so that the report can draw a sequence diagram of an
-//! order.
+//! Log of requests and responses, kept for recorded runs so that the report can draw sequence diagrams.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -50,6 +49,18 @@ impl Exchanges {
         let mut kept = kept.lock();
         kept.push(Exchange { request: requested, response: None, key: key.to_owned(), orders });
         kept.len() - 1
+    }
+
+    /// Returns the index that the next request will get.
+    #[must_use]
+    pub fn next_index(&self) -> usize {
+        self.recorded.as_ref().map_or(0, |kept| kept.lock().len())
+    }
+
+    /// Returns all exchanges, by index.
+    #[must_use]
+    pub fn all(&self) -> Vec<Exchange> {
+        self.recorded.as_ref().map(|kept| kept.lock().clone()).unwrap_or_default()
     }
 
     /// Records the arrival time of request `number`.

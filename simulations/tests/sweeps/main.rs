@@ -190,6 +190,20 @@ fn damage_on_all_disks_is_covered_and_violates_no_property() {
 }
 
 #[test]
+fn every_flow_passes_under_random_faults() {
+    let report = passes(&["sweep", "flows", "--seeds", "1..1", "--require", "nothing"]);
+    let totals = report.lines().find_map(|line| line.strip_prefix("16 runs, 0 failed, "));
+    let hits = totals.and_then(|totals| totals.split(' ').next()?.parse::<u64>().ok());
+    assert!(hits.is_some_and(|hits| hits >= 16), "{report}");
+}
+
+#[test]
+fn flow_with_faults_during_its_steps_gives_equal_traces() {
+    let report = passes(&["twice", "6.3.5", "--step-faults", "4", "--seeds", "2..2"]);
+    assert!(report.contains("1 equal traces"), "{report}");
+}
+
+#[test]
 fn pinned_runs_violate_no_property() {
     let report = passes(&["pinned"]);
     assert!(report.contains(" pinned runs, 0 violations"), "{report}");

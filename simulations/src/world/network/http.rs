@@ -10,6 +10,7 @@ use bytes::Bytes;
 use http_body_util::BodyExt;
 use mpss_http::accept::RemoteAddress;
 use mpss_routing::http::{NoReply, NodeLink};
+use mpss_routing::wire::FORWARDED_REQUEST_HEADER;
 use mpss_routing::{PeerCall, PeerReply};
 use mpss_runtime::{BoxFuture, Clock, Spawner};
 use tokio::sync::oneshot;
@@ -45,9 +46,18 @@ impl HttpRequest {
         request.body(Body::from(self.body.clone())).expect("the request is well-formed")
     }
 
+    fn header(&self, name: &str) -> Option<&str> {
+        self.headers.iter().find(|(known, _)| known == name).map(|(_, value)| value.as_str())
+    }
+
     fn key(&self) -> &str {
-        let key = self.headers.iter().find(|(name, _)| name == "idempotency-key");
-        key.map_or("", |(_, value)| value.as_str())
+        self.header("idempotency-key").unwrap_or_default()
+    }
+
+    /// Returns the method and the path; for a forwarded request, those of the original.
+    fn summary(&self) -> String {
+        let line = format!("{} {}", self.method, self.path);
+        self.header(FORWARDED_REQUEST_HEADER).unwrap_or(&line).split('?').next().unwrap_or_default().to_owned()
     }
 }
 
@@ -81,7 +91,8 @@ impl HttpResponse {
 
     fn summary(&self) -> String {
         let body: serde_json::Value = serde_json::from_slice(&self.body).unwrap_or_default();
-        let word = ["code", "status"].iter().find_map(|name| body[*name].as_str()).unwrap_or_default();
+        let fields = [&body["code"], &body["status"], &body["result"]["status"], &body["result"]["kind"]];
+        let word = fields.into_iter().find_map(serde_json::Value::as_str).unwrap_or_default();
         format!("{} {word}", self.status).trim_end().to_owned()
     }
 }
@@ -115,8 +126,7 @@ impl Network {
         let clock = &self.inner.clock;
         let exchanges = &self.inner.exchanges;
         let number = if exchanges.is_recording() {
-            let path = request.path.split('?').next().unwrap_or_default();
-            let what = format!("{} {path}", request.method);
+            let what = request.summary();
             let requested = Hop {
                 at_ms: clock.elapsed_ms(),
                 arrived_ms: None,
