@@ -136,7 +136,8 @@ fn check_payments(state: &State) -> Result<(), String> {
                 payment.amount;
         }
         let refunds: Money = payment.refunds.iter().map(|(_, amount)| *amount).sum();
-        ensure(refunds == payment.refunded && refunds <= payment.amount, || {
+        // A declined payment keeps the requested amount, even a negative one, to recognise a retry.
+        ensure(refunds == payment.refunded && refunds <= payment.amount.max(Money::ZERO), || {
             format!("{id} of {} was refunded {} by refunds of {refunds}", payment.amount, payment.refunded)
         })?;
         let by_status = match payment.status {
@@ -191,7 +192,7 @@ fn check_calls(state: &State) -> Result<(), String> {
         ensure(call.queries <= call.rail.profile().queries_max, || format!("{id} was queried {} times", call.queries))?;
         let is_at_own_bank = call.card.as_ref().is_none_or(|card| card.bank_name == call.rail.bank_name());
         ensure(is_at_own_bank, || format!("{id} is on {} with another bank's card", call.rail))?;
-        if !call.phase.is_final() {
+        if !call.phase.is_final() && call.rail.has_accounts() {
             *open.entry(call.account).or_default() += 1;
         }
         ensure(state.calls_about(call.subject).any(|other| other.id == id), || format!("{id} belongs to no subject"))?;
