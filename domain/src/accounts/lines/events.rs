@@ -126,6 +126,7 @@ fn change_number(state: &mut State, old: Msisdn, new: Msisdn, sequence: u64) {
     subscriber.credential.version = state.password_version(new);
     let line = line_mut(state, new);
     line.moved_password = Some((subscriber.credential.verifier.salt, password_number));
+    line.moved_wallets.push((wallet, line.former_owners.len() as u64));
     line.sim_is_new_until = line.sim_is_new_until.max(sim_is_new_until);
     state.accounts.by_id.get_mut(&wallet).expect("an account is never removed").msisdn = new;
     state.accounts.subscribers.insert(new, subscriber);
@@ -179,6 +180,7 @@ fn close(state: &mut State, id: AccountId) {
         state.accounts.back_office_freezes.remove(&id);
         state.accounts.by_id.get_mut(&id).expect("just found").status = AccountStatus::Closed;
         movement::record_change(state, id, AccountChange::Closed);
+        movement::schedule_sweep(state, id, state.now);
     }
 }
 

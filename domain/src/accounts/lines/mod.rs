@@ -27,6 +27,8 @@ pub(crate) struct Line {
     moved_password: Option<([u8; 16], Msisdn)>,
     /// Oldest first.
     former_owners: Vec<FormerOwner>,
+    /// Wallets that came from another number, oldest first, each with the number of former owners at that time.
+    moved_wallets: Vec<(AccountId, u64)>,
 }
 
 /// A subscriber who no longer has the number.

@@ -21,11 +21,11 @@ impl State {
     /// Returns the former owner to whom an account belongs, or `None` if it is a current subscriber's or unknown.
     #[must_use]
     pub fn former_owner_of(&self, account: AccountId) -> Option<&FormerOwner> {
-        let msisdn = self.account(account)?.msisdn;
-        let owner = self.former_owners(msisdn).iter().find(|owner| account <= owner.last_account)?;
-        // A wallet that came from another number may be older than a former owner's accounts.
-        let is_current = self.subscriber(msisdn).is_some_and(|row| row.accounts.contains(&Some(account)));
-        (!is_current).then_some(owner)
+        let line = self.accounts.lines.get(&self.account(account)?.msisdn)?;
+        // A wallet that came from another number may be older than the accounts of the owners before its arrival.
+        let arrival = line.moved_wallets.iter().rfind(|(wallet, _)| *wallet == account);
+        let earlier = arrival.map_or(0, |(_, owners)| *owners as usize);
+        line.former_owners.iter().skip(earlier).find(|owner| account <= owner.last_account)
     }
 
     /// Returns the former owner who had the number when `id` was issued, or `None` if the current owner had it.
