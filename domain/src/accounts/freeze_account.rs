@@ -145,4 +145,5 @@ fn reactivate(state: &mut State, id: AccountId) {
     movement::record_change(state, id, AccountChange::Unfrozen);
     sms::notify::notify(state, msisdn, SmsContent::AccountUnfrozen { kind });
     awards::credit::wake_prizes(state, msisdn);
+    movement::schedule_sweep(state, id, state.now);
 }

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::accounting::cdrs::CdrKind;
 use crate::accounting::events as accounting;
-use crate::accounts::movement;
 use crate::accounts::movement::{Movement, OpenOrders, Step};
+use crate::accounts::{Account, AccountStatus, movement};
 use crate::base::ids::{AccountId, CallId, IssuedId, RailName, TransferId};
 use crate::base::money::Money;
 use crate::base::time::LogTime;
@@ -37,7 +37,8 @@ pub(crate) fn on_timer(state: &mut State, timer: Timer, account: AccountId) {
     state.timers.remove(&timer);
     let row = state.account(account).expect("an account is never removed");
     let (msisdn, amount) = (row.msisdn, row.available.min(Money::REQUEST_MAX));
-    if !amount.is_positive() {
+    // The UPP does not know of a freeze. Its end schedules another sweep.
+    if !amount.is_positive() || is_frozen(row) {
         return;
     }
     if row.available > amount {
@@ -65,13 +66,17 @@ pub(crate) fn on_timer(state: &mut State, timer: Timer, account: AccountId) {
     accounting::swept(state, CdrKind::SweptToUpp, id, call);
 }
 
+fn is_frozen(account: &Account) -> bool {
+    matches!(account.status, AccountStatus::Frozen { .. })
+}
+
 /// Creates the sweep `id` and queues its first call: a credit, or the hold that funds a transfer.
 pub(crate) fn begin(state: &mut State, id: TransferId, account: AccountId, step: CallStep, amount: Money) -> CallId {
     state.rails.sweeps.rows.insert(id, Sweep { account, calls: Vec::new() });
     calls::add_call(state, RailName::Upp, step, Subject::Sweep(id), amount, None)
 }
 
-/// Checks that the amounts in flight equal the open credits, and that every balance awaits a sweep.
+/// Checks that the amounts in flight equal the open credits, and that every unfrozen balance awaits a sweep.
 pub(crate) fn check_sweeps(state: &State) -> Result<(), String> {
     let mut open = BTreeMap::<AccountId, Money>::new();
     for call in state.calls().filter(|call| matches!(call.subject, Subject::Sweep(_))) {
@@ -89,7 +94,8 @@ pub(crate) fn check_sweeps(state: &State) -> Result<(), String> {
         .collect();
     let stranded = state
         .accounts()
-        .find(|row| row.available.is_positive() && state.is_kept_by_upp(row.id) && !scheduled.contains(&row.id));
+        .filter(|row| row.available.is_positive() && !is_frozen(row))
+        .find(|row| state.is_kept_by_upp(row.id) && !scheduled.contains(&row.id));
     stranded.map_or(Ok(()), |row| Err(format!("{} has {} and no sweep timer", row.id, row.available)))
 }
 
