@@ -150,10 +150,14 @@ fn debit_payer(state: &mut State, mut transfer: Transfer, local_payee: Option<Ac
 /// Continues a transfer whose amount has arrived from the UPP.
 ///
 /// # Errors
-/// The connection to the payee's home, and [`check_payee`]; nothing has changed.
+/// The connection to the payee's home, [`Refusal::PayeeNotFound`] if the payee has left the number since the request,
+/// and [`check_payee`]; nothing has changed.
 pub(crate) fn resume_transfer(state: &mut State, id: TransferId) -> Result<(), Refusal> {
     let transfer = state.transfer(id).expect("an open transfer is retained").clone();
     state.check_connected(transfer.payee_home)?;
+    if state.former_owner_at(transfer.payee, id).is_some() {
+        return Err(Refusal::PayeeNotFound);
+    }
     let local_payee = check_local_payee(state, transfer.payee_home, transfer.payee, transfer.amount)?;
     payment_calls::decrement_open_orders(state, transfer.payer_account);
     debit_payer(state, Transfer { status: TransferStatus::Crediting, ..transfer }, local_payee);

@@ -176,7 +176,9 @@ fn pay_prize(state: &mut State, id: AwardId) {
         Destination::To(account) => {
             schedule_retry(state, id, LogTime(0));
             state.lottery.awards.waiting.remove(&(prize.msisdn, id));
-            match state.link(account).map(|link| link.source.rail()) {
+            // A call would name the number of the bet. If the winner has left it, the wallet's sweep names the new one.
+            let has_number = state.former_owner_at(prize.msisdn, prize.order).is_none();
+            match state.link(account).filter(|_| has_number).map(|link| link.source.rail()) {
                 None => pay_into_wallet(state, &prize, account),
                 Some(rail) => {
                     change_prize(state, id, |prize| prize.status = PrizeStatus::Paying(account));
