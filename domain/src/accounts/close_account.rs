@@ -103,6 +103,5 @@ pub(crate) fn close_account(
 /// Returns the open stored-value account that the subscriber opened after closing `closed`.
 fn successor_of(state: &State, closed: AccountId, msisdn: Msisdn) -> Option<AccountId> {
     let newest = state.select_account(msisdn, AccountSelector::Kind(AccountKind::StoredValue))?;
-    let is_open = newest.status != AccountStatus::Closed && state.link(newest.id).is_none();
-    (newest.id != closed && is_open).then_some(newest.id)
+    (newest.id != closed && newest.status != AccountStatus::Closed).then_some(newest.id)
 }

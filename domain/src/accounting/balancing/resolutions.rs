@@ -96,8 +96,7 @@ fn move_of(state: &State, row: &Difference, resolution: Resolution, sp: Option<S
         Resolution::Refund if is_owed_back => Some(Move::Refund),
         Resolution::Refund if is_unpaid_prize(state, row) => Some(Move::PayAgain),
         Resolution::CreditWallet if is_owed_back && row.doubt_outcome == DoubtOutcome::Declined => {
-            let account = wallet_of(state, row)?;
-            state.link(account.id).is_none().then_some(Move::CreditWallet(account.id))
+            wallet_of(state, row).map(|account| Move::CreditWallet(account.id))
         }
         Resolution::Claim if row.item.is_negative() || row.item == Money::ZERO && row.fen != Money::ZERO => {
             Some(Move::Claim)
