@@ -10,6 +10,7 @@
 //! ```
 
 use crate::base::ids::{DrawId, IssuedId, OrderId, ProductId, ReversalId};
+use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
 use crate::cold::keys;
@@ -142,6 +143,10 @@ fn return_stake(state: &mut State, id: OrderId) {
     let order = state.order(id).expect("the caller has found it");
     match order.status {
         OrderStatus::AwaitingConfirmation | OrderStatus::Paying | OrderStatus::Reserved | OrderStatus::Delivering => {
+            reversal::begin_reversal(state, id, ReversalReason::DrawCancelled);
+        }
+        // A free bet has nothing to refund, but must not stay eligible for an award.
+        OrderStatus::Delivered if order.amount == Money::ZERO && state.award_of(id).is_none() => {
             reversal::begin_reversal(state, id, ReversalReason::DrawCancelled);
         }
         OrderStatus::Delivered | OrderStatus::PartlyRefunded => {
