@@ -1,4 +1,4 @@
-"""A day of SMS traffic through a test gateway (npm package smpp or soap), shared by the SMPP and the ISAG tests.
+"""A day of SMS traffic through a test gateway, shared by the SMPP, SMGP and ISAG tests.
 
 Subscribers open accounts, are topped up, buy, query, freeze, pay and confirm, by SMS wherever possible. The gateway
 loses, delays and repeats messages, and the leader is killed once.
@@ -94,9 +94,10 @@ BALANCE_COMMANDS = ["YE", "余额", "ye ", "ＹＥ", "BALANCE"]
 
 
 class Subscriber:
-    """One subscriber and the SMS that must reach the handset."""
+    """One subscriber and the SMS that must reach the handset. If the transport `loses_sms`, the audit must show each loss."""
 
-    def __init__(self, cluster, number, product):
+    def __init__(self, cluster, number, product, loses_sms=False):
+        self.loses_sms = loses_sms
         self.cluster, self.number, self.product = cluster, number, product
         self.msisdn = f"1890080{number:04}"
         self.expected = collections.Counter()
@@ -178,10 +179,18 @@ class Subscriber:
             found = re.search(SMS_PATTERNS["confirmation request"], self.read())
             return found and (found[1] or found[2])
 
-        self.send_sms(reply + until(f"{self.msisdn} reads the code", TIMEOUT, code))
+        def is_lost():
+            statuses = [sms["status"] for sms in self.cluster.audit(self.msisdn)["sms"]]
+            return len(statuses) > self.expected.total() and not {"waiting", "sending", "sent"} & set(statuses)
+
+        until(f"{self.msisdn} reads the code", TIMEOUT, lambda: code() or self.loses_sms and is_lost())
+        self.expect_sms("confirmation request")
+        if not code():
+            return
+        self.send_sms(reply + code())
         final_status = "delivered" if reply == "Y" else "declined"
         until(f"the order is {final_status}", TIMEOUT, lambda: self.cluster.request_ok("GET", f"/v1/orders/{order}")["status"] == final_status)
-        self.expect_sms("confirmation request", "bought" if reply == "Y" else "declined")
+        self.expect_sms("bought" if reply == "Y" else "declined")
 
     def read(self):
         """Returns the text of all complete SMS on the handset."""
@@ -262,16 +271,23 @@ def drain(cluster):
 
 
 def expect_handsets(subscribers, failing, state):
-    """Checks that each handset has exactly the expected kinds of SMS."""
+    """Checks that each handset has exactly the expected kinds of SMS, except for losses that the audit shows."""
     for one in subscribers:
         messages = state["handsets"].get(one.msisdn, [])
         if one.msisdn in failing:
             expect(f"on the handset of {one.msisdn}", messages, [])
             continue
         got = collections.Counter()
-        for text in reassemble(messages):
+        for text in reassemble_partial(messages)[0] if one.loses_sms else reassemble(messages):
             kinds = [kind for kind, pattern in SMS_PATTERNS.items() if re.search(pattern, text)]
             if len(kinds) != 1 or not text.startswith(("【移动支付】", "[Mobile Payment] ")):
                 raise CheckFailed(f"{one.msisdn}: {text!r} is {kinds}")
             got[kinds[0]] += 1
-        expect(f"SMS of {one.msisdn}", dict(got), dict(one.expected))
+        if not one.loses_sms:
+            expect(f"SMS of {one.msisdn}", dict(got), dict(one.expected))
+            continue
+        statuses = [sms["status"] for sms in one.cluster.audit(one.msisdn)["sms"]]
+        expect(f"repeated or unexpected SMS of {one.msisdn}", dict(got - one.expected), {})
+        expect(f"SMS in the audit of {one.msisdn}", len(statuses), one.expected.total())
+        if got.total() < statuses.count("delivered"):
+            raise CheckFailed(f"{one.msisdn} has {dict(got)}, but the audit shows {statuses}")
