@@ -1,9 +1,9 @@
 //! Conversion of an account to its API response.
 
 use mpss_api_types::{AccountResponse, ClosingRefundInfo};
-use mpss_domain::accounts::closing_refund::{ClosingRefund, ClosingRefundStatus};
 use mpss_core::balance::wallet_balance;
 use mpss_core::context::Context;
+use mpss_domain::accounts::closing_refund::{ClosingRefund, ClosingRefundStatus};
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::{Account, AccountId, AccountStatus, BusinessDay, Money, ProvinceId, State};
 

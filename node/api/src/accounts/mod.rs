@@ -20,7 +20,7 @@ use mpss_http::validation::amount::amount;
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
 
-use self::account_response::{account_response, current_account, started_refund, add_upp_balance};
+use self::account_response::{account_response, add_upp_balance, current_account, started_refund};
 
 pub(crate) mod account_response;
 pub(crate) mod lines;
