@@ -1,8 +1,9 @@
 //! Checks that span the whole repository and start no server: the architecture rules, the decoder corpus, the
-//! `ship` profile and the threat model's endpoints.
+//! `ship` profile, the threat model's endpoints and the examples for partners.
 
 mod architecture;
 mod decoders;
+mod interfaces;
 mod server_dependencies;
 mod ship_profile;
 mod threat_model;
