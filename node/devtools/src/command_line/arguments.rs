@@ -357,6 +357,23 @@ Without KEYS it reads one entry per line from standard input; an empty line is s
 Hear the balance in English:
   mpss simulate voice --node http://127.0.0.1:8441 --config node.toml --from 18912345678 2 1 739164")]
     Voice(VoiceArguments),
+    /// The ISAG (access gateway of SPs), which relays Parlay X: POST /isag/services/{interface}
+    #[command(after_help = "\
+Register an SP under its number in isag_sps; its webhook_url there is this simulator's /isag/notifications:
+  curl -X PUT localhost:9106/simulator/isag/sps/35100123 -H 'content-type: application/json' \\
+       -d '{\"nodes\": [\"http://127.0.0.1:8441\"], \"secret\": \"…\",
+            \"notification_url\": \"http://127.0.0.1:9100/sps/lotto/isag\"}'
+Make a call as that SP; a charge returns once the subscriber has confirmed it by SMS:
+  curl -X POST localhost:9106/simulator/isag/sps/35100123/calls -H 'content-type: application/json' \\
+       -d '{\"operation\": \"chargeAmount\", \"msisdn\": \"18912345678\", \"code\": \"G…\",
+            \"amount\": \"2.00\", \"reference\": \"R1\"}'
+  operations: chargeAmount, refundAmount (code is the charge's reference), reserveAmount,
+  chargeReservation and releaseReservation (with reservation)
+Set its behaviour while it runs; rates are per million:
+  curl -X PUT localhost:9106/simulator/isag -H 'content-type: application/json' \\
+       -d '{\"response_lost\": 100000, \"latency_ms\": 30, \"next\": [\"lost\", \"refused\"]}'
+  rates: lost, response_lost, late (with late_ms), refused; dead: true")]
+    Isag(IsmpArguments),
 }
 
 /// A simulated voice call.
@@ -377,23 +394,6 @@ pub(crate) struct VoiceArguments {
     /// The keys to press, one argument for each entry
     #[arg(value_name = "KEYS")]
     pub keys: Vec<String>,
-    /// The ISAG (access gateway of SPs), which relays Parlay X: POST /isag/services/{interface}
-    #[command(after_help = "\
-Register an SP under its number in isag_sps; its webhook_url there is this simulator's /isag/notifications:
-  curl -X PUT localhost:9106/simulator/isag/sps/35100123 -H 'content-type: application/json' \\
-       -d '{\"nodes\": [\"http://127.0.0.1:8441\"], \"secret\": \"…\",
-            \"notification_url\": \"http://127.0.0.1:9100/sps/lotto/isag\"}'
-Make a call as that SP; a charge returns once the subscriber has confirmed it by SMS:
-  curl -X POST localhost:9106/simulator/isag/sps/35100123/calls -H 'content-type: application/json' \\
-       -d '{\"operation\": \"chargeAmount\", \"msisdn\": \"18912345678\", \"code\": \"G…\",
-            \"amount\": \"2.00\", \"reference\": \"R1\"}'
-  operations: chargeAmount, refundAmount (code is the charge's reference), reserveAmount,
-  chargeReservation and releaseReservation (with reservation)
-Set its behaviour while it runs; rates are per million:
-  curl -X PUT localhost:9106/simulator/isag -H 'content-type: application/json' \\
-       -d '{\"response_lost\": 100000, \"latency_ms\": 30, \"next\": [\"lost\", \"refused\"]}'
-  rates: lost, response_lost, late (with late_ms), refused; dead: true")]
-    Isag(IsmpArguments),
 }
 
 /// Listen address of a simulated SMSC, and the nodes that receive inbound SMS.
