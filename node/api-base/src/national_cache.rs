@@ -23,6 +23,7 @@ const CACHE_TTL: Duration = Duration::from_secs(2);
 fn national_product((product, sp): &(NationalProduct, NationalSp)) -> CatalogueProduct {
     CatalogueProduct {
         product_id: product.id.to_string(),
+        product_code: product.code.to_string(),
         province: ProvinceId::NATIONAL.to_string(),
         sp_id: sp.id.to_string(),
         sp_name: sp.name.clone(),

@@ -117,6 +117,9 @@ pub struct CatalogueProduct {
     /// The product.
     #[schema(example = "G20260101120000000-44-00001")]
     pub product_id: String,
+    /// The digits that name the product in an SMS or a voice call. They never change and are never reused.
+    #[schema(example = "4400016")]
+    pub product_code: String,
     /// The province it belongs to; `00` for a national one.
     #[schema(example = "44")]
     pub province: String,
@@ -153,6 +156,9 @@ pub struct ProductResponse {
     /// Id of the product, which contains its province.
     #[schema(example = "G20260101120000000-44-00001")]
     pub product_id: String,
+    /// The digits that name the product in an SMS or a voice call. They never change and are never reused.
+    #[schema(example = "4400016")]
+    pub product_code: String,
     /// The province it belongs to; `00` for a national one.
     #[schema(example = "44")]
     pub province: String,

@@ -38,6 +38,8 @@ pub enum ProductChangeMessage {
     OnSale {
         /// Product id.
         product_id: String,
+        /// The product's code for SMS and voice.
+        product_code: String,
         /// The version of its terms, counting from 1.
         version: u32,
         /// The SP that sells it.
@@ -77,8 +79,9 @@ impl ProductChangeMessage {
             ProductChange::Sp(sp) => {
                 Self::Sp { sp_id: sp.id.to_string(), name: sp.name.clone(), suspended: sp.suspended }
             }
-            ProductChange::OnSale(NationalProduct { id, version, terms }) => Self::OnSale {
+            ProductChange::OnSale(NationalProduct { id, version, terms, code }) => Self::OnSale {
                 product_id: id.to_string(),
+                product_code: code.to_string(),
                 version: *version,
                 sp_id: terms.sp.to_string(),
                 title: terms.title.clone(),
@@ -96,7 +99,16 @@ impl ProductChangeMessage {
             Self::Sp { sp_id, name, suspended } => {
                 ProductChange::Sp(NationalSp { id: sp_id.parse().ok()?, name, suspended })
             }
-            Self::OnSale { product_id, version, sp_id, title, application, price, delivery_deadline_ms } => {
+            Self::OnSale {
+                product_id,
+                product_code,
+                version,
+                sp_id,
+                title,
+                application,
+                price,
+                delivery_deadline_ms,
+            } => {
                 let price: Money = parse_amount(&price).ok()?;
                 let (id, sp) = (product_id.parse().ok()?, sp_id.parse().ok()?);
                 let Some(application) = Application::ALL.into_iter().find(|known| known.name() == application) else {
@@ -104,7 +116,7 @@ impl ProductChangeMessage {
                     return Some(ProductChange::Gone(id));
                 };
                 let terms = Terms { sp, title, application, scope: Scope::National, price, delivery_deadline_ms };
-                ProductChange::OnSale(NationalProduct { id, version, terms })
+                ProductChange::OnSale(NationalProduct { id, version, terms, code: product_code.parse().ok()? })
             }
             Self::Gone { product_id } => ProductChange::Gone(product_id.parse().ok()?),
         })

@@ -102,6 +102,7 @@ fn catalogue_product(state: &mpss_domain::State, product: &Product) -> Catalogue
     let terms = product.terms();
     CatalogueProduct {
         product_id: product.id.to_string(),
+        product_code: super::code_of(state, product.id),
         province: product.id.province().unwrap_or(ProvinceId::NATIONAL).to_string(),
         sp_id: terms.sp.to_string(),
         sp_name: state.sp(terms.sp).map_or_else(String::new, |sp| sp.name.clone()),

@@ -77,7 +77,17 @@ pub(super) fn validate_terms(request: &ProductRequest<'_>) -> Result<Terms, Prob
     })
 }
 
-fn product_response(product: &Product, log_index: u64) -> ProductResponse {
+fn code_of(state: &mpss_domain::State, id: ProductId) -> String {
+    state.product_code(id).map(|code| code.to_string()).unwrap_or_default()
+}
+
+/// Returns the code of a product that the log entry `index` has created or changed.
+async fn code_at(api: &ApiState, index: u64, id: ProductId) -> Result<String, Problem> {
+    let code = api.context.replica.read_at(index, |state| code_of(state, id)).await;
+    code.map_err(|_| RequestError::Unknown.into())
+}
+
+fn product_response(product: &Product, code: String, log_index: u64) -> ProductResponse {
     let rejected_because = match &product.status {
         ProductStatus::Rejected { reason } => Some(reason.clone()),
         _ => None,
@@ -87,14 +97,15 @@ fn product_response(product: &Product, log_index: u64) -> ProductResponse {
         rejected_because,
         version: Some(product.versions.len()),
         uploaded_at: Some(product.uploaded_at.to_string()),
-        ..upload_response(product.id, product.terms(), &product.uploaded_by, log_index)
+        ..upload_response(product.id, code, product.terms(), &product.uploaded_by, log_index)
     }
 }
 
-/// Returns the response to an upload. It depends only on the request and the id, so a replay is identical.
-fn upload_response(id: ProductId, terms: &Terms, by: &str, log_index: u64) -> ProductResponse {
+/// Returns the response to an upload. It depends only on the request, the id and the code, so a replay is identical.
+fn upload_response(id: ProductId, product_code: String, terms: &Terms, by: &str, log_index: u64) -> ProductResponse {
     ProductResponse {
         product_id: id.to_string(),
+        product_code,
         province: id.province().unwrap_or(ProvinceId::NATIONAL).to_string(),
         sp_id: terms.sp.to_string(),
         title: terms.title.clone(),
@@ -118,7 +129,7 @@ pub(super) async fn record(api: &ApiState, request: CallerRequest, input: &Produ
         Command::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms: terms.clone() });
     let reply = api.propose(request, command).await?;
     let Outcome::Product(id) = reply.outcome else { return Err(unexpected(&reply)) };
-    let body = upload_response(id, &terms, &by, reply.index);
+    let body = upload_response(id, code_at(api, reply.index, id).await?, &terms, &by, reply.index);
     Ok(response::created(&body, &reply, &format!("/v1/products/{id}")))
 }
 
@@ -163,7 +174,9 @@ pub(crate) async fn change(State(api): State<ApiState>, call: ApiRequest) -> Han
         Outcome::DeadlineChanged { on_sale: false, .. } => ProductStatus::Approved,
         _ => ProductStatus::InReview,
     };
-    let body = ProductResponse { status: status.name().to_owned(), ..upload_response(id, &terms, &by, reply.index) };
+    let code = code_at(&api, reply.index, id).await?;
+    let body =
+        ProductResponse { status: status.name().to_owned(), ..upload_response(id, code, &terms, &by, reply.index) };
     Ok(response::changed(StatusCode::OK, &body, &reply))
 }
 
@@ -189,7 +202,11 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
         .context
         .replica
         .read(|state| product.uploaded_by.split('、').map(|name| state.actor_shown_to(viewer, name)).collect());
-    Ok(response::found(&ProductResponse { uploaded_by: uploaders.join("、"), ..product_response(&product, index) }))
+    let code = api.context.replica.read(|state| code_of(state, id));
+    Ok(response::found(&ProductResponse {
+        uploaded_by: uploaders.join("、"),
+        ..product_response(&product, code, index)
+    }))
 }
 
 /// A page of products.
@@ -234,8 +251,11 @@ pub(crate) async fn list(State(api): State<ApiState>, call: ApiRequest) -> Handl
             && status.is_none_or(|status| product.status.name() == status)
     });
     let index = view.index();
-    let products: Vec<ProductResponse> =
-        found.by_ref().take(limit).map(|product| product_response(product, index)).collect();
+    let products: Vec<ProductResponse> = found
+        .by_ref()
+        .take(limit)
+        .map(|product| product_response(product, code_of(&view, product.id), index))
+        .collect();
     let more = found.next().is_some();
     let next_cursor = products.last().filter(|_| more).map(|product| product.product_id.clone());
     Ok(response::found(&ProductPage { products, next_cursor, log_index: index }))

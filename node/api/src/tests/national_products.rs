@@ -21,6 +21,7 @@ fn on_sale(serial: u16, title: &str) -> ProductChange {
     ProductChange::OnSale(NationalProduct {
         id: ProductId::issue(ISSUED, ProvinceId::NATIONAL, serial),
         version: 3,
+        code: mpss_domain::ProductCode::new(ProvinceId::NATIONAL, serial.into()),
         terms,
     })
 }

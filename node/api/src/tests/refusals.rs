@@ -380,7 +380,7 @@ async fn catalogue_explains_hidden_products() {
     let national = json!({"products": [{
         "product_id": "G20260101120000000-00-00001", "province": "00", "sp_id": "S20260101120000000-00-00001",
         "sp_name": "n", "title": "national", "application": "ticketing", "scope": "national", "price": "9.00",
-        "delivery_deadline_ms": 60_000,
+        "delivery_deadline_ms": 60_000, "product_code": "0000018",
     }]});
     api.peers.replies(Reply::Responds(200, vec![("content-type", "application/json")], national.to_string()));
     let read = async |msisdn: mpss_domain::Msisdn, location: &str| {

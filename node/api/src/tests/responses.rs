@@ -143,6 +143,7 @@ async fn product_life_cycle_from_upload_to_withdrawal() {
     index(&response);
     let shown = api.get(&format!("/v1/products/{product}")).await.is(200).json();
     assert_eq!((&shown["version"], &shown["price"]), (&json!(2), &json!("3.00")));
+    assert_eq!(shown["product_code"], "4400016");
 
     let response = api.post(&format!("/v1/sps/{sp}/suspend"), "suspend", json!({})).await.is(200);
     assert_eq!(response.json()["status"], "suspended");
