@@ -33,8 +33,8 @@ pub(super) fn routes() -> Vec<Route> {
 const CALL_BYTES_MAX: usize = 64;
 /// The maximum length of the dialled number.
 const CALLED_DIGITS_MAX: usize = 20;
-/// The maximum number of keys in one entry, which is more than any prompt needs.
-const KEYS_MAX: usize = 32;
+/// The maximum number of keys in one entry: the longest PIN of a recharge card, and `#`.
+const KEYS_MAX: usize = 33;
 /// The maximum time by which the gateway's clock may be ahead of ours, in ms.
 const AHEAD_MS: u64 = 5 * 60_000;
 
@@ -113,12 +113,12 @@ pub(crate) struct PromptInfo {
     /// The stable name, for selecting a recording. A refusal is named `refusal.` followed by its code.
     #[schema(example = "menu")]
     id: String,
-    /// `prompt`, `amount`, `digits` or `name`.
+    /// `prompt`, `amount`, `digits`, `name` or `date`.
     #[schema(example = "prompt")]
     kind: &'static str,
     /// The text to speak, in the language of the response.
     text: String,
-    /// The raw value: an amount in yuan, digits or a name.
+    /// The raw value: an amount in yuan, digits, a name or a date.
     #[serde(skip_serializing_if = "Option::is_none")]
     value: Option<String>,
 }
@@ -337,7 +337,7 @@ impl<'a> Fields<'a> {
         // The form submits `?` if no grammar matched, which no menu accepts.
         let is_key = |byte: u8| byte.is_ascii_digit() || matches!(byte, b'*' | b'#' | b'?');
         if digits.len() > KEYS_MAX || !digits.bytes().all(is_key) {
-            return Err(Problem::field(ErrorCode::InvalidValue, "digits", "up to 32 of 0 to 9, * and #"));
+            return Err(Problem::field(ErrorCode::InvalidValue, "digits", "up to 33 of 0 to 9, * and #"));
         }
         let of = StepId { gateway, call, caller, called, started_at, step };
         Ok(ParsedStep { of, started_at: self.started_at, state: self.state, digits, ended })

@@ -32,6 +32,7 @@ pub mod outbox;
 mod password_request;
 pub mod recipients;
 pub mod request_error;
+pub mod self_service;
 pub mod service_levels;
 pub mod serving;
 pub mod sms;

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use mpss_config::PasswordEncryptionSettings;
+use mpss_core::self_service::messages::{MessageResult, ORDERS_PATH, SMS_PATH};
 use mpss_domain::ProvinceId;
 use mpss_routing::wire::{
     self, BillMessage, EncryptedPasswordMessage, PaymentMessage, PeerResponse, PeerResult, RemotePaymentStatus,
@@ -72,6 +73,8 @@ pub struct HomeRecords {
     pub calls: Vec<String>,
     /// For each repeated order, whether it had the original password. These are not listed in `calls`.
     pub replays: Vec<bool>,
+    /// Forwarded SMS, and orders by product code.
+    pub messages: Vec<serde_json::Value>,
     /// Number of money movements.
     pub movements: u32,
     /// Passwords and payment codes received.
@@ -217,6 +220,13 @@ impl FakeHome {
                 books.movements += u32::from(new);
                 PeerResult::Done
             }
+            ("POST", ["sms" | "orders"]) => match profile {
+                HomeFaults::Refuses(number) => PeerResult::Refused { number, detail: None },
+                _ => {
+                    books.messages.push(serde_json::from_slice(&call.body).unwrap());
+                    PeerResult::Done
+                }
+            },
             ("POST", ["payment-codes"]) => match profile {
                 HomeFaults::Refuses(number) => PeerResult::Refused { number, detail: None },
                 _ => PeerResult::CodeOf(wire::CodeOwnerMessage {
@@ -327,7 +337,13 @@ impl PeerTransport for FakeHome {
                     self.execute(profile, province, &call)
                 }
             };
-            let body = serde_json::to_vec(&PeerResponse { result, log_index: 1 }).unwrap().into();
+            let body = match (call.path.as_str(), result) {
+                (SMS_PATH | ORDERS_PATH, PeerResult::Refused { number, detail }) => {
+                    wire::encode(&MessageResult::Refused { number, detail })
+                }
+                (SMS_PATH | ORDERS_PATH, _) => wire::encode(&MessageResult::Done { replayed: false }),
+                (_, result) => wire::encode(&PeerResponse { result, log_index: 1 }),
+            };
             Ok(PeerReply { status: 200, headers: Vec::new(), body })
         })
     }

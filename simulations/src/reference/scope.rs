@@ -15,7 +15,10 @@ impl Reference {
             Command::OpenAccount(opening) => opening.funding.is_none(),
             Command::OpenAccountByCode(request) => request.opening.funding.is_none(),
             Command::PlaceOrder(purchase) => match purchase.kind {
-                PurchaseKind::Plain | PurchaseKind::Bill { .. } | PurchaseKind::Shipped(_) => true,
+                PurchaseKind::Plain
+                | PurchaseKind::Bill { .. }
+                | PurchaseKind::Shipped(_)
+                | PurchaseKind::Quoted(_) => true,
                 PurchaseKind::Code(_) | PurchaseKind::Confirmed(_) => false,
             },
             Command::Pay(request) => match request.kind {

@@ -1,17 +1,15 @@
-//! Balance enquiry for a bound card. The bank is queried each time, because the balance is not stored here.
+//! Balance enquiry for a bound card.
 
 use axum::extract::State;
 use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
+use mpss_api_base::errors::of_path;
 use mpss_core::amount::Yuan;
-use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::IssuedId;
-use mpss_domain::rails::call::CallKeys;
-use mpss_domain::rails::funding::{Card, FundingSource};
-use mpss_domain::{AccountId, LogTime, Refusal, State as ProvinceState};
+use mpss_domain::{AccountId, LogTime};
+use mpss_http::response;
 use mpss_http::validation::field::AsString;
-use mpss_http::{Problem, response};
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -41,14 +39,6 @@ pub(crate) struct BankBalanceResponse {
     as_of: AsString<LogTime>,
 }
 
-fn card_of(state: &ProvinceState, id: AccountId) -> Result<Card, Refusal> {
-    let account = state.account(id).ok_or(Refusal::AccountNotFound)?;
-    match state.link(account.id).map(|link| &link.source) {
-        Some(FundingSource::Card(card)) => Ok((**card).clone()),
-        _ => Err(Refusal::AccountKindUnsupported),
-    }
-}
-
 /// Get the balance of a bound card.
 ///
 /// Queries the bank.
@@ -61,17 +51,11 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
     call.query(&[])?;
     let id: AccountId = call.id()?;
     api.admit(call.source(), id.bits())?;
-    let found = api.context.replica.read_linearizable(|state| card_of(state, id)).await.map_err(RequestError::from)?;
-    let card = found.map_err(|refusal| Problem::refused(refusal).for_path_resource())?;
-    let bank = api.context.rails.bank_rail(card.bank_name).ok_or_else(|| Problem::refused(Refusal::RailUnavailable))?;
-    let env = &api.context.env;
-    let (mut serial, at) = ([0; 8], LogTime(env.clock.wall_ms()));
-    env.random.fill(&mut serial);
-    let keys = CallKeys { serial: u64::from_be_bytes(serial), at };
-    let balance = bank.balance(&card, keys).await.map_err(Problem::refused)?;
+    let at = api.wall_time();
+    let (card_last_four, balance) = api.home.bank_balance(id).await.map_err(of_path)?;
     Ok(response::found(&BankBalanceResponse {
         account_id: AsString(id),
-        card_last_four: card.last_four,
+        card_last_four,
         available: Yuan(balance.available),
         ledger: balance.ledger.map(Yuan),
         as_of: AsString(at),

@@ -1,6 +1,6 @@
 //! IVR calls from voice gateways, step by step.
 
-use mpss_domain::{AccountKind, AccountSelector, AccountStatus, Effect, EffectId, SmsContent, State};
+use mpss_domain::{AccountKind, AccountSelector, AccountStatus, Command, Effect, EffectId, SmsContent, State, command};
 use mpss_test_province::visitor;
 
 use super::*;
@@ -363,4 +363,28 @@ async fn forged_calling_number_reveals_neither_account_nor_balance() {
         }
     }
     assert_eq!(api.failures(1), 3);
+}
+
+#[tokio::test(start_paused = true)]
+async fn caller_pays_the_price_that_was_announced_once() {
+    let api = ivr_api().await;
+    let account = api.account(1, 10).await;
+    let product = api.node.product(Scope::Local).await;
+    let mut call = api.start_call("c-1", local(1));
+    let (prompts, response) = api.enter_keys(&mut call, &["1", "5", "4400016"]).await;
+    assert_eq!(prompts, ["name", "name", "price", "amount", "choose_paying_account"]);
+    assert_eq!([&response["prompts"][1]["value"], &response["prompts"][3]["value"]], ["a thing", "1.00"]);
+    api.enter_keys(&mut call, &["9"]).await;
+    api.steps(&call, Some(TEST_PASSWORD)).await.is(200);
+    assert_eq!(api.enter_keys(&mut call, &[TEST_PASSWORD]).await.0[0], "order_accepted", "the step is repeated");
+
+    api.enter_keys(&mut call, &["5", "4400016", "1"]).await;
+    let mut terms = api.node.context.replica.read(|state| state.product(product).unwrap().terms().clone());
+    terms.price = Money::yuan(2);
+    let target = command::UploadTarget::Existing(product);
+    api.node.propose(Command::UploadProduct(command::UploadProduct { target, terms })).await;
+    api.node.propose(Command::ReviewProduct(command::ReviewProduct { product, rejected: None, version: None })).await;
+    api.node.propose(Command::PublishProduct(command::PublishProduct { product })).await;
+    assert_eq!(api.enter_keys(&mut call, &[TEST_PASSWORD]).await.0[0], "refusal.price_changed");
+    assert_eq!(api.get(&format!("/v1/accounts/{account}")).await.is(200).json()["balance"], "9.00");
 }

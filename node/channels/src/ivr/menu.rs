@@ -1,22 +1,23 @@
 //! The IVR menu as a pure state machine: the next step depends only on the state and the keys pressed.
 //!
 //! ```text
-//!  Language ─▶ Menu ─4─▶ Decision ─1,2─▶ Code ─▶ confirmation ─▶ Menu
-//!                └─1,2,3─▶ Password ─▶ balance, freeze, unfreeze ─▶ Menu   0─▶ operator   9─▶ Menu
-//!                                        └─ wrong: repeat the prompt up to the attempt limit, then hang up
+//!  Language ─▶ Menu ─▶ submenu ─▶ a function's entries, in turn ─▶ its operation ─▶ Menu    0─▶ operator   9─▶ Menu
+//!                                   └─ wrong: repeat the prompt up to the attempt limit, then hang up
 //! ```
 
 use mpss_domain::Refusal;
 use mpss_domain::accounts::Language;
-use mpss_secrets::password::PaymentPassword;
+use serde::{Deserialize, Serialize};
 
+use super::functions::{CallOperation, Entered, EntryResult, Function, Input};
 use super::prompts::{PromptPart, Sentence};
 
-/// Key that returns to the main menu from any submenu.
+/// Key that returns to the main menu from any submenu or entry.
 const BACK: &str = "*";
 
-/// Position in the menu: the input that the caller was prompted for.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+/// Position in the menu: the input that the caller was prompted for. The names are part of the signed state, so calls
+/// in progress fail if one changes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum MenuPosition {
     /// Language selection.
     Language,
@@ -24,28 +25,18 @@ pub enum MenuPosition {
     Menu,
     /// Acceptance or rejection of a purchase.
     Decision,
-    /// The payment password for an account operation.
-    Password(AccountAction),
-    /// The confirmation code from the SMS.
-    Code {
-        /// `true` if the caller accepts the purchase.
-        agreed: bool,
-    },
-}
-
-/// An account operation that needs the payment password.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum AccountAction {
-    /// Reads out the accounts and their balances.
-    Balance,
-    /// Freezes the account (冻结).
-    Freeze,
-    /// Unfreezes the account (解冻).
-    Unfreeze,
+    /// Top-ups and transfers.
+    Money,
+    /// Queries other than the balance.
+    Queries,
+    /// Account management.
+    Accounts,
+    /// One of the entries that a function needs.
+    Entry(Function, Input),
 }
 
 /// State of a call between two steps.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CallState {
     /// The input that the caller was prompted for.
     pub position: MenuPosition,
@@ -53,38 +44,14 @@ pub struct CallState {
     pub language: Language,
     /// Failed attempts at the current input.
     pub attempts: u8,
+    /// The earlier entries of the current function.
+    pub entered: Entered,
 }
 
-/// An operation that the caller has chosen. `Debug` omits passwords and codes.
-#[derive(Clone)]
-pub enum CallOperation {
-    /// An operation that needs the payment password.
-    Account(AccountAction, PaymentPassword),
-    /// Accepts or rejects a purchase.
-    Confirm {
-        /// The confirmation code from the SMS.
-        code: u32,
-        /// `true` if the caller accepts the purchase.
-        agreed: bool,
-    },
-}
-
-impl std::fmt::Debug for CallOperation {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(self.name())
-    }
-}
-
-impl CallOperation {
-    /// Returns the operation's name for logs.
-    pub const fn name(&self) -> &'static str {
-        match self {
-            Self::Account(AccountAction::Balance, _) => "balance",
-            Self::Account(AccountAction::Freeze, _) => "freeze",
-            Self::Account(AccountAction::Unfreeze, _) => "unfreeze",
-            Self::Confirm { agreed: true, .. } => "agree",
-            Self::Confirm { agreed: false, .. } => "refuse",
-        }
+impl CallState {
+    /// Returns the state at `position`, with nothing entered.
+    pub fn at(position: MenuPosition, language: Language) -> Self {
+        Self { position, language, attempts: 0, entered: Entered::default() }
     }
 }
 
@@ -115,8 +82,8 @@ pub struct CallStep {
 pub enum InputResult {
     /// The next step, which needs no operation.
     CallStep(CallStep),
-    /// An operation to run first. Pass its result to [`after_operation`].
-    Run(CallOperation),
+    /// An operation to run first. Pass the state and the operation's result to [`after_operation`].
+    Run(CallState, CallOperation),
 }
 
 /// Configuration of the menu.
@@ -134,7 +101,7 @@ pub struct MenuOptions {
 pub fn first_step(options: MenuOptions) -> CallStep {
     let position = if options.language.is_some() { MenuPosition::Menu } else { MenuPosition::Language };
     let language = options.language.unwrap_or_default();
-    prompt(vec![PromptPart::Say(Sentence::Welcome)], language, position, options)
+    prompt(vec![PromptPart::Say(Sentence::Welcome)], CallState::at(position, language), options)
 }
 
 /// Processes the keys that the caller pressed. Empty `digits` mean that the input timed out.
@@ -145,56 +112,92 @@ pub fn handle_input(call_state: CallState, digits: &str, options: MenuOptions) -
         return InputResult::CallStep(retry(call_state, PromptPart::Say(Sentence::NothingEntered), options));
     }
     let language = call_state.language;
-    let go_to = |position| InputResult::CallStep(prompt(Vec::new(), language, position, options));
+    let go_to =
+        |position, language| InputResult::CallStep(prompt(Vec::new(), CallState::at(position, language), options));
+    let not_understood = || InputResult::CallStep(retry(call_state, PromptPart::Say(Sentence::NotUnderstood), options));
     match (call_state.position, digits) {
-        (MenuPosition::Language, "1") => {
-            InputResult::CallStep(prompt(Vec::new(), Language::Chinese, MenuPosition::Menu, options))
-        }
-        (MenuPosition::Language, "2") => {
-            InputResult::CallStep(prompt(Vec::new(), Language::English, MenuPosition::Menu, options))
-        }
-        (MenuPosition::Menu, "1") => go_to(MenuPosition::Password(AccountAction::Balance)),
-        (MenuPosition::Menu, "2") => go_to(MenuPosition::Password(AccountAction::Freeze)),
-        (MenuPosition::Menu, "3") => go_to(MenuPosition::Password(AccountAction::Unfreeze)),
-        (MenuPosition::Menu, "4") => go_to(MenuPosition::Decision),
-        (MenuPosition::Menu, "9") => go_to(MenuPosition::Menu),
+        (MenuPosition::Language, "1") => go_to(MenuPosition::Menu, Language::Chinese),
+        (MenuPosition::Language, "2") => go_to(MenuPosition::Menu, Language::English),
         (MenuPosition::Menu, "0") if options.operator => InputResult::CallStep(CallStep {
             prompts: vec![PromptPart::Say(Sentence::PutThrough)],
             language,
             action: NextAction::Transfer,
         }),
-        (MenuPosition::Decision, "1") => go_to(MenuPosition::Code { agreed: true }),
-        (MenuPosition::Decision, "2") => go_to(MenuPosition::Code { agreed: false }),
-        (MenuPosition::Decision | MenuPosition::Password(_) | MenuPosition::Code { .. }, BACK) => {
-            go_to(MenuPosition::Menu)
+        (MenuPosition::Language | MenuPosition::Menu, BACK) => not_understood(),
+        (_, BACK) => go_to(MenuPosition::Menu, language),
+        (MenuPosition::Entry(function, input), digits) => {
+            let mut next = call_state;
+            match function.enter(input, digits, &mut next.entered) {
+                None => not_understood(),
+                Some(EntryResult::Recorded) => InputResult::CallStep(advance(Vec::new(), next, options)),
+                Some(EntryResult::Run(operation)) => InputResult::Run(next, operation),
+            }
         }
-        (MenuPosition::Password(action), digits) => match PaymentPassword::parse(digits) {
-            Some(password) => InputResult::Run(CallOperation::Account(action, password)),
-            None => InputResult::CallStep(retry(call_state, PromptPart::Say(Sentence::NotUnderstood), options)),
-        },
-        (MenuPosition::Code { agreed }, digits) => match code_of(digits) {
-            Some(code) => InputResult::Run(CallOperation::Confirm { code, agreed }),
-            None => InputResult::CallStep(retry(call_state, PromptPart::Say(Sentence::NotUnderstood), options)),
-        },
-        _ => InputResult::CallStep(retry(call_state, PromptPart::Say(Sentence::NotUnderstood), options)),
+        (menu, key) => choice(menu, key).map_or_else(not_understood, |position| go_to(position, language)),
     }
 }
 
-/// Returns the step after an operation, given its result prompts or its refusal.
+/// Returns the position that a key of a menu leads to.
+fn choice(menu: MenuPosition, key: &str) -> Option<MenuPosition> {
+    use MenuPosition::{Accounts, Decision, Menu, Money, Queries};
+    let function = match (menu, key) {
+        (Menu, "1") => Function::Balance,
+        (Menu, "2") => Function::Freeze,
+        (Menu, "3") => Function::Unfreeze,
+        (Menu, "4") => return Some(Decision),
+        (Menu, "5") => Function::Buy,
+        (Menu, "6") => return Some(Money),
+        (Menu, "7") => return Some(Queries),
+        (Menu, "8") => return Some(Accounts),
+        (Menu, "9") => return Some(Menu),
+        (Decision, "1") => Function::Agree,
+        (Decision, "2") => Function::Decline,
+        (Money, "1") => Function::TopUp,
+        (Money, "2") => Function::BankTopUp,
+        (Money, "3") => Function::Transfer,
+        (Queries, "1") => Function::Details,
+        (Queries, "2") => Function::Statement,
+        (Queries, "3") => Function::BankBalance,
+        (Accounts, "1") => Function::Open,
+        (Accounts, "2") => Function::Close,
+        (Accounts, "3") => Function::SetPassword,
+        (Accounts, "4") => Function::SetLimits,
+        (Accounts, "5") => Function::SetDefault,
+        (Accounts, "6") => Function::FreezeChosen,
+        (Accounts, "7") => Function::UnfreezeChosen,
+        (Accounts, "8") => Function::Bind,
+        _ => return None,
+    };
+    Some(MenuPosition::Entry(function, function.inputs()[0]))
+}
+
+/// Returns the step after an operation, given its result prompts or the reason for its failure.
 pub fn after_operation(
     call_state: CallState,
-    result: Result<Vec<PromptPart>, Refusal>,
+    result: Result<Vec<PromptPart>, PromptPart>,
     options: MenuOptions,
 ) -> CallStep {
     match result {
-        Ok(prompts) => prompt(prompts, call_state.language, MenuPosition::Menu, options),
-        Err(refusal @ (Refusal::WrongPassword | Refusal::WrongCode)) => {
-            retry(call_state, PromptPart::Refused(refusal), options)
-        }
+        Ok(prompts) => advance(prompts, call_state, options),
+        Err(
+            reason @ (PromptPart::Refused(Refusal::WrongPassword | Refusal::WrongCode | Refusal::ProductNotFound)
+            | PromptPart::Say(Sentence::WeakPassword)),
+        ) => retry(call_state, reason, options),
         // Every further password attempt would fail until the lock expires.
-        Err(refusal @ Refusal::PasswordLocked(_)) => goodbye(vec![PromptPart::Refused(refusal)], call_state.language),
-        Err(refusal) => prompt(vec![PromptPart::Refused(refusal)], call_state.language, MenuPosition::Menu, options),
+        Err(reason @ PromptPart::Refused(Refusal::PasswordLocked(_))) => goodbye(vec![reason], call_state.language),
+        Err(reason) => prompt(vec![reason], CallState::at(MenuPosition::Menu, call_state.language), options),
     }
+}
+
+/// Plays `prompts`, then prompts for the function's next entry, or after its last one for the main menu.
+fn advance(prompts: Vec<PromptPart>, call_state: CallState, options: MenuOptions) -> CallStep {
+    let mut next = CallState::at(MenuPosition::Menu, call_state.language);
+    if let MenuPosition::Entry(function, input) = call_state.position
+        && let Some(input) = function.inputs().iter().skip_while(|other| **other != input).nth(1)
+    {
+        next = CallState { position: MenuPosition::Entry(function, *input), attempts: 0, ..call_state };
+    }
+    prompt(prompts, next, options)
 }
 
 /// Ends the call of a number that this province does not serve. `home` is its home province, if it belongs to this
@@ -217,7 +220,7 @@ pub fn refer_to_home(language: Language, home: Option<String>) -> CallStep {
 pub fn end_at_step_limit(next: CallStep) -> CallStep {
     let NextAction::Collect(call_state) = next.action else { return next };
     // Omit the input prompts, because no input will be collected.
-    let input = input_prompts(call_state.position, true);
+    let input = input_prompts(call_state, true);
     let mut prompts: Vec<PromptPart> = next.prompts.into_iter().filter(|part| !input.contains(part)).collect();
     prompts.push(PromptPart::Say(Sentence::CallTooLong));
     goodbye(prompts, next.language)
@@ -228,10 +231,10 @@ pub fn hung_up(language: Language) -> CallStep {
     CallStep { prompts: Vec::new(), language, action: NextAction::HangUp }
 }
 
-/// Plays `prompts` and prompts for the first attempt at an input.
-fn prompt(mut prompts: Vec<PromptPart>, language: Language, position: MenuPosition, options: MenuOptions) -> CallStep {
-    prompts.extend(input_prompts(position, options.operator));
-    CallStep { prompts, language, action: NextAction::Collect(CallState { position, language, attempts: 0 }) }
+/// Plays `prompts` and prompts for the input of `call_state`.
+fn prompt(mut prompts: Vec<PromptPart>, call_state: CallState, options: MenuOptions) -> CallStep {
+    prompts.extend(input_prompts(call_state, options.operator));
+    CallStep { prompts, language: call_state.language, action: NextAction::Collect(call_state) }
 }
 
 /// Repeats the prompt, or ends the call at the attempt limit.
@@ -240,9 +243,7 @@ fn retry(call_state: CallState, reason: PromptPart, options: MenuOptions) -> Cal
     if attempts >= options.attempts_max {
         return goodbye(vec![reason], call_state.language);
     }
-    let mut next = prompt(vec![reason], call_state.language, call_state.position, options);
-    next.action = NextAction::Collect(CallState { attempts, ..call_state });
-    next
+    prompt(vec![reason], CallState { attempts, ..call_state }, options)
 }
 
 fn goodbye(mut prompts: Vec<PromptPart>, language: Language) -> CallStep {
@@ -251,34 +252,28 @@ fn goodbye(mut prompts: Vec<PromptPart>, language: Language) -> CallStep {
 }
 
 /// Returns the prompts for an input.
-fn input_prompts(position: MenuPosition, operator: bool) -> Vec<PromptPart> {
-    let prompts: &[Sentence] = match position {
+fn input_prompts(call_state: CallState, operator: bool) -> Vec<PromptPart> {
+    let prompts: &[Sentence] = match call_state.position {
         MenuPosition::Language => &[Sentence::ChooseLanguage],
         MenuPosition::Menu if operator => &[Sentence::Menu, Sentence::MenuOperator],
         MenuPosition::Menu => &[Sentence::Menu],
         MenuPosition::Decision => &[Sentence::AgreeOrRefuse],
-        MenuPosition::Password(_) => &[Sentence::EnterPassword],
-        MenuPosition::Code { .. } => &[Sentence::EnterCode],
+        MenuPosition::Money => &[Sentence::MoneyMenu],
+        MenuPosition::Queries => &[Sentence::QueryMenu],
+        MenuPosition::Accounts => &[Sentence::AccountMenu],
+        MenuPosition::Entry(function, input) => return function.prompts(input, &call_state.entered),
     };
     prompts.iter().copied().map(PromptPart::Say).collect()
 }
 
 impl MenuPosition {
-    /// Returns the maximum number of digits to collect.
+    /// Returns the maximum number of keys to collect.
     pub const fn digits_max(self) -> u8 {
-        match self {
-            Self::Language | Self::Menu | Self::Decision => 1,
-            Self::Password(_) | Self::Code { .. } => 6,
-        }
+        if let Self::Entry(_, input) = self { input.digits_max() } else { 1 }
     }
 
     /// Returns `true` if the input must be kept out of logs and recordings.
     pub const fn is_secret(self) -> bool {
-        matches!(self, Self::Password(_) | Self::Code { .. })
+        matches!(self, Self::Entry(_, input) if input.is_secret())
     }
-}
-
-fn code_of(digits: &str) -> Option<u32> {
-    let six = digits.len() == 6 && digits.bytes().all(|byte| byte.is_ascii_digit());
-    six.then(|| digits.parse().ok()).flatten()
 }

@@ -1,23 +1,16 @@
 //! Signed call state, which the gateway keeps between two steps.
 //!
-//! Each step may reach a different node, so nodes store no call state. The token contains no secret. Its MAC covers all
+//! Each step may reach a different node, so nodes store no call state. The token contains no password, code or PIN. Its MAC covers all
 //! fields that identify a step, so it is valid only for that step of that call.
 
 use mpss_domain::Msisdn;
-use mpss_domain::accounts::Language;
 use mpss_secrets::token::{is_same, mac};
 use zeroize::Zeroizing;
 
-use super::menu::{AccountAction, CallState, MenuPosition};
+use super::menu::CallState;
 
 /// Domain separator of the MAC.
-const DOMAIN: &[u8] = b"mpss-ivr-state-v1";
-
-/// Version of the token format. Other versions are rejected.
-const VERSION: u8 = 1;
-
-/// Length of the payload before the MAC, in bytes.
-const PAYLOAD_BYTES: usize = 4;
+const DOMAIN: &[u8] = b"mpss-ivr-state-v2";
 
 /// The identity of one step of a call.
 #[derive(Debug, Clone, Copy)]
@@ -49,67 +42,21 @@ impl StepId<'_> {
     }
 }
 
-/// Returns the signed token that carries `call_state` to the step `of`.
+/// Returns the signed token that carries `call_state` to the step `of`: the state as JSON and its MAC, in hex.
 pub fn sign_state(key: &[u8], of: &StepId<'_>, call_state: CallState) -> String {
-    let payload =
-        [VERSION, position_number(call_state.position), language_number(call_state.language), call_state.attempts];
-    let mut token = payload.to_vec();
-    token.extend(step_mac(key, of, &payload).iter());
-    hex::encode(token)
+    let payload = serde_json::to_vec(&call_state).expect("a call state is JSON");
+    format!("{}.{}", hex::encode(&payload), hex::encode(&step_mac(key, of, &payload)[..]))
 }
 
 /// Verifies a token. Returns `None` unless it was issued for this step.
 pub fn verify_state(key: &[u8], of: &StepId<'_>, token: &str) -> Option<CallState> {
-    let bytes = hex::decode(token).ok()?;
-    let (payload, given) = bytes.split_at_checked(PAYLOAD_BYTES)?;
-    if !is_same(&step_mac(key, of, payload), given) {
-        return None;
-    }
-    let [VERSION, position, language, attempts] = *payload else { return None };
-    Some(CallState { position: position_of(position)?, language: language_of(language)?, attempts })
+    let (payload, given) = token.split_once('.')?;
+    let (given, payload) = (hex::decode(given).ok()?, hex::decode(payload).ok()?);
+    is_same(&step_mac(key, of, &payload), &given).then(|| serde_json::from_slice(&payload).ok()).flatten()
 }
 
 fn step_mac(key: &[u8], of: &StepId<'_>, payload: &[u8]) -> Zeroizing<Vec<u8>> {
     let mut step = Vec::new();
     of.write(|part| step.extend_from_slice(part));
     mac(key, &[DOMAIN, &step, payload])
-}
-
-/// Wire numbers of the menu positions. A number is never reused.
-const POSITIONS: [(u8, MenuPosition); 8] = [
-    (1, MenuPosition::Language),
-    (2, MenuPosition::Menu),
-    (3, MenuPosition::Decision),
-    (4, MenuPosition::Password(AccountAction::Freeze)),
-    (5, MenuPosition::Password(AccountAction::Unfreeze)),
-    (6, MenuPosition::Code { agreed: true }),
-    (7, MenuPosition::Code { agreed: false }),
-    (8, MenuPosition::Password(AccountAction::Balance)),
-];
-
-fn position_number(position: MenuPosition) -> u8 {
-    POSITIONS
-        .iter()
-        .find(|(_, known)| *known == position)
-        .map(|(number, _)| *number)
-        .expect("every position has a number")
-}
-
-fn position_of(number: u8) -> Option<MenuPosition> {
-    POSITIONS.iter().find(|(known, _)| *known == number).map(|(_, position)| *position)
-}
-
-const fn language_number(language: Language) -> u8 {
-    match language {
-        Language::Chinese => 1,
-        Language::English => 2,
-    }
-}
-
-const fn language_of(number: u8) -> Option<Language> {
-    match number {
-        1 => Some(Language::Chinese),
-        2 => Some(Language::English),
-        _ => None,
-    }
 }

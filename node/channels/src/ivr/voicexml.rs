@@ -124,6 +124,7 @@ fn write_prompts(xml: &mut XmlWriter, next: &CallStep) {
                 }
                 PromptPart::Amount(_) => xml.element("say-as", &[("interpret-as", "currency")], |xml| xml.text(&text)),
                 PromptPart::Digits(_) => xml.element("say-as", &[("interpret-as", "digits")], |xml| xml.text(&text)),
+                PromptPart::Date(_) => xml.element("say-as", &[("interpret-as", "date")], |xml| xml.text(&text)),
                 PromptPart::Name(_) => xml.element("s", &[], |xml| xml.text(&text)),
             }
         }

@@ -11,6 +11,8 @@
 //! | `POST /peer/v1/awards` | credit a prize | done, refused |
 //! | `POST /peer/v1/payment-codes` | look up the owner of a payment code | code_of, refused |
 //! | `POST /peer/v1/replays` | count a repeated order as a password attempt | done, refused |
+//! | `POST /peer/v1/sms` | process an SMS that another province has received | done, refused |
+//! | `POST /peer/v1/offers`, `…/orders` | quote and buy a product by its code, for the caller's subscriber | offer, done, refused |
 //! | `GET /peer/v1/encryption-key` | get the public key for passwords | encryption_key |
 //! | `GET /peer/v1/clearing/{day}`, `…/buckets/{n}` | compare clearing entries | digests, entries |
 //! | `GET /peer/v1/position-reports/{day}` | report unposted sums to the national platform | sums |
@@ -41,6 +43,7 @@ use mpss_core::caller::{AuthMethod, Caller, CallerIdentity};
 use mpss_core::context::Context;
 use mpss_core::home::{Home, IncomingPrize};
 use mpss_core::request_error::RequestError;
+use mpss_core::self_service::messages::{OFFERS_PATH, ORDERS_PATH, SMS_PATH};
 use mpss_core::staff::checkpoints;
 use mpss_core::statistics;
 use mpss_domain::base::ids::{AnyId, IssuedId};
@@ -80,6 +83,7 @@ mod days;
 pub mod directory;
 pub mod forwarded;
 pub mod members;
+mod self_service;
 mod signature;
 mod witness;
 
@@ -121,6 +125,9 @@ pub fn router(context: Context, home: Home) -> (Router, InFlight) {
         (AWARDS, Method::POST),
         (CODES, Method::POST),
         (REPLAYS, Method::POST),
+        (SMS_PATH, Method::POST),
+        (OFFERS_PATH, Method::POST),
+        (ORDERS_PATH, Method::POST),
         (ENCRYPTION_KEY, Method::GET),
         (close::CLEARING, Method::GET),
         (close::BUCKETS, Method::GET),
@@ -156,6 +163,9 @@ pub fn router(context: Context, home: Home) -> (Router, InFlight) {
         .route(AWARDS, post(award))
         .route(CODES, post(code_owner))
         .route(REPLAYS, post(count_replay))
+        .route(SMS_PATH, post(self_service::sms))
+        .route(OFFERS_PATH, post(self_service::offer))
+        .route(ORDERS_PATH, post(self_service::order))
         .route(ENCRYPTION_KEY, get(encryption_key))
         .route(close::CLEARING, get(close::clearing))
         .route(close::BUCKETS, get(close::buckets))

@@ -26,6 +26,7 @@ use crate::context::Context;
 use crate::request_error::{RequestError, accepted};
 use crate::wait_for_state::wait_for_state;
 
+mod bank_balance;
 mod bank_top_ups;
 mod binding_requests;
 mod confirmations;
@@ -128,6 +129,36 @@ impl Home {
     ) -> Result<Reply, RequestError> {
         let code = code.map_or_else(|| command::OpeningCode::New(self.six_digits()), command::OpeningCode::Entered);
         Box::pin(self.open(request, params, Some(code))).await
+    }
+
+    /// Sends the code that [`Self::open_account_by_code`] needs, before the subscriber has chosen a password.
+    ///
+    /// # Errors
+    /// [`RequestError`] if the request is refused or cannot be committed.
+    pub(crate) async fn send_opening_code(
+        &self,
+        request: CallerRequest,
+        msisdn: Msisdn,
+        language: Language,
+    ) -> Result<(), RequestError> {
+        // A command with a new code opens nothing, so it uses only the number and the language.
+        let opening = command::OpenAccount {
+            msisdn,
+            kind: AccountKind::StoredValue,
+            tier: Tier::default(),
+            language,
+            verifier: mpss_domain::PasswordVerifier { pepper: 0, salt: [0; 16], tag: [0; 32] },
+            password_check: PasswordCheck { verifier_version: 0, matches: false },
+            per_payment_limit: None,
+            daily_limit: None,
+            funding: None,
+        };
+        let code = command::OpeningCode::New(self.six_digits());
+        let command = Command::OpenAccountByCode(Box::new(command::OpenAccountByCode { opening, code }));
+        match self.propose(request, command).await {
+            Ok(_) | Err(RequestError::Refused { refusal: Refusal::SmsCodeNeeded, .. }) => Ok(()),
+            Err(error) => Err(error),
+        }
     }
 
     async fn open(

@@ -1,184 +1,276 @@
-//! Executes SMS commands, using the same operations as every other channel.
+//! The operations that a subscriber requests by SMS or voice (source §5.2, §5.4). Each has one implementation, which
+//! calls the same services as the HTTP API. The channels only parse the request and present the result.
 
 use mpss_domain::accounts::{Language, Tier};
-use mpss_domain::sms::keyword::Keyword;
 use mpss_domain::sms::reply::SmsReply;
 use mpss_domain::{
-    AccountId, AccountKind, AccountSelector, AccountStatus, Money, Msisdn, Outcome, PaymentStatus, Refusal, State,
+    AccountId, AccountKind, AccountSelector, AccountStatus, BusinessDay, Channel, LogTime, Money, Msisdn, Outcome,
+    ProductCode, ProvinceId, Refusal, Reply, State,
 };
 use mpss_secrets::card_cipher::CardPin;
 use mpss_secrets::password::PaymentPassword;
 
-use super::{SmsCommands, no_account};
-use crate::caller::CallerRequest;
-use crate::home::{ChangeAccount, ConfirmBinding, OpenAccount};
+use crate::caller::{Caller, CallerRequest};
+use crate::context::Context;
+use crate::home::{ChangeAccount, ConfirmBinding, Home, OpenAccount};
 use crate::request_error::RequestError;
 
-/// Account kinds in order of preference, for a command that names none.
-const DEFAULT_KINDS: [AccountKind; 3] = [AccountKind::StoredValue, AccountKind::Communication, AccountKind::Bank];
+pub mod messages;
+pub mod purchases;
+mod queries;
 
-type CommandResult = Result<Option<SmsReply>, RequestError>;
+use purchases::OrderByProductCode;
 
-impl SmsCommands {
-    /// Selects the account to close or to set limits on. Without `kind`, a closed account is still selected, so that
-    /// the command never falls through to a different account. A kind is skipped only if the subscriber never had it.
-    pub(super) async fn account_to_change(
+/// Account kinds in order of preference, for an operation that names none.
+const KINDS: [AccountKind; 3] = [AccountKind::StoredValue, AccountKind::Communication, AccountKind::Bank];
+
+/// An operation. Without a `kind`, it applies to the first of wallet, phone-bill account and bank account; a purchase
+/// uses the default account. Passwords and PINs in it are never printed.
+#[derive(Debug, Clone)]
+#[allow(missing_docs, reason = "each field is an argument of the same name in docs/CHANNELS.md")]
+pub enum Operation {
+    Balance,
+    Details,
+    Limits,
+    Statement { kind: Option<AccountKind> },
+    BankBalance { password: PaymentPassword },
+    SendOpeningCode { kind: AccountKind },
+    Open { kind: Option<AccountKind>, code: Option<u32>, password: PaymentPassword },
+    Close { kind: Option<AccountKind>, password: PaymentPassword },
+    Freeze { kind: Option<AccountKind>, until: Option<BusinessDay>, password: PaymentPassword },
+    Unfreeze { kind: Option<AccountKind>, password: PaymentPassword },
+    SetLimits { kind: Option<AccountKind>, per_payment: Money, daily: Money, password: PaymentPassword },
+    SetPassword { old: PaymentPassword, new: PaymentPassword },
+    SetDefault { kind: AccountKind, password: PaymentPassword },
+    Transfer { payee: Msisdn, amount: Money, password: PaymentPassword },
+    TopUp { payee: Option<Msisdn>, pin: CardPin },
+    BankTopUp { amount: Money, password: PaymentPassword },
+    Bind { code: u32, password: PaymentPassword },
+    Confirm { code: u32, agreed: bool },
+    Offer { product: ProductCode },
+    Buy { kind: Option<AccountKind>, product: ProductCode, quantity: u32, amount: Money, password: PaymentPassword },
+}
+
+/// The subscriber who requests an operation, and the route of the request.
+#[derive(Debug, Clone, Copy)]
+pub struct Requester {
+    /// The sender's or caller's number, which belongs to this province.
+    pub msisdn: Msisdn,
+    /// The language of a new subscriber.
+    pub language: Language,
+    /// SMS or voice.
+    pub channel: Channel,
+    /// The province that first received the request.
+    pub received_in: ProvinceId,
+}
+
+/// The result of an operation.
+#[derive(Debug, Clone)]
+pub enum OperationResult {
+    /// The operation was accepted, and reports its effect by its own SMS.
+    Applied(Reply),
+    /// The channel must present this to the subscriber.
+    Reply(SmsReply),
+}
+
+/// The executor of [`Operation`]s in the home province.
+pub struct SelfService {
+    context: Context,
+    home: Home,
+}
+
+impl SelfService {
+    /// Creates the service.
+    #[must_use]
+    pub fn new(context: Context) -> Self {
+        Self { home: Home::new(context.clone()), context }
+    }
+
+    /// Executes an operation once for each request id. A query without a password does not authenticate the requester.
+    ///
+    /// # Errors
+    /// [`RequestError`] if the operation is refused or cannot be committed.
+    pub fn execute(
+        &self,
+        by: Requester,
+        request: CallerRequest,
+        operation: Operation,
+    ) -> mpss_runtime::BoxFuture<'_, Result<OperationResult, RequestError>> {
+        Box::pin(self.run(by, request, operation))
+    }
+
+    async fn run(
+        &self,
+        by: Requester,
+        request: CallerRequest,
+        operation: Operation,
+    ) -> Result<OperationResult, RequestError> {
+        let (home, msisdn) = (&self.home, by.msisdn);
+        let reply = match operation {
+            Operation::Balance | Operation::Limits => return self.accounts(msisdn, false).await,
+            Operation::Details => return self.accounts(msisdn, true).await,
+            Operation::Statement { kind } => return self.statement(msisdn, kind).await,
+            Operation::BankBalance { password } => {
+                home.check_password(request, msisdn, password).await?;
+                return self.bank_balance(msisdn).await;
+            }
+            Operation::Offer { product } => return self.offer(msisdn, product).await,
+            Operation::Buy { kind, product, quantity, amount, password } => {
+                let Requester { channel, received_in, .. } = by;
+                let order =
+                    OrderByProductCode { msisdn, product, quantity, amount, kind, password, channel, received_in };
+                return self.buy(request, order).await;
+            }
+            // A card is bound by the bank, or requested through a channel in which its number can be entered.
+            Operation::SendOpeningCode { kind: AccountKind::Bank }
+            | Operation::Open { kind: Some(AccountKind::Bank), .. } => {
+                return Err(RequestError::refused(Refusal::AccountKindUnsupported));
+            }
+            Operation::SendOpeningCode { kind } => return self.send_opening_code(by, request, kind).await,
+            Operation::Open { kind, code, password } => {
+                let (kind, tier, language) = (kind.unwrap_or(AccountKind::StoredValue), Tier::default(), by.language);
+                let params =
+                    OpenAccount { msisdn, kind, tier, language, password, per_payment_limit: None, daily_limit: None };
+                match code {
+                    Some(_) => home.open_account_by_code(request, params, code).await?,
+                    None if self.holds_phone(by) => home.open_account(request, params).await?,
+                    None => return self.send_opening_code(by, request, kind).await,
+                }
+            }
+            Operation::Close { kind, password } => {
+                let account = self.own_account(by, &request, kind, true, &password).await?;
+                home.close_account(request, account, password, None).await?
+            }
+            Operation::Freeze { kind, until, password } => {
+                let account = self.own_account(by, &request, kind, false, &password).await?;
+                home.freeze(request, account, password, until.map(BusinessDay::start)).await?
+            }
+            Operation::Unfreeze { kind, password } => {
+                let account = self.own_account(by, &request, kind, false, &password).await?;
+                home.unfreeze(request, account, password).await?
+            }
+            Operation::SetLimits { kind, per_payment, daily, password } => {
+                let account = self.own_account(by, &request, kind, true, &password).await?;
+                let (per_payment_limit, daily_limit) = (Some(per_payment), Some(daily));
+                let params = ChangeAccount { account, password, new_password: None, per_payment_limit, daily_limit };
+                home.change_account(request, params).await?
+            }
+            // These two are rejected before the password is checked, so they must not depend on an account.
+            Operation::SetPassword { new, .. } if new.is_common() => {
+                return Err(RequestError::weak_password("new_payment_password"));
+            }
+            Operation::BankTopUp { amount, .. } if !amount.is_positive() => {
+                return Err(RequestError::refused(Refusal::AmountOutOfRange));
+            }
+            Operation::SetPassword { old: password, new } => {
+                let account = self.own_account(by, &request, None, false, &password).await?;
+                let (new_password, per_payment_limit, daily_limit) = (Some(new), None, None);
+                let params = ChangeAccount { account, password, new_password, per_payment_limit, daily_limit };
+                home.change_account(request, params).await?
+            }
+            Operation::SetDefault { kind, password } => {
+                let account = self.own_account(by, &request, Some(kind), false, &password).await?;
+                home.set_default_account(request, account, password).await?
+            }
+            Operation::Transfer { payee, amount, password } => {
+                home.transfer(request, msisdn, payee, amount, password).await?
+            }
+            Operation::TopUp { payee, pin } => self.top_up(by, payee.unwrap_or(msisdn), request, pin).await?,
+            Operation::BankTopUp { amount, password } => {
+                let wallet = self.own_account(by, &request, Some(AccountKind::StoredValue), false, &password).await?;
+                home.top_up_by_bank(request, wallet, amount, password).await?
+            }
+            Operation::Bind { code, password } => {
+                let params = ConfirmBinding { msisdn, code, password, per_payment_limit: None, daily_limit: None };
+                home.confirm_binding(request, params).await?
+            }
+            Operation::Confirm { code, agreed } => home.confirm(request, msisdn, None, code, agreed).await?,
+        };
+        Ok(OperationResult::Applied(reply))
+    }
+
+    /// Returns `true` if this province's own SMSC vouches for the number. A calling number can be forged, and another
+    /// province can invent an SMS.
+    fn holds_phone(&self, by: Requester) -> bool {
+        by.channel == Channel::Sms && by.received_in == self.context.province
+    }
+
+    /// Selects the account of `kind`, or else the first open one. With `even_closed`, a closed account is not skipped,
+    /// so that a repeated command never falls through to another account.
+    pub(crate) async fn account(
         &self,
         of: Msisdn,
         kind: Option<AccountKind>,
+        even_closed: bool,
     ) -> Result<AccountId, RequestError> {
         let query = move |state: &State| {
-            let find = |kind| state.select_account(of, AccountSelector::Kind(kind)).map(|account| account.id);
-            kind.map_or_else(|| DEFAULT_KINDS.into_iter().find_map(find), find)
+            let kinds = KINDS.into_iter().filter(|other| kind.is_none_or(|kind| kind == *other));
+            let accounts = kinds.filter_map(|kind| state.select_account(of, AccountSelector::Kind(kind)));
+            let first = accounts.min_by_key(|account| !even_closed && account.status == AccountStatus::Closed);
+            first.map(|account| account.id)
         };
-        self.context.replica.read_linearizable(query).await?.ok_or_else(no_account)
+        self.context.replica.read_linearizable(query).await?.ok_or(RequestError::refused(Refusal::AccountNotFound))
     }
 
-    /// Selects the subscriber's open account of `kind`, or the default one.
-    pub(super) async fn account(&self, of: Msisdn, kind: Option<AccountKind>) -> Result<AccountId, RequestError> {
-        let find = |state: &State, kind: AccountKind| {
-            let account = state.select_account(of, AccountSelector::Kind(kind))?;
-            (account.status != AccountStatus::Closed).then_some(account.id)
-        };
-        let query = move |state: &State| match kind {
-            Some(kind) => find(state, kind),
-            None => DEFAULT_KINDS.into_iter().find_map(|kind| find(state, kind)),
-        };
-        self.context.replica.read_linearizable(query).await?.ok_or_else(no_account)
-    }
-
-    pub(super) async fn open(
+    /// Like [`Self::account`], but tells a voice caller that there is no account only if the password is right.
+    async fn own_account(
         &self,
-        msisdn: Msisdn,
-        request: CallerRequest,
-        language: Language,
-        (kind, password): (Option<AccountKind>, PaymentPassword),
-    ) -> CommandResult {
-        let kind = kind.unwrap_or(AccountKind::StoredValue);
-        if kind == AccountKind::Bank {
-            // A card is bound by the bank, or requested through a channel in which its number can be entered.
-            return Err(RequestError::refused(Refusal::AccountKindUnsupported));
-        }
-        let (tier, per_payment_limit, daily_limit) = (Tier::default(), None, None);
-        let params = OpenAccount { msisdn, kind, tier, language, password, per_payment_limit, daily_limit };
-        self.home.open_account(request, params).await?;
-        Ok(None)
-    }
-
-    pub(super) async fn close(
-        &self,
-        from: Msisdn,
-        request: CallerRequest,
-        (kind, password): (Option<AccountKind>, PaymentPassword),
-    ) -> CommandResult {
-        let account = self.account_to_change(from, kind).await?;
-        self.home.close_account(request, account, password, None).await?;
-        Ok(None)
-    }
-
-    pub(super) async fn freeze(
-        &self,
-        from: Msisdn,
-        request: CallerRequest,
-        (kind, password): (Option<AccountKind>, PaymentPassword),
-    ) -> CommandResult {
-        let account = self.account(from, kind).await?;
-        self.home.freeze(request, account, password, None).await?;
-        Ok(None)
-    }
-
-    pub(super) async fn unfreeze(
-        &self,
-        from: Msisdn,
-        request: CallerRequest,
-        (kind, password): (Option<AccountKind>, PaymentPassword),
-    ) -> CommandResult {
-        let account = self.account(from, kind).await?;
-        self.home.unfreeze(request, account, password).await?;
-        Ok(None)
-    }
-
-    pub(super) async fn limits(
-        &self,
-        from: Msisdn,
-        request: CallerRequest,
+        by: Requester,
+        request: &CallerRequest,
         kind: Option<AccountKind>,
-        (per_payment, daily): (Money, Money),
-        password: PaymentPassword,
-    ) -> CommandResult {
-        let account = self.account_to_change(from, kind).await?;
-        let (per_payment_limit, daily_limit) = (Some(per_payment), Some(daily));
-        let params = ChangeAccount { account, password, new_password: None, per_payment_limit, daily_limit };
-        self.home.change_account(request, params).await?;
-        Ok(None)
+        even_closed: bool,
+        password: &PaymentPassword,
+    ) -> Result<AccountId, RequestError> {
+        let found = self.account(by.msisdn, kind, even_closed).await;
+        if by.channel == Channel::Ivr && matches!(found, Err(RequestError::Refused { .. })) {
+            self.home.check_password(request.clone(), by.msisdn, password.clone()).await?;
+        }
+        found
     }
 
-    /// Changes the payment password, which applies to all of the subscriber's accounts.
-    pub(super) async fn password(
+    async fn send_opening_code(
         &self,
-        from: Msisdn,
+        by: Requester,
         request: CallerRequest,
-        old: PaymentPassword,
-        new: PaymentPassword,
-    ) -> CommandResult {
-        let account = self.account(from, None).await?;
-        let (per_payment_limit, daily_limit) = (None, None);
-        let params = ChangeAccount { account, password: old, new_password: Some(new), per_payment_limit, daily_limit };
-        self.home.change_account(request, params).await?;
-        Ok(None)
+        kind: AccountKind,
+    ) -> Result<OperationResult, RequestError> {
+        self.home.send_opening_code(request, by.msisdn, by.language).await?;
+        Ok(OperationResult::Reply(SmsReply::OpeningCodeSent(kind)))
     }
 
-    /// Tops up the sender's or another subscriber's account with a recharge card.
-    pub(super) async fn top_up(
+    /// Tops up a wallet with a recharge card. Only an owner who holds the phone learns of a refusal, so that no other
+    /// requester can test numbers for accounts or use the owner's allowance of wrong PINs.
+    async fn top_up(
         &self,
-        from: Msisdn,
+        by: Requester,
         owner: Msisdn,
         request: CallerRequest,
         pin: CardPin,
-    ) -> CommandResult {
+    ) -> Result<Reply, RequestError> {
         let (true, Some(cipher)) = (self.context.rails.recharge.is_some(), &self.context.pins) else {
             return Err(RequestError::refused(Refusal::RailUnavailable));
         };
-        let result = match self.account(owner, Some(AccountKind::StoredValue)).await {
+        let holds_phone = self.holds_phone(by);
+        let request = if holds_phone { request } else { CallerRequest { caller: Caller::ANONYMOUS, ..request } };
+        let result = match self.account(owner, Some(AccountKind::StoredValue), false).await {
             Ok(account) => self.home.top_up_by_card(request, cipher, account, &pin, None).await,
             Err(error) => Err(error),
         };
         match result {
-            // An accepted top-up gets no reply either, so the sender cannot test numbers for accounts.
-            Err(RequestError::Refused { .. }) if owner != from => Ok(None),
-            result => result.map(|_| None),
+            Err(RequestError::Refused { .. }) if owner != by.msisdn || !holds_phone => Ok(done(&self.context, true)),
+            result => result,
         }
     }
+}
 
-    /// Confirms a card binding.
-    pub(super) async fn bind(
-        &self,
-        msisdn: Msisdn,
-        request: CallerRequest,
-        code: u32,
-        password: PaymentPassword,
-    ) -> CommandResult {
-        let (per_payment_limit, daily_limit) = (None, None);
-        let params = ConfirmBinding { msisdn, code, password, per_payment_limit, daily_limit };
-        self.home.confirm_binding(request, params).await?;
-        Ok(None)
-    }
+/// Returns the home province of one of this operator's numbers, by this replica's number plan.
+#[must_use]
+pub fn home_province(context: &Context, msisdn: Msisdn) -> Option<ProvinceId> {
+    let wall = LogTime(context.env.clock.wall_ms());
+    context.replica.read(|state| state.plan().home_of(msisdn, state.now().max(wall)).ok().map(|found| found.home))
+}
 
-    /// Confirms or declines a charge. A completed payment sends its own SMS; a refusal or a hold gets a reply.
-    pub(super) async fn confirm(
-        &self,
-        msisdn: Msisdn,
-        request: CallerRequest,
-        code: u32,
-        agreed: bool,
-    ) -> CommandResult {
-        let reply = self.home.confirm(request, msisdn, None, code, agreed).await?;
-        let Outcome::ConfirmationReply(confirmation) = reply.outcome else { return Ok(None) };
-        if !confirmation.agreed {
-            return Ok(Some(SmsReply::Confirmed(Keyword::No)));
-        }
-        let query = |state: &State| state.payment(confirmation.payment).map(|payment| payment.status);
-        let is_paused = self.context.replica.read(query) == Some(PaymentStatus::Reserved);
-        Ok(is_paused.then_some(SmsReply::Confirmed(Keyword::Yes)))
-    }
+/// Returns the reply to a request that has no outcome in this province's log.
+pub(crate) fn done(context: &Context, replayed: bool) -> Reply {
+    Reply { outcome: Outcome::Done, index: context.replica.read(State::index), replayed }
 }

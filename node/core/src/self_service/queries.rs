@@ -1,57 +1,75 @@
-//! SMS queries: balances and the statement.
+//! Queries: accounts, the statement and the balance of the bank card.
 
-use mpss_domain::sms::reply::{AccountSummary, SmsReply};
+use mpss_domain::sms::reply::{AccountDetails, AccountSummary, SmsReply};
 use mpss_domain::state::journal::JournalBody;
-use mpss_domain::{AccountKind, AccountSelector, AccountStatus, Msisdn, State};
+use mpss_domain::{Account, AccountKind, AccountSelector, AccountStatus, LogTime, Money, Msisdn, Refusal, State};
 
-use super::{SmsCommands, no_account};
+use super::{OperationResult, SelfService};
+use crate::balance::wallet_balance;
 use crate::request_error::RequestError;
 
-/// Maximum number of transactions in a statement, to keep the SMS readable.
+/// Maximum number of transactions in a statement, to keep it short enough to read or hear.
 const STATEMENT_LINES_MAX: usize = 5;
 
 /// Maximum number of journal records scanned. Not every record moves money.
 const RECORDS_MAX: usize = 64;
 
-impl SmsCommands {
-    /// Returns the balances and limits of a subscriber's open accounts.
-    pub async fn own_accounts(&self, of: Msisdn) -> Result<SmsReply, RequestError> {
+type QueryResult = Result<OperationResult, RequestError>;
+
+impl SelfService {
+    /// Returns the balances and limits of a subscriber's open accounts, and their other details if requested.
+    pub(super) async fn accounts(&self, of: Msisdn, with_details: bool) -> QueryResult {
         let query = move |state: &State| {
             let ids = state.subscriber(of).map(|subscriber| subscriber.accounts).unwrap_or_default();
             let accounts = ids.into_iter().flatten().filter_map(|id| state.account(id));
-            let open = accounts.filter(|account| account.status != AccountStatus::Closed);
-            open.map(|account| {
-                let kept_here = account.kind == AccountKind::StoredValue && state.link(account.id).is_none();
-                AccountSummary {
-                    kind: account.kind,
-                    status: account.status,
-                    balance: kept_here.then_some(account.available),
-                    limits: (account.per_payment_limit, account.daily_limit),
-                }
-            })
-            .collect()
+            let open: Vec<_> = accounts.filter(|account| account.status != AccountStatus::Closed).cloned().collect();
+            (open, state.select_account(of, AccountSelector::Default).map(|account| account.id), state.now())
         };
-        Ok(SmsReply::Accounts(self.context.replica.read_linearizable(query).await?))
+        let (accounts, default, now) = self.context.replica.read_linearizable(query).await?;
+        let today = now.max(LogTime(self.context.env.clock.wall_ms())).business_day();
+        let mut all = Vec::new();
+        for account in accounts {
+            let Account { id, kind, status, opened_at, .. } = account;
+            let limits = (account.per_payment_limit, account.daily_limit);
+            let summary = AccountSummary { kind, status, balance: self.balance(&account).await, limits };
+            let (used_today, is_default) = (account.used_on(today), default == Some(id));
+            all.push(AccountDetails { summary, opened_at, used_today, is_default });
+        }
+        Ok(OperationResult::Reply(if with_details && !all.is_empty() {
+            SmsReply::Details(all)
+        } else {
+            SmsReply::Accounts(all.into_iter().map(|details| details.summary).collect())
+        }))
     }
 
-    /// Returns the latest transactions of the virtual account.
-    pub(super) async fn statement(&self, of: Msisdn) -> Result<SmsReply, RequestError> {
-        let query = move |state: &State| {
-            let account = state.select_account(of, AccountSelector::Kind(AccountKind::StoredValue))?;
-            Some((account.id, account.available, account.last_record))
-        };
-        let (account, balance, newest) = self.context.replica.read_linearizable(query).await?.ok_or_else(no_account)?;
-        let (mut moves, mut scanned, mut next) = (Vec::new(), 0, newest);
+    /// Returns the balance of a wallet, unless its keeper does not respond.
+    async fn balance(&self, account: &Account) -> Option<Money> {
+        if account.kind == AccountKind::StoredValue {
+            wallet_balance(&self.context, account.id).await.ok()
+        } else {
+            None
+        }
+    }
+
+    /// Returns the latest transactions of an account.
+    pub(super) async fn statement(&self, of: Msisdn, kind: Option<AccountKind>) -> QueryResult {
+        let id = self.account(of, kind, false).await?;
+        let account = self.context.replica.read(|state| state.account(id).cloned());
+        let account = account.ok_or(RequestError::refused(Refusal::AccountNotFound))?;
+        let balance = self.balance(&account).await;
+        let (mut moves, mut scanned, mut next) = (Vec::new(), 0, account.last_record);
         'records: while let Some(position) = next {
             let records = match self.home.records_back_from(position, STATEMENT_LINES_MAX).await {
-                Err(RequestError::RecordLost) => return Ok(SmsReply::IncompleteStatement(moves, balance)),
+                Err(RequestError::RecordLost) => {
+                    return Ok(OperationResult::Reply(SmsReply::IncompleteStatement(moves, balance)));
+                }
                 records => records?,
             };
             for record in records {
                 scanned += 1;
                 next = record.previous;
                 if let JournalBody::Posted { statement: Some(line), .. } = &record.body
-                    && line.account == account
+                    && line.account == id
                 {
                     moves.push((record.at, line.amount));
                 }
@@ -60,6 +78,13 @@ impl SmsCommands {
                 }
             }
         }
-        Ok(SmsReply::Statement(moves, balance))
+        Ok(OperationResult::Reply(SmsReply::Statement(moves, balance)))
+    }
+
+    /// Returns the balance of the subscriber's bound card.
+    pub(super) async fn bank_balance(&self, of: Msisdn) -> QueryResult {
+        let account = self.account(of, Some(AccountKind::Bank), false).await?;
+        let (last_four, balance) = self.home.bank_balance(account).await?;
+        Ok(OperationResult::Reply(SmsReply::BankBalance { last_four, available: balance.available }))
     }
 }

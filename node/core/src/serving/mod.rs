@@ -96,6 +96,8 @@ pub enum OrderKind {
         /// If `true`, the money is only held.
         reserve: bool,
     },
+    /// A plain purchase that is refused unless its total is this amount.
+    Quoted(Money),
 }
 
 /// The buyer's password input.
@@ -189,6 +191,7 @@ impl Serving {
         let without_password = input.is_absent;
         let kind = match &params.kind {
             OrderKind::Plain => command::PurchaseKind::Plain,
+            &OrderKind::Quoted(amount) => command::PurchaseKind::Quoted(amount),
             &OrderKind::Bill(bill) => command::PurchaseKind::Bill { bill: Box::new(bill), without_password },
             OrderKind::Recipient(to) => {
                 command::PurchaseKind::Shipped(Box::new(recipients::encrypt(&self.context, msisdn, to)?))

@@ -4,14 +4,15 @@
 //! change an amount or cast doubt on a command that can do harm.
 
 use mpss_domain::accounts::Language;
-use mpss_domain::sms::keyword::{Keyword, TABLE};
+use mpss_domain::sms::keyword::{Keyword, TABLE, kind_words};
 use mpss_domain::sms::reply::SmsReply;
-use mpss_domain::{AccountKind, Money, Msisdn, half_width};
+use mpss_domain::{AccountKind, BusinessDay, Msisdn, ProductCode, Refusal, half_width};
 use mpss_secrets::card_cipher::CardPin;
 use mpss_secrets::password::PaymentPassword;
 use zeroize::Zeroizing;
 
 use crate::amount::{has_thousands, parse_amount};
+use crate::self_service::Operation;
 
 /// Symbols that turn a number into something other than an amount in yuan.
 const FOREIGN_UNITS: &str = "%‰$€£";
@@ -52,35 +53,9 @@ const CHARS_MAX: usize = 160;
 /// Length of a recharge card PIN that follows a phone number without a separator.
 const GLUED_PIN_DIGITS: usize = 18;
 
-/// Keywords for account kinds.
-const KINDS: [(AccountKind, [&str; 3]); 3] = [
-    (AccountKind::StoredValue, ["XN", "虚拟", "VIRTUAL"]),
-    (AccountKind::Communication, ["TX", "通信", "COMMUNICATION"]),
-    (AccountKind::Bank, ["YH", "银行", "BANK"]),
-];
-
-/// A parsed SMS command. Passwords and PINs in it are never printed.
-#[derive(Debug)]
-pub(crate) enum SmsCommand {
-    Help,
-    Balance,
-    Accounts,
-    Statement,
-    Open { kind: Option<AccountKind>, password: PaymentPassword },
-    Close { kind: Option<AccountKind>, password: PaymentPassword },
-    Freeze { kind: Option<AccountKind>, password: PaymentPassword },
-    Unfreeze { kind: Option<AccountKind>, password: PaymentPassword },
-    Limits { kind: Option<AccountKind>, per_payment: Money, daily: Money, password: PaymentPassword },
-    Password { old: PaymentPassword, new: PaymentPassword },
-    Pay { payee: Msisdn, amount: Money, password: PaymentPassword },
-    TopUp { payee: Option<Msisdn>, pin: CardPin },
-    Bind { code: u32, password: PaymentPassword },
-    Confirm { code: u32, agreed: bool },
-}
-
-/// Parses an SMS into its language and command. An incomplete command yields `Some(Err(reply))`, and input that is not
+/// Parses an SMS into its language and command. A request for help or an incomplete command yields `Some(Err(reply))`, and input that is not
 /// a command yields `None`.
-pub(crate) fn parse(input: &str) -> (Language, Option<Result<SmsCommand, SmsReply>>) {
+pub(crate) fn parse(input: &str) -> (Language, Option<Result<Operation, SmsReply>>) {
     let (plain, is_doubtful) = normalize(input);
     let Some((keyword, word, rest)) = keyword_of(without_courtesies(&plain)) else {
         return (language_of(&plain, None), None);
@@ -92,13 +67,15 @@ pub(crate) fn parse(input: &str) -> (Language, Option<Result<SmsCommand, SmsRepl
             read(&separated())
         }
         _ if is_doubtful => Err(SmsReply::Usage(keyword)),
+        // With its optional quantity, a purchase could be read in two ways.
+        Keyword::Buy => read(&with_plain_amounts(rest)),
         // The two readings give different numbers of arguments, so at most one is valid.
-        Keyword::Pay | Keyword::Limits => {
+        Keyword::Pay | Keyword::Limits | Keyword::BankTopUp => {
             read(&Zeroizing::new(rest.replace([',', '。'], " "))).or_else(|_| read(&with_plain_amounts(rest)))
         }
         _ => read(&separated()),
     };
-    (language_of(&plain, Some(word)), Some(command))
+    (language_of(&plain, Some((keyword, word))), Some(command))
 }
 
 /// Normalizes input to upper case and half width, with one space for each run of separators and between a word and a
@@ -146,15 +123,15 @@ fn with_plain_amounts(text: &str) -> Zeroizing<String> {
 }
 
 /// Parses the words after a keyword, joining the groups of a phone number, a password or a code.
-fn parse_words(keyword: Keyword, text: &str) -> Result<SmsCommand, SmsReply> {
-    let has_amounts = matches!(keyword, Keyword::Pay | Keyword::Limits);
+fn parse_words(keyword: Keyword, text: &str) -> Result<Operation, SmsReply> {
+    let has_amounts = matches!(keyword, Keyword::Pay | Keyword::Limits | Keyword::BankTopUp | Keyword::Buy);
     let words: Vec<&str> = text.split_whitespace().filter(|word| !(has_amounts && YUAN.contains(word))).collect();
     let in_front = number_in_front(&words).filter(|_| matches!(keyword, Keyword::Pay | Keyword::TopUp));
     let (number, mut words) =
         in_front.map_or((None, words.as_slice()), |(number, rest)| (Some(number.to_string()), rest));
     let codes_max = match keyword {
         Keyword::TopUp => 0,
-        _ if has_amounts => 1,
+        _ if has_amounts || keyword == Keyword::Freeze => 1,
         _ => usize::MAX,
     };
     let mut codes = Vec::new();
@@ -219,15 +196,17 @@ fn keyword_of(plain: &str) -> Option<(Keyword, &'static str, &str)> {
 }
 
 /// Selects English only for English input. Pinyin abbreviations and bare digits count as Chinese.
-fn language_of(plain: &str, word: Option<&str>) -> Language {
+fn language_of(plain: &str, word: Option<(Keyword, &str)>) -> Language {
     let english = match word {
-        Some(word) => word.len() > 2 && word.bytes().all(|byte| byte.is_ascii_uppercase()),
+        Some((keyword, word)) => {
+            word.len() > 2 && word != keyword.usage().keywords[0] && word.bytes().all(|byte| byte.is_ascii_uppercase())
+        }
         None => !plain.is_empty() && plain.is_ascii() && plain.bytes().any(|byte| byte.is_ascii_alphabetic()),
     };
     if english { Language::English } else { Language::Chinese }
 }
 
-fn parse_arguments(keyword: Keyword, parts: &[&str]) -> Result<SmsCommand, SmsReply> {
+fn parse_arguments(keyword: Keyword, parts: &[&str]) -> Result<Operation, SmsReply> {
     let usage_reply = || SmsReply::Usage(keyword);
     let password = |text: &str| PaymentPassword::parse(text).ok_or_else(usage_reply);
     let money = |text: &str| parse_amount(text).map_err(|_| usage_reply());
@@ -235,6 +214,8 @@ fn parse_arguments(keyword: Keyword, parts: &[&str]) -> Result<SmsCommand, SmsRe
         let six = text.len() == CODE_DIGITS && text.bytes().all(|byte| byte.is_ascii_digit());
         if six { text.parse().map_err(|_| usage_reply()) } else { Err(usage_reply()) }
     };
+    let product =
+        |text: &str| text.parse::<ProductCode>().map_err(|_| SmsReply::Refused(keyword, Refusal::ProductNotFound));
     let (kind, plain_parts) = match parts.split_first() {
         Some((first, rest)) => match kind_of(first) {
             Some(kind) => (Some(kind), rest),
@@ -245,17 +226,40 @@ fn parse_arguments(keyword: Keyword, parts: &[&str]) -> Result<SmsCommand, SmsRe
     // A query can do no harm, so words may follow it. Digits suggest that another command was meant.
     let has_digits = parts.iter().any(|part| part.contains(char::is_numeric));
     match (keyword, plain_parts) {
-        (Keyword::Help, _) => Ok(SmsCommand::Help),
-        (Keyword::Balance, _) if !has_digits => Ok(SmsCommand::Balance),
-        (Keyword::Accounts, _) if !has_digits => Ok(SmsCommand::Accounts),
-        (Keyword::Statement, _) if !has_digits => Ok(SmsCommand::Statement),
+        (Keyword::Help, _) => Err(SmsReply::Help),
+        (Keyword::Balance, _) if !has_digits => Ok(Operation::Balance),
+        (Keyword::Accounts, _) if !has_digits => Ok(Operation::Details),
+        (Keyword::Statement, _) if !has_digits => Ok(Operation::Statement { kind }),
+        (Keyword::Limits, []) => Ok(Operation::Limits),
+        (Keyword::BankBalance, [given]) => Ok(Operation::BankBalance { password: password(given)? }),
         // The password may optionally be repeated.
         (Keyword::Open, [first, again]) if first != again => Err(SmsReply::PasswordsDiffer),
-        (Keyword::Open, [first] | [first, _]) => Ok(SmsCommand::Open { kind, password: password(first)? }),
-        (Keyword::Close, [given]) => Ok(SmsCommand::Close { kind, password: password(given)? }),
-        (Keyword::Freeze, [given]) => Ok(SmsCommand::Freeze { kind, password: password(given)? }),
-        (Keyword::Unfreeze, [given]) => Ok(SmsCommand::Unfreeze { kind, password: password(given)? }),
-        (Keyword::Limits, [per_payment, daily, given]) => Ok(SmsCommand::Limits {
+        (Keyword::Open, [first] | [first, _]) => Ok(Operation::Open { kind, code: None, password: password(first)? }),
+        (Keyword::Verify, [sent, given]) => {
+            Ok(Operation::Open { kind, code: Some(code(sent)?), password: password(given)? })
+        }
+        (Keyword::Close, [given]) => Ok(Operation::Close { kind, password: password(given)? }),
+        (Keyword::Freeze, [date @ .., given]) => {
+            let until = if date.is_empty() { None } else { Some(date_of(date).ok_or_else(usage_reply)?) };
+            Ok(Operation::Freeze { kind, until, password: password(given)? })
+        }
+        (Keyword::DefaultAccount, [given]) => {
+            Ok(Operation::SetDefault { kind: kind.ok_or_else(usage_reply)?, password: password(given)? })
+        }
+        (Keyword::BankTopUp, [sum, given]) => {
+            Ok(Operation::BankTopUp { amount: money(sum)?, password: password(given)? })
+        }
+        // Nothing is bought without an amount, even if the password is given.
+        (Keyword::Buy, [digits] | [digits, _]) => Ok(Operation::Offer { product: product(digits)? }),
+        (Keyword::Buy, [digits, quantity @ .., sum, given]) if quantity.len() <= 1 => Ok(Operation::Buy {
+            kind,
+            product: product(digits)?,
+            quantity: quantity.first().map_or(Ok(1), |units| units.parse::<u32>()).map_err(|_| usage_reply())?,
+            amount: money(sum)?,
+            password: password(given)?,
+        }),
+        (Keyword::Unfreeze, [given]) => Ok(Operation::Unfreeze { kind, password: password(given)? }),
+        (Keyword::Limits, [per_payment, daily, given]) => Ok(Operation::SetLimits {
             kind,
             per_payment: money(per_payment)?,
             daily: money(daily)?,
@@ -263,9 +267,9 @@ fn parse_arguments(keyword: Keyword, parts: &[&str]) -> Result<SmsCommand, SmsRe
         }),
         (Keyword::Password, [_, new, again]) if new != again => Err(SmsReply::PasswordsDiffer),
         (Keyword::Password, [old, new] | [old, new, _]) => {
-            Ok(SmsCommand::Password { old: password(old)?, new: password(new)? })
+            Ok(Operation::SetPassword { old: password(old)?, new: password(new)? })
         }
-        (Keyword::Pay, [payee, sum, given]) => Ok(SmsCommand::Pay {
+        (Keyword::Pay, [payee, sum, given]) => Ok(Operation::Transfer {
             payee: payee.parse().map_err(|_| usage_reply())?,
             amount: money(sum)?,
             password: password(given)?,
@@ -275,28 +279,64 @@ fn parse_arguments(keyword: Keyword, parts: &[&str]) -> Result<SmsCommand, SmsRe
         (Keyword::TopUp, [first, groups @ ..]) => {
             let payee = first.parse::<Msisdn>().ok();
             let pin = Zeroizing::new(if payee.is_some() { groups.concat() } else { parts.concat() });
-            Ok(SmsCommand::TopUp { payee, pin: CardPin::parse_recharge(&pin).ok_or_else(usage_reply)? })
+            Ok(Operation::TopUp { payee, pin: CardPin::parse_recharge(&pin).ok_or_else(usage_reply)? })
         }
-        (Keyword::Bind, [sent, given]) => Ok(SmsCommand::Bind { code: code(sent)?, password: password(given)? }),
+        (Keyword::Bind, [sent, given]) => Ok(Operation::Bind { code: code(sent)?, password: password(given)? }),
         // Never guess which charge is meant.
         (Keyword::Yes | Keyword::No, []) => Err(SmsReply::CodeNeeded(keyword)),
         (Keyword::Yes | Keyword::No, [sent]) => {
-            Ok(SmsCommand::Confirm { code: code(sent)?, agreed: keyword == Keyword::Yes })
+            Ok(Operation::Confirm { code: code(sent)?, agreed: keyword == Keyword::Yes })
         }
         _ => Err(usage_reply()),
     }
 }
 
 fn kind_of(word: &str) -> Option<AccountKind> {
-    KINDS.iter().find(|(_, content)| content.contains(&word)).map(|(kind, _)| *kind)
+    let kinds = [AccountKind::StoredValue, AccountKind::Communication, AccountKind::Bank];
+    kinds.into_iter().find(|kind| kind_words(*kind).contains(&word))
+}
+
+/// Parses a date such as `20270105`, `2027 1 5` or `2027 年 1 月 5 日`.
+fn date_of(words: &[&str]) -> Option<BusinessDay> {
+    let (year, month, day) = match *words {
+        [digits] => (digits.get(..4)?, digits.get(4..6)?, digits.get(6..).filter(|day| day.len() == 2)?),
+        [year, month, day] | [year, "年", month, "月", day, "日" | "号"] => (year, month, day),
+        _ => return None,
+    };
+    format!("{year}-{month:0>2}-{day:0>2}").parse().ok()
+}
+
+/// Returns the keyword that names an operation in replies.
+pub(super) const fn keyword_for(operation: &Operation) -> Keyword {
+    match operation {
+        Operation::Balance => Keyword::Balance,
+        Operation::Details => Keyword::Accounts,
+        Operation::Limits | Operation::SetLimits { .. } => Keyword::Limits,
+        Operation::Statement { .. } => Keyword::Statement,
+        Operation::BankBalance { .. } => Keyword::BankBalance,
+        Operation::SendOpeningCode { .. } | Operation::Open { code: None, .. } => Keyword::Open,
+        Operation::Open { .. } => Keyword::Verify,
+        Operation::Close { .. } => Keyword::Close,
+        Operation::Freeze { .. } => Keyword::Freeze,
+        Operation::Unfreeze { .. } => Keyword::Unfreeze,
+        Operation::SetPassword { .. } => Keyword::Password,
+        Operation::SetDefault { .. } => Keyword::DefaultAccount,
+        Operation::Transfer { .. } => Keyword::Pay,
+        Operation::TopUp { .. } => Keyword::TopUp,
+        Operation::BankTopUp { .. } => Keyword::BankTopUp,
+        Operation::Bind { .. } => Keyword::Bind,
+        Operation::Confirm { agreed: true, .. } => Keyword::Yes,
+        Operation::Confirm { .. } => Keyword::No,
+        Operation::Offer { .. } | Operation::Buy { .. } => Keyword::Buy,
+    }
 }
 
 /// Parses a PIN, or a phone number directly followed by a PIN.
-fn top_up(digits: &str) -> Option<SmsCommand> {
+fn top_up(digits: &str) -> Option<Operation> {
     let has_pin_suffix = digits.len() == 11 + GLUED_PIN_DIGITS && digits.is_ascii();
     let payee = digits.get(..11).filter(|_| has_pin_suffix).and_then(|number| number.parse::<Msisdn>().ok());
     let pin = if payee.is_some() { &digits[11..] } else { digits };
-    Some(SmsCommand::TopUp { payee, pin: CardPin::parse_recharge(pin)? })
+    Some(Operation::TopUp { payee, pin: CardPin::parse_recharge(pin)? })
 }
 
 /// Fuzzing entry point. Returns `true` if `bytes` are a complete command.

@@ -1,9 +1,9 @@
 //! SMS commands: deduplication, parsing, execution and reply.
 //!
 //! ```text
-//!  inbound SMS ─▶ RecordInboundSms: assigns a number ─▶ local? ─▶ parsed ─▶ Home ─▶ the operation's own SMS
-//!                                                         │          └─ invalid or refused ─▶ ReplyBySms
-//!                                                         └─ no: reply with the home province
+//!  inbound SMS ─▶ local? ─▶ RecordInboundSms: assigns a number ─▶ parsed ─▶ SelfService ─▶ the operation's own SMS
+//!                   │                                               └─ a query, invalid or refused ─▶ ReplyBySms
+//!                   └─ no: forward it to the home province, which replies to the phone
 //! ```
 //!
 //! All request ids are derived from the number assigned to the SMS, so a redelivery after a lost acknowledgement
@@ -16,19 +16,19 @@ use mpss_domain::sms::inbound::REPEATED_MS;
 use mpss_domain::sms::keyword::Keyword;
 use mpss_domain::sms::reply::SmsReply;
 use mpss_domain::{
-    Command, LogTime, Msisdn, Operator, Outcome, ProvinceId, Refusal, Reply, Request as RequestId, State, command,
+    Channel, Command, Msisdn, Outcome, PaymentStatus, ProvinceId, Refusal, Reply, Request as RequestId, command,
 };
+use mpss_runtime::BoxFuture;
 use sha2::{Digest, Sha256};
 use zeroize::Zeroizing;
 
 use crate::caller::{AuthMethod, Caller, CallerIdentity, CallerRequest};
 use crate::context::Context;
-use crate::home::Home;
 use crate::request_error::{RequestError, accepted};
+use crate::self_service::messages::{self, MessageResult, SMS_PATH, SmsMessage};
+use crate::self_service::{Operation, OperationResult, Requester, SelfService, done, home_province};
 
 pub(crate) mod command_parser;
-mod execute;
-mod queries;
 mod repeated;
 
 #[cfg(test)]
@@ -37,7 +37,7 @@ mod tests;
 /// Fuzzing entry point for the command parser.
 pub use command_parser::is_command;
 
-use command_parser::{SmsCommand, parse};
+use command_parser::{keyword_for, parse};
 
 /// Help is sent at most once in each period of this length, in ms: unrecognized messages may come from a machine.
 const HELP_EVERY_MS: u64 = 3_600_000;
@@ -45,7 +45,16 @@ const HELP_EVERY_MS: u64 = 3_600_000;
 /// The SMS command processor. Cheap to share.
 pub struct SmsCommands {
     context: Context,
-    home: Home,
+    service: SelfService,
+}
+
+/// An inbound SMS. Its content may include a password, so it has no `Debug`.
+#[derive(Clone, Copy)]
+struct Inbound<'a> {
+    from: Msisdn,
+    content: &'a str,
+    /// The province whose SMSC delivered it.
+    received_in: ProvinceId,
 }
 
 /// The steps of handling an SMS, each of which has its own request id.
@@ -63,7 +72,7 @@ impl SmsCommands {
     /// Creates the processor.
     #[must_use]
     pub fn new(context: Context) -> Self {
-        Self { home: Home::new(context.clone()), context }
+        Self { service: SelfService::new(context.clone()), context }
     }
 
     /// Processes an inbound SMS delivered by `request.caller`. On return, all of its effects are in the log. Duplicates
@@ -73,68 +82,101 @@ impl SmsCommands {
     /// [`RequestError::Busy`], [`RequestError::Unavailable`], [`RequestError::Unknown`]: redeliver the SMS, which is
     /// safe. [`RequestError::Refused`] if the request id was used for a different SMS.
     pub async fn receive(&self, request: CallerRequest, from: Msisdn, content: &str) -> Result<Reply, RequestError> {
-        self.process(None, request, from, content).await
+        let sms = Inbound { from, content, received_in: self.context.province };
+        match home_province(&self.context, from) {
+            Some(home) if home == self.context.province => self.process(None, request, sms).await,
+            Some(home) => Box::pin(self.forward(request, sms, home)).await,
+            None => {
+                // The sender is not a subscriber of this operator.
+                metrics::counter!("mpss_sms_inbound_total", "result" => "stranger").increment(1);
+                Ok(done(&self.context, false))
+            }
+        }
     }
 
-    /// Like [`Self::receive`]. `refused` is the number of an identical SMS that was refused or undone, and makes this
-    /// one count as new.
-    async fn process(
+    /// Like [`Self::receive`], for an SMS that the province `received_in` has forwarded. That province's word does not
+    /// prove possession of the phone, so opening an account takes a code.
+    ///
+    /// # Errors
+    /// Those of [`Self::receive`]; [`Refusal::NotHome`], because an SMS is forwarded only once;
+    /// [`Refusal::ProvinceDisconnected`].
+    pub async fn receive_forwarded(
         &self,
-        refused: Option<u64>,
         request: CallerRequest,
+        received_in: ProvinceId,
         from: Msisdn,
         content: &str,
     ) -> Result<Reply, RequestError> {
-        let command = self.record_command(refused, from, content).await?;
-        let payment = match &command {
-            Command::RecordInboundSms(command::RecordInboundSms {
-                digest: content,
-                kind: SmsCommandKind::Payment,
-                ..
-            }) => Some(*content),
-            _ => None,
-        };
-        let wall = LogTime(self.context.env.clock.wall_ms());
-        let home = self.context.replica.read(|state| {
-            let number_info = state.plan().lookup(from, state.now().max(wall));
-            number_info.filter(|found| found.operator == Operator::ChinaTelecom).map(|found| found.home)
-        });
-        let Some(home) = home else {
-            // The sender is not a subscriber of this operator.
-            metrics::counter!("mpss_sms_inbound_total", "result" => "stranger").increment(1);
-            let index = self.context.replica.read(State::index);
-            return Ok(Reply { outcome: Outcome::Done, index, replayed: false });
-        };
-        let mut reply = self.context.propose(&request, command).await?;
-        if let Outcome::Refused(refusal @ (Refusal::DuplicateRequest | Refusal::RequestTooOld)) = reply.outcome {
-            return Err(RequestError::refused(refusal));
+        let here = self.context.province;
+        if received_in == here || home_province(&self.context, from) != Some(here) {
+            return Err(RequestError::refused(Refusal::NotHome));
         }
-        let Outcome::InboundSms { number, duplicate } = reply.outcome else {
-            // Rate limited. A reply would only add to the traffic.
-            metrics::counter!("mpss_sms_inbound_total", "result" => "too_many").increment(1);
-            return Ok(reply);
+        self.context.replica.read(|state| state.check_connected(received_in)).map_err(RequestError::refused)?;
+        self.process(None, request, Inbound { from, content, received_in }).await
+    }
+
+    /// Forwards an SMS to its sender's home province, or tells the sender why that has failed.
+    async fn forward(&self, request: CallerRequest, sms: Inbound<'_>, home: ProvinceId) -> Result<Reply, RequestError> {
+        let message = SmsMessage {
+            received_in: sms.received_in.to_string(),
+            from: sms.from.to_string(),
+            text: sms.content.to_owned(),
+            request_id: request.id.map(|id| format!("{:032x}", id.key)),
         };
-        let is_resent_by_user = duplicate && !reply.replayed && home == self.context.province && {
-            let since = |digest| self.context.replica.read(|state| state.inbound_age_ms(from, digest));
-            payment.and_then(since).is_some_and(|ms| ms > REPEATED_MS)
+        let response = match messages::send(&self.context, home, SMS_PATH, &message).await {
+            Ok(result) => {
+                metrics::counter!("mpss_sms_inbound_total", "result" => "forwarded").increment(1);
+                return Ok(done(&self.context, matches!(result, MessageResult::Done { replayed: true })));
+            }
+            Err(RequestError::Refused { .. } | RequestError::Malformed { .. }) => SmsReply::HomeElsewhere(home),
+            // Without an id, a late redelivery would be executed again.
+            Err(RequestError::Unknown) if request.id.is_none() => SmsReply::OutcomeUnknown,
+            Err(error) => return Err(error),
         };
-        if duplicate
-            && !reply.replayed
-            && home == self.context.province
-            && self.must_repeat(from, number, content).await?
-        {
-            return Box::pin(self.process(Some(number), CallerRequest::without_id(request.caller), from, content))
-                .await;
+        let recorded = self.context.propose(&request, Command::RecordInboundSms(self.record(None, sms))).await?;
+        if let Outcome::InboundSms { number, .. } = recorded.outcome {
+            self.reply(sms, number, Step::Reply, response).await?;
         }
-        let duplicate = duplicate || reply.replayed;
-        let result = if duplicate { "duplicate" } else { "received" };
-        metrics::counter!("mpss_sms_inbound_total", "result" => result).increment(1);
-        if is_resent_by_user {
-            return self.repeat_payment(reply, number, request.caller, from, content).await;
-        }
-        self.execute_and_reply(from, number, home, content).await?;
-        reply.replayed = duplicate;
-        Ok(reply)
+        Ok(recorded)
+    }
+
+    /// Processes an SMS of a local subscriber. `refused` is the number of an identical SMS that was refused or undone,
+    /// and makes this one count as new.
+    fn process<'a>(
+        &'a self,
+        refused: Option<u64>,
+        request: CallerRequest,
+        sms: Inbound<'a>,
+    ) -> BoxFuture<'a, Result<Reply, RequestError>> {
+        Box::pin(async move {
+            let record = self.record(refused, sms);
+            let payment = (record.kind == SmsCommandKind::Payment).then_some(record.digest);
+            let mut reply = self.context.propose(&request, Command::RecordInboundSms(record)).await?;
+            if let Outcome::Refused(refusal @ (Refusal::DuplicateRequest | Refusal::RequestTooOld)) = reply.outcome {
+                return Err(RequestError::refused(refusal));
+            }
+            let Outcome::InboundSms { number, duplicate } = reply.outcome else {
+                // Rate limited. A reply would only add to the traffic.
+                metrics::counter!("mpss_sms_inbound_total", "result" => "too_many").increment(1);
+                return Ok(reply);
+            };
+            let is_resent_by_user = duplicate && !reply.replayed && {
+                let since = |digest| self.context.replica.read(|state| state.inbound_age_ms(sms.from, digest));
+                payment.and_then(since).is_some_and(|ms| ms > REPEATED_MS)
+            };
+            if duplicate && !reply.replayed && self.must_repeat(sms, number).await? {
+                return self.process(Some(number), CallerRequest::without_id(request.caller), sms).await;
+            }
+            let duplicate = duplicate || reply.replayed;
+            let result = if duplicate { "duplicate" } else { "received" };
+            metrics::counter!("mpss_sms_inbound_total", "result" => result).increment(1);
+            if is_resent_by_user {
+                return self.repeat_payment(reply, number, request.caller, sms).await;
+            }
+            self.execute_and_reply(sms, number).await?;
+            reply.replayed = duplicate;
+            Ok(reply)
+        })
     }
 
     /// Handles a payment SMS that the subscriber has resent within the deduplication window. If the original was
@@ -145,84 +187,89 @@ impl SmsCommands {
         recorded: Reply,
         number: u64,
         caller: Caller,
-        from: Msisdn,
-        content: &str,
+        sms: Inbound<'_>,
     ) -> Result<Reply, RequestError> {
-        let (language, Some(Ok(parsed_command))) = parse(content) else { return Ok(recorded) };
-        let keyword = parsed_command.keyword();
-        match self.execute(from, request(from, number, Step::Execute), language, parsed_command).await {
+        let (language, Some(Ok(operation))) = parse(sms.content) else { return Ok(recorded) };
+        let keyword = keyword_for(&operation);
+        let response = match self.execute(sms, number, language, operation).await {
             Err(RequestError::Refused { .. }) => {
-                Box::pin(self.process(Some(number), CallerRequest::without_id(caller), from, content)).await
+                return self.process(Some(number), CallerRequest::without_id(caller), sms).await;
             }
-            Err(error) => Err(error),
-            Ok(_) => {
-                let response = SmsReply::Duplicate(keyword);
-                let command = Command::ReplyBySms(command::ReplyBySms { to: from, language, reply: response });
-                accepted(self.context.propose(&request(from, number, Step::RepeatedReply), command).await?)?;
-                Ok(Reply { replayed: true, ..recorded })
-            }
-        }
+            Err(error) => return Err(error),
+            // The original had not reached the log, so this is its first execution.
+            Ok(OperationResult::Applied(reply)) if !reply.replayed => return Ok(recorded),
+            Ok(OperationResult::Applied(_)) => SmsReply::Duplicate(keyword),
+            Ok(OperationResult::Reply(response)) => response,
+        };
+        self.reply(sms, number, Step::RepeatedReply, response).await?;
+        Ok(Reply { replayed: true, ..recorded })
     }
 
     /// Builds the command that records an inbound SMS.
-    async fn record_command(&self, refused: Option<u64>, from: Msisdn, content: &str) -> Result<Command, RequestError> {
+    fn record(&self, refused: Option<u64>, Inbound { from, content, .. }: Inbound<'_>) -> command::RecordInboundSms {
         let digest = match refused {
             None => self.context.password_verifier.inbound_sms_digest(from, content),
             Some(number) => {
                 self.context.password_verifier.inbound_sms_digest(from, &Zeroizing::new(format!("{content}\0{number}")))
             }
         };
-        let kind = match parse(content).1 {
-            Some(Ok(SmsCommand::Pay { .. } | SmsCommand::TopUp { .. })) => SmsCommandKind::Payment,
+        let kind = match parse(content).1.and_then(Result::ok) {
+            Some(
+                Operation::Transfer { .. }
+                | Operation::TopUp { .. }
+                | Operation::BankTopUp { .. }
+                | Operation::Buy { .. },
+            ) => SmsCommandKind::Payment,
             // Limits may have been changed elsewhere, so they are deduplicated like queries: only immediate repeats are
             // dropped.
-            Some(Ok(
-                SmsCommand::Balance | SmsCommand::Accounts | SmsCommand::Statement | SmsCommand::Limits { .. },
-            )) => SmsCommandKind::Query,
-            Some(Ok(SmsCommand::Freeze { .. })) => SmsCommandKind::Idempotent,
+            Some(
+                Operation::Balance
+                | Operation::Details
+                | Operation::Limits
+                | Operation::Statement { .. }
+                | Operation::BankBalance { .. }
+                | Operation::Offer { .. }
+                | Operation::SetLimits { .. },
+            ) => SmsCommandKind::Query,
+            Some(Operation::Freeze { .. }) => SmsCommandKind::Idempotent,
             _ => SmsCommandKind::Setting,
         };
-        Ok(Command::RecordInboundSms(command::RecordInboundSms { from, digest, kind }))
+        command::RecordInboundSms { from, digest, kind }
     }
 
-    /// Executes a recorded SMS and sends the reply.
-    async fn execute_and_reply(
-        &self,
-        from: Msisdn,
-        number: u64,
-        home: ProvinceId,
-        content: &str,
-    ) -> Result<(), RequestError> {
-        let (language, parsed) = parse(content);
-        if home != self.context.province {
-            return self.reply(from, number, language, SmsReply::HomeElsewhere(home)).await;
-        }
-        match parsed {
-            Some(Ok(parsed_command)) => {
-                let keyword = parsed_command.keyword();
-                match self.execute(from, request(from, number, Step::Execute), language, parsed_command).await {
-                    Ok(None) => Ok(()),
-                    Ok(Some(response)) => self.reply(from, number, language, response).await,
-                    Err(RequestError::Refused { refusal, .. }) => {
-                        self.reply(from, number, language, SmsReply::Refused(keyword, refusal)).await
-                    }
-                    Err(RequestError::Malformed { code: "weak_password", .. }) => {
-                        self.reply(from, number, language, SmsReply::WeakPassword).await
-                    }
-                    Err(RequestError::Malformed { .. }) => {
-                        self.reply(from, number, language, SmsReply::Usage(keyword)).await
-                    }
-                    Err(error) => Err(error),
+    /// Executes a recorded SMS and sends the reply, unless the operation sends its own SMS.
+    async fn execute_and_reply(&self, sms: Inbound<'_>, number: u64) -> Result<(), RequestError> {
+        let (language, operation) = match parse(sms.content) {
+            (language, Some(Ok(operation))) => (language, operation),
+            (_, Some(Err(response))) => return self.reply(sms, number, Step::Reply, response).await,
+            (language, None) => return self.help(sms.from, language).await,
+        };
+        let keyword = keyword_for(&operation);
+        let is_held = |id| {
+            let status = self.context.replica.read(|state| state.payment(id).map(|payment| payment.status));
+            status == Some(PaymentStatus::Reserved)
+        };
+        let response = match self.execute(sms, number, language, operation).await {
+            // A completed payment sends its own SMS; a refusal or a hold gets a reply.
+            Ok(OperationResult::Applied(reply)) => match reply.outcome {
+                Outcome::ConfirmationReply(confirmation) if !confirmation.agreed => SmsReply::Confirmed(Keyword::No),
+                Outcome::ConfirmationReply(confirmation) if is_held(confirmation.payment) => {
+                    SmsReply::Confirmed(Keyword::Yes)
                 }
-            }
-            Some(Err(response)) => self.reply(from, number, language, response).await,
-            None => self.help(from, language).await,
-        }
+                _ => return Ok(()),
+            },
+            Ok(OperationResult::Reply(response)) => response,
+            Err(RequestError::Refused { refusal, .. }) => SmsReply::Refused(keyword, refusal),
+            Err(RequestError::Malformed { code: "weak_password", .. }) => SmsReply::WeakPassword,
+            Err(RequestError::Malformed { .. }) => SmsReply::Usage(keyword),
+            Err(error) => return Err(error),
+        };
+        self.reply(sms, number, Step::Reply, response).await
     }
 
-    async fn reply(&self, to: Msisdn, number: u64, language: Language, response: SmsReply) -> Result<(), RequestError> {
-        let command = Command::ReplyBySms(command::ReplyBySms { to, language, reply: response });
-        accepted(self.context.propose(&request(to, number, Step::Reply), command).await?).map(drop)
+    async fn reply(&self, sms: Inbound<'_>, number: u64, step: Step, reply: SmsReply) -> Result<(), RequestError> {
+        let command = Command::ReplyBySms(command::ReplyBySms { to: sms.from, language: parse(sms.content).0, reply });
+        accepted(self.context.propose(&request(sms.from, number, step), command).await?).map(drop)
     }
 
     /// Sends the help message, at most once an hour.
@@ -234,34 +281,16 @@ impl SmsCommands {
         accepted(self.context.propose(&request, command).await?).map(drop)
     }
 
-    /// Executes a command. Returns the reply, or `None` if the operation sends its own SMS.
+    /// Executes the operation of SMS `number`, or replays its result.
     async fn execute(
         &self,
-        from: Msisdn,
-        request: CallerRequest,
+        sms: Inbound<'_>,
+        number: u64,
         language: Language,
-        parsed_command: SmsCommand,
-    ) -> Result<Option<SmsReply>, RequestError> {
-        match parsed_command {
-            SmsCommand::Help => Ok(Some(SmsReply::Help)),
-            SmsCommand::Balance | SmsCommand::Accounts => self.own_accounts(from).await.map(Some),
-            SmsCommand::Statement => self.statement(from).await.map(Some),
-            SmsCommand::Open { kind, password } => self.open(from, request, language, (kind, password)).await,
-            SmsCommand::Close { kind, password } => self.close(from, request, (kind, password)).await,
-            SmsCommand::Freeze { kind, password } => self.freeze(from, request, (kind, password)).await,
-            SmsCommand::Unfreeze { kind, password } => self.unfreeze(from, request, (kind, password)).await,
-            SmsCommand::Limits { kind, per_payment, daily, password } => {
-                self.limits(from, request, kind, (per_payment, daily), password).await
-            }
-            SmsCommand::Password { old, new } => self.password(from, request, old, new).await,
-            SmsCommand::Pay { payee, amount, password } => {
-                self.home.transfer(request, from, payee, amount, password).await?;
-                Ok(None)
-            }
-            SmsCommand::TopUp { payee, pin } => self.top_up(from, payee.unwrap_or(from), request, pin).await,
-            SmsCommand::Bind { code, password } => self.bind(from, request, code, password).await,
-            SmsCommand::Confirm { code, agreed } => self.confirm(from, request, code, agreed).await,
-        }
+        operation: Operation,
+    ) -> Result<OperationResult, RequestError> {
+        let by = Requester { msisdn: sms.from, language, channel: Channel::Sms, received_in: sms.received_in };
+        self.service.execute(by, request(sms.from, number, Step::Execute), operation).await
     }
 }
 
@@ -288,31 +317,4 @@ fn digest(parts: &[&[u8]]) -> u128 {
         digest.update(part);
     }
     u128::from_be_bytes(digest.finalize()[..16].try_into().expect("SHA-256 has 32 bytes"))
-}
-
-/// Returns the refusal for a missing account.
-fn no_account() -> RequestError {
-    RequestError::refused(Refusal::AccountNotFound)
-}
-
-impl SmsCommand {
-    fn keyword(&self) -> Keyword {
-        match self {
-            Self::Help => Keyword::Help,
-            Self::Balance => Keyword::Balance,
-            Self::Accounts => Keyword::Accounts,
-            Self::Statement => Keyword::Statement,
-            Self::Open { .. } => Keyword::Open,
-            Self::Close { .. } => Keyword::Close,
-            Self::Freeze { .. } => Keyword::Freeze,
-            Self::Unfreeze { .. } => Keyword::Unfreeze,
-            Self::Limits { .. } => Keyword::Limits,
-            Self::Password { .. } => Keyword::Password,
-            Self::Pay { .. } => Keyword::Pay,
-            Self::TopUp { .. } => Keyword::TopUp,
-            Self::Bind { .. } => Keyword::Bind,
-            Self::Confirm { agreed: true, .. } => Keyword::Yes,
-            Self::Confirm { agreed: false, .. } => Keyword::No,
-        }
-    }
 }

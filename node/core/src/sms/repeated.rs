@@ -4,27 +4,27 @@
 //! harmless in both cases. For one that would lift a protection, the subscriber is told that it did not run.
 
 use mpss_domain::sms::reply::SmsReply;
-use mpss_domain::{AccountStatus, Command, Msisdn, Refusal, State, command};
+use mpss_domain::{AccountStatus, Refusal, State};
 
-use super::command_parser::{SmsCommand, parse};
-use super::{SmsCommands, Step, request};
-use crate::request_error::{RequestError, accepted};
+use super::command_parser::{keyword_for, parse};
+use super::{Inbound, SmsCommands, Step};
+use crate::request_error::RequestError;
+use crate::self_service::Operation;
 
 impl SmsCommands {
     /// Returns `true` if a duplicate of SMS `number` must run as a new command.
-    pub(super) async fn must_repeat(&self, from: Msisdn, number: u64, content: &str) -> Result<bool, RequestError> {
-        let (language, Some(Ok(parsed))) = parse(content) else { return Ok(false) };
-        let (account, freezes, limits) = match parsed {
-            SmsCommand::Freeze { kind, .. } => (self.account(from, kind).await, true, None),
-            SmsCommand::Unfreeze { kind, .. } => (self.account(from, kind).await, false, None),
-            SmsCommand::Limits { kind, per_payment, daily, .. } => {
-                (self.account_to_change(from, kind).await, false, Some((per_payment, daily)))
-            }
+    pub(super) async fn must_repeat(&self, sms: Inbound<'_>, number: u64) -> Result<bool, RequestError> {
+        let (language, Some(Ok(operation))) = parse(sms.content) else { return Ok(false) };
+        let (kind, freezes, limits) = match operation {
+            Operation::Freeze { kind, .. } => (kind, true, None),
+            Operation::Unfreeze { kind, .. } => (kind, false, None),
+            Operation::SetLimits { kind, per_payment, daily, .. } => (kind, false, Some((per_payment, daily))),
             _ => return Ok(false),
         };
+        let account = self.service.account(sms.from, kind, limits.is_some()).await;
         // Completes the original or replays its outcome. A wrong password must not be counted again.
-        let keyword = parsed.keyword();
-        match self.execute(from, request(from, number, Step::Execute), language, parsed).await {
+        let keyword = keyword_for(&operation);
+        match self.execute(sms, number, language, operation).await {
             Ok(_) | Err(RequestError::Refused { refusal: Refusal::AlreadyFrozen | Refusal::AccountNotFrozen, .. }) => {}
             Err(RequestError::Refused { .. } | RequestError::Malformed { .. }) => return Ok(false),
             Err(error) => return Err(error),
@@ -42,9 +42,7 @@ impl SmsCommands {
         };
         let (is_undone, protects) = self.context.replica.read_linearizable(compare).await?.unwrap_or_default();
         if is_undone && !protects {
-            let reply =
-                Command::ReplyBySms(command::ReplyBySms { to: from, language, reply: SmsReply::Duplicate(keyword) });
-            accepted(self.context.propose(&request(from, number, Step::RepeatedReply), reply).await?)?;
+            self.reply(sms, number, Step::RepeatedReply, SmsReply::Duplicate(keyword)).await?;
         }
         Ok(is_undone && protects)
     }

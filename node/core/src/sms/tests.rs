@@ -8,16 +8,17 @@ use mpss_domain::sms::keyword::{Keyword, TABLE};
 use mpss_domain::sms::reply::SmsReply;
 use mpss_domain::{
     AccountKind, AccountSelector, AccountStatus, Command, Effect, EffectId, LogTime, Money, Msisdn, PasswordCheck,
-    SmsContent, State, command,
+    Refusal, Scope, SmsContent, State, command,
 };
 use proptest::prelude::*;
 
 use super::SmsCommands;
-use super::command_parser::{SmsCommand, is_command, parse};
+use super::command_parser::{is_command, keyword_for, parse};
 use crate::caller::{Caller, CallerRequest};
-use crate::test_province::{TestNode, local, visitor};
+use crate::self_service::Operation;
+use crate::test_province::{HomeFaults, TestNode, local, visitor};
 
-fn command(content: &str) -> SmsCommand {
+fn command(content: &str) -> Operation {
     match parse(content).1 {
         Some(Ok(parsed)) => parsed,
         other => panic!("{content}: {other:?}"),
@@ -47,7 +48,7 @@ fn command_is_parsed_in_all_spellings() {
         "ZF 18900000002 12.5元整 739164 好的",
         "ZF \u{202d}189 0000 0002\u{202c} 12.5圆 739164…",
     ] {
-        let SmsCommand::Pay { payee, amount, password } = command(content) else { panic!("{content}") };
+        let Operation::Transfer { payee, amount, password } = command(content) else { panic!("{content}") };
         assert_eq!((payee.number(), amount), (18_900_000_002, Money::fen(1_250)), "{content}");
         assert_eq!(password.reveal(), "739164");
     }
@@ -66,7 +67,7 @@ fn command_is_parsed_in_all_spellings() {
         "YE谢谢",
         "\u{200b}YE",
     ] {
-        assert!(matches!(command(content), SmsCommand::Balance), "{content}");
+        assert!(matches!(command(content), Operation::Balance), "{content}");
     }
     for content in [
         "Y123456",
@@ -86,30 +87,30 @@ fn command_is_parsed_in_all_spellings() {
         "Y123456\u{200b}",
         "Y123456 好的",
     ] {
-        assert!(matches!(command(content), SmsCommand::Confirm { code: 123_456, agreed: true }), "{content}");
+        assert!(matches!(command(content), Operation::Confirm { code: 123_456, agreed: true }), "{content}");
     }
-    assert!(matches!(command("N 000001"), SmsCommand::Confirm { code: 1, agreed: false }));
-    assert!(matches!(command("0000"), SmsCommand::Accounts) && matches!(command("00000"), SmsCommand::Accounts));
-    assert!(matches!(command("dj tx 739164"), SmsCommand::Freeze { kind: Some(AccountKind::Communication), .. }));
-    assert!(matches!(command("XE 50 80.00 739164"), SmsCommand::Limits { .. }));
-    assert!(matches!(command("BK 123456 739164"), SmsCommand::Bind { code: 123_456, .. }));
+    assert!(matches!(command("N 000001"), Operation::Confirm { code: 1, agreed: false }));
+    assert!(matches!(command("0000"), Operation::Details) && matches!(command("00000"), Operation::Details));
+    assert!(matches!(command("dj tx 739164"), Operation::Freeze { kind: Some(AccountKind::Communication), .. }));
+    assert!(matches!(command("XE 50 80.00 739164"), Operation::SetLimits { .. }));
+    assert!(matches!(command("BK 123456 739164"), Operation::Bind { code: 123_456, .. }));
 }
 
 #[test]
 fn any_punctuation_separates_in_a_command_without_an_amount() {
     let symbols = ('\0'..='\u{ff}').chain('\u{2000}'..='\u{206f}').chain('\u{3000}'..='\u{3020}').chain('！'..='･');
     for s in symbols.filter(|symbol| !symbol.is_alphanumeric()) {
-        assert!(matches!(command(&format!("{s}余额{s}")), SmsCommand::Balance), "{s:?}");
-        let SmsCommand::Freeze { password, .. } = command(&format!("{s}DJ{s}739{s}164{s}")) else { panic!("{s:?}") };
+        assert!(matches!(command(&format!("{s}余额{s}")), Operation::Balance), "{s:?}");
+        let Operation::Freeze { password, .. } = command(&format!("{s}DJ{s}739{s}164{s}")) else { panic!("{s:?}") };
         assert_eq!(password.reveal(), "739164");
     }
     for content in ["Y-123456", "Y.123456", "Y123-456-", "好的，Y123456", "Y 12 34 56 ok"] {
-        assert!(matches!(command(content), SmsCommand::Confirm { code: 123_456, agreed: true }), "{content}");
+        assert!(matches!(command(content), Operation::Confirm { code: 123_456, agreed: true }), "{content}");
     }
     for content in ["请查询余额", "您好，余额 还有多少？", "balance please"] {
-        assert!(matches!(command(content), SmsCommand::Balance), "{content}");
+        assert!(matches!(command(content), Operation::Balance), "{content}");
     }
-    assert!(matches!(command("GM 739 164 591 837"), SmsCommand::Password { .. }));
+    assert!(matches!(command("GM 739 164 591 837"), Operation::SetPassword { .. }));
     for content in ["Y123456❓", "⛔Y123456", "Y123456 \u{fffd}"] {
         assert_eq!(error_reply(content), SmsReply::Usage(Keyword::Yes), "{content}");
     }
@@ -119,7 +120,7 @@ fn any_punctuation_separates_in_a_command_without_an_amount() {
 fn amount_is_read_as_written_or_refused() {
     for (written, fen) in [("12 元", 1_200), ("CNY 12", 1_200), ("12。5", 1_250), ("¥1,200.50", 120_050)] {
         let content = format!("ZF-1890-000-0002 {written} 739 164");
-        let SmsCommand::Pay { amount, .. } = command(&content) else { panic!("{content}") };
+        let Operation::Transfer { amount, .. } = command(&content) else { panic!("{content}") };
         assert_eq!(amount, Money::fen(fen), "{content}");
     }
     for written in ["−5", "-¥5", "。5", "$5", "5‰", "1,5", "12块5", "1万", "5-6", "1 200", "5?"] {
@@ -146,7 +147,7 @@ fn recharge_pin_may_follow_a_phone_number() {
         ("CZ28900000002123456789012345678", None, "28900000002123456789012345678"),
     ];
     for (content, number, digits) in cards {
-        let SmsCommand::TopUp { payee, pin } = command(content) else { panic!("{content}") };
+        let Operation::TopUp { payee, pin } = command(content) else { panic!("{content}") };
         assert_eq!((payee.map(Msisdn::number), pin.reveal()), (number, digits), "{content}");
     }
     assert_eq!(error_reply("CZ 1234567"), SmsReply::Usage(Keyword::TopUp));
@@ -186,9 +187,38 @@ fn incomplete_command_gets_usage_and_other_input_is_not_guessed() {
         ("0000", Language::Chinese),
         ("你好", Language::Chinese),
         ("KT", Language::Chinese),
+        ("YHYE", Language::Chinese),
     ] {
         assert_eq!(parse(content).0, language, "{content}");
     }
+}
+
+#[test]
+fn unfreeze_date_is_read_in_all_spellings() {
+    for date in ["20270105", "2027-01-05", "2027.1.5", "2027年1月5日", "TX 2027/1/5"] {
+        let Operation::Freeze { until, password, .. } = command(&format!("DJ {date} 739164")) else { panic!("{date}") };
+        assert_eq!((until, password.reveal()), ("2027-01-05".parse().ok(), "739164"), "{date}");
+    }
+    for date in ["20270230", "2027015", "0105", "明天"] {
+        assert_eq!(error_reply(&format!("DJ {date} 739164")), SmsReply::Usage(Keyword::Freeze), "{date}");
+    }
+}
+
+#[test]
+fn purchase_needs_a_valid_code_and_an_amount() {
+    for (content, units, fen) in [
+        ("DG 4400016 12.5 739164", 1, 1_250),
+        ("购买4400016 3 1,200元 739164", 3, 120_000),
+        ("BUY TX 4400016 0 739164", 1, 0),
+    ] {
+        let Operation::Buy { product, quantity, amount, .. } = command(content) else { panic!("{content}") };
+        assert_eq!((product.to_string().as_str(), quantity, amount), ("4400016", units, Money::fen(fen)), "{content}");
+    }
+    for content in ["DG4400016", "DG 4400016 739164"] {
+        assert!(matches!(command(content), Operation::Offer { .. }), "{content}");
+    }
+    assert_eq!(error_reply("DG 4400017 5 739164"), SmsReply::Refused(Keyword::Buy, Refusal::ProductNotFound));
+    assert_eq!(error_reply("DG 4400016 5 739164？"), SmsReply::Usage(Keyword::Buy));
 }
 
 #[test]
@@ -202,7 +232,8 @@ fn keywords_are_unambiguous() {
         for word in usage.keywords {
             // Each keyword matches itself, even if it is a prefix of another.
             let keyword = match parse(word).1 {
-                Some(Ok(parsed)) => parsed.keyword(),
+                Some(Ok(parsed)) => keyword_for(&parsed),
+                Some(Err(SmsReply::Help)) => Keyword::Help,
                 Some(Err(SmsReply::Usage(keyword) | SmsReply::CodeNeeded(keyword))) => keyword,
                 other => panic!("{word}: {other:?}"),
             };
@@ -413,12 +444,57 @@ async fn recorded_but_unfinished_sms_completes_on_redelivery() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn visitor_is_referred_to_the_home_province_and_foreign_number_is_ignored() {
+async fn purchase_pays_the_written_amount_once() {
     let node = TestNode::start().await;
-    assert_eq!(
-        node.send_sms(visitor(1), "KT 739164").await,
-        ["【移动支付】本号码的归属省为51，请发送至归属省的服务号码。"]
-    );
+    let me = local(1);
+    node.open(me, Money::yuan(10)).await;
+    node.product(Scope::Local).await;
+    assert!(node.send_sms(me, "DG 4400016").await[0].contains("“a thing”售价1.00元"));
+    assert!(node.send_sms(me, "DG 4400016 0.99 739164").await[0].contains("购买未成功：价格已变更"));
+    let content = "DG 4400016 2 2 739164";
+    assert!(node.send_sms(me, content).await[0].contains("支付2.00元成功"));
+    assert_eq!(node.send_sms(me, content).await.len(), 0, "redelivery by the SMSC");
+    node.advance_time(21_000).await;
+    assert!(node.send_sms(me, content).await[0].contains("本次未重复执行"));
+    assert_eq!(node.account_of(me).unwrap().1, Money::yuan(8));
+}
+
+#[tokio::test(start_paused = true)]
+async fn failed_order_in_another_province_is_reported_and_keeps_its_id() {
+    let node = TestNode::start().await;
+    let me = local(1);
+    node.open(me, Money::yuan(10)).await;
+    for (faults, yuan, reply) in [
+        (HomeFaults::Unreachable, 1, "本次未能办理"),
+        (HomeFaults::Refuses(Refusal::PriceChanged.number()), 2, "价格已变更"),
+        (HomeFaults::LosesResponses, 3, "暂时无法确认"),
+    ] {
+        node.peers.behave(faults);
+        assert!(node.send_sms(me, &format!("DG 5100011 {yuan} 739164")).await[0].contains(reply), "{faults:?}");
+    }
+    node.peers.behave(HomeFaults::Responds);
+    node.send_sms(me, "DG 5100011 3 739164").await;
+    let orders = node.peers.records().messages;
+    assert_eq!((orders.len(), &orders[0]), (2, &orders[1]), "a redelivery is the same order");
+}
+
+#[tokio::test(start_paused = true)]
+async fn sms_of_a_visitor_is_forwarded_and_that_of_a_foreign_number_is_ignored() {
+    let node = TestNode::start().await;
+    let before = node.commands();
+    assert_eq!(node.send_sms(visitor(1), "KT 739164").await, Vec::<String>::new());
+    let forwarded = &node.peers.records().messages[0];
+    assert_eq!([&forwarded["received_in"], &forwarded["text"]], ["44", "KT 739164"]);
+    assert_eq!(node.commands(), before, "the forwarding province stores nothing");
+
+    node.peers.behave(HomeFaults::Unreachable);
+    let commands = SmsCommands::new(node.context.clone());
+    let result = commands.receive(CallerRequest::without_id(Caller::ANONYMOUS), visitor(1), "YE").await;
+    assert!(result.is_err(), "the SMSC must redeliver it");
+    node.peers.behave(HomeFaults::LosesResponses);
+    assert!(node.send_sms(visitor(1), "MX").await[0].contains("暂时无法确认"));
+    node.peers.behave(HomeFaults::Refuses(Refusal::ProvinceDisconnected.number()));
+    assert!(node.send_sms(visitor(1), "0000").await[0].contains("请发送至归属省的服务号码"));
     let stranger = Msisdn::new(13_900_000_000).unwrap();
     assert_eq!(node.send_sms(stranger, "YE").await, Vec::<String>::new());
     assert!(node.context.replica.read(|state| state.subscriber(visitor(1)).is_none()));

@@ -1,0 +1,95 @@
+//! Forwarded SMS, and offers and orders by product code.
+
+use mpss_core::self_service::messages::{OFFERS_PATH, ORDERS_PATH, SMS_PATH};
+use mpss_domain::{Channel, Effect, EffectId, Msisdn, SmsContent};
+use mpss_test_province::visitor;
+
+use super::*;
+
+impl TestPeer {
+    /// Posts with the certificate of `province`.
+    async fn post_from(&self, province: u8, path: &str, body: &Value) -> (u16, Value) {
+        let request = Request::builder().method("POST").uri(path).extension(NodeName { province, number: 1 });
+        let request = request.body(Body::from(body.to_string())).unwrap();
+        let (parts, body) = self.router.clone().oneshot(request).await.unwrap().into_parts();
+        (parts.status.as_u16(), serde_json::from_slice(&body.collect().await.unwrap().to_bytes()).unwrap())
+    }
+
+    async fn forward_sms(&self, from: Msisdn, text: &str, id: Option<&str>) -> Value {
+        let body = json!({ "received_in": "51", "from": from.to_string(), "text": text, "request_id": id });
+        let (status, result) = self.post_from(51, SMS_PATH, &body).await;
+        assert_eq!(status, 200, "{result}");
+        result
+    }
+
+    fn sms_to(&self, msisdn: Msisdn) -> Vec<SmsContent> {
+        self.node.context.replica.read(|state| {
+            let all = state.effects_from(EffectId(0)).filter_map(|row| match &row.effect {
+                Effect::Sms { to, content, .. } if *to == msisdn => Some(content.clone()),
+                _ => None,
+            });
+            all.collect()
+        })
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn forwarded_sms_runs_once_and_its_result_goes_only_to_the_phone() {
+    let peer = TestPeer::open().await;
+    peer.node.open(local(2), Money::ZERO).await;
+    let transfer = format!("ZF {} 3 {TEST_PASSWORD}", local(2));
+    assert_eq!(peer.forward_sms(local(1), &transfer, Some("1")).await, json!({ "kind": "done", "replayed": false }));
+    peer.node.advance_time(600_000).await;
+    assert_eq!(peer.forward_sms(local(1), &transfer, Some("1")).await["replayed"], true);
+    assert_eq!(peer.balance(), 700);
+
+    for text in ["YE", "ZF 18900000002 3 591837"] {
+        let before = peer.sms_to(local(1)).len();
+        assert_eq!(peer.forward_sms(local(1), text, None).await, json!({ "kind": "done", "replayed": false }));
+        assert_eq!(peer.sms_to(local(1)).len(), before + 1, "{text}");
+    }
+    assert_eq!(peer.balance(), 700);
+    assert_eq!(peer.forward_sms(visitor(1), "YE", None).await["number"], Refusal::NotHome.number(), "not sent on");
+    let as_another = json!({ "received_in": "51", "from": local(1).to_string(), "text": "YE" });
+    assert_eq!(peer.post_from(11, SMS_PATH, &as_another).await.0, 403);
+}
+
+#[tokio::test(start_paused = true)]
+async fn forwarded_sms_opens_an_account_only_with_the_code_sent_to_the_phone() {
+    let peer = TestPeer::open().await;
+    let has_account = || peer.node.context.replica.read(|state| state.subscriber(local(2)).is_some());
+    peer.forward_sms(local(2), &format!("KT {TEST_PASSWORD}"), None).await;
+    let sent = peer.sms_to(local(2));
+    let SmsContent::ConfirmOpening { code, .. } = sent[0] else { panic!("{sent:?}") };
+    peer.forward_sms(local(2), &format!("YZ {:06} {TEST_PASSWORD}", (code + 1) % 1_000_000), None).await;
+    assert!(!has_account());
+    peer.forward_sms(local(2), &format!("YZ {code:06} {TEST_PASSWORD}"), None).await;
+    assert!(has_account());
+}
+
+#[tokio::test(start_paused = true)]
+async fn roaming_product_is_ordered_once_by_the_home_province_at_the_quoted_amount() {
+    let peer = TestPeer::open().await;
+    peer.node.product(Scope::Roaming).await;
+    peer.node.product(Scope::Local).await;
+    let offer = |code: &str| json!({ "msisdn": visitor(1).to_string(), "product_code": code });
+    let expected = json!({ "kind": "offer", "title": "a thing", "merchant": "an SP", "price_fen": 100 });
+    assert_eq!(peer.post_from(51, OFFERS_PATH, &offer("4400016")).await.1, expected);
+    assert_eq!(peer.post_from(51, OFFERS_PATH, &offer("4400024")).await.1["detail"], "not_home_subscriber");
+
+    let order = |id: &str, fen: i64| {
+        json!({
+            "offer": offer("4400016"), "request_id": id, "quantity": 2, "amount_fen": fen, "account_kind": "virtual",
+            "payment_password": TEST_PASSWORD, "channel": "sms", "received_in": "44",
+        })
+    };
+    assert_eq!(peer.post_from(11, ORDERS_PATH, &order("1", 200)).await.0, 403, "not the buyer's home");
+    assert_eq!(peer.post_from(51, ORDERS_PATH, &order("2", 100)).await.1["number"], Refusal::PriceChanged.number());
+    for replayed in [false, true] {
+        let (_, result) = peer.post_from(51, ORDERS_PATH, &order("3", 200)).await;
+        assert_eq!(result, json!({ "kind": "done", "replayed": replayed }));
+    }
+    let orders: Vec<_> =
+        peer.node.context.replica.read(|state| state.orders().map(|order| (order.amount, order.channel)).collect());
+    assert_eq!((orders, peer.node.peers.records().movements), (vec![(Money::fen(200), Channel::Sms)], 1));
+}

@@ -1,0 +1,136 @@
+//! Purchases by product code. The home province receives the request, and the province in the code places the order.
+
+use mpss_domain::number_plan::visibility::visible;
+use mpss_domain::products::{Application, ProductStatus};
+use mpss_domain::sms::reply::{Offer, SmsReply};
+use mpss_domain::{
+    AccountKind, AccountSelector, Channel, Money, Msisdn, ProductCode, ProvinceId, Refusal, Reply, State,
+};
+use mpss_runtime::BoxFuture;
+use mpss_secrets::password::PaymentPassword;
+
+use super::messages::{MessageResult, OFFERS_PATH, ORDERS_PATH, OfferMessage, OrderMessage, send};
+use super::{OperationResult, SelfService, done};
+use crate::caller::CallerRequest;
+use crate::request_error::RequestError;
+use crate::serving::{Location, OrderKind, PlaceOrder, Serving};
+
+/// Maximum length of a title or a name from another province, in characters.
+const NAME_CHARS_MAX: usize = 100;
+
+/// A request to buy a product by its code.
+#[derive(Debug, Clone)]
+pub struct OrderByProductCode {
+    /// The buyer's number.
+    pub msisdn: Msisdn,
+    /// The product's code.
+    pub product: ProductCode,
+    /// Number of units.
+    pub quantity: u32,
+    /// The total that the buyer has agreed to.
+    pub amount: Money,
+    /// The account to debit; `None` for the default account.
+    pub kind: Option<AccountKind>,
+    /// The buyer's payment password.
+    pub password: PaymentPassword,
+    /// SMS or voice.
+    pub channel: Channel,
+    /// The province that first received the request.
+    pub received_in: ProvinceId,
+}
+
+/// Returns the offer of one of this province's products to a subscriber of `home`. The subscriber's location is checked
+/// only at purchase.
+///
+/// # Errors
+/// The refusal that an order would get, also for a bill or shipped goods, which need more input than a phone's keys.
+pub fn offer_of(state: &State, code: ProductCode, home: ProvinceId) -> Result<Offer, Refusal> {
+    let product = state.product_by_code(code).and_then(|id| state.product(id)).ok_or(Refusal::ProductNotFound)?;
+    if product.status != ProductStatus::Published {
+        return Err(Refusal::ProductNotPublished);
+    }
+    let terms = product.terms();
+    let sp = state.sp(terms.sp).filter(|sp| !sp.suspended).ok_or(Refusal::SpSuspended)?;
+    visible(terms.scope, state.province(), home, state.province()).map_err(Refusal::NotVisible)?;
+    match terms.application {
+        Application::BillPayment => Err(Refusal::BillNeeded),
+        Application::Shopping => Err(Refusal::RecipientNeeded),
+        _ => Ok(Offer { code, title: terms.title.clone(), merchant: sp.name.clone(), price: terms.price }),
+    }
+}
+
+impl SelfService {
+    /// Places an order for one of this province's products.
+    ///
+    /// # Errors
+    /// [`RequestError`] if the order is refused or cannot be committed.
+    pub fn sell(
+        &self,
+        request: CallerRequest,
+        order: OrderByProductCode,
+    ) -> BoxFuture<'_, Result<Reply, RequestError>> {
+        Box::pin(async move {
+            let OrderByProductCode { msisdn, product, quantity, amount, kind, password, channel, received_in } = order;
+            let found = self.context.replica.read_linearizable(move |state| state.product_by_code(product)).await?;
+            let params = PlaceOrder {
+                msisdn,
+                product: found.ok_or(RequestError::refused(Refusal::ProductNotFound))?,
+                quantity,
+                account: kind.map_or(AccountSelector::Default, AccountSelector::Kind),
+                password: Some(password),
+                channel,
+                location: Location::unclaimed(received_in),
+                kind: OrderKind::Quoted(amount),
+            };
+            Serving::new(self.context.clone(), self.home.clone()).place_order(request, params).await
+        })
+    }
+
+    pub(super) async fn offer(&self, buyer: Msisdn, code: ProductCode) -> Result<OperationResult, RequestError> {
+        let here = self.context.province;
+        if code.province() == here {
+            let found = self.context.replica.read_linearizable(move |state| offer_of(state, code, here)).await?;
+            return Ok(OperationResult::Reply(SmsReply::Offer(found.map_err(RequestError::refused)?)));
+        }
+        let message = OfferMessage { msisdn: buyer.to_string(), product_code: code.to_string() };
+        let short = |text: String| text.chars().filter(|letter| !letter.is_control()).take(NAME_CHARS_MAX).collect();
+        Ok(OperationResult::Reply(match send(&self.context, code.province(), OFFERS_PATH, &message).await {
+            Ok(MessageResult::Offer { title, merchant, price_fen: fen })
+                if (0..=Money::REQUEST_MAX.as_fen()).contains(&fen) =>
+            {
+                SmsReply::Offer(Offer { code, title: short(title), merchant: short(merchant), price: Money::fen(fen) })
+            }
+            Err(refused @ RequestError::Refused { .. }) => return Err(refused),
+            _ => SmsReply::Unavailable,
+        }))
+    }
+
+    /// Buys a product of any province. A failed call to another province is reported to the subscriber instead of
+    /// failing the request, because an SMS that is redelivered minutes later would count as a second order.
+    pub(super) async fn buy(
+        &self,
+        request: CallerRequest,
+        order: OrderByProductCode,
+    ) -> Result<OperationResult, RequestError> {
+        let serving = order.product.province();
+        if serving == self.context.province {
+            return self.sell(request, order).await.map(OperationResult::Applied);
+        }
+        let message = OrderMessage {
+            offer: OfferMessage { msisdn: order.msisdn.to_string(), product_code: order.product.to_string() },
+            request_id: format!("{:032x}", request.id.expect("an SMS or a step of a call has a request id").key),
+            quantity: order.quantity,
+            amount_fen: order.amount.as_fen(),
+            account_kind: order.kind.map(|kind| kind.name().to_owned()),
+            payment_password: order.password.reveal().to_owned(),
+            channel: order.channel.name().to_owned(),
+            received_in: order.received_in.to_string(),
+        };
+        Ok(match send(&self.context, serving, ORDERS_PATH, &message).await {
+            Ok(MessageResult::Done { replayed }) => OperationResult::Applied(done(&self.context, replayed)),
+            Err(refused @ RequestError::Refused { .. }) => return Err(refused),
+            Ok(_) | Err(RequestError::Unknown) => OperationResult::Reply(SmsReply::OutcomeUnknown),
+            Err(_) => OperationResult::Reply(SmsReply::Unavailable),
+        })
+    }
+}
