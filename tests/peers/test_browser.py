@@ -101,6 +101,14 @@ def site(mpss, workdir, screenshots):
         yield Site(nation, workdir, screenshots)
 
 
+def test_subscriber_portal_is_installable(site):
+    with contextlib.ExitStack() as stack:
+        browser = site.browser(stack, 390, 844, "zh")
+        browser.open(f"{site.portal}/")
+        found = browser.driver.execute_cdp_cmd("Page.getInstallabilityErrors", {})
+        expect("the obstacles to installation", found["installabilityErrors"], [])
+
+
 @on_every_screen(width_in_ci=390)
 def test_subscriber_buys_freezes_and_unfreezes(site, width, height, language):
     msisdn = next(site.numbers)

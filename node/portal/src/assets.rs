@@ -1,4 +1,4 @@
-//! Style sheets and the console's script. They are part of the binary.
+//! Style sheets, the web app manifest with its icons, and the console's script. They are part of the binary.
 
 use std::sync::OnceLock;
 
@@ -12,23 +12,31 @@ const CSS: &str = "text/css; charset=utf-8";
 pub const CONSOLE_CSS: &str = include_str!("../assets/console.css");
 
 /// The style sheet of all pages.
-pub(crate) static STYLE: Asset = Asset::new("/portal.css", CSS, mpss_api::STYLE);
+pub(crate) static STYLE: Asset = Asset::new("/portal.css", CSS, mpss_api::STYLE.as_bytes());
 /// The additional style sheet of staff pages.
-pub(crate) static CONSOLE_STYLE: Asset = Asset::new("/console.css", CSS, CONSOLE_CSS);
+pub(crate) static CONSOLE_STYLE: Asset = Asset::new("/console.css", CSS, CONSOLE_CSS.as_bytes());
 /// The script that refreshes staff pages.
 pub(crate) static CONSOLE_SCRIPT: Asset =
-    Asset::new("/console.js", "text/javascript; charset=utf-8", include_str!("../assets/console.js"));
+    Asset::new("/console.js", "text/javascript; charset=utf-8", include_bytes!("../assets/console.js"));
+/// The manifest that lets a phone install the subscriber portal. There is no service worker, so nothing is kept offline.
+pub(crate) static MANIFEST: Asset =
+    Asset::new("/manifest.webmanifest", "application/manifest+json", include_bytes!("../assets/manifest.webmanifest"));
+/// The icons that the manifest names.
+pub(crate) static ICONS: [Asset; 2] = [
+    Asset::new("/icon-192.png", "image/png", include_bytes!("../assets/icon-192.png")),
+    Asset::new("/icon-512.png", "image/png", include_bytes!("../assets/icon-512.png")),
+];
 
 /// A static file.
 pub(crate) struct Asset {
     pub(crate) path: &'static str,
     media_type: &'static str,
-    content: &'static str,
+    content: &'static [u8],
     url: OnceLock<String>,
 }
 
 impl Asset {
-    const fn new(path: &'static str, media_type: &'static str, content: &'static str) -> Self {
+    const fn new(path: &'static str, media_type: &'static str, content: &'static [u8]) -> Self {
         Self { path, media_type, content, url: OnceLock::new() }
     }
 

@@ -75,6 +75,7 @@ const FIELDS: &[(&str, &str, &str)] = &[
     ("settle.debt_days", "欠款期限（天）", "Debt limit (days)"),
     ("refund_fee", "退款手续费", "Fee on refunds"),
     ("product_id", "商品", "Product"),
+    ("product_code", "商品码", "Product code"),
     ("application", "业务类型", "Product type"),
     ("ppm", "比例", "Rate"),
     ("upto_fen", "当月累计至", "Monthly volume up to"),

@@ -12,9 +12,10 @@ use mpss_http::problem::PROBLEM_JSON;
 use super::layout::BilingualError;
 use super::portal::Site;
 
-/// Allows only same-origin styles, images and form targets, and forbids framing.
+/// Allows only same-origin styles, images, manifests and form targets, and forbids framing.
 const POLICY: HeaderValue = HeaderValue::from_static(
-    "default-src 'none'; style-src 'self'; img-src 'self'; form-action 'self'; frame-ancestors 'none'; base-uri 'none'",
+    "default-src 'none'; style-src 'self'; img-src 'self'; manifest-src 'self'; form-action 'self'; \
+     frame-ancestors 'none'; base-uri 'none'",
 );
 
 /// Also allows the console's own script, and its requests.
@@ -45,7 +46,7 @@ pub(crate) async fn with_headers(State(site): State<Site>, response: Response) -
         headers.insert(name, value.clone());
     }
     headers.insert(CONTENT_SECURITY_POLICY, if site == Site::Staff { STAFF_POLICY } else { POLICY });
-    // Pages hold personal data. The stylesheet sets its own `Cache-Control`.
+    // Pages hold personal data. Static files set their own `Cache-Control`.
     headers.entry(CACHE_CONTROL).or_insert(HeaderValue::from_static("no-store"));
     response
 }

@@ -65,7 +65,7 @@ mod webhook_log;
 #[cfg(test)]
 mod tests;
 
-use assets::{Asset, CONSOLE_SCRIPT, CONSOLE_STYLE, STYLE};
+use assets::{Asset, CONSOLE_SCRIPT, CONSOLE_STYLE, ICONS, MANIFEST, STYLE};
 use headers::with_headers;
 pub use lang::Lang;
 use portal::{Portal, PortalParts, Site};
@@ -74,7 +74,7 @@ use session::SessionKeys;
 
 fn pages(site: Site) -> Pages {
     let groups = match site {
-        Site::Subscribers => vec![subscriber::pages(), files(&[&STYLE])],
+        Site::Subscribers => vec![subscriber::pages(), files(&[&STYLE, &MANIFEST, &ICONS[0], &ICONS[1]])],
         Site::Staff => vec![
             operator::pages(),
             console::pages(),

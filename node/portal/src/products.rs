@@ -10,6 +10,7 @@ use crate::lang::Lang;
 /// A product with its merchant's name.
 pub(crate) struct ProductRow {
     pub(crate) product_id: String,
+    pub(crate) product_code: String,
     pub(crate) version: usize,
     pub(crate) title: String,
     pub(crate) sp: SpId,
@@ -32,6 +33,7 @@ impl ProductRow {
         let sp = state.sp(terms.sp);
         Self {
             product_id: product.id.to_string(),
+            product_code: state.product_code(product.id).map(|code| code.to_string()).unwrap_or_default(),
             version: product.versions.len(),
             title: terms.title.clone(),
             sp: terms.sp,

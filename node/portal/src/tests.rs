@@ -25,6 +25,7 @@ use super::{STAFF_SECTIONS, router, with_staff_pages};
 
 mod alarms;
 mod changes;
+mod channels;
 mod console;
 mod finance;
 mod security;

@@ -25,7 +25,7 @@ fn to_json(terms: &Terms) -> Value {
 pub(super) async fn list(request: PageRequest) -> PageResult {
     request.require_staff(Permission::ProductRead)?;
     let mut rows = products::rows(&request.or_error_page(request.portal.api.read(State::clone).await)?);
-    rows.retain(|row| request.matches_search(&[&row.title, &row.product_id, &row.merchant]));
+    rows.retain(|row| request.matches_search(&[&row.title, &row.product_id, &row.product_code, &row.merchant]));
     let (lang, mut page) = (request.lang, PageBuilder::named(&request, PRODUCTS));
     page.form(Form::search(&request, PRODUCTS, lang.t("商品名称、编号或商户", "Product name, ID or merchant")));
     let last = LastChanges::read(&mut page, "product").await;
@@ -58,6 +58,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
         (console.t("状态", "Status"), row.status_cell(console.lang)),
         (console.t("商户", "Merchant"), Cell::text(&row.merchant).link(format!("{MERCHANTS}/{}", row.sp))),
         (console.t("商品编号", "Product ID"), Cell::text(&row.product_id)),
+        (console.t("商品码", "Product code"), Cell::text(&row.product_code)),
         (console.t("版本", "Version"), Cell::text(row.version)),
         (console.t("提交审核", "Submitted for review"), Cell::timestamp(&row.uploaded_at).caption(&row.uploaded_by)),
     ]);

@@ -19,7 +19,7 @@ const FIELDS: [&str; 5] = ["title", "application", "scope", "price", "delivery_d
 pub(super) async fn show(request: PageRequest) -> PageResult {
     let (_, sp) = request.require_merchant()?;
     let mut all = rows(&request.or_error_page(request.portal.api.read(State::clone).await)?);
-    all.retain(|row| row.sp == sp && request.matches_search(&[&row.title, &row.product_id]));
+    all.retain(|row| row.sp == sp && request.matches_search(&[&row.title, &row.product_id, &row.product_code]));
     let mut page = PageBuilder::new(&request, request.t("我的商品", "My products"), SP_PRODUCTS);
     page.button(request.t("添加商品", "Add product"), "/sp/upload");
     page.form(Form::search(&request, SP_PRODUCTS, request.t("商品名称或编号", "Product name or ID")));
@@ -62,6 +62,7 @@ fn render(request: &PageRequest, product: Option<&ProductResponse>, problem: Opt
             (request.t("状态", "Status"), Cell::status(request.lang, &product.status)),
             (request.t("驳回原因", "Rejection reason"), Cell::maybe(product.rejected_because.as_ref())),
             (request.t("商品编号", "Product ID"), Cell::text(&product.product_id)),
+            (request.t("商品码", "Product code"), Cell::text(&product.product_code)),
             (request.t("提交人", "Submitted by"), Cell::text(&product.uploaded_by)),
             (
                 request.t("提交时间", "Submitted at"),

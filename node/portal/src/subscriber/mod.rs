@@ -5,6 +5,7 @@ use axum::routing::{get, post};
 use crate::routes::{BOTH, GET, POST, Pages};
 
 mod accounts;
+mod bank_balance;
 mod bind;
 mod buy;
 mod cards;
@@ -40,6 +41,7 @@ pub(crate) fn pages() -> Pages {
         ("/orders/{id}/receipt", post(receipt::record), POST),
         ("/accounts", get(accounts::show), GET),
         ("/accounts/{id}", get(statement::show), GET),
+        ("/accounts/{id}/bank-balance", get(bank_balance::show), GET),
         ("/accounts/{id}/limits", post(accounts::set_limits), POST),
         ("/accounts/{id}/freeze", post(accounts::freeze), POST),
         ("/accounts/{id}/unfreeze", post(accounts::unfreeze), POST),

@@ -1,0 +1,39 @@
+//! The balance of a bound bank card. The bank is queried each time the page is opened.
+
+use axum::http::StatusCode;
+use mpss_api_types::Request;
+use serde::Deserialize;
+
+use super::result::ResultPage;
+use crate::layout::ResultBanner;
+use crate::request::{PageRequest, PageResult};
+
+#[derive(Deserialize)]
+struct BankBalance {
+    card_last_four: String,
+    available: String,
+    as_of: String,
+}
+
+pub(super) async fn show(request: PageRequest) -> PageResult {
+    request.require_subscriber()?;
+    let query = Request::<BankBalance>::at("GET", &["accounts", request.id(), "bank-balance"]);
+    let balance = request.or_error_page(request.api().call(query).await)?;
+    let title = request.t("银行卡可用余额", "Available on your bank card");
+    let p = request.layout(title, &format!("/accounts/{}/bank-balance", request.id()));
+    let facts = vec![
+        (request.t("卡号尾号", "Card ending in"), balance.card_last_four),
+        (request.t("查询时间", "As of"), p.datetime(&balance.as_of)),
+    ];
+    let page = ResultPage {
+        p,
+        result: ResultBanner::success(title),
+        status: String::new(),
+        amount: Some(balance.available),
+        facts,
+        next: "/accounts",
+        next_name: request.t("返回", "Back"),
+        needs_code: false,
+    };
+    Ok(page.respond(&request, StatusCode::OK))
+}
