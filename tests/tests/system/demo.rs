@@ -51,6 +51,8 @@ const STEPS: &[(&str, &[&str])] = &[
     ("a national purchase from Guangdong", &["全国话费卡", "in 广东", "debited at home 广东"]),
     ("a national purchase from Sichuan", &["全国话费卡", "in 四川", "debited at home 四川"]),
     ("a transfer between provinces", &["陈静 广东", "sends 张丽", "in 四川"]),
+    ("a forwarded purchase by SMS", &["李娜 北京", "buys 机场贵宾厅 by SMS", "paid once", "-80.00"]),
+    ("a national purchase by voice", &["张丽 四川", "buys 全国话费卡 by voice", "paid once", "-50.00"]),
     ("a purchase on the phone bill", &["陈静 广东", "体彩大乐透", "on the phone bill: paid, delivered"]),
     ("the balance at the ISMP", &["ISMP", "1000.00 → 994.00"]),
     ("a real-time card", &["李娜 北京", "from the bank: debited at home 北京"]),

@@ -7,6 +7,7 @@ mod accounts;
 mod applications;
 mod attacks;
 mod awards;
+mod by_phone;
 mod catalogue;
 mod crash;
 mod day_end;
@@ -47,6 +48,7 @@ pub(crate) async fn run(runner: &mut DayRunner<'_>) -> Result<DemoProducts, Fail
     let lounge = purchases::roaming(runner, &products).await?;
     let card = purchases::national(runner, &products).await?;
     purchases::transfer(runner).await?;
+    Box::pin(by_phone::run(runner, &products)).await?;
     external_accounts::phone_bill(runner, &products).await?;
     external_accounts::bank(runner, &products).await?;
     external_accounts::default_and_closing(runner, &products).await?;
