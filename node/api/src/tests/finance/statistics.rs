@@ -34,7 +34,7 @@ fn table(response: TestResponse) -> StatisticsResponse {
 
 #[tokio::test(start_paused = true)]
 async fn table_has_totals_and_names_and_its_file_has_no_formula() {
-    let (api, sps, day) = two_sellers().await;
+    let (api, sps, day) = Box::pin(two_sellers()).await;
     let found = table(api.get(&format!("/v1/statistics?rows=sp&columns=result&from={day}")).await);
     let cells = found.cells.iter().map(|cell| (&*cell.keys[1], cell.figures.orders, cell.figures.rejected));
     assert_eq!(Vec::from_iter(cells), [("delivered", 1, 0), ("insufficient_funds", 0, 1), ("delivered", 1, 0)]);
@@ -73,7 +73,7 @@ async fn table_has_totals_and_names_and_its_file_has_no_formula() {
 
 #[tokio::test(start_paused = true)]
 async fn sp_user_reads_only_its_own_figures_and_only_operators_rebuild() {
-    let (api, sps, day) = two_sellers().await;
+    let (api, sps, day) = Box::pin(two_sellers()).await;
     let (merchant, service) =
         (listener_of(&api, "xia", Role::Sp, Some(&sps[1])).await, listener_of(&api, "qiu", Role::Service1, None).await);
     let get = |more: &str| TestRequest::get(format!("/v1/statistics?rows=sp&from={day}{more}"));
@@ -98,7 +98,7 @@ async fn sp_user_reads_only_its_own_figures_and_only_operators_rebuild() {
 
 #[tokio::test(start_paused = true)]
 async fn nation_is_the_sum_of_the_provinces_and_names_a_missing_one() {
-    let (province, _, day) = two_sellers().await;
+    let (province, _, day) = Box::pin(two_sellers()).await;
     let query = Query { from: day, to: day, dimensions: vec![Dimension::Channel], ..Query::default() };
     let mut summary = mpss_core::statistics::of_province(&province.node.context, &query).await.unwrap();
     // The same node stands in for the platform. To it, its own sales are then those of another province.
@@ -128,7 +128,7 @@ async fn nation_is_the_sum_of_the_provinces_and_names_a_missing_one() {
 
 #[tokio::test(start_paused = true)]
 async fn lost_batches_fail_queries_until_accepted_and_are_then_stated() {
-    let (api, sps, day) = two_sellers().await;
+    let (api, sps, day) = Box::pin(two_sellers()).await;
     api.sell(&sps[0], "1.00").await;
     lose_journal(&api.node).await;
     let get = async || api.get(&format!("/v1/statistics?from={day}")).await;
