@@ -1,5 +1,5 @@
 //! Checks routing for every combination of home, location, scope and serving province against an independent statement
-//! of the rule (`docs/SPEC.md` §1).
+//! of the rule (source §4.2).
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! The business flows of the specification (§6). Each is a scenario file of the simulator.
+//! The business flows of the specification (source §6). Each is a scenario file of the simulator.
 
 use crate::result::Title;
 use crate::script::{Mistakes, Script};

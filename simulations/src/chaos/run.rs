@@ -196,7 +196,7 @@ async fn check_ledgers(
     let provinces = if are_final { harness.cluster.provinces() } else { Vec::new() };
     for serving in provinces {
         let failures = deliveries::delivery_violations(harness, &sp_of(&serving), &serving).await;
-        let once = |what| violation("each order is delivered once", "SPEC.md §5", what, at_ms);
+        let once = |what| violation("each order is delivered once", "source §5.3", what, at_ms);
         violations.extend(failures.into_iter().map(once));
     }
     findings

@@ -343,7 +343,7 @@ impl<'a> Worker<'a> {
         let context = context.lines().map(|what| crate::record::Line { at_ms, what: what.into() }).collect();
         self.contradictions.lock().unwrap_or_else(std::sync::PoisonError::into_inner).push(Violation {
             property: "a repeated request gets the same response".into(),
-            clause: "docs/SPEC.md".into(),
+            clause: "source §5.3: idempotency".into(),
             what: format!("request {key}: {what}"),
             at_ms,
             context,

@@ -23,7 +23,7 @@ impl Property for AfterCommit {
     }
 
     fn clause(&self) -> &'static str {
-        "SPEC.md §4: debit first, then notify the SP"
+        "source §5.3: debit first, then notify the SP"
     }
 
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {

@@ -17,7 +17,7 @@ impl Property for Agreement {
     }
 
     fn clause(&self) -> &'static str {
-        "SPEC.md §4: both orders and payments are replicated"
+        "source §10.3: both orders and payments are replicated"
     }
 
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {

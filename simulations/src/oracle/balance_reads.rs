@@ -57,7 +57,7 @@ impl Property for BalanceReads {
     }
 
     fn clause(&self) -> &'static str {
-        "SPEC.md §2: query"
+        "source §5.2: query"
     }
 
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {

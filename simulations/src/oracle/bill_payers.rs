@@ -74,7 +74,7 @@ impl Property for BillPayers {
     }
 
     fn clause(&self) -> &'static str {
-        "SPEC.md §3: bill payment, lighter authentication"
+        "source §4.4: bill payment, lighter authentication"
     }
 
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {

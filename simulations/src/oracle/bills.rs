@@ -39,7 +39,7 @@ impl Property for Bills {
     }
 
     fn clause(&self) -> &'static str {
-        "SPEC.md §3: bill query and payment"
+        "source §4.4: bill query and payment"
     }
 
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {

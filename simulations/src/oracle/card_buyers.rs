@@ -80,7 +80,7 @@ impl Property for CardBuyers {
     }
 
     fn clause(&self) -> &'static str {
-        "SPEC.md §3: card sale"
+        "source §4.4: card sale"
     }
 
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {

@@ -61,7 +61,7 @@ impl Property for DebitsAtHome {
     }
 
     fn clause(&self) -> &'static str {
-        "SPEC.md §1: the home province debits"
+        "source §4.2: the home province debits"
     }
 
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {

@@ -44,7 +44,7 @@ impl Property for Durability {
     }
 
     fn clause(&self) -> &'static str {
-        "SPEC.md §4: an acknowledged purchase survives any one machine"
+        "source §10.3: an acknowledged purchase survives any one machine"
     }
 
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {

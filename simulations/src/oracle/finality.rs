@@ -14,7 +14,7 @@ impl Property for Finality {
     }
 
     fn clause(&self) -> &'static str {
-        "SPEC.md §4: no order stays open forever"
+        "source §5.3: no order stays open forever"
     }
 
     fn check_final(&mut self, rest: &FinalState<'_>) -> Vec<String> {

@@ -72,7 +72,7 @@ impl Property for Idempotency {
     }
 
     fn clause(&self) -> &'static str {
-        "SPEC.md §4: idempotency"
+        "source §5.3: idempotency"
     }
 
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {

@@ -23,7 +23,7 @@ impl Property for LateDebits {
     }
 
     fn clause(&self) -> &'static str {
-        "SPEC.md §4: a late response has no effect"
+        "source §5.3: a late response has no effect"
     }
 
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {

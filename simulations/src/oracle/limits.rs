@@ -125,7 +125,7 @@ impl Property for Limits {
     }
 
     fn clause(&self) -> &'static str {
-        "SPEC.md §4: limits are enforced in the state machine"
+        "source §5.3: limits are enforced in the state machine"
     }
 
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {

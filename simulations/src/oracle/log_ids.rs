@@ -18,7 +18,7 @@ impl Property for LogIds {
     }
 
     fn clause(&self) -> &'static str {
-        "SPEC.md §4: one order of events in each province"
+        "source §10.3: one order of events in each province"
     }
 
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {

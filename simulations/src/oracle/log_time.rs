@@ -16,7 +16,7 @@ impl Property for LogTimes {
     }
 
     fn clause(&self) -> &'static str {
-        "SPEC.md §4: idempotency; deadlines are log time"
+        "source §5.3: idempotency; deadlines are log time"
     }
 
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {

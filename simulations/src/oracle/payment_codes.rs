@@ -41,7 +41,7 @@ impl Property for PaymentCodes {
     }
 
     fn clause(&self) -> &'static str {
-        "SPEC.md §3: one-time payment code"
+        "source §4.4: one-time payment code"
     }
 
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {

@@ -94,7 +94,7 @@ impl Property for Rails {
     }
 
     fn clause(&self) -> &'static str {
-        "SPEC.md §4: a timeout is unknown, never failed"
+        "source §5.3: a timeout is unknown, never failed"
     }
 
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {

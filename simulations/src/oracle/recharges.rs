@@ -29,7 +29,7 @@ impl Property for Recharges {
     }
 
     fn clause(&self) -> &'static str {
-        "SPEC.md §2: topping up by recharge card"
+        "source §5.2: topping up by recharge card"
     }
 
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {

@@ -30,7 +30,7 @@ impl Property for Replay {
     }
 
     fn clause(&self) -> &'static str {
-        "SPEC.md §1 to §5"
+        "source §4 to §6"
     }
 
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {

@@ -95,7 +95,7 @@ impl Property for Stock {
     }
 
     fn clause(&self) -> &'static str {
-        "SPEC.md §3: out of stock is a refusal before any debit; §4: limits are enforced in the state machine"
+        "source §4.4: out of stock is a refusal before any debit; §5.3: limits are enforced in the state machine"
     }
 
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {

@@ -56,7 +56,7 @@ impl Property for TicketChecks {
     }
 
     fn clause(&self) -> &'static str {
-        "SPEC.md §3: ticketing"
+        "source §4.4: ticketing"
     }
 
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {

@@ -60,7 +60,7 @@ impl Property for UsedProducts {
     }
 
     fn clause(&self) -> &'static str {
-        "SPEC.md §3: card sale, ticketing"
+        "source §5.5: card sale, ticketing"
     }
 
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {

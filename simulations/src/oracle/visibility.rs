@@ -23,7 +23,7 @@ impl Property for Visibility {
     }
 
     fn clause(&self) -> &'static str {
-        "SPEC.md §1: who may see and buy"
+        "source §4.2: who may see and buy"
     }
 
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {

@@ -496,7 +496,7 @@ pub fn province_of(id: &str) -> &str {
     id.split('-').nth(1).filter(|province| province.len() == 2).unwrap_or_else(|| panic!("{id:?} names no province"))
 }
 
-/// Returns `true` if an order does not leave `status` without a new request (`docs/SPEC.md` §4).
+/// Returns `true` if an order does not leave `status` without a new request (source §5.3).
 #[must_use]
 pub fn is_final(status: &str) -> bool {
     matches!(status, "delivered" | "declined" | "expired" | "reversed" | "partly_refunded" | "refunded")

@@ -1,4 +1,4 @@
-//! Accounts: open, change, close, freeze, unfreeze, top up (`docs/SPEC.md` §2).
+//! Accounts: open, change, close, freeze, unfreeze, top up (source §5.2).
 
 use mpss_domain::accounts::Limits;
 use mpss_domain::accounts::{Language, Tier};

@@ -1,4 +1,4 @@
-//! Limits of bill payments, including password-free ones (`docs/SPEC.md` §3), computed as sums over all active bill
+//! Limits of bill payments, including password-free ones (source §4.4), computed as sums over all active bill
 //! payments.
 
 use std::collections::BTreeMap;

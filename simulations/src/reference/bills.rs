@@ -1,4 +1,4 @@
-//! Bills (缴费; `docs/SPEC.md` §3). A bill is paid once; its payer is found by scanning all orders.
+//! Bills (缴费; source §4.4). A bill is paid once; its payer is found by scanning all orders.
 
 use mpss_domain::base::ids::BillNumber;
 use mpss_domain::fulfilment::bills::Bill;

@@ -1,4 +1,4 @@
-//! Lottery draws (期次; `docs/SPEC.md` §3). A bet belongs to the draw that is open when it is placed.
+//! Lottery draws (期次; source §4.4). A bet belongs to the draw that is open when it is placed.
 
 use mpss_domain::fulfilment::lottery::Draw;
 use mpss_domain::products::{Application, Terms};

@@ -1,4 +1,4 @@
-//! Ids that a province issues. They are unique, sort by time and name the province (`docs/SPEC.md` §4): 41 bits of
+//! Ids that a province issues. They are unique, sort by time and name the province (source §5.3): 41 bits of
 //! milliseconds since 2020, 7 bits of province and 16 bits of serial number.
 
 use mpss_domain::base::ids::IssuedId;

@@ -1,4 +1,4 @@
-//! A province's copy of the national products (`docs/SPEC.md` §3): a list of changes, which is replayed for every
+//! A province's copy of the national products (source §5.5): a list of changes, which is replayed for every
 //! query.
 
 use std::collections::BTreeMap;

@@ -1,4 +1,4 @@
-//! Number ownership: the number plan, and numbers that were ported to another operator (`docs/SPEC.md` §1).
+//! Number ownership: the number plan, and numbers that were ported to another operator (source §4.2).
 
 use mpss_domain::number_plan::Porting;
 use mpss_domain::{LogTime, Msisdn, NumberPlan, Operator, Outcome, ProvinceId, Refusal};

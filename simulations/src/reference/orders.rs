@@ -1,4 +1,4 @@
-//! Orders in their serving province. All of an order's status is derived from its timeline (`docs/SPEC.md` §4).
+//! Orders in their serving province. All of an order's status is derived from its timeline (source §5.3).
 
 use std::collections::BTreeMap;
 

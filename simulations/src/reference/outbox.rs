@@ -1,4 +1,4 @@
-//! The outbox: effects numbered in the order of events (`docs/SPEC.md` §4). An SMS or cancellation completes when it is
+//! The outbox: effects numbered in the order of events (source §5.3). An SMS or cancellation completes when it is
 //! sent, a request when it gets its response.
 
 use mpss_domain::{Effect, EffectId, EffectRow, LogTime, Msisdn, OrderId, Outcome, SmsContent};

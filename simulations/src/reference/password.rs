@@ -1,5 +1,5 @@
 //! The payment password. Failures are counted per subscriber and day; reaching the limit locks it until the next day
-//! (`docs/SPEC.md` §2).
+//! (source §12.1).
 
 use mpss_domain::{AccountId, Msisdn, Outcome, PasswordCheck, Refusal, SmsContent};
 

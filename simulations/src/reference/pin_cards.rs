@@ -1,4 +1,4 @@
-//! PIN cards (`docs/SPEC.md` §3, card sale). The model keeps every card that was ever loaded, and recomputes stock and
+//! PIN cards (source §4.4, card sale). The model keeps every card that was ever loaded, and recomputes stock and
 //! assignments from them.
 //!
 //! The specification does not say when a row that only reserves its number is pruned. There the model follows the real

@@ -1,4 +1,4 @@
-//! SPs and products: upload, review by another user, publish, withdraw, delete (`docs/SPEC.md` §3).
+//! SPs and products: upload, review by another user, publish, withdraw, delete (source §5.5).
 
 use mpss_domain::command::UploadProduct;
 use mpss_domain::products::{Application, Product, ProductStatus, Terms};

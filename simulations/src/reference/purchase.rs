@@ -1,4 +1,4 @@
-//! Purchases (购买; `docs/SPEC.md` §4, §5; source §4.2, §6.3). Refusals are checked in this order: request id, quantity
+//! Purchases (购买; source §4.2, §6.3). Refusals are checked in this order: request id, quantity
 //! and amount, number, product, SP, scope, stock, bill, recipient, draw; then in the home province: account, password,
 //! status, limits, funds.
 

@@ -1,4 +1,4 @@
-//! Idempotency (`docs/SPEC.md` §4): a repeated request gets the same reply within the duplicate window, or for as long
+//! Idempotency (source §5.3): a repeated request gets the same reply within the duplicate window, or for as long
 //! as its order is retained.
 //!
 //! The specification lets a reply outlive the window by up to [`GRAIN_MS`]. In that period the model follows the real

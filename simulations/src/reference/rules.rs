@@ -1,4 +1,4 @@
-//! Policy data: limits and windows (`docs/SPEC.md` §1, §2).
+//! Policy data: limits and windows (source §5.2).
 
 use mpss_domain::accounts::Limits;
 use mpss_domain::accounts::Tier;

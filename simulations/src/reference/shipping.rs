@@ -1,4 +1,4 @@
-//! Shipping (购物; `docs/SPEC.md` §3). The status of a shipment is derived from its order's timeline.
+//! Shipping (购物; source §4.4). The status of a shipment is derived from its order's timeline.
 
 use mpss_domain::base::encrypted::EncryptedRecipient;
 use mpss_domain::base::ids::TrackingNumber;

@@ -1,4 +1,4 @@
-//! Tickets (`docs/SPEC.md` §3, ticketing). The status of a ticket is derived from its order's timeline.
+//! Tickets (source §4.4, ticketing). The status of a ticket is derived from its order's timeline.
 
 use mpss_domain::fulfilment::tickets::{Ticket, TicketId};
 use mpss_domain::orders::OrderEvent;

@@ -1,4 +1,4 @@
-//! Timers: accounts unfreeze, orders without a response are reversed (`docs/SPEC.md` §2, §4), cards expire.
+//! Timers: accounts unfreeze, orders without a response are reversed (source §5.2, §5.3), cards expire.
 
 use mpss_domain::orders::{OrderEvent, ReversalReason};
 use mpss_domain::{AccountId, AccountStatus, LogTime, OrderId, OrderStatus, Outcome};

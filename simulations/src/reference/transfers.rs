@@ -1,4 +1,4 @@
-//! Transfers between subscribers (手机转账; `docs/SPEC.md` §3). The payer's province debits and forwards; the payee's
+//! Transfers between subscribers (手机转账; source §4.4). The payer's province debits and forwards; the payee's
 //! province credits or refuses permanently; a refused transfer is returned.
 
 use mpss_domain::accounts::transfer::IncomingTransfer;

@@ -369,7 +369,7 @@ pub(crate) fn violated(seed: u64) -> Record {
         },
         Violation {
             property: "an acknowledged purchase is there".into(),
-            clause: "SPEC.md §3, 4.1".into(),
+            clause: "source §4.4".into(),
             what: "order G20261123000118-11 was acknowledged at 29.246 s and 44 knows no payment of it".into(),
             at_ms: 58_950,
             context: Vec::new(),

@@ -1,4 +1,4 @@
-//! Product file uploads (`docs/SPEC.md` §3, source §6.2). Exactly the planted errors are refused, by line and column,
+//! Product file uploads (source §6.2). Exactly the planted errors are refused, by line and column,
 //! and a repeated upload creates no duplicates, on any node and across a leader failure.
 
 use std::collections::BTreeMap;

@@ -1,4 +1,4 @@
-//! Product visibility (`docs/SPEC.md` §1): every combination of home province, location and scope, in the catalogue and
+//! Product visibility (source §4.2): every combination of home province, location and scope, in the catalogue and
 //! in orders, against an independent statement of the rule.
 
 use mpss_api_types::{Request, Response};

@@ -1,4 +1,4 @@
-//! Adjustment pages: list, details, approval and reversal (`docs/ACCOUNTING.md` §4.3).
+//! Adjustment pages: list, details, approval and reversal (accounting 4.3).
 
 use std::collections::BTreeSet;
 

@@ -1,5 +1,5 @@
-//! Pages for agreements, fee plans, payout accounts and the accounting policy (`docs/ACCOUNTING.md` §4.1,
-//! §5.1).
+//! Pages for agreements, fee plans, payout accounts and the accounting policy (accounting 4.1 and
+//! 5.1).
 
 use mpss_api::ApprovalChange;
 use mpss_domain::accounting::Counterparty;

@@ -1,5 +1,5 @@
 //! Balance page of one counterparty, shared by finance and the merchant, and creation of its settlement
-//! (`docs/ACCOUNTING.md` §5.5).
+//! (accounting 5.5).
 
 use mpss_api::ApiProblem;
 use mpss_domain::accounting::Counterparty;

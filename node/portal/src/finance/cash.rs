@@ -1,4 +1,4 @@
-//! Cash application: the entries of custody statements, and their allocation by staff (`docs/ACCOUNTING.md` §5.7).
+//! Cash application: the entries of custody statements, and their allocation by staff (accounting 5.7).
 
 use axum::response::Response;
 use mpss_api::ApiProblem;

@@ -1,4 +1,4 @@
-//! CDR file list with billing receipts and rejected records (`docs/ACCOUNTING.md` §1.5, §1.6).
+//! CDR file list with billing receipts and rejected records (accounting 1.5 and 1.6).
 
 use axum::response::Response;
 use mpss_api::ApiProblem;

@@ -1,4 +1,4 @@
-//! Daily coverage of client funds (备付金) by the custody account (`docs/ACCOUNTING.md` §6.5).
+//! Daily coverage of client funds (备付金) by the custody account (accounting 6.5).
 
 use mpss_domain::BusinessDay;
 use mpss_domain::accounting::days::custody::Custody;

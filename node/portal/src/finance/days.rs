@@ -1,4 +1,4 @@
-//! Day-end close pages: status by day, checks K1 to K9, trial balance and certificate (`docs/ACCOUNTING.md` §6).
+//! Day-end close pages: status by day, checks K1 to K9, trial balance and certificate (accounting 6).
 
 use data_encoding::HEXLOWER;
 use mpss_api::ApiProblem;
@@ -16,7 +16,7 @@ use crate::builder::{Cell, PageBuilder, Table, Tone};
 use crate::request::{PageRequest, PageResult};
 use crate::routes::DAYS;
 
-/// Labels of checks K1 to K9 (`docs/ACCOUNTING.md` §6.2).
+/// Labels of checks K1 to K9 (accounting 6.2).
 const CHECKS: [(&str, &str); 9] = [
     ("借贷发生额相等", "Debits equal credits"),
     ("钱包余额变动与话单一致", "Wallet movements match CDRs"),

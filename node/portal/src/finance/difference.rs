@@ -1,4 +1,4 @@
-//! Difference page: both records side by side, and the possible resolutions (`docs/ACCOUNTING.md` §3.5).
+//! Difference page: both records side by side, and the possible resolutions (accounting 3.5).
 
 use axum::response::Response;
 use mpss_api::ApiProblem;

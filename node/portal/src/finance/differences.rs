@@ -1,4 +1,4 @@
-//! Difference list: filtering, bulk resolution, CSV export and import (`docs/ACCOUNTING.md` §4.3).
+//! Difference list: filtering, bulk resolution, CSV export and import (accounting 4.3).
 
 use std::collections::BTreeSet;
 

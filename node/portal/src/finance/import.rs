@@ -1,4 +1,4 @@
-//! Imports or validates an uploaded reconciliation file (`docs/ACCOUNTING.md` §3.4).
+//! Imports or validates an uploaded reconciliation file (accounting 3.4).
 
 use mpss_api_types::{FileCheckResponse, FileImportResponse, FileParseError};
 use mpss_domain::staff::Permission;

@@ -1,4 +1,4 @@
-//! Manual journal entries: list, form and reversal (`docs/ACCOUNTING.md` §7.4).
+//! Manual journal entries: list, form and reversal (accounting 7.4).
 
 use axum::response::Response;
 use mpss_api::ApiProblem;

@@ -1,5 +1,5 @@
 //! General ledger pages: the trial balance of a period, the voucher export and the chart of accounts
-//! (`docs/ACCOUNTING.md` §7.4).
+//! (accounting 7.4).
 
 use axum::response::Response;
 use mpss_api::ApiProblem;

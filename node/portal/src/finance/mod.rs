@@ -1,5 +1,5 @@
-//! Finance console at `/finance`: reconciliation, adjustments, settlement and day-end close (`docs/ACCOUNTING.md`
-//! §7.1).
+//! Finance console at `/finance`: reconciliation, adjustments, settlement and day-end close (accounting
+//! 7.1).
 //!
 //! Each page reads one state snapshot. Changes go through the API as the signed-in user, so maker-checker, permissions
 //! and auditing apply as for any API client. The permission table determines which pages and forms a user sees.

@@ -1,4 +1,4 @@
-//! Download of monthly statements, shared by finance and the merchant (`docs/ACCOUNTING.md` §5.5).
+//! Download of monthly statements, shared by finance and the merchant (accounting 5.5).
 
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::staff::Permission;

@@ -1,4 +1,4 @@
-//! Payout files: batches of approved settlements for the bank (`docs/ACCOUNTING.md` §5.6).
+//! Payout files: batches of approved settlements for the bank (accounting 5.6).
 
 use data_encoding::HEXLOWER;
 use mpss_api::ApiProblem;

@@ -1,4 +1,4 @@
-//! Inter-province net positions and deferred netting (`docs/ACCOUNTING.md` §6.3).
+//! Inter-province net positions and deferred netting (accounting 6.3).
 
 use std::collections::BTreeSet;
 

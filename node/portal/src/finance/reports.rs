@@ -1,4 +1,4 @@
-//! CSV report downloads (`docs/ACCOUNTING.md` §7.1).
+//! CSV report downloads (accounting 7.1).
 
 use mpss_core::accounting::reports::{self, Report};
 use mpss_domain::staff::Permission;

@@ -1,5 +1,5 @@
-//! Settlement statement (结算单) with totals and transactions, shared by finance and the merchant (`docs/ACCOUNTING.md`
-//! §5.5).
+//! Settlement statement (结算单) with totals and transactions, shared by finance and the merchant (accounting
+//! 5.5).
 
 use axum::body::{Body, Bytes};
 use futures::StreamExt as _;
@@ -113,7 +113,7 @@ pub(crate) fn head<'a>(console: &Console<'a>, row: &Settlement) -> PageBuilder<'
     page
 }
 
-/// Returns the components of the settlement amount (`docs/ACCOUNTING.md` §5.3), signed so that they add up to the last
+/// Returns the components of the settlement amount (accounting 5.3), signed so that they add up to the last
 /// one.
 fn sum(console: &Console<'_>, row: &Settlement) -> Vec<(&'static str, Cell)> {
     // Amounts are stored as payables. A channel's are negated so that collections are positive.

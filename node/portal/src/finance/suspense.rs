@@ -1,4 +1,4 @@
-//! Suspense page: 30-day balance, ageing by counterparty, and open items (`docs/ACCOUNTING.md` §4.3).
+//! Suspense page: 30-day balance, ageing by counterparty, and open items (accounting 4.3).
 
 use std::collections::BTreeMap;
 

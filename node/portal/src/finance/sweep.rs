@@ -1,4 +1,4 @@
-//! The fee sweep: its limits, the request, and earlier sweeps (`docs/ACCOUNTING.md` §5.9).
+//! The fee sweep: its limits, the request, and earlier sweeps (accounting 5.9).
 
 use axum::response::Response;
 use mpss_api::ApiProblem;

@@ -1,4 +1,4 @@
-//! A merchant's settlement page: next payout, statements, fees and reconciliation (`docs/ACCOUNTING.md` §5.5).
+//! A merchant's settlement page: next payout, statements, fees and reconciliation (accounting 5.5).
 
 use axum::response::Response;
 use mpss_api::ApiProblem;

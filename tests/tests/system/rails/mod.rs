@@ -1,5 +1,5 @@
 //! Runs the table of outcomes on real processes: every flow, paid from every kind of account, with every fault
-//! (`docs/SPEC.md` §2 and §4; source §6.3.2 to 6.3.5, 6.5).
+//! (source §6.3.2 to 6.3.5, 6.5).
 //!
 //! ```text
 //!  44 sells and is home       local

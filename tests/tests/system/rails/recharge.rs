@@ -1,4 +1,4 @@
-//! Top-ups by recharge card (`docs/SPEC.md` §2). The card is reserved and then used once, and one account is credited
+//! Top-ups by recharge card (source §5.2). The card is reserved and then used once, and one account is credited
 //! with its value.
 
 use mpss_api_types::{Request, endpoints};
