@@ -1,6 +1,6 @@
 //! An award file is submitted twice and out of order while its bets are reversed and refunded. Winners receive exactly
-//! their prizes, a bet is either awarded or undone, and the prize pool is never overdrawn (`docs/SPEC.md` §5,
-//! source §6.4).
+//! their prizes, a bet is either awarded or undone, and the prize pool is never overdrawn
+//! (source §6.4).
 
 use mpss_domain::command;
 use std::collections::BTreeMap;

@@ -1,4 +1,4 @@
-//! Bill payment limits and payment without a password (`docs/SPEC.md` §3), compared with a simple model under random
+//! Bill payment limits and payment without a password (source §4.4), compared with a simple model under random
 //! payments, reversals, declines, pruning and crashes.
 
 use mpss_domain::command;

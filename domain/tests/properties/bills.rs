@@ -1,4 +1,4 @@
-//! No bill is paid twice, and an unpaid bill can always be paid (`docs/SPEC.md` §3).
+//! No bill is paid twice, and an unpaid bill can always be paid (source §4.4).
 
 use mpss_domain::command;
 use std::collections::BTreeMap;

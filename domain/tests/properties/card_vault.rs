@@ -1,5 +1,5 @@
 //! Card sale (购卡) compared with a simple model under random operations: no card is sold twice, no buyer is charged
-//! without a card, and no revealed card returns to stock (`docs/SPEC.md` §3).
+//! without a card, and no revealed card returns to stock (source §4.4).
 
 use mpss_domain::command;
 use std::collections::BTreeMap;

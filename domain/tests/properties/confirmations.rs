@@ -1,4 +1,4 @@
-//! Purchases confirmed by SMS (`docs/SPEC.md` §5, source §6.3.1) under random operations: money moves only with the
+//! Purchases confirmed by SMS (source §6.3.1) under random operations: money moves only with the
 //! subscriber's own code, only once, and a reservation is never charged above the confirmed amount.
 
 use mpss_domain::command;

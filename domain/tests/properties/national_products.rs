@@ -1,4 +1,4 @@
-//! Replication of national products (`docs/SPEC.md` §3): after any catalogue changes and any split, repeated, lost or
+//! Replication of national products (source §5.5): after any catalogue changes and any split, repeated, lost or
 //! restarted pulls, a province that has caught up shows exactly the products that the national platform sells.
 
 use mpss_domain::command;

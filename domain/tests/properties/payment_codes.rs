@@ -1,4 +1,4 @@
-//! One-time payment codes (`docs/SPEC.md` §3 付费) under concurrent use: a code pays once, within its minute, up to its
+//! One-time payment codes (source §4.4 付费) under concurrent use: a code pays once, within its minute, up to its
 //! amount and from its own account. A retry gets the first response.
 
 use mpss_domain::command;

@@ -1,4 +1,4 @@
-//! Concurrent requests cannot exceed a limit, in any order or batching of the log (`docs/SPEC.md` §4).
+//! Concurrent requests cannot exceed a limit, in any order or batching of the log (source §5.3).
 
 use mpss_domain::Request;
 use mpss_domain::{Command, CommandEnvelope, Money, Outcome, Refusal, Scope, command};

@@ -1,5 +1,5 @@
 //! Ticketing (票务) compared with a simple model under random operations: no ticket admits two gate requests, and no
-//! used ticket is refunded (`docs/SPEC.md` §3).
+//! used ticket is refunded (source §4.4).
 
 use mpss_domain::command;
 use std::collections::BTreeMap;

@@ -1,4 +1,4 @@
-//! Checks the full visibility table (home × location × scope, `docs/SPEC.md` §1) for every province and the national
+//! Checks the full visibility table (home × location × scope, source §4.2) for every province and the national
 //! platform.
 //! The function, the catalogue and both sales paths are compared with an independent statement of the rule.
 
