@@ -113,7 +113,7 @@ async fn execute(plan: &RunPlan) -> Record {
     match setup_result {
         Ok((fixtures, attackers)) => faults = Some(runner.run_workload(plan, fixtures, attackers, schedule).await),
         // No fault has been injected yet, but a failed setup must not count as a pass.
-        Err(reason) => runner.country.oracles().report_violation("setup succeeds", "source §5.2, §4.4", reason),
+        Err(reason) => runner.country.oracles().report_violation("setup succeeds", "source §5.2, §5.5", reason),
     }
     if !runner.country.oracles().is_violated()
         && let Some(reason) = model_shortfall(&plan.scenario, &runner.country.tally().counts())

@@ -60,7 +60,7 @@ impl Property for UsedProducts {
     }
 
     fn clause(&self) -> &'static str {
-        "source §5.5: card sale, ticketing"
+        "source §4.4: card sale, ticketing"
     }
 
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {

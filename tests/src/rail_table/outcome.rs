@@ -16,7 +16,7 @@ pub enum Flow {
     National,
     /// 6.3.4: a UPP order at the national platform, by a subscriber of 44.
     Upp,
-    /// source §5.2: a top-up by recharge card, by a subscriber of 44.
+    /// A top-up by recharge card, by a subscriber of 44 (source §5.2).
     Recharge,
 }
 

@@ -1,4 +1,4 @@
-//! `mpss demo --flow`: runs business flows (source §6) against nodes with production settings, and writes the acceptance report.
+//! `mpss demo --flow`: runs business flows (source §6) on nodes with production settings, and writes their report.
 //!
 //! ```text
 //!  scenario file ─▶ interpreter ─▶ DemoTestBed ─▶ nodes and simulators ─▶ recorder ─▶ report
