@@ -111,6 +111,18 @@ pub(crate) fn entries_below(directory: &Path) -> Vec<PathBuf> {
     entries.flat_map(|path| entries_below(&path).into_iter().chain([path])).collect()
 }
 
+/// Returns the text of the file at `path`, which is relative to the repository.
+pub(crate) fn read(path: &str) -> String {
+    std::fs::read_to_string(root().join(path)).expect(path)
+}
+
+/// Returns the text of each Rust file below `directory`.
+pub(crate) fn sources(directory: &str) -> Vec<String> {
+    let mut paths = entries_below(&root().join(directory));
+    paths.retain(|path| path.extension().is_some_and(|extension| extension == "rs"));
+    paths.iter().map(|path| std::fs::read_to_string(path).expect("a source file")).collect()
+}
+
 #[test]
 fn crates_depend_in_one_direction_only() {
     for package in workspace_members() {

@@ -8,18 +8,7 @@ use mpss_domain::sms::keyword::TABLE;
 use mpss_gateways::parlay_x::names::Interface;
 use serde_json::Value;
 
-use crate::architecture::{entries_below, root};
-
-fn read(path: &str) -> String {
-    std::fs::read_to_string(root().join(path)).expect(path)
-}
-
-/// Returns the text of each Rust file below `directory`.
-fn sources(directory: &str) -> Vec<String> {
-    let mut paths = entries_below(&root().join(directory));
-    paths.retain(|path| path.extension().is_some_and(|extension| extension == "rs"));
-    paths.iter().map(|path| std::fs::read_to_string(path).expect("a source file")).collect()
-}
+use crate::architecture::{read, sources};
 
 /// Returns the text between `start` and the next closing brace at the start of a line.
 fn item<'a>(source: &'a str, start: &str) -> Option<&'a str> {

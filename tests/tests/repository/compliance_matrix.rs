@@ -1,0 +1,102 @@
+//! `docs/SPEC.md` names existing files and tests, has a row for each flow, and counts its statuses correctly.
+
+#![allow(clippy::expect_used, reason = "a test")]
+
+use std::collections::BTreeSet;
+
+use crate::architecture::{entries_below, read, root, sources};
+
+const MATRIX: &str = "docs/SPEC.md";
+const STATUSES: [&str; 4] = ["compliant", "partial", "deviation", "not implemented"];
+
+/// A row of the matrix.
+struct Requirement<'a> {
+    section: &'a str,
+    /// The status without the note that may follow it.
+    status: &'a str,
+    note: &'a str,
+    how_to_see: &'a str,
+    tests: &'a str,
+}
+
+/// Returns the rows of the tables in the chapters whose headings start with `§`.
+fn requirements(text: &str) -> Vec<Requirement<'_>> {
+    let lines = text.split("\n## ").filter(|chapter| chapter.starts_with('§')).flat_map(str::lines);
+    let rows = lines.filter(|line| line.starts_with("| ") && !line.starts_with("| § |"));
+    rows.map(|row| {
+        let cells: Vec<&str> = row.split('|').map(str::trim).collect();
+        assert_eq!(cells.len(), 8, "this row of {MATRIX} must have six cells: {row}");
+        let (status, note) = cells[3].split_once(": ").unwrap_or((cells[3], ""));
+        Requirement { section: cells[1], status, note, how_to_see: cells[4], tests: cells[6] }
+    })
+    .collect()
+}
+
+/// Returns the names of the Rust tests.
+fn test_names() -> BTreeSet<String> {
+    let mut names = BTreeSet::new();
+    for source in ["cluster", "domain", "node", "routing", "simulations", "tests/tests"].into_iter().flat_map(sources) {
+        for test in source.split("#[test]").skip(1).chain(source.split("#[tokio::test").skip(1)) {
+            let name = test.split_once("fn ").and_then(|(_, rest)| rest.split_once('('));
+            names.extend(name.map(|(name, _)| name.to_owned()));
+        }
+    }
+    names
+}
+
+#[test]
+fn files_and_tests_in_the_matrix_exist() {
+    let text = read(MATRIX);
+    for link in text.split("](").skip(1) {
+        let file = link.split([')', '#']).next().expect("a target");
+        assert!(root().join("docs").join(file).exists(), "{MATRIX} links to {file}, which does not exist");
+    }
+    let tests = test_names();
+    for name in text.split('`').skip(1).step_by(2).filter(|name| !name.contains(' ')) {
+        let exists = if name.contains('/') {
+            root().join(name).exists()
+        } else if name.contains('.') {
+            root().join("domain/tests/scripts").join(name).exists()
+        } else {
+            !name.contains('_') || tests.contains(name)
+        };
+        assert!(exists, "{MATRIX} names {name}, which is no file, business script or test");
+    }
+}
+
+#[test]
+fn each_flow_has_a_row_with_its_command() {
+    let text = read(MATRIX);
+    let rows = requirements(&text);
+    let flows = entries_below(&root().join("simulations/scenarios/flows"));
+    assert_eq!(flows.len(), 16, "source §6 has 16 flows");
+    for flow in flows {
+        let number = flow.file_stem().and_then(|stem| stem.to_str()).expect("a flow's number");
+        let command = format!("`mpss demo --flow {number}`");
+        let has_row = rows.iter().any(|row| row.section == number && row.how_to_see == command);
+        assert!(has_row, "{MATRIX} needs a row for §{number} with {command}");
+    }
+}
+
+#[test]
+fn statuses_are_explained_and_counted_in_the_summary() {
+    let text = read(MATRIX);
+    let rows = requirements(&text);
+    for &Requirement { section, status, note, tests, .. } in &rows {
+        assert!(STATUSES.contains(&status), "§{section} has the status `{status}`; use one of {STATUSES:?}");
+        let is_explained = match status {
+            "compliant" => !tests.is_empty(),
+            "partial" => !tests.is_empty() && !note.is_empty(),
+            "deviation" => note.split(['[', ']']).nth(1).is_some_and(|id| text.contains(&format!("\n| {id} |"))),
+            _ => true,
+        };
+        assert!(is_explained, "§{section} is `{status}`, but lacks its test, what is missing, or its deviation");
+    }
+    let has_source_text = |row: &Requirement<'_>| matches!(row.section.split('.').next(), Some("2" | "4" | "5"));
+    for status in STATUSES {
+        let (with_text, heading_only): (Vec<_>, Vec<_>) =
+            rows.iter().filter(|row| row.status == status).map(has_source_text).partition(|has_text| *has_text);
+        let counts = format!("| {status} | {} | {} |", with_text.len(), heading_only.len());
+        assert!(text.contains(&counts), "the summary of {MATRIX} must have the row `{counts}`");
+    }
+}
