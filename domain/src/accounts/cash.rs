@@ -1,5 +1,5 @@
 //! Tracks the cash share of stored-value balances. Only money paid in as cash can be paid out in cash; money from a
-//! bank card, a recharge card, a prize or a transfer cannot (`docs/SPEC.md` §2: money is returned to its source).
+//! bank card, a recharge card, a prize or a transfer cannot (source §5.2).
 //!
 //! ```text
 //!  paid in at an agent   + amount                            an account without a row holds only cash; the row is

@@ -1,4 +1,4 @@
-//! 充值, cash top-up of a stored-value account at an agent (`docs/SPEC.md` §2).
+//! 充值, cash top-up of a stored-value account at an agent (source §5.2).
 
 use crate::accounting::events as accounting;
 use crate::accounts::AccountKind;

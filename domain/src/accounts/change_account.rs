@@ -1,4 +1,4 @@
-//! Change of payment password and limits (`docs/SPEC.md` §2).
+//! Change of payment password and limits (source §5.2).
 
 use crate::accounts::movement;
 use crate::accounts::open_account::check_limits;

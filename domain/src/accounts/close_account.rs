@@ -1,4 +1,4 @@
-//! 销户, account closure (`docs/SPEC.md` §2).
+//! 销户, account closure (source §5.2).
 //!
 //! Closing is refused while open orders remain, or money that cannot be paid out. A final purchase can still be reversed
 //! or refunded weeks later. The money is then credited to the closed account and the subscriber is notified; closing the

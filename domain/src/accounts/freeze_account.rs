@@ -1,4 +1,4 @@
-//! 账户冻结: freezing and unfreezing an account (`docs/SPEC.md` §2, source §6.1.3). Unrelated to holds on an amount.
+//! 账户冻结: freezing and unfreezing an account (source §6.1.3). Unrelated to holds on an amount.
 
 use crate::accounts::AccountStatus;
 use crate::accounts::password::PasswordCheck;

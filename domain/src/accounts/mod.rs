@@ -1,4 +1,4 @@
-//! Subscribers and their accounts: communication, stored value, bank (`docs/SPEC.md` §2, source §4.4, §5.1).
+//! Subscribers and their accounts: communication, stored value, bank (source §4.4, §5.1).
 
 pub(crate) mod attempts;
 pub(crate) mod back_office_freeze;

@@ -1,4 +1,4 @@
-//! 开户, account opening (`docs/SPEC.md` §2, source §5.1).
+//! 开户, account opening (source §5.1).
 
 use crate::accounts::movement;
 use crate::accounts::password::{Credential, PasswordCheck, PasswordVerifier};

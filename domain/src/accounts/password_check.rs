@@ -1,4 +1,4 @@
-//! Payment password lockout (`docs/SPEC.md` §2). A failed attempt is counted in the log before the caller gets a
+//! Payment password lockout (source §12.1). A failed attempt is counted in the log before the caller gets a
 //! response, so parallel requests cannot bypass the attempt limit.
 
 use crate::accounts::password::{Credential, PasswordCheck};

@@ -1,4 +1,4 @@
-//! The pre-debit step: the home province's checks of a payer (`docs/SPEC.md` §5; source §6.3).
+//! The pre-debit step: the home province's checks of a payer (source §6.3).
 //!
 //! A debit needs a [`Payer`], and only [`check_payer`] creates one. A rule added here therefore applies to every kind of
 //! purchase, whichever province serves it, and to transfers and UPP orders.

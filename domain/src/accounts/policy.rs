@@ -1,4 +1,4 @@
-//! The replicated, versioned policy: maximum limits and time windows (`docs/SPEC.md` §2, §4).
+//! The replicated, versioned policy: maximum limits and time windows (source §5.2).
 
 use serde::{Deserialize, Serialize};
 

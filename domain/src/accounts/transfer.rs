@@ -1,4 +1,4 @@
-//! 手机转账, phone-to-phone transfer: records and statuses (`docs/SPEC.md` §3). The payer's home province debits and
+//! 手机转账, phone-to-phone transfer: records and statuses (source §4.4). The payer's home province debits and
 //! coordinates; the payee's home province credits.
 
 use serde::{Deserialize, Serialize};

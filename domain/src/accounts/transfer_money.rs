@@ -1,4 +1,4 @@
-//! 手机转账, phone-to-phone transfer: the rules (`docs/SPEC.md` §3). The payer's home province debits and coordinates; the
+//! 手机转账, phone-to-phone transfer: the rules (source §4.4). The payer's home province debits and coordinates; the
 //! payee's home province credits.
 //!
 //! ```text

@@ -1,5 +1,5 @@
 //! Identifiers. Generated ids, such as those of orders and payments, sort by time and encode the issuing province
-//! (`docs/SPEC.md` §4).
+//! (source §5.3).
 
 use std::fmt;
 use std::str::FromStr;

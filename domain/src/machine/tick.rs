@@ -1,4 +1,4 @@
-//! The tick command: fires due timers, so that no order stays open indefinitely (`docs/SPEC.md` §4).
+//! The tick command: fires due timers, so that no order stays open indefinitely (source §5.3).
 
 use crate::accounting::days::cut;
 use crate::base::time::LogTime;

@@ -1,5 +1,5 @@
 //! Home province check. Every debit carries the epoch of the number plan that routed it. A province that is not the
-//! home under its own, newer plan refuses, so that the sender routes again (`docs/SPEC.md` §1).
+//! home under its own, newer plan refuses, so that the sender routes again (source §4.2).
 
 use crate::base::ids::{Msisdn, ProvinceId};
 use crate::base::refusal::Refusal;

@@ -1,5 +1,5 @@
 //! The number plan, which maps the first seven digits of a number to its home province and operator. It is replicated
-//! and has an epoch, so that every decision records the plan it was based on (`docs/SPEC.md` §1).
+//! and has an epoch, so that every decision records the plan it was based on (source §4.2).
 
 pub(crate) mod home_check;
 pub(crate) mod install;

@@ -1,4 +1,4 @@
-//! Former home provinces of numbers (`docs/SPEC.md` §1). A record that is identified only by an external number, such
+//! Former home provinces of numbers (source §4.2). A record that is identified only by an external number, such
 //! as a UPP order, stays in the province that was the subscriber's home when it was created, and must be looked up
 //! there.
 

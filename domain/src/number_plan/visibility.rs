@@ -1,4 +1,4 @@
-//! Product visibility by home and visited province (`docs/SPEC.md` §1, source §4.2). Every code path that lists or
+//! Product visibility by home and visited province (source §4.2). Every code path that lists or
 //! sells products uses [`visible`].
 
 use serde::{Deserialize, Serialize};

@@ -1,4 +1,4 @@
-//! Records the responses of SPs to delivery requests (`docs/SPEC.md` §5, source §6.3.1 steps 3 and 4). Cards from the
+//! Records the responses of SPs to delivery requests (source §6.3.1 steps 3 and 4). Cards from the
 //! vault are delivered without an SP.
 
 use crate::base::ids::OrderId;

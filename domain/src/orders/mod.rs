@@ -1,4 +1,4 @@
-//! Orders and their life cycle, kept in the serving province (`docs/SPEC.md` §4).
+//! Orders and their life cycle, kept in the serving province (source §5.3).
 
 pub mod confirmation;
 pub(crate) mod debit;
@@ -79,7 +79,7 @@ impl Channel {
     }
 }
 
-/// The status of an order (`docs/SPEC.md` §4).
+/// The status of an order (source §5.3).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum OrderStatus {
     /// Recorded; no payment has been requested yet.
@@ -148,7 +148,7 @@ impl OrderStatus {
         }
     }
 
-    /// Returns the status after `event`, or `None` if the transition is not allowed (`docs/SPEC.md` §4). `left` is the
+    /// Returns the status after `event`, or `None` if the transition is not allowed (source §5.3). `left` is the
     /// order's amount less its refunds after the event.
     #[must_use]
     pub fn next(self, event: &OrderEvent, left: Money) -> Option<Self> {

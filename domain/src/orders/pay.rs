@@ -1,5 +1,5 @@
 //! The home province's side of orders served by other provinces: debit, reversal, capture and refund
-//! (`docs/SPEC.md` §5; source §6.3.3). Even with duplicated, late or reordered messages, a payment id debits at
+//! (source §6.3.3). Even with duplicated, late or reordered messages, a payment id debits at
 //! most once, and never after its reversal.
 
 use crate::accounts::AccountSelector;

@@ -1,4 +1,4 @@
-//! Payments and their life cycle, kept in the payer's home province (`docs/SPEC.md` §4).
+//! Payments and their life cycle, kept in the payer's home province (source §5.3).
 
 use serde::{Deserialize, Serialize};
 

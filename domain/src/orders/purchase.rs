@@ -1,4 +1,4 @@
-//! 购买, placing an order (`docs/SPEC.md` §4, §5; source §4.2, §6.3).
+//! 购买, placing an order (source §4.2, §6.3).
 //!
 //! ```text
 //!  local home      checks ─▶ debit, order, payment, SMS and delivery request in one step,

@@ -1,4 +1,4 @@
-//! Records the home province's payment results for orders served by this province (`docs/SPEC.md` §5, source §6.3.3
+//! Records the home province's payment results for orders served by this province (source §6.3.3
 //! steps 3 to 5).
 
 use crate::accounting::events as accounting;

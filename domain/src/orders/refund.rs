@@ -1,5 +1,5 @@
-//! 退款, refund: a new transaction that returns all or part of a captured amount to its source (`docs/SPEC.md` §4, §5,
-//! source §6.5).
+//! 退款, refund: a new transaction that returns all or part of a captured amount to its source
+//! (source §6.5).
 //! Refunds never total more than the payment.
 
 use crate::accounting::balancing::chargebacks;

@@ -1,4 +1,4 @@
-//! 冲正, reversal: undoes an order completely (`docs/SPEC.md` §4, §5; source §6.5).
+//! 冲正, reversal: undoes an order completely (source §6.5).
 //!
 //! ```text
 //!  begin ─▶ local home   money returned, postings reversed: reversed in the same step

@@ -1,4 +1,4 @@
-//! Products of SPs: applications, terms, versions (`docs/SPEC.md` §3, source §5.5).
+//! Products of SPs: applications, terms, versions (source §5.5).
 
 pub(crate) mod codes;
 pub mod national_products;
@@ -21,7 +21,7 @@ pub(crate) struct ProductRows {
     pub(crate) codes: ProductCodes,
 }
 
-/// The application a product belongs to (`docs/SPEC.md` §3).
+/// The application a product belongs to (source §4.4).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Application {
     /// Bill payment (缴费).

@@ -1,5 +1,5 @@
-//! The life cycle of a product: upload → review by another user → publish → withdraw → delete (`docs/SPEC.md` §3,
-//! source §5.5).
+//! The life cycle of a product: upload → review by another user → publish → withdraw → delete
+//! (source §5.5).
 //!
 //! A change creates a new version, which must be reviewed again. Only the newest version can be sold, so the product is
 //! off sale meanwhile. As an exception, an approved or published product keeps its status if only the delivery deadline

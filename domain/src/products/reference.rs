@@ -1,4 +1,4 @@
-//! Idempotent product uploads under the SP's own references (`docs/SPEC.md` §3, source §6.2: single uploads or a CSV
+//! Idempotent product uploads under the SP's own references (source §6.2: single uploads or a CSV
 //! batch).
 //!
 //! A reference is unique within its SP. An interrupted or corrected file can therefore be resent in full without

@@ -1,4 +1,4 @@
-//! Card binding: initiated by the bank and confirmed by the subscriber (`docs/SPEC.md` §5, source §6.1.2).
+//! Card binding: initiated by the bank and confirmed by the subscriber (source §6.1.2).
 //!
 //! ```text
 //!  bank: bind ─▶ waiting, code sent by SMS ─▶ subscriber: code and payment password ─▶ active, bank notified

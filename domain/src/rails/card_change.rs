@@ -1,5 +1,5 @@
-//! Card change (银行资料变更): the bank reports that a bound card was replaced or its mode changed (`docs/SPEC.md` §2, §5;
-//! source §5.1). The effect depends on the binding's status:
+//! Card change (银行资料变更): the bank reports that a bound card was replaced or its mode changed
+//! (source §5.1). The effect depends on the binding's status:
 //!
 //! ```text
 //!  waiting   The binding gets the new card. If the last four digits differ, a new code is sent, because the

@@ -1,5 +1,5 @@
 //! Rail engine: retries, queries and reverses calls whose result is unknown, by the same rules for every provider
-//! (`docs/SPEC.md` §4).
+//! (source §5.3).
 //!
 //! ```text
 //!  authorization (hold, debit)   no response ─▶ query, as often as the rail's profile allows ─▶ reverse

@@ -1,4 +1,4 @@
-//! Payment rails: the interface to the system that holds an account's money (`docs/SPEC.md` §2). Every movement of a
+//! Payment rails: the interface to the system that holds an account's money (source §5.1). Every movement of a
 //! subscriber's money is one of six operations:
 //!
 //! ```text

@@ -1,4 +1,4 @@
-//! Direct admission, suspension and resumption of SPs, and their webhook URLs (`docs/SPEC.md` §3).
+//! Direct admission, suspension and resumption of SPs, and their webhook URLs (source §7.1).
 
 use crate::base::ids::SpId;
 use crate::base::refusal::Refusal;

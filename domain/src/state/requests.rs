@@ -1,4 +1,4 @@
-//! Idempotency: a repeated request id gets the stored reply of its first execution (`docs/SPEC.md` §4).
+//! Idempotency: a repeated request id gets the stored reply of its first execution (source §5.3).
 //!
 //! Replies are grouped into generations of log time that are pruned as a whole, so expiry needs no search. Once a cold
 //! policy is set, new replies go to `cold/replies.rs` instead.

@@ -1,4 +1,4 @@
-//! Limits for bills, and payment of bills without the password (`docs/SPEC.md` §3: higher limits, lighter
+//! Limits for bills, and payment of bills without the password (source §4.4: higher limits, lighter
 //! authentication).
 //!
 //! Bills have their own limits and daily usage, separate from the account's: rent can be paid after purchases have

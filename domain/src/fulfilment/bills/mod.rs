@@ -1,4 +1,4 @@
-//! Bill payment (缴费): pays an SP's bill exactly and at most once (`docs/SPEC.md` §3).
+//! Bill payment (缴费): pays an SP's bill exactly and at most once (source §4.4).
 //!
 //! ```text
 //!  queried at the SP ─▶ ordered: being paid ─▶ delivered: paid

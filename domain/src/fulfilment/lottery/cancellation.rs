@@ -1,5 +1,5 @@
 //! Cancellation of a lottery draw by its SP. Once a draw has closed, a stake is returned only if the whole draw is
-//! cancelled (`docs/SPEC.md` §3, lottery).
+//! cancelled (source §4.4, lottery).
 //!
 //! ```text
 //!  before the close   a bet can be reversed or refunded like any order

@@ -1,4 +1,4 @@
-//! Lottery draws (期次): a bet is accepted in full before its draw closes, or not at all (`docs/SPEC.md` §3, lottery).
+//! Lottery draws (期次): a bet is accepted in full before its draw closes, or not at all (source §4.4, lottery).
 //!
 //! ```text
 //!  bet ─▶ paid ─▶ SP notified ─▶ accepted

@@ -1,4 +1,4 @@
-//! One-time payment codes (付款码) for pay-per-use (`docs/SPEC.md` §3 付费: parking, metro, vending, POS).
+//! One-time payment codes (付款码) for pay-per-use (source §4.4 付费: parking, metro, vending, POS).
 //!
 //! ```text
 //!  subscriber: account, password, maximum amount ─▶ a code, valid once and for one minute

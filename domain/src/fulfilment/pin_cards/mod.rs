@@ -1,4 +1,4 @@
-//! Card sale (购卡): the vault of PIN cards (`docs/SPEC.md` §3).
+//! Card sale (购卡): the vault of PIN cards (source §4.4).
 //!
 //! ```text
 //!  load ─▶ in stock ─▶ reserved for an order ─▶ sold ─▶ revealed to the buyer (irreversible)

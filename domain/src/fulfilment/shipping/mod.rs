@@ -1,5 +1,5 @@
 //! Shopping (购物): products that are shipped to a recipient. Shipment and receipt are tracked separately from the
-//! order's status (`docs/SPEC.md` §3).
+//! order's status (source §4.4).
 //!
 //! ```text
 //!  ordered, with a recipient ─▶ delivered: the SP has accepted ─▶ shipped ─▶ received

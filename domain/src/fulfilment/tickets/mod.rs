@@ -1,4 +1,4 @@
-//! Ticketing (票务): tickets are issued when their order is delivered, and checked once at a gate (`docs/SPEC.md` §3).
+//! Ticketing (票务): tickets are issued when their order is delivered, and checked once at a gate (source §4.4).
 //!
 //! ```text
 //!  order delivered ─▶ valid ─▶ checked

@@ -1,5 +1,5 @@
-//! 二次确认, purchase confirmation: consent to a purchase that an SP or a web page initiated (`docs/SPEC.md` §5,
-//! source §6.3.1 step 1).
+//! 二次确认, purchase confirmation: consent to a purchase that an SP or a web page initiated
+//! (source §6.3.1 step 1).
 //!
 //! ```text
 //!  an SP, or a page without the password ─▶ order `awaiting_confirmation` ─▶ home: SMS with merchant, amount and code

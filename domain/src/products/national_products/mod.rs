@@ -1,5 +1,5 @@
 //! Distribution of national products, which are reviewed at the national platform, to every province
-//! (`docs/SPEC.md` §3).
+//! (source §5.5).
 //!
 //! ```text
 //!  national platform                                    every province

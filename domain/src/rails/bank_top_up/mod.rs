@@ -1,5 +1,5 @@
 //! Top-up by bank card (银行卡充值): debits the subscriber's own bank account, then credits a stored-value account
-//! (`docs/SPEC.md` §2).
+//! (source §5.2).
 //!
 //! ```text
 //!  request ─▶ pending ──real-time: debit (0200)─────────────────────────────▶ credited

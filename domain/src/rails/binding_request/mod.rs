@@ -1,5 +1,5 @@
-//! Binding requests (绑卡申请): a subscriber names a card, and the bank decides whether to bind it (`docs/SPEC.md` §2;
-//! source §5.1).
+//! Binding requests (绑卡申请): a subscriber names a card, and the bank decides whether to bind it
+//! (source §5.1).
 //!
 //! ```text
 //!  request ─▶ waiting ──the bank───▶ acknowledged ──▶ bound: the bank starts an ordinary binding that refers to

@@ -1,4 +1,4 @@
-//! Top-up by recharge card (充值卡充值, `docs/SPEC.md` §2). The recharge platform (充值卡平台) verifies the PIN and redeems
+//! Top-up by recharge card (充值卡充值, source §5.2). The recharge platform (充值卡平台) verifies the PIN and redeems
 //! each card at most once.
 //!
 //! ```text

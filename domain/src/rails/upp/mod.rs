@@ -1,6 +1,6 @@
 //! Orders of the unified payment platform (UPP, 统一支付平台). The UPP is an external platform that takes orders for
-//! national products and has its own SPs deliver them; the payer's home province makes the payment (`docs/SPEC.md` §5,
-//! source §6.3.4 and 6.5.4).
+//! national products and has its own SPs deliver them; the payer's home province makes the payment
+//! (source §6.3.4 and 6.5.4).
 //!
 //! ```text
 //!  payment ─▶ paid or declined immediately            reversal ─▶ money returned; recorded even if order unknown

@@ -1,4 +1,4 @@
-//! Admission of SPs by application (`docs/SPEC.md` §3: SPs are reviewed like products, with documents, a risk grade and
+//! Admission of SPs by application (source §7.1: SPs are reviewed like products, with documents, a risk grade and
 //! a settlement account).
 //!
 //! ```text

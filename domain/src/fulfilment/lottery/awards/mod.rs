@@ -1,4 +1,4 @@
-//! Prize payout (派奖): an SP awards a subscriber a prize for a bet (`docs/SPEC.md` §5, source §6.4).
+//! Prize payout (派奖): an SP awards a subscriber a prize for a bet (source §6.4).
 //!
 //! ```text
 //!  SP ─▶ serving province: prize pool debited ─▶ (maker-checker from a threshold) ─▶ home province
