@@ -45,7 +45,7 @@ pub struct LinkOptions {
     pub response_timeout: Duration,
     /// Timeout for connecting, and separately for logging in.
     pub connect_timeout: Duration,
-    /// Idle time before a keepalive is sent.
+    /// Time without input before a keepalive is sent.
     pub keepalive: Duration,
     /// Initial reconnect backoff.
     pub reconnect_min: Duration,

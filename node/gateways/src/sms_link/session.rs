@@ -110,11 +110,13 @@ impl<P: Protocol> Session<P> {
         self.shared.out.send_replace(Some(out.clone()));
         self.shared.connected_since.send_replace(Some(clock.monotonic()));
 
-        let mut keepalive_pending = false;
+        // Only input postpones a keepalive, because writes to a dead connection also succeed.
+        let (mut keepalive_at, mut keepalive_pending) = (clock.monotonic() + self.options.keepalive, false);
         loop {
             let is_drained = outgoing.is_empty();
             tokio::select! {
                 frame = next::<P>(&mut reader, &mut received) => {
+                    keepalive_at = clock.monotonic() + self.options.keepalive;
                     keepalive_pending = false;
                     let (reply, disconnect) = self.dispatch(frame?, &out);
                     if let Some(reply) = reply {
@@ -146,10 +148,11 @@ impl<P: Protocol> Session<P> {
                     writer.write_all(&P::logout(sequence)).await?;
                     return response_to::<P>(sequence, &mut reader, &mut received).await.map(drop);
                 }
-                () = clock.sleep(self.options.keepalive) => {
+                () = clock.sleep(keepalive_at.saturating_sub(clock.monotonic())) => {
                     if std::mem::replace(&mut keepalive_pending, true) {
                         return Err(Disconnect::KeepaliveTimeout);
                     }
+                    keepalive_at = clock.monotonic() + self.options.keepalive;
                     writer.write_all(&P::keepalive(self.shared.next_sequence())).await?;
                 }
             }

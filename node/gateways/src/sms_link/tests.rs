@@ -104,6 +104,7 @@ for_both_protocols!(
     long_inbound_sms_is_reassembled_across_a_reconnect,
     segments_without_a_header_are_reassembled_by_their_parameters,
     keepalive_timeout_reconnects,
+    silent_smsc_is_disconnected_although_requests_are_written,
 );
 
 /// A PDU from the client. Only an SMPP header has a status.
@@ -461,6 +462,15 @@ async fn keepalive_timeout_reconnects(fixture: Fixture) {
     // The client also replies to the SMSC's keepalives.
     next.send(keepalive, 0, 9, &[]).await;
     assert_eq!(next.expect(keepalive | RESPONSE).await.sequence, 9);
+}
+
+async fn silent_smsc_is_disconnected_although_requests_are_written(fixture: Fixture) {
+    let _silent = fixture.open().await;
+    // Each request times out, and the next is written, within the keepalive interval.
+    for _ in 0..4 {
+        assert!(fixture.link.submit(message()).await.is_err());
+    }
+    assert_eq!(fixture.link.submit(message()).await, Err(ExchangeError::NotSent));
 }
 
 #[tokio::test(start_paused = true)]
