@@ -10,7 +10,7 @@ use zeroize::Zeroizing;
 use super::inbound_text;
 use crate::smsc_client::SmscEvent;
 
-/// Time for which the segments of an SMS are kept, from the first to arrive.
+/// Time for which the segments of an SMS are kept, from the first to arrive, and again whenever it is returned.
 const LIFETIME: Duration = Duration::from_secs(120);
 
 /// Maximum number of SMS whose segments are kept. The oldest is dropped first.
@@ -98,6 +98,8 @@ impl Reassembler {
         if message.segments.len() < usize::from(total) || *message.completed_by.get_or_insert(number) != number {
             return None;
         }
+        // The other segments are acknowledged, so they must outlast the redeliveries of this one.
+        message.since = now;
         // A character may span two segments, so the bytes are joined before they are decoded.
         let segments: Vec<&[u8]> = message.segments.values().map(|bytes| bytes.as_slice()).collect();
         let joined = Zeroizing::new(segments.concat());
@@ -138,6 +140,16 @@ mod tests {
         assert_eq!(add(&mut all, 1, 2, b"111112", 0).as_deref(), Some("DJ 111112"));
         assert_eq!(add(&mut all, 1, 1, b"JD ", 0), None, "the reference is reused");
         assert_eq!(add(&mut all, 1, 2, b"111112", 120_000), None, "the first segment has expired");
+    }
+
+    #[test]
+    fn complete_sms_is_kept_while_its_last_segment_is_redelivered() {
+        let mut all = Reassembler::default();
+        add(&mut all, 1, 1, b"Y", 0);
+        for at_ms in [1_000, 61_000, 121_000, 181_000] {
+            assert_eq!(add(&mut all, 1, 2, b"E", at_ms).as_deref(), Some("YE"), "{at_ms}");
+        }
+        assert_eq!(add(&mut all, 1, 2, b"E", 301_000), None);
     }
 
     #[test]
