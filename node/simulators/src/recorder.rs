@@ -118,7 +118,7 @@ impl Recorder {
         self.0.is_some()
     }
 
-    /// Returns the province with this ISO 8583 institution code or SMPP system id.
+    /// Returns the province with this ISO 8583 institution code or SMSC account.
     pub(crate) fn owner_of(&self, account: &str) -> Option<Party> {
         self.0.as_ref()?.accounts.get(account).copied().map(Party::Province)
     }

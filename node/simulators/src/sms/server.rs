@@ -26,6 +26,9 @@ pub(super) trait Server: Clone + Send + Sync + 'static {
     /// A decoded PDU.
     type Pdu: Send + Sync;
 
+    /// The protocol's name for a submission, as the recorder shows it.
+    const SUBMIT: &'static str;
+
     /// Removes the first complete PDU from `buffer`, if there is one.
     fn parse_frame(buffer: &mut BytesMut) -> Result<Option<Frame<Self::Pdu>>, BadLength>;
 
@@ -65,7 +68,7 @@ async fn session<S: Server>(server: S, mut stream: TcpStream, accounts: Accounts
         accounts.lock().entry(name.clone()).or_insert_with(|| SmscAccount::new(SubmissionFormat::Segments)).clone();
     let accept = |message: ShortMessage| {
         if let Some(sender) = sms.recorder.owner_of(&name) {
-            sms.recorder.message(sender, Party::Smsc, "submit_sm");
+            sms.recorder.message(sender, Party::Smsc, S::SUBMIT);
         }
         let id = account.accept(Submission::Message(message));
         if let Some((to, text)) = account.deliver_next(1) {

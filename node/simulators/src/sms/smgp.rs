@@ -29,6 +29,8 @@ struct Smgp {
 impl Server for Smgp {
     type Pdu = Pdu;
 
+    const SUBMIT: &'static str = "Submit";
+
     fn parse_frame(buffer: &mut BytesMut) -> Result<Option<Frame<Pdu>>, BadLength> {
         wire::parse_frame(buffer)
     }

@@ -33,6 +33,8 @@ struct Smpp;
 impl Server for Smpp {
     type Pdu = Command;
 
+    const SUBMIT: &'static str = "submit_sm";
+
     fn parse_frame(buffer: &mut BytesMut) -> Result<Option<Frame<Command>>, BadLength> {
         wire::parse_frame(buffer)
     }

@@ -147,7 +147,10 @@ async fn long_sms_reaches_the_handset_with_receipts_over_smpp_and_smgp() {
     let env = env_over(dir.path(), transport, Arc::new(TokioSpawner::new())).expect("an environment");
     let (to, text) = (mpss_domain::Msisdn::new(18_912_345_678).expect("a number"), "支付成功".repeat(20));
     for is_smgp in [false, true] {
-        let (smsc, listener) = (SmsSimulator::new(), std::net::TcpListener::bind("127.0.0.1:0").expect("a port"));
+        let (mut smsc, listener) = (SmsSimulator::new(), std::net::TcpListener::bind("127.0.0.1:0").expect("a port"));
+        let (account, label) = if is_smgp { ("35100123", "Submit") } else { ("mpss44", "submit_sm") };
+        let province: mpss_domain::ProvinceId = "44".parse().expect("a province");
+        smsc.recorder = Recorder::new(env.clock.clone(), [(account.to_owned(), province)].into());
         let options = LinkOptions {
             address: listener.local_addr().expect("an address").to_string(),
             tls: Default::default(),
@@ -201,5 +204,7 @@ async fn long_sms_reaches_the_handset_with_receipts_over_smpp_and_smgp() {
             inbound.acknowledge.done();
         }
         assert_eq!(smsc.messages_to("18912345678"), [text.as_str()]);
+        let submissions = smsc.recorder.take().into_iter().filter(|message| message.to == Party::Smsc);
+        assert_eq!(submissions.map(|message| message.text).collect::<Vec<_>>(), [label, label]);
     }
 }
