@@ -161,7 +161,7 @@ struct Smsc {
 /// A simulated SMSC. Cheap to clone.
 #[derive(Clone)]
 pub struct SmsSimulator {
-    /// Records submissions over SMPP and deliveries to subscribers.
+    /// Records submissions over SMPP or SMGP, and deliveries to subscribers.
     pub recorder: Recorder,
     smsc: Arc<Mutex<Smsc>>,
     /// Notified whenever SMS arrive.
