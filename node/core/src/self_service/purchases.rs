@@ -1,10 +1,12 @@
 //! Purchases by product code. The home province receives the request, and the province in the code places the order.
 
 use mpss_domain::number_plan::visibility::visible;
+use mpss_domain::orders::OrderEvent;
 use mpss_domain::products::{Application, ProductStatus};
 use mpss_domain::sms::reply::{Offer, SmsReply};
 use mpss_domain::{
-    AccountKind, AccountSelector, Channel, Money, Msisdn, ProductCode, ProvinceId, Refusal, Reply, State,
+    AccountKind, AccountSelector, Channel, Money, Msisdn, Order, Outcome, ProductCode, ProvinceId, Refusal, Reply,
+    State,
 };
 use mpss_runtime::BoxFuture;
 use mpss_secrets::password::PaymentPassword;
@@ -59,6 +61,12 @@ pub fn offer_of(state: &State, code: ProductCode, home: ProvinceId) -> Result<Of
     }
 }
 
+/// Returns `true` if an order's reversal began before it was paid.
+fn is_abandoned(order: &Order) -> bool {
+    let mut until_paid = order.timeline.iter().take_while(|entry| !matches!(entry.event, OrderEvent::Paid));
+    until_paid.any(|entry| matches!(entry.event, OrderEvent::ReversalRequested(..)))
+}
+
 impl SelfService {
     /// Places an order for one of this province's products.
     ///
@@ -82,7 +90,15 @@ impl SelfService {
                 location: Location::unclaimed(received_in),
                 kind: OrderKind::Quoted(amount),
             };
-            Serving::new(self.context.clone(), self.home.clone()).place_order(request, params).await
+            let reply = Serving::new(self.context.clone(), self.home.clone()).place_order(request, params).await?;
+            let Outcome::Order(id) = reply.outcome else { return Ok(reply) };
+            // No SMS follows a payment that never reached the account, so the channel must report the failure.
+            let query = move |state: &State| state.order(id).is_some_and(is_abandoned);
+            if self.context.replica.read_at_with_cold(reply.index, id, query).await.unwrap_or(false) {
+                let refusal = Refusal::RailUnavailable;
+                return Err(RequestError::Refused { refusal, order: Some(id), replayed: reply.replayed });
+            }
+            Ok(reply)
         })
     }
 

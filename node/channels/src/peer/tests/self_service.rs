@@ -2,7 +2,7 @@
 
 use mpss_core::self_service::messages::{OFFERS_PATH, ORDERS_PATH, SMS_PATH};
 use mpss_domain::{Channel, Effect, EffectId, Msisdn, SmsContent};
-use mpss_test_province::visitor;
+use mpss_test_province::{HomeFaults, visitor};
 
 use super::*;
 
@@ -92,4 +92,21 @@ async fn roaming_product_is_ordered_once_by_the_home_province_at_the_quoted_amou
     let orders: Vec<_> =
         peer.node.context.replica.read(|state| state.orders().map(|order| (order.amount, order.channel)).collect());
     assert_eq!((orders, peer.node.peers.records().movements), (vec![(Money::fen(200), Channel::Sms)], 1));
+}
+
+#[tokio::test(start_paused = true)]
+async fn order_whose_payment_never_reaches_the_home_province_is_reported_as_refused() {
+    let peer = TestPeer::open().await;
+    peer.node.product(Scope::Roaming).await;
+    peer.node.peers.behave(HomeFaults::Unreachable);
+    let order = json!({
+        "offer": { "msisdn": visitor(1).to_string(), "product_code": "4400016" }, "request_id": "1", "quantity": 1,
+        "amount_fen": 100, "payment_password": TEST_PASSWORD, "channel": "ivr", "received_in": "44",
+    });
+    for _ in 0..2 {
+        let (_, result) = peer.post_from(51, ORDERS_PATH, &order).await;
+        assert_eq!(result["number"], Refusal::RailUnavailable.number(), "{result}");
+        peer.node.peers.behave(HomeFaults::Responds);
+    }
+    assert_eq!(peer.node.peers.records().movements, 0);
 }
