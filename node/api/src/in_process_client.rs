@@ -11,15 +11,17 @@ use axum::response::Response;
 use http_body_util::BodyExt;
 use mpss_api_base::access::guesses::{Secret, Source};
 use mpss_api_base::api_state::ApiState;
-use mpss_api_types::Request;
+use mpss_api_types::{OpenAccountRequest, Request};
 use mpss_core::caller::{Caller, CallerRequest};
 use mpss_core::request_error::RequestError;
 use mpss_core::staff::StaffAuth;
+use mpss_domain::accounts::Language;
 use mpss_domain::command::RevokeSessions;
 use mpss_domain::staff::Name;
 use mpss_domain::{Command, Msisdn, Refusal, Reply};
 use mpss_http::accept::RemoteAddress;
 use mpss_http::validation::field;
+use mpss_http::validation::request_id::RequestKey;
 use mpss_http::{ErrorCode, Problem};
 use mpss_runtime::real::handshake::Client;
 use serde::Deserialize;
@@ -124,15 +126,45 @@ impl InProcessClient {
     /// Authenticates a subscriber of this province. Returns the phone number and the session version.
     pub async fn sign_in(&self, msisdn: &str, password: &str) -> Result<(Msisdn, u32), ApiProblem> {
         let (msisdn, password) = (field::msisdn("msisdn", msisdn)?, field::password("payment_password", password)?);
-        let source = Source::new(&self.caller, self.address);
-        self.state.admit(source, msisdn.number())?;
-        if self.state.remote_home(msisdn)?.is_some() {
-            return Err(Problem::refused(Refusal::NotHome).with_field("msisdn").into());
-        }
+        let source = self.admit_local(msisdn)?;
         let guess = self.state.guesses.begin(Secret::Password, source).await?;
         let version = self.state.home.sign_in(self.caller.clone(), msisdn, password).await.map_err(Problem::from);
         guess.finish(version.as_ref().err().map(Problem::code));
         Ok((msisdn, version?))
+    }
+
+    /// Sends an opening code to a number of this province, once for each `key`. The result does not depend on the
+    /// number's accounts. Each request counts against the address's budget for unverified requests.
+    pub async fn send_opening_code(&self, key: &str, msisdn: &str, language: Language) -> Result<(), ApiProblem> {
+        let number = field::msisdn("msisdn", msisdn)?;
+        self.state.guesses.admit_unverified(self.admit_local(number)?)?;
+        let id = RequestKey::parse(key.as_bytes())?.with_content("POST", "opening-code", &msisdn);
+        let request = CallerRequest::new(self.caller.clone(), id);
+        Ok(Box::pin(self.state.home.send_opening_code(request, number, language)).await?)
+    }
+
+    /// Opens an account with the code of [`Self::send_opening_code`]. A wrong code counts like a wrong password.
+    pub async fn open_account_by_code(&self, key: &str, input: &OpenAccountRequest<'_>) -> Result<(), ApiProblem> {
+        let (opening, code) = crate::accounts::validate_opening(input)?;
+        let code = code.ok_or_else(|| Problem::refused(Refusal::SmsCodeNeeded))?;
+        let source = self.admit_local(opening.msisdn)?;
+        let id = RequestKey::parse(key.as_bytes())?.with_content("POST", "opening", &(input, code));
+        let request = CallerRequest::new(self.caller.clone(), id);
+        let guess = self.state.guesses.begin(Secret::Password, source).await?;
+        let opened = self.state.home.open_account_by_code(request, opening, Some(code)).await;
+        let opened = opened.map(drop).map_err(Problem::from);
+        guess.finish(opened.as_ref().err().map(Problem::code));
+        opened.map_err(ApiProblem::from)
+    }
+
+    /// Applies the rate limit to a request about a number, which must not belong to another province.
+    fn admit_local(&self, msisdn: Msisdn) -> Result<Source, Problem> {
+        let source = Source::new(&self.caller, self.address);
+        self.state.admit(source, msisdn.number())?;
+        if self.state.remote_home(msisdn)?.is_some() {
+            return Err(Problem::refused(Refusal::NotHome).with_field("msisdn"));
+        }
+        Ok(source)
     }
 
     /// Signs in a staff user, within the same limits as the API.

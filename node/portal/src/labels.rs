@@ -227,6 +227,12 @@ const ERRORS: &[(&str, &str, &str, &str)] = &[
     ("invalid_password", "", "请输入6位数字的支付密码。", "Enter your 6-digit payment password."),
     ("wrong_password", "", "支付密码错误，请重新输入。", "Incorrect payment password. Please try again."),
     ("missing_field", "msisdn", "请输入手机号码。", "Enter your phone number."),
+    (
+        "not_home",
+        "msisdn",
+        "该号码为外省号码，请到归属省门户办理。",
+        "This number is registered in another province. Please use that province's site.",
+    ),
     ("invalid_msisdn", "", "手机号码格式错误，请重新输入。", "This is not a valid phone number."),
     (
         "duplicate_request",

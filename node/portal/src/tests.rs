@@ -28,10 +28,12 @@ mod changes;
 mod channels;
 mod console;
 mod finance;
+mod opening;
 mod security;
 mod staff;
 mod statistics;
 mod subscribers;
+mod upp_wallets;
 mod wallet;
 mod webhooks;
 

@@ -109,7 +109,7 @@ impl GuessLimits {
     }
 
     /// Counts a request that is accepted before anything is verified, and uses up a daily limit of its number: an order
-    /// with confirmation by SMS, or a top-up by recharge card.
+    /// with confirmation by SMS, a top-up by recharge card, or an opening code from the portal.
     ///
     /// # Errors
     /// [`ErrorCode::TooManyRequests`] if the address has used up its budget.

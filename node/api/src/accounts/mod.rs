@@ -47,20 +47,8 @@ pub(super) fn routes() -> Vec<Route> {
 const FIRST_TIERS: [(&str, Tier); 2] = [("anonymous", Tier::Anonymous), ("basic", Tier::Basic)];
 const LANGUAGES: [(&str, Language); 2] = [("zh", Language::Chinese), ("en", Language::English)];
 
-/// Open an account (开户).
-///
-/// Any node accepts the request. The account is opened in the subscriber's home province.
-///
-/// A channel's request without the subscriber's session sends a code to the number and gets `sms_code_needed`. Send it
-/// again within ten minutes, with `sms_code` and a new idempotency key.
-#[utoipa::path(
-    post, path = "/v1/accounts", tag = "accounts", operation_id = "open_account",
-    request_body = OpenAccountRequest<'_>,
-    responses((status = 201, description = "Opened", body = AccountResponse)),
-)]
-pub(crate) async fn open(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let key = call.key()?;
-    let input: OpenAccountRequest<'_> = call.json()?;
+/// Returns the account to open, and the SMS code if the request has one.
+pub(crate) fn validate_opening(input: &OpenAccountRequest<'_>) -> Result<(OpenAccount, Option<u32>), Problem> {
     let open = OpenAccount {
         msisdn: field::msisdn("msisdn", input.msisdn.as_str())?,
         kind: field::account_kind("kind", input.kind.as_str())?,
@@ -77,6 +65,24 @@ pub(crate) async fn open(State(api): State<ApiState>, call: ApiRequest) -> Handl
             .map_or(Ok(Language::default()), |choice| field::choice("language", choice.as_str(), &LANGUAGES))?,
     };
     let code = input.sms_code.as_ref().map(|code| field::sms_code("sms_code", code.reveal())).transpose()?;
+    Ok((open, code))
+}
+
+/// Open an account (开户).
+///
+/// Any node accepts the request. The account is opened in the subscriber's home province.
+///
+/// A channel's request without the subscriber's session sends a code to the number and gets `sms_code_needed`. Send it
+/// again within ten minutes, with `sms_code` and a new idempotency key.
+#[utoipa::path(
+    post, path = "/v1/accounts", tag = "accounts", operation_id = "open_account",
+    request_body = OpenAccountRequest<'_>,
+    responses((status = 201, description = "Opened", body = AccountResponse)),
+)]
+pub(crate) async fn open(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let key = call.key()?;
+    let input: OpenAccountRequest<'_> = call.json()?;
+    let (open, code) = validate_opening(&input)?;
     api.check_number(&call, open.msisdn)?;
     api.admit(call.source(), open.msisdn.number())?;
     if let Some(owner) = api.remote_home(open.msisdn)? {

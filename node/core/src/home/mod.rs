@@ -135,7 +135,7 @@ impl Home {
     ///
     /// # Errors
     /// [`RequestError`] if the request is refused or cannot be committed.
-    pub(crate) async fn send_opening_code(
+    pub async fn send_opening_code(
         &self,
         request: CallerRequest,
         msisdn: Msisdn,
@@ -174,14 +174,13 @@ impl Home {
             return Err(RequestError::weak_password("payment_password"));
         }
         let verifier = self.context.password_verifier.verifier(msisdn, &password, &*self.context.env.random);
-        let funding = match kind {
-            AccountKind::Communication => Some(FundingSource::PhoneBill(self.billing_of(msisdn).await?)),
-            AccountKind::StoredValue if self.context.settings.upp.keeps_virtual_accounts() => {
-                // The account must already exist at the UPP.
-                crate::balance::balance_at_upp(&self.context, msisdn).await?;
-                Some(FundingSource::Upp)
-            }
-            AccountKind::StoredValue | AccountKind::Bank => None,
+        let is_guess = matches!(code, Some(command::OpeningCode::Entered(_)));
+        let (kind, funding, withheld) = match self.funding_of(msisdn, kind).await {
+            Ok(funding) => (kind, funding, None),
+            // Only the phone's holder may learn what the ISMP or the UPP knows about the number. The state machine
+            // checks the code first, and then always refuses a bank account without a card.
+            Err(refused @ RequestError::Refused { .. }) if is_guess => (AccountKind::Bank, None, Some(refused)),
+            Err(error) => return Err(error),
         };
         let build = |check| {
             let opening = command::OpenAccount {
@@ -200,7 +199,25 @@ impl Home {
                 None => Command::OpenAccount(opening),
             }
         };
-        propose_verified(&self.context, &request, Owner::Number(msisdn), password, build).await
+        match (propose_verified(&self.context, &request, Owner::Number(msisdn), password, build).await, withheld) {
+            (Err(RequestError::Refused { refusal: Refusal::AccountKindUnsupported, .. }), Some(refused)) => {
+                Err(refused)
+            }
+            (result, _) => result,
+        }
+    }
+
+    /// Returns the external source of a new account's funds, after verifying it.
+    async fn funding_of(&self, msisdn: Msisdn, kind: AccountKind) -> Result<Option<FundingSource>, RequestError> {
+        Ok(match kind {
+            AccountKind::Communication => Some(FundingSource::PhoneBill(self.billing_of(msisdn).await?)),
+            AccountKind::StoredValue if self.context.settings.upp.keeps_virtual_accounts() => {
+                // The account must already exist at the UPP.
+                crate::balance::balance_at_upp(&self.context, msisdn).await?;
+                Some(FundingSource::Upp)
+            }
+            AccountKind::StoredValue | AccountKind::Bank => None,
+        })
     }
 
     /// Queries the ISMP for a number's billing type. Only a number in service can have a communication account

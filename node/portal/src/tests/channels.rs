@@ -46,12 +46,13 @@ enum Expected {
     Changes(fn(&Observation<'_>) -> bool),
 }
 
-/// Each cell has its own subscriber, with a bound card and a wallet that holds 43.21 yuan.
+/// Each cell has its own subscriber, with a bound card and a wallet that holds 43.21 yuan, unless it names a
+/// `{new_number}`.
 const FUNCTIONS: &[Function] = &[
     Function {
         name: "Open an account",
         inputs: [
-            "/open kind=communication",
+            "/open msisdn={new_number}, then /open msisdn={new_number} kind=communication code={sms_code} again={password}",
             "KT TX {password}",
             "8 1 2 {sms_code}*{password}*{password}",
             "POST /v1/accounts msisdn={number} kind=communication",
@@ -386,6 +387,22 @@ impl Province {
         page.text
     }
 
+    /// Submits two forms as a visitor whose number has no account. The second one has the code of the first one's SMS.
+    async fn by_web_as_visitor(&self, msisdn: Msisdn, input: &str) -> String {
+        let input = input.replace("{new_number}", &msisdn.to_string()).replace("{password}", TEST_PASSWORD);
+        let (first, second) = input.split_once(", then ").unwrap();
+        let mut browser = self.site.browser();
+        let (path, fields) = path_and_fields(first);
+        let page = browser.submit(path, path, &fields).await;
+        assert_eq!(page.status, StatusCode::OK, "{first}: {}", page.text);
+        let sms = self.next_sms(msisdn, 0).await;
+        let second = second.replace("{sms_code}", &sms.split_once("Code ").unwrap().1[..6]);
+        let (path, fields) = path_and_fields(&second);
+        let page = browser.submit(path, path, &fields).await;
+        assert_eq!(page.location, "/accounts", "{second}: {}", page.text);
+        page.text
+    }
+
     async fn by_sms(&self, msisdn: Msisdn, input: &str) -> String {
         let (known, path, key) = (self.sms_count(msisdn), "/v1/sms/inbound", msisdn.to_string());
         let body = json!({ "from": key, "text": input }).to_string();
@@ -442,13 +459,19 @@ async fn check_column(column: usize, channel: Channel) {
     let _actors = node.actors().await;
     for (last, function) in (1..).zip(FUNCTIONS) {
         let (msisdn, name) = (local(last), function.name);
-        let input = Box::pin(province.prepare(msisdn, name == "Unfreeze", function.inputs[column])).await;
+        let is_visitor = function.inputs[column].contains("{new_number}");
+        let input = if is_visitor {
+            function.inputs[column].to_owned()
+        } else {
+            Box::pin(province.prepare(msisdn, name == "Unfreeze", function.inputs[column])).await
+        };
         let has_changed = |state: &State| {
             let seen = Observation { context: &node.context, state, msisdn, channel };
             matches!(function.expected, Changes(has_changed) if has_changed(&seen))
         };
         assert!(!node.context.replica.read(has_changed), "{name} holds before the request");
         let shown = match channel {
+            Channel::Web if is_visitor => Box::pin(province.by_web_as_visitor(msisdn, &input)).await,
             Channel::Web => Box::pin(province.by_web(msisdn, &input, matches!(function.expected, Shows(_)))).await,
             Channel::Sms => province.by_sms(msisdn, &input).await,
             Channel::Ivr => province.by_voice(msisdn, &input).await,

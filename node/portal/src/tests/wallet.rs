@@ -133,10 +133,7 @@ async fn payment_code_is_shown_as_qr_code() {
 #[tokio::test(start_paused = true)]
 async fn accounts_are_opened_limited_and_closed() {
     let site = Site::open().await;
-    assert!(
-        site.browser().get("/open").await.text.contains("sms:11888?body=OPEN"),
-        "the first account is opened by SMS"
-    );
+    assert!(site.browser().get("/open").await.text.contains("sms:11888?body=OPEN"), "a visitor can also use an SMS");
     site.browser().submit("/sign-in", "/open", &[("kind", "virtual")]).await.assert_error(401, "not_signed_in");
     site.node.open(local(1), Money::yuan(2)).await;
     let mut browser = site.browser();
