@@ -9,8 +9,8 @@ use mpss_cluster::inspect::{DurableLog, LogPosition};
 use mpss_cluster::scrub::DataKind;
 use mpss_cluster::{AppliedEntry, ApplyObserver};
 use mpss_domain::rails::call::Subject;
-use mpss_domain::state::journal::JournalBody;
-use mpss_domain::{ProvinceId, State};
+use mpss_domain::state::journal::{JournalBody, PostingReason};
+use mpss_domain::{Money, ProvinceId, State};
 use mpss_gateways::sp::Webhook;
 use parking_lot::Mutex;
 
@@ -164,14 +164,14 @@ pub enum Observation<'a> {
         /// The number.
         msisdn: mpss_domain::Msisdn,
         /// The amount, in addition to earlier consents.
-        amount: mpss_domain::Money,
+        amount: Money,
     },
     /// The bank collected a top-up, which it is about to push.
     BankPush {
         /// The bank's reference.
         reference: &'a str,
         /// The amount.
-        amount: mpss_domain::Money,
+        amount: Money,
     },
     /// A process crashed.
     Crashed {
@@ -463,6 +463,15 @@ fn executed<'a>(command: &'a mpss_domain::Command, state: &State) -> std::borrow
             .map_or(Cow::Borrowed(command), Cow::Owned),
         _ => Cow::Borrowed(command),
     }
+}
+
+/// Returns the amount if a record captures a hold on a wallet. Its statement line is zero, because the hold has shown
+/// the debit. The line of a free order is zero too, but that has no postings.
+fn captured_amount(body: &JournalBody) -> Option<Money> {
+    let JournalBody::Posted { reason: PostingReason::Purchase(_), postings, statement: Some(line) } = body else {
+        return None;
+    };
+    postings.iter().map(|(_, amount)| *amount).max().filter(|_| line.amount == Money::ZERO)
 }
 
 /// Reports traffic between replicas to the properties, with each sender's durable log.

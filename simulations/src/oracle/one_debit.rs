@@ -5,11 +5,12 @@ use std::collections::BTreeMap;
 use mpss_domain::state::journal::{JournalBody, PostingReason};
 use mpss_domain::{OrderId, TransferId};
 
-use super::{Observation, Property};
+use super::{Observation, Property, captured_amount};
 
 #[derive(Default)]
 pub(super) struct OneDebit {
     orders: BTreeMap<OrderId, String>,
+    captures: BTreeMap<OrderId, String>,
     transfers: BTreeMap<TransferId, String>,
 }
 
@@ -29,6 +30,9 @@ impl Property for OneDebit {
         for record in entry.journal {
             let JournalBody::Posted { reason, statement: Some(line), .. } = &record.body else { continue };
             let before = match *reason {
+                PostingReason::Purchase(order) if captured_amount(&record.body).is_some() => {
+                    self.captures.insert(order, here())
+                }
                 PostingReason::Purchase(order) => self.orders.insert(order, here()),
                 PostingReason::Transfer(transfer) if line.amount.is_negative() => {
                     self.transfers.insert(transfer, here())

@@ -7,11 +7,13 @@ use mpss_domain::state::journal::{JournalBody, PostingReason};
 use mpss_domain::{Money, OrderId, OrderStatus, PaymentId, State};
 
 use super::accounting::doubts::in_doubt;
-use super::{FinalState, Observation, Property};
+use super::{FinalState, Observation, Property, captured_amount};
 
 #[derive(Debug, Default)]
 struct Payment {
     debited: Money,
+    /// The part of a hold that was not captured and is not yet released.
+    uncaptured: Money,
     reversed: Option<Money>,
     refunded: Money,
 }
@@ -42,8 +44,18 @@ impl Property for Reversals {
                 continue;
             };
             let payment = self.payments.entry(order).or_default();
+            if let Some(captured) = captured_amount(&record.body) {
+                payment.uncaptured = payment.debited - captured;
+                if payment.uncaptured.is_negative() {
+                    violations.push(format!("{province}: {order} held {} and captured {captured}", payment.debited));
+                }
+            }
             match reason {
                 PostingReason::Purchase(_) => payment.debited -= line.amount,
+                PostingReason::Reversal(_) if line.amount.is_positive() && line.amount == payment.uncaptured => {
+                    payment.debited -= line.amount;
+                    payment.uncaptured = Money::ZERO;
+                }
                 PostingReason::Reversal(_) if payment.reversed.is_some() => {
                     violations.push(format!("{province}: {order} was reversed twice"));
                 }

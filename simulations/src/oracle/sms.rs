@@ -7,7 +7,7 @@ use mpss_domain::sms::upp_wallet::UppWalletSms;
 use mpss_domain::state::journal::{AccountChange, JournalBody, PostingReason};
 use mpss_domain::{Command, Effect, EffectId, Msisdn, ProvinceId, SmsContent};
 
-use super::{FinalState, Observation, Property};
+use super::{FinalState, Observation, Property, captured_amount};
 
 #[derive(Default)]
 pub(super) struct SmsDelivery {
@@ -47,6 +47,8 @@ impl Property for SmsDelivery {
         let mut adjusted = Vec::new();
         for record in entry.journal {
             let account = match &record.body {
+                // The hold had the SMS.
+                body if captured_amount(body).is_some() => continue,
                 // Money of a closed account that moves to another wallet is reported as a top-up.
                 JournalBody::Posted { reason: PostingReason::PayOut(_), statement: Some(line), .. }
                     if line.amount.is_positive() && line.counterparty.is_some() =>

@@ -39,7 +39,8 @@ fn sales(entry: &AppliedEntry<'_>) -> impl Iterator<Item = String> + use<> {
     let mut sales = Pairing::<(Counterparty, ClearingKind, OrderId, Money)>::new();
     for record in entry.journal {
         let JournalBody::OrderMoved { order, event } = record.body else { continue };
-        let Some(order) = entry.state.order(order) else { continue };
+        // A free order has no clearing entry.
+        let Some(order) = entry.state.order(order).filter(|order| order.amount.is_positive()) else { continue };
         let (kind, amount) = match event {
             OrderEvent::Delivered => (ClearingKind::Sale, order.amount),
             OrderEvent::Refunded(_, amount) => (ClearingKind::Refund, amount),
