@@ -12,6 +12,9 @@ use mpss_runtime::{BoxFuture, Clock};
 
 use crate::result::{FaultPeriod, Message};
 
+/// The balance of a new account at the simulated UPP.
+pub const UPP_OPENING_BALANCE: Money = Money::fen(20_000);
+
 /// A country of MPSS nodes in production mode, with simulated partners. Every error is a sentence for the report.
 pub trait TestBed: Send + Sync {
     /// Returns the clock. The times in a [`RunResult`](crate::RunResult) are its monotonic time, in ms.
@@ -41,7 +44,7 @@ pub trait TestBed: Send + Sync {
     /// The test bed may repeat the request itself, except for [`Caller::Isag`].
     fn send(&self, call: ApiCall) -> BoxFuture<'_, Option<PeerReply>>;
 
-    /// Sends an SMS from a handset to the service number of `home`. It may be lost.
+    /// Sends an SMS from a handset to the SMSC of the province `home`, which need not be the sender's. It may be lost.
     fn send_sms<'a>(&'a self, home: ProvinceId, from: Msisdn, text: &'a str) -> BoxFuture<'a, Result<(), String>>;
 
     /// Returns the texts of the SMS that a handset has received, oldest first.
@@ -186,6 +189,15 @@ pub enum PartnerChange {
     },
     /// The ISMP locates a phone in this province.
     Location(Msisdn, ProvinceId),
+    /// The UPP opens an account with [`UPP_OPENING_BALANCE`] for this number, unless it has one.
+    UppAccount(Msisdn),
+    /// The recharge platform issues a card.
+    RechargeCard {
+        /// Its PIN, which no other card has.
+        pin: String,
+        /// Its face value.
+        value: Money,
+    },
 }
 
 /// The response of an SP to a delivery notification.

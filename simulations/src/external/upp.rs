@@ -16,7 +16,7 @@ use super::rails::{Peer, SimRails};
 pub(crate) const UPP_KEY: &[u8] = b"the key of unified payments, too";
 
 /// Opening balance of an account at the UPP, in fen.
-const OPENING_BALANCE_FEN: i64 = 20_000;
+const OPENING_BALANCE_FEN: i64 = mpss_acceptance::UPP_OPENING_BALANCE.as_fen();
 
 /// Status of a payment as known to the UPP. A later variant overrides an earlier one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

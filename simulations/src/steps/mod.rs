@@ -213,6 +213,12 @@ impl TestBed for SimTestBed {
             PartnerChange::Card { msisdn, is_blocked } => rails.set_card_blocked(msisdn, is_blocked),
             PartnerChange::Line { msisdn, is_in_service } => rails.set_line_in_service(msisdn, is_in_service),
             PartnerChange::Location(msisdn, province) => rails.move_phone(&msisdn.to_string(), province),
+            PartnerChange::UppAccount(msisdn) => {
+                if rails.upp().debited_from(msisdn).is_none() {
+                    rails.upp().open_account(msisdn);
+                }
+            }
+            PartnerChange::RechargeCard { pin, value } => rails.issue_recharge_card(&pin, value.as_fen()),
         }
         Box::pin(std::future::ready(Ok(())))
     }

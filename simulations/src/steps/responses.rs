@@ -69,7 +69,8 @@ impl SimTestBed {
             && path.strip_prefix("/v1/accounts/") == Some(account.as_str())
             && response.body["kind"] == "virtual"
             && let Some(province) = issuer_of(&account)
-            && !self.country().plan().upp_accounts.contains(&province)
+            // A wallet at the UPP has this field. Its balance is not in the log.
+            && response.body["in_transit"].is_null()
             && let Some(index) = response.body["log_index"].as_u64()
         {
             let (balance, sent_ms, responded_ms) = (response.text("balance"), response.sent_ms, response.responded_ms);

@@ -1,15 +1,18 @@
 //! Steps that open and use accounts.
 
-use mpss_api_types::{BankBindRequest, ChangeAccountRequest, OpenAccountRequest, Request, Str, endpoints};
+use mpss_api_types::{
+    BankBindRequest, ChangeAccountRequest, OpenAccountRequest, Request, Str, TopUpRequest, endpoints,
+};
 use mpss_core::staff::built_in::CHANNEL;
-use mpss_domain::Refusal;
+use mpss_domain::{ProvinceId, Refusal};
+use serde_json::json;
 
 use super::client::Actual;
 use super::handset::{as_entered, verification_code};
 use super::{Interpreter, Subscriber, password};
 use crate::script::REAL_TIME;
-use crate::script::step::Step;
-use crate::test_bed::{Caller, ExternalAccount, card_token};
+use crate::script::step::{self, Outcome, Step};
+use crate::test_bed::{Caller, ExternalAccount, PartnerChange, card_token};
 
 /// The institution code of the simulated bank.
 const BANK: &str = "01020000";
@@ -80,6 +83,7 @@ impl Interpreter<'_> {
                 endpoints::freeze_account(account, password, until).cast()
             }
             "unfreeze" => endpoints::unfreeze_account(account, password).cast(),
+            "make-default" => endpoints::set_default_account(account, password).cast(),
             "close" => endpoints::close_account(account, password).cast(),
             _ => {
                 let body = ChangeAccountRequest {
@@ -94,13 +98,82 @@ impl Interpreter<'_> {
         Ok(self.send(step, home, Caller::Subscriber(msisdn), request).await)
     }
 
+    /// Has two staff users move the wallet to the UPP.
+    pub(super) async fn migrate(&self, step: &Step) -> Result<Actual, String> {
+        let account = self.account(step.name(), Some("virtual"))?;
+        let request = Request::post("/v1/wallet-migrations", json!({ "account_ids": [account] }));
+        Ok(self.send(step, self.subscriber(step.name()).home, Caller::Staff, request).await)
+    }
+
+    /// Tops up the wallet with a new recharge card, and waits for the result. Each attempt has its own card.
+    pub(super) async fn recharge(&self, step: &Step) -> Result<Actual, String> {
+        let &Subscriber { msisdn, home, .. } = self.subscriber(step.name());
+        let account = self.account(step.name(), Some("virtual"))?;
+        let value = step::amount(step.value("amount")).expect("validated");
+        let mut attempt = 1;
+        loop {
+            let pin = format!("88{msisdn}{:05}{attempt}", step.line);
+            self.bed.change_partner(PartnerChange::RechargeCard { pin: pin.clone(), value }).await?;
+            let card_pin = Some(pin.as_str().into());
+            let body = TopUpRequest { method: "recharge_card".into(), card_pin, ..TopUpRequest::default() };
+            let request: Request = endpoints::top_up_by_card(account, &body).cast();
+            let request = request.with_key(self.key(step, attempt));
+            let actual = self.send(step, home, Caller::Subscriber(msisdn), request).await;
+            if !actual.is_accepted() {
+                return Ok(actual);
+            }
+            let read: Request = endpoints::top_up(actual.text("top_up_id")).cast();
+            if let Some(result) = self.wait_for_end(step, home, read, "refused_because").await.conclude(step, attempt) {
+                return Ok(result);
+            }
+            attempt += 1;
+        }
+    }
+
+    /// Makes a transfer. With `attempts=`, waits for its result, and transfers again if it has timed out.
     pub(super) async fn transfer(&mut self, step: &Step) -> Result<Actual, String> {
         let &Subscriber { msisdn, home, .. } = self.subscriber(step.value("payer"));
         let payee = self.subscriber(step.value("payee")).msisdn.to_string();
-        let request = endpoints::make_transfer(&msisdn.to_string(), &payee, step.value("amount"), password(step));
-        let actual = self.send(step, home, Caller::Subscriber(msisdn), request.cast()).await;
-        self.define(step, actual.text("transfer_id"), "");
-        Ok(actual)
+        let request: Request =
+            endpoints::make_transfer(&msisdn.to_string(), &payee, step.value("amount"), password(step)).cast();
+        let mut attempt = 1;
+        loop {
+            let keyed = request.clone().with_key(self.key(step, attempt));
+            let actual = self.send(step, home, Caller::Subscriber(msisdn), keyed).await;
+            let id = actual.text("transfer_id").to_owned();
+            self.define(step, &id, "");
+            if id.is_empty() || step.get("attempts").is_none() {
+                return Ok(actual);
+            }
+            let read: Request = endpoints::transfer(&id).cast();
+            if let Some(result) = self.wait_for_end(step, home, read, "returned_because").await.conclude(step, attempt)
+            {
+                return Ok(result);
+            }
+            self.names.insert(id, format!("{} (attempt {attempt})", step.name()));
+            attempt += 1;
+        }
+    }
+
+    /// Polls a transfer or a top-up until it is final. Its field `reason` has the error code if it has failed.
+    async fn wait_for_end(&self, step: &Step, home: ProvinceId, read: Request, reason: &str) -> Actual {
+        let deadline = self.deadline(step);
+        loop {
+            let last = match self.read(home, Caller::Staff, read.clone()).await {
+                Ok(body) => {
+                    let status = format!("status {}", body["status"].as_str().unwrap_or_default());
+                    if body["final_at"].is_string() {
+                        let refusal = body[reason].as_str().map(|code| Outcome::Refused(code.to_owned()));
+                        return Actual::new(refusal.unwrap_or(Outcome::Accepted), status);
+                    }
+                    status
+                }
+                Err(error) => error,
+            };
+            if !deadline.pause().await {
+                return Actual::new(Outcome::Unknown, last);
+            }
+        }
     }
 
     /// Returns the id of the subscriber's newest account of `kind`, or of any kind.

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use mpss_api_types::{Request, endpoints};
-use mpss_domain::{Money, ProvinceId};
+use mpss_domain::{Money, OrderStatus, ProvinceId};
 use serde_json::Value;
 
 use super::handset::find_sms;
@@ -12,9 +12,13 @@ use crate::result::Posting;
 use crate::script::step::{self, Step};
 use crate::test_bed::{Caller, ExternalAccount, UppOperation, UppOperationKind};
 
-/// The keys of a step whose field in the response has another name.
-const FIELDS: [(&str, &str); 3] =
-    [("used", "used_today"), ("daily", "daily_limit"), ("per_payment", "per_payment_limit")];
+/// The keys of a step whose field in the response has another name or is nested.
+const FIELDS: [(&str, &str); 4] = [
+    ("used", "used_today"),
+    ("daily", "daily_limit"),
+    ("per_payment", "per_payment_limit"),
+    ("refund", "closing_refund/status"),
+];
 
 fn verdict(holds: bool, actual: String) -> Verdict {
     if holds { Ok(actual) } else { Err(actual) }
@@ -25,11 +29,23 @@ fn compare(step: &Step, body: &Value) -> Verdict {
     let (mut holds, mut actual) = (true, Vec::new());
     for (key, expected) in step.values.iter().filter(|(key, _)| !matches!(key.as_str(), "within" | "kind")) {
         let field = FIELDS.iter().find(|(known, _)| *known == key.as_str()).map_or(key.as_str(), |(_, field)| *field);
-        let value = body[field].as_str().unwrap_or("(none)");
+        let value = body.pointer(&format!("/{field}")).and_then(Value::as_str).unwrap_or("(none)");
         holds &= expected.split('|').any(|alternative| alternative == value);
         actual.push(format!("{key}={value}"));
     }
     verdict(holds, actual.join(" "))
+}
+
+/// Returns `true` if the order or transfer that a step has read can change only through another request.
+fn has_ended(step: &Step, body: &Value) -> bool {
+    match step.keyword() {
+        "see-order" => {
+            OrderStatus::ALL.into_iter().any(|status| status.is_final() && body["status"] == status.name())
+                && body["refund_pending"] == "0.00"
+        }
+        "see-transfer" => body["final_at"].is_string(),
+        _ => false,
+    }
 }
 
 fn describe(posting: &Posting) -> String {
@@ -40,18 +56,21 @@ fn describe(posting: &Posting) -> String {
 }
 
 impl Interpreter<'_> {
-    /// Polls until the assertion holds. The error describes the last mismatch.
+    /// Polls until the assertion holds or, without `within=`, can no longer hold. The error describes the last mismatch.
     pub(super) async fn wait_for(&self, step: &Step) -> Verdict {
         let deadline = self.deadline(step);
         loop {
-            let verdict = self.check(step).await;
-            if verdict.is_ok() || !deadline.pause().await {
+            let mut body = Value::Null;
+            let verdict = self.check(step, &mut body).await;
+            let is_decided = verdict.is_ok() || (step.get("within").is_none() && has_ended(step, &body));
+            if is_decided || !deadline.pause().await {
                 return verdict;
             }
         }
     }
 
-    async fn check(&self, step: &Step) -> Verdict {
+    /// Checks an assertion once. If it reads a resource, it stores that in `body`.
+    async fn check(&self, step: &Step, body: &mut Value) -> Verdict {
         match step.keyword() {
             "see-sms" => {
                 let texts = self.bed.received_sms(self.subscriber(step.name()).msisdn).await;
@@ -64,7 +83,8 @@ impl Interpreter<'_> {
             "see-cdrs" => self.check_cdrs(step).await,
             _ => {
                 let (province, caller, request) = self.resource(step)?;
-                compare(step, &self.read(province, caller, request).await?)
+                *body = self.read(province, caller, request).await?;
+                compare(step, body)
             }
         }
     }

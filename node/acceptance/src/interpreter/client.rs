@@ -12,6 +12,9 @@ use super::Interpreter;
 use crate::script::step::{Outcome, Step};
 use crate::test_bed::{ApiCall, Caller};
 
+/// The results of a payment that failed only because a province or a partner did not respond in time.
+const TIMEOUTS: [Refusal; 3] = [Refusal::AlreadyReversed, Refusal::Unresolved, Refusal::RailUnavailable];
+
 /// The time until which something is attempted.
 pub(super) struct Deadline<'a> {
     clock: &'a dyn Clock,
@@ -63,6 +66,18 @@ impl Actual {
 
     pub(super) fn is_refused(&self, refusal: Refusal) -> bool {
         matches!(&self.outcome, Outcome::Refused(code) if code == refusal.code())
+    }
+
+    /// Returns the result of a step whose attempt number `attempt` ended like this; `None` if the step must try again.
+    pub(super) fn conclude(mut self, step: &Step, attempt: u32) -> Option<Self> {
+        let has_timed_out = TIMEOUTS.into_iter().any(|refusal| self.is_refused(refusal));
+        if has_timed_out && attempt < step.count("attempts").unwrap_or(1) {
+            return None;
+        }
+        if attempt > 1 {
+            self.detail = format!("{}, in attempt {attempt}", self.detail);
+        }
+        Some(self)
     }
 
     /// Returns a string field of the body; empty if there is none.

@@ -2,16 +2,23 @@
 
 use std::time::Duration;
 
+use futures::future::{Either, select};
 use mpss_api_types::Request;
-use mpss_domain::{LogTime, Msisdn};
+use mpss_domain::sms::inbound::DEDUPLICATION_MS;
+use mpss_domain::{LogTime, Msisdn, ProvinceId};
 use serde_json::{Value, json};
 
-use super::{Interpreter, Subscriber, Verdict};
+use super::client::Actual;
+use super::{Interpreter, PASSWORD, Subscriber, Verdict};
 use crate::script::step::Step;
 use crate::test_bed::Caller;
 
 /// The time after which a subscriber sends an unanswered SMS again. The province executes identical messages once.
-pub(super) const RESEND_AFTER: Duration = Duration::from_secs(10);
+const RESEND_AFTER: Duration = Duration::from_secs(10);
+/// The range of request numbers that one call of a step may use.
+const PARTS_PER_CALL: u32 = 100;
+/// The start of the prompt that acknowledges an order.
+const ORDER_ACCEPTED: &str = "订单已受理";
 /// The number of digits in a code.
 const CODE_DIGITS: usize = 6;
 
@@ -74,7 +81,7 @@ impl Interpreter<'_> {
         loop {
             let now = self.bed.clock().monotonic();
             if now >= next_at {
-                self.bed.send_sms(home, msisdn, &text).await?;
+                self.bed.send_sms(step.province("in").unwrap_or(home), msisdn, &text).await?;
                 next_at = now + RESEND_AFTER;
             }
             let Some(reply) = step.get("reply") else { return Ok("sent".to_owned()) };
@@ -86,13 +93,61 @@ impl Interpreter<'_> {
         }
     }
 
-    /// Calls the home province and enters each group of keys after a prompt. The result is the last prompt.
+    /// Sends an SMS to `province` again and again. Returns only if it cannot be sent.
+    pub(super) async fn keep_sending(&self, province: ProvinceId, from: Msisdn, text: &str) -> String {
+        loop {
+            if let Err(reason) = self.bed.send_sms(province, from, text).await {
+                return reason;
+            }
+            self.bed.clock().sleep(RESEND_AFTER).await;
+        }
+    }
+
+    /// Orders one unit by SMS or voice, and waits for its payment. With `attempts=`, orders again if that has timed out.
+    pub(super) async fn order_by_phone(&mut self, step: &Step) -> Result<Actual, String> {
+        let (buyer, product) = (self.subscriber(step.value("buyer")).clone(), self.object(step.value("product"))?);
+        let (code, price) = self.offers[step.value("product")].clone();
+        let (by_sms, text) = (step.get("channel") == Some("sms"), format!("DG {code} {price} {PASSWORD}"));
+        let mut attempt = 1;
+        loop {
+            let id = if by_sms {
+                let send = Box::pin(self.keep_sending(step.province("in").unwrap_or(buyer.home), buyer.msisdn, &text));
+                let first = select(send, Box::pin(self.find_order(step, &product))).await;
+                match first {
+                    Either::Left((reason, _)) => return Err(reason),
+                    Either::Right((id, _)) => id?,
+                }
+            } else {
+                // Chinese, the purchase menu, the product, the default account and the password.
+                let keys = format!("1 5 {code} 9 {PASSWORD}");
+                self.dial(step, &buyer, attempt * PARTS_PER_CALL, &keys, ORDER_ACCEPTED).await?;
+                self.find_order(step, &product).await?
+            };
+            self.define(step, &id, &product.sp);
+            if let Some(result) = self.wait_for_payment(step, &id).await.conclude(step, attempt) {
+                return Ok(result);
+            }
+            self.names.insert(id, format!("{} (attempt {attempt})", step.name()));
+            if by_sms {
+                // Until then, the same text is a duplicate.
+                self.bed.clock().sleep(Duration::from_millis(DEDUPLICATION_MS) + RESEND_AFTER).await;
+            }
+            attempt += 1;
+        }
+    }
+
     pub(super) async fn call(&self, step: &Step) -> Verdict {
-        let &Subscriber { msisdn, home, .. } = self.subscriber(step.name());
         let (keys, wanted) = (self.expand(step.argument(1))?, self.expand(step.value("hears"))?);
+        self.dial(step, self.subscriber(step.name()), 0, &keys, &wanted).await
+    }
+
+    /// Calls the home province and enters each group of keys after a prompt. The result is the last prompt, which must
+    /// contain `wanted`. The call uses the step's request numbers from `part` on.
+    async fn dial(&self, step: &Step, caller: &Subscriber, part: u32, keys: &str, wanted: &str) -> Verdict {
+        let &Subscriber { msisdn, home, .. } = caller;
         let mut entries = vec![None];
         entries.extend(keys.split_whitespace().map(Some));
-        let path = format!("/v1/ivr/calls/{}/steps", self.key(step, 0));
+        let path = format!("/v1/ivr/calls/{}/steps", self.key(step, part));
         let started_at = LogTime(self.bed.clock().real_ms()).to_string();
         let (mut state, mut heard) = (Value::Null, String::new());
         for (number, digits) in (1_u32..).zip(entries) {
@@ -102,7 +157,7 @@ impl Interpreter<'_> {
             let body = json!({
                 "caller": msisdn.to_string(), "started_at": started_at, "step": number, "state": state, "digits": digits,
             });
-            let request = Request::post(path.as_str(), body).with_key(self.key(step, number));
+            let request = Request::post(path.as_str(), body).with_key(self.key(step, part + number));
             let actual = self.send(step, home, Caller::VoiceGateway(msisdn), request).await;
             if !actual.is_accepted() {
                 return Err(actual.to_string());
@@ -110,7 +165,7 @@ impl Interpreter<'_> {
             heard = spoken(&actual.body);
             state = actual.body["state"].clone();
         }
-        if heard.contains(&wanted) { Ok(heard) } else { Err(heard) }
+        if heard.contains(wanted) { Ok(heard) } else { Err(heard) }
     }
 }
 

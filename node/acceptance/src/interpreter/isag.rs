@@ -11,7 +11,6 @@ use mpss_simulators::isag::{IsagCall, IsagOutcome};
 use mpss_simulators::sms::code_in;
 
 use super::client::Actual;
-use super::handset::RESEND_AFTER;
 use super::{Interpreter, Object, Subscriber, province_of};
 use crate::script::step::{Outcome, Step};
 use crate::test_bed::{ApiCall, Caller, Sp};
@@ -99,16 +98,11 @@ impl Interpreter<'_> {
         };
         let text = format!("{}{code}", if step.get("reply") == Some("yes") { 'Y' } else { 'N' });
         *sms_code = Some(code);
-        loop {
-            if let Err(reason) = self.bed.send_sms(buyer.home, buyer.msisdn, &text).await {
-                return reason;
-            }
-            self.bed.clock().sleep(RESEND_AFTER).await;
-        }
+        self.keep_sending(buyer.home, buyer.msisdn, &text).await
     }
 
-    /// Returns the id of the newest unnamed order for `product`. The response to `chargeAmount` has no id.
-    async fn find_order(&self, step: &Step, product: &Object) -> Result<String, String> {
+    /// Returns the id of the newest unnamed order for `product`. `chargeAmount`, an SMS and a call return no id.
+    pub(super) async fn find_order(&self, step: &Step, product: &Object) -> Result<String, String> {
         let deadline = self.deadline(step);
         loop {
             let records = self.bed.journal(product.province, self.since).await.unwrap_or_default();

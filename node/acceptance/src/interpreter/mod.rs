@@ -70,6 +70,8 @@ struct Interpreter<'a> {
     subscribers: BTreeMap<String, Subscriber>,
     sps: BTreeMap<String, Sp>,
     objects: BTreeMap<String, Object>,
+    /// The code and the price of each product, by name.
+    offers: BTreeMap<String, (String, String)>,
     /// The script's name for each id.
     names: BTreeMap<String, String>,
     /// The ids of the SPs that have a signing key.
@@ -93,6 +95,7 @@ pub async fn run(bed: &dyn TestBed, script: &Script) -> RunResult {
         subscribers: BTreeMap::new(),
         sps: BTreeMap::new(),
         objects: BTreeMap::new(),
+        offers: BTreeMap::new(),
         names: BTreeMap::new(),
         signing_sps: BTreeSet::new(),
         codes: BTreeMap::new(),
@@ -188,7 +191,9 @@ impl Interpreter<'_> {
             "open" => self.open(step).await,
             "bind" => self.bind(step).await,
             "confirm-card" => self.confirm_card(step).await,
-            "top-up" | "change" | "freeze" | "unfreeze" | "close" => self.use_account(step).await,
+            "top-up" | "change" | "freeze" | "unfreeze" | "make-default" | "close" => self.use_account(step).await,
+            "migrate" => self.migrate(step).await,
+            "recharge" => self.recharge(step).await,
             "transfer" => self.transfer(step).await,
             "admit" => self.admit(step).await,
             "upload" => self.upload(step).await,
@@ -196,6 +201,7 @@ impl Interpreter<'_> {
                 self.manage(step).await
             }
             "order" => self.order(step).await,
+            "phone-order" => Box::pin(self.order_by_phone(step)).await,
             "confirm" => self.confirm(step).await,
             "sp-charge" | "sp-reverse" | "sp-refund" | "award" => self.sp_request(step).await,
             "upp-pay" | "upp-confirm" | "upp-reverse" => self.upp_request(step).await,
@@ -223,6 +229,7 @@ impl Interpreter<'_> {
                 let msisdn = self.subscriber(name).msisdn;
                 bed.change_partner(PartnerChange::Line { msisdn, is_in_service: word == "in_service" }).await
             }
+            "upp-open" => bed.change_partner(PartnerChange::UppAccount(self.subscriber(name).msisdn)).await,
             "at" | "later" => {
                 let now = bed.clock().monotonic();
                 let from = if step.keyword() == "at" { self.start } else { now };
@@ -293,14 +300,17 @@ impl Interpreter<'_> {
         LogTime(self.bed.clock().wall_ms() + u64::try_from(duration.as_millis()).unwrap_or_default()).to_string()
     }
 
-    /// Replaces the placeholders in `template` with the password, phone numbers and ids.
+    /// Replaces the placeholders in `template` with the password, phone numbers, product codes and ids.
     fn expand(&self, template: &str) -> Result<String, String> {
         let mut text = template.to_owned();
         for name in step::placeholders(template) {
             let value = match self.subscribers.get(name) {
                 Some(subscriber) => subscriber.msisdn.to_string(),
                 None if name == PASSWORD_PLACEHOLDER => PASSWORD.to_owned(),
-                None => self.object(name)?.id,
+                None => match self.offers.get(name) {
+                    Some((code, _)) => code.clone(),
+                    None => self.object(name)?.id,
+                },
             };
             text = text.replace(&format!("{{{name}}}"), &value);
         }

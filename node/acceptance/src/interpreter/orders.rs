@@ -14,9 +14,6 @@ use crate::script::step::{self, Outcome, Step};
 use crate::sp_signing;
 use crate::test_bed::{ApiCall, Caller, PartnerChange, UppOperation, UppOperationKind};
 
-/// The results of a payment that failed only because a province or a partner did not respond in time.
-const TIMEOUTS: [Refusal; 3] = [Refusal::AlreadyReversed, Refusal::Unresolved, Refusal::RailUnavailable];
-
 /// Returns the result of an order's payment; `None` while it is open or its money is on the way back.
 fn payment_result(order: &OrderResponse) -> Option<Actual> {
     let status = format!("status {}", order.status.as_str());
@@ -45,23 +42,21 @@ impl Interpreter<'_> {
         let mut attempt = 1;
         loop {
             let keyed = request.clone().with_key(self.key(step, attempt));
-            let mut actual = self.send(step, location, Caller::Subscriber(msisdn), keyed).await;
+            let actual = self.send(step, location, Caller::Subscriber(msisdn), keyed).await;
             let id = actual.text("order_id").to_owned();
             self.define(step, &id, &product.sp);
-            let Some(attempts) = step.count("attempts").filter(|_| !id.is_empty()) else { return Ok(actual) };
-            actual = self.wait_for_payment(step, &id).await;
-            if attempt == attempts || !TIMEOUTS.into_iter().any(|refusal| actual.is_refused(refusal)) {
-                if attempt > 1 {
-                    actual.detail = format!("{}, in attempt {attempt}", actual.detail);
-                }
+            if id.is_empty() || step.get("attempts").is_none() {
                 return Ok(actual);
+            }
+            if let Some(result) = self.wait_for_payment(step, &id).await.conclude(step, attempt) {
+                return Ok(result);
             }
             self.names.insert(id, format!("{} (attempt {attempt})", step.name()));
             attempt += 1;
         }
     }
 
-    async fn wait_for_payment(&self, step: &Step, id: &str) -> Actual {
+    pub(super) async fn wait_for_payment(&self, step: &Step, id: &str) -> Actual {
         let deadline = self.deadline(step);
         loop {
             let last = match self.read_order(id).await {

@@ -52,6 +52,10 @@ impl Interpreter<'_> {
         .cast();
         let actual = self.send(step, province, Caller::Staff, by_user(step, request)).await;
         self.define(step, actual.text("product_id"), step.value("sp"));
+        if actual.is_accepted() {
+            let offer = (actual.text("product_code").to_owned(), step.value("price").to_owned());
+            self.offers.insert(step.name().to_owned(), offer);
+        }
         Ok(actual)
     }
 

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use mpss_domain::{JournalRecord, LogTime, Money, Msisdn, ProvinceId};
+use mpss_domain::{JournalRecord, LogTime, Money, Msisdn, ProvinceId, Refusal};
 use mpss_routing::PeerReply;
 use mpss_runtime::real::TokioClock;
 use mpss_runtime::{BoxFuture, Clock};
@@ -119,7 +119,7 @@ fn order(id: &str, status: &str, events: &[(&str, &str)]) -> (u16, Value) {
     let timeline: Vec<Value> = events.iter().map(item).collect();
     let body = json!({
         "order_id": id, "status": status, "msisdn": "", "serving_province": "", "home_province": "", "location": "",
-        "scope": "", "product": product, "quantity": 1, "amount": "3.00", "refunded": "", "refund_pending": "",
+        "scope": "", "product": product, "quantity": 1, "amount": "3.00", "refunded": "", "refund_pending": "0.00",
         "payment_id": "", "account_kind": null, "channel": "", "timeline": timeline, "log_index": 1,
     });
     (200, body)
@@ -165,5 +165,34 @@ async fn order_is_placed_again_after_a_timeout_but_not_after_a_refusal() {
     let (result, keys) = run_steps("order o1 buyer=alice product=tea attempts=5", responses).await;
     let actual = result.failed_step().map(|step| step.actual.as_str());
     assert_eq!(actual, Some("refused insufficient_funds: status declined, in attempt 2"));
+    assert_eq!(keys, ["r-4-1", "r-4-2"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn assertion_fails_at_once_if_the_order_has_ended_otherwise() {
+    for (options, pending, has_passed) in [("", "0.00", false), ("", "3.00", true), ("within=5s", "0.00", true)] {
+        let mut delivered = order("O1-44-1", "delivered", &[]);
+        delivered.1["refund_pending"] = json!(pending);
+        let responses = vec![order("O1-44-1", "paying", &[]), delivered, order("O1-44-1", "refunded", &[])];
+        let steps = format!("order o1 buyer=alice product=tea\nsee-order o1 status=refunded {options}");
+        let (result, _) = run_steps(&steps, responses).await;
+        assert_eq!(result.has_passed(), has_passed, "{options} {pending}: {result:#?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn transfer_is_made_again_after_a_timeout_and_its_assertion_fails_at_once() {
+    let accepted = |id: &str| (201, json!({ "transfer_id": id, "status": "debiting" }));
+    let responses = vec![
+        accepted("T1-44-1"),
+        (200, json!({ "status": "returned", "returned_because": Refusal::Unresolved.code(), "final_at": "" })),
+        accepted("T1-44-2"),
+        (200, json!({ "status": "completed", "final_at": "" })),
+        (200, json!({ "status": "completed", "final_at": "" })),
+        (200, json!({ "status": "returned", "final_at": "" })),
+    ];
+    let steps = "transfer t1 payer=alice payee=alice amount=1.00 attempts=2\nsee-transfer t1 status=returned";
+    let (result, keys) = run_steps(steps, responses).await;
+    assert_eq!(result.failed_step().map(|step| (step.line, step.actual.as_str())), Some((5, "status=completed")));
     assert_eq!(keys, ["r-4-1", "r-4-2"]);
 }

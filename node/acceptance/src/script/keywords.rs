@@ -1,6 +1,7 @@
 //! The keywords of the step language, with their arguments. `docs/STEPS.md` describes them.
 
 use mpss_core::staff::built_in::{SP_USER, USERS};
+use mpss_domain::accounts::closing_refund::ClosingRefundStatus;
 use mpss_domain::fulfilment::lottery::awards::AwardStatus;
 use mpss_domain::products::{Application, ProductStatus};
 use mpss_domain::{AccountKind, AccountStatus, OrderStatus, PaymentStatus, Refusal, Scope, TransferStatus};
@@ -116,6 +117,7 @@ const BOOKED: Type = Type::Name(&[Kind::Order, Kind::UppOrder, Kind::Award, Kind
 
 const ACCOUNT: Key = ("account", Type::OneOf(account_kinds));
 const AMOUNT: Key = ("amount", Type::Amount);
+const ATTEMPTS: Key = ("attempts", Type::Count);
 const BUYER: Key = ("buyer", SUBSCRIBER);
 const BY: Key = ("by", Type::OneOf(users));
 const CODE: Key = ("code", Type::OneOf(wrong));
@@ -159,11 +161,14 @@ keywords! {
     Request "bind" [ANY_SUBSCRIBER] [] [HOME, ("mode", Type::OneOf(debit_modes))];
     Request "confirm-card" [SUBSCRIBER] [] [CODE, PASSWORD];
     Request "top-up" [SUBSCRIBER] [AMOUNT] [];
+    Request "recharge" [SUBSCRIBER] [AMOUNT] [ATTEMPTS];
     Request "change" [SUBSCRIBER] [] [KIND, DAILY, PER_PAYMENT, PASSWORD];
     Request "freeze" [SUBSCRIBER] [] [KIND, FOR, PASSWORD];
     Request "unfreeze" [SUBSCRIBER] [] [KIND, PASSWORD];
+    Request "make-default" [SUBSCRIBER] [] [KIND, PASSWORD];
+    Request "migrate" [SUBSCRIBER] [] [];
     Request "close" [SUBSCRIBER] [] [KIND, PASSWORD];
-    Request "transfer" [Type::New(Kind::Transfer)] [PAYER, ("payee", SUBSCRIBER), AMOUNT] [PASSWORD];
+    Request "transfer" [Type::New(Kind::Transfer)] [PAYER, ("payee", SUBSCRIBER), AMOUNT] [PASSWORD, ATTEMPTS];
 
     Request "admit" [Type::New(Kind::Sp)] [("in", Type::Province)]
         [("via", Type::OneOf(connections)), ("behaviour", Type::OneOf(sp_behaviours))];
@@ -175,7 +180,8 @@ keywords! {
     Request "publish" [PRODUCT] [] [];
     Request "withdraw" [PRODUCT] [] [];
 
-    Request "order" [NEW_ORDER] [BUYER, OF_PRODUCT] [HOME, QUANTITY, ACCOUNT, PASSWORD, ("attempts", Type::Count)];
+    Request "order" [NEW_ORDER] [BUYER, OF_PRODUCT] [HOME, QUANTITY, ACCOUNT, PASSWORD, ATTEMPTS];
+    Request "phone-order" [NEW_ORDER] [BUYER, OF_PRODUCT, ("channel", Type::OneOf(phone_channels))] [HOME, ATTEMPTS];
     Request "reverse" [ORDER] [] [];
     Request "refund" [ORDER] [AMOUNT] [];
     Request "sp-charge" [NEW_ORDER] [BUYER, OF_PRODUCT] [QUANTITY];
@@ -197,17 +203,19 @@ keywords! {
     Request "draw" [PRODUCT] [("id", Type::Text), ("closes", Type::Duration)] [];
     Request "award" [Type::New(Kind::Award)] [("bet", ORDER), ("prize", Type::Amount)] [ACCOUNT];
 
-    Handset "sms" [SUBSCRIBER, Type::Template] [] [("reply", Type::Template)];
+    Handset "sms" [SUBSCRIBER, Type::Template] [] [HOME, ("reply", Type::Template)];
     Handset "call" [SUBSCRIBER, Type::Template] [] [("hears", Type::Template)];
     Control "travel" [SUBSCRIBER] [("to", Type::Home)] [];
 
     Control "behave" [SP, Type::OneOf(sp_behaviours)] [] [];
     Control "card" [SUBSCRIBER, Type::OneOf(card_states)] [] [];
     Control "line" [SUBSCRIBER, Type::OneOf(line_states)] [] [];
+    Control "upp-open" [SUBSCRIBER] [] [];
 
     Assertion "account" [SUBSCRIBER] [] [
         KIND, ("status", Type::AnyOf(account_statuses)), ("balance", Type::Amount), ("held", Type::Amount),
-        ("used", Type::Amount), DAILY, PER_PAYMENT
+        ("used", Type::Amount), DAILY, PER_PAYMENT, ("in_transit", Type::Amount),
+        ("refund", Type::AnyOf(closing_refund_statuses))
     ];
     Assertion "see-card" [SUBSCRIBER] [("change", Type::SignedAmount)] [];
     Assertion "see-line" [SUBSCRIBER] [("change", Type::SignedAmount)] [];
@@ -223,7 +231,8 @@ keywords! {
         [("in", Type::Province), ("debit", Type::LedgerAccount), ("credit", Type::LedgerAccount), AMOUNT] [];
     Assertion "see-cdrs" [BOOKED] [] [
         ("charge", Type::Amount), ("reversal", Type::Amount), ("refund", Type::Amount), ("prize", Type::Amount),
-        ("transfer_out", Type::Amount), ("transfer_in", Type::Amount), ("transfer_returned", Type::Amount), ACCOUNT
+        ("transfer_out", Type::Amount), ("transfer_in", Type::Amount), ("transfer_returned", Type::Amount),
+        ("free", Type::Amount), ACCOUNT
     ];
 
     Control "at" [Type::Duration] [] [];
@@ -257,6 +266,11 @@ fn card_states() -> Vec<&'static str> {
     vec!["blocked", "usable"]
 }
 
+fn closing_refund_statuses() -> Vec<&'static str> {
+    use ClosingRefundStatus as S;
+    [S::Paying, S::Paid, S::InDoubt, S::Returned].map(S::name).to_vec()
+}
+
 fn connections() -> Vec<&'static str> {
     vec!["direct", "isag"]
 }
@@ -284,6 +298,10 @@ fn payment_statuses() -> Vec<&'static str> {
     open.into_iter().chain(undone).map(S::name).collect()
 }
 
+fn phone_channels() -> Vec<&'static str> {
+    vec!["sms", "voice"]
+}
+
 fn product_statuses() -> Vec<&'static str> {
     use ProductStatus as S;
     let rejected = S::Rejected { reason: String::new() };
@@ -300,7 +318,7 @@ fn sp_behaviours() -> Vec<&'static str> {
 
 fn transfer_statuses() -> Vec<&'static str> {
     use TransferStatus as S;
-    [S::Crediting, S::Completed, S::Returned(Refusal::NotHome)].map(S::name).to_vec()
+    [S::Debiting, S::Crediting, S::Completed, S::Returned(Refusal::NotHome)].map(S::name).to_vec()
 }
 
 fn users() -> Vec<&'static str> {

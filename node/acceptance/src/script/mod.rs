@@ -195,6 +195,7 @@ impl Script {
         let is_other = |step: &Step| {
             matches!(step.usage.class, Class::Isag | Class::Handset)
                 || matches!(step.keyword(), "sp-charge" | "fund-pool" | "award")
+                || matches!(step.keyword(), "phone-order" | "recharge" | "make-default" | "migrate")
         };
         ![Partner::Bank, Partner::Ismp, Partner::Upp].into_iter().any(|partner| self.uses(partner))
             && !self.steps().any(is_other)

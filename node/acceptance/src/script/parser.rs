@@ -297,8 +297,10 @@ impl<'a> Parser<'a> {
             "upp-reverse" if symbol.is_none() && step.get("payer").is_none() => {
                 format!("{name} is a new order of the UPP: add payer=")
             }
-            "top-up" if lacks(Some("virtual")) => format!("{name} has no virtual account; open it first"),
-            "change" | "freeze" | "unfreeze" | "close" | "account" if lacks(step.get("kind")) => {
+            "top-up" | "recharge" | "migrate" if lacks(Some("virtual")) => {
+                format!("{name} has no virtual account; open it first")
+            }
+            "change" | "freeze" | "unfreeze" | "make-default" | "close" | "account" if lacks(step.get("kind")) => {
                 format!("{name} has no such account; open it first")
             }
             "confirm-card" | "see-card" if lacks(Some("card")) => format!("{name} has no card; bind it first"),
@@ -311,6 +313,9 @@ impl<'a> Parser<'a> {
             }
             _ if step.usage.class == Class::Isag && is_direct(step.get("product").unwrap_or(name)) => {
                 format!("{keyword} needs an SP behind the ISAG; admit it with via=isag")
+            }
+            "phone-order" if step.get("channel") == Some("voice") && step.get("in").is_some() => {
+                "a call goes to the home province; remove in=".to_owned()
             }
             "at" if self.topology.seconds.is_some_and(is_late) => {
                 format!("at {name} is after workload.seconds = {}", self.topology.seconds.unwrap_or_default())

@@ -43,6 +43,7 @@ fn mistake_is_reported_once_with_its_remedy() {
         ("account alice balance=1.00 within=soon", "within=soon: write a duration"),
         ("account alice kind=bank status=active", "alice has no such account"),
         ("confirm-card alice", "alice has no card"),
+        ("phone-order o2 buyer=alice product=tea channel=voice in=51", "remove in="),
         ("open bob", "needs a home province"),
         ("open bob in=00", "use one of: 44, 51"),
         ("see-sms alice \"{o9}\"", "no earlier step defines o9"),

@@ -43,6 +43,7 @@ pub(crate) struct RailSimulators {
     pub(crate) ismp: IsmpSimulator,
     /// The first bank.
     pub(crate) bank: BankSimulator,
+    pub(crate) recharge: RechargeSimulator,
     pub(crate) upp: UppSimulator,
 }
 
@@ -109,7 +110,7 @@ impl Simulators {
 
             let mut bank = BankSimulator::new(0).with_clock(clock.clone());
             bank.recorder = recorder.clone();
-            rails = Some(RailSimulators { ismp, bank: bank.clone(), upp });
+            rails = Some(RailSimulators { ismp, bank: bank.clone(), recharge, upp });
             let provinces = plan.provinces.iter().map(|(province, _)| (*province, urls(province.code())));
             let pushes = TopUpSimulator::new(&bank, provinces, |province| key(Secret::Bank(province)));
             custody.add_payer("bank", &bank.host, BankHost::books);

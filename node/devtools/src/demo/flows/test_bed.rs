@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use mpss_acceptance::{
     ApiCall, Caller, ExternalAccount, Fault, FaultPeriod, Message, PartnerChange, Sp, SpBehaviour, TestBed, Timing,
-    card_token, read_journal, sp_signing,
+    UPP_OPENING_BALANCE, card_token, read_journal, sp_signing,
 };
 use mpss_api::development;
 use mpss_api_types::Request;
@@ -22,8 +22,10 @@ use mpss_secrets::message_signature::Signature;
 use mpss_secrets::shared_key_signature::{signed_by_all, with_request_id};
 use mpss_simulators::bank::CardState;
 use mpss_simulators::ismp::Line;
+use mpss_simulators::recharge::{Card, CardStatus};
 use mpss_simulators::recorder::{Party, RecordedMessage, request_text, response_text};
 use mpss_simulators::sp::{Behaviour, Mode};
+use mpss_simulators::upp_accounts::VirtualAccount;
 use parking_lot::Mutex;
 use serde_json::json;
 
@@ -154,6 +156,16 @@ impl<'a> DemoTestBed<'a> {
                 ismp.set_line(msisdn, line);
             }
             PartnerChange::Location(msisdn, province) => rails.ismp.book.lock().set_location(msisdn, province),
+            PartnerChange::UppAccount(msisdn) => {
+                let mut book = rails.upp.accounts.book.lock();
+                let new = VirtualAccount { balance_fen: UPP_OPENING_BALANCE.as_fen(), reserved_fen: 0 };
+                let account = book.account(msisdn).unwrap_or(new);
+                book.set_account(msisdn, account);
+            }
+            PartnerChange::RechargeCard { pin, value } => {
+                let card = Card { worth_fen: value.as_fen(), state: CardStatus::Active, key: None };
+                rails.recharge.book.lock().set_card(&pin, card);
+            }
         }
     }
 }
