@@ -8,6 +8,11 @@ use super::{Scenario, ScenarioError};
 pub const NAMED: &[(&str, &str)] = &[
     ("calm", include_str!("../../scenarios/calm.toml")),
     ("first-steps", include_str!("../../scenarios/first-steps.toml")),
+    ("closing", include_str!("../../scenarios/closing.toml")),
+    ("upp-wallet", include_str!("../../scenarios/upp-wallet.toml")),
+    ("by-phone", include_str!("../../scenarios/by-phone.toml")),
+    ("free-products", include_str!("../../scenarios/free-products.toml")),
+    ("sp-requests", include_str!("../../scenarios/sp-requests.toml")),
     ("roaming-partition", include_str!("../../scenarios/roaming-partition.toml")),
     ("leader-deaths", include_str!("../../scenarios/leader-deaths.toml")),
     ("bad-disks", include_str!("../../scenarios/bad-disks.toml")),

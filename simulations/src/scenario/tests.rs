@@ -17,11 +17,21 @@ fn built_in_scenarios_round_trip_through_toml() {
 }
 
 #[test]
-fn only_five_built_in_scenarios_are_partly_modelled() {
+fn only_the_listed_built_in_scenarios_are_partly_modelled() {
     let partial = NAMED.iter().filter(|(_, text)| !Scenario::parse(text).expect("a scenario").is_fully_modelled());
     assert_eq!(
         partial.map(|(name, _)| *name).collect::<Vec<_>>(),
-        ["rails", "all-parties", "accounting", "month", "attackers"]
+        [
+            "closing",
+            "upp-wallet",
+            "by-phone",
+            "sp-requests",
+            "rails",
+            "all-parties",
+            "accounting",
+            "month",
+            "attackers"
+        ]
     );
     assert!(Scenario::default().is_fully_modelled());
 }

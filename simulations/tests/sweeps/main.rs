@@ -198,6 +198,14 @@ fn every_flow_passes_under_random_faults() {
 }
 
 #[test]
+fn further_scenarios_with_steps_pass_under_random_faults() {
+    for scenario in ["closing", "upp-wallet", "by-phone", "free-products", "sp-requests"] {
+        let report = passes(&["run", scenario, "--step-faults", "4", "--seed", "1"]);
+        assert!(count(&report, "steps as expected") > 0, "{scenario}: {report}");
+    }
+}
+
+#[test]
 fn flow_with_faults_during_its_steps_gives_equal_traces() {
     let report = passes(&["twice", "6.3.5", "--step-faults", "4", "--seeds", "2..2"]);
     assert!(report.contains("1 equal traces"), "{report}");
