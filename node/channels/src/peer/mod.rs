@@ -309,7 +309,8 @@ async fn pay(State(peer): State<PeerState>, mut message: Message) -> HandlerResu
         scope: field::choice("scope", &request.scope, &scopes)?,
         location: field::province("location", &request.location)?,
         account,
-        amount: positive_fen("amount_fen", request.amount_fen)?,
+        // Zero for a free product.
+        amount: Money::fen(field::within("amount_fen", request.amount_fen, 0..=Money::REQUEST_MAX.as_fen())?),
         title: text::text("title", &request.title, text::TITLE_CHARS_MAX)?,
         // A placeholder: the home side verifies the password and sets the result.
         password_check: PasswordCheck { verifier_version: 0, matches: false },

@@ -205,7 +205,7 @@ async fn invalid_message_names_the_field_and_moves_no_money() {
         (PAYMENTS, &pay, "location", json!(""), "invalid_choice"),
         (PAYMENTS, &pay, "account_kind", json!("gold"), "invalid_choice"),
         (PAYMENTS, &pay, "account_id", json!("A20260101120000000-44-00001"), "conflicting_fields"),
-        (PAYMENTS, &pay, "amount_fen", json!(0), "out_of_range"),
+        (PAYMENTS, &pay, "amount_fen", json!(-1), "out_of_range"),
         (PAYMENTS, &pay, "amount_fen", json!(1_000_000_001), "out_of_range"),
         (PAYMENTS, &pay, "amount_fen", json!(1.5), "wrong_type"),
         (PAYMENTS, &pay, "title", json!("\u{0}"), "invalid_text"),
