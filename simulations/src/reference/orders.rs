@@ -68,7 +68,7 @@ impl Sale {
             OrderStatus::Reversing
         } else if self.has(|event| matches!(event, OrderEvent::Declined(_))) {
             OrderStatus::Declined
-        } else if self.refunded() == self.amount {
+        } else if self.amount.is_positive() && self.refunded() == self.amount {
             OrderStatus::Refunded
         } else if self.refunded().is_positive() {
             OrderStatus::PartlyRefunded
