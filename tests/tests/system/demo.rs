@@ -180,6 +180,12 @@ fn run_flows(arguments: &[&str]) -> (Output, String, String) {
     let output = run(binary::mpss(), &arguments);
     let read = |path: &str| std::fs::read_to_string(path).unwrap_or_else(|_| panic!("no {path}\n{}", printed(&output)));
     let (report, junit) = (read(&report), read(&junit));
+    let ordinary = dir.path().join("ordinary");
+    std::fs::write(&ordinary, "").expect("a writable directory");
+    let permissions = |path: &Path| path.metadata().expect("it exists").permissions();
+    for name in ["flows.html", "flows.xml"] {
+        assert_eq!(permissions(&dir.path().join(name)), permissions(&ordinary), "{name} must follow the user's umask");
+    }
     (output, report, junit)
 }
 

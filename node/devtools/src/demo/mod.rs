@@ -35,6 +35,9 @@ pub(crate) fn run(arguments: &DemoArguments, printer: &mut Printer) -> Result<()
         break_ledger()?;
     }
     let scripts = arguments.flow.as_deref().map(flows::select).transpose()?;
+    if scripts.is_some() {
+        flows::create_reports(arguments)?;
+    }
     mpss_runtime::real::disk::restrict_umask();
     let mut dir = DataDir::open(arguments.data_dir.as_deref(), "demo")?;
     dir.start_logs(&arguments.log)?;

@@ -45,6 +45,13 @@ pub(super) fn select(name: &str) -> Result<Vec<Script>, Failure> {
     }
 }
 
+/// Creates or empties the report files. The caller restricts the umask afterwards, so they get the user's usual
+/// permissions. A run that does not finish then leaves no earlier result behind.
+pub(super) fn create_reports(arguments: &DemoArguments) -> Result<(), Failure> {
+    write("--report", &arguments.report, "")?;
+    arguments.junit.as_ref().map_or(Ok(()), |path| write("--junit", path, ""))
+}
+
 /// Runs `scripts` in a new nation in `dir`, and writes the reports.
 pub(super) async fn run(
     arguments: &DemoArguments,
