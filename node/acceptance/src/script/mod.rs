@@ -125,6 +125,7 @@ impl Script {
         for (line, text) in (first_line..).zip(steps.lines()) {
             parser.parse_line(line, text);
         }
+        parser.end_case();
         if !parser.mistakes.is_empty() {
             return Err(Mistakes(parser.mistakes));
         }
@@ -133,7 +134,8 @@ impl Script {
         Ok(Self { name: String::new(), title: Title::default(), cases, provinces: topology.provinces.clone() })
     }
 
-    /// Parses the steps of a scenario file, which must list `topology.provinces`. The description becomes the title.
+    /// Parses the steps of a scenario file, which must have a step and list `topology.provinces`. The description
+    /// becomes the title.
     ///
     /// # Errors
     /// Returns all mistakes in the steps, or the first one in the TOML around them.
@@ -150,6 +152,9 @@ impl Script {
         }
         let topology = Topology { provinces, replicas: table.replicas.unwrap_or(3), seconds: None };
         let script = Self::parse(scenario.steps.get_ref(), steps_line(file), &topology)?;
+        if script.cases.is_empty() {
+            return Err(mistake(steps_line(file), "steps is empty; add a step".to_owned()));
+        }
         let title = Title { en: scenario.description.clone(), zh: scenario.description };
         Ok(Self { name: scenario.name, title, ..script })
     }

@@ -39,6 +39,8 @@ pub(super) struct Parser<'a> {
     /// The comment lines since the last step or blank line.
     comments: Vec<String>,
     line: usize,
+    /// The number of the last `case` line, until a line with another keyword follows it.
+    empty_case: Option<usize>,
     pub(super) cases: Vec<Case>,
     pub(super) mistakes: Vec<Mistake>,
 }
@@ -52,6 +54,7 @@ impl<'a> Parser<'a> {
             isag_provinces: BTreeSet::new(),
             comments: Vec::new(),
             line: 0,
+            empty_case: None,
             cases: vec![Case { kind: CaseKind::SetUp, title, steps: Vec::new() }],
             mistakes: Vec::new(),
         }
@@ -83,6 +86,7 @@ impl<'a> Parser<'a> {
             self.parse_case(words);
             return;
         }
+        self.empty_case = None;
         let Some(usage) = KEYWORDS.iter().find(|usage| usage.keyword == keyword) else {
             let known: Vec<_> = KEYWORDS.iter().map(|usage| usage.keyword).collect();
             self.report(format!("unknown keyword {keyword}; use one of: case, {}", known.join(", ")));
@@ -111,7 +115,15 @@ impl<'a> Parser<'a> {
         self.cases.last_mut().expect("the set-up is always there").steps.push(step);
     }
 
+    /// Ends the current case. A case without steps is a mistake, because the run would pass without it.
+    pub(super) fn end_case(&mut self) {
+        if let Some(line) = self.empty_case.take() {
+            self.mistakes.push(Mistake { line, reason: "this case has no steps; add some or remove it".to_owned() });
+        }
+    }
+
     fn parse_case(&mut self, words: &[&str]) {
+        self.end_case();
         let (kind, en, zh) = match *words {
             ["normal", en, zh] => (CaseKind::Normal, en, zh),
             ["failure", en, zh] => (CaseKind::Failure, en, zh),
@@ -122,6 +134,7 @@ impl<'a> Parser<'a> {
         };
         let title = Title { en: en.trim_matches('"').to_owned(), zh: zh.trim_matches('"').to_owned() };
         self.cases.push(Case { kind, title, steps: Vec::new() });
+        self.empty_case = Some(self.line);
     }
 
     /// Parses the text after `->`.

@@ -55,6 +55,8 @@ fn mistake_is_reported_once_with_its_remedy() {
         ("crash 44-4", "use replica 1 to 3"),
         ("crash leader:11", "use one of: 00, 44, 51"),
         ("case happy \"a\" \"b\"", "write case normal or case failure"),
+        ("case failure \"a\" \"b\"\n# reverse o1", "this case has no steps"),
+        ("case normal \"a\" \"b\"\ncase failure \"a\" \"b\"\nreverse o1", "this case has no steps"),
     ] {
         let Mistakes(mistakes) = parse(line).expect_err(line);
         let [mistake] = &mistakes[..] else { panic!("{line}: {mistakes:#?}") };
@@ -77,6 +79,13 @@ fn all_mistakes_have_the_lines_of_the_file() {
     let Mistakes(mistakes) = Script::from_scenario(file).expect_err("two mistakes");
     assert_eq!(mistakes.iter().map(|mistake| mistake.line).collect::<Vec<_>>(), [4, 8]);
     assert_eq!(steps_line("\nsteps = \"heal\""), 2);
+}
+
+#[test]
+fn scenario_without_steps_is_refused() {
+    let file = "steps = \"# open alice in=44\"\n[topology]\nprovinces = [\"44\"]\n";
+    let mistakes = Script::from_scenario(file).expect_err("nothing to run").to_string();
+    assert_eq!(mistakes, "line 1: steps is empty; add a step");
 }
 
 #[test]
