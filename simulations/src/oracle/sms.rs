@@ -45,6 +45,7 @@ impl Property for SmsDelivery {
         let mut owed: BTreeMap<Msisdn, i64> = BTreeMap::new();
         let (mut opened, mut locked) = (BTreeSet::new(), BTreeSet::new());
         let mut adjusted = Vec::new();
+        let (mut paid_out, mut closed) = (BTreeSet::new(), BTreeSet::new());
         for record in entry.journal {
             let account = match &record.body {
                 // The hold had the SMS.
@@ -56,7 +57,10 @@ impl Property for SmsDelivery {
                     line.account
                 }
                 // The SMS about the closing includes the payout, and a closing refund has one for each status.
-                JournalBody::Posted { reason: PostingReason::PayOut(_), .. } => continue,
+                JournalBody::Posted { reason: PostingReason::PayOut(account), .. } => {
+                    paid_out.extend(entry.state.account(*account).map(|account| account.msisdn));
+                    continue;
+                }
                 // One SMS covers both the bank debit and the wallet credit.
                 JournalBody::Posted { reason: PostingReason::TopUp(_), statement: Some(line), .. }
                     if line.amount.is_negative() =>
@@ -83,6 +87,8 @@ impl Property for SmsDelivery {
                         opened.insert(account.msisdn);
                     } else if matches!(change, AccountChange::PasswordLocked { .. }) {
                         locked.insert(account.msisdn);
+                    } else if matches!(change, AccountChange::Closed) {
+                        closed.insert(account.msisdn);
                     }
                 }
             }
@@ -94,6 +100,10 @@ impl Property for SmsDelivery {
                 let is_lock_without_account = matches!(content, SmsContent::PasswordLocked { .. })
                     && !locked.remove(to)
                     && (entry.state.subscriber(*to).is_none() || opened.contains(to));
+                // Closing a closed account again pays out the money that has returned to it, and changes no status.
+                let is_repeated_closing = matches!(content, SmsContent::AccountClosed { .. })
+                    && paid_out.contains(to)
+                    && !closed.contains(to);
                 // These SMS do not correspond to an account change.
                 let is_unrelated = matches!(
                     content,
@@ -124,7 +134,7 @@ impl Property for SmsDelivery {
                     }
                     adjusted.retain(|number| number != to);
                 }
-                if !is_unrelated && !is_lock_without_account {
+                if !is_unrelated && !is_lock_without_account && !is_repeated_closing {
                     *owed.entry(*to).or_default() -= 1;
                 }
                 self.queued.insert(format!("{province}-{}", row.id.0), (*to, content.render(*language)));
