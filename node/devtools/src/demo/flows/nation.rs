@@ -39,6 +39,8 @@ impl FlowNation {
         let provinces: BTreeSet<_> = scripts.iter().flat_map(Script::provinces).copied().collect();
         let plan = Plan::new(Runner::Threads, &Vec::from_iter(provinces), replicas).shared_machine();
         let plan = production(Plan { is_recorded: true, ..plan }, dir)?.set(format!("sp.webhook_key = {:?}", pepper()));
+        // An SMS that a crashed leader has left unanswered delays later ones for twice this time, which must fit in a step.
+        let plan = plan.set("smpp.receipt_wait_ms = 3000");
         // Steps poll faster than a subscriber may, and wait for national products.
         Ok(plan.set("http.subscriber_requests_per_second = 0").set("dispatch.national_products_ms = 100"))
     }
