@@ -5,7 +5,7 @@ use mpss_api::ApiProblem;
 use mpss_api_types::{AccountResponse, ChangeAccountRequest, SubscriberResponse, endpoints};
 use mpss_domain::Msisdn;
 
-use crate::layout::Layout;
+use crate::layout::{Layout, yuan};
 use crate::request::{PageRequest, PageResult};
 
 #[derive(Template)]
@@ -70,8 +70,15 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
 async fn render(request: &PageRequest, msisdn: Msisdn, problem: Option<(&ApiProblem, Change)>) -> PageResult {
     let SubscriberResponse { accounts, default_kind, .. } =
         request.or_error_page(request.subscriber_of(msisdn).await)?;
-    let (p, status) =
+    let (mut p, status) =
         request.layout_with_error(request.t("账户", "Accounts"), "/accounts", problem.map(|(problem, _)| problem));
+    if let Some(error) = p.error.as_mut().filter(|error| error.code == "closing_refund_too_large") {
+        let limit = request.portal.context.replica.read(|state| state.policy().closing_refund_max);
+        let limit = yuan(&limit.to_string());
+        let (chinese, english) =
+            (format!("销户退款限额为30天内{limit}。"), format!(". The limit is {limit} in 30 days."));
+        error.text = format!("{}{}", error.text.trim_end_matches('.'), request.t(chinese.as_str(), english.as_str()));
+    }
     let form = problem.map_or("", |(_, change)| change.form());
     let has_upp = request.portal.context.rails.upp.is_some();
     Ok(request.render(status, &Accounts { p, accounts, default_kind, about: request.id().to_owned(), form, has_upp }))

@@ -22,6 +22,7 @@ struct OpenAccountPage {
     p: Layout,
     /// Account kinds that the subscriber does not have yet.
     kinds: Vec<&'static str>,
+    has_card: bool,
 }
 
 /// The page for a visitor, which must not depend on the number's accounts.
@@ -55,7 +56,7 @@ async fn render(request: &PageRequest, msisdn: Msisdn, problem: Option<&ApiProbl
     let has = |kind: &str| accounts.iter().any(|account| account.kind == kind && account.status != "closed");
     let kinds = KINDS.into_iter().filter(|kind| !has(kind)).collect();
     let (p, status) = request.layout_with_error(title(request), "/open", problem);
-    Ok(request.render(status, &OpenAccountPage { p, kinds }))
+    Ok(request.render(status, &OpenAccountPage { p, kinds, has_card: has("bank") }))
 }
 
 fn visitor_page(request: &PageRequest, p: Layout, is_code_sent: bool) -> OpenByCodePage {
