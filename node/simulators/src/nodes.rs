@@ -14,7 +14,7 @@ use super::signed::SharedKey;
 pub struct NodeResponse {
     /// HTTP status; 0 if there was no response.
     pub status: u16,
-    /// Response body.
+    /// Response body; without a response, `error` has the cause.
     pub body: Value,
 }
 
@@ -78,7 +78,7 @@ impl Nodes {
         }
         match self.client.send_once(url, &request).await {
             Ok(response) => NodeResponse { status: response.status, body: response.body },
-            Err(_) => NodeResponse { status: 0, body: Value::Null },
+            Err(error) => NodeResponse { status: 0, body: serde_json::json!({ "error": error.to_string() }) },
         }
     }
 }

@@ -200,14 +200,7 @@ impl SmsSimulator {
         Self::default()
     }
 
-    /// Delivers inbound SMS to the nodes at `urls`, signed with `key`.
-    #[must_use]
-    pub fn with_nodes(mut self, urls: &[String], key: Vec<u8>) -> Self {
-        self.nodes = Some(Arc::new(Nodes::new(urls, key)));
-        self
-    }
-
-    /// Like [`SmsSimulator::with_nodes`], with the TLS settings of `http`.
+    /// Delivers inbound SMS to the nodes at `urls`, signed with `key` and with the TLS settings of `http`.
     #[must_use]
     pub fn with_nodes_over(mut self, http: reqwest::ClientBuilder, urls: &[String], key: Vec<u8>) -> Self {
         self.nodes = Some(Arc::new(Nodes::with_http(http, urls, vec![key])));

@@ -376,6 +376,14 @@ Set its behaviour while it runs; rates are per million:
     Isag(IsmpArguments),
 }
 
+/// The certificates that a simulator trusts when it calls nodes.
+#[derive(Debug, Args)]
+pub(crate) struct TrustArguments {
+    /// Certificates to trust for an https --node [default: the province's chain in tls.dir of --config]
+    #[arg(long, value_name = "FILE", requires = "node")]
+    pub ca: Option<PathBuf>,
+}
+
 /// A simulated voice call.
 #[derive(Debug, Args)]
 pub(crate) struct VoiceArguments {
@@ -386,6 +394,9 @@ pub(crate) struct VoiceArguments {
     /// The node's settings; requests are signed with the key of the first of its ivr_gateways
     #[arg(long, value_name = "FILE")]
     pub config: PathBuf,
+
+    #[command(flatten)]
+    pub trust: TrustArguments,
 
     /// The calling number
     #[arg(long, value_name = "NUMBER")]
@@ -423,6 +434,9 @@ pub(crate) struct SmsArguments {
     #[arg(long, value_name = "FILE", requires = "node")]
     pub config: Option<PathBuf>,
 
+    #[command(flatten)]
+    pub trust: TrustArguments,
+
     /// Write {"url": …} to this file once it is ready
     #[arg(long, value_name = "PATH")]
     pub ready_file: Option<PathBuf>,
@@ -442,6 +456,9 @@ pub(crate) struct UppArguments {
     /// The node's settings; requests are signed with its upp.inbound_key
     #[arg(long, value_name = "FILE")]
     pub config: PathBuf,
+
+    #[command(flatten)]
+    pub trust: TrustArguments,
 
     /// Random seed of lost, late and refused responses
     #[arg(long, value_name = "N", default_value_t = 1)]
@@ -470,6 +487,9 @@ pub(crate) struct BankArguments {
     /// The node's settings; [rails] has the bank's wire format, the defaults when not given
     #[arg(long, value_name = "FILE")]
     pub config: Option<PathBuf>,
+
+    #[command(flatten)]
+    pub trust: TrustArguments,
 
     /// Node that receives its decisions on card binding requests; signed with rails.bank_inbound_key
     #[arg(long, value_name = "URL", requires = "config")]

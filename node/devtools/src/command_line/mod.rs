@@ -8,6 +8,7 @@ pub(crate) use mpss_node::command_line::{
 
 mod arguments;
 mod dispatch;
+mod node_connection;
 mod serve;
 mod simulate;
 mod test_clock;

@@ -19,12 +19,14 @@ use mpss_simulators::sp::SpSimulator;
 use mpss_simulators::upp::UppSimulator;
 use mpss_simulators::voice::{Call, CallError, Dial, HttpTransport, Next};
 use serde_json::json;
+use tokio::runtime::Runtime;
 use tokio::sync::watch;
 
 use super::arguments::{BankArguments, SimulateArguments, Simulator, SmsArguments, UppArguments, VoiceArguments};
+use super::node_connection::{NodeConnection, load_settings};
 use super::stop_signal::StopSignal;
 use super::test_clock::with_test_offset;
-use super::{Failure, Printer, client_runtime, error_chain, ready_file};
+use super::{Failure, Printer, client_runtime, ready_file};
 use crate::demo::control::simulator_clock;
 
 /// Runs the simulator until the process receives a stop signal.
@@ -37,7 +39,7 @@ pub(super) fn run(arguments: &SimulateArguments, printer: &mut Printer) -> Resul
             (listen.listen, &listen.ready_file, SpSimulator::new().with_clock(clock).router(), "service providers")
         }
         Simulator::Sms(sms) => {
-            let smsc = sms_of(sms)?;
+            let smsc = sms_of(sms, &runtime)?;
             if let Some(listen) = sms.smpp_listen {
                 let (listener, address) = bind(listen, "--smpp-listen")?;
                 runtime.spawn(serve_smpp(listener, smsc.clone()));
@@ -62,7 +64,7 @@ pub(super) fn run(arguments: &SimulateArguments, printer: &mut Printer) -> Resul
             (recharge.listen, &recharge.ready_file, router, "recharge platform")
         }
         Simulator::Upp(upp) => {
-            (upp.listen, &upp.ready_file, upp_of(upp)?.with_clock(clock).router(), "unified payment platform")
+            (upp.listen, &upp.ready_file, upp_of(upp, &runtime)?.with_clock(clock).router(), "unified payment platform")
         }
         Simulator::Bank(bank) => return runtime.block_on(serve_bank(bank, clock, printer)),
         Simulator::Voice(voice) => return call(voice, &runtime, LogTime(clock.real_ms()), printer),
@@ -71,44 +73,50 @@ pub(super) fn run(arguments: &SimulateArguments, printer: &mut Printer) -> Resul
 }
 
 /// Creates the SMSC simulator. With `--node`, it forwards inbound SMS to that node, signed with the key in `--config`.
-fn sms_of(arguments: &SmsArguments) -> Result<SmsSimulator, Failure> {
+fn sms_of(arguments: &SmsArguments, runtime: &Runtime) -> Result<SmsSimulator, Failure> {
     let Some(config) = &arguments.config else { return Ok(SmsSimulator::new()) };
-    let settings = mpss_config::Settings::load(Some(config), std::env::vars());
-    let settings = settings.map_err(|error| Failure::usage(error_chain(&error)))?;
+    let settings = load_settings(config)?;
     let key = settings.outbox.sms_inbound_key_bytes();
     let key = key.ok_or_else(|| {
         Failure::usage("--config: outbox.sms_inbound_key is empty; the SMSC needs it to sign requests".to_owned())
     })?;
-    Ok(SmsSimulator::new().with_nodes(&arguments.node, key.to_vec()))
+    let nodes = NodeConnection::new(&arguments.node, &arguments.trust, &settings)?;
+    runtime.block_on(nodes.probe_tls())?;
+    Ok(SmsSimulator::new().with_nodes_over(nodes.http()?, &nodes.urls, key.to_vec()))
 }
 
 /// Creates the UPP simulator, which signs its requests with the key in `--config`.
-fn upp_of(arguments: &UppArguments) -> Result<UppSimulator, Failure> {
-    let settings = mpss_config::Settings::load(Some(&arguments.config), std::env::vars());
-    let settings = settings.map_err(|error| Failure::usage(error_chain(&error)))?;
+fn upp_of(arguments: &UppArguments, runtime: &Runtime) -> Result<UppSimulator, Failure> {
+    let settings = load_settings(&arguments.config)?;
     let key = settings.upp.inbound_key_bytes();
     let key = key.ok_or_else(|| {
         Failure::usage("--config: upp.inbound_key is empty; the UPP needs it to sign requests".to_owned())
     })?;
-    Ok(UppSimulator::new(arguments.seed, &arguments.node, key.to_vec()))
+    let nodes = NodeConnection::new(&arguments.node, &arguments.trust, &settings)?;
+    runtime.block_on(nodes.probe_tls())?;
+    Ok(UppSimulator::with_http(nodes.http()?, arguments.seed, &nodes.urls, vec![key.to_vec()]))
 }
 
 /// Places a call with the keys of the command line, or else those of standard input, and prints what the caller hears.
 fn call(
     arguments: &VoiceArguments,
-    runtime: &tokio::runtime::Runtime,
+    runtime: &Runtime,
     started_at: LogTime,
     printer: &mut Printer,
 ) -> Result<(), Failure> {
-    let settings = mpss_config::Settings::load(Some(&arguments.config), std::env::vars());
-    let settings = settings.map_err(|error| Failure::usage(error_chain(&error)))?;
+    let settings = load_settings(&arguments.config)?;
     let gateway = settings.ivr_gateways.values().next().ok_or_else(|| {
         Failure::usage("--config: there is no [ivr_gateways.NAME]; the gateway needs its key to sign requests")
     })?;
-    let http = reqwest::Client::builder().tls_certs_only([]);
-    let transport = runtime.block_on(async { HttpTransport::new(http, &arguments.node, gateway.key_bytes().to_vec()) });
+    let nodes = NodeConnection::new(&arguments.node, &arguments.trust, &settings)?;
+    runtime.block_on(nodes.probe())?;
+    let http = nodes.http()?;
+    let transport = runtime.block_on(async { HttpTransport::new(http, &nodes.urls, gateway.key_bytes().to_vec()) });
     let dial = Dial { call: format!("simulated-{}", std::process::id()), caller: arguments.from, started_at };
-    let failed = |error: CallError| Failure::check(error.to_string());
+    let failed = |error: CallError| match error {
+        CallError::Status(404, _) => Failure::check(format!("{error}; --node must be the address in listen.sp")),
+        _ => Failure::check(error.to_string()),
+    };
     let mut call = runtime.block_on(Call::dial(&transport, &dial)).map_err(failed)?;
     let (mut given, mut typed) = (arguments.keys.iter().cloned(), std::io::stdin().lines());
     loop {
@@ -159,8 +167,7 @@ async fn serve(
 /// Returns the bank's section of `--config`, or the defaults without that option.
 fn rails_of(arguments: &BankArguments) -> Result<RailSettings, Failure> {
     let Some(path) = &arguments.config else { return Ok(RailSettings::defaults()) };
-    let settings = mpss_config::Settings::load(Some(path), std::env::vars());
-    let settings = settings.map_err(|error| Failure::usage(error_chain(&error)))?;
+    let settings = load_settings(path)?;
     let Some(name) = &arguments.name else { return Ok(settings.rails) };
     let rails = settings.banks.get(name).map(|bank| bank.rails.clone());
     rails.ok_or_else(|| Failure::usage(format!("--config: there is no section [banks.{name}]")))
@@ -168,7 +175,7 @@ fn rails_of(arguments: &BankArguments) -> Result<RailSettings, Failure> {
 
 /// Creates the handler of card binding requests, which signs its decisions with the key in `--config`.
 fn binding_handler_of(
-    node: &str,
+    nodes: &NodeConnection,
     name: Option<&str>,
     rails: &RailSettings,
 ) -> Result<BindingRequestSimulator, Failure> {
@@ -177,7 +184,7 @@ fn binding_handler_of(
         return Err(Failure::usage(format!("--config: {key} is empty; the bank needs it to sign requests")));
     }
     let key = hex::decode(&rails.bank_inbound_key).expect("loaded settings have a key in hex");
-    Ok(BindingRequestSimulator::new(node, key))
+    Ok(BindingRequestSimulator::with_http(nodes.http()?, &nodes.urls, key))
 }
 
 async fn serve_bank(arguments: &BankArguments, clock: Arc<MovableClock>, printer: &mut Printer) -> Result<(), Failure> {
@@ -188,7 +195,12 @@ async fn serve_bank(arguments: &BankArguments, clock: Arc<MovableClock>, printer
         return Err(Failure::usage(format!("--name: {counterparty} is not a valid counterparty")));
     }
     let rails = rails_of(arguments)?;
-    let bindings = arguments.node.as_deref().map(|node| binding_handler_of(node, name, &rails)).transpose()?;
+    let mut bindings = None;
+    if let (Some(node), Some(config)) = (&arguments.node, &arguments.config) {
+        let nodes = NodeConnection::new(std::slice::from_ref(node), &arguments.trust, &load_settings(config)?)?;
+        bindings = Some(binding_handler_of(&nodes, name, &rails)?);
+        Box::pin(nodes.probe_tls()).await?;
+    }
     let wire = Wire::of(&rails).map_err(|error| Failure::start(error.to_string()))?;
     let mut bank = BankSimulator::new(arguments.seed).with_clock(clock.clone());
     bank.counterparty = counterparty;

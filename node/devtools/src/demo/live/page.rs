@@ -16,6 +16,7 @@ use mpss_portal::embed::{amount, province_map};
 
 use super::finance::LATE_CHANNEL;
 use super::nation::{HISTORY_DAYS, HOUR_MS, Nation, Phase, Sale, View};
+use super::subscribers::LOCAL;
 use super::watch::RECHARGE_FEN;
 use super::web::{self, RoleLink};
 use crate::demo::cluster::{SP_PROVINCE, province, provinces};
@@ -109,7 +110,7 @@ impl StartPage {
             sales: view.sales.iter().map(|sale| sale_row(sale, lang)).collect(),
             leads: leads(nation, &view, &roles, lang),
             missing_file: view.missing_file.map(|_| WITHHELD_FILE.to_owned()),
-            test_data: test_data(&view, lang),
+            test_data: test_data(&view, lang).into_iter().chain(voice_command(nation, lang)).collect(),
             groups: provinces().into_iter().map(group).collect(),
             roles,
         }
@@ -244,6 +245,18 @@ fn test_data(view: &View, lang: Lang) -> Vec<(&'static str, String, String)> {
         ("pin", pin, view.recharge_pin.clone()),
         ("bill", bill.to_owned(), "E-2026-11-008650".to_owned()),
     ]
+}
+
+/// Returns the row of the test data with the command that calls the voice menu as the subscriber of Guangdong.
+fn voice_command(nation: &Nation, lang: Lang) -> Option<(&'static str, String, String)> {
+    let caller = &nation.subscribers[LOCAL];
+    let node = nation.cluster.nodes_of(caller.home).into_iter().find(|node| node.is_running())?;
+    let (program, config) = (std::env::current_exe().ok()?, std::path::absolute(&node.config).ok()?);
+    let (program, config, from) = (program.display(), config.display(), &caller.msisdn);
+    let command = format!("'{program}' simulate voice --node https://{} --config '{config}' --from {from}", node.sp);
+    let name =
+        lang.t("拨打语音菜单（在终端运行，每行输入一次按键）", "Voice call (run it in a terminal; one entry per line)");
+    Some(("voice", name.to_owned(), command))
 }
 
 /// Returns `true` if a node of this group may be stopped. With a second one down, the demo's work could not go on.
