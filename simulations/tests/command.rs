@@ -145,7 +145,11 @@ fn steps_inject_faults_and_record_messages_postings_and_cdrs() {
     assert_eq!(faults, ["province_cut", "crash"]);
     let purchases = &record.steps.as_ref().expect("the results of the steps").cases[1];
     for text in ["POST /v1/orders", "POST /peer/v1/payments", "deliver", "submit_sm"] {
-        assert!(purchases.messages.iter().any(|message| message.text == text), "{text}: {:#?}", purchases.messages);
+        assert!(
+            purchases.messages.iter().any(|message| message.text.starts_with(text)),
+            "{text}: {:#?}",
+            purchases.messages
+        );
     }
     assert!(!purchases.postings.is_empty() && !purchases.cdrs.is_empty(), "{purchases:#?}");
 }

@@ -15,6 +15,9 @@ pub struct RunResult {
     pub faults: Vec<FaultPeriod>,
     /// An error outside any step, such as a test bed that did not start.
     pub error: Option<String>,
+    /// What the check of the ledgers after the steps has found wrong.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ledger_violation: Option<String>,
 }
 
 impl RunResult {
@@ -29,10 +32,12 @@ impl RunResult {
         self.steps().find(|step| step.status == StepStatus::Failed)
     }
 
-    /// Returns `true` if every step passed and there is no other error.
+    /// Returns `true` if every step and the check of the ledgers passed, and there is no error.
     #[must_use]
     pub fn has_passed(&self) -> bool {
-        self.error.is_none() && self.steps().all(|step| step.status == StepStatus::Passed)
+        self.error.is_none()
+            && self.ledger_violation.is_none()
+            && self.steps().all(|step| step.status == StepStatus::Passed)
     }
 }
 

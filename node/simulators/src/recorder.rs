@@ -1,7 +1,7 @@
 //! Records the messages that provinces and simulated systems exchange, at the place where they are sent or received.
 //!
 //! A message is kept as one line of text. The line takes only listed fields from a body, and every run of six or more
-//! digits in it is masked, so it contains no password, code, PIN, phone number or card number.
+//! digits in it is masked, except in an id, so it contains no password, code, PIN, phone number or card number.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,6 +15,7 @@ use axum::middleware::{Next, from_fn_with_state};
 use axum::response::{IntoResponse, Response};
 use mpss_domain::ProvinceId;
 use mpss_formats::amount::yuan;
+use mpss_gateways::smsc_client::ShortMessage;
 use mpss_gateways::soap::{Element, Envelope};
 use mpss_runtime::Clock;
 use parking_lot::Mutex;
@@ -38,6 +39,8 @@ const SHOWN: [&str; 11] = [
 const NESTED: [&str; 3] = ["webhooks", "results", "result"];
 /// Length of the shortest secret, in digits.
 const SECRET_DIGITS_MIN: usize = 6;
+/// Length of the time in an id such as `O20260101120000000-44-00001`, in digits.
+const ID_TIME_DIGITS: usize = 17;
 /// Maximum size of a recorded HTTP body, in bytes.
 const BODY_BYTES_MAX: usize = 8 << 20;
 
@@ -285,12 +288,26 @@ fn soap_words(body: &[u8]) -> Option<Vec<String>> {
     Some(words)
 }
 
+/// Returns `operation`, followed by the position of `message` if it is a segment of a long SMS.
+#[must_use]
+pub fn submission_text(operation: &str, message: &ShortMessage) -> String {
+    // The header starts with its length, and ends with the number of segments and the number of this one.
+    let header = message.bytes.first().and_then(|length| message.bytes.get(..=usize::from(*length)));
+    match header {
+        Some([.., count, number]) if message.is_part => format!("{operation} segment {number}/{count}"),
+        _ => operation.to_owned(),
+    }
+}
+
 /// Replaces each run of digits that is long enough to be a secret.
 fn masked(text: &str) -> String {
     let mut shown = String::new();
     for piece in text.split_inclusive(|letter: char| !letter.is_ascii_digit()) {
         let rest = piece.trim_start_matches(|letter: char| letter.is_ascii_digit());
-        if piece.len() - rest.len() >= SECRET_DIGITS_MIN {
+        let digits = piece.len() - rest.len();
+        let is_in_id =
+            digits == ID_TIME_DIGITS && rest == "-" && shown.ends_with(|letter: char| letter.is_ascii_uppercase());
+        if digits >= SECRET_DIGITS_MIN && !is_in_id {
             shown.extend(["******", rest]);
         } else {
             shown.push_str(piece);
@@ -328,6 +345,11 @@ mod tests {
             (Party::Ismp, "200 YE ****** ****** 2.50".to_owned()),
         ];
         assert_eq!(lines, expected);
+    }
+
+    #[test]
+    fn id_of_order_is_not_masked() {
+        assert_eq!(masked("O20260101120000000-44-00001 CZ20260101120000000"), "O20260101120000000-44-00001 CZ******");
     }
 
     #[tokio::test]

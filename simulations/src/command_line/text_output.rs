@@ -9,6 +9,7 @@ use super::exit_code::PASSED;
 use crate::oracle;
 use crate::record::{Record, RunResult};
 use crate::scenario::{FaultKind, Scenario, built_in, named};
+use crate::steps::STEPS_PROPERTY;
 
 /// Number of event log lines shown with a violation.
 const CONTEXT_LINES: usize = 40;
@@ -68,13 +69,22 @@ pub(super) fn format_record(record: &Record) -> String {
         row("trace", &format!("{} over {} events", record.trace, record.events)),
         row("time", &format!("{} virtual ms in {} ms, {speed} times real time", record.virtual_ms, record.real_ms)),
         format_counts(&record.counts),
-        row("coverage", &format!("{seen} of {} required situations", record.coverage.len())),
     ];
+    // Steps have their own goal; the required situations are those of random runs.
+    if record.steps.is_none() {
+        rows.push(row("coverage", &format!("{seen} of {} required situations", record.coverage.len())));
+    }
+    let failed_step = record.steps.as_ref().and_then(mpss_acceptance::RunResult::failed_step);
     for violation in &record.violations {
-        for around in violation.context.iter().rev().take(CONTEXT_LINES).rev() {
+        let context = violation.context.iter().rev().take(CONTEXT_LINES).rev();
+        for around in context.filter(|around| !around.what.contains(STEPS_PROPERTY)) {
             rows.push(row("", &format!("{:>9} ms  {}", around.at_ms, around.what)));
         }
-        rows.push(row("VIOLATED", &format!("{} ({}): {}", violation.property, violation.clause, violation.what)));
+        let what = match failed_step.filter(|_| violation.property == STEPS_PROPERTY) {
+            Some(step) => format!("see line {} above", step.line),
+            None => violation.what.clone(),
+        };
+        rows.push(row("VIOLATED", &format!("{} ({}): {what}", violation.property, violation.clause)));
     }
     rows.push(if record.result == RunResult::Passed { row("result", "passed") } else { row("rerun", &record.command) });
     rows.concat()

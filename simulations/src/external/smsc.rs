@@ -109,7 +109,11 @@ impl Session {
     /// Accepts a message and schedules its delivery, which does not depend on the node staying alive.
     fn accept(&self, submission: Submission) -> SubmitResult {
         let (smsc, account, recorder) = (self.smsc.clone(), self.account.clone(), self.recorder.clone());
-        recorder.sent(host::SMSC, "submit_sm");
+        if let Submission::Message(message) = &submission {
+            recorder.sent(host::SMSC, &mpss_simulators::recorder::submission_text("submit_sm", message));
+        } else {
+            recorder.sent(host::SMSC, "submit_sm");
+        }
         let (profile, random) = (smsc.link.profile(), &smsc.link.random);
         // Short enough for a receipt to overtake the response now and then.
         let delay = Duration::from_millis(random.between(1, 2 * LATENCY_MAX_MS) + profile.late_ms);

@@ -4,6 +4,7 @@ use mpss_acceptance::report::junit::{Case, Outcome, Suite, document};
 
 use super::sweep::SweepSummary;
 use crate::record::{Record, RunResult};
+use crate::steps::STEPS_PROPERTY;
 
 /// Formats a run: one test case for each case of its steps, and one for the properties.
 #[must_use]
@@ -12,9 +13,19 @@ pub fn of_run(record: &Record) -> String {
     for case in &mut cases {
         // Steps run in virtual time.
         case.duration_ms = 0;
+        if let Outcome::Failure(text) = &mut case.outcome {
+            text.push_str(&format!("\nrerun: {}", record.command));
+        }
     }
-    let violations = record.violations.iter().map(|violation| format!("{}: {}", violation.property, violation.what));
-    let outcome = outcome(record.result, violations.collect(), &record.command);
+    // A failed step has its own test case.
+    let has_failed_step = cases.iter().any(|case| matches!(case.outcome, Outcome::Failure(_)));
+    let others = record.violations.iter().filter(|violation| !has_failed_step || violation.property != STEPS_PROPERTY);
+    let lines: Vec<String> = others.map(|violation| format!("{}: {}", violation.property, violation.what)).collect();
+    let outcome = if has_failed_step && lines.is_empty() {
+        Outcome::Passed
+    } else {
+        outcome(record.result, lines, &record.command)
+    };
     cases.push(Case { name: "properties".to_owned(), duration_ms: record.real_ms, outcome, ..Case::default() });
     document(&[Suite { name: record.scenario.clone(), cases }])
 }
@@ -82,6 +93,14 @@ mod tests {
         let xml = of_run(&sample::with_steps(StepStatus::Failed));
         assert_eq!(totals(&xml), "2 2 0");
         assert!(xml.contains("message=\"line 6: account wang\"") && xml.contains("rerun: mpss-sim run"), "{xml}");
+    }
+
+    #[test]
+    fn failed_step_is_counted_once() {
+        let mut record = sample::with_steps(StepStatus::Failed);
+        record.violations.truncate(1);
+        record.violations[0].property = STEPS_PROPERTY.to_owned();
+        assert_eq!(totals(&of_run(&record)), "2 1 0");
     }
 
     #[test]

@@ -40,9 +40,14 @@ const SETTLE_POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// Secret of every SP behind the ISAG.
 const ISAG_SECRET: &str = "simulated-secret";
 
+/// The property that a failed step violates.
+pub(crate) const STEPS_PROPERTY: &str = "steps are as expected";
+
 /// The simulated country, as steps use it.
 struct SimTestBed {
     session: ApiSession,
+    /// Number of lines in the scenario's file before the steps.
+    lines_before: usize,
     random: Arc<SeededRandom>,
     faults: StepFaults,
     messages: MessageLog,
@@ -75,6 +80,7 @@ pub(crate) async fn run(
         attempts: AtomicU64::new(random.between(1, country.plan().replicas)),
         step_start_ms: AtomicU64::new(0),
         upp_orders_in_doubt: Mutex::default(),
+        lines_before: scenario.steps_line - 1,
         random,
         session,
     };
@@ -82,15 +88,16 @@ pub(crate) async fn run(
     for step in result.cases.iter_mut().flat_map(|case| &mut case.steps) {
         step.line += scenario.steps_line - 1;
     }
-    result.title = match mpss_acceptance::flow(&scenario.name) {
-        Some(flow) => flow.title(),
-        None => mpss_acceptance::Title { en: scenario.description.clone(), zh: scenario.description },
-    };
+    result.title =
+        match mpss_acceptance::flow(&scenario.name).filter(|flow| flow.file.contains(scenario.steps.as_str())) {
+            Some(flow) => flow.title(),
+            None => mpss_acceptance::Title { en: scenario.description, zh: String::new() },
+        };
     result.name = scenario.name;
     let passed = result.steps().filter(|step| step.status == StepStatus::Passed).count();
     country.tally().add("steps as expected", passed as u64);
     if let Some(what) = result.failed_step().map(ToString::to_string).or_else(|| result.error.clone()) {
-        country.oracles().report_violation("steps are as expected", "the scenario", what);
+        country.oracles().report_violation(STEPS_PROPERTY, "the scenario", what);
     }
     bed.faults.heal_all().await;
     Box::pin(bed.reverse_upp_orders_in_doubt()).await;
@@ -179,7 +186,8 @@ impl TestBed for SimTestBed {
 
     fn before_step(&self, line: usize) {
         self.step_start_ms.store(self.country().clock().elapsed_ms(), Ordering::Relaxed);
-        self.country().trace().log(format!("line {line} of the steps starts"));
+        let shown = format!("line {} starts", line + self.lines_before);
+        self.country().trace().log_as(shown, &format!("line {line} of the steps starts"));
         self.faults.start_random(line);
     }
 

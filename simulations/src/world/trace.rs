@@ -36,10 +36,19 @@ impl Trace {
 
     /// Adds an event to the log and to the hash.
     pub fn log(&self, what: impl Into<String>) {
-        let line = Line { at_ms: self.clock.elapsed_ms(), what: what.into() };
+        self.record(what.into(), None);
+    }
+
+    /// Adds `shown` to the log and `hashed` to the hash, for a text that depends on the layout of the scenario's file.
+    pub fn log_as(&self, shown: String, hashed: &str) {
+        self.record(shown, Some(hashed));
+    }
+
+    fn record(&self, what: String, hashed: Option<&str>) {
+        let line = Line { at_ms: self.clock.elapsed_ms(), what };
         let mut inner = self.inner.lock();
         inner.hash.update(&line.at_ms.to_le_bytes());
-        inner.hash.update(line.what.as_bytes());
+        inner.hash.update(hashed.unwrap_or(line.what.as_str()).as_bytes());
         inner.events += 1;
         if inner.echo {
             eprintln!("{:>9} ms  {}", line.at_ms, line.what);

@@ -220,7 +220,7 @@ fn flow_with_broken_clearing_is_reported_as_failed() {
     let text = printed(&output);
     assert_eq!(output.status.code(), Some(1), "{text}");
     assert!(text.contains("✗ 6.3.3") && text.contains("0 of 1 flows passed"), "{text}");
-    assert!(junit.contains("<failure") || junit.contains("<error"), "{junit}");
+    assert!(junit.contains("<failure") && !junit.contains("<error"), "{junit}");
 }
 
 /// A running demo or sandbox whose business time started at noon on 2026-11-23.

@@ -37,6 +37,16 @@ pub(super) fn as_entered(step: &Step, code: &str) -> String {
     String::from(if step.get("code").is_some() { wrong } else { code })
 }
 
+/// Replaces the codes in the text of an SMS, as the diagrams do.
+pub(super) fn masked(text: &str) -> String {
+    let mut shown = String::new();
+    for piece in text.split_inclusive(|letter: char| !letter.is_ascii_digit()) {
+        let rest = piece.trim_start_matches(|letter: char| letter.is_ascii_digit());
+        shown.extend(if piece.len() - rest.len() == CODE_DIGITS { ["******", rest] } else { ["", piece] });
+    }
+    shown
+}
+
 /// Finds the SMS that contains `part`. The error lists all of them.
 pub(super) fn find_sms(texts: &[String], part: &str) -> Verdict {
     match texts.iter().rfind(|text| text.contains(part)) {

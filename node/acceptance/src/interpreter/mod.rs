@@ -119,7 +119,8 @@ pub async fn run(bed: &dyn TestBed, script: &Script) -> RunResult {
                 has_failed = verdict.is_err();
                 row.status = if has_failed { StepStatus::Failed } else { StepStatus::Passed };
                 let (Ok(actual) | Err(actual)) = verdict;
-                row.actual = actual;
+                row.actual =
+                    if matches!(step.keyword(), "sms" | "see-sms") { handset::masked(&actual) } else { actual };
             }
             result.steps.push(row);
         }
@@ -134,7 +135,8 @@ pub async fn run(bed: &dyn TestBed, script: &Script) -> RunResult {
             cases[case].messages.push(message);
         }
     }
-    RunResult { name: script.name.clone(), title: script.title.clone(), cases, faults: bed.faults(), error: None }
+    let (name, title) = (script.name.clone(), script.title.clone());
+    RunResult { name, title, cases, faults: bed.faults(), ..RunResult::default() }
 }
 
 /// Describes the result that a step expects.

@@ -196,3 +196,8 @@ async fn transfer_is_made_again_after_a_timeout_and_its_assertion_fails_at_once(
     assert_eq!(result.failed_step().map(|step| (step.line, step.actual.as_str())), Some((5, "status=completed")));
     assert_eq!(keys, ["r-4-1", "r-4-2"]);
 }
+
+#[test]
+fn code_in_sms_is_masked_and_other_numbers_are_not() {
+    assert_eq!(super::handset::masked("验证码482913，18912345678，26.00元"), "验证码******，18912345678，26.00元");
+}

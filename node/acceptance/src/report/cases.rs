@@ -36,6 +36,7 @@ impl Verdict {
 #[template(path = "cases.html")]
 struct Cases<'a> {
     error: &'a str,
+    ledger_violation: &'a str,
     cases: Vec<CaseView<'a>>,
 }
 
@@ -97,7 +98,8 @@ struct CdrRow<'a> {
 pub fn cases(run: &RunResult, provinces: &[&str]) -> String {
     let timelines = timelines(run);
     let cases = timelines.iter().map(|timeline| case_view(timeline, provinces, timelines.len() == 1)).collect();
-    rendered(&Cases { error: run.error.as_deref().unwrap_or_default(), cases })
+    let ledger_violation = run.ledger_violation.as_deref().unwrap_or_default();
+    rendered(&Cases { error: run.error.as_deref().unwrap_or_default(), ledger_violation, cases })
 }
 
 /// Renders a template, replacing characters that are invalid in HTML or XML with U+FFFD.

@@ -43,7 +43,8 @@ pub enum Outcome {
 }
 
 impl Suite {
-    /// Returns a suite with one test case for each case of `run`, and one more for an error outside the steps.
+    /// Returns a suite with one test case for each case of `run`, and one more each for a failed check of the ledgers
+    /// and for an error outside the steps.
     #[must_use]
     pub fn of(run: &RunResult) -> Self {
         let mut cases = Vec::new();
@@ -56,6 +57,10 @@ impl Suite {
             };
             let name = format!("{}. {}", index + 1, timeline.name());
             cases.push(Case { name, duration_ms: duration_ms(steps), outcome, output: case_lines(timeline) });
+        }
+        if let Some(violation) = &run.ledger_violation {
+            let outcome = Outcome::Failure(violation.clone());
+            cases.push(Case { name: "ledgers".to_owned(), outcome, ..Case::default() });
         }
         if let Some(error) = &run.error {
             cases.push(Case { name: "test bed".to_owned(), outcome: Outcome::Error(error.clone()), ..Case::default() });

@@ -1,14 +1,16 @@
 //! The acceptance report, and the page of a single flow.
 
-use std::collections::BTreeSet;
-
 use askama::Template;
 
 use super::cases::{FAILED, NOT_RUN, PASSED, Verdict, cases, rendered};
 use super::numbers;
 use super::timeline::{duration_ms, timelines};
 use crate::flows::FLOWS;
-use crate::result::{CaseKind, Party, RunResult, StepStatus, Title};
+use crate::result::{CaseKind, RunResult, StepStatus, Title};
+
+/// The codes of all provinces. The position of a code selects its colour, which is thus the same in every report.
+const PROVINCES: &str =
+    "00 11 44 51 31 32 33 37 12 13 14 15 21 22 23 34 35 36 41 42 43 45 46 50 52 53 54 61 62 63 64 65";
 
 /// The content of an acceptance report.
 #[derive(Debug, Clone)]
@@ -34,7 +36,10 @@ struct ReportPage<'a> {
     verdict: Verdict,
     passed: usize,
     total: usize,
-    not_run: usize,
+    /// The number of the specification's flows that were run.
+    covered: usize,
+    /// The number of flows in the specification.
+    specified: usize,
     started_at: String,
     /// Chinese label, English label and figure.
     tiles: Vec<(&'static str, &'static str, String)>,
@@ -61,23 +66,18 @@ struct FlowView {
     took: String,
     /// The failed step with its expected and actual result, or the error; empty if the flow passed.
     problem: String,
-    /// The cases in HTML; empty if the flow was not run.
+    /// The cases in HTML.
     cases: String,
 }
 
-/// Renders the acceptance report as one self-contained HTML file. It lists the flows without a run as not run.
+/// Renders the acceptance report as one self-contained HTML file. Unless every flow of the specification has a run, it
+/// is marked as partial.
 #[must_use]
 pub fn page(report: &Report<'_>) -> String {
-    let provinces = provinces(report.runs);
-    let mut flows: Vec<FlowView> = report.runs.iter().map(|run| flow_view(run, &provinces)).collect();
-    for flow in FLOWS.iter().filter(|flow| !report.runs.iter().any(|run| run.name == flow.number)) {
-        let run = RunResult { name: flow.number.to_owned(), title: flow.title(), ..RunResult::default() };
-        let (steps, took, cases) = (String::new(), String::new(), String::new());
-        flows.push(FlowView { verdict: NOT_RUN, steps, took, cases, ..flow_view(&run, &[]) });
-    }
-    flows.sort_by_key(|view| FLOWS.iter().position(|flow| flow.number == view.name).unwrap_or(FLOWS.len()));
+    let flows: Vec<FlowView> = report.runs.iter().map(flow_view).collect();
+    let covered = FLOWS.iter().filter(|flow| report.runs.iter().any(|run| run.name == flow.number)).count();
     let count = |verdict: Verdict| flows.iter().filter(|flow| flow.verdict == verdict).count();
-    let (passed, not_run, total) = (count(PASSED), count(NOT_RUN), flows.len());
+    let (passed, total, specified) = (count(PASSED), flows.len(), FLOWS.len());
     let verdict = match (count(FAILED), passed) {
         (0, 0) => NOT_RUN,
         (0, _) => PASSED,
@@ -85,31 +85,20 @@ pub fn page(report: &Report<'_>) -> String {
     };
     let tiles = tiles(report, &flows, passed);
     let started_at = numbers::wall_clock(report.started_at_ms);
-    rendered(&ReportPage { report, verdict, passed, total, not_run, started_at, tiles, flows })
+    rendered(&ReportPage { report, verdict, passed, total, covered, specified, started_at, tiles, flows })
 }
 
 /// Renders one flow as a page with neither a script nor inline styles. `style_url` must serve [`STYLE`](super::STYLE),
 /// and `back_url` is the target of the link back.
 #[must_use]
 pub fn flow_page(run: &RunResult, style_url: &str, back_url: &str) -> String {
-    let flow = flow_view(run, &provinces(std::slice::from_ref(run)));
+    let flow = flow_view(run);
     rendered(&FlowPage { flow, style_url, back_url })
 }
 
-/// Returns the codes of the provinces that sent or received a message, sorted.
-fn provinces(runs: &[RunResult]) -> Vec<&str> {
-    let mut codes = BTreeSet::new();
-    for message in runs.iter().flat_map(|run| &run.cases).flat_map(|case| &case.messages) {
-        for party in [&message.from, &message.to] {
-            if let Party::Node { province, .. } = party {
-                codes.insert(province.as_str());
-            }
-        }
-    }
-    codes.into_iter().collect()
-}
-
-fn flow_view(run: &RunResult, provinces: &[&str]) -> FlowView {
+fn flow_view(run: &RunResult) -> FlowView {
+    let provinces: Vec<&str> = PROVINCES.split(' ').collect();
+    let problem = run.failed_step().map(ToString::to_string).or_else(|| run.ledger_violation.clone());
     let timelines = timelines(run);
     let verdicts = |kind: CaseKind| -> Vec<Verdict> {
         let of_kind = timelines.iter().filter(|timeline| timeline.case.kind == kind);
@@ -123,8 +112,8 @@ fn flow_view(run: &RunResult, provinces: &[&str]) -> FlowView {
         failure: verdicts(CaseKind::Failure),
         steps: format!("{} / {}", passed_steps(run), run.steps().count()),
         took: numbers::length(duration_ms(run.steps())),
-        problem: run.failed_step().map(ToString::to_string).or_else(|| run.error.clone()).unwrap_or_default(),
-        cases: cases(run, provinces),
+        problem: problem.or_else(|| run.error.clone()).unwrap_or_default(),
+        cases: cases(run, &provinces),
     }
 }
 

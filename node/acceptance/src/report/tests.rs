@@ -89,21 +89,47 @@ fn texts(node: Node<'_, '_>, tag: &str) -> Vec<String> {
 }
 
 #[test]
-fn report_counts_passed_flows_and_lists_those_not_run() {
+fn report_of_one_flow_lists_only_it_and_is_marked_partial() {
     let html = report(&[passed_run()]);
     let document = parsed(&html);
-    assert_eq!(texts(document.root(), "h1"), ["通过 passed"]);
-    for part in ["1 of 16 flows passed", "15 not run", "0.1.0", "1970-01-01 08:00:00", "production"] {
+    assert_eq!(texts(document.root(), "h1"), ["通过（部分测试） passed (partial test)"]);
+    for part in ["1 of 1 passed", "covers 1 of the 16", "0.1.0", "1970-01-01 08:00:00", "production"] {
         assert!(html.contains(part), "{part}");
     }
-    assert_eq!(texts(with_class(&document, "flows")[0], "tr").len(), 1 + 16);
-    assert_eq!(texts(with_class(&document, "tiles")[0], "b"), ["1 / 16", "2 / 2", "4 / 4", "1", "1", "1 ms"]);
+    assert_eq!(texts(with_class(&document, "flows")[0], "tr").len(), 1 + 1);
+    assert_eq!(texts(with_class(&document, "tiles")[0], "b"), ["1 / 1", "2 / 2", "4 / 4", "1", "1", "1 ms"]);
     let open: Vec<bool> = with_class(&document, "case").iter().map(|case| case.has_attribute("open")).collect();
     assert_eq!(open, [false, true, true], "the set-up is folded");
     let postings = texts(with_class(&document, "postings")[0], "td");
     assert_eq!(postings, ["四川 Sichuan", "", "", "wallet", "12.00", "", "clearing", "", "12.00"]);
     assert_eq!(texts(with_class(&document, "cdrs")[0], "td").last().unwrap(), "12.00");
-    assert_eq!(texts(parsed(&report(&[])).root(), "h1"), ["未执行 not run"]);
+    assert_eq!(texts(parsed(&report(&[])).root(), "h1"), ["未执行（部分测试） not run (partial test)"]);
+}
+
+#[test]
+fn only_report_of_all_flows_is_an_acceptance() {
+    let mut runs: Vec<_> =
+        crate::FLOWS.iter().map(|flow| RunResult { name: flow.number.to_owned(), ..passed_run() }).collect();
+    assert_eq!(texts(parsed(&report(&runs)).root(), "h1"), ["通过 passed"]);
+    runs[0].name = "6.1.1.toml".to_owned();
+    assert!(report(&runs).contains("covers 15 of the 16"));
+}
+
+#[test]
+fn ledger_violation_is_a_failure_and_not_an_error() {
+    let run = RunResult { ledger_violation: Some("clearing nets to 1.00".to_owned()), ..passed_run() };
+    assert!(junit::document(&[Suite::of(&run)]).contains("failures=\"1\" errors=\"0\""));
+    let html = report(&[run]);
+    assert!(html.contains("0 of 1 passed") && html.contains("ledgers failed") && !html.contains("Error of the test"));
+}
+
+#[test]
+fn fault_is_listed_between_its_step_and_the_next_in_one_millisecond() {
+    let mut run = passed_run();
+    run.cases[1].steps =
+        [(6, "cut 51"), (7, "order o1")].map(|(n, text)| step(n, text, 1_120, StepStatus::Passed)).into();
+    let text = step_lines(&run);
+    assert!(["line 6", "fault begins", "line 7"].map(|part| text.find(part).unwrap()).is_sorted(), "{text}");
 }
 
 #[test]
@@ -133,8 +159,8 @@ fn diagram_has_steps_faults_and_messages_in_order_of_time() {
 fn failed_step_fails_the_report_and_shows_expected_and_actual() {
     let html = report(&[passed_run(), failed_run()]);
     let document = parsed(&html);
-    assert_eq!(texts(document.root(), "h1"), ["失败 failed"]);
-    assert!(html.contains("1 of 16 flows passed") && html.contains("14 not run"));
+    assert_eq!(texts(document.root(), "h1"), ["失败（部分测试） failed (partial test)"]);
+    assert!(html.contains("1 of 2 passed"));
     assert_eq!(texts(with_class(&document, "mismatch")[0], "dd"), ["ok", "refused not_paid"]);
     assert!(texts(with_class(&document, "flows")[0], "pre")[0].starts_with("line 7: refund o1"));
     assert!(html.contains("class=\"banner violated\""));

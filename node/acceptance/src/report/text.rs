@@ -9,6 +9,9 @@ use crate::result::{RunResult, StepStatus};
 #[must_use]
 pub fn step_lines(run: &RunResult) -> String {
     let mut text: String = timelines(run).iter().map(case_lines).collect();
+    if let Some(violation) = &run.ledger_violation {
+        text.push_str(&line("FAILED", "", &format!("ledgers: {violation}")));
+    }
     if let Some(error) = &run.error {
         text.push_str(&line("ERROR", "", error));
     }

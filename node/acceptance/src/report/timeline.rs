@@ -111,15 +111,31 @@ fn entries_of<'a>(case: &'a CaseResult, faults: &[FaultPeriod], window: &Range<u
     }
     let ran = case.steps.iter().filter(|step| step.status != StepStatus::Skipped);
     entries.extend(ran.map(|step| (step.start_ms, Entry::Step(step))));
+    let mut changes = Vec::new();
     for fault in faults {
         if window.contains(&fault.from_ms) {
-            entries.push((fault.from_ms, change("故障开始", "fault begins", fault)));
+            changes.push((fault.from_ms, change("故障开始", "fault begins", fault)));
         }
         if let Some(to_ms) = fault.to_ms.filter(|to_ms| *to_ms > fault.from_ms && window.contains(to_ms)) {
-            entries.push((to_ms, change("故障结束", "fault ends", fault)));
+            changes.push((to_ms, change("故障结束", "fault ends", fault)));
         }
     }
-    // The sort is stable, so a step stays before the fault that it starts.
     entries.sort_by_key(|(at_ms, _)| *at_ms);
+    for (at_ms, entry) in changes {
+        // Within a millisecond, a change follows the step that causes it and precedes the other steps.
+        let previous =
+            entries.iter().rposition(|other| other.0 < at_ms || (other.0 == at_ms && is_about_fault(&other.1)));
+        entries.insert(previous.map_or(0, |index| index + 1), (at_ms, entry));
+    }
     entries
+}
+
+/// Returns `true` for a change of a fault, and for a step that causes one.
+fn is_about_fault(entry: &Entry<'_>) -> bool {
+    match entry {
+        Entry::Step(step) => {
+            matches!(step.text.split_whitespace().next(), Some("cut" | "crash" | "pause" | "outage" | "heal"))
+        }
+        Entry::Fault { .. } => true,
+    }
 }

@@ -155,8 +155,14 @@ impl Script {
         if script.cases.is_empty() {
             return Err(mistake(steps_line(file), "steps is empty; add a step".to_owned()));
         }
-        let title = Title { en: scenario.description.clone(), zh: scenario.description };
+        let title = Title { en: scenario.description, zh: String::new() };
         Ok(Self { name: scenario.name, title, ..script })
+    }
+
+    /// Replaces the name under which its result is reported.
+    #[must_use]
+    pub fn with_name(self, name: &str) -> Self {
+        Self { name: name.to_owned(), ..self }
     }
 
     fn steps(&self) -> impl Iterator<Item = &Step> {

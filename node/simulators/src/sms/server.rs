@@ -13,7 +13,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
 use super::{ReceivedSms, SmsSimulator, SmscAccount};
-use crate::recorder::Party;
+use crate::recorder::{Party, submission_text};
 
 /// Maximum number of receipts that a connection has not acknowledged.
 const WINDOW: usize = 32;
@@ -68,7 +68,7 @@ async fn session<S: Server>(server: S, mut stream: TcpStream, accounts: Accounts
         accounts.lock().entry(name.clone()).or_insert_with(|| SmscAccount::new(SubmissionFormat::Segments)).clone();
     let accept = |message: ShortMessage| {
         if let Some(sender) = sms.recorder.owner_of(&name) {
-            sms.recorder.message(sender, Party::Smsc, S::SUBMIT);
+            sms.recorder.message(sender, Party::Smsc, &submission_text(S::SUBMIT, &message));
         }
         let id = account.accept(Submission::Message(message));
         if let Some((to, text)) = account.deliver_next(1) {

@@ -205,6 +205,9 @@ async fn long_sms_reaches_the_handset_with_receipts_over_smpp_and_smgp() {
         }
         assert_eq!(smsc.messages_to("18912345678"), [text.as_str()]);
         let submissions = smsc.recorder.take().into_iter().filter(|message| message.to == Party::Smsc);
-        assert_eq!(submissions.map(|message| message.text).collect::<Vec<_>>(), [label, label]);
+        assert_eq!(
+            submissions.map(|message| message.text).collect::<Vec<_>>(),
+            [1, 2].map(|number| format!("{label} segment {number}/2"))
+        );
     }
 }

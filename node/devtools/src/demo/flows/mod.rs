@@ -34,7 +34,8 @@ pub(super) fn select(name: &str) -> Result<Vec<Script>, Failure> {
         return named.map(|flow| flow.script().map_err(invalid)).collect();
     }
     match std::fs::read_to_string(name) {
-        Ok(file) => Ok(vec![Script::from_scenario(&file).map_err(invalid)?]),
+        // The path is never the number of a flow, so an edited copy cannot pass for the original.
+        Ok(file) => Ok(vec![Script::from_scenario(&file).map_err(invalid)?.with_name(name)]),
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => {
             let list: String = FLOWS.iter().map(|flow| format!("\n  {:<6} {}", flow.number, flow.title_en)).collect();
             Err(Failure::usage(format!(
@@ -117,7 +118,8 @@ async fn run_and_report(
 
     let passed = runs.iter().filter(|run| run.has_passed()).count();
     let (seconds, path) = (duration_ms / 1_000, arguments.report.display());
-    let summary = format!("{passed} of {} flows passed in {seconds} s; the report is {path}", scripts.len());
+    let what = if runs.iter().all(|run| flow(&run.name).is_some()) { "flows" } else { "scenario files" };
+    let summary = format!("{passed} of {} {what} passed in {seconds} s; the report is {path}", scripts.len());
     if passed < scripts.len() {
         return Err(Failure::check(summary));
     }
@@ -138,7 +140,7 @@ async fn verify_ledgers(nation: &FlowNation, runs: &mut [RunResult], printer: &m
         violations.join("; ")
     };
     if let Some(last) = runs.last_mut().filter(|_| have_passed && !violations.is_empty()) {
-        last.error = Some(result.clone());
+        last.ledger_violation = Some(result.clone());
     }
     printer.line(format!("\n{} {result}", mark(printer, violations.is_empty())));
     result
@@ -168,7 +170,7 @@ fn print_run(printer: &mut Printer, run: &RunResult, took: Duration) {
         let sign = if was_skipped && !has_failed { "-".to_owned() } else { mark(printer, !has_failed) };
         printer.line(format!("    {sign} {kind:<7} {}", case.title.en));
     }
-    for reason in run.failed_step().map(ToString::to_string).iter().chain(&run.error) {
+    for reason in run.failed_step().map(ToString::to_string).iter().chain(&run.ledger_violation).chain(&run.error) {
         printer.line(printer.paint(Paint::Error, &format!("    {reason}")));
     }
 }

@@ -71,11 +71,12 @@ impl FlowNation {
         let ledgers = Box::pin(Ledgers::read(&self.cluster)).await;
         let differences = differences(&ledgers);
         let earlier = std::mem::replace(&mut *self.differences.lock(), differences.clone());
-        let mut errors: Vec<_> =
-            run.error.take().into_iter().chain(restored.err()).chain(self.cluster.fatal()).collect();
-        errors.extend(ledgers.permanent_violations());
-        errors.extend(differences.into_iter().filter(|difference| !earlier.contains(difference)));
+        let errors: Vec<_> = run.error.take().into_iter().chain(restored.err()).chain(self.cluster.fatal()).collect();
         run.error = (!errors.is_empty()).then(|| errors.join("; "));
+        let mut violations: Vec<String> = Vec::new();
+        violations.extend(ledgers.permanent_violations());
+        violations.extend(differences.into_iter().filter(|difference| !earlier.contains(difference)));
+        run.ledger_violation = (!violations.is_empty()).then(|| violations.join("; "));
         run
     }
 
