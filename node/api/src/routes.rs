@@ -48,7 +48,7 @@ const MODULES: &[fn() -> Vec<Route>] = &[
     accounts::statement::routes,
     accounts::subscribers::routes,
     accounts::lines::routes,
-    accounts::migration::routes,
+    accounts::upp_wallet::routes,
     sps::routes,
     sps::keys::routes,
     sps::webhook_log::routes,

@@ -1,11 +1,12 @@
 //! Conversion of an account to its API response.
 
-use mpss_api_types::{AccountResponse, ClosingRefundInfo};
+use mpss_api_types::AccountResponse;
 use mpss_core::balance::wallet_balance;
 use mpss_core::context::Context;
-use mpss_domain::accounts::closing_refund::{ClosingRefund, ClosingRefundStatus};
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::{Account, AccountId, AccountStatus, BusinessDay, Money, ProvinceId, State};
+
+use super::closing_refund::closing_refund_info;
 
 /// Describes `account` on `today` at `log_index`. The balance is included only if the platform holds the funds
 /// (`is_held_here`).
@@ -47,22 +48,6 @@ pub(crate) fn current_account(state: &State, account: &Account, today: BusinessD
     AccountResponse {
         closing_refund: refund.map(|refund| closing_refund_info(state, refund, refund.status)),
         ..account_response(account, state.link(account.id).is_none(), today, state.index())
-    }
-}
-
-/// Describes the closing refund that log entry `index` started from `account`, as it was then.
-pub(crate) fn started_refund(state: &State, account: &Account, index: u64) -> Option<ClosingRefundInfo> {
-    let mut refunds = state.closing_refunds_of(account.msisdn).into_iter();
-    let refund = refunds.find(|refund| refund.wallet == account.id && refund.index == index)?;
-    Some(closing_refund_info(state, refund, ClosingRefundStatus::Paying))
-}
-
-fn closing_refund_info(state: &State, refund: &ClosingRefund, status: ClosingRefundStatus) -> ClosingRefundInfo {
-    ClosingRefundInfo {
-        closing_refund_id: refund.id.to_string(),
-        amount: refund.amount.to_string(),
-        kind: state.account(refund.destination).map_or("", |account| account.kind.name()).to_owned(),
-        status: status.name().to_owned(),
     }
 }
 

@@ -20,16 +20,18 @@ use mpss_http::validation::amount::amount;
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
 
-use self::account_response::{account_response, add_upp_balance, current_account, started_refund};
+use self::account_response::{account_response, add_upp_balance, current_account};
+use self::closing_refund::started_refund;
 
 pub(crate) mod account_response;
+mod closing_refund;
 pub(crate) mod lines;
-pub(crate) mod migration;
 pub(crate) mod policy;
 pub(crate) mod statement;
 pub(crate) mod subscribers;
 pub(crate) mod top_ups;
 pub(crate) mod transfers;
+pub(crate) mod upp_wallet;
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
