@@ -112,7 +112,8 @@ impl Reference {
                 Command::RefundOrder(refund) => Some(refund.order),
                 _ => None,
             };
-            if let Some(order) = returned {
+            // The reversal of a free order returns no money.
+            if let Some(order) = returned.filter(|order| self.orders[order].amount.is_positive()) {
                 let number = |name: Name| self.staff_numbers.get(&name).copied().unwrap_or_default();
                 let text = SmsContent::Approved(order, [request.maker, checker].map(number));
                 self.send_sms_to_number(self.orders[&order].msisdn, text);
