@@ -166,7 +166,7 @@ def test_responses_conform_to_the_document(pytestconfig, nation, operations, par
         "OPENAPI_PEER_PREPARED": str(nation.directory / "prepared.json"),
     }
     done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, cwd=nation.directory, env=environment)
-    print(done.stdout[-60_000:], done.stderr)
+    print("\n".join(line[:2_000] for line in done.stdout.splitlines())[-60_000:], done.stderr)
     nation.check_running()
     assert done.returncode == 0
     assert f"Tested: {len(names)}\n" in done.stdout

@@ -256,8 +256,9 @@ def filter_failure(context, failure, case, response):
     """Drops false reports of accepted invalid data.
 
     A file check and a batch return 200 and report the refusal in the body, for the file or for each line.
+    Schemathesis does not count status 413 as a rejection.
     """
-    if isinstance(failure, AcceptedNegativeData) and lacks_only_a_signature(failure, case):
+    if isinstance(failure, AcceptedNegativeData) and (response.status_code == 413 or lacks_only_a_signature(failure, case)):
         return False
     is_about_body = isinstance(failure, AcceptedNegativeData) and "body" in failure.message
     has_bad_line = case.path.endswith("-batches") and re.search(b'"status":4(00|29)', response.content)
