@@ -37,6 +37,7 @@ pub mod sps;
 pub mod staff;
 pub mod state;
 pub mod statistics;
+pub mod support;
 #[cfg(test)]
 mod wire_format;
 
@@ -46,9 +47,9 @@ pub use accounts::{Account, AccountKind, AccountSelector, AccountStatus, Subscri
 pub use base::bank_name::BankName;
 pub use base::ids::{
     AccountId, AdjustmentId, AnyId, ApprovalId, AwardId, BindingId, BindingRequestId, CallId, ClosingRefundId,
-    CustomerCode, DifferenceId, EffectId, LayoutName, Msisdn, OrderId, PaymentId, PayoutFileId, ProductId,
+    CustomerCode, DifferenceId, DisputeId, EffectId, LayoutName, Msisdn, OrderId, PaymentId, PayoutFileId, ProductId,
     ProductReference, ProvinceId, RailName, RecordPosition, RefundId, ReversalId, RunId, SettlementId, SpApplicationId,
-    SpId, TopUpId, TransferId, UppNumber, half_width, without_grouping,
+    SpId, TopUpId, TransferId, UppNumber, WorkOrderId, half_width, without_grouping,
 };
 pub use base::money::Money;
 pub use base::product_code::ProductCode;

@@ -120,9 +120,10 @@ pub use crate::staff::users::{ChangeUser, RecoverUser};
 pub use crate::staff::{ApprovalPolicy, CreateToken};
 use crate::state::State;
 use crate::state::outcome::Outcome;
+pub use crate::support::policy::ServicePolicy;
 use crate::{
     accounting, accounts, audit, cold, directory, fulfilment, machine, number_plan, orders, products, rails, restore,
-    sms, sps, staff,
+    sms, sps, staff, support,
 };
 
 /// Converts the return value of a rule, fallible or not, to a `Result`.
@@ -337,6 +338,7 @@ commands! {
     staff MigrateWallets(MigrateWallets) => rails::upp_wallet::migrate::migrate_wallets;
     staff ReverseOrRefundOrder(RefundOrder) => orders::refund::reverse_or_refund;
     plain CreateInitialStaff(Box<CreateInitialStaff>) => staff::initial::create_initial_staff;
+    staff SetServicePolicy(Box<ServicePolicy>) => support::set_policy::set_service_policy;
     plain NoOp since TEST => machine::raise_version::no_op;
 }
 

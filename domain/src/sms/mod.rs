@@ -19,6 +19,7 @@
 //! handles SMS from SPs.
 
 pub(crate) mod check;
+pub mod disputes;
 pub(crate) mod formats;
 pub mod from_sp;
 pub mod inbound;
@@ -28,10 +29,12 @@ pub(crate) mod parts;
 pub(crate) mod queries;
 pub mod receipt;
 pub(crate) mod record;
+pub mod recovery;
 pub mod reply;
 pub(crate) mod retention;
 pub mod templates;
 pub mod upp_wallet;
+pub mod work_orders;
 
 use serde::{Deserialize, Serialize};
 

@@ -10,12 +10,15 @@ use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
 use crate::rails::binding_request::BindingRequestRefusal;
+use crate::sms::disputes::DisputeSms;
 use crate::sms::formats::{
     kind_en, kind_zh, name_en, name_zh, paying_account_en, paying_account_zh, tier_zh, time_en, time_zh, title_en,
     title_zh,
 };
+use crate::sms::recovery::RecoverySms;
 use crate::sms::reply::SmsReply;
 use crate::sms::upp_wallet::UppWalletSms;
+use crate::sms::work_orders::WorkOrderSms;
 
 impl SmsContent {
     /// Renders the SMS in `language`.
@@ -186,6 +189,9 @@ impl SmsContent {
                 old.masked()
             ),
             Self::UppWallet(sms) => sms.chinese(),
+            Self::Dispute(sms) => sms.chinese(),
+            Self::Recovery(sms) => sms.chinese(),
+            Self::WorkOrder(sms) => sms.chinese(),
             Self::FreeOrderPlaced { order, title } => format!("您已免费订购{}。订单号{order}。", title_zh(title)),
             Self::FreeOrderReversed { order } => format!("免费订单{order}已取消。"),
             Self::Reply(response) => response.chinese(),
@@ -370,6 +376,9 @@ impl SmsContent {
                 old.masked()
             ),
             Self::UppWallet(sms) => sms.english(),
+            Self::Dispute(sms) => sms.english(),
+            Self::Recovery(sms) => sms.english(),
+            Self::WorkOrder(sms) => sms.english(),
             Self::FreeOrderPlaced { order, title } => {
                 format!("You ordered {} free of charge. Order {order}.", title_en(title))
             }
@@ -726,6 +735,12 @@ pub enum SmsContent {
         /// The order.
         order: OrderId,
     },
+    /// An event of a work order.
+    WorkOrder(WorkOrderSms),
+    /// An event of a loss report or a password reset.
+    Recovery(RecoverySms),
+    /// An event of a dispute.
+    Dispute(DisputeSms),
 }
 
 impl SmsContent {

@@ -191,6 +191,24 @@ permissions! {
 
     StatisticsRead "statistics.read" [Operator, National, Finance, Auditor, Sp] => [] [] [] "查看业务统计" "Read business statistics";
     StatisticsRebuild "statistics.rebuild" [Operator] => [] [] [] "重建业务统计" "Rebuild a node's statistics from its journal";
+
+    Unmask "subscriber.unmask" [Service2, Auditor] => [] [] [UsersOnly] "查看完整号码" "See personal data unmasked, with a reason";
+
+    WorkOrderRead "work_order.read" [Service1, Service2, Reviewer, Auditor, Sp] => [] [Subscriber] [AuditedRead] "查询工单" "Read work orders";
+    WorkOrderOpen "work_order.open" [Service1, Service2, Sp] => [] [Subscriber] [] "创建工单" "Open a work order";
+    WorkOrderHandle "work_order.handle" [Service1, Service2, Reviewer, Sp] => [] [Subscriber] [] "处理工单" "Reply to a work order, or change its status";
+
+    LossReport "loss.report" [Service1, Service2] => [] [] [UsersOnly] "挂失" "Freeze all accounts of a lost phone";
+    LossLift "loss.lift" [Service1, Service2] => [Service2] [] [UsersOnly] "解除挂失" "Lift a loss report after an identity check";
+    IdentityCheck "identity.check" [Service1, Service2] => [] [] [UsersOnly] "核验身份" "Check a caller's answers to identity questions";
+    IdDocumentRecord "identity.record" [Service1, Service2] => [Service2] [] [UsersOnly] "登记证件尾号" "Record the last characters of an ID document";
+    PasswordReset "password.reset" [Service1, Service2] => [Service2] [] [UsersOnly] "重置支付密码" "Send a code for a new payment password";
+    PasswordUnlock "password.unlock" [Service1, Service2] => [Service2] [] [UsersOnly] "解锁支付密码" "Unlock a payment password";
+
+    DisputeRead "dispute.read" [Service1, Service2, Finance, Auditor, Sp] => [] [Subscriber] [AuditedRead] "查询争议" "Read disputes";
+    DisputeOpen "dispute.open" [Service1, Service2] => [] [Subscriber] [] "发起争议" "Open a dispute about an order";
+    DisputeAnswer "dispute.answer" [Service1, Service2, Sp] => [] [Subscriber] [] "争议举证与申诉" "Answer a dispute, add evidence or appeal";
+    DisputeDecide "dispute.decide" [Service2] => [Service2] [] [FromThreshold, UsersOnly] "裁定争议" "Decide a dispute (approval from a threshold)";
 }
 
 impl Permission {

@@ -65,6 +65,7 @@ use crate::state::requests::{Request, RequestLookup, Requests};
 use crate::state::retention::Retention;
 use crate::state::timer::Timers;
 use crate::statistics::StatisticsRows;
+use crate::support::SupportRows;
 
 /// The replicated state of a province. Large tables are copy-on-write, so a clone is a cheap, consistent view that does
 /// not block `apply`.
@@ -129,6 +130,7 @@ pub struct State {
     pub(crate) acknowledgements: Arc<Acknowledgements>,
     /// This province's own disconnections. Those of the national platform are in `directory`.
     pub(crate) disconnections: Arc<Disconnections>,
+    pub(crate) support: SupportRows,
 
     #[serde(skip)]
     pub(crate) entry: Entry,
@@ -193,6 +195,7 @@ impl State {
             statistics: StatisticsRows::default(),
             acknowledgements: Arc::default(),
             disconnections: Arc::default(),
+            support: SupportRows::default(),
             entry: Entry::default(),
             #[cfg(feature = "mutants")]
             mutant: crate::base::mutant::global_mutant(),
