@@ -11,3 +11,4 @@ pub mod forward;
 pub mod leader;
 pub mod national_cache;
 pub mod path_limits;
+pub mod submit;

@@ -23,6 +23,7 @@ mod staff;
 mod statistics;
 mod storage;
 mod strings;
+pub mod support;
 mod traces;
 mod upp;
 

@@ -92,6 +92,7 @@ const MODULES: &[fn() -> Vec<Route>] = &[
     ledger::trial_balance::routes,
     ledger::clearing::routes,
     accounting::routes,
+    mpss_support::routes,
     node::cluster::routes,
     node::storage::routes,
     node::traces::routes,

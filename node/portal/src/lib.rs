@@ -56,6 +56,7 @@ mod qr;
 mod request;
 mod reviewer;
 mod routes;
+mod service;
 mod session;
 mod subscriber;
 mod terms;
@@ -78,6 +79,7 @@ fn pages(site: Site) -> Pages {
         Site::Staff => vec![
             operator::pages(),
             console::pages(),
+            service::pages(),
             operations::pages(),
             reviewer::pages(),
             merchant::pages(),

@@ -42,6 +42,15 @@ const SECTIONS: &[(&str, &str, &[Link])] = &[
         ],
     ),
     (
+        "客户服务",
+        "Customer service",
+        &[
+            (SERVICE, StaffWith(SubscriberRead), "phone", "用户查询", "Find a subscriber"),
+            (WORK_ORDERS, StaffWith(WorkOrderRead), "message", "工单", "Work orders"),
+            (DISPUTES, StaffWith(DisputeRead), "difference", "争议", "Disputes"),
+        ],
+    ),
+    (
         "运行监控",
         "Monitoring",
         &[

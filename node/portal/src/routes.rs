@@ -56,3 +56,9 @@ pub(crate) const CUSTODY: &str = "/finance/custody";
 pub(crate) const AGREEMENTS: &str = "/finance/agreements";
 pub(crate) const LEDGER: &str = "/finance/ledger";
 pub(crate) const REPORTS: &str = "/finance/reports";
+
+pub(crate) const SERVICE: &str = "/service";
+pub(crate) const SUBSCRIBERS: &str = "/service/subscribers";
+pub(crate) const WORK_ORDERS: &str = "/service/work-orders";
+pub(crate) const DISPUTES: &str = "/service/disputes";
+pub(crate) const HELP: &str = "/help";

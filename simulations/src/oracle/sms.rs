@@ -121,6 +121,9 @@ impl Property for SmsDelivery {
                         | SmsContent::UppWallet(
                             UppWalletSms::TransferFailed { .. } | UppWalletSms::CreditDeclined { .. }
                         )
+                        | SmsContent::WorkOrder(_)
+                        | SmsContent::Recovery(_)
+                        | SmsContent::Dispute(_)
                         | SmsContent::Shipped { .. }
                         | SmsContent::ClosingRefund { .. }
                         | SmsContent::NumberChanged { .. }

@@ -137,6 +137,7 @@ impl Reference {
             | Command::RevokeToken(_)
             | Command::ChangeDirectory(_)
             | Command::SetApprovalPolicy(_)
+            | Command::SetServicePolicy(_)
             | Command::ResetWitness(_)
             | Command::Reencrypt(_)
             | Command::SetAccountingPolicy(_)

@@ -40,11 +40,12 @@ const MAY_USE: &[(&str, &str)] = &[
     ("http", "domain runtime config routing secrets api-types formats core traces"),
     ("channels", "domain runtime config routing cluster secrets api-types gateways formats core http"),
     ("api-base", "domain runtime config routing cluster secrets api-types gateways core http channels"),
+    ("support", "domain runtime config routing cluster secrets api-types gateways formats core http channels api-base"),
     (
         "api",
-        "domain runtime config routing cluster secrets api-types gateways formats core http channels api-base alarms traces",
+        "domain runtime config routing cluster secrets api-types gateways formats core http channels api-base support alarms traces",
     ),
-    ("portal", "domain runtime config routing secrets api-types gateways formats core http api alarms"),
+    ("portal", "domain runtime config routing secrets api-types gateways formats core http api support alarms"),
     (
         "node",
         "domain runtime config routing cluster secrets api-types gateways formats core http channels api portal tls alarms traces",
@@ -86,6 +87,7 @@ const MUST_NOT_USE: &[(&str, &[&str], &str)] = &[
     ("mpss-http", &["openraft", "sled", "bincode", "ractor"], "request handling stores nothing"),
     ("mpss-channels", &["openraft", "sled", "bincode", "ractor"], "request handling stores nothing"),
     ("mpss-api-base", &["openraft", "sled", "bincode", "ractor"], "request handling stores nothing"),
+    ("mpss-support", &["openraft", "sled", "bincode", "ractor"], "request handling stores nothing"),
     ("mpss-api", &["openraft", "sled", "bincode", "ractor"], "request handling stores nothing"),
     ("mpss-node", &["openraft", "sled", "bincode"], "only through the cluster's types"),
     ("mpss-devtools", &["openraft", "sled", "bincode"], "only through the cluster's types"),
@@ -185,7 +187,8 @@ fn feature_has_the_same_name_in_every_layer() {
         let paths = entries_below(&root().join(directory));
         paths.iter().map(|path| bare(&path.file_stem().expect("a name").to_string_lossy()).to_owned()).collect()
     };
-    let (channels, scripts) = (names_in("node/api/src"), names_in("domain/tests/scripts"));
+    let channels = &names_in("node/api/src") | &names_in("node/support/src");
+    let scripts = names_in("domain/tests/scripts");
     let mut capabilities = 0;
     for directory in std::fs::read_dir(root().join("domain/src")).expect("the rooms") {
         let directory = directory.expect("a readable entry").path();
@@ -197,7 +200,7 @@ fn feature_has_the_same_name_in_every_layer() {
             if !capability.is_dir() || name == "lottery" {
                 continue;
             }
-            assert!(channels.contains(bare(&name)), "{name} has another name in node/api/src");
+            assert!(channels.contains(bare(&name)), "{name} has another name in node/api/src or node/support/src");
             assert!(scripts.contains(bare(&name)), "{name} has another name in domain/tests/scripts");
             capabilities += 1;
         }

@@ -53,6 +53,7 @@ Errors are `application/problem+json` (RFC 9457) with a stable `code` and `numbe
         (name = "transfers", description = "Transfers between subscribers (手机转账)"),
         (name = "accounting", description = "CDR files, reconciliation, balancing, settlement and the day-end close"),
         (name = "number plan", description = "Number ranges, home provinces and ported numbers"),
+        (name = "support", description = "Customer service: explanations of orders, work orders, account recovery and disputes"),
         (name = "staff", description = "Sessions, staff users, tokens, approvals and the audit log"),
         (name = "operation", description = "Health, metrics, cluster and trial balance of a node"),
     ),

@@ -1,13 +1,8 @@
 //! Endpoints for sessions, staff users, tokens, approvals and the audit log.
 
 use mpss_api_base::access::Route;
-use mpss_api_base::api_request::HandlerResult;
-use mpss_api_base::api_state::ApiState;
-use mpss_core::caller::CallerRequest;
-use mpss_core::request_error::accepted;
+pub(crate) use mpss_api_base::submit::submit;
 use mpss_domain::staff::{Name, Role};
-use mpss_domain::{Command, Outcome};
-use mpss_http::approval::operation_result;
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem};
 
@@ -32,20 +27,6 @@ pub(super) fn routes() -> Vec<Route> {
     .into_iter()
     .flatten()
     .collect()
-}
-
-/// Proposes a staff command. Responds with 202 and the approval request if it needs a checker, otherwise with 200.
-pub(crate) async fn submit(
-    api: &ApiState,
-    request: CallerRequest,
-    command: Command,
-    secret: Option<String>,
-) -> HandlerResult {
-    let mut reply = api.context.propose(&request, command).await?;
-    if !matches!(reply.outcome, Outcome::ApprovalPending(_)) {
-        reply = accepted(reply).map_err(mpss_api_base::errors::of_path)?;
-    }
-    Ok(operation_result(&reply, secret))
 }
 
 /// Parses a user or token name. Upper case and the separators of audit records are rejected, so that a name is

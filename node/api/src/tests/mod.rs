@@ -65,6 +65,7 @@ mod sp;
 mod sp_admission;
 mod sp_batches;
 mod storage;
+mod support;
 mod tickets;
 mod typed_values;
 mod upp;

@@ -12,6 +12,7 @@ const TAGS: [(&str, &str, &str); 9] = [
     ("awards", "派奖", "Prizes"),
     ("accounting", "账务", "Accounting"),
     ("number plan", "号段", "Number plan"),
+    ("support", "客户服务", "Customer service"),
     ("staff", "人员与审计", "Users and audit"),
     ("operation", "运维", "Operations"),
 ];
@@ -145,6 +146,8 @@ const TITLES: &[(&str, &str)] = &[
     ("set_bill_policy", "修改缴费限额"),
     ("get_sp_admission_policy", "查看商户价格上限"),
     ("set_sp_admission_policy", "修改商户价格上限"),
+    ("get_service_policy", "查看客服策略"),
+    ("set_service_policy", "修改客服策略"),
     ("get_approval_policy", "查看复核策略"),
     ("set_approval_policy", "修改复核策略"),
     ("send_award_file", "按文件批量派奖"),

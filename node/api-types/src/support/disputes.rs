@@ -1,0 +1,1 @@
+//! Types for disputes and chargebacks.

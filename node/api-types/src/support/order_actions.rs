@@ -1,0 +1,1 @@
+//! Types for the actions that staff can take on an order, and for refunds of an incident.

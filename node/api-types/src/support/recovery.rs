@@ -1,0 +1,1 @@
+//! Types for loss reports, identity checks, password resets and unlocks.

@@ -1,0 +1,1 @@
+//! Types for the overview of a subscriber and for rejected purchases.

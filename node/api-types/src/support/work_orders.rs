@@ -1,0 +1,1 @@
+//! Types for work orders.

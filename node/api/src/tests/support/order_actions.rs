@@ -1,0 +1,1 @@
+//! Tests of the module `order_actions` of `mpss-support`.

@@ -1,0 +1,1 @@
+//! Tests of the module `subscriber_view` of `mpss-support`.

@@ -1,0 +1,1 @@
+//! Tests of the module `work_orders` of `mpss-support`.

@@ -1,0 +1,7 @@
+//! Disputes, as staff see them.
+
+use crate::routes::Pages;
+
+pub(super) fn pages() -> Pages {
+    Vec::new()
+}

@@ -1,0 +1,16 @@
+//! The console's pages for customer service (source §9.1.3).
+
+use crate::routes::Pages;
+
+pub(crate) mod disputes;
+pub(crate) mod incidents;
+pub(crate) mod recovery;
+pub(crate) mod subscriber;
+pub(crate) mod work_orders;
+
+pub(crate) fn pages() -> Pages {
+    [disputes::pages(), incidents::pages(), recovery::pages(), subscriber::pages(), work_orders::pages()]
+        .into_iter()
+        .flatten()
+        .collect()
+}

@@ -1,0 +1,7 @@
+//! Work orders, as staff see them.
+
+use crate::routes::Pages;
+
+pub(super) fn pages() -> Pages {
+    Vec::new()
+}
