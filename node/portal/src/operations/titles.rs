@@ -4,7 +4,7 @@
 use crate::lang::Lang;
 
 /// Tags in display order, with their Chinese and English titles.
-const TAGS: [(&str, &str, &str); 9] = [
+const TAGS: [(&str, &str, &str); 10] = [
     ("orders", "订单", "Orders"),
     ("accounts", "用户与账户", "Subscribers and accounts"),
     ("transfers", "转账", "Transfers"),
