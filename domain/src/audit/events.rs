@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::audit::record::{AuditOutcome, AuditRecord, append};
 use crate::audit::{NODE_EVENT, UNKNOWN};
-use crate::base::ids::Msisdn;
+use crate::base::ids::{Msisdn, WorkOrderId};
 use crate::staff::{Name, Permission, tokens};
 use crate::state::State;
 use crate::state::outcome::Outcome;
@@ -21,7 +21,7 @@ pub struct RecordAuditEvents {
 }
 
 /// An audited read, refused request or node event.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct AuditEvent {
     /// Stable name of the audit action.
     pub action: String,
@@ -35,11 +35,13 @@ pub struct AuditEvent {
     pub reason: String,
     /// The refusal code; `None` for a read, and for an admitted request from a channel or a node.
     pub refused: Option<String>,
+    /// The work order that the caller named.
+    pub work_order: Option<WorkOrderId>,
 }
 
 pub(crate) fn record_audit_events(state: &mut State, command: &RecordAuditEvents) -> Outcome {
     let mut more = command.more;
-    for (index, AuditEvent { action, actor, about, customer, reason, refused }) in
+    for (index, AuditEvent { action, actor, about, customer, reason, refused, work_order }) in
         command.events.iter().cloned().enumerate()
     {
         // A read is submitted alone, so it is always recorded.
@@ -54,7 +56,7 @@ pub(crate) fn record_audit_events(state: &mut State, command: &RecordAuditEvents
         } else {
             AuditOutcome::Requested
         };
-        let record = AuditRecord { action, actor, about, customer, reason, ..AuditRecord::default() };
+        let record = AuditRecord { action, actor, about, customer, reason, work_order, ..AuditRecord::default() };
         append(state, record, refused.as_deref().map_or(passed, AuditOutcome::Refused));
     }
     if more > 0 {

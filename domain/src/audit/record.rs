@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
 use crate::audit::tree::{self, Tree};
-use crate::base::ids::Msisdn;
+use crate::base::ids::{Msisdn, WorkOrderId};
 use crate::base::refusal::Refusal;
 use crate::staff::{ApprovalStatus, Permission};
 use crate::state::State;
@@ -25,6 +25,8 @@ pub(crate) struct AuditRecord {
     pub(crate) before: Value,
     pub(crate) after: Value,
     pub(crate) reason: String,
+    /// Defaults to the work order of the current staff command.
+    pub(crate) work_order: Option<WorkOrderId>,
 }
 
 impl AuditRecord {
@@ -95,12 +97,13 @@ pub(crate) fn append(state: &mut State, mut record: AuditRecord, outcome: AuditO
     };
     record.about.extend(record.customer.map(|customer| state.audit_name_of(customer)));
     let number = state.audit_tree().size() + 1;
+    let work_order = record.work_order.or(state.entry.work_order).map(|id| id.to_string());
     let mut object = json!({
         "about": record.about, "action": record.action, "after": record.after,
         "at": state.now.plus_ms(CHINA_MS).to_string().replace('Z', "+08:00"),
         "before": record.before, "code": code, "log_index": state.index, "n": number, "outcome": outcome,
         "province": state.province.to_string(), "reason": Some(record.reason).filter(|reason| !reason.is_empty()),
-        "checker": record.checker, "actor": record.actor, "work_order": null,
+        "checker": record.checker, "actor": record.actor, "work_order": work_order,
     });
     // Key order would otherwise depend on a Cargo feature.
     object.sort_all_objects();

@@ -7,7 +7,7 @@ use crate::audit::signatures::DebitEvidence;
 use crate::base::time::LogTime;
 use crate::base::version::StateVersion;
 use crate::machine::command::{Command, RaiseVersion};
-use crate::staff::{Actor, Name};
+use crate::staff::{Actor, Name, Purpose};
 use crate::state::requests::Request;
 
 /// One log entry: a batch of commands with a common timestamp.
@@ -48,8 +48,8 @@ pub enum Origin {
     Staff {
         /// The authenticated user or token.
         actor: Box<Actor>,
-        /// The reason that the caller gave; may be empty.
-        reason: String,
+        /// The reason and the work order that the caller gave.
+        purpose: Box<Purpose>,
     },
     /// A caller without a role that the proposing node has authorized, such as `bank` or `sp:S…`. Rules record its name.
     Named(Box<Name>),
@@ -71,7 +71,7 @@ impl CommandEnvelope {
     /// Creates a command with [`Origin::Staff`], without a reason or an idempotency key.
     #[must_use]
     pub fn staff(actor: Actor, command: Command) -> Self {
-        Self { request: None, origin: Origin::Staff { actor: Box::new(actor), reason: String::new() }, command }
+        Self { request: None, origin: Origin::Staff { actor: Box::new(actor), purpose: Box::default() }, command }
     }
 
     /// Creates a command with [`Origin::Named`], without an idempotency key.

@@ -149,9 +149,10 @@ fn execute(state: &mut State, CommandEnvelope { origin, command, .. }: &CommandE
     let run = |state: &mut State| command.decide(state).unwrap_or_else(Outcome::Refused);
     match origin {
         Origin::Local => run(state),
-        Origin::Staff { actor, reason } => {
+        Origin::Staff { actor, purpose } => {
             let first = state.entry.journal.len();
-            let result = approval::execute(state, **actor, reason, command);
+            state.entry.work_order = purpose.work_order;
+            let result = approval::execute(state, **actor, &purpose.reason, command);
             state.entry.end_staff_command(first);
             result.unwrap_or_else(Outcome::Refused)
         }

@@ -13,8 +13,8 @@ use crate::sms::notify::notify_number;
 use crate::sms::templates::SmsContent;
 use crate::staff::case::{Case, check_not_maker};
 use crate::staff::{
-    Actor, Approval, ApprovalRequest, ApprovalStatus, ApprovalSubject, DAY_MS, Name, Permission, Principal, Role,
-    requests, tokens,
+    Actor, Approval, ApprovalRequest, ApprovalStatus, ApprovalSubject, DAY_MS, Delegate, Name, Permission, Principal,
+    Role, delegation, requests, tokens,
 };
 use crate::state::State;
 use crate::state::effect::Effect;
@@ -23,6 +23,8 @@ use crate::state::outcome::Outcome;
 
 /// Maximum number of one maker's commands that await approval.
 const PENDING_COMMANDS_MAX: usize = 200;
+/// Maximum number of commands that the delegates of one province submit for approval within a day.
+const DELEGATED_COMMANDS_MAX: usize = 2_000;
 
 /// The consequences of an approval, computed on a copy of the state.
 #[derive(Debug)]
@@ -49,7 +51,10 @@ pub(crate) fn execute(state: &mut State, actor: Actor, reason: &str, command: &C
     }
     let caller = principal.as_ref().map_or_else(|| actor.to_string(), Principal::to_string);
     let record = audit_record(&case, caller, case.reason.as_deref().unwrap_or(reason));
-    let result = check_maker(principal, &case).and_then(|maker| {
+    let result = check_maker(state, principal, &case).and_then(|maker| {
+        if let Actor::Delegate(delegate) = &actor {
+            delegation::remember(state, delegate);
+        }
         (state.entry.actor, state.entry.staff) = (Some(maker), Some((actor, reason.to_owned())));
         match command {
             Command::TopUpCash(cash) => {
@@ -76,9 +81,13 @@ fn audit_record(case: &Case, caller: impl ToString, reason: &str) -> AuditRecord
 }
 
 /// Checks that the caller may issue the command, and returns the name of the responsible user or channel.
-fn check_maker(principal: Option<Principal>, case: &Case) -> Result<Name, Refusal> {
+fn check_maker(state: &State, principal: Option<Principal>, case: &Case) -> Result<Name, Refusal> {
     let principal =
         principal.filter(|principal| principal.may_initiate(case.permission)).ok_or(Refusal::NotPermitted)?;
+    let is_for_second_line = case.permission == Permission::DisputeDecide;
+    if !state.may_delegate_act(&principal, case) || is_for_second_line && !state.is_second_line(&principal) {
+        return Err(Refusal::NotPermitted);
+    }
     match case.owner {
         Some(owner) if owner != principal.name => return Err(Refusal::NotPermitted),
         None if principal.sp.is_some() && principal.sp != case.sp => return Err(Refusal::SpNotFound),
@@ -95,11 +104,17 @@ fn check_no_conflict_of_interest(principal: &Principal, case: &Case) -> Result<(
 /// Stores a command for approval, if it would succeed now.
 fn defer(state: &mut State, maker: Name, deferred: &Command, case: &Case) -> Result<Outcome, Refusal> {
     dry_run(state, maker, |state| deferred.decide(state))?;
+    // Another province chooses the names of its delegates, so their requests are added up by province.
+    let province = state.entry.delegating_province();
     let is_recent = |row: &&ApprovalRequest| {
-        row.maker == maker && matches!(row.pending, ApprovalSubject::Command(_)) && state.now.ms_since(row.at) < DAY_MS
+        let is_of_province = matches!(row.by, Some(Actor::Delegate(by)) if Some(by.province) == province);
+        (row.maker == maker || is_of_province)
+            && matches!(row.pending, ApprovalSubject::Command(_))
+            && state.now.ms_since(row.at) < DAY_MS
     };
     let recent = || state.approval_requests().filter(is_recent);
-    if recent().filter(|row| row.status == ApprovalStatus::Pending).count() >= PENDING_COMMANDS_MAX {
+    let pending = recent().filter(|row| row.maker == maker && row.status == ApprovalStatus::Pending);
+    if pending.count() >= PENDING_COMMANDS_MAX || province.is_some() && recent().count() >= DELEGATED_COMMANDS_MAX {
         return Err(Refusal::UserQuotaExceeded);
     }
     let earlier = recent().filter(|row| {
@@ -131,6 +146,10 @@ fn decide(state: &mut State, actor: Actor, decision: &DecideApproval) -> Result<
         Ok(checked) => checked,
         Err(refusal) => return record::record(state, attempt, Err(refusal)),
     };
+    if let Actor::Delegate(delegate) = &actor {
+        delegation::remember(state, delegate);
+    }
+    state.entry.work_order = row.work_order.or(state.entry.work_order);
     let case = row.case(state);
     let record =
         AuditRecord { checker: Some(checker.to_string()), ..audit_record(&case, row.maker, &row.reason).about(row.id) };
@@ -265,12 +284,19 @@ impl State {
     pub fn check_decision(&self, row: &ApprovalRequest, checker: &Principal, approves: bool) -> Result<(), Refusal> {
         if approves {
             check_not_maker(Some(checker.name), [row.maker.to_string().as_str()])?;
+            if self.has_makers_phone(row, checker) {
+                return Err(Refusal::DecidedByMaker);
+            }
             if let (ApprovalSubject::Settlement(id), None) = (&row.pending, row.by) {
                 check_not_maker(Some(checker.name), automatic::uploaders(self, *id))?;
             }
         }
+        let needs_second_line =
+            Permission::from_name(&row.permission).is_some_and(Permission::needs_second_line_checker);
+        let is_approver = checker.has_any(&row.approvers) && (!needs_second_line || self.is_second_line(checker));
         if !(checker.may_initiate(Permission::ApprovalDecide)
-            && (checker.name == row.maker || checker.has_any(&row.approvers)))
+            && (checker.name == row.maker || is_approver)
+            && self.may_delegate_see_request(checker, row))
         {
             return Err(Refusal::NotPermitted);
         }
@@ -294,10 +320,31 @@ impl State {
         let case = row.case(self);
         // A request that does not expire may outlive its maker's token. Revocation and loss of a role still count.
         let token_time = if row.expires_at.is_some() { self.now } else { row.at };
-        if row.by.is_some_and(|actor| check_maker(self.principal_of(actor, token_time), &case) != Ok(row.maker)) {
+        if row.by.is_some_and(|actor| check_maker(self, self.principal_of(actor, token_time), &case) != Ok(row.maker)) {
             return Err(Refusal::MakerLostPermission);
         }
         check_no_conflict_of_interest(checker, &case)
+    }
+
+    /// Returns `true` unless `principal` is a delegate who could not have made or decided a request of this kind for
+    /// its subscribers.
+    #[must_use]
+    pub fn may_delegate_see_request(&self, principal: &Principal, row: &ApprovalRequest) -> bool {
+        if principal.delegating_province().is_none() {
+            return true;
+        }
+        // The order of a decided request may have been evicted.
+        let case = row.case(self);
+        let case = Case { customer: case.customer.or(row.customer), ..case };
+        case.permission.is_decidable_by_delegate() && self.may_delegate_act(principal, &case)
+    }
+
+    /// Returns `true` if the maker and `checker` are users of two provinces with the same phone number, and therefore
+    /// one person.
+    fn has_makers_phone(&self, row: &ApprovalRequest, checker: &Principal) -> bool {
+        let is_across_provinces = Delegate::province_of(&row.maker.to_string()) != checker.delegating_province();
+        let maker = row.by.and_then(|actor| self.principal_of(actor, row.at));
+        is_across_provinces && checker.msisdn.is_some() && maker.is_some_and(|maker| maker.msisdn == checker.msisdn)
     }
 
     /// Returns what the approval of a pending request would post and send.

@@ -15,7 +15,9 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::base::ids::{AdjustmentId, ApprovalId, AwardId, Msisdn, OrderId, SettlementId, SpId};
+use crate::base::ids::{
+    AdjustmentId, ApprovalId, AwardId, Msisdn, OrderId, ProvinceId, SettlementId, SpId, WorkOrderId,
+};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::table::Table;
@@ -23,6 +25,8 @@ use crate::base::time::{BusinessDay, LogTime};
 
 pub mod approval;
 pub mod case;
+pub(crate) mod delegate;
+mod delegation;
 pub mod initial;
 mod lockout;
 pub mod permissions;
@@ -34,6 +38,7 @@ pub(crate) mod thresholds;
 pub mod tokens;
 pub mod users;
 
+pub use delegate::Delegate;
 pub use permissions::{CallerType, Permission};
 pub use role::Role;
 
@@ -57,6 +62,8 @@ pub(crate) struct StaffRows {
     initial_users: u8,
     /// What each user has recently moved without a checker.
     unchecked: Table<Name, Vec<UncheckedAmount>, 32>,
+    /// The staff numbers of other provinces' users, by their names here.
+    delegates: Table<Name, delegate::KnownDelegate, 32>,
 }
 
 /// The operations that share a running total.
@@ -80,13 +87,24 @@ struct UncheckedAmount {
 
 pub use crate::base::ids::StaffName as Name;
 
-/// A staff user or token that is stored in the state.
+/// A staff user or token that is stored in the state, or one of another province.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Actor {
     /// A signed-in staff user.
     User(Name),
     /// The token of a script or a channel.
     Token(Name),
+    /// A user of another province, or that user's token.
+    Delegate(Delegate),
+}
+
+/// What a staff caller states about a request, for the checker and the audit log.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Purpose {
+    /// The caller's reason; may be empty.
+    pub reason: String,
+    /// The work order that the request is for.
+    pub work_order: Option<WorkOrderId>,
 }
 
 impl fmt::Display for Actor {
@@ -94,6 +112,8 @@ impl fmt::Display for Actor {
         match self {
             Self::User(name) => write!(f, "{name}"),
             Self::Token(name) => write!(f, "token:{name}"),
+            Self::Delegate(delegate @ Delegate { token: None, .. }) => write!(f, "{}", delegate.name()),
+            Self::Delegate(delegate @ Delegate { token: Some(token), .. }) => write!(f, "{}/{token}", delegate.name()),
         }
     }
 }
@@ -113,6 +133,8 @@ pub struct Principal {
     pub msisdn: Option<Msisdn>,
     /// [`CallerType::Channel`] or [`CallerType::Agent`]; `None` for staff.
     pub channel: Option<CallerType>,
+    /// The work order that the actor names in the current request, for the audit log. It grants nothing.
+    pub work_order: Option<WorkOrderId>,
 }
 
 impl Principal {
@@ -122,6 +144,7 @@ impl Principal {
         let rule = permission.rule();
         match self.channel {
             Some(kind) => rule.caller_types.iter().any(|open| [kind, CallerType::Channel].contains(open)),
+            None if self.delegating_province().is_some() && !permission.is_delegable() => false,
             None => self.has_any(rule.makers) && (self.is_user() || !permission.needs_user()),
         }
     }
@@ -129,7 +152,13 @@ impl Principal {
     /// Returns `true` for a user and `false` for a token.
     #[must_use]
     pub const fn is_user(&self) -> bool {
-        !matches!(self.actor, Actor::Token(_))
+        matches!(self.actor, Actor::User(_) | Actor::Delegate(Delegate { token: None, .. }))
+    }
+
+    /// Returns the province of a delegate, or `None` for an actor of this province.
+    #[must_use]
+    pub const fn delegating_province(&self) -> Option<ProvinceId> {
+        if let Actor::Delegate(delegate) = &self.actor { Some(delegate.province) } else { None }
     }
 
     /// Returns `true` if the actor has at least one of `roles`.
@@ -140,10 +169,10 @@ impl Principal {
 }
 
 impl fmt::Display for Principal {
-    /// Formats the actor as in the audit log: `mei`, `mei/nightly`, `channel:counter-7`.
+    /// Formats the actor as in the audit log: `mei`, `mei/nightly`, `channel:counter-7`, `mei@44`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match (self.actor, self.channel) {
-            (Actor::User(name), _) => write!(f, "{name}"),
+            (Actor::User(_) | Actor::Delegate(_), _) => write!(f, "{}", self.actor),
             (Actor::Token(token), None) => write!(f, "{}/{token}", self.name),
             (Actor::Token(token), Some(_)) => write!(f, "channel:{token}"),
         }
@@ -281,6 +310,8 @@ pub struct ApprovalRequest {
     pub maker: Name,
     /// The maker's reason; may be empty.
     pub reason: String,
+    /// The work order that the maker named.
+    pub work_order: Option<WorkOrderId>,
     /// Log time at which an undecided command expires. `None` for a pending row, which waits until it is decided.
     pub expires_at: Option<LogTime>,
     /// Roles that may approve the request.

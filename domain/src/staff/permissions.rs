@@ -192,7 +192,7 @@ permissions! {
     StatisticsRead "statistics.read" [Operator, National, Finance, Auditor, Sp] => [] [] [] "查看业务统计" "Read business statistics";
     StatisticsRebuild "statistics.rebuild" [Operator] => [] [] [] "重建业务统计" "Rebuild a node's statistics from its journal";
 
-    Unmask "subscriber.unmask" [Service2, Auditor] => [] [] [UsersOnly] "查看完整号码" "See personal data unmasked, with a reason";
+    Unmask "subscriber.unmask" [Service2, Auditor] => [] [] [UsersOnly, AuditedRead] "查看完整号码" "See personal data unmasked, with a reason";
 
     WorkOrderRead "work_order.read" [Service1, Service2, Reviewer, Auditor, Sp] => [] [Subscriber] [AuditedRead] "查询工单" "Read work orders";
     WorkOrderOpen "work_order.open" [Service1, Service2, Sp] => [] [Subscriber] [] "创建工单" "Open a work order";

@@ -72,6 +72,7 @@ pub(super) fn open_for(state: &mut State, pending: ApprovalSubject, case: &Case,
         id,
         maker: state.entry.actor_name().parse().expect("an actor has a valid name"),
         reason: case.reason.clone().or(reason).unwrap_or_default(),
+        work_order: state.entry.work_order,
         expires_at,
         approvers: approvers.to_vec(),
         status: ApprovalStatus::Pending,
@@ -100,9 +101,10 @@ pub(super) fn schedule_removal(state: &mut State, row: &ApprovalRequest) {
 
 fn record_expiry(state: &mut State, row: &ApprovalRequest) {
     let (action, actor, reason) = (row.permission.clone(), row.maker.to_string(), row.reason.clone());
+    let (customer, work_order) = (row.customer, row.work_order);
     record::append(
         state,
-        AuditRecord { action, actor, reason, customer: row.customer, ..AuditRecord::default() }.about(row.id),
+        AuditRecord { action, actor, reason, customer, work_order, ..AuditRecord::default() }.about(row.id),
         AuditOutcome::Expired,
     );
 }

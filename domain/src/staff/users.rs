@@ -7,6 +7,7 @@ use crate::audit::record::{self, AuditRecord};
 use crate::base::ids::{Msisdn, ProvinceId, SpId};
 use crate::base::refusal::Refusal;
 use crate::staff::case::{Case, StaffCommand};
+use crate::staff::delegate::SEPARATOR;
 use crate::staff::lockout::Lockout;
 use crate::staff::{DAY_MS, Grant, Name, Permission, Role, SecretDigest, StaffUser, requests, tokens};
 use crate::state::State;
@@ -80,6 +81,7 @@ pub(crate) fn change_user(state: &mut State, command: &ChangeUser) -> Result<Out
     }
     let mut user = match (&command.change, state.staff_user(command.name)) {
         (UserChange::Add(..), Some(_)) => return Err(Refusal::NameTaken),
+        (UserChange::Add(..), None) if command.name.to_string().contains(SEPARATOR) => return Err(Refusal::NameTaken),
         (UserChange::Add(grant, _), None) => new_user(state, grant.clone()),
         (_, known) => known.cloned().ok_or(Refusal::UserNotFound)?,
     };
@@ -189,10 +191,11 @@ impl State {
         self.staff.users.get(&name)
     }
 
-    /// Returns the staff number of a user, or 0 if there is no such user.
+    /// Returns the staff number of a user or of a delegate who has issued a command here, or 0 if there is no such user.
     #[must_use]
     pub fn staff_number(&self, name: Name) -> u32 {
-        self.staff_user(name).map_or(0, |user| user.number)
+        let number = self.staff_user(name).map(|user| user.number);
+        number.or_else(|| self.staff.delegates.get(&name).map(|delegate| delegate.number)).unwrap_or(0)
     }
 
     /// Returns a recorded actor as a user of the SP `viewer` may see it: the staff number for any user outside that SP.
@@ -201,6 +204,9 @@ impl State {
     pub fn actor_shown_to(&self, viewer: Option<SpId>, actor: &str) -> String {
         match actor.parse().ok().and_then(|name| self.staff_user(name)) {
             Some(user) if viewer.is_some() && user.grant.sp != viewer => user.number.to_string(),
+            None if viewer.is_some() && actor.contains(SEPARATOR) => {
+                actor.parse().map_or(0, |name| self.staff_number(name)).to_string()
+            }
             _ => actor.to_owned(),
         }
     }

@@ -3,9 +3,9 @@
 
 use crate::accounting::notes::CommandNotes;
 use crate::base::digest::EntryDigest;
-use crate::base::ids::{ApprovalId, RecordPosition, StaffName};
+use crate::base::ids::{ApprovalId, ProvinceId, RecordPosition, StaffName, WorkOrderId};
 use crate::base::time::LogTime;
-use crate::staff::Actor;
+use crate::staff::{Actor, Delegate};
 use crate::state::journal::{JournalBody, JournalRecord, ManualChange};
 use crate::state::outcome::Divergence;
 
@@ -37,6 +37,8 @@ pub(crate) struct Entry {
     pub(crate) staff: Option<(Actor, String)>,
     /// The request and its checker, while a decision is applied.
     pub(crate) approval: Option<(ApprovalId, StaffName)>,
+    /// The work order that the current staff command is for.
+    pub(crate) work_order: Option<WorkOrderId>,
 }
 
 impl Clone for Entry {
@@ -49,6 +51,11 @@ impl Entry {
     /// Returns the name under which records show the actor of the current command.
     pub(crate) fn actor_name(&self) -> String {
         self.actor.map_or_else(|| "node".to_owned(), |name| name.to_string())
+    }
+
+    /// Returns the province of the current command's actor, if that is a delegate.
+    pub(crate) fn delegating_province(&self) -> Option<ProvinceId> {
+        Delegate::province_of(&self.actor?.to_string())
     }
 
     /// Appends a record, linked to its account's `previous` record, and returns its position.
@@ -68,6 +75,7 @@ impl Entry {
 
     /// Ends the staff command whose records begin at offset `first`. Records its maker and checker if it has posted.
     pub(crate) fn end_staff_command(&mut self, first: usize) {
+        self.work_order = None;
         let approval = self.approval.take();
         let posted = self.journal[first..].iter().find(|record| matches!(record.body, JournalBody::Posted { .. }));
         if let Some(from) = posted.map(|record| record.position) {

@@ -5,6 +5,7 @@ pub mod notes;
 pub mod policy;
 pub mod recovery;
 pub mod rejections;
+mod second_line;
 pub(crate) mod set_policy;
 pub mod work_orders;
 

@@ -8,9 +8,9 @@ use mpss_domain::products::Application;
 use mpss_domain::sps::keys::{SpKeyAlgorithm, SpKeyMaterial};
 use mpss_domain::staff::sign_in::SignInResult;
 use mpss_domain::staff::users::UserChange;
-use mpss_domain::staff::{Actor, ApprovalStatus, DAY_MS, Factors, Grant, Holder, Name, Role};
+use mpss_domain::staff::{Actor, ApprovalStatus, DAY_MS, Delegate, Factors, Grant, Holder, Name, Purpose, Role};
 use mpss_domain::state::journal::JournalBody;
-use mpss_domain::{AccountId, AccountKind, ApprovalId, CommandEnvelope, Money, OrderId, Outcome, Scope, SpId};
+use mpss_domain::{AccountId, AccountKind, ApprovalId, CommandEnvelope, Money, OrderId, Origin, Outcome, Scope, SpId};
 use proptest::prelude::*;
 
 use crate::properties::world::{World, buying, msisdn, province};
@@ -166,6 +166,32 @@ fn approved_refund_runs_once_and_matches_golden_audit_record() {
     assert_eq!(fixture.decide("chen", 0, true), "done");
     assert_eq!(fixture.lines.last().expect("a line"), include_str!("audit_record.json").trim_end());
     assert_eq!((fixture.decide("chen", 0, true), fixture.refunded()), ("approval_decided", Money::yuan(60)));
+}
+
+/// Returns a user of the platform's second line.
+fn platform_user(user: &str) -> Delegate {
+    Delegate { province: province(0), user: name(user), number: 1_001, role: Role::Service2, msisdn: None, token: None }
+}
+
+#[test]
+fn delegated_request_and_its_approval_are_audited_with_the_makers_work_order() {
+    let (mut fixture, work_order) = (Fixture::new(), "K20260101120000000-44-00001");
+    let refund = RefundOrder { order: fixture.order, amount: Money::yuan(1), note: "goodwill".into() };
+    let purpose = Box::new(Purpose { reason: String::new(), work_order: work_order.parse().ok() });
+    let origin = Origin::Staff { actor: Box::new(Actor::Delegate(platform_user("lan"))), purpose };
+    let envelope = CommandEnvelope { request: None, origin, command: Command::RefundOrder(refund) };
+    assert_eq!([fixture.apply(envelope), fixture.decide("chen", 0, true)], ["waits", "done"]);
+    for line in fixture.lines.iter().rev().take(2) {
+        assert!(line.contains(r#""actor":"lan@00""#) && line.contains(work_order), "{line}");
+    }
+    fixture.refund("mei", 1);
+    assert!(fixture.lines.last().expect("a line").contains(r#""work_order":null"#));
+    assert_eq!(fixture.world.state.actor_shown_to(Some(fixture.sp), "lan@00"), "10001001");
+}
+
+#[test]
+fn delegate_with_a_long_name_is_named_by_staff_number() {
+    assert_eq!(platform_user(&"a".repeat(30)).name(), name("no.1001@00"));
 }
 
 #[test]

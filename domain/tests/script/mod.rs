@@ -44,6 +44,7 @@ pub(crate) mod cold_disk;
 pub(crate) mod cold_twin;
 mod confirmations;
 mod connections;
+mod delegation;
 mod draws;
 mod effects;
 mod files;
@@ -214,6 +215,7 @@ impl Runner {
                 same("accepted losses", accepted.join(" ").as_str(), parsed.names.join(" ").as_str())?;
             }
             "see-staff" => self.see_staff(&parsed)?,
+            "see-second-line" => self.see_second_line(&parsed)?,
             "see-token" => self.see_token(&parsed)?,
             "see-call" => self.see_call(&parsed)?,
             "see-cards" => self.see_cards(&parsed)?,
@@ -364,6 +366,7 @@ impl Runner {
             "user" | "roles" | "suspend-user" | "enrol" | "log-in" | "recover" | "agent" | "script-token"
             | "revoke-token" => self.user_command(step)?,
             "disconnect" | "connect" | "copy-directory" => connections::command(step, self.at)?,
+            "join-nation" | "second-line" => self.delegation_command(step),
             "initial-staff" => staff::initial_staff(step)?,
             "accept-loss" => staff::accept_loss(step)?,
             "checker" | "approval-policy" | "witness" | "reset-witness" => self.approval_command(step)?,

@@ -30,7 +30,7 @@ pub(super) struct Backup {
 /// Returns a command that only writes `records` audit records.
 pub(super) fn filler(records: usize) -> CommandEnvelope {
     let (action, actor) = ("filler".to_owned(), "node".to_owned());
-    let event = AuditEvent { action, actor, about: Vec::new(), customer: None, reason: String::new(), refused: None };
+    let event = AuditEvent { action, actor, ..AuditEvent::default() };
     CommandEnvelope::internal(Command::RecordAuditEvents(RecordAuditEvents {
         events: vec![event; records],
         ..Default::default()

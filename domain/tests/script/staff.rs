@@ -22,8 +22,8 @@ use mpss_domain::staff::users::UserChange;
 use mpss_domain::staff::{Actor, Factors, Grant, Holder, Name, Role};
 use mpss_domain::{ApprovalId, Origin};
 
-use super::Runner;
 use super::step::{ScriptStep, duration_ms, province, same};
+use super::{Runner, delegation};
 
 fn named(text: &str) -> Result<Name, String> {
     text.parse().map_err(|error| format!("{text}: {error}"))
@@ -35,10 +35,10 @@ fn number(step: &ScriptStep<'_>, key: &str) -> Result<u64, String> {
 
 /// Returns the origin of a step that names its caller.
 pub(super) fn origin(step: &ScriptStep<'_>, command: &Command) -> Result<Option<Origin>, String> {
-    let staff = |actor| Some(Origin::Staff { actor: Box::new(actor), reason: String::new() });
+    let staff = |actor| Some(Origin::Staff { actor: Box::new(actor), purpose: Box::default() });
     let name = match (command, step.get("staff"), step.get("token")) {
-        (Command::DecideApproval(_), ..) => return Ok(staff(Actor::User(named(step.need("by")?)?))),
-        (_, Some(user), _) => return Ok(staff(Actor::User(named(user)?))),
+        (Command::DecideApproval(_), ..) => return Ok(staff(delegation::user(step, step.need("by")?)?)),
+        (_, Some(user), _) => return Ok(staff(delegation::user(step, user)?)),
         (_, _, Some(token)) => return Ok(staff(Actor::Token(named(token)?))),
         (Command::TopUpCash(_), ..) => Some("agent"),
         _ => step.get("by"),

@@ -1,0 +1,33 @@
+//! The place of a province's second line (二线).
+
+use crate::base::ids::ProvinceId;
+use crate::staff::{Principal, Role};
+use crate::state::State;
+use crate::support::policy::SecondLine;
+
+impl State {
+    /// Returns the place of this province's second line: the national platform if the policy names it, and otherwise
+    /// this province. A province is also its own second line while it is disconnected from the platform, and until it
+    /// has copied the platform's directory or products.
+    #[must_use]
+    pub fn second_line(&self) -> ProvinceId {
+        let knows_platform =
+            self.directory.provinces.contains_key(&ProvinceId::NATIONAL) || self.national_products_upto() > 0;
+        if knows_platform && self.accepts_platform_as_second_line() { ProvinceId::NATIONAL } else { self.province }
+    }
+
+    /// Returns `true` if `principal` has [`Role::Service2`] at the place of this province's second line. A delegate of
+    /// the platform is itself proof that there is a platform.
+    #[must_use]
+    pub fn is_second_line(&self, principal: &Principal) -> bool {
+        let is_in_place = match principal.delegating_province() {
+            Some(province) => province.is_national() && self.accepts_platform_as_second_line(),
+            None => self.second_line() == self.province,
+        };
+        is_in_place && principal.has_any(&[Role::Service2])
+    }
+
+    fn accepts_platform_as_second_line(&self) -> bool {
+        self.service_policy().second_line == SecondLine::Platform && self.check_connected(ProvinceId::NATIONAL).is_ok()
+    }
+}
