@@ -85,7 +85,7 @@ fn check_maker(state: &State, principal: Option<Principal>, case: &Case) -> Resu
     let principal =
         principal.filter(|principal| principal.may_initiate(case.permission)).ok_or(Refusal::NotPermitted)?;
     let is_for_second_line = case.permission == Permission::DisputeDecide;
-    if !state.may_delegate_act(&principal, case) || is_for_second_line && !state.is_second_line(&principal) {
+    if !state.may_delegate_change(&principal, case) || is_for_second_line && !state.is_second_line(&principal) {
         return Err(Refusal::NotPermitted);
     }
     match case.owner {
@@ -336,7 +336,7 @@ impl State {
         // The order of a decided request may have been evicted.
         let case = row.case(self);
         let case = Case { customer: case.customer.or(row.customer), ..case };
-        case.permission.is_decidable_by_delegate() && self.may_delegate_act(principal, &case)
+        case.permission.is_decidable_by_delegate() && self.may_delegate_change(principal, &case)
     }
 
     /// Returns `true` if the maker and `checker` are users of two provinces with the same phone number, and therefore

@@ -22,7 +22,7 @@ impl State {
 
     /// Returns `true` if `principal` may make or approve a change of the subscribers in `case`. The platform's
     /// delegates do so only as the second line.
-    pub(crate) fn may_delegate_act(&self, principal: &Principal, case: &Case) -> bool {
+    pub(crate) fn may_delegate_change(&self, principal: &Principal, case: &Case) -> bool {
         let Some(province) = principal.delegating_province() else { return true };
         let mut customers = case.customer.iter().chain(&case.customers).peekable();
         let is_in_scope = if province.is_national() {
