@@ -96,6 +96,8 @@ def test_unauthenticated_requests_are_refused_at_every_listener(sale):
         expect(line, {code_of(listener.request(line, None, body)) for listener in listeners}, {UNAUTHENTICATED, NO_ROUTE})
         claims = {"mpss-forwarded": "51", "mpss-forwarded-request": line, "mpss-forwarded-for": number}
         expect(f"{line} from 51", attacker.request("POST /peer/v1/forwarded", None, body, claims).status in (401, 403, 404), True)
+        staff = claims | {"mpss-forwarded-staff": '{"user":"chen","number":1002,"role":"service_2"}'}
+        expect(f"{line} from the staff of 51", attacker.request("POST /peer/v1/forwarded", None, body, staff).status in (403, 404), True)
     as_home = {"mpss-forwarded": "44", "mpss-forwarded-request": f"GET /v1/subscribers/{number}", "mpss-forwarded-for": number}
     expect("51 as 44", code_of(attacker.request("POST /peer/v1/forwarded", None, None, as_home)), (403, "not_your_province"))
     expect("forwarding headers at the public listener", demo.public.request(f"GET /v1/subscribers/{number}", None, None, as_home).status, 400)
@@ -133,7 +135,8 @@ def test_subscriber_reads_own_records_and_foreign_ones_return_404(sale):
     opening = {"msisdn": "18922009999", "kind": "virtual", "payment_password": PASSWORD}
     expect("an account for another number", code_of(demo.public.request("POST /v1/accounts", session, opening)), FORBIDDEN)
     expect("the number as staff see it", demo.request_as("mei", own[0])["msisdn"], "189****0001")
-    expect("staff in another province", code_of(demo.operator.request(own[2], demo.session("mei"))), (403, "not_your_province"))
+    expect("the roaming order as home staff see it", demo.request_as("mei", own[2])["msisdn"], "189****0001")
+    expect("finance in another province", code_of(demo.operator.request(own[2], demo.session("cai"))), (403, "not_your_province"))
     pages = PageClient(ListenerClient(demo.ready["portals"]["44"][0], "44", demo.ca))
     pages.go("/sign-in"), pages.go("/sign-in", msisdn=number, payment_password=PASSWORD)
     paths = ["/accounts", "/orders", f"/orders/{roaming}", f"/orders/{sale.order}", "/operator/sign-in"]

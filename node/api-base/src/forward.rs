@@ -43,13 +43,17 @@ impl ApiParts {
     /// Forwards the request, optionally with one more header, and returns the raw reply.
     ///
     /// # Errors
-    /// Returns a problem if the caller is staff or the province does not respond.
+    /// Returns a problem if the caller is staff whose request cannot be delegated, or if the province does not respond.
     pub async fn send_to_province(
         &self,
         call: &ApiRequest,
         to: ProvinceId,
         more: Option<(&str, &str)>,
     ) -> Result<PeerReply, Problem> {
+        let caller = match call.staff_request() {
+            Some(request) => Box::pin(self.delegate(call, request, to)).await?,
+            None => self.caller_header(call, to)?.into_iter().collect(),
+        };
         let headers = REQUEST_HEADERS.iter().filter_map(|name| {
             let value = call.headers().get(name)?.to_str().ok()?;
             Some((name.as_str().to_owned(), value.to_owned()))
@@ -59,7 +63,7 @@ impl ApiParts {
         let peer_call = PeerCall {
             method: call.method().as_str().to_owned(),
             path: call.target().to_owned(),
-            headers: headers.chain(more).chain(self.caller_header(call, to)?).collect(),
+            headers: headers.chain(more).chain(caller).collect(),
             body: call.body.clone(),
         };
         match self.context.dispatch.forward(to, peer_call).await {

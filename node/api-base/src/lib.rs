@@ -6,6 +6,7 @@ pub mod api_request;
 pub mod api_state;
 pub mod change_index;
 pub mod daily_sales;
+pub mod delegation;
 pub mod errors;
 pub mod forward;
 pub mod leader;

@@ -11,6 +11,7 @@ use axum::response::Response;
 use http_body_util::BodyExt;
 use mpss_api_base::access::guesses::{Secret, Source};
 use mpss_api_base::api_state::ApiState;
+use mpss_api_base::delegation::UNMASK;
 use mpss_api_types::{OpenAccountRequest, Request};
 use mpss_core::caller::{Caller, CallerRequest};
 use mpss_core::request_error::RequestError;
@@ -35,6 +36,7 @@ pub struct InProcessClient {
     router: Router,
     caller: Caller,
     address: Option<IpAddr>,
+    is_unmasked: bool,
 }
 
 /// An error of the public API, as in-process callers see it.
@@ -73,13 +75,19 @@ impl From<ErrorCode> for ApiProblem {
 
 impl InProcessClient {
     pub(super) fn new(state: ApiState, router: Router) -> Self {
-        Self { state, router, caller: Caller::ANONYMOUS, address: None }
+        Self { state, router, caller: Caller::ANONYMOUS, address: None, is_unmasked: false }
     }
 
     /// Returns a client that sends requests as `caller` from `address`.
     #[must_use]
     pub fn as_caller(&self, caller: Caller, address: Option<IpAddr>) -> Self {
         Self { caller, address, ..self.clone() }
+    }
+
+    /// Returns a client whose reads are not masked. Its caller needs the permission and a reason.
+    #[must_use]
+    pub fn unmasked(self) -> Self {
+        Self { is_unmasked: true, ..self }
     }
 
     /// Sends a request and deserializes the response.
@@ -110,6 +118,7 @@ impl InProcessClient {
     }
 
     async fn send<T>(&self, request: Request<T>, file: Option<Body>) -> Result<Response, ApiProblem> {
+        let request = if self.is_unmasked { request.header(UNMASK, "true") } else { request };
         let message = request.message(self.state.context.env.clock.real_ms());
         let builder = axum::http::Request::builder().method(request.method).uri(message.path);
         let builder = message.headers.into_iter().fold(builder, |builder, (name, value)| builder.header(name, value));

@@ -5,7 +5,7 @@ use std::fmt;
 
 use mpss_domain::accounting::notes::Note;
 use mpss_domain::audit::signatures::DebitEvidence;
-use mpss_domain::staff::{Name, Principal};
+use mpss_domain::staff::{Name, Principal, Purpose};
 use mpss_domain::{
     BankName, Command, CommandEnvelope, LogTime, Msisdn, Origin, ProvinceId, Request as RequestId, SpId,
 };
@@ -190,7 +190,8 @@ impl CallerRequest {
                     let space = u128::from_be_bytes(std::array::from_fn(|index| name[index]));
                     request = request.map(|id| RequestId { key: id.key ^ space, ..id });
                 }
-                Origin::Staff { actor: Box::new(principal.actor), reason: reason.clone() }
+                let purpose = Box::new(Purpose { reason: reason.clone(), work_order: principal.work_order });
+                Origin::Staff { actor: Box::new(principal.actor), purpose }
             }
             _ => self.caller.name().map_or(Origin::Local, |name| Origin::Named(Box::new(name))),
         };

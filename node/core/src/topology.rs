@@ -259,7 +259,7 @@ fn entries(directory: &Directory) -> BTreeMap<String, &str> {
 }
 
 async fn audit(context: &Context, action: String, actor: String, about: Vec<String>) -> Result<(), RequestError> {
-    let event = AuditEvent { action, actor, about, customer: None, reason: String::new(), refused: None };
+    let event = AuditEvent { action, actor, about, ..AuditEvent::default() };
     let staff = StaffAuth::new(context.clone());
     Box::pin(staff.audit_before(event)).await
 }

@@ -163,10 +163,7 @@ async fn audit_event(context: Context, event: &str) {
         format!("site:{}", context.settings.node.site),
         format!("provinces:{}", context.settings.provinces.keys().cloned().collect::<Vec<_>>().join(",")),
     ];
-    let (note, staff) = (
-        AuditEvent { action, actor, about, customer: None, reason: String::new(), refused: None },
-        StaffAuth::new(context),
-    );
+    let (note, staff) = (AuditEvent { action, actor, about, ..AuditEvent::default() }, StaffAuth::new(context));
     while staff.audit_before(note.clone()).await.is_err() {
         tokio::time::sleep(AUDIT_RETRY_INTERVAL).await;
     }

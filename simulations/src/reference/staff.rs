@@ -42,9 +42,11 @@ fn needs_approval(command: &Command) -> bool {
     }
 }
 
-const fn name_of(actor: Actor) -> Name {
-    let (Actor::User(name) | Actor::Token(name)) = actor;
-    name
+fn name_of(actor: Actor) -> Name {
+    match actor {
+        Actor::User(name) | Actor::Token(name) => name,
+        Actor::Delegate(delegate) => delegate.name(),
+    }
 }
 
 impl Reference {

@@ -7,9 +7,9 @@ use mpss_domain::staff::{CallerType, Permission, Principal};
 use mpss_domain::{Msisdn, ProvinceId, Refusal};
 use mpss_http::{ErrorCode, Problem};
 
-use super::identity::wrong_province;
 use crate::api_request::ApiRequest;
 use crate::api_state::ApiParts;
+use crate::delegation::wrong_province;
 
 impl ApiRequest {
     /// Returns the permissions of the authenticated staff user, script or channel.
@@ -43,8 +43,8 @@ impl ApiParts {
             actor,
             about: vec![about],
             customer,
-            reason: String::new(),
-            refused: None,
+            work_order: call.caller.principal().and_then(|principal| principal.work_order),
+            ..AuditEvent::default()
         };
         self.staff.audit_before(note).await.map_err(Problem::from_read_error)
     }

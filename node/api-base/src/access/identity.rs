@@ -19,9 +19,10 @@ use mpss_secrets::staff_keys::{digest, is_token, issuer_of};
 use super::{AccessCheck, Listener, SESSION, development};
 use crate::api_request::ApiRequest;
 use crate::api_state::ApiParts;
+use crate::delegation::{FORWARDED_STAFF, wrong_province};
 
 /// The header in which staff give a reason for the audit log, in UTF-8.
-const REASON: &str = "mpss-reason";
+pub(super) const REASON: &str = "mpss-reason";
 /// The minimum interval between two recorded uses of a token, in ms.
 const TOKEN_USE_INTERVAL_MS: u64 = 3_600_000;
 const INVALID: ErrorCode = ErrorCode::CredentialInvalid;
@@ -52,6 +53,11 @@ impl AccessCheck<'_> {
             return Ok((known.clone(), None));
         }
         let (headers, listener) = (&self.parts.headers, self.listener);
+        if let Some(province) = self.forwarder()
+            && let Some(assertion) = headers.get(FORWARDED_STAFF)
+        {
+            return Ok((self.delegate(province, assertion)?, None));
+        }
         if matches!(listener, Some(Listener::Public | Listener::Forwarded))
             && (self.operation.is_open_to(CallerType::Subscriber) || self.operation.is_open_to(CallerType::Channel))
         {
@@ -232,7 +238,7 @@ impl AccessCheck<'_> {
 }
 
 impl ApiParts {
-    pub(super) fn is_home(&self, province: ProvinceId, msisdn: Msisdn) -> bool {
+    pub(crate) fn is_home(&self, province: ProvinceId, msisdn: Msisdn) -> bool {
         self.number_info(msisdn)
             .is_ok_and(|number_info| number_info.is_some_and(|number_info| number_info.home == province))
     }
@@ -254,7 +260,7 @@ impl ApiParts {
     /// Returns the header that identifies the caller of a forwarded request, if it is a subscriber.
     ///
     /// # Errors
-    /// [`ErrorCode::NotYourProvince`] for staff, whose permissions are valid only in their own province.
+    /// [`ErrorCode::NotYourProvince`] for staff, whose requests are delegated instead.
     pub fn caller_header(&self, call: &ApiRequest, to: ProvinceId) -> Result<Option<(String, String)>, Problem> {
         Ok(match &call.caller.identity {
             CallerIdentity::Staff(principal, _) if principal.channel.is_none() => return Err(wrong_province(to)),
@@ -274,11 +280,4 @@ impl ApiParts {
                 .map(|token| (SESSION.to_string(), token.to_owned())),
         })
     }
-}
-
-pub(super) fn wrong_province(owner: ProvinceId) -> Problem {
-    Problem::detailed(
-        ErrorCode::NotYourProvince,
-        format!("this belongs to province {owner}; send the request there, with a credential of that province"),
-    )
 }

@@ -41,9 +41,11 @@ pub mod operations;
 mod owner;
 mod rates;
 pub mod sp_signature;
+mod staff;
 
 use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
+use crate::delegation::StaffRequest;
 use crate::leader::TO_LEADER;
 pub use crate::route;
 use guesses::{Guess, Source};
@@ -121,7 +123,8 @@ async fn handle(api: &ApiState, listener: Option<Listener>, request: Request, ne
 
     let mut check = AccessCheck { api, listener, operation, route, parts };
     let (caller, session) = check.authorize().await?;
-    let is_masked = operation.is_masked_for(&caller, listener);
+    let is_masked = operation.is_masked_for(&caller, listener)
+        && check.parts.extensions.get::<StaffRequest>().is_none_or(|request| !request.is_unmasked);
     let is_staff = caller.principal().is_some();
     let (body, guess) = match operation.secret() {
         Some(secret) => {
@@ -147,7 +150,7 @@ async fn handle(api: &ApiState, listener: Option<Listener>, request: Request, ne
     if is_staff || operation.permissions == [Permission::PartnerCall] && response.status().is_success() {
         response.extensions_mut().insert(mpss_http::accept::Authenticated);
     }
-    if is_masked { masking::masked(response).await } else { Ok(response) }
+    if is_masked { masking::masked(response, masking::has_free_text(route)).await } else { Ok(response) }
 }
 
 /// Forwards a request in place of its handler. The body limit and a partner's signature are checked here first.
@@ -181,7 +184,7 @@ impl AccessCheck<'_> {
         if is_local_monitor || matches!(permission, Permission::HealthRead | Permission::PartnerCall) {
             return Ok((Caller::ANONYMOUS, None));
         }
-        let (caller, session) = match self.identify().await {
+        let (mut caller, session) = match self.identify().await {
             Ok(found) => found,
             Err(problem) => {
                 if problem.code() == ErrorCode::CredentialInvalid.code() {
@@ -193,12 +196,11 @@ impl AccessCheck<'_> {
         };
         self.check_rate(&caller)?;
         self.bucket(&caller).map(|bucket| self.parts.extensions.insert(bucket));
+        self.read_work_order(&mut caller)?;
         self.check_permission(&caller).map_err(|problem| self.audit_refusal(&caller, problem))?;
         let row = self.check_ownership(&caller).await.map_err(|problem| self.audit_refusal(&caller, problem))?;
-        if caller.principal().is_some() && permission.is_audited_read() {
-            let mut note = AuditEvent { customer: row.customer, ..self.audit_event(&caller) };
-            note.about.extend(row.id);
-            self.api.staff.audit_before(note).await.map_err(Problem::from_read_error)?;
+        if let Some(principal) = caller.principal().filter(|principal| principal.channel.is_none()) {
+            Box::pin(self.admit_staff(&caller, principal, row)).await?;
         }
         Ok((caller, session))
     }
@@ -244,7 +246,8 @@ impl AccessCheck<'_> {
             _ => (UNKNOWN.to_owned(), String::new()),
         };
         let (action, about) = (self.operation.permissions[0].rule().name.to_owned(), vec![self.operation.id.clone()]);
-        AuditEvent { action, actor, about, customer: None, reason, refused: None }
+        let work_order = caller.principal().and_then(|principal| principal.work_order);
+        AuditEvent { action, actor, about, reason, work_order, ..AuditEvent::default() }
     }
 
     fn address(&self) -> Option<IpAddr> {

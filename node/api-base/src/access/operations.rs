@@ -68,13 +68,22 @@ impl Route {
                 .find_map(|(method, spec)| Some((method, spec.as_mut()?)))
                 .expect("a handler serves GET, POST, PUT or PATCH");
         let id = spec.operation_id.clone().unwrap_or_default();
-        let operation = Operation { method, id, permissions, credential, masking: Masking::ForStaff, owner: None };
+        let operation = Operation {
+            method,
+            id,
+            permissions,
+            credential,
+            masking: Masking::ForStaff,
+            owner: None,
+            is_delegated: false,
+        };
         operation.describe(spec);
         let path = path.clone();
         Self { handler, path, operation }
     }
 
-    /// Forwards the request to the province that issued the id in the path. Staff get `not_your_province` instead.
+    /// Forwards the request to the province that issued the id in the path. Staff get `not_your_province` instead,
+    /// unless the route is [delegated](Self::delegated).
     pub fn forward_by_id<I: IssuedId + FromStr>(self) -> Self {
         self.forward_by(|api, id| Ok(api.remote_province(id.parse().ok().and_then(I::province))))
     }
@@ -94,6 +103,15 @@ impl Route {
 
     fn forward_by(mut self, owner: FindOwner) -> Self {
         self.operation.owner = Some(owner);
+        self
+    }
+
+    /// Forwards the requests of customer-service staff too, and accepts those that other provinces forward.
+    ///
+    /// The access check restricts a delegate to the subscribers in its scope if the path names a record, and the state
+    /// machine does so for every write. Any other handler must filter with [`ApiParts::may_delegate_see`].
+    pub fn delegated(mut self) -> Self {
+        self.operation.is_delegated = true;
         self
     }
 
@@ -138,6 +156,8 @@ pub struct Operation {
     pub masking: Masking,
     /// `None` if the path does not determine the province that serves the request.
     pub(super) owner: Option<FindOwner>,
+    /// Whether the customer-service staff of other provinces may call the endpoint.
+    pub is_delegated: bool,
 }
 
 /// Operations by path template.
@@ -161,7 +181,9 @@ impl Operation {
 
     pub(super) fn is_served_at(&self, listener: Listener) -> bool {
         match (self.permissions[0], listener) {
-            (_, Listener::Forwarded) => self.is_served_at(Listener::Public) || self.is_served_at(Listener::Sp),
+            (_, Listener::Forwarded) => {
+                self.is_delegated || self.is_served_at(Listener::Public) || self.is_served_at(Listener::Sp)
+            }
             (HealthRead, _) | (_, Listener::Development) => true,
             (DocsRead, _) => listener != Listener::Metrics,
             (PartnerCall | TicketCheck, _) => listener == Listener::Sp,

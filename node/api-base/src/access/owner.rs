@@ -82,7 +82,7 @@ impl AccessCheck<'_> {
                 is_authenticated && (has_no_row || row.customer == Some(*msisdn) && is_current)
             }
             CallerIdentity::Staff(principal, _) if principal.sp.is_some() => has_no_row || row.sp == principal.sp,
-            _ => true,
+            _ => row.missing.is_none() || self.api.may_delegate_see(caller, row.customer),
         };
         if is_own || row.is_remote && self.operation.owner.is_some() {
             Ok(row)
@@ -134,6 +134,10 @@ impl AccessCheck<'_> {
         match kind {
             "settlements" => self.find(id, Refusal::SettlementNotFound, settlement).await,
             "payout-files" => self.find(id, Refusal::SettlementNotFound, |_, _: mpss_domain::PayoutFileId| None).await,
+            "approvals" => {
+                let id = id.parse::<mpss_domain::ApprovalId>().ok();
+                Ok(Row { id: id.map(|id| id.to_string()), ..Row::default() })
+            }
             "cdr-files" => {
                 Ok(Row { id: id.parse::<u64>().ok().map(|file| format!("cdr-file:{file}")), ..Row::default() })
             }

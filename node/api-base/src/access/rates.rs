@@ -56,7 +56,7 @@ impl Bucket {
             None if principal.is_user() => |rates| &rates.users,
             None => |rates| &rates.tokens,
         };
-        let (Actor::User(name) | Actor::Token(name)) = principal.actor;
+        let name = if let Actor::Token(token) = principal.actor { token } else { principal.name };
         Self(kind, key_of(name))
     }
 }

@@ -21,7 +21,7 @@ use crate::staff;
 pub(crate) fn routes() -> Vec<Route> {
     vec![
         route!(record, Credential::Ismp),
-        route!(list, FormerOwnerRead).forward_by_msisdn(),
+        route!(list, FormerOwnerRead).forward_by_msisdn().delegated(),
         route!(claim, BalanceClaim).forward_by_id::<AccountId>(),
     ]
 }

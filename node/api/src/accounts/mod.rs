@@ -36,7 +36,7 @@ pub(crate) mod upp_wallet;
 pub(super) fn routes() -> Vec<Route> {
     vec![
         route!(open, AccountOpen),
-        route!(show, SubscriberRead).forward_by_id::<AccountId>(),
+        route!(show, SubscriberRead).forward_by_id::<AccountId>().delegated(),
         route!(change, AccountUse).forward_by_id::<AccountId>(),
         route!(freeze, AccountUse).forward_by_id::<AccountId>(),
         route!(unfreeze, AccountUse).forward_by_id::<AccountId>(),

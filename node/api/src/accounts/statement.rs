@@ -17,8 +17,8 @@ use mpss_http::{ErrorCode, Problem, response};
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![
-        route!(show, SubscriberRead).forward_by_id::<AccountId>(),
-        route!(show_month, SubscriberRead).forward_by_id::<AccountId>(),
+        route!(show, SubscriberRead).forward_by_id::<AccountId>().delegated(),
+        route!(show_month, SubscriberRead).forward_by_id::<AccountId>().delegated(),
     ]
 }
 

@@ -20,7 +20,7 @@ use super::account_response::{add_upp_balance, current_account};
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![
-        route!(show, SubscriberRead).forward_by_msisdn(),
+        route!(show, SubscriberRead).forward_by_msisdn().delegated(),
         route!(record_tier, SubscriberTier).forward_by_msisdn().unmasked(),
     ]
 }

@@ -32,7 +32,7 @@ use crate::orders::preference_applied;
 use crate::rails::{bank_top_up, recharge};
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(create, AccountUse | CashTopUp), route!(show, SubscriberRead).forward_by_id::<TopUpId>()]
+    vec![route!(create, AccountUse | CashTopUp), route!(show, SubscriberRead).forward_by_id::<TopUpId>().delegated()]
 }
 
 /// Rejects fields that the top-up method does not use.

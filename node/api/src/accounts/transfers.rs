@@ -13,7 +13,7 @@ use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(create, AccountUse), route!(show, SubscriberRead).forward_by_id::<TransferId>()]
+    vec![route!(create, AccountUse), route!(show, SubscriberRead).forward_by_id::<TransferId>().delegated()]
 }
 
 /// Returns `transfer` as it was after log entry `index`.

@@ -84,7 +84,8 @@ const SHARED_KEY: (&str, &str) = (
 
 /// The description of the security scheme for subscribers, channels, staff users and scripts.
 const BEARER: &str = "`Authorization: Bearer` with a session or a token. A channel sends the subscriber's session beside its token, as \
-     `mpss-session`. Staff give their reason as `mpss-reason`.";
+     `mpss-session`. Staff give their reason as `mpss-reason` and their work order as `mpss-work-order`. With a reason, `mpss-unmask: true` \
+     asks for one response with full numbers.";
 
 /// Returns the `traceparent` header, which any request may carry.
 fn traceparent() -> Parameter {

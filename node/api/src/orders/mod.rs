@@ -39,9 +39,9 @@ pub(crate) mod order_response;
 pub(super) fn routes() -> Vec<Route> {
     vec![
         route!(place, AccountUse),
-        route!(show, OrderRead).forward_by_id::<OrderId>(),
-        route!(reverse, OrderReverse | OwnOrder).forward_by_id::<OrderId>(),
-        route!(refund, OrderRefund | OwnOrder).forward_by_id::<OrderId>(),
+        route!(show, OrderRead).forward_by_id::<OrderId>().delegated(),
+        route!(reverse, OrderReverse | OwnOrder).forward_by_id::<OrderId>().delegated(),
+        route!(refund, OrderRefund | OwnOrder).forward_by_id::<OrderId>().delegated(),
         route!(deliver, OrderSettleDelivery | OwnOrder).forward_by_id::<OrderId>(),
     ]
 }

@@ -27,7 +27,7 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![
         route!(refuse, Credential::Bank).forward_by_id::<BindingRequestId>(),
         route!(create, OwnUse),
-        route!(show, SubscriberRead).forward_by_id::<BindingRequestId>(),
+        route!(show, SubscriberRead).forward_by_id::<BindingRequestId>().delegated(),
     ]
 }
 

@@ -12,7 +12,7 @@ use mpss_http::response;
 use mpss_http::validation::field;
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(show, SubscriberRead)]
+    vec![route!(show, SubscriberRead).delegated()]
 }
 
 /// The default and maximum number of SMS in a response.
@@ -72,13 +72,19 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
     let query = call.query(&["msisdn", "limit"])?;
     let msisdn = query.get("msisdn").map(|text| field::msisdn("msisdn", text)).transpose()?;
     let limit = query.limit("limit", SMS_DEFAULT, SMS_MAX)?;
+    // A province lists the SMS that it has sent itself, also to visitors.
+    if let Some(msisdn) = msisdn.filter(|_| api.here().is_national() && call.may_delegate())
+        && let Some(home) = api.remote_home(msisdn)?
+    {
+        return api.forward(&call, home).await;
+    }
     // Cloning the state is cheap, and the scan then blocks no other request.
     let state = api.context.replica.read_linearizable(ProvinceState::clone).await.map_err(RequestError::from)?;
     // Only staff see the SMS to a number's former owners.
     let own = msisdn.filter(|_| call.caller.principal().is_none());
     let since = own.map_or(LogTime(0), |msisdn| api.owned_since(&call.caller, msisdn));
     let mut list = sms_list(&state, msisdn, since, limit);
-    if call.caller.principal().is_none() {
+    if call.caller.principal().is_none() || call.is_forwarded() {
         // The totals would show whether an order for another number has caused an SMS.
         list.totals = None;
     }

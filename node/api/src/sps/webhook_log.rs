@@ -138,9 +138,8 @@ async fn retry(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
             action: RETRY_ACTION.to_owned(),
             actor: principal.to_string(),
             about: vec![sp.to_string()],
-            customer: None,
             reason: reason.clone(),
-            refused: None,
+            ..AuditEvent::default()
         };
         api.staff.audit_before(event).await.map_err(Problem::from_read_error)?;
     }

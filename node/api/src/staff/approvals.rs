@@ -6,9 +6,11 @@ use axum::extract::State;
 use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
+use mpss_api_base::delegation::MISSING_PROVINCES;
 use mpss_api_types::{ApprovalDecision, OrderApproval};
 use mpss_core::caller::CallerRequest;
 use mpss_core::request_error::{RequestError, accepted};
+use mpss_domain::base::ids::IssuedId;
 use mpss_domain::staff::requests::{DecideApproval, PermitGroupChange};
 use mpss_domain::staff::users::UserChange;
 use mpss_domain::staff::{Actor, Approval, ApprovalRequest, ApprovalStatus, Permission, Principal, Role};
@@ -29,7 +31,11 @@ const PERMIT_MS: u64 = 3_600_000;
 const ACCOUNT_NUMBER: &str = "number";
 
 pub(super) fn routes() -> Vec<Route> {
-    vec![route!(list, ApprovalRead).unmasked(), route!(show, ApprovalRead).unmasked(), route!(decide, ApprovalDecide)]
+    vec![
+        route!(list, ApprovalRead).delegated().unmasked(),
+        route!(show, ApprovalRead).forward_by_id::<ApprovalId>().delegated().unmasked(),
+        route!(decide, ApprovalDecide).forward_by_id::<ApprovalId>().delegated(),
+    ]
 }
 
 /// An operation that needs a second user's approval.
@@ -49,6 +55,8 @@ pub struct ApprovalResponse {
     pub maker: String,
     /// The maker's reason; may be empty.
     pub reason: String,
+    /// The work order that the maker named.
+    pub work_order_id: Option<String>,
     /// Roles that may approve it.
     pub approvers: Vec<String>,
     /// The user who approved or rejected the request. Users of an SP get the staff number instead of the name.
@@ -118,6 +126,7 @@ impl ApprovalResponse {
             about: case.about.into_iter().chain(case.customer.map(Msisdn::masked)).collect(),
             maker: row.maker.to_string(),
             reason: row.reason.clone(),
+            work_order_id: row.work_order.map(|id| id.to_string()),
             approvers: names_of(&row.approvers),
             checker: checker.map(|name| state.actor_shown_to(caller.sp, &name.to_string())),
             expires_at: row.expires_at.map(|at| at.to_string()),
@@ -218,30 +227,53 @@ async fn audit_account_numbers(api: &ApiState, call: &ApiRequest, body: &Approva
     Ok(())
 }
 
-fn may_see(caller: &Principal, row: &ApprovalRequest) -> bool {
-    row.maker == caller.name || caller.has_any(&row.approvers) || caller.has_any(&[Role::Auditor])
+fn may_see(state: &ProvinceState, caller: &Principal, row: &ApprovalRequest) -> bool {
+    (row.maker == caller.name || caller.has_any(&row.approvers) || caller.has_any(&[Role::Auditor]))
+        && state.may_delegate_see_request(caller, row)
 }
 
 /// List the pending approval requests that the caller made or may approve.
 #[utoipa::path(
     get, path = "/v1/approvals", tag = "staff", operation_id = "list_approvals",
-    params(("after" = Option<String>, Query, description = "The last approval request of the previous page", example = "M20260101120000000-44-00001")),
+    params(
+        ("after" = Option<String>, Query, description = "The last approval request of the previous page", example = "M20260101120000000-44-00001"),
+        ("everywhere" = Option<bool>, Query, description = "For customer-service staff: include the other provinces. The header `mpss-missing-provinces` lists those that did not respond"),
+    ),
     responses((status = 200, description = "The oldest 50 pending requests", body = Vec<ApprovalResponse>)),
 )]
 async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let caller = call.staff()?;
-    let after =
-        call.query(&["after"])?.get("after").map(|id| mpss_http::validation::field::id("after", id)).transpose()?;
+    let (caller, query) = (call.staff()?, call.query(&["after", "everywhere"])?);
+    let after: Option<ApprovalId> =
+        query.get("after").map(|id| mpss_http::validation::field::id("after", id)).transpose()?;
+    let provinces = if query.flag("everywhere")? && call.may_delegate() { api.other_provinces() } else { Vec::new() };
     let state = api.context.replica.read_linearizable(Clone::clone).await.map_err(RequestError::from)?;
     let rows = state
         .approval_requests()
-        .filter(|row| Some(row.id) > after && row.status == ApprovalStatus::Pending && may_see(caller, row));
-    let page: Vec<_> =
+        .filter(|row| Some(row.id) > after && row.status == ApprovalStatus::Pending && may_see(&state, caller, row));
+    let mut page: Vec<_> =
         rows.take(ApprovalResponse::PAGE).map(|row| ApprovalResponse::of(&api, &state, row, caller)).collect();
     for body in &page {
         audit_account_numbers(&api, &call, body).await?;
     }
-    Ok(response::found(&page))
+    let target = after.map_or_else(|| "/v1/approvals".to_owned(), |id| format!("/v1/approvals?after={id}"));
+    let mut missing = Vec::new();
+    for (province, rows) in api.ask_provinces::<Vec<ApprovalResponse>>(&call, &provinces, &target).await {
+        // A decision goes to the province in the id, so no other province may describe that request.
+        let is_own = |row: &ApprovalResponse| {
+            row.approval_id.parse::<ApprovalId>().is_ok_and(|id| id.province() == Some(province) && Some(id) > after)
+        };
+        match rows {
+            Ok(rows) => page.extend(rows.into_iter().filter(is_own)),
+            Err(_) => missing.push(province.to_string()),
+        }
+    }
+    page.sort_by(|one, other| one.approval_id.cmp(&other.approval_id));
+    page.truncate(ApprovalResponse::PAGE);
+    let mut response = response::found(&page);
+    if !missing.is_empty() {
+        response.headers_mut().insert(MISSING_PROVINCES, missing.join(",").parse().expect("digits are ASCII"));
+    }
+    Ok(response)
 }
 
 /// Get an approval request with a preview of its effects.
@@ -253,7 +285,7 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (caller, id, _) = (call.staff()?, call.id()?, call.query(&[])?);
     let state = api.context.replica.read_linearizable(Clone::clone).await.map_err(RequestError::from)?;
-    let row = state.approval_request(id).filter(|row| may_see(caller, row));
+    let row = state.approval_request(id).filter(|row| may_see(&state, caller, row));
     let row = row.ok_or_else(|| Problem::refused(Refusal::ApprovalNotFound).for_path_resource())?;
     let mut body = ApprovalResponse::of(&api, &state, row, caller);
     if let (Some(Command::ChangeUser(input)), ApprovalStatus::Approved(checker, _)) = (&row.command(), row.status)

@@ -159,7 +159,7 @@ async fn visitors_order_is_accepted_here_and_paid_at_home() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn staff_and_channel_requests_for_another_province_are_refused() {
+async fn staff_and_channel_requests_for_another_province_are_refused_unless_delegated() {
     let api = TestApi::open().await;
     let id = |letter: char| format!("{letter}20260101120000000-51-00001");
     let upload = json!({
@@ -170,8 +170,6 @@ async fn staff_and_channel_requests_for_another_province_are_refused() {
     for request in [
         TestRequest::post("/v1/accounts", "k", &open),
         TestRequest::post(format!("/v1/accounts/{}/top-ups", id('A')), "k", &top_up),
-        TestRequest::post(format!("/v1/orders/{}/reversal", id('O')), "k", &json!({"reason": "r"})),
-        TestRequest::post(format!("/v1/orders/{}/refunds", id('O')), "k", &json!({"amount": "1.00", "reason": "r"})),
         TestRequest::post(format!("/v1/orders/{}/delivery", id('O')), "k", &json!({"result": "refused"})),
         TestRequest::post("/v1/products", "k", &upload),
         TestRequest::get(format!("/v1/products/{}", id('G'))),
@@ -186,8 +184,8 @@ async fn staff_and_channel_requests_for_another_province_are_refused() {
 
 #[tokio::test(start_paused = true)]
 async fn every_route_with_a_foreign_id_forwards_or_refuses_staff() {
-    // Only the province itself has the first two. The handlers of the others forward after checking for a cash agent.
-    let exempt = ["/v1/approvals/", "/v1/payout-files/", "/v1/accounts/{id}/close", "/v1/accounts/{id}/top-ups"];
+    // Only the province itself has the first. The handlers of the others forward after checking for a cash agent.
+    let exempt = ["/v1/payout-files/", "/v1/accounts/{id}/close", "/v1/accounts/{id}/top-ups"];
     let (api, document) = (TestApi::open().await, openapi::openapi_document());
     let mut checked = 0;
     for (template, item) in document["paths"].as_object().unwrap() {

@@ -14,7 +14,7 @@ use serde::Serialize;
 use utoipa::ToSchema;
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(waiting, SubscriberRead).forward_by_msisdn()]
+    vec![route!(waiting, SubscriberRead).forward_by_msisdn().delegated()]
 }
 
 /// The maximum number of prizes in a response.

@@ -52,7 +52,15 @@ async fn channel_location_and_local_product_need_no_query() {
     let (node, ismp, mut order) = start().await;
     let name = "app".parse().unwrap();
     let channel = Some(CallerType::Channel);
-    let principal = Principal { actor: Actor::Token(name), name, roles: Vec::new(), sp: None, msisdn: None, channel };
+    let principal = Principal {
+        actor: Actor::Token(name),
+        name,
+        roles: Vec::new(),
+        sp: None,
+        msisdn: None,
+        channel,
+        work_order: None,
+    };
     let caller = Caller::new(CallerIdentity::Staff(Box::new(principal), String::new()), AuthMethod::Token);
     let by_channel = || CallerRequest { caller: caller.clone(), ..node.request() };
     node.serving.place_order(by_channel(), order.clone()).await.unwrap();
