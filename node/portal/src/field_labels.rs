@@ -273,6 +273,7 @@ const FIELDS: &[(&str, &str, &str)] = &[
     ("note", "说明", "Note"),
     ("memo", "摘要", "Memo"),
     ("after", "起始位置", "After"),
+    ("list_approvals/everywhere", "包含其他省份", "Include other provinces"),
     ("cursor", "翻页游标", "Cursor"),
     ("limit", "条数上限", "Maximum rows"),
 ];

@@ -43,6 +43,13 @@ impl Fields {
         Some(self.get(name)).filter(|text| !text.is_empty())
     }
 
+    /// Returns a field that holds a path of this site, unless it could lead to another site.
+    pub(crate) fn local_path(&self, name: &str) -> Option<&str> {
+        let is_plain = |letter: char| letter.is_ascii_graphic() && letter != '\\';
+        self.non_empty(name)
+            .filter(|path| path.starts_with('/') && !path.starts_with("//") && path.chars().all(is_plain))
+    }
+
     /// Returns all values of a repeated field.
     pub(crate) fn all(&self, name: &str) -> Vec<&str> {
         self.0.iter().filter(|(known, _)| known == name).map(|(_, value)| value.trim()).collect()

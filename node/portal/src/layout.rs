@@ -293,7 +293,7 @@ impl ResultBanner {
 pub(crate) struct Message {
     pub(crate) text: String,
     pub(crate) code: String,
-    pub(crate) next: &'static str,
+    pub(crate) next: String,
     pub(crate) next_name: &'static str,
 }
 

@@ -17,7 +17,7 @@ use mpss_core::caller::{AuthMethod, Caller, CallerIdentity};
 use mpss_core::staff::principal_in_session;
 use mpss_domain::audit::events::AuditEvent;
 use mpss_domain::staff::{Permission, Principal};
-use mpss_domain::{Msisdn, State};
+use mpss_domain::{Msisdn, State, WorkOrderId};
 use mpss_http::ErrorCode;
 use mpss_http::accept::{RemoteAddress, address_key};
 use mpss_http::body::read_body;
@@ -34,6 +34,10 @@ use super::{banner, navigation};
 
 /// Name of the CSRF token field.
 pub(crate) const TOKEN: &str = "form_token";
+/// The query parameter or form field that names the work order that a staff user is handling.
+pub(crate) const WORK_ORDER: &str = "work_order";
+/// The query parameter, form field and cookie with the page that follows a staff user's sign-in.
+pub(crate) const NEXT: &str = "mpss-next";
 /// Lifetime of the language cookie, in seconds.
 const LANGUAGE_S: u64 = 31_536_000;
 /// A session cookie is reissued after 1/`RENEW` of its idle timeout.
@@ -217,7 +221,16 @@ impl PageRequest {
             self.session_expired = true;
             self.set(Cookie::Staff, None);
         }
+        if let Some(principal) = &mut self.principal {
+            let named = self.form.non_empty(WORK_ORDER).or_else(|| self.query.non_empty(WORK_ORDER));
+            principal.work_order = named.and_then(|id| id.parse().ok());
+        }
         Ok(())
+    }
+
+    /// Returns the work order that the staff user is handling. The audit log records it with each request to the API.
+    pub(crate) fn work_order(&self) -> Option<WorkOrderId> {
+        self.principal.as_ref()?.work_order
     }
 
     /// Audits a read of the record `about` that does not go through the API.
@@ -229,7 +242,8 @@ impl PageRequest {
     ) -> Result<(), ApiProblem> {
         let Some(principal) = &self.principal else { return Ok(()) };
         let (action, actor) = (permission.rule().name.to_owned(), principal.to_string());
-        let note = AuditEvent { action, actor, about: vec![about], customer, reason: String::new(), refused: None };
+        let (about, work_order) = (vec![about], principal.work_order);
+        let note = AuditEvent { action, actor, about, customer, work_order, ..AuditEvent::default() };
         Ok(self.portal.api.staff().audit_before(note).await?)
     }
 
@@ -419,7 +433,7 @@ impl PageRequest {
     }
 
     /// Adds a `Set-Cookie` header to the response. A `max_age_s` of zero removes the cookie.
-    fn set_cookie(&mut self, name: &str, value: &str, max_age_s: u64) {
+    pub(crate) fn set_cookie(&mut self, name: &str, value: &str, max_age_s: u64) {
         let cookie = cookie::Cookie::build((name, value))
             .path("/")
             .max_age(cookie::time::Duration::seconds(max_age_s.cast_signed()))
@@ -550,6 +564,12 @@ impl PageRequest {
             (false, Area::Subscribers) => "/",
         };
         let next_name = if next.ends_with("sign-in") { self.t("登录", "Sign in") } else { self.t("返回", "Back") };
+        // A submitted form cannot be repeated by a redirect.
+        let returns_here = self.area == Area::Staff && code == "not_signed_in" && self.form.get(TOKEN).is_empty();
+        let next = match returns_here {
+            true => format!("{next}?{}", next_query(self.link(&self.path, &[]).trim_end_matches('?'))),
+            false => next.to_owned(),
+        };
         let message = Message { text: text.to_owned(), code: code.to_owned(), next, next_name };
         match self.area {
             Area::Subscribers => self.render(status, &MessagePage { p, message }),
@@ -572,6 +592,11 @@ impl PageRequest {
     pub(crate) fn not_found(&self) -> Response {
         self.message(StatusCode::NOT_FOUND, self.t("页面不存在。", "Page not found."), "not_found")
     }
+}
+
+/// Returns the query with which the sign-in page leads to `path`.
+pub(crate) fn next_query(path: &str) -> String {
+    form_urlencoded::Serializer::new(String::new()).append_pair(NEXT, path).finish()
 }
 
 impl PortalParts {
@@ -603,7 +628,7 @@ impl PortalParts {
     }
 }
 
-fn cookies_of(headers: &HeaderMap) -> impl Iterator<Item = (&str, &str)> {
+pub(crate) fn cookies_of(headers: &HeaderMap) -> impl Iterator<Item = (&str, &str)> {
     let all = headers.get_all(COOKIE).iter().filter_map(|value| value.to_str().ok());
     all.flat_map(cookie::Cookie::split_parse).flatten().filter_map(|cookie| cookie.name_raw().zip(cookie.value_raw()))
 }

@@ -11,7 +11,7 @@ use mpss_api::ApiProblem;
 
 use crate::layout::{FormError, Layout, status_of};
 use crate::paging::ListPage;
-use crate::request::PageRequest;
+use crate::request::{PageRequest, WORK_ORDER};
 use crate::{navigation, notice};
 
 mod cell;
@@ -250,6 +250,7 @@ impl<'a> PageBuilder<'a> {
 
     /// Adds a form. One that filters this page is followed by the active filters in words.
     pub(crate) fn form(&mut self, form: Form) {
+        let form = form.hidden(WORK_ORDER, self.request.work_order());
         let filters = form.active_filters(self.request, &self.layout.here);
         self.blocks.push(Block::Form(Box::new(form)));
         if !filters.is_empty() {

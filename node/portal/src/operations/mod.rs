@@ -20,7 +20,7 @@ use crate::builder::{Cell, Field, Form, PageBuilder};
 use crate::form::Fields;
 use crate::layout::{FormError, status_of};
 use crate::notice;
-use crate::request::{ErrorPage, PageRequest, PageResult};
+use crate::request::{ErrorPage, PageRequest, PageResult, WORK_ORDER};
 use crate::routes::{BOTH, GET, OPERATIONS, PENDING_APPROVALS, POST, Pages};
 use crate::upload::Upload;
 
@@ -63,6 +63,7 @@ impl PageRequest {
         let operation = Operation::find(self.principal.as_deref()?, id)?;
         let mut query = form_urlencoded::Serializer::new(String::new());
         query.extend_pairs(values).append_pair(BACK, back).extend_pairs(operation.is_read().then_some((RUN, "1")));
+        query.extend_pairs(self.work_order().map(|id| (WORK_ORDER, id.to_string())));
         let label = titles::of_button(self.lang, id).unwrap_or_else(|| operation.title(self.lang));
         Some((label, format!("{OPERATIONS}/{id}?{}", query.finish())))
     }
@@ -71,7 +72,7 @@ impl PageRequest {
     /// with a notice, if the user may request it. The caller adds the button.
     pub(crate) fn row_action(&self, id: &str, back: &str, values: &[(&'static str, &str)]) -> Option<Form> {
         Operation::find(self.principal.as_deref()?, id)?;
-        let form = Form::post(format!("{OPERATIONS}/{id}")).hidden(BACK, [back]);
+        let form = Form::post(format!("{OPERATIONS}/{id}")).hidden(BACK, [back]).hidden(WORK_ORDER, self.work_order());
         Some(values.iter().fold(form, |form, (name, value)| form.hidden(name, [value])))
     }
 
@@ -181,8 +182,7 @@ fn is_transient(problem: &ApiProblem) -> bool {
 
 /// Returns the path to go back to, unless it could lead to another site.
 fn back(fields: &Fields) -> Option<&str> {
-    let is_plain = |letter: char| letter.is_ascii_graphic() && letter != '\\';
-    fields.non_empty(BACK).filter(|path| path.starts_with('/') && !path.starts_with("//") && path.chars().all(is_plain))
+    fields.local_path(BACK)
 }
 
 /// A successful response of the API.

@@ -1,10 +1,11 @@
 //! Queue of pending approval requests (maker-checker).
 
-use mpss_api::{ApiProblem, ApprovalResponse};
+use mpss_api::{ApiProblem, ApprovalResponse, MISSING_PROVINCES};
 use mpss_api_types::Request;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::staff::Permission;
 use mpss_domain::{ApprovalId, Money, State};
+use mpss_http::ErrorCode;
 use serde::de::IgnoredAny;
 use serde_json::json;
 
@@ -14,30 +15,40 @@ use crate::finance::console::{Console, selected_ids};
 use crate::finance::days;
 use crate::labels::label;
 use crate::request::{PageRequest, PageResult};
-use crate::routes::PENDING_APPROVALS;
+use crate::routes::{PENDING_APPROVALS, WORK_ORDERS};
 use crate::terms;
+
+/// Maximum size of a page of the queue, in bytes.
+const PAGE_BYTES_MAX: usize = 16 << 20;
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
     render(&request, None).await
 }
 
-/// Returns the request named by `?id=` if it is pending and the user may read it, and otherwise a page of the queue.
-async fn pending(request: &PageRequest) -> Result<Vec<ApprovalResponse>, ApiProblem> {
+/// Returns the request named by `?id=` if it is pending and the user may read it, and otherwise a page of the queue,
+/// with the names of the provinces that did not respond.
+async fn pending(request: &PageRequest) -> Result<(Vec<ApprovalResponse>, Vec<String>), ApiProblem> {
     if let Some(id) = request.query.non_empty("id") {
         let found = request.api().call(Request::<ApprovalResponse>::at("GET", &["approvals", id])).await;
         if let Ok(approval) = found
             && approval.status == "waiting"
         {
-            return Ok(vec![approval]);
+            return Ok((vec![approval], Vec::new()));
         }
     }
     let after = request.query.non_empty("after").map(|after| ("after", after));
-    request.api().call(Request::at("GET", &["approvals"]).query(after.as_slice())).await
+    let list = Request::get("/v1/approvals?everywhere=true").query(after.as_slice());
+    let (parts, body) = request.api().download(list).await?.into_parts();
+    let missing = parts.headers.get(MISSING_PROVINCES).and_then(|codes| codes.to_str().ok());
+    let missing =
+        missing.into_iter().flat_map(|codes| codes.split(',')).map(|code| request.province_name(code)).collect();
+    let body = axum::body::to_bytes(body, PAGE_BYTES_MAX).await.unwrap_or_default();
+    Ok((serde_json::from_slice(&body).map_err(|_| ErrorCode::Internal)?, missing))
 }
 
 async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResult {
     request.staff_name().ok_or_else(|| request.not_signed_in())?;
-    let approvals = request.or_error_page(pending(request).await)?;
+    let (approvals, missing) = request.or_error_page(pending(request).await)?;
     let decided: Option<ApprovalResponse> = match request.query.non_empty("decided") {
         Some(id) => request.or_error_page(request.api().call(Request::at("GET", &["approvals", id])).await)?,
         None => None,
@@ -53,6 +64,12 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
                 "Give this code directly to the invited user, never to the requester.",
             ));
         }
+    }
+    if !missing.is_empty() {
+        page.note(&request.t(
+            format!("{}暂无响应，其待复核事项未列出。", missing.join("、")),
+            format!("No response from {}, so requests that are pending there are not listed.", missing.join(", ")),
+        ));
     }
     if approvals.is_empty() {
         page.empty_state(request.t("暂无待您复核的事项。", "Nothing is awaiting your approval."));
@@ -115,7 +132,12 @@ fn add_request(
     let Description { subject, facts: details, tables, covered } =
         console.and_then(|console| describe(console, approval)).unwrap_or_else(plain);
     let requested_at = approval.approval_id.parse::<ApprovalId>().ok().map(IssuedId::issued_at);
+    let province = approval.approval_id.parse::<ApprovalId>().ok().and_then(IssuedId::province);
+    let province = province.filter(|province| *province != request.portal.context.province);
+    let work_order = approval.work_order_id.as_ref().map(|id| Cell::text(id).link(format!("{WORK_ORDERS}/{id}")));
     let mut facts = vec![
+        (request.t("所在省", "Province"), Cell::maybe(province.map(|code| request.province_name(&code.to_string())))),
+        (request.t("工单", "Work order"), work_order.unwrap_or_default()),
         (request.t("发起人", "Requested by"), Cell::text(&approval.maker)),
         (request.t("发起时间", "Requested at"), requested_at.map(Cell::time).unwrap_or_default()),
         (request.t("事由", "Reason"), Cell::text(&approval.reason)),

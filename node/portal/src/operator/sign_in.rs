@@ -12,7 +12,7 @@ use mpss_runtime::real::handshake::Client;
 use serde::de::IgnoredAny;
 
 use crate::builder::{Cell, Field, Form, PageBuilder};
-use crate::request::{PageRequest, PageResult};
+use crate::request::{NEXT, PageRequest, PageResult, next_query};
 use crate::routes::SIGN_IN;
 use crate::session::Identity;
 
@@ -20,29 +20,37 @@ pub(super) async fn show(request: PageRequest) -> Response {
     render(&request, None)
 }
 
+/// Returns the page that the user requested before signing in.
+pub(super) fn next_page(request: &PageRequest) -> Option<&str> {
+    request.form.local_path(NEXT).or_else(|| request.query.local_path(NEXT))
+}
+
 pub(super) fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> Response {
     let mut page = PageBuilder::new(request, request.t("登录", "Sign in"), SIGN_IN);
-    // Omits the query, which may hold the provider's authorization code.
-    page.layout.other_language = format!("{SIGN_IN}?lang={}", request.lang.other().code());
+    let next = next_page(request);
+    let query = |separator: char| next.map(|path| format!("{separator}{}", next_query(path))).unwrap_or_default();
+    // Omits the rest of the query, which may hold the provider's authorization code.
+    page.layout.other_language = format!("{SIGN_IN}?lang={}{}", request.lang.other().code(), query('&'));
     let name = Field::input("name", request.t("用户名", "User name"), "autocomplete=username");
     let password =
         Field::input("password", request.t("密码", "Password"), "type=password autocomplete=current-password");
     let code = request.t("动态码或恢复码", "One-time code or recovery code");
     let form = Form::post(SIGN_IN)
+        .hidden(NEXT, next)
         .field(name.value(request.form.get("name")).required())
         .field(password.required())
         .field(Field::input("one_time_code", code, "autocomplete=one-time-code"));
     page.form(form.vertical().button(request.t("登录", "Sign in")));
     if !request.portal.context.settings.operator.oidc.issuer.is_empty() {
         let label = request.t("使用企业账号登录", "Sign in with your company account");
-        page.links(vec![Cell::text(label).link("/operator/sso")]);
+        page.links(vec![Cell::text(label).link(format!("/operator/sso{}", query('?')))]);
     }
     if request.portal.context.settings.auth.is_development() {
         page.note(request.t("开发模式：以内置用户身份登录。", "Development mode: sign in as a built-in user."));
         for user in USERS {
             if request.portal.context.replica.read(|state| state.staff_user(built_in::name(user.name)).is_some()) {
                 let label = format!("{} ({})", user.name, user.role.name());
-                page.form(Form::post(SIGN_IN).hidden("built_in", [user.name]).button(&label));
+                page.form(Form::post(SIGN_IN).hidden("built_in", [user.name]).hidden(NEXT, next).button(&label));
             }
         }
     }
@@ -67,7 +75,7 @@ pub(super) fn start_session(mut request: PageRequest, result: Result<(Name, Repl
     match result {
         Ok((name, reply)) => {
             request.begin_session(Identity::Staff { name: name.to_string(), sign_in_index: reply.index });
-            request.redirect("/operator")
+            request.redirect(next_page(&request).unwrap_or("/operator"))
         }
         Err(problem) => render(&request, Some(&problem)),
     }

@@ -9,11 +9,14 @@ use mpss_config::Partner;
 use mpss_gateways::oidc::{Attempt, OidcError, Provider};
 use mpss_http::ErrorCode;
 
-use super::sign_in::{render, start_session};
-use crate::request::{PageRequest, PageResult};
+use super::sign_in::{next_page, render, start_session};
+use crate::form::Fields;
+use crate::request::{NEXT, PageRequest, PageResult, cookies_of, next_query};
 use crate::session::random_id;
 
 pub(super) const CALLBACK: &str = "/operator/sso/callback";
+/// Time for which the browser keeps the requested page while the user is at the provider, in seconds.
+const NEXT_PAGE_S: u64 = 600;
 
 fn attempt(request: &PageRequest, headers: &HeaderMap, state: String) -> Attempt {
     let derived = |part: &str| {
@@ -42,7 +45,11 @@ async fn provider(request: &PageRequest) -> Result<Provider<'_>, ApiProblem> {
     Provider::discover(settings, &request.portal.context.partner_tls.of(Partner::Oidc)).await.map_err(unavailable)
 }
 
-pub(super) async fn begin(headers: HeaderMap, request: PageRequest) -> Response {
+pub(super) async fn begin(headers: HeaderMap, mut request: PageRequest) -> Response {
+    // The path may have a phone number, so it does not travel through the provider.
+    if let Some(query) = next_page(&request).map(next_query) {
+        request.set_cookie(NEXT, &query, NEXT_PAGE_S);
+    }
     let attempt = attempt(&request, &headers, random_id(&*request.portal.context.env.random));
     match provider(&request).await.and_then(|provider| provider.page(&attempt).map_err(unavailable)) {
         Ok(url) => request.redirect(&url),
@@ -50,7 +57,11 @@ pub(super) async fn begin(headers: HeaderMap, request: PageRequest) -> Response 
     }
 }
 
-pub(super) async fn callback(headers: HeaderMap, request: PageRequest) -> PageResult {
+pub(super) async fn callback(headers: HeaderMap, mut request: PageRequest) -> PageResult {
+    if let Some((_, query)) = cookies_of(&headers).find(|(name, _)| *name == NEXT) {
+        request.form = Fields::read(query);
+        request.set_cookie(NEXT, "", 0);
+    }
     let attempt = attempt(&request, &headers, request.query.get("state").to_owned());
     let account = request.or_error_page(provider(&request).await)?.account(&attempt, request.query.get("code")).await;
     let account = account.inspect_err(|error| tracing::warn!(%error, "OIDC sign-in rejected")).ok();

@@ -6,6 +6,7 @@ pub(crate) mod disputes;
 pub(crate) mod incidents;
 pub(crate) mod recovery;
 pub(crate) mod subscriber;
+mod unmasking;
 pub(crate) mod work_orders;
 
 pub(crate) fn pages() -> Pages {

@@ -37,6 +37,21 @@ async fn one_click_sign_in_and_its_sessions_are_invalid_in_production() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn sign_in_returns_to_the_requested_page_of_this_site_only() {
+    let (site, _) = site().await;
+    let mut browser = site.browser();
+    let form = "/operator/sign-in?mpss-next=%2Foperator%2Fapprovals%3Fid%3D1";
+    assert!(browser.get("/operator/approvals?id=1").await.text.contains(form));
+    let next = browser.get(form).await.field("mpss-next");
+    for (next, expected) in [(next.as_str(), "/operator/approvals?id=1"), ("//example.com", "/operator")] {
+        let response = browser.submit(form, "/operator/sign-in", &[("built_in", "chen"), ("mpss-next", next)]).await;
+        assert_eq!(response.location, expected);
+    }
+    // The queue of a customer-service user includes the other provinces, and the fake one does not respond.
+    browser.assert_contains("/operator/approvals", &["No response from Sichuan"]).await;
+}
+
+#[tokio::test(start_paused = true)]
 async fn cluster_page_shows_the_leader_to_operators_only() {
     let (site, _) = site().await;
     site.staff_user("wei").await.assert_contains("/cluster", &["Leader"]).await;
