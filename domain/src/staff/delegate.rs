@@ -73,6 +73,7 @@ impl Permission {
                 | Self::OrderRead
                 | Self::OrderReverse
                 | Self::OrderRefund
+                | Self::IncidentRefund
                 | Self::ApprovalRead
                 | Self::ApprovalDecide
                 | Self::WorkOrderRead
