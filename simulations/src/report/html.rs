@@ -1,9 +1,9 @@
 //! Self-contained HTML report of one run.
 
 use askama::Template;
-use mpss_acceptance::report::sequence::province_colour;
 use mpss_acceptance::report::{cases, rendered};
 use mpss_acceptance::{StepStatus, Title};
+use mpss_diagrams::sequence::province_colour;
 
 use super::machines::{Machine, failovers, leader_changes};
 use super::{coverage, figures, labels, lanes, machines, numbers, order_diagram, timeline};

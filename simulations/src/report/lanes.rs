@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use mpss_acceptance::StepStatus;
-use mpss_acceptance::report::sequence::province_colour;
+use mpss_diagrams::sequence::province_colour;
 
 use super::machines::{self, Machine};
 use super::scale::TimeScale;

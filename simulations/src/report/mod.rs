@@ -10,7 +10,7 @@
 //! A report depends only on the record and never affects a run. Coordinates are whole pixels, so that drawings are
 //! identical on every machine.
 
-use mpss_acceptance::report::{numbers, svg};
+use mpss_diagrams::{numbers, svg};
 
 pub mod coverage;
 pub mod explain;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use mpss_acceptance::report::sequence::{Arrow, Diagram, Event, Lifeline};
+use mpss_diagrams::sequence::{Arrow, Diagram, Event, Lifeline};
 
 use super::labels;
 use super::machines::Machine;

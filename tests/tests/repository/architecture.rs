@@ -30,6 +30,7 @@ const MAY_USE: &[(&str, &str)] = &[
     ("formats", "domain"),
     ("alarms", "domain"),
     ("traces", "domain runtime"),
+    ("diagrams", ""),
     ("secrets", "domain runtime config routing"),
     ("tls", "domain runtime config routing"),
     ("api-types", "domain runtime routing formats secrets alarms"),
@@ -45,12 +46,15 @@ const MAY_USE: &[(&str, &str)] = &[
         "api",
         "domain runtime config routing cluster secrets api-types gateways formats core http channels api-base support alarms traces",
     ),
-    ("portal", "domain runtime config routing secrets api-types gateways formats core http api support alarms"),
+    (
+        "portal",
+        "domain runtime config routing secrets api-types gateways formats core http api support alarms diagrams",
+    ),
     (
         "node",
         "domain runtime config routing cluster secrets api-types gateways formats core http channels api portal tls alarms traces",
     ),
-    ("acceptance", "domain runtime routing secrets api-types gateways simulators core http"),
+    ("acceptance", "domain runtime routing secrets api-types gateways simulators core http diagrams"),
     (
         "devtools",
         "domain runtime config routing cluster secrets api-types gateways simulators core http channels api portal tls node acceptance",
@@ -58,7 +62,7 @@ const MAY_USE: &[(&str, &str)] = &[
     ("mpss", "node devtools"),
     (
         "simulations",
-        "domain runtime config routing cluster secrets api-types gateways formats simulators core http channels api node devtools acceptance",
+        "domain runtime config routing cluster secrets api-types gateways formats simulators core http channels api node devtools acceptance diagrams",
     ),
     (
         "tests",

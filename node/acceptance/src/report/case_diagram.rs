@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use mpss_diagrams::sequence::{Arrow, Banner, Diagram, Event, Lifeline};
 use mpss_domain::ProvinceId;
 
-use super::sequence::{Arrow, Banner, Diagram, Event, Lifeline};
 use super::timeline::{Entry, Timeline};
 use crate::result::{CaseResult, Message, Party, StepStatus};
 

@@ -1,11 +1,11 @@
 //! The cases of a run in HTML: for each, its steps, its sequence diagram, its postings and its CDRs.
 
 use askama::Template;
+use mpss_diagrams::{numbers, svg};
 use mpss_domain::Money;
 
 use super::case_diagram::{diagram, drawn_messages, names, province_name};
 use super::timeline::{Entry, Timeline, duration_ms, timelines};
-use super::{numbers, svg};
 use crate::result::{CaseKind, CdrSummary, Message, Posting, RunResult, StepResult, StepStatus};
 
 /// The CSS class, the symbol and the labels of a result.

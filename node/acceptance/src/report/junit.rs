@@ -1,7 +1,8 @@
 //! JUnit XML, as Jenkins and GitLab read it.
 
-use super::numbers;
-use super::svg::escape;
+use mpss_diagrams::numbers;
+use mpss_diagrams::svg::escape;
+
 use super::text::case_lines;
 use super::timeline::{duration_ms, timelines};
 use crate::result::{RunResult, StepStatus};

@@ -1,8 +1,8 @@
-//! Reports of [`RunResult`](crate::RunResult)s, and the drawing code that the simulator's reports share.
+//! Reports of [`RunResult`](crate::RunResult)s, and the style that the simulator's reports share.
 //!
 //! ```text
-//!  RunResult ─▶ timeline ─┬─▶ case_diagram ─▶ sequence ─▶ cases ─▶ pages   HTML
-//!                         └─▶ text ─▶ junit                                terminal, XML
+//!  RunResult ─▶ timeline ─┬─▶ case_diagram ─▶ cases ─▶ pages   HTML
+//!                         └─▶ text ─▶ junit                    terminal, XML
 //! ```
 //!
 //! The pages show Chinese and English side by side, are well-formed XML, and need no script. Times are shown in seconds
@@ -11,11 +11,7 @@
 mod case_diagram;
 mod cases;
 pub mod junit;
-pub mod numbers;
 mod pages;
-mod repeats;
-pub mod sequence;
-pub mod svg;
 mod text;
 mod timeline;
 

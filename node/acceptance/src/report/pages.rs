@@ -1,9 +1,9 @@
 //! The acceptance report, and the page of a single flow.
 
 use askama::Template;
+use mpss_diagrams::numbers;
 
 use super::cases::{FAILED, NOT_RUN, PASSED, Verdict, cases, rendered};
-use super::numbers;
 use super::timeline::{duration_ms, timelines};
 use crate::flows::FLOWS;
 use crate::result::{CaseKind, RunResult, StepStatus, Title};

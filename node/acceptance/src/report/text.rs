@@ -1,7 +1,8 @@
 //! The steps of a run as plain text.
 
+use mpss_diagrams::{numbers, svg};
+
 use super::timeline::{Entry, Timeline, timelines};
-use super::{numbers, svg};
 use crate::result::{RunResult, StepStatus};
 
 /// Formats the cases of `run` for a terminal: one line for each step that ran and for each change of a fault, with the

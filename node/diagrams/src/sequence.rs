@@ -133,8 +133,8 @@ struct Bracket {
 }
 
 impl Diagram {
-    /// Draws the diagram as an HTML fragment for [`STYLE`](super::STYLE). Names, times and events are separate SVG
-    /// elements, so that names and times stay visible during scrolling.
+    /// Draws the diagram as an HTML fragment. Names, times and events are separate SVG elements, so that names and
+    /// times stay visible during scrolling.
     #[must_use]
     pub fn to_html(&self) -> String {
         let (mut rows, mut brackets) = rows(&self.events);

@@ -1,0 +1,8 @@
+//! Sequence diagrams and SVG drawing, for the console and the test reports.
+//!
+//! A drawing has no script and no inline style. The page that embeds it styles its CSS classes.
+
+pub mod numbers;
+mod repeats;
+pub mod sequence;
+pub mod svg;
