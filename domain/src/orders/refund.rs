@@ -10,8 +10,10 @@ use crate::accounts::movement::{Movement, OpenOrders, Step};
 use crate::base::ids::{AnyId, OrderId, PaymentId, RefundId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
+use crate::base::time::LogTime;
 use crate::cold::keys;
 use crate::fulfilment::lottery::{awards, draws};
+use crate::fulfilment::tickets::Ticket;
 use crate::fulfilment::{bills, pin_cards, tickets};
 use crate::ledger::LedgerAccount;
 use crate::orders::payment::PaymentStatus;
@@ -49,50 +51,76 @@ impl StaffCommand for RefundOrder {
 /// the amount is reserved against other refunds and a request to the home province is queued.
 ///
 /// # Errors
-/// In this order: [`Refusal::AmountOutOfRange`], [`Refusal::OrderNotFound`], [`Refusal::AlreadyReversed`],
-/// [`Refusal::WrongOrderStatus`] (before delivery), [`Refusal::CardRevealed`], [`Refusal::DrawClosed`],
-/// [`Refusal::RequestTooOld`] (the payment is past retention), [`Refusal::RefundExceedsPaid`], [`Refusal::ChargedBack`],
-/// [`Refusal::WholeUnitsOnly`] (for vault cards, which return to stock, tickets and bills), [`Refusal::TicketUsed`]
-/// (too few unused tickets), [`Refusal::OrderAwarded`].
+/// Those of [`State::check_refund`].
 pub(crate) fn refund_order(
     state: &mut State,
     &RefundOrder { order: id, amount, ref note }: &RefundOrder,
 ) -> Result<Outcome, Refusal> {
-    amount.check_request()?;
-    let missing = || if keys::is_past_retention(state, id) { Refusal::RequestTooOld } else { Refusal::OrderNotFound };
-    let order = state.order(id).ok_or_else(missing)?;
-    match order.status {
-        OrderStatus::Reversing | OrderStatus::Reversed => return Err(Refusal::AlreadyReversed),
-        OrderStatus::Created
-        | OrderStatus::AwaitingConfirmation
-        | OrderStatus::Expired
-        | OrderStatus::Reserved
-        | OrderStatus::Paying
-        | OrderStatus::Paid
-        | OrderStatus::Delivering
-        | OrderStatus::Declined => return Err(Refusal::WrongOrderStatus),
-        OrderStatus::Delivered | OrderStatus::PartlyRefunded | OrderStatus::Refunded => {}
-    }
-    pin_cards::reveal::check_not_revealed(state, order)?;
-    draws::check_not_at_stake(state, id)?;
-    let paid_at = order.paid_at().expect("a delivered order was paid");
-    if state.now.ms_since(paid_at) > state.policy.retention_ms {
-        return Err(Refusal::RequestTooOld);
-    }
-    if amount > order.refundable() {
-        return Err(Refusal::RefundExceedsPaid);
-    }
-    chargebacks::check_refundable(state, order.payment, amount)?;
-    let unit_price = order.amount.as_fen() / i64::from(order.quantity);
-    if pin_cards::reservation::is_from_vault(state, id) && amount.as_fen() % unit_price != 0 {
-        return Err(Refusal::WholeUnitsOnly);
-    }
-    tickets::issue::check_tickets_to_refund(state, order, amount)?;
-    bills::queries::check_bill_to_refund(state, order, amount)?;
-    awards::request::check_not_awarded(state, id)?;
+    state.check_refund(id, amount, state.now)?;
     let refund = begin_refund(state, id, amount);
     state.entry.record_initiator(ManualChange::Refund(id, refund), "", note);
     Ok(Outcome::Refund(id, refund))
+}
+
+impl State {
+    /// Checks that `amount` (fen) of an order can be refunded at log time `now`. Another home province may still decline
+    /// the refund.
+    ///
+    /// # Errors
+    /// In this order: [`Refusal::AmountOutOfRange`], [`Refusal::OrderNotFound`], [`Refusal::AlreadyReversed`],
+    /// [`Refusal::WrongOrderStatus`] (before delivery), [`Refusal::CardRevealed`], [`Refusal::DrawClosed`],
+    /// [`Refusal::RequestTooOld`] (the payment is past retention), [`Refusal::RefundExceedsPaid`], [`Refusal::ChargedBack`],
+    /// [`Refusal::WholeUnitsOnly`] (for vault cards, which return to stock, tickets and bills), [`Refusal::TicketUsed`]
+    /// (too few unused tickets), [`Refusal::OrderAwarded`].
+    pub fn check_refund(&self, id: OrderId, amount: Money, now: LogTime) -> Result<(), Refusal> {
+        amount.check_request()?;
+        let missing =
+            || if keys::is_past_retention(self, id) { Refusal::RequestTooOld } else { Refusal::OrderNotFound };
+        let order = self.order(id).ok_or_else(missing)?;
+        match order.status {
+            OrderStatus::Reversing | OrderStatus::Reversed => return Err(Refusal::AlreadyReversed),
+            OrderStatus::Created
+            | OrderStatus::AwaitingConfirmation
+            | OrderStatus::Expired
+            | OrderStatus::Reserved
+            | OrderStatus::Paying
+            | OrderStatus::Paid
+            | OrderStatus::Delivering
+            | OrderStatus::Declined => return Err(Refusal::WrongOrderStatus),
+            OrderStatus::Delivered | OrderStatus::PartlyRefunded | OrderStatus::Refunded => {}
+        }
+        pin_cards::reveal::check_not_revealed(self, order)?;
+        draws::check_not_at_stake(self, id, now)?;
+        let paid_at = order.paid_at().expect("a delivered order was paid");
+        if now.ms_since(paid_at) > self.policy.retention_ms {
+            return Err(Refusal::RequestTooOld);
+        }
+        if amount > order.refundable() {
+            return Err(Refusal::RefundExceedsPaid);
+        }
+        chargebacks::check_refundable(self, order.payment, amount)?;
+        let unit_price = order.amount.as_fen() / i64::from(order.quantity);
+        if pin_cards::reservation::is_from_vault(self, id) && amount.as_fen() % unit_price != 0 {
+            return Err(Refusal::WholeUnitsOnly);
+        }
+        tickets::issue::check_tickets_to_refund(self, order, amount)?;
+        bills::queries::check_bill_to_refund(self, order, amount)?;
+        awards::request::check_not_awarded(self, id)
+    }
+
+    /// Returns the amount of a full refund at log time `now`, in fen: what is left of the order, less its used tickets.
+    ///
+    /// # Errors
+    /// Those of [`State::check_refund`]; [`Refusal::RefundExceedsPaid`] if nothing is left.
+    pub fn full_refund(&self, id: OrderId, now: LogTime) -> Result<Money, Refusal> {
+        let amount = self.order(id).map_or(Money::ZERO, |order| {
+            let valid = self.tickets_of(id).unwrap_or_default().iter().filter(|ticket| **ticket == Ticket::Valid);
+            let unused: Money = valid.map(|_| Money::fen(order.amount.as_fen() / i64::from(order.quantity))).sum();
+            if unused.is_positive() { unused.min(order.refundable()) } else { order.refundable() }
+        });
+        // Zero would be refused as out of range, which hides the cause.
+        self.check_refund(id, amount.max(Money::fen(1)), now).map(|()| amount)
+    }
 }
 
 /// Reverses a paid order if the amount is all of it and the order can still be reversed; refunds the amount otherwise.

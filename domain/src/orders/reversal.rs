@@ -14,6 +14,7 @@ use crate::accounts::movement::{Movement, OpenOrders, Step};
 use crate::base::ids::{AnyId, OrderId, PaymentId, ReversalId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
+use crate::base::time::LogTime;
 use crate::cold::{Pin, keys, pins};
 use crate::fulfilment::lottery::{awards, draws};
 use crate::fulfilment::{bills, pin_cards, shipping, tickets};
@@ -53,40 +54,53 @@ impl StaffCommand for ReverseOrder {
 /// Reverses an order on request.
 ///
 /// # Errors
-/// In this order: [`Refusal::OrderNotFound`], [`Refusal::AlreadyReversed`], [`Refusal::WrongOrderStatus`],
-/// [`Refusal::PartlyRefunded`] (also while a refund is in flight); for a delivered order [`Refusal::CardRevealed`],
-/// [`Refusal::TicketUsed`], [`Refusal::AlreadyShipped`], [`Refusal::DrawClosed`] and [`Refusal::ReversalWindowClosed`];
-/// for an awarded bet [`Refusal::OrderAwarded`].
+/// Those of [`State::check_reversal`].
 pub(crate) fn reverse_order(
     state: &mut State,
     &ReverseOrder { order: id, reason, ref note }: &ReverseOrder,
 ) -> Result<Outcome, Refusal> {
-    let missing =
-        || if keys::is_past_retention(state, id) { Refusal::ReversalWindowClosed } else { Refusal::OrderNotFound };
-    let order = state.order(id).ok_or_else(missing)?;
-    match order.status {
-        OrderStatus::Reversing | OrderStatus::Reversed => return Err(Refusal::AlreadyReversed),
-        OrderStatus::Created | OrderStatus::Paid | OrderStatus::Declined | OrderStatus::Expired => {
-            return Err(Refusal::WrongOrderStatus);
-        }
-        OrderStatus::PartlyRefunded | OrderStatus::Refunded => return Err(Refusal::PartlyRefunded),
-        OrderStatus::Delivered if order.refund_pending.is_positive() => return Err(Refusal::PartlyRefunded),
-        OrderStatus::Delivered => {
-            pin_cards::reveal::check_not_revealed(state, order)?;
-            tickets::issue::check_no_ticket_used(state, id)?;
-            shipping::steps::check_not_shipped(state, id)?;
-            draws::check_not_at_stake(state, id)?;
-            let paid_at = order.paid_at().expect("a delivered order was paid");
-            if state.now.ms_since(paid_at) > state.policy.reversal_window_ms {
-                return Err(Refusal::ReversalWindowClosed);
-            }
-        }
-        OrderStatus::AwaitingConfirmation | OrderStatus::Paying | OrderStatus::Reserved | OrderStatus::Delivering => {}
-    }
-    awards::request::check_not_awarded(state, id)?;
+    state.check_reversal(id, state.now)?;
     begin_reversal(state, id, reason);
     state.entry.record_initiator(ManualChange::Reversal(id), "", note);
     Ok(Outcome::Order(id))
+}
+
+impl State {
+    /// Checks that an order can be reversed on request at log time `now`.
+    ///
+    /// # Errors
+    /// In this order: [`Refusal::OrderNotFound`], [`Refusal::AlreadyReversed`], [`Refusal::WrongOrderStatus`],
+    /// [`Refusal::PartlyRefunded`] (also while a refund is in flight); for a delivered order [`Refusal::CardRevealed`],
+    /// [`Refusal::TicketUsed`], [`Refusal::AlreadyShipped`], [`Refusal::DrawClosed`] and [`Refusal::ReversalWindowClosed`];
+    /// for an awarded bet [`Refusal::OrderAwarded`].
+    pub fn check_reversal(&self, id: OrderId, now: LogTime) -> Result<(), Refusal> {
+        let missing =
+            || if keys::is_past_retention(self, id) { Refusal::ReversalWindowClosed } else { Refusal::OrderNotFound };
+        let order = self.order(id).ok_or_else(missing)?;
+        match order.status {
+            OrderStatus::Reversing | OrderStatus::Reversed => return Err(Refusal::AlreadyReversed),
+            OrderStatus::Created | OrderStatus::Paid | OrderStatus::Declined | OrderStatus::Expired => {
+                return Err(Refusal::WrongOrderStatus);
+            }
+            OrderStatus::PartlyRefunded | OrderStatus::Refunded => return Err(Refusal::PartlyRefunded),
+            OrderStatus::Delivered if order.refund_pending.is_positive() => return Err(Refusal::PartlyRefunded),
+            OrderStatus::Delivered => {
+                pin_cards::reveal::check_not_revealed(self, order)?;
+                tickets::issue::check_no_ticket_used(self, id)?;
+                shipping::steps::check_not_shipped(self, id)?;
+                draws::check_not_at_stake(self, id, now)?;
+                let paid_at = order.paid_at().expect("a delivered order was paid");
+                if now.ms_since(paid_at) > self.policy.reversal_window_ms {
+                    return Err(Refusal::ReversalWindowClosed);
+                }
+            }
+            OrderStatus::AwaitingConfirmation
+            | OrderStatus::Paying
+            | OrderStatus::Reserved
+            | OrderStatus::Delivering => {}
+        }
+        awards::request::check_not_awarded(self, id)
+    }
 }
 
 /// Reverses an order whose payment result is still unknown at the timeout. Runs in the serving province.

@@ -199,6 +199,7 @@ impl Runner {
             "fenced" => self.see_fenced()?,
             "account" => self.see_account(&parsed)?,
             "see-order" => self.see_order(&parsed)?,
+            "see-actions" => self.see_actions(&parsed)?,
             "see-payment" => self.see_payment(&parsed)?,
             "see-transfer" => self.see_transfer(&parsed)?,
             "see-product" => {

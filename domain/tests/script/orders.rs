@@ -8,6 +8,7 @@
 //! refund o1 amount=5.00 as=r1
 //! reverse-or-refund o1 amount=5.00          the SP's `refundAmount`
 //! see-order o1 status=delivered amount=60.00 timeline=created,paid,delivery_requested,delivered
+//! see-actions o1 after=3d refund=60.00 reverse=reversal_window_closed
 //! ```
 
 use mpss_domain::command;
@@ -15,7 +16,7 @@ use mpss_domain::fulfilment::bills::Bill;
 use mpss_domain::orders::{OrderEvent, ReversalReason};
 use mpss_domain::{Channel, Command, Purchase};
 
-use super::step::{ScriptStep, money, parse_result, province, same};
+use super::step::{ScriptStep, duration_ms, money, parse_result, province, same};
 use super::{Runner, bills, shipping};
 
 impl Runner {
@@ -90,6 +91,15 @@ impl Runner {
                 result: parse_result(step.name(2)?)?,
             }),
         })
+    }
+
+    pub(super) fn see_actions(&self, step: &ScriptStep<'_>) -> Result<(), String> {
+        let order = self.order(step.name(0)?);
+        let now = self.at.plus_ms(step.get("after").map_or(Ok(0), duration_ms)?);
+        let refund = self.state.full_refund(order, now).map(|amount| amount.to_string());
+        same("the refund", refund.as_deref().unwrap_or_else(|refusal| refusal.code()), step.need("refund")?)?;
+        let reversal = self.state.check_reversal(order, now).map_or_else(|refusal| refusal.code(), |()| "ok");
+        step.get("reverse").map_or(Ok(()), |expected| same("the reversal", reversal, expected))
     }
 
     pub(super) fn see_order(&mut self, step: &ScriptStep<'_>) -> Result<(), String> {

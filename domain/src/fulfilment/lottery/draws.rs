@@ -102,12 +102,12 @@ fn note_draw(state: &mut State, product: ProductId, draw: Draw) {
     state.lottery.draw_records.rows.insert((product, draw.id), row);
 }
 
-/// Checks that an order is not a bet on a closed draw, which cannot be reversed or refunded on request.
+/// Checks that an order is not a bet on a draw that is closed at `now`, which cannot be reversed or refunded on request.
 ///
 /// # Errors
 /// [`Refusal::DrawClosed`], also for a bet without a draw that a later award has closed.
-pub(crate) fn check_not_at_stake(state: &State, order: OrderId) -> Result<(), Refusal> {
-    let closed = closing_time(state, order).map_or_else(|| is_drawn(state, order), |closes_at| closes_at <= state.now);
+pub(crate) fn check_not_at_stake(state: &State, order: OrderId, now: LogTime) -> Result<(), Refusal> {
+    let closed = closing_time(state, order).map_or_else(|| is_drawn(state, order), |closes_at| closes_at <= now);
     if closed { Err(Refusal::DrawClosed) } else { Ok(()) }
 }
 
