@@ -80,6 +80,7 @@ pub use crate::number_plan::NumberPlan;
 pub use crate::number_plan::install::PortNumber;
 pub use crate::orders::confirmation::reply::Confirm;
 pub use crate::orders::delivery::RecordDeliveries;
+pub use crate::orders::incident::RefundIncident;
 pub use crate::orders::pay::{CapturePayment, RefundPayment, ReversePayment};
 pub use crate::orders::pay_request::{PayRequest, PaymentKind};
 pub use crate::orders::record_payment::{RecordCapture, RecordHold, RecordPayment};
@@ -339,6 +340,7 @@ commands! {
     staff ReverseOrRefundOrder(RefundOrder) => orders::refund::reverse_or_refund;
     plain CreateInitialStaff(Box<CreateInitialStaff>) => staff::initial::create_initial_staff;
     staff SetServicePolicy(Box<ServicePolicy>) => support::set_policy::set_service_policy;
+    staff RefundIncident(RefundIncident) => orders::incident::refund_incident;
     plain NoOp since TEST => machine::raise_version::no_op;
 }
 

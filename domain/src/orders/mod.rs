@@ -3,6 +3,7 @@
 pub mod confirmation;
 pub(crate) mod debit;
 pub(crate) mod delivery;
+pub(crate) mod incident;
 pub mod paid;
 pub(crate) mod pay;
 pub mod pay_request;
@@ -464,6 +465,17 @@ impl OrderAsOf<'_> {
             "broken invariant: more is refunded than was paid"
         );
     }
+}
+
+/// The result for one order of a [`crate::Command::RefundIncident`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct IncidentResult {
+    /// The order.
+    pub order: OrderId,
+    /// The requested amount, in fen.
+    pub amount: Money,
+    /// The refund, which is final when the order's timeline says so, or the reason why there is none.
+    pub refund: Result<RefundId, Refusal>,
 }
 
 /// The arguments of [`crate::Command::PlaceOrder`].

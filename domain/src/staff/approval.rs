@@ -5,12 +5,11 @@ use crate::accounting::settlement::{automatic, settle};
 use crate::audit::record::{self, AuditOutcome, AuditRecord};
 use crate::base::encoding;
 use crate::base::ids::{ApprovalId, EffectId};
+use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::cold::{Pin, pins};
 use crate::fulfilment::lottery::awards::request as awards;
 use crate::machine::command::{Command, DecideApproval};
-use crate::sms::notify::notify_number;
-use crate::sms::templates::SmsContent;
 use crate::staff::case::{Case, check_not_maker};
 use crate::staff::{
     Actor, Approval, ApprovalRequest, ApprovalStatus, ApprovalSubject, DAY_MS, Delegate, Name, Permission, Principal,
@@ -117,11 +116,9 @@ fn defer(state: &mut State, maker: Name, deferred: &Command, case: &Case) -> Res
     if pending.count() >= PENDING_COMMANDS_MAX || province.is_some() && recent().count() >= DELEGATED_COMMANDS_MAX {
         return Err(Refusal::UserQuotaExceeded);
     }
-    let earlier = recent().filter(|row| {
-        row.customer == case.customer
-            && !matches!(row.status, ApprovalStatus::Rejected(..) | ApprovalStatus::Failed(..))
-    });
-    let total = earlier.fold(case.returned, |sum, row| sum + row.returned);
+    let earlier =
+        recent().filter(|row| !matches!(row.status, ApprovalStatus::Rejected(..) | ApprovalStatus::Failed(..)));
+    let total = earlier.fold(case.returned, |sum, row| sum + returned_to_same(state, row, case));
     let is_large = case.returned.is_positive() && total >= state.approval_policy().finance_from;
     let approvers = if is_large { &[Role::Finance][..] } else { case.permission.rule().checkers };
     let mut command = Vec::new();
@@ -129,6 +126,24 @@ fn defer(state: &mut State, maker: Name, deferred: &Command, case: &Case) -> Res
     let id = requests::open_for(state, ApprovalSubject::Command(command.into()), case, approvers);
     pins::pin(state, deferred, Pin::Approval(id));
     Ok(Outcome::ApprovalPending(id))
+}
+
+/// Returns the amount that an earlier request returns to the subscribers of `case`, in fen. Two incidents with several
+/// buyers count in full, so that splitting an incident does not avoid the threshold.
+fn returned_to_same(state: &State, earlier: &ApprovalRequest, case: &Case) -> Money {
+    if earlier.customer == case.customer || !earlier.returned.is_positive() {
+        return earlier.returned;
+    }
+    match earlier.customer {
+        Some(customer) if case.customers.contains(&customer) => earlier.returned,
+        Some(_) => Money::ZERO,
+        None => match earlier.command() {
+            Some(Command::RefundIncident(incident)) => {
+                incident.total(|id| state.order(id).map(|order| order.msisdn) == case.customer)
+            }
+            _ => Money::ZERO,
+        },
+    }
 }
 
 fn decide(state: &mut State, actor: Actor, decision: &DecideApproval) -> Result<Outcome, Refusal> {
@@ -178,13 +193,9 @@ fn decide(state: &mut State, actor: Actor, decision: &DecideApproval) -> Result<
         return Err(refusal);
     } else if let Some((order, customer)) = case.order.zip(case.customer) {
         let approval = Approval { maker: row.maker, checker, index: state.index };
-        state.staff.approvals.insert((order, row.id), approval);
         // A refused delivery has no effect on an unpaid order, so only its reversal notifies the subscriber.
         let is_returned = case.returned.is_positive() && case.permission != Permission::OrderSettleDelivery;
-        if is_returned && state.former_owner_at(customer, order).is_none() {
-            let numbers = [row.maker, checker].map(|name| state.staff_number(name));
-            notify_number(state, customer, SmsContent::Approved(order, numbers));
-        }
+        requests::record_approval(state, (order, row.id), approval, is_returned.then_some(customer));
     }
     requests::schedule_removal(state, &row);
     Ok(Outcome::Done)

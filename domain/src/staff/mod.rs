@@ -364,8 +364,8 @@ pub enum ApprovalStatus {
 pub struct ApprovalPolicy {
     /// Policy version; each new policy must have a higher one.
     pub version: u64,
-    /// Total of one user's refunds and reversals for one subscriber within a day from which finance must approve, in
-    /// fen.
+    /// Total of one user's refunds and reversals for one subscriber, or of one user's incidents, within a day from
+    /// which finance must approve, in fen.
     pub finance_from: Money,
     /// Time after which an undecided command expires, in ms.
     pub approval_ttl_ms: u64,

@@ -104,6 +104,7 @@ permissions! {
     OrderRead "order.read" [Service1, Service2, Finance, Auditor, Sp] => [] [Subscriber] [AuditedRead] "查询订单" "Read an order";
     OrderReverse "order.reverse" [Service1, Service2] => [Service2] [] [] "冲正" "Reverse an order";
     OrderRefund "order.refund" [Service1, Service2] => [Service2] [] [] "退款" "Refund an order";
+    IncidentRefund "order.refund_incident" [Service1, Service2] => [Service2] [] [] "批量退款" "Refund the orders of an incident";
     OrderSettleDelivery "order.settle_delivery" [Service2] => [Operator] [] [] "代商户确认发货" "Record delivery for an unresponsive SP";
     OwnOrder "order.serve" [Sp] => [] [] [] "商户处理订单" "Deliver, ship, reverse or refund an SP's own order";
 

@@ -3,8 +3,10 @@
 use serde::{Deserialize, Serialize};
 
 use crate::audit::record::{self, AuditOutcome, AuditRecord};
-use crate::base::ids::{ApprovalId, IssuedId, OrderId};
+use crate::base::ids::{ApprovalId, IssuedId, Msisdn, OrderId};
 use crate::base::refusal::Refusal;
+use crate::sms::notify::notify_number;
+use crate::sms::templates::SmsContent;
 use crate::staff::case::{Case, StaffCommand};
 use crate::staff::{
     Approval, ApprovalPolicy, ApprovalRequest, ApprovalStatus, ApprovalSubject, DAY_MS, Name, Permission, Role,
@@ -90,6 +92,21 @@ pub(super) fn open_for(state: &mut State, pending: ApprovalSubject, case: &Case,
         state.timers.insert(Timer::new(due, TimerKind::ApprovalExpiry(id)), ());
     }
     id
+}
+
+/// Records the maker and the checker of a change to an order. `refunded` is the buyer if money was returned, who then
+/// gets their staff numbers by SMS, unless the number has a new owner.
+pub(crate) fn record_approval(
+    state: &mut State,
+    (order, id): (OrderId, ApprovalId),
+    approval: Approval,
+    refunded: Option<Msisdn>,
+) {
+    state.staff.approvals.insert((order, id), approval);
+    if let Some(buyer) = refunded.filter(|buyer| state.former_owner_at(*buyer, order).is_none()) {
+        let numbers = [approval.maker, approval.checker].map(|name| state.staff_number(name));
+        notify_number(state, buyer, SmsContent::Approved(order, numbers));
+    }
 }
 
 /// Schedules the removal of a request that was just decided, unless its expiry timer will do that.

@@ -127,6 +127,8 @@ pub enum Outcome {
     /// The command refers to evicted rows and was not executed; propose it again after a [`crate::cold::Recall`]. As
     /// the outcome of a `Recall`, it means that a proof is invalid.
     NotInMemory,
+    /// The orders of an incident were refunded; holds the result for each order, in the order of the command.
+    IncidentRefunded(Vec<crate::orders::IncidentResult>),
 }
 
 /// An account as of the command that changed it.

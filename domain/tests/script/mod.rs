@@ -200,6 +200,7 @@ impl Runner {
             "account" => self.see_account(&parsed)?,
             "see-order" => self.see_order(&parsed)?,
             "see-actions" => self.see_actions(&parsed)?,
+            "see-incident" => self.see_incident(&parsed)?,
             "see-payment" => self.see_payment(&parsed)?,
             "see-transfer" => self.see_transfer(&parsed)?,
             "see-product" => {
@@ -324,6 +325,7 @@ impl Runner {
             }
             "migrate" | "migrate-batch" => self.migration_command(step)?,
             "reverse-or-refund" => self.order_command(step)?,
+            "refund-incident" => self.incident_command(step)?,
             "line" | "claim" => self.line_command(step)?,
             "import-products" => Self::import_command(step)?,
             "apply" | "decide" | "renew" | "grades" => self.admission_command(step)?,

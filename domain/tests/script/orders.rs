@@ -8,13 +8,16 @@
 //! refund o1 amount=5.00 as=r1
 //! reverse-or-refund o1 amount=5.00          the SP's `refundAmount`
 //! see-order o1 status=delivered amount=60.00 timeline=created,paid,delivery_requested,delivered
+//! refund-incident o1 o2:5.00 unknown=498    o1 in full, 5.00 of o2, and 498 orders that do not exist
+//! see-incident r1 60.00 already_reversed    the results of the approved request r1
 //! see-actions o1 after=3d refund=60.00 reverse=reversal_window_closed
 //! ```
 
+use mpss_domain::base::ids::IssuedId;
 use mpss_domain::command;
 use mpss_domain::fulfilment::bills::Bill;
 use mpss_domain::orders::{OrderEvent, ReversalReason};
-use mpss_domain::{Channel, Command, Purchase};
+use mpss_domain::{Channel, Command, Money, OrderId, Outcome, Purchase};
 
 use super::step::{ScriptStep, duration_ms, money, parse_result, province, same};
 use super::{Runner, bills, shipping};
@@ -91,6 +94,35 @@ impl Runner {
                 result: parse_result(step.name(2)?)?,
             }),
         })
+    }
+
+    pub(super) fn incident_command(&self, step: &ScriptStep<'_>) -> Result<Command, String> {
+        let mut refunds = Vec::new();
+        for name in &step.names {
+            refunds.push(match name.split_once(':') {
+                Some((name, amount)) => (self.order(name), money(amount)?),
+                None => (self.order(name), self.state.full_refund(self.order(name), self.at).unwrap_or_default()),
+            });
+        }
+        let unknown: u16 = step.get("unknown").map_or(Ok(0), str::parse).map_err(|_| "unknown= is a number")?;
+        let elsewhere = province("65")?;
+        refunds.extend((0..unknown).map(|number| (OrderId::issue(self.at, elsewhere, number), Money::ZERO)));
+        Ok(Command::RefundIncident(command::RefundIncident { refunds, note: "outage".into() }))
+    }
+
+    pub(super) fn see_incident(&self, step: &ScriptStep<'_>) -> Result<(), String> {
+        let id = *self.approvals.get(step.name(0)?).ok_or("no request has this name")?;
+        let result = self.state.approval_request(id).and_then(|request| request.result());
+        let Some((Outcome::IncidentRefunded(results), _)) = result else {
+            return Err(format!("the result is {result:?}"));
+        };
+        let mut found = Vec::new();
+        for result in results {
+            let is_recorded = self.state.approvals_of(result.order).any(|(approval, _)| approval == id);
+            same("the order names the approval", is_recorded, result.refund.is_ok())?;
+            found.push(result.refund.map_or_else(|refusal| refusal.code().to_owned(), |_| result.amount.to_string()));
+        }
+        same("the results", found.join(" "), step.names[1..].join(" "))
     }
 
     pub(super) fn see_actions(&self, step: &ScriptStep<'_>) -> Result<(), String> {
