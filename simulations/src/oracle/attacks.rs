@@ -119,6 +119,7 @@ const fn needs_two_users(command: &Command) -> bool {
         command,
         Command::FundPool(_)
             | Command::RefundOrder(_)
+            | Command::RefundIncident(_)
             | Command::ReverseOrder(_)
             | Command::MigrateWallets(_)
             | Command::TopUpCash(_)

@@ -102,6 +102,7 @@ impl Reference {
             | Command::MigrateWallet(_)
             | Command::MigrateWallets(_)
             | Command::ReverseOrRefundOrder(_)
+            | Command::RefundIncident(_)
             | Command::PayUpp(_)
             | Command::ReverseUpp(_)
             | Command::RefundUpp(_)

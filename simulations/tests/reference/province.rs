@@ -204,6 +204,7 @@ impl Province {
             | Outcome::Settlement(_)
             | Outcome::PayoutFile(_)
             | Outcome::CdrFile(_) => "accounting",
+            Outcome::IncidentRefunded(_) => "incident refunded",
             Outcome::Done => "done",
             Outcome::NotInMemory => "not in memory",
         };
