@@ -63,9 +63,18 @@ pub fn share(part: u64, whole: u64) -> String {
 
 /// Formats a time in ms since the Unix epoch as China time (UTC+8).
 pub fn wall_clock(at_ms: i64) -> String {
+    china_time(at_ms, "%Y-%m-%d %H:%M:%S %:z")
+}
+
+/// Formats a time in ms since the Unix epoch as China time, without the year: `11-18 19:06:40.045`.
+pub fn day_and_time(at_ms: u64) -> String {
+    format!("{}.{:03}", china_time(at_ms.cast_signed(), "%m-%d %H:%M:%S"), at_ms % 1_000)
+}
+
+fn china_time(at_ms: i64, format: &str) -> String {
     let Ok(at) = Timestamp::from_millisecond(at_ms) else { return at_ms.to_string() };
     let china = TimeZone::fixed(Offset::constant(8));
-    at.to_zoned_datetime(china).strftime("%Y-%m-%d %H:%M:%S %:z").to_string()
+    at.to_zoned_datetime(china).strftime(format).to_string()
 }
 
 #[cfg(test)]

@@ -97,6 +97,37 @@ pub enum Banner {
     Fault,
 }
 
+/// The language of the texts that the drawing adds, and the meaning of its times.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Captions {
+    /// Both languages. Times count from the start of a run.
+    Report,
+    /// Chinese. Times count from the Unix epoch, and are shown in China time.
+    Chinese,
+    /// English, with times like [`Captions::Chinese`].
+    English,
+}
+
+impl Captions {
+    const fn pick(self, report: &'static str, chinese: &'static str, english: &'static str) -> &'static str {
+        match self {
+            Self::Report => report,
+            Self::Chinese => chinese,
+            Self::English => english,
+        }
+    }
+
+    /// Formats a time without a unit.
+    fn clock(self, at_ms: u64) -> String {
+        if self == Self::Report { numbers::clock(at_ms) } else { numbers::day_and_time(at_ms) }
+    }
+
+    /// Formats a time for a tooltip.
+    fn time(self, at_ms: u64) -> String {
+        self.clock(at_ms) + self.pick(" s", "", "")
+    }
+}
+
 /// An event that equals its repetitions, whose transit times may differ.
 struct Repeatable<'a>(&'a Event);
 
@@ -137,6 +168,12 @@ impl Diagram {
     /// times stay visible during scrolling.
     #[must_use]
     pub fn to_html(&self) -> String {
+        self.to_html_with(Captions::Report)
+    }
+
+    /// Like [`Diagram::to_html`], with the given captions.
+    #[must_use]
+    pub fn to_html_with(&self, captions: Captions) -> String {
         let (mut rows, mut brackets) = rows(&self.events);
         let left_out = rows.len().saturating_sub(ROWS);
         rows.truncate(ROWS);
@@ -155,13 +192,15 @@ impl Diagram {
         }
         let count = i64::try_from(self.lifelines.len()).unwrap_or(1).max(1);
         let column = (WIDTH / count).clamp(92, 235);
-        let drawing = Drawing { diagram: self, rows: &rows, column, width: column * count, height: bottom + 16 };
+        let drawing =
+            Drawing { diagram: self, captions, rows: &rows, column, width: column * count, height: bottom + 16 };
         let mut html = format!(
             "<div class=\"sequence{}\" tabindex=\"0\" role=\"group\" aria-label=\"{}\">\
-             <div class=\"corner\">秒 seconds,<br/>+ since first row</div>\
+             <div class=\"corner\">{}</div>\
              <div class=\"heads\">{}</div><div class=\"times\">{}</div><div>{}</div></div>",
             if drawing.width <= WIDTH { " fits" } else { "" },
             escape(&self.description),
+            captions.pick("秒 seconds,<br/>+ since first row", "北京时间", "China time"),
             drawing.head(),
             drawing.gutter(),
             drawing.body(&brackets),
@@ -216,6 +255,7 @@ fn colour(province: Option<usize>) -> String {
 
 struct Drawing<'a> {
     diagram: &'a Diagram,
+    captions: Captions,
     rows: &'a [Row<'a>],
     column: i64,
     width: i64,
@@ -271,7 +311,8 @@ impl Drawing<'_> {
             drawing.text_with_title(class, (self.x(index), 40), &truncated(&lifeline.name, width - 2), &lifeline.name);
         }
         let names: Vec<&str> = lifelines.iter().map(|lifeline| lifeline.name.as_str()).collect();
-        drawing.finish("head", (self.width + MARGIN, HEAD), &format!("participants: {}", names.join(", ")))
+        let label = self.captions.pick("participants: ", "参与方：", "participants: ");
+        drawing.finish("head", (self.width + MARGIN, HEAD), &format!("{label}{}", names.join(", ")))
     }
 
     fn gutter(&self) -> String {
@@ -279,14 +320,17 @@ impl Drawing<'_> {
         let first = self.rows.first().map_or(0, |row| row.at_ms);
         let mut before = None;
         for row in self.rows.iter().filter(|row| row.event.is_some()) {
-            if before != Some(row.at_ms) {
+            if before != Some(row.at_ms) && self.captions != Captions::Report {
+                drawing.text("t mono end", (118, row.y + 4), &self.captions.clock(row.at_ms));
+            } else if before != Some(row.at_ms) {
                 drawing.text("t mono end", (58, row.y + 4), &numbers::clock(row.at_ms));
                 let since = format!("+{}", numbers::clock(row.at_ms.saturating_sub(first)));
                 drawing.text("t mono faint end", (116, row.y + 4), &since);
             }
             before = Some(row.at_ms);
         }
-        drawing.finish("gutter", (GUTTER, self.height), "times in seconds, and since the first row")
+        let label = self.captions.pick("times in seconds, and since the first row", "时间", "times");
+        drawing.finish("gutter", (GUTTER, self.height), label)
     }
 
     fn body(&self, brackets: &[Bracket]) -> String {
@@ -320,7 +364,8 @@ impl Drawing<'_> {
                 Some(Event::Banner(kind, text)) => self.banner(&mut drawing, row, *kind, text),
                 None => {
                     drawing.line("silence", (0, row.y), (self.width, row.y));
-                    let label = format!("⋮ {} 之后 later", numbers::length(row.until_ms - row.at_ms));
+                    let later = self.captions.pick("之后 later", "之后", "later");
+                    let label = format!("⋮ {} {later}", numbers::length(row.until_ms - row.at_ms));
                     drawing.text("say t", (8, row.y + 4), &label);
                 }
             }
@@ -331,7 +376,10 @@ impl Drawing<'_> {
             drawing.path("bracket", &format!("M{} {top}h6V{bottom}h-6", x - 6), "");
             let middle = i64::midpoint(top, bottom);
             drawing.text("say strong", (x + 6, middle), &format!("×{}", bracket.times));
-            drawing.text("t", (x + 6, middle + 13), &format!("until {}", numbers::clock(bracket.until_ms)));
+            // The margin is too narrow for a date.
+            if self.captions == Captions::Report {
+                drawing.text("t", (x + 6, middle + 13), &format!("until {}", numbers::clock(bracket.until_ms)));
+            }
         }
         drawing.finish("body", (self.width + MARGIN, self.height), &self.diagram.description)
     }
@@ -359,7 +407,7 @@ impl Drawing<'_> {
         let transit = arrow.transit_ms;
         let mut label = arrow.text.clone();
         let (sender, receiver) = (self.name(arrow.from), self.name(arrow.to));
-        let mut title = format!("{} s  {sender} → {receiver}: {}", numbers::clock(row.at_ms), arrow.text);
+        let mut title = format!("{}  {sender} → {receiver}: {}", self.captions.time(row.at_ms), arrow.text);
         match transit {
             Some(0) => {}
             Some(duration_ms) => {
@@ -367,13 +415,15 @@ impl Drawing<'_> {
                 title.push_str(&format!("\n{} in transit", numbers::length(duration_ms)));
             }
             None => {
-                label.push_str(" · 丢失 lost");
-                title.push_str("\nnever arrived");
+                label.push_str(self.captions.pick(" · 丢失 lost", "", ""));
+                title.push_str(self.captions.pick("\nnever arrived", "", ""));
             }
         }
         if row.times > 1 {
-            label.push_str(&format!(" ×{} until {}", row.times, numbers::clock(row.until_ms)));
-            title.push_str(&format!("\n{} times, the last at {} s", row.times, numbers::clock(row.until_ms)));
+            let until = self.captions.pick("until", "至", "until");
+            label.push_str(&format!(" ×{} {until} {}", row.times, self.captions.clock(row.until_ms)));
+            let last = self.captions.pick("times, the last at", "次，最后一次", "times, the last at");
+            title.push_str(&format!("\n{} {last} {}", row.times, self.captions.time(row.until_ms)));
         }
         let class = match (transit, arrow.is_response) {
             (None, _) => "lost",
@@ -413,7 +463,7 @@ impl Drawing<'_> {
         let space = (self.width + MARGIN - x - 4).max(40);
         let width = (group.right - group.left - 8).max(text_width(text) + 14).min(space);
         let area = Area { x, y: row.y - 10, width, height: 20 };
-        drawing.open("note", &format!("{} s  {text}", numbers::clock(row.at_ms)));
+        drawing.open("note", &format!("{}  {text}", self.captions.time(row.at_ms)));
         drawing.area(&format!("note-box {colour}"), area, "");
         drawing.area(&format!("mark {colour}"), Area { width: 3, ..area }, "");
         drawing.text("t ink", (x + 8, row.y + 4), &truncated(text, width - 12));
@@ -427,7 +477,7 @@ impl Drawing<'_> {
             Banner::Fault => "fault",
         };
         let area = Area { x: 0, y: row.y - 11, width: self.width, height: 22 };
-        drawing.open(&format!("banner {class}"), &format!("{} s  {text}", numbers::clock(row.at_ms)));
+        drawing.open(&format!("banner {class}"), &format!("{}  {text}", self.captions.time(row.at_ms)));
         drawing.area("banner-box", area, "");
         drawing.area("mark", Area { width: 3, ..area }, "");
         drawing.text("strong", (11, row.y + 4), &truncated(text, self.width * 9 / 10));
@@ -462,6 +512,17 @@ mod tests {
         assert!(html.contains(">×3</text>") && html.contains("until 9.025"), "{html}");
         assert!(html.contains("8.8 s 之后 later"), "the idle period is shown");
         assert_eq!(html.matches("class=\"hop ").count(), 3);
+    }
+
+    #[test]
+    fn captions_in_one_language_show_china_time() {
+        let at_ms = 1_795_000_000_045;
+        let events = vec![(at_ms, message(0, 1, "扣款", Some(0))), (at_ms + 60_000, message(1, 2, "发货", None))];
+        let html = diagram(events).to_html_with(Captions::Chinese);
+        assert!(html.contains(">11-18 19:06:40.045</text>") && html.contains(">⋮ 60.0 s 之后</text>"), "{html}");
+        for english in ["later", "seconds", "participants", "arrived", "style="] {
+            assert!(!html.contains(english), "{english}: {html}");
+        }
     }
 
     #[test]
