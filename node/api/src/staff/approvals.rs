@@ -66,9 +66,9 @@ pub struct ApprovalResponse {
     /// While pending: the values that the operation would change. Only a checker receives full account numbers.
     pub changes: Vec<ApprovalChange>,
     /// While pending: the postings that it would make in this province, except those that depend on another system's
-    /// response. Empty for users of an SP.
+    /// response. Empty for users of an SP, and for the refunds of an incident.
     pub postings: Vec<ApprovalPosting>,
-    /// While pending: the SMS that it would send. Empty for users of an SP.
+    /// While pending: the SMS that it would send. Empty like the postings.
     pub sms: Vec<String>,
     /// The error code with which an approval by the caller would be refused now. For a failed request, the cause.
     pub refusal: Option<String>,
@@ -151,6 +151,10 @@ impl ApprovalResponse {
 
     fn add_preview(&mut self, state: &ProvinceState, row: &ApprovalRequest) -> Result<(), Refusal> {
         let preview = state.preview(row)?;
+        // An incident has too many to read; its orders have their own endpoint.
+        if matches!(row.command(), Some(Command::RefundIncident(_))) {
+            return Ok(());
+        }
         for record in preview.journal {
             let JournalBody::Posted { postings, .. } = record.body else { continue };
             for (account, amount) in postings {
