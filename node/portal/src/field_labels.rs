@@ -118,6 +118,7 @@ const FIELDS: &[(&str, &str, &str)] = &[
     ("msisdn", "手机号码", "Phone number"),
     ("order_id", "订单号", "Order number"),
     ("order_ids", "订单号", "Order numbers"),
+    ("orders", "订单", "Orders"),
     ("trace_id", "调用链编号", "Trace ID"),
     ("account_id", "账户编号", "Account ID"),
     ("account_ids", "账户编号", "Account IDs"),

@@ -48,6 +48,7 @@ const SECTIONS: &[(&str, &str, &[Link])] = &[
             (SERVICE, StaffWith(SubscriberRead), "phone", "用户查询", "Find a subscriber"),
             (WORK_ORDERS, StaffWith(WorkOrderRead), "message", "工单", "Work orders"),
             (DISPUTES, StaffWith(DisputeRead), "difference", "争议", "Disputes"),
+            (INCIDENTS, StaffWith(IncidentRefund), "back", "批量退款", "Incident refunds"),
         ],
     ),
     (

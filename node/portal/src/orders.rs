@@ -1,39 +1,76 @@
-//! Order details as merchants and finance staff see them.
+//! The parts of an order's page that staff and merchants share.
 
 use mpss_api_types::OrderResponse;
-use mpss_domain::Msisdn;
+use mpss_api_types::support::Bilingual;
+use mpss_api_types::support::why::Explanation;
 
 use crate::builder::{Cell, PageBuilder, Table};
 use crate::labels::label;
 use crate::request::PageRequest;
+use crate::routes::HELP;
 
-/// Starts the page of `order` under the path `parent`: its facts, followed by `extra`, and its timeline.
-pub(crate) fn details<'a>(
+/// Returns `text` in the language of the request.
+pub(crate) fn in_language<'a>(request: &PageRequest, text: &'a Bilingual) -> &'a str {
+    request.t(text.zh.as_str(), text.en.as_str())
+}
+
+/// Starts the page at `path` with the explanation of the order's outcome and the next steps, if there is one.
+pub(crate) fn start<'a>(
     request: &'a PageRequest,
-    parent: &str,
-    order: &OrderResponse,
-    extra: Vec<(&'static str, Cell)>,
+    path: &str,
+    product: Option<&str>,
+    explanation: Option<&Explanation>,
 ) -> PageBuilder<'a> {
-    let title = format!("{} · {}", request.t("订单", "Order"), order.product.title);
-    let mut page = PageBuilder::new(request, &title, &format!("{parent}/{}", order.order_id));
-    let buyer = order.msisdn.parse().map_or_else(|_| order.msisdn.to_string(), Msisdn::masked);
+    let title = request.t("订单", "Order");
+    let mut page =
+        PageBuilder::new(request, &product.map_or_else(|| title.to_owned(), |name| format!("{title} · {name}")), path);
+    let Some(why) = explanation else {
+        page.hint(
+            request
+                .t("暂时无法说明订单结果，请稍后刷新。", "The explanation is not available now. Please reload later."),
+        );
+        return page;
+    };
+    let text = |text| Cell::text(in_language(request, text));
+    let next = match why.staff_action {
+        Some(_) => request.t("客户可以", "The customer can"),
+        None => request.t("下一步", "Next step"),
+    };
+    let article = Cell::text(request.t("查看帮助文章", "Read the article")).link(format!("{HELP}/{}", why.article));
+    page.card("why", |page| {
+        page.lead(in_language(request, &why.sentence));
+        page.facts(vec![
+            (next, text(&why.customer_action)),
+            (request.t("客服可以", "Staff can"), why.staff_action.as_ref().map(text).unwrap_or_default()),
+            (request.t("帮助", "Help"), article),
+        ]);
+    });
+    page
+}
+
+/// Adds the facts of `order`, followed by `extra`. The API has masked the buyer's number.
+pub(crate) fn add_facts(page: &mut PageBuilder<'_>, order: &OrderResponse, extra: Vec<(&'static str, Cell)>) {
+    let request = page.request;
     let mut facts = vec![
         (request.t("状态", "Status"), Cell::status(request.lang, &order.status)),
         (request.t("金额", "Amount"), Cell::yuan(&order.amount)),
         (request.t("已退款", "Refunded"), Cell::yuan_if_any(&order.refunded)),
         (request.t("数量", "Quantity"), Cell::count(order.quantity)),
-        (request.t("买家", "Buyer"), Cell::text(buyer)),
+        (request.t("买家", "Buyer"), Cell::text(&order.msisdn)),
         (request.t("下单时间", "Placed at"), Cell::timestamp(order.placed_at())),
         (request.t("账单号", "Bill number"), Cell::maybe(order.bill_number.as_ref())),
         (request.t("订单号", "Order number"), Cell::text(&order.order_id)),
     ];
     facts.extend(extra);
     page.facts(facts);
+}
 
+/// Adds the status changes of `order`.
+pub(crate) fn add_events(page: &mut PageBuilder<'_>, order: &OrderResponse) {
+    let request = page.request;
     let mut timeline = Table::new([request.t("事件", "Event"), request.t("时间", "Time")]);
     for entry in &order.timeline {
         timeline.row([Cell::text(label(request.lang, &entry.event)), Cell::timestamp(&entry.at)]);
     }
     page.section(request.t("订单进度", "Timeline"), timeline);
-    page
 }

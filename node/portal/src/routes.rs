@@ -61,4 +61,5 @@ pub(crate) const SERVICE: &str = "/service";
 pub(crate) const SUBSCRIBERS: &str = "/service/subscribers";
 pub(crate) const WORK_ORDERS: &str = "/service/work-orders";
 pub(crate) const DISPUTES: &str = "/service/disputes";
+pub(crate) const INCIDENTS: &str = "/service/incidents";
 pub(crate) const HELP: &str = "/help";

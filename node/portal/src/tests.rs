@@ -29,6 +29,7 @@ mod channels;
 mod console;
 mod finance;
 mod opening;
+mod orders;
 mod security;
 mod staff;
 mod statistics;

@@ -8,6 +8,7 @@ use axum::http::StatusCode;
 use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse, Response};
 use mpss_api::ApiProblem;
+use mpss_diagrams::sequence::{Captions, Diagram};
 
 use crate::layout::{FormError, Layout, status_of};
 use crate::paging::ListPage;
@@ -40,6 +41,8 @@ enum Block {
     List(Vec<(Cell, Cell)>),
     Table(Table),
     Chart(Box<Chart>),
+    /// The HTML of a sequence diagram, whose texts are escaped.
+    Diagram(String),
     Form(Box<Form>),
     Links(Vec<Cell>),
     /// Links in columns.
@@ -183,6 +186,11 @@ impl<'a> PageBuilder<'a> {
         self.blocks.push(Block::Heading(text.to_owned()));
     }
 
+    /// Adds the main statement of the page, in large text.
+    pub(crate) fn lead(&mut self, text: &str) {
+        self.blocks.push(Block::Text("lead", text.to_owned()));
+    }
+
     /// Adds an explanation in small text.
     pub(crate) fn hint(&mut self, text: &str) {
         self.blocks.push(Block::Text("soft", text.to_owned()));
@@ -242,6 +250,11 @@ impl<'a> PageBuilder<'a> {
 
     pub(crate) fn chart(&mut self, chart: Chart) {
         self.blocks.push(Block::Chart(Box::new(chart)));
+    }
+
+    /// Adds a sequence diagram whose times are in ms since the Unix epoch.
+    pub(crate) fn diagram(&mut self, diagram: &Diagram) {
+        self.blocks.push(Block::Diagram(diagram.to_html_with(self.request.t(Captions::Chinese, Captions::English))));
     }
 
     pub(crate) fn map(&mut self, map: ProvinceMap) {

@@ -39,7 +39,7 @@ pub(crate) fn pages() -> Pages {
         ("/statistics/file", get(statistics::file), GET),
         (SERVICE_LEVELS, get(service_levels::show), GET),
         (SEARCH, get(search::show), GET),
-        ("/operator/orders/{id}", get(order::show), GET),
+        ("/operator/orders/{id}", get(order::show).post(order::show), BOTH),
         (MERCHANTS, get(merchants::list), GET),
         ("/merchants/{id}", get(merchants::show), GET),
         ("/merchants/{id}/webhooks", get(merchants::webhooks), GET),

@@ -1,30 +1,172 @@
-//! An order as staff see it. It is read through the API, which audits the access.
+//! An order as staff see it: the reason for its outcome, the possible actions, and its timeline across provinces. It is
+//! read through the API, which audits the access.
 
-use mpss_api_types::endpoints;
+use mpss_api_types::support::order_actions::order_actions;
+use mpss_api_types::support::why::{OrderSummary, TimelineStep, WhyResponse, explain_order};
+use mpss_api_types::{OrderResponse, endpoints};
+use mpss_diagrams::sequence::{Arrow, Banner, Diagram, Event, Lifeline};
+use mpss_domain::OrderId;
+use mpss_domain::base::ids::IssuedId;
 use mpss_domain::staff::Permission;
+use mpss_http::percent::encoded;
+use mpss_http::validation::field;
 
-use crate::builder::Cell;
+use crate::builder::{Cell, PageBuilder, Table, Tone};
 use crate::labels::label;
+use crate::orders::{add_events, add_facts, in_language, start};
 use crate::request::{PageRequest, PageResult};
 use crate::routes::{MERCHANTS, ORDERS};
+use crate::service::disputes;
 
+/// Shows the order. If a province does not respond, the page has the records of the other.
 pub(super) async fn show(request: PageRequest) -> PageResult {
     request.require_staff(Permission::OrderRead)?;
-    let order = request.or_error_page(request.api().call(endpoints::order(request.id())).await)?;
-    let account = order.account_kind.as_deref().map(|kind| label(request.lang, kind));
-    let [home, serving] = [&order.home_province, &order.serving_province].map(|code| request.province_name(code));
-    let merchant = Cell::text(&order.product.sp_name).link(format!("{MERCHANTS}/{}", order.product.sp_id));
-    let extra = vec![
-        (request.t("商户", "Merchant"), merchant),
-        (request.t("付款账户", "Paid from"), Cell::maybe(account)),
-        (request.t("归属省 → 受理省", "Home → serving province"), Cell::text(format!("{home} → {serving}"))),
-        (request.t("支付编号", "Payment ID"), Cell::text(&order.payment_id)),
-    ];
-    let mut page = crate::orders::details(&request, ORDERS, &order, extra);
-    if let Some(amount) = order.refundable() {
-        page.operation_buttons(&["refund_order", "reverse_order"], &[("id", request.id()), ("amount", &amount)]);
-    } else if order.status == "delivering" {
-        page.operation_buttons(&["record_delivery", "reverse_order"], &[("id", request.id())]);
+    let (api, id) = (request.api_for_display(), request.id());
+    let why = match Box::pin(api.call(explain_order(id))).await {
+        Ok(why) => Some(why),
+        Err(_) if is_served_here(&request) => None,
+        Err(problem) => return Err(request.error_page(&problem).into()),
+    };
+    let order = match &why {
+        // Another request to that province would only wait for its timeout.
+        Some(why) if why.missing_provinces.contains(&why.order.serving_province) => None,
+        Some(_) => Box::pin(api.call(endpoints::order(id))).await.ok(),
+        None => Some(request.or_error_page(Box::pin(api.call(endpoints::order(id))).await)?),
+    };
+    let (path, title) = (format!("{ORDERS}/{}", encoded(id)), order.as_ref().map(|order| order.product.title.as_str()));
+    let mut page = start(&request, &path, title, why.as_ref().map(|why| &why.explanation));
+    for code in why.iter().flat_map(|why| &why.missing_provinces) {
+        let name = request.province_name(code);
+        page.warning(&request.t(
+            format!("未能取得{name}的记录，本页内容不完整。"),
+            format!("The records of {name} are not available, so this page is incomplete."),
+        ));
+    }
+    if let Some(order) = &order {
+        add_facts(&mut page, order, staff_facts(&request, order));
+        page.unmask_form();
+        Box::pin(add_actions(&mut page, order)).await;
+        Box::pin(disputes::order_section(&request, &mut page, id)).await;
+    } else if let Some(why) = &why {
+        add_summary(&mut page, &why.order);
+    }
+    if let Some(why) = &why {
+        add_timeline(&mut page, why);
+    } else if let Some(order) = &order {
+        add_events(&mut page, order);
     }
     Ok(page.render(None))
+}
+
+/// Returns `true` if the order in the path is this province's.
+fn is_served_here(request: &PageRequest) -> bool {
+    request.id().parse::<OrderId>().is_ok_and(|id| id.province() == Some(request.portal.context.province))
+}
+
+fn provinces(request: &PageRequest, home: &str, serving: &str) -> (&'static str, Cell) {
+    let [home, serving] = [home, serving].map(|code| request.province_name(code));
+    (request.t("归属省 → 受理省", "Home → serving province"), Cell::text(format!("{home} → {serving}")))
+}
+
+fn staff_facts(request: &PageRequest, order: &OrderResponse) -> Vec<(&'static str, Cell)> {
+    let account = order.account_kind.as_deref().map(|kind| label(request.lang, kind));
+    let merchant = is_served_here(request).then(|| format!("{MERCHANTS}/{}", order.product.sp_id));
+    vec![
+        (request.t("商户", "Merchant"), Cell::text(&order.product.sp_name).link_if(merchant)),
+        (request.t("付款账户", "Paid from"), Cell::maybe(account)),
+        provinces(request, &order.home_province, &order.serving_province),
+        (request.t("支付编号", "Payment ID"), Cell::text(&order.payment_id)),
+    ]
+}
+
+/// Adds what is known of an order that could not be read.
+fn add_summary(page: &mut PageBuilder<'_>, order: &OrderSummary) {
+    let request = page.request;
+    let unknown = || Cell::text(request.t("未知", "Unknown"));
+    page.facts(vec![
+        (request.t("状态", "Status"), order.status.as_ref().map_or_else(unknown, |it| Cell::status(request.lang, it))),
+        (request.t("金额", "Amount"), Cell::yuan(&order.amount)),
+        (request.t("商品", "Product"), Cell::maybe(order.title.as_ref())),
+        (request.t("买家", "Buyer"), Cell::text(&order.msisdn)),
+        (request.t("订单号", "Order number"), Cell::text(&order.order_id)),
+        provinces(request, &order.home_province, &order.serving_province),
+    ]);
+    page.hint(request.t(
+        "退款、冲正和争议由受理省处理，请待其恢复后刷新本页。",
+        "Refunds, reversals and disputes need the serving province. Reload this page when it responds again.",
+    ));
+}
+
+/// Adds each action with its effect or the reason against it, and a button for each that the user may request.
+async fn add_actions(page: &mut PageBuilder<'_>, order: &OrderResponse) {
+    let request = page.request;
+    page.heading(request.t("可办理的操作", "Actions"));
+    let found = match request.api().call(order_actions(&order.order_id)).await {
+        Ok(found) => found,
+        Err(problem) => return page.warning(request.t(problem.detail_zh.as_str(), problem.detail.as_str())),
+    };
+    let mut table =
+        Table::new([request.t("操作", "Action"), request.t("能否办理", "Possible"), request.t("说明", "Explanation")]);
+    for action in &found.actions {
+        let name = match action.action.as_str() {
+            "refund_order" => request.t("退款", "Refund"),
+            "reverse_order" => request.t("冲正", "Reverse"),
+            // Only the serving province's own staff answer for a merchant.
+            "record_delivery" if is_served_here(request) => request.t("登记交付", "Record delivery"),
+            _ => continue,
+        };
+        let possible = match &action.amount {
+            Some(amount) => {
+                page.operation_buttons(&[action.action.as_str()], &[("id", request.id()), ("amount", amount.as_str())]);
+                Cell::badge(request.t("可以", "Yes"), Tone::Good)
+            }
+            None => Cell::text(request.t("不可以", "No")),
+        };
+        table.row([Cell::text(name), possible, Cell::text(in_language(request, &action.text))]);
+    }
+    page.table(table);
+    page.hint(request.t("每项操作经另一名员工复核后生效。", "An action takes effect when a second user approves it."));
+}
+
+fn add_timeline(page: &mut PageBuilder<'_>, why: &WhyResponse) {
+    let request = page.request;
+    let headings = [request.t("事件", "Event"), request.t("记录方", "Recorded by"), request.t("时间", "Time")];
+    let rows = why.timeline.iter().map(|step| {
+        [
+            Cell::text(in_language(request, &step.text)).highlighted(step.failed),
+            Cell::nowrap(request.province_name(&step.province)),
+            Cell::timestamp(&step.at),
+        ]
+    });
+    page.section(request.t("订单进度", "Timeline"), Table::new(headings).with_rows(rows));
+    page.heading(request.t("时序图", "Sequence diagram"));
+    page.diagram(&diagram(request, why));
+}
+
+fn diagram(request: &PageRequest, why: &WhyResponse) -> Diagram {
+    let lifelines = why.participants.iter().map(|participant| Lifeline {
+        name: in_language(request, &participant.name).to_owned(),
+        province: ["serving", "home"].iter().position(|id| *id == participant.id),
+        ..Lifeline::default()
+    });
+    let column = |id: &str| why.participants.iter().position(|participant| participant.id == id);
+    let event = |step: &TimelineStep| {
+        let text = in_language(request, &step.text).to_owned();
+        let event = match column(&step.from).zip(column(&step.to)).filter(|_| step.kind != "no_answer") {
+            // A failed message ends in a cross.
+            Some((from, to)) if from != to => {
+                Event::Message(Arrow { from, to, text, is_response: false, transit_ms: (!step.failed).then_some(0) })
+            }
+            Some(_) if step.failed => Event::Banner(Banner::Failed, text),
+            Some((lifeline, _)) => Event::Note(lifeline, text),
+            None => Event::Banner(Banner::Fault, text),
+        };
+        (field::time("at", &step.at).map_or(0, |at| at.0), event)
+    };
+    Diagram {
+        description: request.t("订单进度的时序图", "Sequence diagram of the timeline").to_owned(),
+        lifelines: lifelines.collect(),
+        events: why.timeline.iter().map(event).collect(),
+        faults: Vec::new(),
+    }
 }

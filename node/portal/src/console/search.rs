@@ -132,10 +132,12 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     Ok(page.render(problem.as_ref()))
 }
 
-/// Fails if `id` is that of an order, merchant or product that this province does not have.
+/// Fails if `id` is that of a merchant or product that this province does not have, or of a missing order of its own.
 async fn check_exists(request: &PageRequest, id: &str) -> Result<(), ApiProblem> {
     let Ok(id) = id.parse::<AnyId>() else { return Ok(()) };
     let missing = move |state: &State| match (id.as_id(), id.as_id(), id.as_id()) {
+        // The page of another province's order asks that province.
+        (Some(_), ..) if id.province() != Some(state.province()) => None,
         (Some(order), ..) if state.order(order).is_none() => Some(Refusal::OrderNotFound),
         (_, Some(sp), _) if state.sp(sp).is_none() => Some(Refusal::SpNotFound),
         (.., Some(product)) if state.product(product).is_none() => Some(Refusal::ProductNotFound),
@@ -275,7 +277,7 @@ async fn add_payment(page: &mut PageBuilder<'_>, id: PaymentId) -> Result<(), Ap
     let payment = context.replica.read_linearizable_with_cold(id, |state| state.payment(id).cloned()).await;
     let Some(payment) = payment.map_err(RequestError::from)? else { return add_order_of_payment(page, id).await };
     request.audit_read(Permission::OrderRead, id.to_string(), payment.msisdn).await?;
-    let link = payment.order.filter(|_| payment.serving == context.province).map(|order| format!("{ORDERS}/{order}"));
+    let link = payment.order.map(|order| format!("{ORDERS}/{order}"));
     page.facts(vec![
         (request.t("状态", "Status"), Cell::status(request.lang, payment.status.name())),
         (request.t("金额", "Amount"), Cell::money(payment.amount)),

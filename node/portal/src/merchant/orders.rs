@@ -4,6 +4,7 @@ use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::http::{HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
 use mpss_api::ApiProblem;
+use mpss_api_types::support::why::explain_order;
 use mpss_api_types::{OrderResponse, endpoints, fen};
 use mpss_core::amount::Yuan;
 use mpss_core::request_error::RequestError;
@@ -220,11 +221,15 @@ async fn own_order(request: &PageRequest, sp: SpId) -> Result<OrderResponse, Err
 pub(super) async fn show_one(request: PageRequest) -> PageResult {
     let (_, sp) = request.require_merchant()?;
     let order = own_order(&request, sp).await?;
-    Ok(render(&request, &order, None))
+    Ok(render(&request, &order, None).await)
 }
 
-fn render(request: &PageRequest, order: &OrderResponse, problem: Option<&ApiProblem>) -> Response {
-    let mut page = crate::orders::details(request, "/sp/orders", order, Vec::new());
+async fn render(request: &PageRequest, order: &OrderResponse, problem: Option<&ApiProblem>) -> Response {
+    let why = request.api().call(explain_order(&order.order_id)).await.ok().map(|why| why.explanation);
+    let path = format!("/sp/orders/{}", order.order_id);
+    let mut page = crate::orders::start(request, &path, Some(order.product.title.as_str()), why.as_ref());
+    crate::orders::add_facts(&mut page, order, Vec::new());
+    crate::orders::add_events(&mut page, order);
     page.layout.refresh = order.is_open();
     if let Some(refundable) = order.refundable() {
         let amount = Field::amount("amount", request.t("退款金额（元）", "Refund amount (yuan)"));
@@ -250,6 +255,6 @@ pub(super) async fn refund(request: PageRequest) -> PageResult {
     };
     match done.await {
         Ok(_) => Ok(request.redirect(&format!("/sp/orders/{}", order.order_id))),
-        Err(problem) => Ok(render(&request, &order, Some(&problem))),
+        Err(problem) => Ok(render(&request, &order, Some(&problem)).await),
     }
 }

@@ -158,6 +158,13 @@ fn add_request(
             .map(|at| (request.t("有效期至（北京时间）", "Expires (UTC+8)"), Cell::timestamp(at))),
     );
     facts.push((request.t("申请编号", "Approval ID"), Cell::text(&approval.approval_id)));
+    if approval.permission == Permission::IncidentRefund.rule().name {
+        let link = Cell::text(request.t("查看每笔订单及其结果", "See each order and its result"));
+        facts.push((
+            request.t("订单", "Orders"),
+            link.link(format!("{}/{}", crate::routes::INCIDENTS, approval.approval_id)),
+        ));
+    }
     page.facts(facts);
     for (heading, table) in tables {
         page.section(heading, table);

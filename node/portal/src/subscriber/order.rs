@@ -4,6 +4,7 @@ use askama::Template;
 use axum::http::StatusCode;
 use axum::response::Response;
 use mpss_api::ApiProblem;
+use mpss_api_types::support::why::{Explanation, explain_order};
 use mpss_api_types::{CardsResponse, IssuedTicket, OrderResponse, RevealedCard, endpoints};
 use mpss_domain::{Msisdn, OrderId};
 
@@ -16,6 +17,8 @@ struct OrderPage {
     p: Layout,
     order: OrderResponse,
     result: ResultBanner,
+    /// The reason for the outcome, unless the banner says it all.
+    why: Option<Explanation>,
     cards: Vec<RevealedCard>,
     /// True if the order has cards that have not been revealed.
     may_reveal: bool,
@@ -100,8 +103,26 @@ pub(super) async fn render(request: &PageRequest, own: OwnOrder, problem: Option
     }
     let may_reveal = is_cards && cards.is_empty() && !order.has("cards_revealed");
     let may_receive = authenticated && order.shipment.as_ref().is_some_and(|shipment| shipment.status == "shipped");
+    // A guest may have entered another's number with a wrong password.
+    let is_buyer = request.subscriber() == Some(msisdn) || authenticated && order.has("paid");
+    let mut why = None;
+    if is_buyer && needs_explanation(&order) {
+        let call = explain_order(&order.order_id);
+        why = request.api_of_buyer(msisdn).call(call).await.ok().map(|why| why.explanation);
+    }
     let result = result_banner(&p, &order);
-    request.render(status, &OrderPage { p, order, result, cards, may_reveal, tickets, needs_confirmation, may_receive })
+    request.render(
+        status,
+        &OrderPage { p, order, result, why, cards, may_reveal, tickets, needs_confirmation, may_receive },
+    )
+}
+
+/// Returns `false` for a purchase that succeeds or is in progress, whose page must not wait for another province.
+fn needs_explanation(order: &OrderResponse) -> bool {
+    match order.status.as_str() {
+        "delivered" => order.has("refund_requested"),
+        status => status == "reversing" || !order.is_open(),
+    }
 }
 
 /// Returns the order's outcome, worded for its product type.

@@ -311,7 +311,9 @@ async fn search_finds_tickets_request_ids_and_visitors_payments() {
     operator.get(&ticket).await.assert_error(403, "not_permitted");
     agent.assert_contains("/search?for=c2b7-0017", &["request ID", &link]).await;
     assert!(!operator.assert_contains("/search?for=c2b7-0017", &[]).await.contains(&link));
-    let missing = agent.get("/search?for=O20260101120000000-51-00001").await;
+    let elsewhere = agent.get("/search?for=O20260101120000000-51-00001").await;
+    assert_eq!(elsewhere.location, "/operator/orders/O20260101120000000-51-00001");
+    let missing = agent.get("/search?for=O20260101120000000-44-00001").await;
     assert!(
         missing.text.contains("read as an order ID") && missing.text.contains("order_not_found"),
         "{}",
