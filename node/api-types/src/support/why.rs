@@ -1,1 +1,119 @@
-//! The explanation of an order: one sentence, the next step, and the timeline.
+//! The explanation of an order's outcome, and its timeline across provinces.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::Bilingual;
+use crate::Request;
+
+/// The reason for the outcome of a purchase, and the next steps.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct Explanation {
+    /// Stable name of the cause. For a declined payment it is usually the error code.
+    #[schema(example = "delivery_timed_out")]
+    pub cause: String,
+    /// One sentence that gives the cause, the outcome and the state of the money.
+    pub sentence: Bilingual,
+    /// The customer's next step. In a response to a merchant, the merchant's.
+    pub customer_action: Bilingual,
+    /// The next step for customer service; only in responses to staff.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Bilingual, required = false)]
+    pub staff_action: Option<Bilingual>,
+    /// The help article, which the portal serves at `/help/{article}`.
+    #[schema(example = "not-delivered")]
+    pub article: String,
+}
+
+/// The summary of an order. Only the serving province knows the optional fields.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct OrderSummary {
+    /// Id of the order.
+    #[schema(example = "O20260101120000000-44-00001")]
+    pub order_id: String,
+    /// The serving province.
+    #[schema(example = "44")]
+    pub serving_province: String,
+    /// The buyer's home province.
+    #[schema(example = "11")]
+    pub home_province: String,
+    /// The buyer's number; masked except for the buyer.
+    #[schema(example = "189****6201")]
+    pub msisdn: String,
+    /// Amount in yuan.
+    #[schema(example = "60.00")]
+    pub amount: String,
+    /// Status of the order.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(example = "reversed")]
+    pub status: Option<String>,
+    /// Title of the product.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(example = "游戏点卡")]
+    pub title: Option<String>,
+    /// Number of units.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(example = 2)]
+    pub quantity: Option<u32>,
+    /// The SP's name.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(example = "珠江商户")]
+    pub sp_name: Option<String>,
+}
+
+/// A party to an order: one column of its sequence diagram.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct TimelineParticipant {
+    /// `subscriber`, `serving`, `home`, `provider` (a bank, the ISMP or the UPP), `merchant` or `staff`. A local order
+    /// has no `home`.
+    #[schema(example = "serving")]
+    pub id: String,
+    /// The name to show.
+    pub name: Bilingual,
+}
+
+/// One step of an order's timeline.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct TimelineStep {
+    /// Time of the step, by the clock of `province`. For a step that describes a present state, the time of the request.
+    #[schema(format = DateTime)]
+    pub at: String,
+    /// The province that recorded the step, or that has not answered.
+    #[schema(example = "44")]
+    pub province: String,
+    /// Id of the participant that acted.
+    #[schema(example = "serving")]
+    pub from: String,
+    /// Id of the participant that was addressed; the same as `from` for an internal step.
+    #[schema(example = "merchant")]
+    pub to: String,
+    /// `order`, `visibility`, `password`, `limit`, `payment`, `rail_call`, `webhook`, `sms`, `staff`, `dispute`,
+    /// `reconciliation`, `settlement` or `no_answer`.
+    #[schema(example = "webhook")]
+    pub kind: String,
+    /// Description of the step.
+    pub text: Bilingual,
+    /// Whether the step failed or was refused.
+    pub failed: bool,
+}
+
+/// The explanation of an order, with its timeline.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[schema(as = OrderExplanation)]
+pub struct WhyResponse {
+    /// The order.
+    pub order: OrderSummary,
+    /// The reason for its outcome.
+    pub explanation: Explanation,
+    /// The participants that the timeline names, in the order of the diagram's columns.
+    pub participants: Vec<TimelineParticipant>,
+    /// The steps, ordered by causality and then by time.
+    pub timeline: Vec<TimelineStep>,
+    /// The provinces whose records are missing. Each also has a step of the kind `no_answer`.
+    pub missing_provinces: Vec<String>,
+}
+
+/// Explains an order.
+pub fn explain_order(id: &str) -> Request<WhyResponse> {
+    Request::at("GET", &["orders", id, "why"])
+}
