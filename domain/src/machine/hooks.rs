@@ -77,6 +77,11 @@ pub(crate) const MODULE_HOOKS: &[ModuleHooks] = &[
         prune: |state, _, _| pin_cards::load::prune_batches(state),
         ..NO_HOOKS
     },
+    ModuleHooks {
+        check: |state, _| state.support.rejections.check(),
+        prune: |state, _, rows_max| state.support.rejections.prune(state.now, rows_max),
+        ..NO_HOOKS
+    },
     ModuleHooks { check: |state, _| tickets::check::check_tickets(state), ..NO_HOOKS },
     ModuleHooks { check: |state, _| bills::check::check_bills(state), ..NO_HOOKS },
     ModuleHooks { check: |state, _| shipping::check::check_shipments(state), ..NO_HOOKS },

@@ -21,6 +21,7 @@ use crate::orders::{confirmation, debit, refund, reversal};
 use crate::rails::payment_calls;
 use crate::state::State;
 use crate::state::outcome::Outcome;
+use crate::support::rejections::record::{self as rejections, Checked, Declined};
 use serde::{Deserialize, Serialize};
 
 /// Reverses (冲正) a payment, even one that has not arrived. Runs in the home province.
@@ -106,6 +107,12 @@ pub(crate) fn pay(state: &mut State, request: &PayRequest) -> Result<Outcome, Re
     match try_pay(state, request) {
         Err(refusal) if !refusal.is_transient() => {
             state.orders.payments.insert(request.payment, declined(state, request, refusal));
+            let &PayRequest { msisdn, order, serving, location, account, amount, .. } = request;
+            let checked =
+                if matches!(request.kind, PaymentKind::Bill { .. }) { Checked::Bill } else { Checked::Account };
+            let payment =
+                Declined { msisdn, order: Some(order), serving, location: Some(location), account, amount, checked };
+            rejections::payment_declined(state, &payment, refusal);
             Err(refusal)
         }
         result => result,

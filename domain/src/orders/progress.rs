@@ -10,6 +10,7 @@ use crate::sps::{busy, events};
 use crate::state::State;
 use crate::state::journal::JournalBody;
 use crate::state::timer::{Timer, TimerKind};
+use crate::support::rejections;
 
 /// Typical number of events in a timeline, used as its initial capacity.
 pub(crate) const TIMELINE_USUAL: usize = 4;
@@ -26,6 +27,7 @@ pub(crate) fn order_event(state: &mut State, order: &mut Order, event: OrderEven
     busy::update_queue(state, order, event, before);
     events::notify::publish_order_event(state, order, event, before);
     accounting::order_moved(state, order, event);
+    rejections::record::order_moved(state, order, event, before);
 }
 
 /// Removes the effect and the timer that the order is waiting on.

@@ -3,7 +3,7 @@
 use crate::accounting::balancing::suspense;
 use crate::accounting::events as accounting;
 use crate::accounting::events::PayableChange;
-use crate::accounts::movement;
+use crate::accounts::{AccountSelector, movement};
 use crate::base::ids::{PaymentId, ReversalId};
 use crate::base::refusal::Refusal;
 use crate::ledger::LedgerAccount;
@@ -15,6 +15,7 @@ use crate::rails::{payment_calls, upp};
 use crate::sms::templates::SmsContent;
 use crate::state::State;
 use crate::state::journal::PostingReason;
+use crate::support::rejections::record::{self as rejections, Checked, Declined};
 use crate::{orders, rails};
 
 /// Handles an approved call of a payment.
@@ -187,6 +188,7 @@ fn payment_refused(state: &mut State, id: PaymentId, refusal: Refusal) {
     payment.status = PaymentStatus::Declined(refusal);
     payment.index = state.index;
     let (order, account, amount) = (order_of(payment), account_of(payment), payment.amount);
+    let (payer, serving) = (payment.msisdn, payment.serving);
     payment_calls::uncount_payment(state, id, amount);
     upp::notify::notify_upp(state, id);
     if here {
@@ -195,5 +197,10 @@ fn payment_refused(state: &mut State, id: PaymentId, refusal: Refusal) {
             orders::progress::end_wait(state, order);
             orders::progress::order_event(state, order, OrderEvent::Declined(refusal));
         });
+    } else if let Some(msisdn) = payer {
+        let (order, account) = ((serving != state.province).then_some(order), AccountSelector::Id(account));
+        let declined =
+            Declined { msisdn, order, serving, location: None, account, amount, checked: Checked::Elsewhere };
+        rejections::payment_declined(state, &declined, refusal);
     }
 }

@@ -33,6 +33,7 @@ pub mod recovery;
 pub mod reply;
 pub(crate) mod retention;
 pub mod templates;
+mod topic;
 pub mod upp_wallet;
 pub mod work_orders;
 
@@ -90,6 +91,59 @@ impl SmsStatus {
     }
 }
 
+/// The topic of an SMS. It reveals no amount, code or password.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum SmsTopic {
+    /// A purchase was paid.
+    Payment,
+    /// Money was returned, or a hold released.
+    Refund,
+    /// The result of a top-up.
+    TopUp,
+    /// A transfer was sent, received or returned.
+    Transfer,
+    /// A lottery prize.
+    Prize,
+    /// An order was shipped.
+    Shipment,
+    /// A request to confirm a purchase.
+    Confirmation,
+    /// A code for opening an account or binding a card.
+    Code,
+    /// A loss report, or a lock or reset of the payment password.
+    Security,
+    /// A work order or a dispute.
+    Service,
+    /// The reply to an SMS command.
+    Reply,
+    /// A message from an SP.
+    Merchant,
+    /// Any other change of an account.
+    Account,
+}
+
+impl SmsTopic {
+    /// Returns the name used in the API.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Payment => "payment",
+            Self::Refund => "refund",
+            Self::TopUp => "top_up",
+            Self::Transfer => "transfer",
+            Self::Prize => "prize",
+            Self::Shipment => "shipment",
+            Self::Confirmation => "confirmation",
+            Self::Code => "code",
+            Self::Security => "security",
+            Self::Service => "service",
+            Self::Reply => "reply",
+            Self::Merchant => "merchant",
+            Self::Account => "account",
+        }
+    }
+}
+
 /// Delivery status of one part.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum PartStatus {
@@ -135,6 +189,8 @@ pub struct SmsRecord {
     pub final_at: Option<LogTime>,
     /// Number of submissions, across all parts.
     pub attempts: u32,
+    /// Its topic. The text is not kept.
+    pub topic: SmsTopic,
 }
 
 /// Number of SMS by delivery status, including pruned ones.

@@ -62,6 +62,7 @@ fn submit_part(state: &mut State, id: EffectId, at: u8, parts: u8) {
             reason: None,
             final_at: None,
             attempts: 0,
+            topic: content.topic(),
         };
         let sms = &mut state.sms;
         sms.rows.insert(id, content);

@@ -58,6 +58,7 @@ mod payments;
 mod pin_cards;
 mod rails;
 mod recharge;
+mod rejections;
 mod restore;
 mod rules;
 mod shipping;
@@ -220,6 +221,10 @@ impl Runner {
             "see-second-line" => self.see_second_line(&parsed)?,
             "see-token" => self.see_token(&parsed)?,
             "see-call" => self.see_call(&parsed)?,
+            "see-rejections" => self.see_rejections(&parsed)?,
+            "see-rejection" => self.see_rejection(&parsed)?,
+            "would-refuse" => self.see_would_refuse(&parsed)?,
+            "see-policy" => self.see_policy(&parsed)?,
             "see-cards" => self.see_cards(&parsed)?,
             "stock" => self.see_stock(&parsed)?,
             "see-tickets" => self.see_tickets(&parsed)?,

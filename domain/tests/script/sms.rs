@@ -108,6 +108,9 @@ impl Runner {
             return same("the SMS", "pruned", step.name(1)?);
         };
         same("the SMS", text.status.name(), step.name(1)?)?;
+        if let Some(topic) = step.get("topic") {
+            same("the topic", text.topic.name(), topic)?;
+        }
         if let Some(attempts) = step.get("attempts") {
             same("attempts", text.attempts.to_string().as_str(), attempts)?;
         }

@@ -15,6 +15,7 @@ use crate::orders::{OrderEvent, debit};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 use crate::state::timer::{Timer, TimerKind};
+use crate::support::rejections::record::{self as rejections, Checked, Declined};
 use serde::{Deserialize, Serialize};
 
 /// 二次确认, a subscriber's reply to a purchase confirmation. Runs in the home province.
@@ -139,6 +140,18 @@ fn close_confirmation(state: &mut State, row: &Confirmation, refusal: Refusal) {
         orders::progress::change_order(state, row.order, |state, order| {
             orders::progress::order_event(state, order, OrderEvent::Declined(refusal))
         });
+    } else {
+        let &Confirmation { msisdn, order, serving, account, amount, .. } = row;
+        let payment = Declined {
+            msisdn,
+            order: Some(order),
+            serving,
+            location: None,
+            account,
+            amount,
+            checked: Checked::Account,
+        };
+        rejections::payment_declined(state, &payment, refusal);
     }
 }
 

@@ -16,6 +16,7 @@ use crate::rails::upp::{PayUpp, UppNotification, UppOrder, UppRequest};
 use crate::rails::{payment_calls, upp};
 use crate::state::State;
 use crate::state::outcome::Outcome;
+use crate::support::rejections::record::{self as rejections, Checked, Declined};
 use serde::{Deserialize, Serialize};
 
 /// Pays for a UPP order. Idempotent by order number.
@@ -79,6 +80,16 @@ pub(crate) fn pay_upp(state: &mut State, command: &PayUpp) -> Result<Outcome, Re
                 ..progress::payment_decided(state, payment, state.province, PaymentStatus::Declined(refusal))
             };
             state.orders.payments.insert(payment, row);
+            let declined = Declined {
+                msisdn: command.msisdn,
+                order: None,
+                serving: state.province,
+                location: None,
+                account: kind,
+                amount: command.amount,
+                checked: Checked::Account,
+            };
+            rejections::payment_declined(state, &declined, refusal);
         }
     }
     let status = state.payment(payment).expect("just inserted").status;

@@ -1,0 +1,67 @@
+//! The topic of an SMS, which staff see in place of its text.
+
+use crate::sms::SmsTopic;
+use crate::sms::templates::SmsContent;
+use crate::sms::upp_wallet::UppWalletSms;
+
+impl SmsContent {
+    /// Returns the topic of the SMS.
+    #[must_use]
+    pub const fn topic(&self) -> SmsTopic {
+        match self {
+            Self::Debited { .. }
+            | Self::PaidExternal { .. }
+            | Self::PartlyCharged { .. }
+            | Self::FreeOrderPlaced { .. } => SmsTopic::Payment,
+            Self::Reversed { .. }
+            | Self::Refunded { .. }
+            | Self::HoldReleased { .. }
+            | Self::ReversedExternal { .. }
+            | Self::RefundedExternal { .. }
+            | Self::FreeOrderReversed { .. }
+            | Self::Approved(..)
+            | Self::AdjustmentRefunded { .. }
+            | Self::ClosingRefund { .. } => SmsTopic::Refund,
+            Self::ToppedUp { .. }
+            | Self::RechargedByCard { .. }
+            | Self::RechargeRefused { .. }
+            | Self::RechargeLocked { .. }
+            | Self::ToppedUpByBank { .. }
+            | Self::BankTopUpRefused { .. }
+            | Self::UppWallet(UppWalletSms::ToppedUp { .. }) => SmsTopic::TopUp,
+            Self::TransferSent { .. }
+            | Self::TransferReceived { .. }
+            | Self::TransferReturned { .. }
+            | Self::UppWallet(
+                UppWalletSms::TransferSent { .. }
+                | UppWalletSms::TransferReceived { .. }
+                | UppWalletSms::TransferReturned { .. }
+                | UppWalletSms::TransferFailed { .. },
+            ) => SmsTopic::Transfer,
+            Self::Awarded { .. }
+            | Self::AwardedExternal { .. }
+            | Self::AwardWaiting { .. }
+            | Self::AwardTooLarge { .. } => SmsTopic::Prize,
+            Self::Shipped { .. } => SmsTopic::Shipment,
+            Self::ConfirmPurchase { .. } => SmsTopic::Confirmation,
+            Self::ConfirmOpening { .. } | Self::ConfirmBinding { .. } => SmsTopic::Code,
+            Self::PasswordLocked { .. } | Self::Recovery(_) => SmsTopic::Security,
+            Self::WorkOrder(_) | Self::Dispute(_) => SmsTopic::Service,
+            Self::Reply(_) => SmsTopic::Reply,
+            Self::FromSp { .. } => SmsTopic::Merchant,
+            Self::AccountOpened { .. }
+            | Self::AccountClosed { .. }
+            | Self::AccountChanged { .. }
+            | Self::AccountFrozen { .. }
+            | Self::AccountUnfrozen { .. }
+            | Self::CardChanged { .. }
+            | Self::BindingRequestRefused { .. }
+            | Self::BindingRequestExpired { .. }
+            | Self::Corrected { .. }
+            | Self::DefaultAccountChanged { .. }
+            | Self::TierChanged { .. }
+            | Self::NumberChanged { .. }
+            | Self::UppWallet(_) => SmsTopic::Account,
+        }
+    }
+}
