@@ -23,7 +23,7 @@ pub mod days;
 pub(crate) mod events;
 pub mod fees;
 pub mod general_ledger;
-mod named_enum;
+pub(crate) mod named_enum;
 pub mod notes;
 pub(crate) mod posting;
 pub mod reconciliation;

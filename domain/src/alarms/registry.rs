@@ -116,6 +116,7 @@ alarms! {
     AuditNotWitnessed "audit_not_witnessed" Major 300 leader "审计日志未获见证" "Audit log not witnessed";
     UpgradeIncomplete "upgrade_incomplete" Warning 86_400 any "升级未完成" "Upgrade incomplete";
     Test "test" Warning 10 any "测试告警" "Test alarm";
+    WorkOrderOverdue "work_order_overdue" Minor 10 any "工单超时" "Work orders overdue";
 }
 
 impl AlarmCode {

@@ -699,6 +699,24 @@ refusals! {
     /// The balance exceeds what may still be paid to the subscriber's bank card or phone bill on closing.
     ClosingRefundTooLarge = 11803 "closing_refund_too_large" never "余额超过销户退款限额，请先消费或转出；以现金充值的部分可到代理点退还"
         "The balance exceeds the limit for closing refunds. Spend or transfer it first; an agent can pay out what was paid in as cash.";
+
+    /// The work order does not exist, was removed, or belongs to another customer.
+    WorkOrderNotFound = 12001 "work_order_not_found" missing "工单不存在" "There is no such work order.";
+    /// The action does not fit the work order's status, queue or links.
+    WorkOrderInvalidStatus = 12002 "work_order_invalid_status" never "工单当前状态不支持此操作"
+        "The work order does not allow this action now. Its field `actions` lists those that it allows.";
+    /// The customer or the province has too many work orders or attachments.
+    WorkOrderQuotaExceeded = 12003 "work_order_quota_exceeded" never "提交的工单或附件过多，请在已有工单中留言"
+        "There are too many work orders or attachments. Add a message to an open work order instead.";
+    /// The work order has its maximum number of entries or attachments.
+    WorkOrderFull = 12004 "work_order_full" never "该工单的留言或附件已达上限，请新建工单"
+        "The work order has too many messages or attachments. Open a new one.";
+    /// The second line has already returned the escalation once.
+    EscalationReturnedBefore = 12005 "escalation_returned_before" never "该工单已退回过一次，请直接答复"
+        "An escalation can be returned only once. Answer it.";
+    /// The assignee is not an active user with a role of the work order's queue.
+    AssigneeUnknown = 12006 "assignee_unknown" never "处理人不存在，或没有处理该工单的角色"
+        "The assignee is not an active user who works in this queue.";
 }
 
 impl Refusal {

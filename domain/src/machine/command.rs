@@ -122,6 +122,9 @@ pub use crate::staff::{ApprovalPolicy, CreateToken};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 pub use crate::support::policy::ServicePolicy;
+pub use crate::support::work_orders::act::ActOnWorkOrder;
+pub use crate::support::work_orders::calls::{RequestCall, SetAvailability};
+pub use crate::support::work_orders::open::OpenWorkOrder;
 use crate::{
     accounting, accounts, audit, cold, directory, fulfilment, machine, number_plan, orders, products, rails, restore,
     sms, sps, staff, support,
@@ -341,6 +344,10 @@ commands! {
     plain CreateInitialStaff(Box<CreateInitialStaff>) => staff::initial::create_initial_staff;
     staff SetServicePolicy(Box<ServicePolicy>) => support::set_policy::set_service_policy;
     staff RefundIncident(RefundIncident) => orders::incident::refund_incident;
+    staff OpenWorkOrder(Box<OpenWorkOrder>) => support::work_orders::open::open_work_order;
+    staff ActOnWorkOrder(Box<ActOnWorkOrder>) => support::work_orders::act::act_on_work_order;
+    staff SetAvailability(SetAvailability) => support::work_orders::calls::set_availability;
+    plain RequestCall(RequestCall) => support::work_orders::calls::request_call;
     plain NoOp since TEST => machine::raise_version::no_op;
 }
 

@@ -17,6 +17,7 @@ use crate::sps::{admission, events, keys};
 use crate::staff::requests;
 use crate::state::State;
 use crate::state::timer::{Timer, TimerKind};
+use crate::support::work_orders;
 
 /// Number of open orders, transfers and top-ups per account, recounted from their rows.
 pub(crate) type OpenOrders = BTreeMap<AccountId, u32>;
@@ -95,6 +96,7 @@ pub(crate) const MODULE_HOOKS: &[ModuleHooks] = &[
         ..NO_HOOKS
     },
     ModuleHooks { check: |state, _| national_products::check::check_national_products(state), ..NO_HOOKS },
+    ModuleHooks { check: |state, _| work_orders::check::check_work_orders(state), ..NO_HOOKS },
     ModuleHooks { check: |state, _| cash::check_cash(state), ..NO_HOOKS },
     ModuleHooks { check: |state, _| default_account::check_defaults(state), ..NO_HOOKS },
     ModuleHooks {
@@ -144,6 +146,7 @@ pub(crate) fn fire(state: &mut State, timer: Timer) {
         TimerKind::ApprovalExpiry(id) => requests::on_approval_timer(state, timer, id),
         TimerKind::Unfreeze(account) => freeze_account::unfreeze_due(state, timer, account),
         TimerKind::Sweep(account) => upp_wallet::sweep::on_timer(state, timer, account),
+        TimerKind::WorkOrder(id) => work_orders::rows::on_timer(state, timer, id),
         TimerKind::CashApplication => accounting::cash::automatic::on_timer(state, timer),
         TimerKind::AfterDayCut(day) => accounting::retention::after_day_cut(state, timer, day),
         TimerKind::ReserveRelease(party) => accounting::settlement::settle::release_reserve(state, timer, party),

@@ -198,6 +198,7 @@ permissions! {
     WorkOrderRead "work_order.read" [Service1, Service2, Reviewer, Auditor, Sp] => [] [Subscriber] [AuditedRead] "查询工单" "Read work orders";
     WorkOrderOpen "work_order.open" [Service1, Service2, Sp] => [] [Subscriber] [] "创建工单" "Open a work order";
     WorkOrderHandle "work_order.handle" [Service1, Service2, Reviewer, Sp] => [] [Subscriber] [] "处理工单" "Reply to a work order, or change its status";
+    CallTake "call.take" [Service1, Service2] => [] [] [UsersOnly] "接听转接来电" "Take transferred calls";
 
     LossReport "loss.report" [Service1, Service2] => [] [] [UsersOnly] "挂失" "Freeze all accounts of a lost phone";
     LossLift "loss.lift" [Service1, Service2] => [Service2] [] [UsersOnly] "解除挂失" "Lift a loss report after an identity check";

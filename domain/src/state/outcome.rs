@@ -129,6 +129,10 @@ pub enum Outcome {
     NotInMemory,
     /// The orders of an incident were refunded; holds the result for each order, in the order of the command.
     IncidentRefunded(Vec<crate::orders::IncidentResult>),
+    /// A work order was opened or changed.
+    WorkOrder(Box<crate::support::work_orders::WorkOrderReceipt>),
+    /// A call that asks for an agent was routed.
+    CallRouted(Box<crate::support::work_orders::CallRouting>),
 }
 
 /// An account as of the command that changed it.

@@ -55,6 +55,8 @@ pub(crate) enum TimerKind {
     SettlementScan(u64),
     /// The balance of a wallet that the UPP keeps is swept there.
     Sweep(AccountId),
+    /// A work order is escalated at half time, closed, or removed.
+    WorkOrder(crate::base::ids::WorkOrderId),
 }
 
 /// All timers, ordered by due time.

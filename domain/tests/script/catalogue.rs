@@ -64,7 +64,7 @@ impl Runner {
         })
     }
 
-    fn sp(&self, name: &str) -> SpId {
+    pub(super) fn sp(&self, name: &str) -> SpId {
         let unknown = SpId::issue(LogTime(START.0 - 1), self.state.province(), 1);
         self.sps.get(name).copied().unwrap_or(unknown)
     }

@@ -71,6 +71,7 @@ mod tickets;
 mod transfers;
 mod upp;
 mod upp_wallets;
+mod work_orders;
 
 use step::{ScriptStep, duration_ms, operator, province, same};
 
@@ -98,6 +99,7 @@ pub(crate) struct Runner {
     sp_events: BTreeMap<SpId, Vec<SpEvent>>,
     applications: BTreeMap<String, SpApplicationId>,
     approvals: BTreeMap<String, mpss_domain::ApprovalId>,
+    work_order_names: work_orders::WorkOrderNames,
     foreign_ids: u16,
     journal: Vec<mpss_domain::JournalRecord>,
     accounting_ids: accounting::AccountingIds,
@@ -166,6 +168,7 @@ impl Runner {
             sp_events: BTreeMap::new(),
             applications: BTreeMap::new(),
             approvals: BTreeMap::new(),
+            work_order_names: work_orders::WorkOrderNames::default(),
             foreign_ids: 0,
             journal: Vec::new(),
             accounting_ids: accounting::AccountingIds::default(),
@@ -228,6 +231,9 @@ impl Runner {
             "see-cards" => self.see_cards(&parsed)?,
             "stock" => self.see_stock(&parsed)?,
             "see-tickets" => self.see_tickets(&parsed)?,
+            "see-work-order" | "same-work-order" | "see-work-alarms" | "see-blobs" | "see-routing" => {
+                self.see_work(&parsed)?
+            }
             "see-bill" => self.see_bill(&parsed)?,
             "bill-usage" => self.see_bill_usage(&parsed)?,
             "see-draw" => self.see_draw(&parsed)?,
@@ -335,6 +341,7 @@ impl Runner {
             "import-products" => Self::import_command(step)?,
             "apply" | "decide" | "renew" | "grades" => self.admission_command(step)?,
             "draw" | "cancel-draw" => self.draw_command(step)?,
+            "work-order" | "complain" | "work" | "available" | "request-call" => self.work_order_command(step)?,
             "ship" | "receive" => self.shipping_command(step)?,
             "order" | "record-payment" | "abandon" | "deliver" | "reverse" | "refund" | "record-reversal"
             | "record-refund" => self.order_command(step)?,

@@ -53,6 +53,7 @@ impl Runner {
             Outcome::ApprovalPending(id) => {
                 self.approvals.insert(step.need("request")?.to_owned(), id);
             }
+            Outcome::WorkOrder(_) | Outcome::CallRouted(_) => self.work_order_names.learn(name, outcome),
             Outcome::Upp(view) => self.learn_upp(name, &view),
             other => self.learn_accounting(step, name, &other),
         }

@@ -1,0 +1,193 @@
+//! Who may see a work order, and what they may do with it. The rules and the API share these checks.
+
+use crate::base::ids::{IssuedId, Msisdn, OrderId, SpId};
+use crate::base::refusal::Refusal;
+use crate::staff::{DAY_MS, Permission, Principal, Role};
+use crate::state::State;
+use crate::support::notes::Attachment;
+use crate::support::work_orders::{
+    ActionKind, Audience, Author, Customer, EntryKind, Participant, Queue, WorkOrder, WorkOrderEntry, WorkOrderKind,
+    WorkOrderStatus,
+};
+
+/// The period of the customers' quotas, in ms.
+pub(super) const QUOTA_PERIOD_MS: u64 = 30 * DAY_MS;
+/// Maximum number of entries that the customer and the merchant each add to one work order.
+const CUSTOMER_ENTRIES_MAX: usize = 30;
+/// Number of entries from which staff can only bring a work order to its end.
+const STAFF_ENTRIES_MAX: usize = 200;
+/// Maximum number of attachments of one work order.
+const ATTACHMENTS_MAX: usize = 20;
+/// Maximum number of a subscriber's attachments in the quota period. A merchant may send ten times as many.
+const SUBSCRIBER_ATTACHMENTS_MAX: usize = 10;
+/// Maximum size of all customers' attachments on one business day, in bytes. It protects the disks from many numbers.
+const DAILY_BYTES_MAX: u64 = 2 << 30;
+
+/// The roles of customer service.
+pub(super) const AGENTS: [Role; 2] = [Role::Service1, Role::Service2];
+
+/// Returns the caller of the current command: its staff origin if it has one, otherwise the customer that it names.
+pub(super) fn participant(state: &State, customer: Option<Customer>) -> Result<Participant, Refusal> {
+    let found = match &state.entry.staff {
+        Some((actor, _)) => state.principal_of(*actor, state.now).map(Participant::of),
+        None => customer.map(Participant::Customer),
+    };
+    found.ok_or(Refusal::NotPermitted)
+}
+
+/// Returns the roles that work in a queue of this province.
+pub(super) const fn roles_of(queue: Queue) -> &'static [Role] {
+    match queue {
+        Queue::FirstLine | Queue::SecondLine => &AGENTS,
+        Queue::Reviewers => &[Role::Reviewer],
+    }
+}
+
+/// Checks that an order and an SP fit each other and the number, and returns the SP to link: the order's if it is known.
+/// Records of other provinces cannot be checked here; their own access control applies when a link is followed.
+pub(super) fn check_links(
+    state: &State,
+    msisdn: Option<Msisdn>,
+    order: Option<OrderId>,
+    sp: Option<SpId>,
+) -> Result<Option<SpId>, Refusal> {
+    if sp.is_some_and(|sp| sp.province() == Some(state.province) && state.sp(sp).is_none()) {
+        return Err(Refusal::SpNotFound);
+    }
+    let Some(id) = order else { return Ok(sp) };
+    if msisdn.is_some_and(|msisdn| state.former_owner_at(msisdn, id).is_some()) {
+        return Err(Refusal::OrderNotFound);
+    }
+    if id.province() != Some(state.province) {
+        return Ok(sp);
+    }
+    let order = state
+        .order(id)
+        .filter(|order| msisdn.is_none_or(|msisdn| order.msisdn == msisdn) && sp.is_none_or(|sp| order.sp == sp));
+    order.map(|order| Some(order.sp)).ok_or(Refusal::OrderNotFound)
+}
+
+impl State {
+    /// Returns the part of a work order that `reader` sees, or `None` if it does not exist for that reader.
+    /// [`Audience::Internal`] stands for all of it.
+    #[must_use]
+    pub fn work_order_audience(&self, row: &WorkOrder, reader: &Participant) -> Option<Audience> {
+        match reader {
+            Participant::Staff(principal) => {
+                let is_reviewer_only = principal.has_any(&[Role::Reviewer]) && !principal.has_any(&AGENTS);
+                let is_suspect =
+                    row.kind == WorkOrderKind::RiskCase && row.msisdn.is_some() && row.msisdn == principal.msisdn;
+                (!is_suspect && (!is_reviewer_only || row.queue == Queue::Reviewers)).then_some(Audience::Internal)
+            }
+            Participant::Customer(Customer::Subscriber(msisdn)) if self.former_owner_at(*msisdn, row.id).is_some() => {
+                None
+            }
+            Participant::Customer(customer) if row.customer == Some(*customer) => Some(Audience::Customer),
+            Participant::Customer(Customer::Merchant(sp)) if row.sp == Some(*sp) => {
+                row.entries_for(Audience::Merchant).next().map(|_| Audience::Merchant)
+            }
+            Participant::Customer(_) => None,
+        }
+    }
+
+    /// Checks that `actor` may take an action on a work order now, apart from the action's arguments.
+    ///
+    /// # Errors
+    /// In this order: [`Refusal::WorkOrderNotFound`], [`Refusal::NotPermitted`], [`Refusal::ConflictOfInterest`],
+    /// [`Refusal::WorkOrderInvalidStatus`], [`Refusal::EscalationReturnedBefore`], [`Refusal::WorkOrderFull`]; for a
+    /// customer's attachment also [`Refusal::WorkOrderQuotaExceeded`].
+    pub fn check_work_order_action(
+        &self,
+        row: &WorkOrder,
+        actor: &Participant,
+        action: ActionKind,
+    ) -> Result<(), Refusal> {
+        let audience = self.work_order_audience(row, actor).ok_or(Refusal::WorkOrderNotFound)?;
+        match actor {
+            Participant::Staff(principal) => check_staff(self, row, principal, action)?,
+            Participant::Customer(_) => check_customer(row, actor.author(), audience, action)?,
+        }
+        if action != ActionKind::Attach {
+            return Ok(());
+        }
+        if row.attachments().count() >= ATTACHMENTS_MAX {
+            return Err(Refusal::WorkOrderFull);
+        }
+        actor.customer().map_or(Ok(()), |customer| check_attachment_quota(self, customer, actor.author()))
+    }
+}
+
+fn check_customer(row: &WorkOrder, author: Author, audience: Audience, action: ActionKind) -> Result<(), Refusal> {
+    let is_own = audience == Audience::Customer;
+    let is_possible = match action {
+        ActionKind::Reply if is_own => row.status != WorkOrderStatus::Closed,
+        ActionKind::Reply | ActionKind::Attach => row.status.is_open(),
+        // The work order of an open dispute stays open with it.
+        ActionKind::Close if is_own && row.status.is_open() => row.dispute.is_none(),
+        ActionKind::Close if is_own => row.status == WorkOrderStatus::Solved || row.rating.is_none(),
+        _ => return Err(Refusal::NotPermitted),
+    };
+    if !is_possible {
+        return Err(Refusal::WorkOrderInvalidStatus);
+    }
+    let own_entries = row.entries.iter().filter(|entry| entry.author == author).count();
+    if action != ActionKind::Close && own_entries >= CUSTOMER_ENTRIES_MAX {
+        Err(Refusal::WorkOrderFull)
+    } else {
+        Ok(())
+    }
+}
+
+fn check_staff(state: &State, row: &WorkOrder, principal: &Principal, action: ActionKind) -> Result<(), Refusal> {
+    use ActionKind::*;
+    let (is_local, is_escalated) = (principal.delegating_province().is_none(), row.queue == Queue::SecondLine);
+    let is_permitted = match action {
+        Close => false,
+        PickUp | Return | Answer => state.is_second_line(principal),
+        Note | Attach | Link | AskMerchant => is_local || is_escalated && state.is_second_line(principal),
+        // The first line stays the customer's contact.
+        Reply | AskCustomer | RecordCall | Assign | Move | Escalate | Solve => is_local,
+    };
+    if !is_permitted || !principal.may_initiate(Permission::WorkOrderHandle) {
+        return Err(Refusal::NotPermitted);
+    }
+    if row.msisdn.is_some() && row.msisdn == principal.msisdn {
+        return Err(Refusal::ConflictOfInterest);
+    }
+    let is_merchants = matches!(row.customer, Some(Customer::Merchant(_)));
+    let fits = match action {
+        Reply | AskCustomer | RecordCall => row.customer.is_some(),
+        AskMerchant => !is_merchants && row.sp.is_some_and(|sp| state.sp(sp).is_some()),
+        Link => row.order.is_none(),
+        Move => is_merchants && !is_escalated,
+        Escalate => row.queue == Queue::FirstLine,
+        PickUp => row.escalation.is_some_and(|open| open.assignee != Some(principal.name)),
+        Return | Answer => is_escalated,
+        Note | Attach | Assign | Solve | Close => true,
+    };
+    if !(fits && (row.status.is_open() || action == Note)) {
+        return Err(Refusal::WorkOrderInvalidStatus);
+    }
+    if action == Return && row.was_returned {
+        return Err(Refusal::EscalationReturnedBefore);
+    }
+    let is_full = row.entries.len() >= STAFF_ENTRIES_MAX && !matches!(action, Answer | Solve);
+    if is_full { Err(Refusal::WorkOrderFull) } else { Ok(()) }
+}
+
+fn check_attachment_quota(state: &State, customer: Customer, author: Author) -> Result<(), Refusal> {
+    let is_counted = |entry: &&WorkOrderEntry| {
+        entry.kind == EntryKind::Attachment && entry.author == author && state.now.ms_since(entry.at) < QUOTA_PERIOD_MS
+    };
+    let sent = state.work_orders_linked_to(customer).flat_map(|row| &row.entries).filter(is_counted).count();
+    let sent_max =
+        if author == Author::Merchant { 10 * SUBSCRIBER_ATTACHMENTS_MAX } else { SUBSCRIBER_ATTACHMENTS_MAX };
+    let has_room = uploaded_today(state) + u64::from(Attachment::BYTES_MAX) <= DAILY_BYTES_MAX;
+    if sent < sent_max && has_room { Ok(()) } else { Err(Refusal::WorkOrderQuotaExceeded) }
+}
+
+/// Returns the size of all customers' attachments on the current business day, in bytes.
+pub(super) fn uploaded_today(state: &State) -> u64 {
+    let uploaded = state.support.work_orders.uploaded;
+    uploaded.filter(|(day, _)| *day == state.now.business_day()).map_or(0, |(_, bytes)| bytes)
+}

@@ -1,0 +1,66 @@
+//! Queries of work orders, and the alarms for their missed deadlines.
+
+use std::collections::BTreeMap;
+
+use crate::alarms::{Alarm, AlarmCode};
+use crate::base::ids::{IssuedId, Msisdn, WorkOrderId};
+use crate::base::time::LogTime;
+use crate::state::State;
+use crate::support::work_orders::{Customer, WorkOrder};
+
+impl State {
+    /// Returns a work order of this province, unless it was removed after its retention period.
+    #[must_use]
+    pub fn work_order(&self, id: WorkOrderId) -> Option<&WorkOrder> {
+        self.support.work_orders.by_id.get(&id)
+    }
+
+    /// Returns all work orders, oldest first.
+    pub fn work_orders(&self) -> impl Iterator<Item = &WorkOrder> {
+        self.support.work_orders.by_id.iter().map(|(_, row)| row)
+    }
+
+    /// Returns the work orders that are neither solved nor closed, oldest first.
+    pub fn open_work_orders(&self) -> impl Iterator<Item = &WorkOrder> {
+        self.support.work_orders.unsolved.iter().filter_map(|(id, ())| self.work_order(*id))
+    }
+
+    /// Returns the work orders that are linked to a number since its current owner has it, newest first. They include
+    /// internal ones: check [`WorkOrder::customer`] before showing one to the subscriber.
+    pub fn work_orders_of(&self, msisdn: Msisdn) -> impl Iterator<Item = &WorkOrder> {
+        self.work_orders_linked_to(Customer::Subscriber(msisdn))
+    }
+
+    /// Like [`Self::work_orders_of`], for a number or an SP.
+    pub fn work_orders_linked_to(&self, customer: Customer) -> impl Iterator<Item = &WorkOrder> {
+        let (rows, first) = (&self.support.work_orders, WorkOrderId::from_bits(0));
+        let ids: Vec<WorkOrderId> = match customer {
+            Customer::Subscriber(msisdn) => {
+                let keys = rows.by_number.iter_from((msisdn, first)).take_while(|((of, _), ())| *of == msisdn);
+                keys.map(|((_, id), ())| *id).filter(|id| self.former_owner_at(msisdn, *id).is_none()).collect()
+            }
+            Customer::Merchant(sp) => {
+                let keys = rows.by_sp.iter_from((sp, first)).take_while(|((of, _), ())| *of == sp);
+                keys.map(|((_, id), ())| *id).collect()
+            }
+        };
+        ids.into_iter().rev().filter_map(|id| self.work_order(id))
+    }
+
+    /// Returns one alarm for each kind of deadline that open work orders have missed at `now`. Scans all open ones.
+    #[must_use]
+    pub fn work_order_alarms(&self, now: LogTime) -> Vec<Alarm> {
+        let mut missed = BTreeMap::new();
+        for row in self.open_work_orders() {
+            for (deadline, due) in row.overdue(now) {
+                let (count, oldest) = missed.entry(deadline).or_insert((0_u64, (due, row.id)));
+                (*count, *oldest) = (*count + 1, (due, row.id).min(*oldest));
+            }
+        }
+        let alarms = missed.into_iter().map(|(deadline, (count, (since, id)))| {
+            let about = format!("{count} overdue; the oldest is {id}");
+            Alarm::new(AlarmCode::WorkOrderOverdue, format!("deadline:{}", deadline.name()), about, since)
+        });
+        alarms.collect()
+    }
+}
