@@ -197,6 +197,7 @@ impl Province {
             Outcome::InboundSms { .. } => "inbound SMS",
             Outcome::DeadlineChanged { .. } => "deadline changed",
             Outcome::SpApplication(_) => "application",
+            Outcome::WorkOrder(_) | Outcome::CallRouted(_) => "work order",
             Outcome::SmsAccepted(_) => "texts of an SP",
             Outcome::ApprovalPending(_) => "approval pending",
             Outcome::FileImported { .. }
