@@ -15,8 +15,8 @@ use crate::peer::{PeerApi, PeerCall, PeerError, PeerReply, PeerTransport};
 use crate::response::is_not_done;
 use crate::wire::{FORWARDED_PATH, FORWARDED_REQUEST_HEADER};
 
-/// Maximum size of a response body, in bytes. A forwarded request can return a page of a statement or catalogue.
-pub const REPLY_BYTES_MAX: usize = 4 * 1024 * 1024;
+/// Maximum size of a response body, in bytes. A forwarded request can return an attachment of 5 MiB.
+pub const REPLY_BYTES_MAX: usize = 6 * 1024 * 1024;
 
 /// Connect timeout for one node. It is short so that the province's other nodes can be tried within one attempt.
 pub const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);

@@ -192,6 +192,18 @@ impl BlobDir {
         self.disk.sync_dir().await
     }
 
+    /// Removes the files of blob `id`, of all key versions.
+    pub(super) async fn remove(&self, id: BlobId) -> io::Result<()> {
+        for version in self.key_versions() {
+            match self.disk.remove(&versioned_name(id, version)).await {
+                Ok(()) => self.sync().await?,
+                Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(())
+    }
+
     /// Removes a temporary file. After a failure it is removed at the next start.
     pub(super) async fn discard(&self, name: &str) {
         if self.disk.remove(name).await.is_ok() {

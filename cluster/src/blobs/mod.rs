@@ -133,6 +133,37 @@ impl BlobStore {
         self.obtain(id, Check::Once, None).await.map(drop)
     }
 
+    /// Reads a whole blob into memory, after [`Self::open`]. For small blobs only.
+    ///
+    /// # Errors
+    /// As for [`Self::open`].
+    pub async fn read(&self, id: BlobId) -> Result<Vec<u8>, BlobError> {
+        let copy = self.open(id).await?;
+        self.on_disk(async move {
+            let mut bytes = Vec::new();
+            for offset in (0..copy.bytes()).step_by(reader::PART_BYTES) {
+                bytes.extend(copy.part(offset).await?);
+            }
+            Ok(bytes)
+        })
+        .await
+    }
+
+    /// Deletes this replica's copy of a blob, if it has one. The log must no longer refer to it. Backups keep theirs.
+    ///
+    /// # Errors
+    /// Fails if the disk fails or the replica has stopped.
+    pub async fn remove(&self, id: BlobId) -> Result<(), BlobError> {
+        let blobs = self.clone();
+        self.on_disk(async move {
+            let blob_lock = blobs.blob_lock(id);
+            let _guard = blob_lock.lock().await;
+            blobs.verified.lock().remove(&id);
+            Ok(blobs.store.remove(id).await?)
+        })
+        .await
+    }
+
     pub(crate) fn store(&self) -> &BlobDir {
         &self.store
     }

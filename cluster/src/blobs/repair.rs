@@ -11,7 +11,7 @@ use crate::scrub::ScrubPass;
 
 /// Returns the blobs that `state` refers to.
 pub(crate) fn referenced(state: &State) -> BTreeSet<BlobId> {
-    state.runs().flat_map(|run| run.all_files()).map(|(file, ..)| file.sha256).collect()
+    state.blobs().collect()
 }
 
 /// Returns the most frequent byte at each position.
