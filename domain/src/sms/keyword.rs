@@ -48,6 +48,8 @@ pub enum Keyword {
     DefaultAccount,
     /// Open an account with the code that was sent to the number (验证).
     Verify,
+    /// Complain, or show the sender's work orders (投诉).
+    Complain,
 }
 
 /// The keywords and usage of one command.
@@ -103,6 +105,7 @@ pub const TABLE: &[Usage] = &[
     ),
     usage(Keyword::Verify, &["YZ", "验证", "VERIFY"], "YZ 验证码 密码", "VERIFY code password"),
     usage(Keyword::Close, &["ZX", "注销", "CLOSE"], "ZX 密码", "CLOSE password"),
+    usage(Keyword::Complain, &["TS", "投诉", "COMPLAIN", "COMPLAINT", "我要投诉"], "TS 投诉内容", "COMPLAIN text"),
     usage(Keyword::Accounts, &["0000", "00000", "查询", "MINE"], "0000", "0000"),
     usage(Keyword::Help, &["BZ", "帮助", "HELP"], "BZ", "HELP"),
 ];

@@ -4,7 +4,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::accounts::{AccountKind, AccountStatus};
-use crate::base::ids::ProvinceId;
+use crate::base::ids::{ProvinceId, WorkOrderId};
 use crate::base::money::Money;
 use crate::base::product_code::ProductCode;
 use crate::base::refusal::Refusal;
@@ -52,6 +52,17 @@ pub struct Offer {
     pub price: Money,
 }
 
+/// The progress of a work order, as its customer reads it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum WorkOrderProgress {
+    /// Staff will resolve it by this time.
+    Due(LogTime),
+    /// Staff need an answer from the customer.
+    NeedsAnswer,
+    /// It is solved, and the customer can still object.
+    Solved,
+}
+
 /// The reply to an SMS command.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum SmsReply {
@@ -96,6 +107,8 @@ pub enum SmsReply {
     Unavailable,
     /// Another province did not respond, and may have executed the request.
     OutcomeUnknown,
+    /// The sender's latest work orders that are not closed, newest first.
+    WorkOrders(Vec<(WorkOrderId, WorkOrderProgress)>),
 }
 
 impl SmsReply {
@@ -141,6 +154,10 @@ impl SmsReply {
             }
             Self::Unavailable => "系统繁忙，本次未能办理，请稍后再试。".into(),
             Self::OutcomeUnknown => "办理结果暂时无法确认，如已成功将另行短信通知。请先查询，不要重复发送。".into(),
+            Self::WorkOrders(all) if all.is_empty() => {
+                format!("您没有处理中的工单。投诉请发送：{}。", Keyword::Complain.usage().zh)
+            }
+            Self::WorkOrders(all) => join_list("", all.iter().map(progress_zh), "；", "。如需留言，请回复：TS 内容。"),
         }
     }
 
@@ -195,6 +212,12 @@ impl SmsReply {
             Self::OutcomeUnknown => {
                 "The result is not known yet. If it succeeded, another SMS will follow. Check before you send it again."
                     .into()
+            }
+            Self::WorkOrders(all) if all.is_empty() => {
+                format!("You have no open work order. To complain, send: {}.", Keyword::Complain.usage().en)
+            }
+            Self::WorkOrders(all) => {
+                join_list("Work order ", all.iter().map(progress_en), "; ", ". To write to us, send: COMPLAIN text.")
             }
         }
     }
@@ -261,4 +284,20 @@ fn details_en(account: &AccountDetails) -> String {
     let default = if account.is_default { ", your default account" } else { "" };
     let (summary, opened) = (own_en(&account.summary), time_en(account.opened_at));
     format!("{summary}, {} used today, opened {opened}{until}{default}", account.used_today)
+}
+
+fn progress_zh((id, progress): &(WorkOrderId, WorkOrderProgress)) -> String {
+    match progress {
+        WorkOrderProgress::Due(due) => format!("工单{id}正在处理，将在{}前处理完毕", time_zh(*due)),
+        WorkOrderProgress::NeedsAnswer => format!("工单{id}等待您的回复"),
+        WorkOrderProgress::Solved => format!("工单{id}已处理完毕"),
+    }
+}
+
+fn progress_en((id, progress): &(WorkOrderId, WorkOrderProgress)) -> String {
+    match progress {
+        WorkOrderProgress::Due(due) => format!("{id} will be resolved by {}", time_en(*due)),
+        WorkOrderProgress::NeedsAnswer => format!("{id} needs your answer"),
+        WorkOrderProgress::Solved => format!("{id} is solved"),
+    }
 }

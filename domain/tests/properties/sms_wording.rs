@@ -313,8 +313,8 @@ fn samples() -> Vec<(SmsContent, &'static str, &'static str)> {
         ),
         (
             SmsContent::Reply(Box::new(SmsReply::Help)),
-            "可发送：KT 密码；YE；MX；CZ 卡密，CZ 号码 卡密；YHCZ 金额 密码；YHYE 密码；DG 商品码，DG 商品码 金额 密码；ZF 号码 金额 密码；Y 确认码；N 确认码；BK 验证码 密码；DJ 密码，DJ 解冻日期 密码；JD 密码；XE 单笔 每日 密码；GM 旧密码 新密码；MR XN/TX/YH 密码；YZ 验证码 密码；ZX 密码；0000；BZ。",
-            "You may send: OPEN password; BALANCE; STATEMENT; TOPUP card, TOPUP number card; BANKTOPUP amount password; BANKBALANCE password; BUY product, BUY product amount password; PAY number amount password; Y code; N code; BIND code password; FREEZE password, FREEZE date password; UNFREEZE password; LIMIT payment day password; PASSWORD old new; DEFAULT XN/TX/YH password; VERIFY code password; CLOSE password; 0000; HELP.",
+            "可发送：KT 密码；YE；MX；CZ 卡密，CZ 号码 卡密；YHCZ 金额 密码；YHYE 密码；DG 商品码，DG 商品码 金额 密码；ZF 号码 金额 密码；Y 确认码；N 确认码；BK 验证码 密码；DJ 密码，DJ 解冻日期 密码；JD 密码；XE 单笔 每日 密码；GM 旧密码 新密码；MR XN/TX/YH 密码；YZ 验证码 密码；ZX 密码；TS 投诉内容；0000；BZ。",
+            "You may send: OPEN password; BALANCE; STATEMENT; TOPUP card, TOPUP number card; BANKTOPUP amount password; BANKBALANCE password; BUY product, BUY product amount password; PAY number amount password; Y code; N code; BIND code password; FREEZE password, FREEZE date password; UNFREEZE password; LIMIT payment day password; PASSWORD old new; DEFAULT XN/TX/YH password; VERIFY code password; CLOSE password; COMPLAIN text; 0000; HELP.",
         ),
         (
             SmsContent::Reply(Box::new(SmsReply::Usage(Keyword::Pay))),
@@ -453,6 +453,19 @@ fn replies_to_queries_and_purchases_render_expected_wording() {
             SmsReply::OpeningCodeSent(AccountKind::Communication),
             "验证码已另行发送。开通话费账户请发送：YZ TX 验证码 密码。",
             "A code was sent separately. To open your phone bill account, send: VERIFY TX code password.",
+        ),
+        (
+            SmsReply::WorkOrders(Vec::new()),
+            "您没有处理中的工单。投诉请发送：TS 投诉内容。",
+            "You have no open work order. To complain, send: COMPLAIN text.",
+        ),
+        (
+            SmsReply::WorkOrders(vec![(
+                "K20260101120000000-44-00001".parse().expect("an id"),
+                mpss_domain::sms::reply::WorkOrderProgress::NeedsAnswer,
+            )]),
+            "工单K20260101120000000-44-00001等待您的回复。如需留言，请回复：TS 内容。",
+            "Work order K20260101120000000-44-00001 needs your answer. To write to us, send: COMPLAIN text.",
         ),
         (
             SmsReply::Unavailable,
