@@ -241,6 +241,7 @@ fn order_is_final(state: &State, order: &Order, since: LogTime) -> bool {
         // The journal is immutable, so wait until the recipient's address is erased on receipt.
         && state.shipment_of(order.id).is_none_or(|row| row.to.is_none())
         && award_is_final
+        && !state.has_open_dispute(order.id)
 }
 
 fn payment_is_final(state: &State, payment: &Payment, since: LogTime) -> bool {

@@ -121,6 +121,11 @@ pub use crate::staff::users::{ChangeUser, RecoverUser};
 pub use crate::staff::{ApprovalPolicy, CreateToken};
 use crate::state::State;
 use crate::state::outcome::Outcome;
+pub use crate::support::disputes::DisputeNotice;
+pub use crate::support::disputes::chargebacks::RecordChargeback;
+pub use crate::support::disputes::decide::DecideDispute;
+pub use crate::support::disputes::open::OpenDispute;
+pub use crate::support::disputes::parties::{ActOnDispute, DisputeAction};
 pub use crate::support::policy::ServicePolicy;
 pub use crate::support::work_orders::act::ActOnWorkOrder;
 pub use crate::support::work_orders::calls::{RequestCall, SetAvailability};
@@ -348,6 +353,11 @@ commands! {
     staff ActOnWorkOrder(Box<ActOnWorkOrder>) => support::work_orders::act::act_on_work_order;
     staff SetAvailability(SetAvailability) => support::work_orders::calls::set_availability;
     plain RequestCall(RequestCall) => support::work_orders::calls::request_call;
+    staff OpenDispute(Box<OpenDispute>) => support::disputes::open::open_dispute;
+    staff ActOnDispute(Box<ActOnDispute>) => support::disputes::parties::act_on_dispute;
+    staff DecideDispute(Box<DecideDispute>) => support::disputes::decide::decide_dispute;
+    plain RecordDisputeNotice(Box<DisputeNotice>) => support::disputes::follow::record_notice;
+    plain RecordChargeback(RecordChargeback) => support::disputes::chargebacks::record_chargeback;
     plain NoOp since TEST => machine::raise_version::no_op;
 }
 

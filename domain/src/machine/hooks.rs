@@ -18,6 +18,7 @@ use crate::staff::requests;
 use crate::state::State;
 use crate::state::timer::{Timer, TimerKind};
 use crate::support::work_orders;
+use crate::support::disputes;
 
 /// Number of open orders, transfers and top-ups per account, recounted from their rows.
 pub(crate) type OpenOrders = BTreeMap<AccountId, u32>;
@@ -125,6 +126,11 @@ pub(crate) const MODULE_HOOKS: &[ModuleHooks] = &[
         prune_due: cold::evict::prune_due,
         prune: cold::evict::prune,
     },
+    ModuleHooks {
+        check: |state, _| disputes::check::check_disputes(state),
+        prune: disputes::follow::prune_followed,
+        ..NO_HOOKS
+    },
 ];
 
 /// Runs the handler of a timer that is due.
@@ -147,6 +153,8 @@ pub(crate) fn fire(state: &mut State, timer: Timer) {
         TimerKind::Unfreeze(account) => freeze_account::unfreeze_due(state, timer, account),
         TimerKind::Sweep(account) => upp_wallet::sweep::on_timer(state, timer, account),
         TimerKind::WorkOrder(id) => work_orders::rows::on_timer(state, timer, id),
+        TimerKind::Dispute(id) => disputes::progress::on_timer(state, timer, id),
+        TimerKind::Chargeback(id) => disputes::chargebacks::on_timer(state, timer, id),
         TimerKind::CashApplication => accounting::cash::automatic::on_timer(state, timer),
         TimerKind::AfterDayCut(day) => accounting::retention::after_day_cut(state, timer, day),
         TimerKind::ReserveRelease(party) => accounting::settlement::settle::release_reserve(state, timer, party),

@@ -84,6 +84,7 @@ pub(crate) fn prune(state: &mut State) {
             && !pin_cards::reservation::has_cards_to_reveal(state, order.id)
             && !tickets::issue::has_tickets_to_check(state, order)
             && !shipping::order_hooks::is_in_transit(state, order)
+            && !state.has_open_dispute(order.id)
             && ended_before(last, orders_before)
     });
     let payments = scan_from(&state.orders.payments, &mut progress.payments, before, |payment| {

@@ -28,6 +28,9 @@ pub(crate) fn order_event(state: &mut State, order: &mut Order, event: OrderEven
     events::notify::publish_order_event(state, order, event, before);
     accounting::order_moved(state, order, event);
     rejections::record::order_moved(state, order, event, before);
+    if matches!(event, OrderEvent::Refunded(..) | OrderEvent::RefundDeclined(..) | OrderEvent::Reversed) {
+        state.review_disputes(order.id);
+    }
 }
 
 /// Removes the effect and the timer that the order is waiting on.

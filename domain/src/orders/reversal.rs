@@ -72,7 +72,7 @@ impl State {
     /// In this order: [`Refusal::OrderNotFound`], [`Refusal::AlreadyReversed`], [`Refusal::WrongOrderStatus`],
     /// [`Refusal::PartlyRefunded`] (also while a refund is in flight); for a delivered order [`Refusal::CardRevealed`],
     /// [`Refusal::TicketUsed`], [`Refusal::AlreadyShipped`], [`Refusal::DrawClosed`] and [`Refusal::ReversalWindowClosed`];
-    /// for an awarded bet [`Refusal::OrderAwarded`].
+    /// for an awarded bet [`Refusal::OrderAwarded`]; [`Refusal::ChargedBack`].
     pub fn check_reversal(&self, id: OrderId, now: LogTime) -> Result<(), Refusal> {
         let missing =
             || if keys::is_past_retention(self, id) { Refusal::ReversalWindowClosed } else { Refusal::OrderNotFound };
@@ -99,7 +99,8 @@ impl State {
             | OrderStatus::Reserved
             | OrderStatus::Delivering => {}
         }
-        awards::request::check_not_awarded(self, id)
+        awards::request::check_not_awarded(self, id)?;
+        self.check_not_charged_back(id)
     }
 }
 

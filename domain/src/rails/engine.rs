@@ -49,7 +49,8 @@ pub(crate) fn begin_calls(state: &mut State, BeginCalls { calls: ids }: &BeginCa
         match call.phase {
             Phase::Ready
                 if matches!(call.step, CallStep::Void | CallStep::Refund)
-                    && chargebacks::would_pay_twice(state, call, call.amount) =>
+                    && (chargebacks::would_pay_twice(state, call, call.amount)
+                        || chargebacks::is_covered(state, call)) =>
             {
                 withhold(state, id)
             }

@@ -43,6 +43,8 @@ pub struct Case {
     pub(crate) returned: Money,
     /// The reason that the command itself carries; replaces the reason in the envelope.
     pub(crate) reason: Option<String>,
+    /// Whether this command awaits approval, although its permission does not always require that.
+    pub(crate) needs_checker: bool,
 }
 
 impl Case {
@@ -59,6 +61,7 @@ impl Case {
             order: None,
             returned: Money::ZERO,
             reason: None,
+            needs_checker: false,
         }
     }
 

@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 use crate::accounts::Language;
 use crate::base::bank_name::BankName;
 use crate::base::ids::{
-    AwardId, BindingId, BindingRequestId, CallId, EffectId, Msisdn, OrderId, PaymentId, ProvinceId, RailName, RefundId,
-    SpId, TransferId, UppNumber,
+    AwardId, BindingId, BindingRequestId, CallId, DifferenceId, DisputeId, EffectId, Msisdn, OrderId, PaymentId,
+    ProvinceId, RailName, RefundId, SpId, TransferId, UppNumber,
 };
 use crate::base::money::Money;
 use crate::base::table::Table;
@@ -147,6 +147,21 @@ pub enum Effect {
         /// Home province of the buyer.
         home: ProvinceId,
     },
+    /// Sends the current state of a dispute to the home province; removed by [`crate::Command::AcknowledgeEffects`].
+    ReportDispute {
+        /// The dispute.
+        dispute: DisputeId,
+        /// Home province of the buyer.
+        home: ProvinceId,
+    },
+    /// Sends the current state of a chargeback to the serving province; removed by
+    /// [`crate::Command::AcknowledgeEffects`].
+    ReportChargeback {
+        /// The chargeback's difference.
+        difference: DifferenceId,
+        /// The province that served the order.
+        serving: ProvinceId,
+    },
 }
 
 macro_rules! effects {
@@ -188,4 +203,6 @@ effects! {
     NotifyUpp "notify_upp" acknowledged;
     RequestBinding "request_binding" acknowledged;
     RequestConfirmation "request_confirmation" responded;
+    ReportDispute "report_dispute" acknowledged;
+    ReportChargeback "report_chargeback" acknowledged;
 }

@@ -133,6 +133,8 @@ pub enum Outcome {
     WorkOrder(Box<crate::support::work_orders::WorkOrderReceipt>),
     /// A call that asks for an agent was routed.
     CallRouted(Box<crate::support::work_orders::CallRouting>),
+    /// A dispute was opened or changed.
+    Dispute(crate::DisputeId),
 }
 
 /// An account as of the command that changed it.

@@ -3,7 +3,10 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::base::ids::{AccountId, ApprovalId, AwardId, BindingId, BindingRequestId, OrderId, PaymentId, ReversalId};
+use crate::base::ids::{
+    AccountId, ApprovalId, AwardId, BindingId, BindingRequestId, DifferenceId, DisputeId, OrderId, PaymentId,
+    ReversalId,
+};
 use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
 use crate::fulfilment::pin_cards::card::CardSerial;
@@ -57,6 +60,10 @@ pub(crate) enum TimerKind {
     Sweep(AccountId),
     /// A work order is escalated at half time, closed, or removed.
     WorkOrder(crate::base::ids::WorkOrderId),
+    /// A dispute is reviewed, because a deadline has come or its order has changed, or it is removed.
+    Dispute(DisputeId),
+    /// A chargeback whose item has changed opens or updates its dispute.
+    Chargeback(DifferenceId),
 }
 
 /// All timers, ordered by due time.

@@ -11,7 +11,7 @@ use crate::accounting::balancing::{
 };
 use crate::accounting::reconciliation::Class;
 use crate::accounting::reconciliation::queries::is_returned_elsewhere;
-use crate::base::ids::{AccountId, AdjustmentId, DifferenceId, Msisdn};
+use crate::base::ids::{AccountId, AdjustmentId, DifferenceId, DisputeId, Msisdn};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::BusinessDay;
@@ -319,6 +319,38 @@ pub(crate) fn write_off_tolerated(state: &mut State, id: DifferenceId) {
         let adjustment = new_adjustment(state, &[decision]);
         post(state, adjustment);
     }
+}
+
+/// Resolves `amount` (fen, negative) of an item as the result of a dispute. A claim is posted at once; anything else
+/// awaits a checker from finance. Returns `None` if staff have already proposed or made a decision.
+pub(crate) fn resolve_for_dispute(
+    state: &mut State,
+    dispute: DisputeId,
+    difference: DifferenceId,
+    resolution: Resolution,
+    amount: Money,
+) -> Option<AdjustmentId> {
+    let row = state.difference(difference)?;
+    let is_open = matches!(row.status, DifferenceStatus::Open | DifferenceStatus::NeedsReview);
+    if !is_open || amount < row.item || !state.is_possible(row, resolution, None) {
+        return None;
+    }
+    // The node is the maker, because the user whose command has closed the dispute may not make adjustments.
+    let caller = (state.entry.actor.take(), state.entry.staff.take());
+    let decision = Decision { difference, resolution, note: format!("dispute {dispute}"), sp: None };
+    let row = Adjustment { decisions: vec![(decision, amount)], ..new_adjustment(state, &[]) };
+    let id = row.id;
+    if resolution == Resolution::Claim {
+        post(state, row);
+    } else {
+        suspense::change(state, difference, |row| {
+            (row.status, row.adjustment) = (DifferenceStatus::Proposed, Some(id))
+        });
+        let by = state.entry.actor_name();
+        propose(state, Adjustment { by, ..row });
+    }
+    (state.entry.actor, state.entry.staff) = caller;
+    Some(id)
 }
 
 fn new_adjustment(state: &mut State, decisions: &[Decision]) -> Adjustment {

@@ -12,7 +12,7 @@ use crate::base::digest::ContentDigest;
 use crate::base::ids::{DifferenceId, IssuedId, PaymentId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
-use crate::rails::call::{Call, CallStep, OriginalCall, Phase};
+use crate::rails::call::{Call, CallStep, OriginalCall, Phase, Subject};
 use crate::rails::payment_calls;
 use crate::state::State;
 
@@ -236,6 +236,19 @@ pub(crate) fn would_pay_twice(state: &State, call: &Call, amount: Money) -> bool
         other.id != call.id && matches!(other.step, CallStep::Void | CallStep::Refund) && may_be_done
     });
     amount + disputed + returns.map(|other| other.amount).sum::<Money>() > debit.amount
+}
+
+/// Returns `true` if `call` refunds another province's order while an open chargeback covers its amount. That is how
+/// the serving province passes a chargeback on to its SP, so the cardholder must not get the amount again.
+pub(crate) fn is_covered(state: &State, call: &Call) -> bool {
+    let Subject::Refund(payment, _) = call.subject else { return false };
+    state.payment(payment).is_some_and(|payment| payment.serving != state.province)
+        && charged_back(state, call).0.iter().any(|row| row.class == Class::Chargeback && call.amount <= -row.item)
+}
+
+/// Returns the net amount of a payment's chargebacks, in fen; never negative. Only the home province knows of them.
+pub(crate) fn net_amount(state: &State, id: PaymentId) -> Money {
+    payment_calls::debit_call(state, id).map_or(Money::ZERO, |debit| charged_back(state, debit).1.max(Money::ZERO))
 }
 
 /// Checks that chargebacks leave `amount` of a payment to refund. Only the home province knows of them.

@@ -179,12 +179,13 @@ pub(super) fn pays_subscriber(state: &State, row: &Difference, resolution: Resol
     )
 }
 
-/// Posts a validated decision. Only `charge_wallet` may resolve an `amount` less than the item.
+/// Posts a validated decision. Only a charge for a chargeback may resolve an `amount` less than the item.
 pub(super) fn post(state: &mut State, id: AdjustmentId, decision: &Decision, amount: Money) {
     let row = state.difference(decision.difference).expect("the command has found it").clone();
     let effect =
         move_of(state, &row, decision.resolution, decision.sp).expect("the command has validated the resolution");
-    let amount = if decision.resolution == Resolution::ChargeWallet { amount } else { row.item };
+    let is_charge = matches!(decision.resolution, Resolution::ChargeWallet | Resolution::ChargeSp);
+    let amount = if is_charge && row.class == Class::Chargeback { amount } else { row.item };
     let claim_due =
         BusinessDay(state.open_day().0 + u32::from(state.terms_on(&row.counterparty, row.day).suspense_days));
     suspense::change(state, row.id, |row| {

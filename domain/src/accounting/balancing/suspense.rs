@@ -15,6 +15,7 @@ use crate::ledger::LedgerAccount;
 use crate::rails::call::{Call, Phase, Subject};
 use crate::state::State;
 use crate::state::journal::PostingReason;
+use crate::state::timer::{Timer, TimerKind};
 
 /// Returns an open difference with a new id, zero amounts and no details.
 pub(crate) fn new_difference(
@@ -91,7 +92,7 @@ pub(crate) fn store(state: &mut State, row: Difference) -> DifferenceId {
 pub(crate) fn change<R>(state: &mut State, id: DifferenceId, change: impl FnOnce(&mut Difference) -> R) -> R {
     let rows = &mut state.accounting.balancing;
     let row = rows.differences.get_mut(&id).expect("the caller has found it");
-    let before = (row.item, row.status);
+    let (before, order) = ((row.item, row.status), row.order);
     rows.trade_credits -= row.trade_credit();
     let result = change(row);
     rows.trade_credits += row.trade_credit();
@@ -103,6 +104,9 @@ pub(crate) fn change<R>(state: &mut State, id: DifferenceId, change: impl FnOnce
         rows.open.remove(&id);
     } else {
         rows.open.insert(id, ());
+    }
+    if row.class == Class::Chargeback && (row.item, row.order) != (before.0, order) {
+        state.timers.insert(Timer::new(state.now, TimerKind::Chargeback(id)), ());
     }
     state.entry.digest.feed(row);
     result

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::base::ids::ProductId;
 use crate::fulfilment::pin_cards::Stock;
 use crate::fulfilment::pin_cards::card::CardState;
-use crate::orders::OrderStatus;
+use crate::orders::{OrderEvent, OrderStatus};
 use crate::state::State;
 use crate::state::timer::{Timer, TimerKind};
 
@@ -57,11 +57,17 @@ pub(crate) fn check_vault(state: &State) -> Result<(), String> {
             (OrderStatus::Delivered | OrderStatus::PartlyRefunded | OrderStatus::Refunded, None) => {
                 CardState::Sold(*id)
             }
-            (OrderStatus::Delivered | OrderStatus::PartlyRefunded, Some(_)) => CardState::Revealed(*id),
+            (OrderStatus::Delivered | OrderStatus::PartlyRefunded | OrderStatus::Refunded, Some(_)) => {
+                CardState::Revealed(*id)
+            }
             (status, _) => return Err(format!("{id} is {status:?} and has cards")),
         };
         let price = order.amount.as_fen() / i64::from(order.quantity);
-        let kept = i64::from(order.quantity) - order.refunded.as_fen().checked_div(price).unwrap_or(0);
+        let unrevealed = order.timeline.iter().take_while(|entry| entry.event != OrderEvent::CardsRevealed);
+        let restocked: i64 = unrevealed
+            .map(|entry| if let OrderEvent::Refunded(_, amount) = entry.event { amount.as_fen() } else { 0 })
+            .sum();
+        let kept = i64::from(order.quantity) - restocked.checked_div(price).unwrap_or(0);
         if cards.len() as i64 != kept {
             return Err(format!("{id} should have {kept} cards but has {}", cards.len()));
         }

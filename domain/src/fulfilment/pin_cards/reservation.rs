@@ -61,7 +61,8 @@ pub(crate) fn update_cards(state: &mut State, order: &Order, event: OrderEvent) 
                 restock(state, &cards);
             }
         }
-        OrderEvent::Refunded(_, amount) => {
+        // A dispute can refund revealed cards, which stay with their order.
+        OrderEvent::Refunded(_, amount) if order.revealed_at().is_none() || restocks_revealed_cards(state) => {
             let price = order.amount.as_fen() / i64::from(order.quantity);
             let vault = &mut state.pin_cards;
             if let Some(cards) = vault.assigned.get_mut(&order.id) {

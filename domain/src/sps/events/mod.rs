@@ -15,11 +15,12 @@ pub(crate) mod queries;
 
 use serde::{Deserialize, Serialize};
 
-use crate::base::ids::{AwardId, EffectId, OrderId, SettlementId, SpId};
+use crate::base::ids::{AwardId, DisputeId, EffectId, OrderId, SettlementId, SpId};
 use crate::base::money::Money;
 use crate::base::table::Table;
 use crate::fulfilment::lottery::awards::AwardStatus;
 use crate::orders::{Order, OrderEvent, OrderStatus};
+use crate::support::disputes::DisputeEvent;
 
 /// An event that concerns an SP.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -47,6 +48,17 @@ pub enum SpEvent {
         /// Id of the settlement.
         settlement: SettlementId,
         /// Amount in fen.
+        amount: Money,
+    },
+    /// A dispute about one of the SP's orders was opened or changed its status.
+    Dispute {
+        /// Id of the dispute.
+        dispute: DisputeId,
+        /// The disputed order.
+        order: OrderId,
+        /// The event.
+        event: DisputeEvent,
+        /// The amount claimed at the opening, and afterwards the amount awarded, in fen.
         amount: Money,
     },
 }
