@@ -4,6 +4,7 @@ use mpss_domain::accounts::closing_refund::ClosingRefundStatus;
 use mpss_domain::accounts::{Language, Tier};
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::rails::binding_request::BindingRequestRefusal;
+use mpss_domain::sms::disputes::DisputeSms;
 use mpss_domain::sms::keyword::Keyword;
 use mpss_domain::sms::reply::{AccountDetails, AccountSummary, Offer, SmsReply};
 use mpss_domain::sms::upp_wallet::UppWalletSms;
@@ -378,6 +379,11 @@ fn samples() -> Vec<(SmsContent, &'static str, &'static str)> {
             SmsContent::Reply(Box::new(SmsReply::Confirmed(Keyword::No))),
             "您已拒绝该笔支付，未扣款。",
             "You have declined the payment: nothing was charged.",
+        ),
+        (
+            SmsContent::Dispute(DisputeSms::Decided { order, awarded: amount, appeal_by: Some(midnight) }),
+            "订单O20261123020000000-44-00007的争议已裁定：支持退款12.30元。如有异议，可于2026年11月24日00:00前申诉一次。",
+            "Your dispute about order O20261123020000000-44-00007 was upheld for 12.30 yuan. You can appeal once in the portal until 2026-11-24 00:00.",
         ),
         (
             SmsContent::AdjustmentRefunded { amount, kind: AccountKind::Bank },

@@ -45,6 +45,7 @@ pub(crate) mod cold_twin;
 mod confirmations;
 mod connections;
 mod delegation;
+mod disputes;
 mod draws;
 mod effects;
 mod files;
@@ -236,6 +237,7 @@ impl Runner {
             }
             "see-bill" => self.see_bill(&parsed)?,
             "bill-usage" => self.see_bill_usage(&parsed)?,
+            "see-dispute" => self.see_dispute(&parsed)?,
             "see-draw" => self.see_draw(&parsed)?,
             "see-shipment" => self.see_shipment(&parsed)?,
             "see-binding" => self.see_binding(&parsed)?,
@@ -342,6 +344,7 @@ impl Runner {
             "apply" | "decide" | "renew" | "grades" => self.admission_command(step)?,
             "draw" | "cancel-draw" => self.draw_command(step)?,
             "work-order" | "complain" | "work" | "available" | "request-call" => self.work_order_command(step)?,
+            keyword if keyword.starts_with("dispute") => self.dispute_command(step)?,
             "ship" | "receive" => self.shipping_command(step)?,
             "order" | "record-payment" | "abandon" | "deliver" | "reverse" | "refund" | "record-reversal"
             | "record-refund" => self.order_command(step)?,

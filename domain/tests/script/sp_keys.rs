@@ -95,6 +95,7 @@ impl Runner {
                 };
                 format!("{what}:{}", name_of(order))
             }
+            SpEvent::Dispute { order, event, .. } => format!("dispute-{}:{}", event.name(), name_of(order)),
             SpEvent::PayoutReturned { amount, .. } => format!("payout-returned:{amount}"),
             SpEvent::Award { order, status, .. } => format!("award-{}:{}", status.name(), name_of(order)),
         }
