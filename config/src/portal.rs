@@ -19,6 +19,7 @@ pub(crate) const KEYS: &[Key] = &[
     number("portal.requests_in_flight_max", 1, 100_000, "requests"),
     number("portal.form_bytes_max", 1_024, 1_048_576, "bytes"),
     number("portal.hashes_at_once_max", 1, 64, "passwords"),
+    Key { path: "portal.help_dir", kind: Kind::DirectoryOrEmpty },
 ];
 
 /// The portals.
@@ -44,6 +45,8 @@ pub struct PortalSettings {
     pub form_bytes_max: usize,
     /// Maximum number of staff passwords that are hashed concurrently; each takes about 20 MB and tens of ms.
     pub hashes_at_once_max: usize,
+    /// Directory with articles that extend or replace those of the knowledge base; empty for none.
+    pub help_dir: String,
 }
 
 impl PortalSettings {
