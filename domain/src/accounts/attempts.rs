@@ -1,5 +1,5 @@
-//! Daily limits per phone number on sending and guessing SMS codes (`docs/decisions/0902-subscriber-proof.md`), and on
-//! free orders.
+//! Daily limits per phone number on sending and guessing SMS codes (`docs/decisions/0902-subscriber-proof.md`), on free
+//! orders, and on the steps of account recovery.
 //!
 //! Numbers without an account are counted too, so that a limit does not reveal who is a subscriber.
 
@@ -27,15 +27,24 @@ pub(crate) fn check(state: &State, msisdn: Msisdn, attempt: Attempt, count: usiz
         Attempt::ConfirmationSms => (20, Refusal::SmsLimitReached),
         Attempt::OrderCode | Attempt::BindingCode => (10, Refusal::SmsCodesLocked),
         Attempt::ReplyCode => (15, Refusal::SmsCodesLocked),
-        Attempt::OpeningSms => (5, Refusal::SmsLimitReached),
+        Attempt::OpeningSms | Attempt::ResetSms => (5, Refusal::SmsLimitReached),
         Attempt::OpeningCode => (5, Refusal::SmsCodesLocked),
         Attempt::FreeOrder => (10, Refusal::DailyLimitExceeded),
+        Attempt::LossReport => (3, Refusal::LossReportLimitReached),
+        Attempt::IdentityByPhone | Attempt::IdentityInPerson | Attempt::IdentityWithCode => {
+            (usize::from(state.support.policy.identity_failures_max), Refusal::IdentityChecksLocked)
+        }
+        Attempt::Unlock => (1, Refusal::UnlockLimitReached),
         Attempt::Password => {
             (usize::from(state.policy.password_failures_max), Refusal::PasswordLocked(today.next().start()))
         }
     };
-    let used = state.accounts.attempts.get(&(today, (msisdn, attempt))).copied().unwrap_or(0);
-    if usize::from(used) + count > max { Err(refusal) } else { Ok(()) }
+    if usize::from(used(state, today, msisdn, attempt)) + count > max { Err(refusal) } else { Ok(()) }
+}
+
+/// Returns the number of attempts on `day`.
+pub(crate) fn used(state: &State, day: BusinessDay, msisdn: Msisdn, attempt: Attempt) -> u8 {
+    state.accounts.attempts.get(&(day, (msisdn, attempt))).copied().unwrap_or(0)
 }
 
 /// Counts one attempt against today's limit.
@@ -57,10 +66,10 @@ pub(crate) fn release(state: &mut State, msisdn: Msisdn, attempt: Attempt) {
 
 /// Clears today's counts of a number, so that its next owner inherits no lock.
 pub(super) fn reset(state: &mut State, msisdn: Msisdn) {
-    use Attempt::{BindingCode, ConfirmationSms, FreeOrder, OpeningCode, OpeningSms, OrderCode, Password, ReplyCode};
     let today = state.now.business_day();
-    for attempt in [ConfirmationSms, OrderCode, ReplyCode, BindingCode, Password, OpeningSms, OpeningCode, FreeOrder] {
-        state.accounts.attempts.remove(&(today, (msisdn, attempt)));
+    let keys = state.accounts.attempts.iter_from((today, (msisdn, Attempt::ConfirmationSms))).map(|(key, _)| *key);
+    for key in keys.take_while(|(day, (of, _))| (*day, *of) == (today, msisdn)).collect::<Vec<_>>() {
+        state.accounts.attempts.remove(&key);
     }
 }
 

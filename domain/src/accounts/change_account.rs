@@ -12,6 +12,7 @@ use crate::sms::templates::SmsContent;
 use crate::state::State;
 use crate::state::journal::AccountChange;
 use crate::state::outcome::Outcome;
+use crate::support::recovery::guards;
 use serde::{Deserialize, Serialize};
 
 /// Changes the payment password or the limits. Runs in the home province.
@@ -34,7 +35,7 @@ pub struct ChangeAccount {
 /// Changes an active account. A frozen account may be compromised, so it cannot be changed.
 ///
 /// # Errors
-/// Checks in this order: account, password, new password, status, limits.
+/// Checks in this order: account, password, new password, status, limits, a recent reset if a limit rises.
 pub(crate) fn change_account(
     state: &mut State,
     &ChangeAccount {
@@ -58,6 +59,9 @@ pub(crate) fn change_account(
     let tier = state.subscriber(msisdn).expect("an account belongs to a subscriber").tier;
     if per_payment.is_some() || daily.is_some() {
         check_limits(limits, state.policy.limits(kind, tier))?;
+    }
+    if limits.0 > account.per_payment_limit || limits.1 > account.daily_limit {
+        guards::check_unrestricted(state, msisdn)?;
     }
 
     // All checks have passed; nothing below may fail.

@@ -21,6 +21,7 @@ use crate::sms::templates::SmsContent;
 use crate::state::State;
 use crate::state::journal::{AccountChange, PostingReason};
 use crate::state::outcome::Outcome;
+use crate::support::recovery::guards;
 use serde::{Deserialize, Serialize};
 
 /// 销户, account closure. Runs in the home province.
@@ -37,9 +38,9 @@ pub struct CloseAccount {
 /// Closes an account, and pays out its balance.
 ///
 /// # Errors
-/// Checks in this order: account, password, status (a closed account is accepted if money was returned to it), open
-/// orders; for a balance that needs a closing refund, [`Refusal::BalanceRemains`] or, at an agent,
-/// [`Refusal::BalanceNotCash`] if it has no destination, then [`Refusal::ClosingRefundTooLarge`].
+/// Checks in this order: account, password, status (a closed account is accepted if money was returned to it), loss
+/// report or recent reset, open orders; for a balance that needs a closing refund, [`Refusal::BalanceRemains`] or, at
+/// an agent, [`Refusal::BalanceNotCash`] if it has no destination, then [`Refusal::ClosingRefundTooLarge`].
 pub(crate) fn close_account(
     state: &mut State,
     &CloseAccount { account: id, password_check, ref pay_out_agent }: &CloseAccount,
@@ -53,6 +54,7 @@ pub(crate) fn close_account(
     if !(closed_before && balance.is_positive()) {
         account.check_active()?;
     }
+    guards::check_unrestricted(state, msisdn)?;
     let waits = state.link(id).is_some_and(|link| link.open_calls > 0) || account.held.is_positive();
     if account.open_orders > 0 || waits {
         return Err(Refusal::OpenOrdersRemain);

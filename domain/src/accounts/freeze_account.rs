@@ -14,6 +14,7 @@ use crate::state::State;
 use crate::state::journal::AccountChange;
 use crate::state::outcome::Outcome;
 use crate::state::timer::{Timer, TimerKind};
+use crate::support::recovery::guards;
 use serde::{Deserialize, Serialize};
 
 /// 账户冻结: freezes an account at the subscriber's request. Runs in the home province.
@@ -88,18 +89,20 @@ pub struct UnfreezeAccount {
 /// Unfreezes an account.
 ///
 /// # Errors
-/// Checks in this order: account, password, [`Refusal::AccountNotFrozen`], [`Refusal::FrozenByBackOffice`].
+/// Checks in this order: account, password, [`Refusal::AccountNotFrozen`], [`Refusal::FrozenByBackOffice`], loss report
+/// or recent reset.
 pub(crate) fn unfreeze_account(
     state: &mut State,
     &UnfreezeAccount { account: id, password_check }: &UnfreezeAccount,
 ) -> Result<Outcome, Refusal> {
-    password_check::owner_of(state, id, password_check)?;
+    let msisdn = password_check::owner_of(state, id, password_check)?;
     if !matches!(state.account(id).expect("the account was looked up above").status, AccountStatus::Frozen { .. }) {
         return Err(Refusal::AccountNotFrozen);
     }
     if state.accounts.back_office_freezes.get(&id).is_some() {
         return Err(Refusal::FrozenByBackOffice);
     }
+    guards::check_unrestricted(state, msisdn)?;
 
     // All checks have passed; nothing below may fail.
     unfreeze(state, id);
@@ -136,12 +139,17 @@ pub(crate) fn unfreeze_due(state: &mut State, timer: Timer, id: AccountId) {
     reactivate(state, id);
 }
 
-/// Reactivates a frozen account and notifies the subscriber.
+/// Reactivates a frozen account and notifies the subscriber, unless a loss report keeps it frozen.
 fn reactivate(state: &mut State, id: AccountId) {
-    let account = state.accounts.by_id.get_mut(&id).expect("a frozen account exists");
+    let account = state.account(id).expect("a frozen account exists");
     let (msisdn, kind) = (account.msisdn, account.kind);
-    account.status = AccountStatus::Active;
+    let is_lost = guards::keep_frozen(state, msisdn, id);
+    let status = if is_lost { AccountStatus::Frozen { until: None } } else { AccountStatus::Active };
+    state.accounts.by_id.get_mut(&id).expect("just found").status = status;
     state.accounts.back_office_freezes.remove(&id);
+    if is_lost {
+        return;
+    }
     movement::record_change(state, id, AccountChange::Unfrozen);
     sms::notify::notify(state, msisdn, SmsContent::AccountUnfrozen { kind });
     awards::credit::wake_prizes(state, msisdn);

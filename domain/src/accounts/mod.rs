@@ -79,6 +79,18 @@ pub(crate) enum Attempt {
     OpeningCode,
     /// An order of a free product. Its reversal does not return the attempt.
     FreeOrder,
+    /// A loss report, counted for the number from which it was made.
+    LossReport,
+    /// A failed identity check of a caller.
+    IdentityByPhone,
+    /// A failed identity check at a service outlet.
+    IdentityInPerson,
+    /// A wrong ID document that came with a valid reset code.
+    IdentityWithCode,
+    /// A request for a reset code. Any caller can send one.
+    ResetSms,
+    /// An unlock of the payment password.
+    Unlock,
 }
 
 /// The three kinds of account. All support the same operations: reserve, capture, release, reverse, credit and query.

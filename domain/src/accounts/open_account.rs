@@ -17,6 +17,7 @@ use crate::sms::templates::SmsContent;
 use crate::state::State;
 use crate::state::journal::AccountChange;
 use crate::state::outcome::{AccountView, Outcome};
+use crate::support::recovery::guards;
 use serde::{Deserialize, Serialize};
 
 /// 开户, account opening. Runs in the home province.
@@ -61,7 +62,7 @@ pub(crate) fn check_limits((per_payment, daily): (Money, Money), limits: &Limits
 ///
 /// # Errors
 /// Checks in this order: number ([`home_check::check_home_is_here`]), kind, existing account, password of an existing
-/// subscriber, limits.
+/// subscriber, loss report, a recent reset if the funds are external, limits.
 pub(crate) fn open_account(state: &mut State, opening: &OpenAccount) -> Result<Outcome, Refusal> {
     if opening.kind != opening.funding.as_ref().map_or(AccountKind::StoredValue, FundingSource::account_kind) {
         home_check::check_home_is_here(state, opening.msisdn)?;
@@ -91,6 +92,10 @@ fn open(state: &mut State, opening: &OpenAccount) -> Result<AccountId, Refusal> 
         }
         let newest = accounts.into_iter().flatten().max().expect("a subscriber has had an account");
         password_check::check_password(state, subscriber, newest, opening.password_check)?;
+        guards::check_not_lost(state, msisdn)?;
+        if opening.funding.is_some() {
+            guards::check_unrestricted(state, msisdn)?;
+        }
     }
     let tier = real_name::tier_at_opening(state.accounts.subscribers.get(&msisdn), tier);
     let limits = state.policy.limits(kind, tier);
@@ -148,6 +153,7 @@ fn register(state: &mut State, opening: &OpenAccount) {
             failures_day: BusinessDay(0),
             locked_until: LogTime(0),
             sign_outs: 0,
+            restricted_until: LogTime(0),
         },
         accounts: [None; 3],
         default_kind: opening.kind,

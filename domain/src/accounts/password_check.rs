@@ -13,6 +13,7 @@ use crate::sms::templates::SmsContent;
 use crate::state::State;
 use crate::state::journal::AccountChange;
 use crate::state::outcome::Outcome;
+use crate::support::recovery::guards;
 use serde::{Deserialize, Serialize};
 
 /// Counts a failed attempt and returns the end of the lock if this attempt triggers one.
@@ -72,13 +73,15 @@ pub struct CheckPassword {
 /// Applies a password verification for a sign-in. A correct password changes nothing.
 ///
 /// # Errors
-/// In this order: those of [`home_check::check_home_is_here`]; those of [`check_password_of`].
+/// In this order: those of [`home_check::check_home_is_here`]; those of [`check_password_of`];
+/// [`Refusal::LossReported`].
 pub(crate) fn check_sign_in_password(
     state: &mut State,
     &CheckPassword { msisdn, password_check }: &CheckPassword,
 ) -> Result<Outcome, Refusal> {
     home_check::check_home_is_here(state, msisdn)?;
     check_password_of(state, msisdn, password_check)?;
+    guards::check_not_lost(state, msisdn)?;
     Ok(Outcome::Done)
 }
 

@@ -122,6 +122,10 @@ pub(crate) fn check_payer(
             })
         }
     };
+    if let Some(refusal) = state.restriction_of(&owner.credential, row.kind, amount, state.now) {
+        let is_unproved = matches!(authorization, Authorization::Bill(_, None));
+        return Err(if is_unproved { Refusal::PasswordNeeded } else { refusal });
+    }
     if amount == Money::ZERO {
         attempts::check(state, msisdn, Attempt::FreeOrder, 1)?;
         return Ok(Payer { id, account, subscriber, rail: None, bill, _checked: () });

@@ -30,6 +30,7 @@ use crate::state::State;
 use crate::state::effect::Effect;
 use crate::state::journal::PostingReason;
 use crate::state::outcome::Outcome;
+use crate::support::recovery::guards;
 use serde::{Deserialize, Serialize};
 
 /// Transfers money to another subscriber. Runs in the payer's home province.
@@ -72,8 +73,8 @@ fn decrement_open_orders(account: &mut Account) {
 ///
 /// # Errors
 /// Checks in this order: amount; [`Refusal::PayerIsPayee`]; the payer's number and home; the payee's number and home;
-/// the connection to that home; the payer's password, account, status, limits and funds, as for a purchase; and
-/// [`check_payee`] for a local payee.
+/// the connection to that home; the payer's password, account, status, limits and funds, as for a purchase;
+/// [`check_payee`] for a local payee; and [`guards::count_transfer`].
 pub(crate) fn transfer_money(state: &mut State, command: &TransferOrder) -> Result<Outcome, Refusal> {
     command.amount.check_request()?;
     if command.payer == command.payee {
@@ -95,6 +96,7 @@ pub(crate) fn transfer_money(state: &mut State, command: &TransferOrder) -> Resu
     )?
     .id;
     let local_payee = check_local_payee(state, command.payee_home, command.payee, command.amount)?;
+    guards::count_transfer(state, command.payer, command.amount)?;
 
     // All checks have passed; nothing below may fail.
     let id: TransferId = state.ids.issue(state.now, state.province);

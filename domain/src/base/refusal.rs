@@ -738,6 +738,43 @@ refusals! {
     /// The user has opened the dispute, or has made the decision that is appealed.
     DisputeDeciderInvolved = 12057 "dispute_decider_involved" never "发起争议或作出原裁定的人员不能裁定，请交由他人处理"
         "The user who opened the dispute, or made the appealed decision, cannot decide it.";
+
+    /// The phone was reported lost, and the report has not been lifted.
+    LossReported = 12021 "loss_reported" retry "该号码已挂失，请联系客服核验身份后解除"
+        "The phone was reported lost. Customer service lifts the report after an identity check.";
+    /// The number has no loss report to lift.
+    LossNotReported = 12022 "loss_not_reported" never "该号码未挂失" "The number has no loss report.";
+    /// The caller or the agent has made too many loss reports, or the caller repeats one that was lifted.
+    LossReportLimitReached = 12023 "loss_report_limit_reached" retry "挂失次数已达上限，请先核验来电人身份，或转由其他坐席受理"
+        "Too many loss reports from this caller or agent. Check the caller's identity first, or hand over to another agent.";
+    /// An answer to an identity question is wrong, or there are too few answers.
+    IdentityNotProved = 12024 "identity_not_proved" never "身份核验未通过" "The identity check has failed.";
+    /// Too many identity checks have failed today.
+    IdentityChecksLocked = 12025 "identity_checks_locked" retry "今日身份核验失败次数过多，请明天再试"
+        "Too many identity checks have failed today. Try again tomorrow.";
+    /// The maker has no valid identity check of the subscriber.
+    IdentityCheckNeeded = 12026 "identity_check_needed" never "请先核验用户身份；核验结果两小时内有效，仅限核验人使用"
+        "Check the subscriber's identity first. A check is valid for two hours, and only for the agent who made it.";
+    /// The operation needs the last four characters of the recorded ID document.
+    IdDocumentNeeded = 12027 "id_document_needed" never "须核验已登记证件号码的后四位"
+        "The last four characters of the recorded ID document are needed.";
+    /// The subscriber must show an ID document at a service outlet.
+    InPersonOnly = 12028 "in_person_only" never "须由本人持有效证件到营业厅办理"
+        "The subscriber must come to a service outlet with an ID document.";
+    /// The payment password needs no unlock.
+    PasswordNotLocked = 12029 "password_not_locked" never "支付密码未锁定" "The payment password is not locked.";
+    /// The payment password was already unlocked today.
+    UnlockLimitReached = 12030 "unlock_limit_reached" retry "支付密码每天只能解锁一次，请重置密码或明天再试"
+        "The payment password can be unlocked once a day. Reset it, or try again tomorrow.";
+    /// The subscriber has recorded an ID document already.
+    IdDocumentExists = 12031 "id_document_exists" never "已登记证件，如需变更请到营业厅办理"
+        "An ID document is already recorded. It can be replaced at a service outlet.";
+    /// The operation is not available shortly after a password reset or unlock.
+    RestrictedAfterReset = 12032 "restricted_after_reset" retry "支付密码刚重置或解锁，保护期内不能使用银行卡或办理此项业务"
+        "Bank cards and this operation are not available shortly after a password reset or unlock.";
+    /// The payment, or the sum of the transfers, exceeds the limit after a password reset or unlock.
+    LimitAfterResetExceeded = 12033 "limit_after_reset_exceeded" retry "支付密码刚重置或解锁，金额超过保护期内的限额"
+        "The amount exceeds the limit that applies shortly after a password reset or unlock.";
 }
 
 impl Refusal {

@@ -130,6 +130,11 @@ pub use crate::support::policy::ServicePolicy;
 pub use crate::support::work_orders::act::ActOnWorkOrder;
 pub use crate::support::work_orders::calls::{RequestCall, SetAvailability};
 pub use crate::support::work_orders::open::OpenWorkOrder;
+pub use crate::support::recovery::codes::{RequestResetCode, UseResetCode};
+pub use crate::support::recovery::id_document::{RecordIdDocument, SetIdDocument};
+pub use crate::support::recovery::identity::CheckIdentity;
+pub use crate::support::recovery::loss::{LiftLossReport, ReportLoss};
+pub use crate::support::recovery::reset::{ResetPassword, UnlockPassword};
 use crate::{
     accounting, accounts, audit, cold, directory, fulfilment, machine, number_plan, orders, products, rails, restore,
     sms, sps, staff, support,
@@ -358,6 +363,15 @@ commands! {
     staff DecideDispute(Box<DecideDispute>) => support::disputes::decide::decide_dispute;
     plain RecordDisputeNotice(Box<DisputeNotice>) => support::disputes::follow::record_notice;
     plain RecordChargeback(RecordChargeback) => support::disputes::chargebacks::record_chargeback;
+    staff ReportLoss(ReportLoss) => support::recovery::loss::report_loss;
+    staff LiftLossReport(LiftLossReport) => support::recovery::loss::lift_loss_report;
+    staff CheckIdentity(Box<CheckIdentity>) => support::recovery::identity::check_identity;
+    plain SetIdDocument(Box<SetIdDocument>) => support::recovery::id_document::set_id_document;
+    staff RecordIdDocument(Box<RecordIdDocument>) => support::recovery::id_document::record_id_document;
+    staff ResetPassword(ResetPassword) => support::recovery::reset::reset_password;
+    staff UnlockPassword(UnlockPassword) => support::recovery::reset::unlock_password;
+    plain RequestResetCode(RequestResetCode) => support::recovery::codes::request_reset_code;
+    plain UseResetCode(Box<UseResetCode>) => support::recovery::codes::use_reset_code;
     plain NoOp since TEST => machine::raise_version::no_op;
 }
 

@@ -105,6 +105,7 @@ pub(crate) const MODULE_HOOKS: &[ModuleHooks] = &[
         prune: closing_refund::credit::prune_closing_refunds,
         ..NO_HOOKS
     },
+    ModuleHooks { check: |state, _| crate::support::recovery::check::check_recovery(state), ..NO_HOOKS },
     ModuleHooks { check: |state, _| back_office_freeze::check_back_office_freezes(state), ..NO_HOOKS },
     ModuleHooks {
         check: |state, _| cancellation::check_cancellations(state),

@@ -5,8 +5,9 @@ use crate::fulfilment::pin_cards::reservation;
 use crate::staff::sign_in;
 use crate::state::State;
 use crate::state::timer::{Timer, TimerKind};
+use crate::support::recovery::line_changes;
 
-/// Withdraws the cards in stock, and makes staff, account opening and payment codes and purchase confirmations expire now.
+/// Withdraws the cards in stock, and makes staff, opening, reset and payment codes and purchase confirmations expire now.
 pub(super) fn invalidate(state: &mut State) {
     sign_in::invalidate_codes(state, state.restore.started_at);
     state.restore.last_card = state.pin_cards.last_card;
@@ -15,6 +16,7 @@ pub(super) fn invalidate(state: &mut State) {
     }
 
     state.accounts.opening_codes = Table::default();
+    line_changes::withdraw_all(state);
 
     let now = state.now;
     let codes = &mut state.payment_codes;

@@ -750,6 +750,7 @@ impl SmsContent {
         match self {
             Self::ConfirmBinding { until, .. }
             | Self::ConfirmOpening { until, .. }
+            | Self::Recovery(RecoverySms::ResetCode { until, .. })
             | Self::ConfirmPurchase { until, .. } => Some(*until),
             _ => None,
         }

@@ -6,8 +6,10 @@ use mpss_domain::base::ids::IssuedId;
 use mpss_domain::rails::binding_request::BindingRequestRefusal;
 use mpss_domain::sms::disputes::DisputeSms;
 use mpss_domain::sms::keyword::Keyword;
+use mpss_domain::sms::recovery::RecoverySms;
 use mpss_domain::sms::reply::{AccountDetails, AccountSummary, Offer, SmsReply};
 use mpss_domain::sms::upp_wallet::UppWalletSms;
+use mpss_domain::support::recovery::ResetCode;
 use mpss_domain::{
     AccountKind, AccountStatus, LogTime, Money, Msisdn, OrderId, ProductCode, Refusal, SmsContent, TransferId,
 };
@@ -48,6 +50,20 @@ fn samples() -> Vec<(SmsContent, &'static str, &'static str)> {
             refund(ClosingRefundStatus::Paid),
             "销户余额12.30元已退至您的银行账户。",
             "The 12.30 yuan left in your closed wallet was paid to your bank account.",
+        ),
+        (
+            SmsContent::Recovery(RecoverySms::ResetCode {
+                code: Some(ResetCode(42)),
+                until: midnight,
+                needs_id_document: true,
+            }),
+            "重置支付密码验证码000042，2026年11月24日00:00前有效，请在门户网站“忘记密码”页面连同证件尾号输入。请勿告知任何人，客服不会索要。",
+            "Code 000042 resets your payment password, until 2026-11-24 00:00. Enter it with the end of your ID number on the portal under Forgot password. Never share it; our staff never ask for it.",
+        ),
+        (
+            SmsContent::Recovery(RecoverySms::PasswordReset { restricted_until: midnight, payment_max: amount }),
+            "支付密码已重置。2026年11月24日00:00前不能使用银行卡，单笔限额12.30元。如非本人操作，请立即联系客服挂失。",
+            "Your payment password was reset. Until 2026-11-24 00:00: no bank cards, at most 12.30 yuan a payment. If this was not you, call customer service at once.",
         ),
         (
             refund(ClosingRefundStatus::InDoubt),

@@ -60,6 +60,7 @@ mod pin_cards;
 mod rails;
 mod recharge;
 mod rejections;
+mod recovery;
 mod restore;
 mod rules;
 mod shipping;
@@ -245,6 +246,8 @@ impl Runner {
             "see-award" => self.see_award(&parsed)?,
             "see-prize" => self.see_prize(&parsed)?,
             "see-recharge" => self.see_recharge(&parsed)?,
+            "see-recovery" => self.see_recovery(&parsed)?,
+            "see-preview" => self.see_preview(&parsed)?,
             "see-bank-top-up" => self.see_bank_top_up(&parsed)?,
             "see-code" => self.see_code(&parsed)?,
             "see-confirmations" => self.see_confirmations(&parsed)?,
@@ -340,6 +343,8 @@ impl Runner {
             "reverse-or-refund" => self.order_command(step)?,
             "refund-incident" => self.incident_command(step)?,
             "line" | "claim" => self.line_command(step)?,
+            "report-loss" | "lift-loss" | "identify" | "set-id" | "record-id" | "reset" | "unlock" | "request-code"
+            | "use-code" => self.recovery_command(step)?,
             "import-products" => Self::import_command(step)?,
             "apply" | "decide" | "renew" | "grades" => self.admission_command(step)?,
             "draw" | "cancel-draw" => self.draw_command(step)?,

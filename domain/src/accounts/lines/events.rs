@@ -23,6 +23,7 @@ use crate::sms::templates::SmsContent;
 use crate::state::State;
 use crate::state::journal::AccountChange;
 use crate::state::outcome::Outcome;
+use crate::support::recovery::line_changes;
 
 /// Time after a SIM change in which payments need the password, in ms. It lets the victim of a SIM swap notice it.
 const NEW_SIM_MS: u64 = 24 * 3_600_000;
@@ -92,10 +93,11 @@ fn line_mut(state: &mut State, msisdn: Msisdn) -> &mut Line {
 
 /// Revokes everything that the phone alone could use. The password stays valid.
 fn change_sim(state: &mut State, msisdn: Msisdn, sequence: u64) {
-    let until = state.now.plus_ms(NEW_SIM_MS);
+    let now = state.now;
     let line = line_mut(state, msisdn);
-    (line.sim_sequence, line.sim_is_new_until) = (sequence, until);
+    (line.sim_sequence, line.sim_is_new_until, line.changed_at) = (sequence, now.plus_ms(NEW_SIM_MS), Some(now));
     expire_sms_codes(state, msisdn);
+    line_changes::change_sim(state, msisdn);
     if let Some(subscriber) = state.accounts.subscribers.get_mut(&msisdn) {
         // Sessions, and bills without a password, are valid for one version.
         subscriber.credential.version += 1;
@@ -116,6 +118,7 @@ fn terminate(state: &mut State, msisdn: Msisdn, sequence: u64) {
 fn change_number(state: &mut State, old: Msisdn, new: Msisdn, sequence: u64) {
     let password_number = state.password_number(old);
     let sim_is_new_until = line_mut(state, old).sim_is_new_until;
+    let recovery = line_changes::leave_number(state, old);
     let moving = end_ownership(state, old, sequence);
     // The termination of the new number's previous line may not have arrived yet.
     terminate(state, new, sequence);
@@ -130,18 +133,23 @@ fn change_number(state: &mut State, old: Msisdn, new: Msisdn, sequence: u64) {
     line.sim_is_new_until = line.sim_is_new_until.max(sim_is_new_until);
     state.accounts.by_id.get_mut(&wallet).expect("an account is never removed").msisdn = new;
     state.accounts.subscribers.insert(new, subscriber);
+    if let Some(recovery) = recovery {
+        line_changes::take_number(state, new, recovery);
+    }
     notify::notify(state, new, SmsContent::NumberChanged { old });
 }
 
 /// Removes the subscriber of a number, if any, and closes every account except the wallet. Returns both.
 fn end_ownership(state: &mut State, msisdn: Msisdn, sequence: u64) -> Option<(Subscriber, AccountId)> {
+    let now = state.now;
     let line = line_mut(state, msisdn);
-    line.owner_sequence = sequence;
+    (line.owner_sequence, line.changed_at) = (sequence, Some(now));
     if line.sim_sequence < sequence {
         line.sim_is_new_until = LogTime(0);
     }
     expire_sms_codes(state, msisdn);
     attempts::reset(state, msisdn);
+    line_changes::leave_number(state, msisdn);
     if let Some(request) = state.rails.binding_requests.open.get(&msisdn).copied() {
         commands::close_binding_request(state, request, BindingRequestStatus::Expired);
     }
@@ -163,7 +171,8 @@ fn end_ownership(state: &mut State, msisdn: Msisdn, sequence: u64) -> Option<(Su
     Some((subscriber, wallet))
 }
 
-fn expire_sms_codes(state: &mut State, msisdn: Msisdn) {
+/// Ends the opening code, the purchase confirmations and the waiting card binding of a number.
+pub(crate) fn expire_sms_codes(state: &mut State, msisdn: Msisdn) {
     opening_code::remove_code(state, msisdn);
     for payment in state.confirmations_of(msisdn).map(|row| row.payment).collect::<Vec<_>>() {
         reply::expire_confirmation(state, payment);

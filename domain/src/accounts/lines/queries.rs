@@ -54,6 +54,12 @@ impl State {
         }
     }
 
+    /// Returns the log time of a number's last change of SIM, owner or number.
+    #[must_use]
+    pub fn line_changed_at(&self, msisdn: Msisdn) -> Option<LogTime> {
+        self.accounts.lines.get(&msisdn)?.changed_at
+    }
+
     /// Returns `true` if the SIM was replaced so recently that an SMS from it cannot authorize a payment.
     #[must_use]
     pub fn has_new_sim(&self, msisdn: Msisdn) -> bool {

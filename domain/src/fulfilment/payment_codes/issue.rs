@@ -53,6 +53,20 @@ fn codes_open(state: &State, msisdn: Msisdn) -> usize {
     rows.filter(|row| row.used.is_none() && state.now < row.until).count()
 }
 
+/// Makes the open codes of a subscriber expire now.
+pub(crate) fn expire_codes_of(state: &mut State, msisdn: Msisdn) {
+    let (now, codes) = (state.now, &mut state.payment_codes);
+    let of = codes.by_msisdn.iter_from((msisdn, PaymentCode::new(0))).map(|(key, ())| *key);
+    for (_, code) in of.take_while(|(owner, _)| *owner == msisdn).collect::<Vec<_>>() {
+        if let Some(row) = codes.rows.get_mut(&code).filter(|row| now < row.until) {
+            codes.by_expiry.remove(&(row.until, code));
+            codes.by_expiry.insert((now, code), ());
+            row.until = now;
+            state.entry.digest.feed(&*row);
+        }
+    }
+}
+
 /// Returns the log time at which [`prune_codes`] next has work, if any.
 pub(crate) fn prune_codes_due(state: &State) -> Option<LogTime> {
     let codes = &state.payment_codes;

@@ -18,6 +18,7 @@ use crate::sms::templates::SmsContent;
 use crate::state::State;
 use crate::state::journal::PostingReason;
 use crate::state::outcome::Outcome;
+use crate::support::recovery::guards;
 use crate::{rails, sms};
 
 /// Accepts a top-up and queues the call to the bank. The amount counts towards the bank account's limits and the
@@ -27,7 +28,7 @@ use crate::{rails, sms};
 /// In this order: invalid amount; unknown account; number not homed here; password
 /// ([`password_check::check_password`]); unsupported account kind; inactive account;
 /// [`Refusal::NoBankAccount`]; the bank account's status and limits ([`crate::accounts::Account::check_debit`]);
-/// [`Refusal::BalanceLimitExceeded`].
+/// [`Refusal::RestrictedAfterReset`]; [`Refusal::BalanceLimitExceeded`].
 pub(crate) fn top_up_by_bank(state: &mut State, command: &TopUpByBank) -> Result<Outcome, Refusal> {
     let &TopUpByBank { account: id, amount, password_check } = command;
     amount.check_request()?;
@@ -44,6 +45,7 @@ pub(crate) fn top_up_by_bank(state: &mut State, command: &TopUpByBank) -> Result
     let rail = state.link(bank.id).ok_or(Refusal::AccountKindUnsupported)?.source.rail();
     let (today, tier) = (state.now.business_day(), state.subscriber(msisdn).expect("it has an account").tier);
     bank.check_debit(amount, today, state.policy.limits(bank.kind, tier), false)?;
+    guards::check_unrestricted(state, msisdn)?;
     let bank = bank.id;
     if !movement::fits_balance_limit(state, id, amount) {
         return Err(Refusal::BalanceLimitExceeded);

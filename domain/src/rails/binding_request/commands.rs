@@ -15,6 +15,7 @@ use crate::state::State;
 use crate::state::effect::Effect;
 use crate::state::outcome::Outcome;
 use crate::state::timer::{Timer, TimerKind};
+use crate::support::recovery::guards;
 use serde::{Deserialize, Serialize};
 
 /// Time for the bank to respond before a binding request expires, in ms.
@@ -24,13 +25,15 @@ const RESPONSE_TIMEOUT_MS: u64 = 24 * 3_600_000;
 ///
 /// # Errors
 /// In this order: number not homed here ([`home_check::check_home_is_here`]); [`Refusal::AccountExists`];
-/// [`Refusal::BindingRequestPending`]; [`Refusal::CardUnusable`] if the encrypted card number is malformed.
+/// loss report or recent reset; [`Refusal::BindingRequestPending`];
+/// [`Refusal::CardUnusable`] if the encrypted card number is malformed.
 pub(crate) fn request_binding(state: &mut State, command: &RequestBinding) -> Result<Outcome, Refusal> {
     let msisdn = command.msisdn;
     home_check::check_home_is_here(state, msisdn)?;
     if binding::has_bank_account(state, msisdn) {
         return Err(Refusal::AccountExists);
     }
+    guards::check_unrestricted(state, msisdn)?;
     if state.open_binding_request(msisdn).is_some() {
         return Err(Refusal::BindingRequestPending);
     }

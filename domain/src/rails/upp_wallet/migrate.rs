@@ -19,6 +19,7 @@ use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::journal::AccountChange;
 use crate::state::outcome::Outcome;
+use crate::support::recovery::guards;
 
 /// Moves a subscriber's wallet to the UPP. The proposer has verified that the number has an account there.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -72,10 +73,11 @@ impl State {
 /// Moves a wallet at its owner's request.
 ///
 /// # Errors
-/// The account and the password, then those of [`State::check_migration`].
+/// The account and the password, then those of [`State::check_migration`], then a recent reset.
 pub(crate) fn migrate_wallet(state: &mut State, command: &MigrateWallet) -> Result<Outcome, Refusal> {
-    password_check::owner_of(state, command.account, command.password_check)?;
+    let msisdn = password_check::owner_of(state, command.account, command.password_check)?;
     state.check_migration(command.account)?;
+    guards::check_unrestricted(state, msisdn)?;
     migrate(state, command.account);
     Ok(open_account::view_of(state, command.account, Money::ZERO))
 }

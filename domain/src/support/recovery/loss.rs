@@ -1,0 +1,157 @@
+//! Loss reports (挂失). A report lies on top of any other freeze: it replaces none, outlasts each, and its lift ends
+//! none.
+
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+use crate::accounts::lines::events;
+use crate::accounts::sign_out::{self, RevokeSessions};
+use crate::accounts::{AccountStatus, Attempt, attempts, freeze_account};
+use crate::base::ids::{AccountId, Msisdn, StaffName};
+use crate::base::refusal::Refusal;
+use crate::fulfilment::payment_codes;
+use crate::sms::notify::notify;
+use crate::sms::recovery::RecoverySms;
+use crate::sms::templates::SmsContent;
+use crate::staff::Permission;
+use crate::staff::case::{Case, StaffCommand};
+use crate::state::State;
+use crate::state::journal::ManualChange;
+use crate::state::outcome::Outcome;
+use crate::support::notes::SystemNote;
+use crate::support::recovery::{LossReport, guards, identity, line_changes};
+use crate::support::work_orders::{WorkOrderKind, WorkOrderStatus, automatic};
+
+/// Maximum number of reports that one agent takes in a business day.
+const REPORTS_PER_AGENT_MAX: u8 = 50;
+
+/// Time after a lift in which the same caller must prove their identity to report the number again, in ms.
+const REPEAT_AFTER_MS: u64 = 30 * 86_400_000;
+
+/// Freezes all accounts of a lost phone, without an identity check. Runs in the home province.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct ReportLoss {
+    /// The number of the lost phone.
+    pub msisdn: Msisdn,
+    /// The number from which the loss is reported.
+    pub caller: Msisdn,
+}
+
+impl StaffCommand for ReportLoss {
+    fn case(&self, state: &State) -> Case {
+        let caller = state.audit_name_of(self.caller);
+        Case::new(Permission::LossReport, "loss-report").customer(Some(self.msisdn)).after(json!({ "caller": caller }))
+    }
+}
+
+/// Applies [`ReportLoss`], and revokes everything that the phone could still use.
+///
+/// # Errors
+/// In this order: those of [`identity::subscriber_at_home`]; [`Refusal::NotPermitted`] without an agent;
+/// [`Refusal::LossReported`]; [`Refusal::LossReportLimitReached`].
+pub(crate) fn report_loss(state: &mut State, command: &ReportLoss) -> Result<Outcome, Refusal> {
+    let &ReportLoss { msisdn, caller } = command;
+    let all = identity::subscriber_at_home(state, msisdn)?.accounts;
+    let by = state.entry.actor.ok_or(Refusal::NotPermitted)?;
+    guards::check_not_lost(state, msisdn)?;
+    let taken = check_limits(state, command, by)?;
+
+    // All checks have passed; nothing below may fail.
+    let today = state.now.business_day();
+    state.support.recovery.reports.insert(by, (today, taken + 1));
+    attempts::count(state, caller, Attempt::LossReport);
+    let is_active = |id: &AccountId| state.account(*id).is_some_and(|row| row.status == AccountStatus::Active);
+    let accounts: Vec<AccountId> = all.into_iter().flatten().filter(is_active).collect();
+    for &account in &accounts {
+        freeze_account::freeze(state, account, None).expect("the account is active");
+        state.entry.record_initiator(ManualChange::Frozen(account), &by.to_string(), "loss report");
+    }
+    sign_out::revoke_sessions(state, &RevokeSessions { msisdn }).expect("a revocation never fails");
+    events::expire_sms_codes(state, msisdn);
+    payment_codes::issue::expire_codes_of(state, msisdn);
+
+    let received = note("已受理挂失。", "The loss of the phone was reported.");
+    let work_order = automatic::open(state, WorkOrderKind::LossReport, msisdn, None, None, None, received);
+    let frozen = note("全部账户已冻结，核验身份后方可解除。", "All accounts are frozen until an identity check.");
+    automatic::set_status(state, work_order, WorkOrderStatus::Solved, frozen);
+    let (at, period_ms) = (state.now, state.support.policy.reset_after_line_change_ms);
+    state.change_recovery(msisdn, |row| {
+        line_changes::withdraw(row);
+        // A thief who knows the password may have recorded this document, in order to lift the report.
+        row.id_document.take_if(|document| document.is_by_password && at < document.valid_from.plus_ms(period_ms));
+        row.loss = Some(Box::new(LossReport { at, by, caller, accounts, is_sim_replaced: false, work_order }));
+    });
+    notify(state, msisdn, SmsContent::Recovery(RecoverySms::LossReported));
+    Ok(Outcome::Done)
+}
+
+/// Checks the limits of the agent and the caller, and returns the number of the agent's reports today. No limit is per
+/// victim, because an attacker could use it up before stealing the phone.
+fn check_limits(state: &State, &ReportLoss { msisdn, caller }: &ReportLoss, agent: StaffName) -> Result<u8, Refusal> {
+    let today = state.now.business_day();
+    let taken = state.support.recovery.reports.get(&agent).filter(|(day, _)| *day == today).map_or(0, |row| row.1);
+    if taken >= REPORTS_PER_AGENT_MAX {
+        return Err(Refusal::LossReportLimitReached);
+    }
+    if identity::proof_of_maker(state, msisdn).is_err() {
+        attempts::check(state, caller, Attempt::LossReport, 1)?;
+        let lifted = state.recovery_of(msisdn).and_then(|row| row.lifted);
+        if lifted.is_some_and(|(earlier, at)| earlier == caller && state.now < at.plus_ms(REPEAT_AFTER_MS)) {
+            return Err(Refusal::LossReportLimitReached);
+        }
+    }
+    Ok(taken)
+}
+
+fn note(zh: &str, en: &str) -> SystemNote {
+    SystemNote { zh: zh.to_owned(), en: en.to_owned() }
+}
+
+/// Lifts a loss report (解除挂失) after an identity check. Runs in the home province.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct LiftLossReport {
+    /// The subscriber's number.
+    pub msisdn: Msisdn,
+}
+
+impl StaffCommand for LiftLossReport {
+    fn case(&self, state: &State) -> Case {
+        identity::case_with_proof(state, Permission::LossLift, "loss-report", self.msisdn)
+    }
+}
+
+/// Applies [`LiftLossReport`]. The thief can read three of the four answers on the phone, so a recorded ID document must
+/// be known. After a lift by phone without one, a password is reset only in person, as after a new SIM.
+///
+/// # Errors
+/// In this order: those of [`identity::subscriber_at_home`]; [`Refusal::LossNotReported`];
+/// [`Refusal::IdentityCheckNeeded`]; [`Refusal::IdDocumentNeeded`].
+pub(crate) fn lift_loss_report(
+    state: &mut State,
+    &LiftLossReport { msisdn }: &LiftLossReport,
+) -> Result<Outcome, Refusal> {
+    identity::subscriber_at_home(state, msisdn)?;
+    let report = state.loss_report(msisdn).ok_or(Refusal::LossNotReported)?.clone();
+    let proof = identity::proof_of_maker(state, msisdn)?;
+    identity::check_id_document_known(state, msisdn, proof)?;
+    let is_weak = proof.outlet.is_none() && !proof.has_id_document();
+
+    // All checks have passed; nothing below may fail.
+    let (now, period_ms) = (state.now, state.support.policy.reset_after_line_change_ms);
+    state.change_recovery(msisdn, |row| {
+        (row.loss, row.lifted) = (None, Some((report.caller, now)));
+        if is_weak {
+            row.in_person_until = now.plus_ms(period_ms);
+        }
+    });
+    for account in report.accounts {
+        let is_frozen = state.account(account).is_some_and(|row| matches!(row.status, AccountStatus::Frozen { .. }));
+        if is_frozen && state.accounts.back_office_freezes.get(&account).is_none() {
+            freeze_account::unfreeze(state, account);
+            state.entry.record_initiator(ManualChange::Unfrozen(account), &state.entry.actor_name(), "loss report");
+        }
+    }
+    automatic::note(state, report.work_order, note("挂失已解除。", "The loss report was lifted."));
+    notify(state, msisdn, SmsContent::Recovery(RecoverySms::LossLifted));
+    Ok(Outcome::Done)
+}
