@@ -7,7 +7,7 @@ use axum::body::Body;
 use axum::http::header::CONTENT_TYPE;
 use axum::http::{HeaderName, HeaderValue, StatusCode};
 use axum::response::Response;
-use mpss_cluster::Member;
+use mpss_cluster::{Member, ReplicaStatus};
 use mpss_http::validation::request_id::IDEMPOTENCY_KEY;
 use mpss_http::{ErrorCode, Problem};
 use mpss_routing::PeerCall;
@@ -17,6 +17,11 @@ use crate::api_request::{ApiRequest, HandlerResult};
 
 /// Marks a request that a node forwarded to its leader. It is not forwarded again.
 pub const TO_LEADER: HeaderName = HeaderName::from_static("mpss-to-leader");
+
+/// Returns the leader, unless it is this node or is unknown.
+pub fn remote_leader(status: &ReplicaStatus) -> Option<&Member> {
+    status.leader.filter(|leader| *leader != status.node).and_then(|leader| status.voters.get(&leader))
+}
 
 /// The client for requests to the current leader.
 pub struct LeaderLink {

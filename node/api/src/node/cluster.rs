@@ -7,7 +7,7 @@ use axum::http::StatusCode;
 use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
-use mpss_api_base::leader::TO_LEADER;
+use mpss_api_base::leader::{TO_LEADER, remote_leader};
 use mpss_api_types::{MembersRequest, Topology};
 use mpss_cluster::{Contact, Member, MembershipError, ReplicaStatus, Role};
 use mpss_core::request_error::{RequestError, accepted};
@@ -306,10 +306,6 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
 async fn show_topology(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.query(&[])?;
     Ok(response::found(&topology::describe(&api.context).await))
-}
-
-pub(crate) fn remote_leader(status: &ReplicaStatus) -> Option<&Member> {
-    status.leader.filter(|leader| *leader != status.node).and_then(|leader| status.voters.get(&leader))
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -6,6 +6,7 @@ use axum::extract::State;
 use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
+use mpss_api_base::leader::remote_leader;
 use mpss_api_types::{PendingWebhook, WebhookAttemptInfo, WebhookLogResponse, WebhookRetryResponse};
 use mpss_core::caller::CallerIdentity;
 use mpss_core::outbox::webhook_log::{ATTEMPTS_MAX, AttemptResult, WebhookAttempt};
@@ -14,8 +15,6 @@ use mpss_domain::audit::events::AuditEvent;
 use mpss_domain::{Effect, EffectId, EffectRow, OrderId, Refusal, SpId, State as ProvinceState};
 use mpss_gateways::sp::WebhookKind;
 use mpss_http::{Problem, response};
-
-use crate::node::cluster::remote_leader;
 
 /// The audit action of a manual retry, which has no permission of its own.
 const RETRY_ACTION: &str = "sp.webhook_retry";
