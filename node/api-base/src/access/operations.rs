@@ -101,6 +101,14 @@ impl Route {
         })
     }
 
+    /// Lets a request for another province's record reach the handler, which asks that province itself.
+    ///
+    /// The access check cannot know the owner of such a record. The handler must check the caller before it returns
+    /// anything that this province knows about it.
+    pub fn gathered(self) -> Self {
+        self.forward_by(|_, _| Ok(None))
+    }
+
     fn forward_by(mut self, owner: FindOwner) -> Self {
         self.operation.owner = Some(owner);
         self
