@@ -4,7 +4,7 @@
 //! work-order w1 from=alice kind=complaint [text="no card"] [order=o1] [topic=products]     staff: [msisdn=alice] [sp=shop]
 //! complain w1 from=alice text="no card"     the SMS `TS`; w1 names the work order that it opens or continues
 //! work w1 reply staff=mei text="sent"       any action; also with to=, order=, sp=, reason=, rating=, file=, `internal`
-//! available staff=mei [extension=8001]      request-call w1 from=alice      see-routing agent=8001 | call_back=2h
+//! available staff=mei [extension=8001]      request-call w1 from=alice      see-routing agent=8001 | call_back=2h | call_centre
 //! see-work-order w1 [from=alice] status=new queue=first_line assignee=mei overdue=first_reply entries=opened,note
 //! see-work-alarms deadline:first_reply      see-blobs used=1 released=0     same-work-order w1 w2 [no]
 //! ```
@@ -135,6 +135,7 @@ impl Runner {
             _ => {
                 let expected = match step.get("agent") {
                     Some(extension) => CallTarget::Agent(extension.to_owned()),
+                    None if step.names.contains(&"call_centre") => CallTarget::CallCentre,
                     None => CallTarget::CallBack(self.at.plus_ms(duration_ms(step.need("call_back")?)?)),
                 };
                 same("the destination", format!("{:?}", self.work_order_names.target), format!("{:?}", Some(expected)))

@@ -88,6 +88,7 @@ pub(crate) fn request_call(state: &mut State, &RequestCall { msisdn }: &RequestC
     // All checks have passed; nothing below may fail.
     let mut row = known.unwrap_or_else(|| open_for_call(state, msisdn));
     let (id, now) = (row.id, state.now);
+    let has_agents = state.support.work_orders.agents.iter().any(|(_, line)| now.ms_since(line.until) < 30 * DAY_MS);
     let (target, kind) = match choose_agent(state, &row) {
         Some(name) => {
             let line = state.support.work_orders.agents.get_mut(&name).expect("just chosen");
@@ -101,6 +102,7 @@ pub(crate) fn request_call(state: &mut State, &RequestCall { msisdn }: &RequestC
             }
             (CallTarget::Agent(line.extension.clone()), Some(EntryKind::CallTransferred))
         }
+        None if !has_agents => (CallTarget::CallCentre, Some(EntryKind::CallTransferred)),
         None => match row.call_back_due {
             // A missed promise stays overdue, although the caller gets a new time.
             Some(due) => (CallTarget::CallBack(if due > now { due } else { call_back_due(now) }), None),
@@ -116,8 +118,7 @@ pub(crate) fn request_call(state: &mut State, &RequestCall { msisdn }: &RequestC
         rows::append(state, &mut row, (Author::System, Audience::Customer), kind, Content::Empty);
     }
     rows::store(state, row);
-    let has_agents = state.support.work_orders.agents.iter().any(|(_, line)| now.ms_since(line.until) < 30 * DAY_MS);
-    Ok(Outcome::CallRouted(Box::new(CallRouting { work_order: id, target, has_agents })))
+    Ok(Outcome::CallRouted(Box::new(CallRouting { work_order: id, target })))
 }
 
 fn open_for_call(state: &mut State, msisdn: Msisdn) -> WorkOrder {

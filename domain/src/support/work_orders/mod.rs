@@ -571,6 +571,8 @@ pub enum CallTarget {
     Agent(String),
     /// No agent is free; staff call back by this time.
     CallBack(LogTime),
+    /// No agent has been available in the last 30 days, so the province leaves the routing to its call centre.
+    CallCentre,
 }
 
 /// The response to a call that asks for an agent.
@@ -580,6 +582,4 @@ pub struct CallRouting {
     pub work_order: WorkOrderId,
     /// The destination.
     pub target: CallTarget,
-    /// Whether any agent has been available in the last 30 days. If not, the province does not use this routing.
-    pub has_agents: bool,
 }
