@@ -127,14 +127,14 @@ pub use crate::support::disputes::decide::DecideDispute;
 pub use crate::support::disputes::open::OpenDispute;
 pub use crate::support::disputes::parties::{ActOnDispute, DisputeAction};
 pub use crate::support::policy::ServicePolicy;
-pub use crate::support::work_orders::act::ActOnWorkOrder;
-pub use crate::support::work_orders::calls::{RequestCall, SetAvailability};
-pub use crate::support::work_orders::open::OpenWorkOrder;
 pub use crate::support::recovery::codes::{RequestResetCode, UseResetCode};
 pub use crate::support::recovery::id_document::{RecordIdDocument, SetIdDocument};
 pub use crate::support::recovery::identity::CheckIdentity;
 pub use crate::support::recovery::loss::{LiftLossReport, ReportLoss};
 pub use crate::support::recovery::reset::{ResetPassword, UnlockPassword};
+pub use crate::support::work_orders::act::ActOnWorkOrder;
+pub use crate::support::work_orders::calls::{RequestCall, SetAvailability};
+pub use crate::support::work_orders::open::OpenWorkOrder;
 use crate::{
     accounting, accounts, audit, cold, directory, fulfilment, machine, number_plan, orders, products, rails, restore,
     sms, sps, staff, support,

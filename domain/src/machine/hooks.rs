@@ -17,8 +17,8 @@ use crate::sps::{admission, events, keys};
 use crate::staff::requests;
 use crate::state::State;
 use crate::state::timer::{Timer, TimerKind};
-use crate::support::work_orders;
 use crate::support::disputes;
+use crate::support::work_orders;
 
 /// Number of open orders, transfers and top-ups per account, recounted from their rows.
 pub(crate) type OpenOrders = BTreeMap<AccountId, u32>;
