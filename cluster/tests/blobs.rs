@@ -109,6 +109,20 @@ async fn replicated_blob_survives_loss_of_origin_and_power_failure() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn removed_blob_is_durably_gone_and_can_be_stored_again() {
+    let group = MemoryGroup::start(1).await;
+    let store = blobs(&group, 1);
+    let id = store.put(&statement()).await.unwrap();
+    for _ in 0..2 {
+        store.remove(id).await.unwrap();
+    }
+    assert!(!has_durably(&group.devices[&1], id));
+    assert!(matches!(store.read(id).await, Err(BlobError::Missing)));
+    store.put(&statement()).await.unwrap();
+    assert!(store.read(id).await.unwrap() == statement());
+}
+
+#[tokio::test(start_paused = true)]
 async fn blob_replication_fails_without_majority_and_succeeds_after_heal() {
     let (group, [_, follower, _]) = three().await;
     group.cut(follower, true);

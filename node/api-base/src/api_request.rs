@@ -68,7 +68,8 @@ impl ApiParts {
             return Ok(Bytes::new());
         }
         let bytes_max = path_limits::body_bytes_max(parts.uri.path()).unwrap_or(self.options.body_bytes_max);
-        let bounds = BodyLimits { bytes_max, timeout: self.options.body_timeout };
+        let timeout = path_limits::body_timeout(parts.uri.path()).unwrap_or(self.options.body_timeout);
+        let bounds = BodyLimits { bytes_max, timeout };
         read_body(&parts.headers, body, &bounds, &*self.context.env.clock).await
     }
 }

@@ -1,7 +1,7 @@
 //! Forwarding of a request to the province that owns its record. A request is forwarded unchanged and at most once.
 
 use axum::body::Body;
-use axum::http::header::{CONTENT_ENCODING, CONTENT_TYPE, LOCATION, RETRY_AFTER};
+use axum::http::header::{CONTENT_DISPOSITION, CONTENT_ENCODING, CONTENT_TYPE, LOCATION, RETRY_AFTER};
 use axum::http::{HeaderName, HeaderValue, StatusCode};
 use axum::response::Response;
 use mpss_core::request_error::RequestError;
@@ -22,7 +22,8 @@ use crate::api_state::ApiParts;
 static REQUEST_HEADERS: [HeaderName; 6] =
     [CONTENT_TYPE, CONTENT_ENCODING, IDEMPOTENCY_KEY, PREFER, TRACEPARENT, HeaderName::from_static("mpss-signature")];
 /// The response headers that are returned to the caller.
-static RESPONSE_HEADERS: [HeaderName; 6] = [CONTENT_TYPE, LOG_INDEX, REPLAYED, RETRY_AFTER, NOT_DONE, LOCATION];
+static RESPONSE_HEADERS: [HeaderName; 7] =
+    [CONTENT_TYPE, CONTENT_DISPOSITION, LOG_INDEX, REPLAYED, RETRY_AFTER, NOT_DONE, LOCATION];
 
 /// Marks a request to a former home province, which must not forward it.
 pub static FORMER_HOME: HeaderName = HeaderName::from_static("mpss-former-home");

@@ -3,12 +3,19 @@
 use std::time::Duration;
 
 use mpss_core::accounting::cdr_files::receipt::RECEIPT_BYTES_MAX;
+use mpss_domain::support::notes::Attachment;
 
 const MIB: usize = 1 << 20;
 /// Path prefix of an SP's reconciliation file.
 const SP_RECONCILIATION_FILES: &str = "/v1/sp/reconciliation-files/";
 /// Time to receive a reconciliation file, parse it and replicate it.
 const RECONCILIATION_FILE_TIMEOUT: Duration = Duration::from_secs(3_600);
+/// Time to receive an attachment, which may come from a phone.
+const ATTACHMENT_BODY_TIMEOUT: Duration = Duration::from_secs(120);
+
+fn is_attachment(path: &str) -> bool {
+    path.ends_with("/attachments")
+}
 
 /// Returns the body size limit of `path` in bytes, or `None` if the configured default applies.
 pub fn body_bytes_max(path: &str) -> Option<usize> {
@@ -26,12 +33,22 @@ pub fn body_bytes_max(path: &str) -> Option<usize> {
         _ if path.starts_with("/v1/cdr-files/") && path.ends_with("/receipt") => RECEIPT_BYTES_MAX,
         // About 300 000 lines.
         _ if path.starts_with(SP_RECONCILIATION_FILES) => 32 * MIB,
+        _ if is_attachment(path) => Attachment::BYTES_MAX as usize,
         _ => return None,
     })
 }
 
+/// Returns the timeout for receiving the body of `path`, or `None` if the configured default applies.
+pub fn body_timeout(path: &str) -> Option<Duration> {
+    is_attachment(path).then_some(ATTACHMENT_BODY_TIMEOUT)
+}
+
 /// Returns the request timeout of `path`, or `None` if the configured default applies.
 pub fn timeout(path: &str) -> Option<Duration> {
+    if is_attachment(path) {
+        // The file is also replicated.
+        return Some(ATTACHMENT_BODY_TIMEOUT + Duration::from_secs(30));
+    }
     let is_staff_upload = path.starts_with("/v1/reconciliations/") && path.ends_with("/files");
     (is_staff_upload || path.starts_with(SP_RECONCILIATION_FILES)).then_some(RECONCILIATION_FILE_TIMEOUT)
 }

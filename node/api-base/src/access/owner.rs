@@ -64,6 +64,8 @@ impl AccessCheck<'_> {
         let has_no_row = row.missing.is_none()
             && (is_write(&self.parts.method)
                 || self.operation.permissions == [Permission::ApprovalRead]
+                // The handler lists only the caller's own.
+                || self.operation.permissions == [Permission::WorkOrderRead]
                 // The handler restricts the figures to the caller's SP.
                 || self.operation.permissions == [Permission::StatisticsRead]
                 || self.operation.id == "get_session");
@@ -107,6 +109,14 @@ impl AccessCheck<'_> {
             })
         };
         let kind = self.route.split('/').nth(2).unwrap_or_default();
+        if self.operation.id == "list_work_orders" {
+            // For the audit record. The handler validates the query.
+            let given = self.parts.uri.query().unwrap_or_default().split('&').find(|part| part.starts_with("msisdn="));
+            let query = Query::read(given.unwrap_or_default(), &["msisdn"])?;
+            return query
+                .get("msisdn")
+                .map_or(Ok(Row::default()), |text| field::msisdn("msisdn", text).map(of_customer));
+        }
         if kind == "sms" {
             let query = Query::read(self.parts.uri.query().unwrap_or_default(), &["msisdn", "limit"])?;
             return query.get("msisdn").map_or_else(|| Ok(Row::default()), number);
@@ -147,6 +157,12 @@ impl AccessCheck<'_> {
             "top-ups" => self.find(id, Refusal::TopUpNotFound, top_up).await,
             "transfers" => self.find(id, Refusal::TransferNotFound, transfer).await,
             "bindings" => self.find(id, Refusal::BindingRequestNotFound, binding).await,
+            "work-orders" => {
+                let owners = |state: &State, id| {
+                    state.work_order(id).map(|row| Row { customer: row.msisdn, sp: row.sp, ..Row::default() })
+                };
+                self.find(id, Refusal::WorkOrderNotFound, owners).await
+            }
             "sps" => self.find(id, Refusal::SpNotFound, |_, id| Some(of_sp(id))).await,
             "products" => self.find(id, Refusal::ProductNotFound, product).await,
             "awards" => self.find(id, Refusal::AwardNotFound, award).await,

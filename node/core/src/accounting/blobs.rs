@@ -1,4 +1,5 @@
-//! Ensures that this replica has every blob that the state refers to (accounting 3.4).
+//! Ensures that this replica has every blob that the state refers to (accounting 3.4), and deletes those of removed
+//! attachments.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -10,23 +11,32 @@ use super::worker::Changes;
 use crate::alarms::SCAN_PAUSE_FACTOR;
 use crate::context::Context;
 
-/// Minimum interval between two scans of the runs. A majority stores each blob before the log refers to it.
+/// Minimum interval between two scans of the state. A majority stores each blob before the log refers to it.
 const SCAN_INTERVAL: Duration = Duration::from_secs(3);
 /// Number of failures after which the remaining blobs are left to the next scan.
 const FAILURES_MAX: usize = 20;
 
 pub(super) async fn run_blob_sync(context: Context) {
     let (clock, mut changes, mut present) = (&context.env.clock, Changes::of(&context), BTreeSet::new());
+    let mut deleted = BTreeSet::<[u8; 32]>::new();
     loop {
         let started = clock.monotonic();
-        let mut missing: Vec<_> = {
+        let (mut missing, released): (Vec<_>, _) = {
             let state = context.replica.read(State::clone);
-            let referenced = state.runs().flat_map(|run| run.all_files()).map(|(file, ..)| file.sha256);
-            referenced.filter(|blob| !present.contains(blob)).collect()
+            (state.blobs().filter(|blob| !present.contains(blob)).collect(), state.released_blobs())
         };
         let delay = SCAN_INTERVAL.max(clock.monotonic().saturating_sub(started) * SCAN_PAUSE_FACTOR);
         let mut failures = Vec::new();
-        // Newest first: these may still have to be matched.
+        // Each blob is deleted once, because a later copy belongs to a new upload.
+        deleted.retain(|blob| released.contains(blob));
+        for blob in &released - &deleted {
+            present.remove(&blob);
+            match context.replica.blobs().remove(blob).await {
+                Ok(()) => drop(deleted.insert(blob)),
+                Err(error) => failures.push(format!("{}: {error}", hex::encode(blob))),
+            }
+        }
+        // The newest imported files first: these may still have to be matched.
         while let Some(blob) = missing.pop().filter(|_| failures.len() < FAILURES_MAX) {
             match context.replica.blobs().ensure(blob).await {
                 Ok(()) => drop(present.insert(blob)),

@@ -89,7 +89,8 @@ fn evaluate(context: &Context, health: &NodeHealth, in_state: &[Alarm]) {
 pub fn of_state(context: &Context) -> Vec<Alarm> {
     // Scan a clone, so that `apply` is not blocked.
     let state = context.replica.read(State::clone);
-    state.alarms(state.now().max(LogTime(context.env.clock.wall_ms())), context.settings.accounting.receipt_due_ms)
+    let now = state.now().max(LogTime(context.env.clock.wall_ms()));
+    [state.alarms(now, context.settings.accounting.receipt_due_ms), state.work_order_alarms(now)].concat()
 }
 
 /// Returns the conditions of this node's stored data. Reads neither the state nor the disk.
