@@ -60,6 +60,8 @@ def prepare(nation):
         {"name": "Open Data", "webhook_url": f"{nation.urls['simulators']['sp']}/sps/openapi/webhooks"},
     )
     record_ids(sp["sp_id"])
+    for work_order in ({"kind": "merchant", "sp_id": sp["sp_id"]}, {"kind": "complaint", "msisdn": numbers[0]}):
+        record_ids(nation.request_ok("POST", "/v1/work-orders", work_order | {"text": "a request"})["work_order_id"])
     secret = secrets.token_hex(32)
     key = {"key_id": "openapi", "algorithm": "hmac-sha256", "secret": secret}
     key_id = nation.request_ok("POST", f"/v1/sps/{sp['sp_id']}/keys", key)["signature_key_id"]

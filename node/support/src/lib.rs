@@ -3,6 +3,7 @@
 
 use mpss_api_base::access::Route;
 
+mod attachments;
 mod disputes;
 mod order_actions;
 mod policy;

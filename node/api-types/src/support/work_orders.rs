@@ -17,12 +17,7 @@ pub struct OpenWorkOrderRequest {
     #[schema(example = "complaint")]
     pub kind: String,
     /// The request, which may have several lines. The customer sees it.
-    #[schema(
-        min_length = 1,
-        max_length = 1000,
-        pattern = r"^\S([^\x00-\x09\x0b-\x1f\x7f-\x9f]*\S)?$",
-        example = "已扣款，但没有收到卡密"
-    )]
+    #[schema(min_length = 1, max_length = 1000, pattern = r"\S", example = "已扣款，但没有收到卡密")]
     pub text: String,
     /// The subscriber's number; for staff only. Without it the work order is internal, unless it is a merchant's.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -55,12 +50,7 @@ pub struct WorkOrderEntryRequest {
     #[schema(example = "reply")]
     pub action: String,
     /// The text, which may have several lines.
-    #[schema(
-        min_length = 1,
-        max_length = 1000,
-        pattern = r"^\S([^\x00-\x09\x0b-\x1f\x7f-\x9f]*\S)?$",
-        example = "已向商户核实，卡密将在今天补发"
-    )]
+    #[schema(min_length = 1, max_length = 1000, pattern = r"\S", example = "已向商户核实，卡密将在今天补发")]
     pub text: String,
 }
 
@@ -74,20 +64,10 @@ pub struct EscalateRequest {
     #[schema(example = "sp_of_other_province")]
     pub reason: String,
     /// What the customer wants.
-    #[schema(
-        min_length = 1,
-        max_length = 1000,
-        pattern = r"^\S([^\x00-\x09\x0b-\x1f\x7f-\x9f]*\S)?$",
-        example = "退回 60.00 元"
-    )]
+    #[schema(min_length = 1, max_length = 1000, pattern = r"\S", example = "退回 60.00 元")]
     pub wanted: String,
     /// What the first line has checked.
-    #[schema(
-        min_length = 1,
-        max_length = 1000,
-        pattern = r"^\S([^\x00-\x09\x0b-\x1f\x7f-\x9f]*\S)?$",
-        example = "订单已扣款，商户称已发货"
-    )]
+    #[schema(min_length = 1, max_length = 1000, pattern = r"\S", example = "订单已扣款，商户称已发货")]
     pub checked: String,
 }
 

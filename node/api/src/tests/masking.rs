@@ -25,6 +25,7 @@ const REVIEWED: &[(&str, &str)] = &[
     // Not personal data.
     ("get_subscriber", "customer_code"),
     ("_agreement", "payer"),
+    ("_work_order", "customer"),
     ("get_cluster", "raft_address"),
     ("get_topology", "raft_address"),
     ("change_members", "raft_address"),

@@ -419,6 +419,7 @@ async fn sample_requests_pass_validation() {
             "sps" => 'S',
             "sp-applications" => 'L',
             "awards" => 'W',
+            "work-orders" => 'K',
             "adjustments" => 'J',
             "settlements" => 'N',
             "approvals" | "journal-entries" => 'M',

@@ -9,8 +9,9 @@ use super::titles;
 use crate::field_labels;
 use crate::lang::Lang;
 
-/// Operations that have no form. A checker decides on the approvals page, which shows what will change.
-const WITHOUT_FORM: [&str; 2] = ["decide_approval", "sign_out"];
+/// Operations that have no form. A checker decides on the approvals page, which shows what will change. A work
+/// order's page has its files, and only its customer closes it.
+const WITHOUT_FORM: [&str; 4] = ["decide_approval", "sign_out", "get_work_order_attachment", "close_work_order"];
 
 static DOCUMENT: LazyLock<Value> =
     LazyLock::new(|| serde_json::to_value(mpss_api::document()).expect("the document is JSON"));
