@@ -51,7 +51,7 @@ fn command(call: &ApiRequest, action: WorkOrderAction) -> Result<Command, Proble
 }
 
 /// Takes an action on the work order in the path.
-pub(super) async fn act(api: &ApiState, call: &ApiRequest, action: WorkOrderAction) -> HandlerResult {
+pub(super) async fn apply(api: &ApiState, call: &ApiRequest, action: WorkOrderAction) -> HandlerResult {
     let request = caller_request(call, &action)?;
     let (receipt, reply) = propose(api, request, command(call, action)?).await?;
     Ok(response::changed(StatusCode::OK, &receipt, &reply))
@@ -74,13 +74,13 @@ pub(super) async fn upload(api: &ApiState, call: &ApiRequest, is_internal: bool)
     if checked.map_err(|refusal| Problem::refused(refusal).for_path_resource())? {
         attachments::store(api, call).await?;
     }
-    act(api, call, action).await
+    apply(api, call, action).await
 }
 
 /// Add a text to a work order.
 ///
 /// The action says who reads the text and what else changes. A subscriber gets the texts of `reply`, `ask_customer`
-/// and `solve` by SMS too. The national platform's staff act only on escalated work orders, and never address the
+/// and `solve` by SMS too. The national platform's staff change only escalated work orders, and never address the
 /// customer.
 #[utoipa::path(
     post, path = "/v1/work-orders/{id}/entries", tag = "support", operation_id = "add_work_order_entry",
@@ -91,7 +91,7 @@ pub(super) async fn upload(api: &ApiState, call: &ApiRequest, is_internal: bool)
 async fn add_entry(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let body = call.json::<WorkOrderEntryRequest>()?;
     let action = field::choice("action", &body.action, &TEXT_ACTIONS)?;
-    act(&api, &call, action(message("text", &body.text)?)).await
+    apply(&api, &call, action(message("text", &body.text)?)).await
 }
 
 /// Attach a file to a work order.
@@ -123,7 +123,7 @@ async fn attach(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult 
 async fn assign(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let body = call.json::<AssignRequest>()?;
     let assignee = body.assignee.as_deref().map(|name| field::id("assignee", name)).transpose()?;
-    act(&api, &call, WorkOrderAction::Assign(assignee)).await
+    apply(&api, &call, WorkOrderAction::Assign(assignee)).await
 }
 
 /// Link a work order to an order or an SP.
@@ -137,7 +137,7 @@ async fn link(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let body = call.json::<LinkRequest>()?;
     let order = body.order_id.as_deref().map(|id| field::id("order_id", id)).transpose()?;
     let sp = body.sp_id.as_deref().map(|id| field::id("sp_id", id)).transpose()?;
-    act(&api, &call, WorkOrderAction::Link { order, sp }).await
+    apply(&api, &call, WorkOrderAction::Link { order, sp }).await
 }
 
 /// Escalate a work order to the second line.
@@ -156,7 +156,7 @@ async fn escalate(State(api): State<ApiState>, call: ApiRequest) -> HandlerResul
         wanted: message("wanted", &body.wanted)?,
         checked: message("checked", &body.checked)?,
     };
-    act(&api, &call, WorkOrderAction::Escalate(escalation)).await
+    apply(&api, &call, WorkOrderAction::Escalate(escalation)).await
 }
 
 /// Pick up an escalated work order.
@@ -169,7 +169,7 @@ async fn escalate(State(api): State<ApiState>, call: ApiRequest) -> HandlerResul
 )]
 async fn pick_up(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.no_body()?;
-    act(&api, &call, WorkOrderAction::PickUp).await
+    apply(&api, &call, WorkOrderAction::PickUp).await
 }
 
 /// Close and rate a work order.
@@ -184,5 +184,5 @@ async fn pick_up(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult
 pub(super) async fn close(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let rating =
         call.json::<CloseRequest>()?.rating.map(|rating| field::within("rating", rating, 1..=5)).transpose()?;
-    act(&api, &call, WorkOrderAction::Close(rating)).await
+    apply(&api, &call, WorkOrderAction::Close(rating)).await
 }

@@ -88,7 +88,7 @@ async fn show(api: State<ApiState>, call: ApiRequest) -> HandlerResult {
 )]
 async fn reply(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let text = super::message("text", &call.json::<ReplyRequest>()?.text)?;
-    actions::act(&api, &call, WorkOrderAction::Reply(text)).await
+    actions::apply(&api, &call, WorkOrderAction::Reply(text)).await
 }
 
 /// Attach a file to one of the SP's work orders.

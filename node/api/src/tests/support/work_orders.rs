@@ -70,7 +70,7 @@ async fn complaint_is_escalated_and_answered_and_each_party_sees_only_its_part()
     assert_eq!(summaries(&api, filtered.clone().subscriber(local(2))).await, ["other"]);
     assert_eq!(summaries(&api, filtered.token(AGENT)).await, ["no card…"]);
 
-    // The platform acts only after the escalation, and another province never.
+    // The platform writes only after the escalation, and another province never.
     api.execute(delegated("00", entry(&path, "note", "early"))).await.problem(403, "not_permitted");
     let body = json!({"reason": "provinces_disagree", "wanted": "a refund", "checked": " "});
     let refused = api.post_as(AGENT, &format!("{path}/escalate"), "blank", body).await;
