@@ -18,6 +18,7 @@ use crate::request_error::RequestError;
 pub mod messages;
 pub mod purchases;
 mod queries;
+mod work_orders;
 
 use purchases::OrderByProductCode;
 
@@ -49,6 +50,8 @@ pub enum Operation {
     Confirm { code: u32, agreed: bool },
     Offer { product: ProductCode },
     Buy { kind: Option<AccountKind>, product: ProductCode, quantity: u32, amount: Money, password: PaymentPassword },
+    Complain { text: String },
+    WorkOrders,
 }
 
 /// The subscriber who requests an operation, and the route of the request.
@@ -184,6 +187,8 @@ impl SelfService {
                 let params = ConfirmBinding { msisdn, code, password, per_payment_limit: None, daily_limit: None };
                 home.confirm_binding(request, params).await?
             }
+            Operation::Complain { text } => self.complain(request, msisdn, text).await?,
+            Operation::WorkOrders => return self.work_orders(msisdn).await,
             Operation::Confirm { code, agreed } => home.confirm(request, msisdn, None, code, agreed).await?,
         };
         Ok(OperationResult::Applied(reply))

@@ -66,6 +66,7 @@ pub(crate) fn parse(input: &str) -> (Language, Option<Result<Operation, SmsReply
         Keyword::Help | Keyword::Balance | Keyword::Accounts | Keyword::Statement | Keyword::Freeze | Keyword::No => {
             read(&separated())
         }
+        Keyword::Complain => Ok(complaint(input, word)),
         _ if is_doubtful => Err(SmsReply::Usage(keyword)),
         // With its optional quantity, a purchase could be read in two ways.
         Keyword::Buy => read(&with_plain_amounts(rest)),
@@ -76,6 +77,25 @@ pub(crate) fn parse(input: &str) -> (Language, Option<Result<Operation, SmsReply
         _ => read(&separated()),
     };
     (language_of(&plain, Some((keyword, word))), Some(command))
+}
+
+/// Returns the complaint with the text that follows the keyword `word` in `input`, or the query if there is none. Staff
+/// read the text and the log keeps it, so every number that may be a password or a code is overwritten.
+fn complaint(input: &str, word: &str) -> Operation {
+    let visible = input.chars().filter(|letter| !is_zero_width(*letter));
+    let letters = visible.map(|letter| if letter.is_control() && letter != '\n' { ' ' } else { letter });
+    let mut letters = Zeroizing::new(letters.collect::<Vec<char>>());
+    let is_digit = |letter: &char| half_width(*letter).is_ascii_digit();
+    for run in letters.split_mut(|letter| !is_digit(letter)).filter(|run| run.len() == CODE_DIGITS) {
+        run.fill('*');
+    }
+    let length = word.chars().count();
+    let is_word = |part: &[char]| part.iter().map(|letter| half_width(*letter).to_ascii_uppercase()).eq(word.chars());
+    let start = letters.windows(length).position(is_word).map_or(0, |at| at + length);
+    let rest =
+        letters[start..].iter().skip_while(|letter| letter.is_whitespace() || ":,#。".contains(half_width(**letter)));
+    let text = rest.collect::<String>().trim_end().to_owned();
+    if text.contains(char::is_alphanumeric) { Operation::Complain { text } } else { Operation::WorkOrders }
 }
 
 /// Normalizes input to upper case and half width, with one space for each run of separators and between a word and a
@@ -183,11 +203,15 @@ fn number_in_front<'a>(parts: &'a [&'a str]) -> Option<(Msisdn, &'a [&'a str])> 
 /// Returns the longest keyword that the input starts with, and the remaining input.
 fn keyword_of(plain: &str) -> Option<(Keyword, &'static str, &str)> {
     let known = TABLE.iter().flat_map(|usage| usage.keywords.iter().map(|word| (usage.keyword, *word)));
-    let begins = known.filter(|(_, word)| {
+    let begins = known.filter(|(keyword, word)| {
         plain.strip_prefix(*word).is_some_and(|rest| {
             let is_number = word.bytes().all(|byte| byte.is_ascii_digit());
-            // The keyword must not be a prefix of a longer word or number.
-            let continues = |next: char| if is_number { next.is_numeric() } else { next.is_alphabetic() };
+            // The keyword must not be a prefix of a longer word or number. Chinese text follows without a space.
+            let continues = |next: char| match keyword {
+                Keyword::Complain => word.is_ascii() && next.is_ascii_alphabetic(),
+                _ if is_number => next.is_numeric(),
+                _ => next.is_alphabetic(),
+            };
             !rest.chars().next().is_some_and(continues)
         })
     });
@@ -328,6 +352,7 @@ pub(super) const fn keyword_for(operation: &Operation) -> Keyword {
         Operation::Confirm { agreed: true, .. } => Keyword::Yes,
         Operation::Confirm { .. } => Keyword::No,
         Operation::Offer { .. } | Operation::Buy { .. } => Keyword::Buy,
+        Operation::Complain { .. } | Operation::WorkOrders => Keyword::Complain,
     }
 }
 

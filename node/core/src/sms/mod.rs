@@ -229,6 +229,7 @@ impl SmsCommands {
                 | Operation::Statement { .. }
                 | Operation::BankBalance { .. }
                 | Operation::Offer { .. }
+                | Operation::WorkOrders
                 | Operation::SetLimits { .. },
             ) => SmsCommandKind::Query,
             Some(Operation::Freeze { .. }) => SmsCommandKind::Idempotent,

@@ -222,6 +222,24 @@ fn purchase_needs_a_valid_code_and_an_amount() {
 }
 
 #[test]
+fn complaint_keeps_its_text_except_for_passwords() {
+    let long = "字".repeat(300);
+    for (content, expected) in [
+        ("TS 为什么扣了60.00元？", "为什么扣了60.00元？"),
+        ("投诉没收到卡密", "没收到卡密"),
+        ("您好，ｔｓ：QQ币\u{0}没到账\r\n", "QQ币 没到账"),
+        ("Complaint: it's late", "it's late"),
+        ("TS 密码739164，验证码１２３４５６，号码18900000002", "密码******，验证码******，号码18900000002"),
+        (&format!("TS{long}"), &long),
+    ] {
+        let Operation::Complain { text } = command(content) else { panic!("{content}") };
+        assert_eq!(text, expected);
+    }
+    assert!(matches!(command("投诉！"), Operation::WorkOrders));
+    assert!(parse("TSINGTAO").1.is_none());
+}
+
+#[test]
 fn keywords_are_unambiguous() {
     let mut content: Vec<&str> = TABLE.iter().flat_map(|usage| usage.keywords).copied().collect();
     let all = content.len();
@@ -312,6 +330,23 @@ async fn account_lifecycle_works_by_sms() {
     assert_eq!(node.account_of(other).unwrap().0, AccountStatus::Frozen { until: None });
     assert!(node.send_sms(other, "JD739164").await[0].contains("已解冻"));
     assert!(node.send_sms(other, "ZX 739164").await[0].contains("注销未成功：账户尚有余额"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn complaint_by_sms_opens_one_work_order_which_further_messages_continue() {
+    let node = TestNode::start().await;
+    let me = local(1);
+    assert!(node.send_sms(me, "TS").await[0].contains("没有处理中的工单"));
+    let confirmation = node.send_sms(me, "TS 没收到卡密").await;
+    let id = node.context.replica.read(|state| state.work_orders_of(me).next().unwrap().id.to_string());
+    assert!(confirmation.len() == 1 && confirmation[0].contains(&id), "{confirmation:?}");
+    assert_eq!(node.send_sms(me, "TS 没收到卡密").await, Vec::<String>::new(), "a redelivery");
+    let (commands, request) = (SmsCommands::new(node.context.clone()), CallerRequest::without_id(Caller::ANONYMOUS));
+    commands.receive_forwarded(request, "51".parse().unwrap(), me, "投诉 请尽快").await.unwrap();
+    let entries: Vec<_> =
+        node.context.replica.read(|state| state.work_orders_of(me).map(|row| row.entries.len()).collect());
+    assert_eq!(entries, [2]);
+    assert!(node.send_sms(me, "投诉").await[0].contains(&format!("工单{id}正在处理")));
 }
 
 #[tokio::test(start_paused = true)]
