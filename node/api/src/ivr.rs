@@ -98,9 +98,13 @@ pub(crate) struct StepResponse<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = CollectInfo, required = false)]
     collect: Option<CollectInfo>,
-    /// With `transfer`: the number to transfer the call to.
+    /// With `transfer`: the number to transfer the call to, which is a free agent's extension or the call centre.
     #[serde(skip_serializing_if = "Option::is_none")]
     transfer_to: Option<&'a str>,
+    /// The work order of a call that has asked for an agent. Pass it on with a transfer.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(example = "K20260101120000000-44-00001")]
+    work_order_id: Option<&'a str>,
     /// With `collect`: the state to send with the next step.
     #[serde(skip_serializing_if = "Option::is_none")]
     state: Option<&'a str>,
@@ -113,12 +117,12 @@ pub(crate) struct PromptInfo {
     /// The stable name, for selecting a recording. A refusal is named `refusal.` followed by its code.
     #[schema(example = "menu")]
     id: String,
-    /// `prompt`, `amount`, `digits`, `name` or `date`.
+    /// `prompt`, `amount`, `digits`, `name`, `date` or `time`.
     #[schema(example = "prompt")]
     kind: &'static str,
     /// The text to speak, in the language of the response.
     text: String,
-    /// The raw value: an amount in yuan, digits, a name or a date.
+    /// The raw value: an amount in yuan, digits, a name, a date, or a time of day in China.
     #[serde(skip_serializing_if = "Option::is_none")]
     value: Option<String>,
 }
@@ -227,6 +231,8 @@ fn step_response(
         }
         NextAction::Transfer | NextAction::HangUp => None,
     };
+    let transfer_to = step_result.extension.as_deref().unwrap_or(settings.operator.as_str());
+    let work_order = step_result.work_order.map(|id| id.to_string());
     let accept_header = call.headers().get(ACCEPT).and_then(|value| value.to_str().ok()).unwrap_or_default();
     let mut response = if accept_header.to_ascii_lowercase().contains(voicexml::MEDIA_TYPE) {
         let page = FormData {
@@ -235,7 +241,8 @@ fn step_response(
             path: call.parts.uri.path(),
             state: state.as_deref(),
             timeout_ms: settings.entry_timeout_ms,
-            operator: &settings.operator,
+            transfer_to,
+            work_order: work_order.as_deref(),
         };
         let mut response = Response::new(Body::from(voicexml::write(next, &page)));
         *response.status_mut() = StatusCode::OK;
@@ -252,7 +259,8 @@ fn step_response(
                 NextAction::Collect(details) => Some(collect_info(details, settings.entry_timeout_ms)),
                 NextAction::Transfer | NextAction::HangUp => None,
             },
-            transfer_to: (next.action == NextAction::Transfer).then_some(settings.operator.as_str()),
+            transfer_to: (next.action == NextAction::Transfer).then_some(transfer_to),
+            work_order_id: work_order.as_deref(),
             state: state.as_deref(),
         })
     };

@@ -120,8 +120,13 @@ pub enum Next {
         /// The maximum number of keys that the grammar accepts.
         keys_max: usize,
     },
-    /// The call is transferred to this URI.
-    Transfer(String),
+    /// The call is transferred.
+    Transfer {
+        /// The URI of the destination.
+        to: String,
+        /// The application-to-application information for the destination: the id of the call's work order.
+        information: Option<String>,
+    },
     /// The call ends.
     HangUp,
 }
@@ -312,7 +317,8 @@ fn interpret(document: &str) -> Result<(Turn, Option<Field>), String> {
     });
     let prompts = prompts.collect();
     if let Ok(transfer) = element(form, "transfer") {
-        return Ok((Turn { prompts, next: Next::Transfer(attribute(transfer, "dest")?) }, None));
+        let next = Next::Transfer { to: attribute(transfer, "dest")?, information: attribute(transfer, "aai").ok() };
+        return Ok((Turn { prompts, next }, None));
     }
     let Ok(field) = element(form, "field") else {
         return element(form, "disconnect").map(|_| (Turn { prompts, next: Next::HangUp }, None));

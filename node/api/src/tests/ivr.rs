@@ -141,10 +141,35 @@ async fn caller_gets_balance_freezes_and_unfreezes_with_sms_notifications() {
     assert_eq!(api.sms_count(|text| matches!(text, SmsContent::AccountUnfrozen { .. })), 1);
     let (prompts, response) = api.enter_keys(&mut call, &["0"]).await;
     assert_eq!((prompts, &response["transfer_to"]), (vec!["put_through".to_owned()], &json!("10000")));
-    assert!(response["state"].is_null());
+    assert!(response["state"].is_null() && response["work_order_id"].is_string());
     // A caller without an account, in English.
     let (prompts, response) = api.enter_keys(&mut api.start_call("c-2", local(2)), &["2", "1", TEST_PASSWORD]).await;
     assert_eq!((prompts[0].as_str(), &response["language"]), ("refusal.wrong_password", &json!("en-US")));
+}
+
+#[tokio::test(start_paused = true)]
+async fn call_for_an_agent_is_transferred_with_its_work_order_or_gets_a_call_back() {
+    let api = ivr_api().await;
+    let available = TestRequest::change("PUT", "/v1/agent-availability", "k", &json!({"extension": "8001"}));
+    api.execute(available.token("dev-service")).await.is(200);
+    let mut call = api.start_call("c-1", local(1));
+    api.enter_keys(&mut call, &["1"]).await;
+    let response = api.steps(&call, Some("0")).await.is(200).json();
+    let id = api.node.context.replica.read(|state| state.work_orders_of(local(1)).next().unwrap().id.to_string());
+    assert_eq!((&response["transfer_to"], &response["work_order_id"]), (&json!("8001"), &json!(id)));
+    // The step is repeated, for the other format.
+    let repeated =
+        api.signed_step(&call.path(), &call.body(Some("0")), &KEY).header("accept", "application/voicexml+xml");
+    let xml = String::from_utf8(api.execute(repeated).await.is(200).bytes.to_vec()).unwrap();
+    assert!(xml.contains("dest=\"tel:8001\"") && xml.contains(&format!("aai=\"{id}\"")), "{xml}");
+
+    let (prompts, response) = api.enter_keys(&mut api.start_call("c-2", local(2)), &["1", "0"]).await;
+    assert_eq!(prompts, ["call_back", "date", "time", "menu", "menu_operator"], "the only agent is busy");
+    let row = api.node.context.replica.read(|state| state.work_orders_of(local(2)).next().unwrap().clone());
+    assert_eq!((&response["transfer_to"], &response["work_order_id"]), (&Value::Null, &json!(row.id.to_string())));
+    let spoken = |part: usize| response["prompts"][part]["value"].as_str().unwrap();
+    let in_china = row.call_back_due.unwrap().plus_ms(8 * 3_600_000).to_string();
+    assert!(in_china.starts_with(&format!("{}T{}:", spoken(1), spoken(2))), "{in_china} {response}");
 }
 
 #[tokio::test(start_paused = true)]

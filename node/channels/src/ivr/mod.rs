@@ -18,7 +18,8 @@ use mpss_core::request_error::RequestError;
 use mpss_core::self_service::{OperationResult, Requester, SelfService, home_province};
 use mpss_domain::accounts::Language;
 use mpss_domain::sms::reply::SmsReply;
-use mpss_domain::{Channel, Msisdn, Reply, Request};
+use mpss_domain::support::work_orders::CallTarget;
+use mpss_domain::{Channel, Command, Msisdn, Outcome, Reply, Request, WorkOrderId, command};
 use sha2::{Digest, Sha256};
 
 pub mod functions;
@@ -31,7 +32,7 @@ pub mod voicexml;
 #[cfg(test)]
 mod tests;
 
-use functions::{CallOperation, Function};
+use functions::CallOperation;
 use menu::{CallState, CallStep, InputResult, MenuOptions, MenuPosition, NextAction};
 use prompts::{PromptPart, Sentence};
 use token::StepId;
@@ -50,11 +51,15 @@ pub struct StepResult {
     pub next: CallStep,
     /// The state machine's reply, if the step proposed a command.
     pub reply: Option<Reply>,
+    /// The work order of a call that has asked for an agent.
+    pub work_order: Option<WorkOrderId>,
+    /// The extension to which a transfer goes; `None` for the call centre.
+    pub extension: Option<String>,
 }
 
 impl From<CallStep> for StepResult {
     fn from(next: CallStep) -> Self {
-        Self { next, reply: None }
+        Self { next, reply: None, work_order: None, extension: None }
     }
 }
 
@@ -83,7 +88,10 @@ impl IvrEngine {
         let result = match input {
             // The language must be known before a caller is referred to another province.
             InputResult::CallStep(next) if next.prompts_for(MenuPosition::Language) => next.into(),
-            InputResult::CallStep(next) => self.redirect(of.caller, next.language)?.unwrap_or(next).into(),
+            InputResult::CallStep(next) => match self.redirect(of.caller, next.language)? {
+                None if next.action == NextAction::Transfer => Box::pin(self.route_call(of, next, options)).await,
+                referral => referral.unwrap_or(next).into(),
+            },
             InputResult::Run(call_state, operation) => match self.redirect(of.caller, call_state.language)? {
                 Some(next) => next.into(),
                 None => self.run_operation(of, call_state, operation, options).await?,
@@ -115,6 +123,31 @@ impl IvrEngine {
         Ok((!is_here).then(|| menu::refer_to_home(language, home.map(|province| province.to_string()))))
     }
 
+    /// Opens the work order of a call that asks for an agent. Returns `transfer` with its destination, or else the
+    /// promise of a call-back, followed by the main menu.
+    async fn route_call(&self, of: &StepId<'_>, transfer: CallStep, options: MenuOptions) -> StepResult {
+        let command = Command::RequestCall(command::RequestCall { msisdn: of.caller });
+        let reply = self.context.propose(&request(of, "RequestCall"), command).await.ok();
+        // Callers need a person most when the province cannot commit, so any failure leads to the call centre.
+        let Some(Outcome::CallRouted(routing)) = reply.as_ref().map(|reply| reply.outcome.clone()) else {
+            return transfer.into();
+        };
+        let (next, extension) = match routing.target {
+            CallTarget::Agent(extension) => (transfer, Some(extension)),
+            CallTarget::CallCentre => (transfer, None),
+            CallTarget::CallBack(due) => {
+                let promise = vec![
+                    PromptPart::Say(Sentence::CallBack),
+                    PromptPart::Date(due.business_day()),
+                    PromptPart::Time(due),
+                ];
+                let at_menu = CallState::at(MenuPosition::Menu, transfer.language);
+                (menu::after_operation(at_menu, Ok(promise), options), None)
+            }
+        };
+        StepResult { next, reply, work_order: Some(routing.work_order), extension }
+    }
+
     /// Runs an operation and returns the step that announces its result.
     async fn run_operation(
         &self,
@@ -143,7 +176,7 @@ impl IvrEngine {
             Err(RequestError::Malformed { code: "weak_password", .. }) => Err(say(Sentence::WeakPassword)),
             Err(error) => return Err(error),
         };
-        Ok(StepResult { next: menu::after_operation(call_state, result, options), reply })
+        Ok(StepResult { reply, ..StepResult::from(menu::after_operation(call_state, result, options)) })
     }
 
     async fn execute(
@@ -152,7 +185,7 @@ impl IvrEngine {
         language: Language,
         CallOperation { function, operation, password }: CallOperation,
     ) -> Result<OperationResult, RequestError> {
-        let request = request(of, function);
+        let request = request(of, &format!("{function:?}"));
         if let Some(password) = password {
             Box::pin(self.home.check_password(request.clone(), of.caller, password)).await?;
         }
@@ -169,12 +202,12 @@ impl CallStep {
 
 /// Returns the request of a step, on behalf of the calling subscriber. The digits are not part of its digest, so a step
 /// is applied once and its response never changes.
-fn request(of: &StepId<'_>, function: Function) -> CallerRequest {
+fn request(of: &StepId<'_>, operation: &str) -> CallerRequest {
     let mut digest = Sha256::new();
     digest.update(b"mpss-ivr-step");
     of.write(|part| digest.update(part));
     let key = u128::from_be_bytes(digest.finalize()[..16].try_into().expect("SHA-256 has 32 bytes"));
-    let content = Sha256::new().chain_update(b"mpss-ivr-operation").chain_update(format!("{function:?}")).finalize();
+    let content = Sha256::new().chain_update(b"mpss-ivr-operation").chain_update(operation).finalize();
     let id = Request { key, content: u64::from_be_bytes(content[..8].try_into().expect("SHA-256 has 32 bytes")) };
     CallerRequest::new(Caller::new(CallerIdentity::Subscriber(of.caller), AuthMethod::CallingNumber), id)
 }

@@ -2,7 +2,7 @@
 //! digits and names are separate parts.
 
 use mpss_domain::accounts::Language;
-use mpss_domain::{BusinessDay, Money, Refusal};
+use mpss_domain::{BusinessDay, LogTime, Money, Refusal};
 
 macro_rules! sentences {
     ($($(#[$doc:meta])* $name:ident = $id:literal $zh:literal $en:literal;)*) => {
@@ -51,6 +51,9 @@ sentences! {
     NothingEntered = "nothing_entered" "没有收到您的输入。" "Nothing was entered.";
     NotUnderstood = "not_understood" "输入有误。" "That was not understood.";
     PutThrough = "put_through" "正在为您转接人工服务。" "You are being put through to an operator.";
+    CallBack = "call_back"
+        "人工坐席繁忙，已为您登记回电。客服最迟将在以下时间与您联系："
+        "All our agents are busy. We will call you back by";
     Goodbye = "goodbye" "感谢您的来电，再见。" "Thank you for calling. Goodbye.";
     CallTooLong = "call_too_long" "本次通话步骤过多。" "This call has taken too many steps.";
     NoAccounts = "no_accounts" "您尚未开通账户。" "You have no account yet.";
@@ -149,6 +152,8 @@ pub enum PromptPart {
     Name(String),
     /// A date.
     Date(BusinessDay),
+    /// A time of day in China, to the minute.
+    Time(LogTime),
 }
 
 impl PromptPart {
@@ -161,10 +166,11 @@ impl PromptPart {
             Self::Digits(_) => "digits".to_owned(),
             Self::Name(_) => "name".to_owned(),
             Self::Date(_) => "date".to_owned(),
+            Self::Time(_) => "time".to_owned(),
         }
     }
 
-    /// Returns `prompt`, `amount`, `digits`, `name` or `date`.
+    /// Returns `prompt`, `amount`, `digits`, `name`, `date` or `time`.
     pub const fn kind(&self) -> &'static str {
         match self {
             Self::Say(_) | Self::Refused(_) => "prompt",
@@ -172,16 +178,18 @@ impl PromptPart {
             Self::Digits(_) => "digits",
             Self::Name(_) => "name",
             Self::Date(_) => "date",
+            Self::Time(_) => "time",
         }
     }
 
-    /// Returns the raw amount, digits, name or date, for a gateway that synthesizes them itself.
+    /// Returns the raw amount, digits, name, date or time, for a gateway that synthesizes them itself.
     pub fn value(&self) -> Option<String> {
         match self {
             Self::Say(_) | Self::Refused(_) => None,
             Self::Amount(amount) => Some(amount.to_string()),
             Self::Digits(text) | Self::Name(text) => Some(text.clone()),
             Self::Date(day) => Some(day.to_string()),
+            Self::Time(at) => Some(time_of_day(*at)),
         }
     }
 
@@ -196,8 +204,14 @@ impl PromptPart {
             (Self::Amount(amount), Language::English) => format!("{amount} yuan."),
             (Self::Digits(text) | Self::Name(text), _) => text.clone(),
             (Self::Date(day), _) => day.to_string(),
+            (Self::Time(at), _) => time_of_day(*at),
         }
     }
+}
+
+fn time_of_day(at: LogTime) -> String {
+    let minutes = at.ms_since(at.business_day().start()) / 60_000;
+    format!("{:02}:{:02}", minutes / 60, minutes % 60)
 }
 
 /// Returns the RFC 5646 language tag.

@@ -30,8 +30,10 @@ pub struct FormData<'a> {
     pub state: Option<&'a str>,
     /// Timeout for keys to be pressed, in ms.
     pub timeout_ms: u64,
-    /// Phone number of the human operator.
-    pub operator: &'a str,
+    /// The number to which a transfer goes.
+    pub transfer_to: &'a str,
+    /// The work order of the call, which a transfer passes on as application-to-application information.
+    pub work_order: Option<&'a str>,
 }
 
 /// Renders the document.
@@ -44,9 +46,11 @@ pub fn write(next: &CallStep, data: &FormData<'_>) -> String {
                 collect(xml, next, data, state, digits_max);
             }
             (NextAction::Transfer, _) => {
-                let to = format!("tel:{}", data.operator);
+                let to = format!("tel:{}", data.transfer_to);
+                let mut attributes = vec![("dest", to.as_str()), ("bridge", "false")];
+                attributes.extend(data.work_order.map(|id| ("aai", id)));
                 xml.element("form", &[], |xml| {
-                    xml.element("transfer", &[("dest", &to), ("bridge", "false")], |xml| write_prompts(xml, next));
+                    xml.element("transfer", &attributes, |xml| write_prompts(xml, next));
                 });
             }
             _ => xml.element("form", &[], |xml| {
@@ -125,6 +129,7 @@ fn write_prompts(xml: &mut XmlWriter, next: &CallStep) {
                 PromptPart::Amount(_) => xml.element("say-as", &[("interpret-as", "currency")], |xml| xml.text(&text)),
                 PromptPart::Digits(_) => xml.element("say-as", &[("interpret-as", "digits")], |xml| xml.text(&text)),
                 PromptPart::Date(_) => xml.element("say-as", &[("interpret-as", "date")], |xml| xml.text(&text)),
+                PromptPart::Time(_) => xml.element("say-as", &[("interpret-as", "time")], |xml| xml.text(&text)),
                 PromptPart::Name(_) => xml.element("s", &[], |xml| xml.text(&text)),
             }
         }

@@ -121,8 +121,9 @@ fn call(
     let (mut given, mut typed) = (arguments.keys.iter().cloned(), std::io::stdin().lines());
     loop {
         printer.line(call.turn().text());
-        if let Next::Transfer(to) = &call.turn().next {
-            printer.line(format!("transferred to {to}"));
+        if let Next::Transfer { to, information } = &call.turn().next {
+            let about = information.as_ref().map(|id| format!(" with work order {id}")).unwrap_or_default();
+            printer.line(format!("transferred to {to}{about}"));
         }
         printer.flush();
         // A script that has keys left at the end of the call fails.
