@@ -252,6 +252,13 @@ const ERRORS: &[(&str, &str, &str, &str)] = &[
         "支付渠道拒绝了该交易，请更换付款方式。",
         "The payment was declined. Please use another payment method.",
     ),
+    ("body_too_large", "", "提交的内容或文件过大。", "The text or file is too large."),
+    (
+        "work_order_invalid_status",
+        "",
+        "工单状态已变化，本次操作未生效。",
+        "The work order has changed, so this action was not applied.",
+    ),
     ("price_changed", "", "金额有变化，请重新查询后再支付。", "The amount has changed. Please check it and try again."),
 ];
 

@@ -62,13 +62,18 @@ impl Layout {
     /// Returns the navigation of the subscriber portal.
     pub(crate) fn subscriber_links(&self) -> Vec<NavItem> {
         let all = if self.display_name.is_some() {
-            [("/", "首页", "Home"), ("/orders", "订单", "Orders"), ("/accounts", "账户", "Accounts")]
+            vec![
+                ("/", "首页", "Home"),
+                ("/orders", "订单", "Orders"),
+                ("/accounts", "账户", "Accounts"),
+                ("/support", "客服", "Support"),
+            ]
         } else {
-            [("/", "商品", "Shop"), ("/sign-in", "登录", "Sign in"), ("/open", "开通账户", "Open an account")]
+            vec![("/", "商品", "Shop"), ("/sign-in", "登录", "Sign in"), ("/open", "开通账户", "Open an account")]
         };
-        let current = navigation::current(all.into_iter().map(|(path, ..)| path), &self.here);
+        let current = navigation::current(all.iter().map(|(path, ..)| *path), &self.here);
         let item = |(path, zh, en)| NavItem { path, name: self.t(zh, en), icon: "", is_current: current == Some(path) };
-        all.map(item).into()
+        all.into_iter().map(item).collect()
     }
 
     /// Returns the path of the user's start page.

@@ -62,6 +62,7 @@ mod subscriber;
 mod terms;
 mod upload;
 mod webhook_log;
+mod work_orders;
 
 #[cfg(test)]
 mod tests;
@@ -138,7 +139,7 @@ fn router_of(site: Site, context: Context, api: InProcessClient) -> Option<(Rout
         metrics: RouteMetrics::new(metrics),
         sampler: RequestSampler::of(&context),
         timeout_header: None,
-        timeout_of_path: |_| None,
+        timeout_of_path: |path| path.ends_with(upload::PATH_END).then_some(upload::TIMEOUT),
     }));
     let parts = PortalParts {
         api,

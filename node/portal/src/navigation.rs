@@ -36,6 +36,7 @@ const SECTIONS: &[(&str, &str, &[Link])] = &[
             ("/sp/orders", Merchants, "orders", "订单", "Orders"),
             (SETTLEMENT, Merchants, "transfer", "结算", "Settlement"),
             (SP_WEBHOOKS, Merchants, "message", "通知记录", "Webhooks"),
+            (SP_SUPPORT, Merchants, "phone", "工单", "Work orders"),
             ("/sp/keys", Merchants, "key", "密钥", "Keys"),
             (STATISTICS, Merchants, "chart", "业务统计", "Statistics"),
             (PENDING_APPROVALS, All, "check", "待复核", "Pending approvals"),

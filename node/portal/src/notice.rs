@@ -8,7 +8,7 @@ use crate::request::PageRequest;
 pub(crate) const DONE: &str = "done";
 
 /// Name, Chinese and English. An operation that is not listed is confirmed with its title.
-const NOTICES: [(&str, &str, &str); 11] = [
+const NOTICES: &[(&str, &str, &str)] = &[
     ("drain", "已开始排空该节点。", "The node was told to drain."),
     ("undrain", "该节点已恢复服务。", "The node has resumed service."),
     ("transfer_leadership", "已切换主节点。", "The leadership was transferred."),
@@ -16,6 +16,7 @@ const NOTICES: [(&str, &str, &str); 11] = [
     ("suspend_sp", "已停用该商户。", "The merchant was suspended."),
     ("suspend_user", "已停用该用户。", "The user was suspended."),
     ("revoke_token", "已吊销该令牌。", "The token was revoked."),
+    ("work_order_passed_on", "工单已转出。", "The work order was passed on."),
     ("product_approved", "商品已通过审核。", "The product was approved."),
     ("product_rejected", "商品已驳回。", "The product was rejected."),
     ("product_published", "商品已上架。", "The product was published."),

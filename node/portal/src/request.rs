@@ -273,7 +273,8 @@ impl PageRequest {
         let headers = &parts.headers;
         let content_type = headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
         let media = content_type.split(';').next().unwrap_or_default().trim();
-        let has_file = self.area == Area::Staff && parts.uri.path().ends_with(upload::PATH_END);
+        let may_upload = self.area == Area::Staff || self.subscriber.is_some();
+        let has_file = may_upload && parts.uri.path().ends_with(upload::PATH_END);
         let wanted = if has_file { "multipart/form-data" } else { "application/x-www-form-urlencoded" };
         if !media.eq_ignore_ascii_case(wanted) || !is_same_origin(headers) {
             return Err(self.csrf_rejection());

@@ -40,6 +40,7 @@ pub(crate) const APPLICATIONS: &str = "/review/applications";
 pub(crate) const SP_HOME: &str = "/sp";
 pub(crate) const SP_PRODUCTS: &str = "/sp/products";
 pub(crate) const SP_WEBHOOKS: &str = "/sp/webhooks";
+pub(crate) const SP_SUPPORT: &str = "/sp/support";
 pub(crate) const SETTLEMENT: &str = "/sp/settlement";
 
 pub(crate) const OVERVIEW: &str = "/finance";

@@ -37,6 +37,7 @@ mod subscribers;
 mod upp_wallets;
 mod wallet;
 mod webhooks;
+mod work_orders;
 
 const HOST: &str = "portal.test";
 const KEY: &str = "8d";

@@ -1,6 +1,8 @@
 //! Multipart forms. The fields before the file are read and checked like any form; the file is streamed and never
 //! buffered whole.
 
+use std::time::Duration;
+
 use axum::body::Body;
 use futures::channel::oneshot;
 use futures::{FutureExt, StreamExt, stream};
@@ -12,11 +14,18 @@ use crate::form::{FIELDS_MAX, Fields};
 pub(crate) const FILE: &str = "file";
 /// Suffix of the paths that accept a file.
 pub(crate) const PATH_END: &str = "/upload";
+/// Timeout of a request to such a path, which must suffice for a photo from a phone.
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The stream of an uploaded file.
 pub(crate) struct Upload(multer::Field<'static>);
 
 impl Upload {
+    /// Returns the name that the browser gave; old ones include the directory, which is removed.
+    pub(crate) fn file_name(&self) -> &str {
+        self.0.file_name().and_then(|path| path.rsplit(['/', '\\']).next()).unwrap_or_default()
+    }
+
     pub(crate) fn into_body(self) -> Body {
         Body::from_stream(self.0)
     }

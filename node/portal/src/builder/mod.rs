@@ -18,6 +18,7 @@ use crate::{navigation, notice};
 mod cell;
 mod chart;
 mod form;
+mod history;
 mod map;
 mod table;
 
@@ -26,6 +27,7 @@ pub(crate) use cell::Cell;
 pub(crate) use chart::{COLOURS, Chart, Series, Unit};
 use form::FormHtml;
 pub(crate) use form::{Field, Form};
+pub(crate) use history::{History, HistoryItem};
 pub(crate) use map::{Flow, LinkState, ProvinceMap};
 pub(crate) use table::{ROWS, Table};
 
@@ -40,6 +42,7 @@ enum Block {
     /// Items, each with a trailing value.
     List(Vec<(Cell, Cell)>),
     Table(Table),
+    History(History),
     Chart(Box<Chart>),
     /// The HTML of a sequence diagram, whose texts are escaped.
     Diagram(String),
@@ -246,6 +249,10 @@ impl<'a> PageBuilder<'a> {
             self.heading(heading);
             self.table(table);
         }
+    }
+
+    pub(crate) fn history(&mut self, history: History) {
+        self.blocks.push(Block::History(history));
     }
 
     pub(crate) fn chart(&mut self, chart: Chart) {

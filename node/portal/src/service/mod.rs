@@ -7,6 +7,7 @@ pub(crate) mod incidents;
 pub(crate) mod recovery;
 pub(crate) mod subscriber;
 mod unmasking;
+mod work_order;
 pub(crate) mod work_orders;
 
 pub(crate) fn pages() -> Pages {

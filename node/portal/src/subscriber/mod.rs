@@ -23,6 +23,7 @@ mod result;
 pub(crate) mod sign_in;
 mod sms;
 mod statement;
+mod support;
 mod top_up;
 mod transfer;
 
@@ -58,6 +59,12 @@ pub(crate) fn pages() -> Pages {
         ("/bind", get(bind::show).post(bind::submit), BOTH),
         ("/bind/confirm", post(bind::confirm), POST),
         ("/bindings/{id}", get(bind::result), GET),
+        ("/support", get(support::list), GET),
+        ("/support/new", get(support::show_form).post(support::open), BOTH),
+        ("/support/{id}", get(support::show), GET),
+        ("/support/{id}/actions", post(support::act), POST),
+        ("/support/{id}/upload", post(support::act), POST),
+        ("/support/{id}/file", get(support::download), GET),
         ("/sms", get(sms::show), GET),
     ]
 }

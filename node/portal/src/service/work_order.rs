@@ -1,0 +1,224 @@
+//! The console's page of one work order, for staff and for a merchant. It offers the actions that the API allows.
+
+use mpss_api::ApiProblem;
+use mpss_api_types::support::work_orders::{self as api, WorkOrderHandling, WorkOrderResponse};
+use mpss_domain::staff::Permission;
+use mpss_domain::{Msisdn, State, WorkOrderId};
+
+use crate::builder::{Cell, Field, Form, PageBuilder};
+use crate::lang::Lang;
+use crate::notice;
+use crate::request::{ErrorPage, PageRequest, PageResult};
+use crate::routes::{DISPUTES, MERCHANTS, ORDERS, SP_SUPPORT, SUBSCRIBERS, WORK_ORDERS};
+use crate::work_orders::{self, CHANNELS, DEADLINES, KINDS, OPERATION, QUEUES, RATINGS, REASONS, allows};
+
+/// The form field with which the assignee requests the subscriber's number.
+const CONTACT: &str = "contact";
+
+/// The actions that take a text, each with its name and its effect in Chinese and English.
+const TEXT_ACTIONS: [(&str, [&str; 2], [&str; 2]); 9] = [
+    ("note", ["内部备注", "仅内部可见"], ["Internal note", "Only staff see it"]),
+    ("reply", ["答复客户", "客户可见，用户会收到短信"], ["Reply", "The customer sees it; a subscriber gets an SMS"]),
+    ("ask_customer", ["询问客户", "发给客户并等待回复"], ["Ask the customer", "A reply that waits for an answer"]),
+    (
+        "ask_merchant",
+        ["询问商户", "商户只能看到这段往来"],
+        ["Ask the merchant", "The merchant sees only this exchange"],
+    ),
+    (
+        "record_call",
+        ["记录通话", "仅内部可见，视为已答复、已回电"],
+        ["Record a call", "Internal; counts as reply and call-back"],
+    ),
+    (
+        "answer",
+        ["二线意见", "交回一线，由一线答复客户"],
+        ["Answer the escalation", "The first line tells the customer"],
+    ),
+    ("return", ["退回一线", "写明缺少的材料，只能退回一次"], ["Return it", "Say what is missing; possible only once"]),
+    ("move", ["转交", "在客服与审核员之间转交"], ["Move it", "Between customer service and the reviewers"]),
+    (
+        "solve",
+        ["解决", "客户可见处理结果，可提出异议"],
+        ["Solve it", "The customer sees the resolution and can object"],
+    ),
+];
+
+/// Returns the user's name and the path of the user's list. Staff and merchants each get only their own pages.
+pub(crate) fn authorize(request: &PageRequest) -> Result<(String, &'static str), ErrorPage> {
+    if request.path.starts_with(SP_SUPPORT) {
+        return Ok((request.require_merchant()?.0, SP_SUPPORT));
+    }
+    request.require_staff(Permission::WorkOrderRead)?;
+    Ok((request.staff_name().unwrap_or_default().to_owned(), WORK_ORDERS))
+}
+
+pub(crate) async fn show(request: PageRequest) -> PageResult {
+    render(&request, None).await
+}
+
+pub(crate) async fn act(mut request: PageRequest) -> PageResult {
+    let (user, list) = authorize(&request)?;
+    let result = work_orders::act(&mut request, &user).await;
+    match (result, request.form.get(OPERATION)) {
+        // The user may no longer be able to read it.
+        (Ok(()), "move" | "answer" | "return") => Ok(request.redirect(&notice::link(list, "work_order_passed_on"))),
+        (Ok(()), _) => Ok(request.redirect(&format!("{list}/{}", request.id()))),
+        (Err(problem), _) => render(&request, Some(&problem)).await,
+    }
+}
+
+pub(crate) async fn download(request: PageRequest) -> PageResult {
+    authorize(&request)?;
+    work_orders::download(&request).await
+}
+
+async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResult {
+    let (lang, (_, list)) = (request.lang, authorize(request)?);
+    let mut row = request.or_error_page(request.api_for_display().call(api::work_order(request.id())).await)?;
+    if request.form.non_empty(CONTACT).is_some() && is_contact(request, &row) {
+        row.msisdn = request.or_error_page(contact_number(request).await)?.or(row.msisdn);
+    }
+    let path = format!("{list}/{}", row.work_order_id);
+    let title = format!("{}{}{}", lang.t("工单", "Work order"), lang.t("：", ": "), KINDS.of(lang, &row.kind));
+    let mut page = PageBuilder::new(request, &title, &path);
+    let mut facts = work_orders::facts(request, &row);
+    if let Some(handling) = &row.handling {
+        handling.overdue.iter().for_each(|deadline| page.warning(DEADLINES.of(lang, deadline)));
+        facts.extend(staff_facts(request, &row, handling));
+    } else {
+        let order = row.order_id.as_ref().map(|id| Cell::text(id).link(format!("/sp/orders/{id}")));
+        facts.push((lang.t("订单", "Order"), order.unwrap_or_default()));
+    }
+    page.facts(facts);
+    page.button_row(|page| add_buttons(page, &row, &path));
+    page.heading(lang.t("处理记录", "History"));
+    page.history(work_orders::history(lang, &row, &path));
+    add_forms(&mut page, &row, &path);
+    Ok(page.render(problem))
+}
+
+/// Returns `true` if the user is the contact for an open work order of a subscriber.
+fn is_contact(request: &PageRequest, row: &WorkOrderResponse) -> bool {
+    let assignee = row.handling.as_ref().and_then(|handling| handling.assignee.as_deref());
+    row.customer == "subscriber" && allows(row, "record_call") && assignee == request.staff_name()
+}
+
+/// Returns the number of the work order of the path, unless it has a new owner. The audit log records the disclosure.
+async fn contact_number(request: &PageRequest) -> Result<Option<String>, ApiProblem> {
+    let id = request.id().parse::<WorkOrderId>().ok();
+    let find = move |state: &State| {
+        let msisdn = state.work_order(id?)?.msisdn?;
+        state.work_orders_of(msisdn).any(|row| Some(row.id) == id).then_some(msisdn)
+    };
+    let Some(msisdn) = request.portal.api.read(find).await? else { return Ok(None) };
+    request.audit_read(Permission::Unmask, request.id().to_owned(), Some(msisdn)).await?;
+    Ok(Some(msisdn.to_string()))
+}
+
+fn staff_facts(
+    request: &PageRequest,
+    row: &WorkOrderResponse,
+    handling: &WorkOrderHandling,
+) -> Vec<(&'static str, Cell)> {
+    let lang = request.lang;
+    // The linked pages record the work order in the audit log.
+    let linked = |id: Option<&String>, pages: &str, permission: Permission| {
+        let link = |id: &String| format!("{pages}/{id}?work_order={}", row.work_order_id);
+        Cell::maybe(id).link_if(id.filter(|id| request.can(permission) && !id.contains('*')).map(link))
+    };
+    let merchant = match (&row.sp_name, &row.sp_id) {
+        (Some(name), Some(id)) if request.can(Permission::ProductRead) => {
+            Cell::text(name).link(format!("{MERCHANTS}/{id}"))
+        }
+        (name, id) => Cell::maybe(name.as_ref().or(id.as_ref())),
+    };
+    let reason = |reason: &Option<String>| Cell::maybe(reason.as_ref().map(|reason| REASONS.of(lang, reason)));
+    vec![
+        (lang.t("手机号码", "Phone number"), linked(row.msisdn.as_ref(), SUBSCRIBERS, Permission::SubscriberRead)),
+        (lang.t("订单", "Order"), linked(row.order_id.as_ref(), ORDERS, Permission::OrderRead)),
+        (lang.t("争议", "Dispute"), linked(row.dispute_id.as_ref(), DISPUTES, Permission::DisputeRead)),
+        (lang.t("商户", "Merchant"), merchant),
+        (lang.t("受理省", "Province"), Cell::text(request.province_name(&row.province))),
+        (lang.t("来源", "Source"), Cell::text(CHANNELS.of(lang, &row.channel))),
+        (lang.t("当前环节", "Team"), Cell::text(QUEUES.of(lang, &handling.queue))),
+        (lang.t("处理人", "Assignee"), Cell::maybe(handling.assignee.as_ref())),
+        (lang.t("升级原因", "Escalated because"), reason(&handling.escalation_reason)),
+        (lang.t("建议升级", "Consider escalating"), reason(&handling.suggested_escalation)),
+        (lang.t("接单时限", "Pick-up by"), handling.pick_up_due.as_deref().map(Cell::timestamp).unwrap_or_default()),
+        (lang.t("二线处理人", "Second-line assignee"), Cell::maybe(handling.second_line_assignee.as_ref())),
+    ]
+}
+
+fn action_form(path: &str, operation: &str) -> Form {
+    Form::post(format!("{path}/actions")).hidden(OPERATION, [operation])
+}
+
+/// Adds the actions that need no input.
+fn add_buttons(page: &mut PageBuilder<'_>, row: &WorkOrderResponse, path: &str) {
+    let request = page.request;
+    let Some(handling) = &row.handling else { return };
+    if allows(row, "pick_up") {
+        page.form(action_form(path, "pick_up").button(request.t("二线接单", "Pick up")));
+    }
+    if allows(row, "assign") && handling.assignee.as_deref() != request.staff_name() {
+        page.form(action_form(path, "assign").button(request.t("由我处理", "Assign to me")));
+    }
+    if is_contact(request, row) && row.msisdn.as_ref().is_some_and(|number| number.parse::<Msisdn>().is_err()) {
+        page.form(Form::post(path).hidden(CONTACT, ["1"]).button(request.t("查看联系号码", "Show the contact number")));
+    }
+    page.unmask_form();
+}
+
+fn add_forms(page: &mut PageBuilder<'_>, row: &WorkOrderResponse, path: &str) {
+    let (request, lang) = (page.request, page.request.lang);
+    let area = |name: &'static str, label| Field::text_area(name, label).value(request.form.get(name)).required();
+    let input = |name: &'static str, label| Field::text(name, label).value(request.form.get(name));
+    if let Some(form) = text_form(lang, row, path, request.form.get(OPERATION)) {
+        page.form(form.field(area("text", lang.t("内容", "Text"))).vertical().button(lang.t("提交", "Submit")));
+    }
+    if allows(row, "attach") {
+        let mut form = Form::post(format!("{path}/upload")).hidden(OPERATION, ["attach"]);
+        if row.handling.is_some() {
+            form = form.field(Field::checkbox("internal", lang.t("仅内部可见", "Only staff see it")).value("true"));
+        }
+        page.form(form.field(Field::file(work_orders::file_label(lang))).quiet(lang.t("上传", "Upload")));
+    }
+    if allows(row, "close") {
+        let rating = Field::select("rating", lang.t("服务评价", "Rating"), RATINGS.options(lang));
+        let label =
+            if row.status == "closed" { lang.t("提交评价", "Rate") } else { lang.t("关闭工单", "Close") };
+        page.form(action_form(path, "close").field(rating).quiet(label));
+    }
+    if allows(row, "assign") {
+        let assignee = input("assignee", lang.t("同事的用户名", "Colleague's user name")).required();
+        page.form(action_form(path, "assign").field(assignee).quiet(lang.t("转派", "Assign")));
+    }
+    if allows(row, "link") {
+        let form = action_form(path, "link").field(input("order", lang.t("订单号", "Order ID")));
+        page.form(form.field(input("sp", lang.t("商户编号", "Merchant ID"))).quiet(lang.t("关联", "Link")));
+    }
+    if allows(row, "escalate") {
+        let suggested = row.handling.as_ref().and_then(|handling| handling.suggested_escalation.as_deref());
+        let options = [("", "—")].into_iter().chain(REASONS.options(lang));
+        let cause = Field::select("cause", lang.t("升级原因", "Reason"), options).required();
+        let form = action_form(path, "escalate")
+            .field(cause.value(request.form.non_empty("cause").or(suggested).unwrap_or_default()))
+            .field(area("wanted", lang.t("客户诉求", "What the customer wants")))
+            .field(area("checked", lang.t("已核实情况", "What you have checked")));
+        page.heading(lang.t("升级至二线", "Escalate to the second line"));
+        page.form(form.vertical().quiet(lang.t("升级", "Escalate")));
+    }
+}
+
+/// Starts the form for a text. Staff choose its effect each time, so that no note reaches the customer by default.
+fn text_form(lang: Lang, row: &WorkOrderResponse, path: &str, chosen: &str) -> Option<Form> {
+    if row.handling.is_none() {
+        return allows(row, "reply").then(|| action_form(path, "reply"));
+    }
+    let allowed = TEXT_ACTIONS.into_iter().filter(|(action, ..)| allows(row, action));
+    let options: Vec<_> = allowed.map(|(action, zh, en)| (action, lang.t(zh, en)[0], lang.t(zh, en)[1])).collect();
+    let has_options = !options.is_empty();
+    let operation = Field::radio(OPERATION, lang.t("处理方式", "Action"), options).value(chosen);
+    has_options.then(|| Form::post(format!("{path}/actions")).field(operation))
+}
