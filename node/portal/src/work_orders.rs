@@ -230,7 +230,7 @@ pub(crate) async fn open(request: &PageRequest, user: &str) -> Result<String, Ap
 }
 
 /// Applies the submitted form, which may carry a file, to the work order of the path as `user`.
-pub(crate) async fn act(request: &mut PageRequest, user: &str) -> Result<(), ApiProblem> {
+pub(crate) async fn submit(request: &mut PageRequest, user: &str) -> Result<(), ApiProblem> {
     let upload = request.upload.take();
     let (id, form) = (request.id(), &request.form);
     let operation = form.get(OPERATION);

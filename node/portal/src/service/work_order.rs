@@ -57,9 +57,9 @@ pub(crate) async fn show(request: PageRequest) -> PageResult {
     render(&request, None).await
 }
 
-pub(crate) async fn act(mut request: PageRequest) -> PageResult {
+pub(crate) async fn submit(mut request: PageRequest) -> PageResult {
     let (user, list) = authorize(&request)?;
-    let result = work_orders::act(&mut request, &user).await;
+    let result = work_orders::submit(&mut request, &user).await;
     match (result, request.form.get(OPERATION)) {
         // The user may no longer be able to read it.
         (Ok(()), "move" | "answer" | "return") => Ok(request.redirect(&notice::link(list, "work_order_passed_on"))),

@@ -36,14 +36,14 @@ pub(super) fn pages() -> Pages {
         ("/service/work-orders/availability", post(set_availability), POST),
         ("/service/work-orders/new", get(show_form).post(open), BOTH),
         ("/service/work-orders/{id}", get(work_order::show).post(work_order::show), BOTH),
-        ("/service/work-orders/{id}/actions", post(work_order::act), POST),
-        ("/service/work-orders/{id}/upload", post(work_order::act), POST),
+        ("/service/work-orders/{id}/actions", post(work_order::submit), POST),
+        ("/service/work-orders/{id}/upload", post(work_order::submit), POST),
         ("/service/work-orders/{id}/file", get(work_order::download), GET),
         (SP_SUPPORT, get(list), GET),
         ("/sp/support/new", get(show_form).post(open), BOTH),
         ("/sp/support/{id}", get(work_order::show), GET),
-        ("/sp/support/{id}/actions", post(work_order::act), POST),
-        ("/sp/support/{id}/upload", post(work_order::act), POST),
+        ("/sp/support/{id}/actions", post(work_order::submit), POST),
+        ("/sp/support/{id}/upload", post(work_order::submit), POST),
         ("/sp/support/{id}/file", get(work_order::download), GET),
     ]
 }

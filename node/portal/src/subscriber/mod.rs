@@ -62,8 +62,8 @@ pub(crate) fn pages() -> Pages {
         ("/support", get(support::list), GET),
         ("/support/new", get(support::show_form).post(support::open), BOTH),
         ("/support/{id}", get(support::show), GET),
-        ("/support/{id}/actions", post(support::act), POST),
-        ("/support/{id}/upload", post(support::act), POST),
+        ("/support/{id}/actions", post(support::submit), POST),
+        ("/support/{id}/upload", post(support::submit), POST),
         ("/support/{id}/file", get(support::download), GET),
         ("/sms", get(sms::show), GET),
     ]

@@ -109,9 +109,9 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     render(&request, None).await
 }
 
-pub(super) async fn act(mut request: PageRequest) -> PageResult {
+pub(super) async fn submit(mut request: PageRequest) -> PageResult {
     let number = request.require_subscriber()?.to_string();
-    match work_orders::act(&mut request, &number).await {
+    match work_orders::submit(&mut request, &number).await {
         Ok(()) => Ok(request.redirect(&format!("{PATH}/{}", request.id()))),
         Err(problem) => render(&request, Some(&problem)).await,
     }

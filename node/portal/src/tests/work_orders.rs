@@ -15,7 +15,7 @@ impl Browser<'_> {
     }
 
     /// Takes an action that the work order's page must offer, and returns the page that follows.
-    async fn act_on_work_order(&mut self, page: &str, operation: &str, fields: &[(&str, &str)]) -> String {
+    async fn take_action(&mut self, page: &str, operation: &str, fields: &[(&str, &str)]) -> String {
         self.assert_contains(page, &[&format!("name=\"operation\" value=\"{operation}\"")]).await;
         let fields = [&[("operation", operation)][..], fields].concat();
         let response = self.submit(page, &format!("{page}/actions"), &fields).await;
@@ -58,21 +58,21 @@ async fn complaint_is_escalated_answered_and_rated_and_its_customer_sees_nothing
     }
 
     agent.assert_contains(&format!("{QUEUE}?view=unassigned"), &[&id]).await;
-    agent.act_on_work_order(&page, "note", &[("text", "secret note")]).await;
+    agent.take_action(&page, "note", &[("text", "secret note")]).await;
     assert_eq!(agent.attach_to_work_order(&page, true, "secret.txt", "log").await.location, page);
     let mut escalation = [("operation", "escalate"), ("cause", ""), ("wanted", "a refund"), ("checked", "secret log")];
     let refused = agent.submit(&page, &format!("{page}/actions"), &escalation).await;
     assert!(refused.status.is_client_error() && refused.text.contains(">secret log</textarea>"), "{}", refused.text);
     escalation[1].1 = "provinces_disagree";
-    agent.act_on_work_order(&page, "escalate", &escalation[1..]).await;
+    agent.take_action(&page, "escalate", &escalation[1..]).await;
     expert.assert_contains(&format!("{QUEUE}?view=second_line"), &[&id]).await;
-    assert!(expert.act_on_work_order(&page, "pick_up", &[]).await.contains("The customer wants: a refund"));
-    assert!(expert.act_on_work_order(&page, "answer", &[("text", "secret advice")]).await.contains("passed on"));
-    assert!(agent.act_on_work_order(&page, "solve", &[("text", "we have sent it")]).await.contains("secret advice"));
+    assert!(expert.take_action(&page, "pick_up", &[]).await.contains("The customer wants: a refund"));
+    assert!(expert.take_action(&page, "answer", &[("text", "secret advice")]).await.contains("passed on"));
+    assert!(agent.take_action(&page, "solve", &[("text", "we have sent it")]).await.contains("secret advice"));
 
     let shown = customer.assert_contains(&own, &["we have sent it", "Open to objection until"]).await;
     assert!(!shown.contains("secret") && !shown.contains(">mei<"), "{shown}");
-    let closed = customer.act_on_work_order(&own, "close", &[("rating", "5")]).await;
+    let closed = customer.take_action(&own, "close", &[("rating", "5")]).await;
     assert!(closed.contains("Very satisfied") && !closed.contains("<textarea"), "{closed}");
 }
 
@@ -84,7 +84,7 @@ async fn assignee_alone_gets_the_contact_number() {
     assert_eq!(agent.get(&format!("{QUEUE}/new?msisdn={number}")).await.field("msisdn"), number);
     let id = agent.open_work_order(QUEUE, &[("kind", "question"), ("msisdn", &number), ("text", "call me")]).await;
     let page = format!("{QUEUE}/{id}");
-    assert!(!agent.act_on_work_order(&page, "assign", &[]).await.contains(&number));
+    assert!(!agent.take_action(&page, "assign", &[]).await.contains(&number));
     assert!(!colleague.submit(&page, &page, &[("contact", "1")]).await.text.contains(&number));
     let shown = agent.submit(&page, &page, &[("contact", "1")]).await.text;
     assert!(shown.contains(&format!("/service/subscribers/{number}?work_order={id}")), "{shown}");
@@ -107,8 +107,8 @@ async fn merchants_work_order_about_a_product_goes_to_the_reviewers() {
     assert!(!reviewer.assert_contains(QUEUE, &[&product]).await.contains(&payout));
 
     let (own, page) = (format!("/sp/support/{product}"), format!("{QUEUE}/{product}"));
-    reviewer.act_on_work_order(&page, "ask_customer", &[("text", "which product?")]).await;
-    let answered = merchant.act_on_work_order(&own, "reply", &[("text", "the song")]).await;
+    reviewer.take_action(&page, "ask_customer", &[("text", "which product?")]).await;
+    let answered = merchant.take_action(&own, "reply", &[("text", "the song")]).await;
     assert!(answered.contains("which product?") && answered.contains("In progress"), "{answered}");
     merchant.get(&page).await.assert_error(404, "not_found");
     reviewer.get(&own).await.assert_error(404, "not_found");
