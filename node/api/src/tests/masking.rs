@@ -24,6 +24,9 @@ const REVIEWED: &[(&str, &str)] = &[
     ("_sp_application", "contact_phone"),
     // Not personal data.
     ("get_subscriber", "customer_code"),
+    ("get_subscriber_overview", "customer_action"),
+    ("list_purchases", "customer_action"),
+    ("list_rejections", "customer_action"),
     ("_agreement", "payer"),
     ("_work_order", "customer"),
     ("get_cluster", "raft_address"),
