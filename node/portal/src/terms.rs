@@ -10,7 +10,7 @@ use crate::labels::label;
 use crate::lang::Lang;
 
 /// Endings of the names of amounts.
-const AMOUNTS: [&str; 11] = [
+const AMOUNTS: [&str; 13] = [
     "_fen",
     "per_payment",
     "daily",
@@ -18,6 +18,8 @@ const AMOUNTS: [&str; 11] = [
     "tax_free_up_to",
     "approval_from",
     "finance_from",
+    "reset_payment_max",
+    "dispute_checker_from",
     "price",
     "price_max_a",
     "price_max_b",
@@ -72,6 +74,11 @@ fn value(lang: Lang, field: &str, text: &str) -> Cell {
         Ok(fen) if is_amount => Cell::fen(fen),
         Err(_) if is_amount => Cell::yuan(text),
         Ok(ppm) if field.ends_with("ppm") => Cell::text(per_cent(ppm)),
+        // Audit records spell the place with a capital.
+        _ if field == "second_line" && text.eq_ignore_ascii_case("platform") => {
+            Cell::text(lang.t("全国平台", "National platform"))
+        }
+        _ if field == "second_line" && !text.is_empty() => Cell::text(lang.t("本省", "This province")),
         _ if field.ends_with("application") || field == "scope" => Cell::text(label(lang, text)),
         _ => Cell::text(quantity(lang, field, text).as_deref().unwrap_or(text)),
     }

@@ -13,12 +13,13 @@ use crate::routes::{NUMBER_PLAN, POLICIES};
 use crate::terms;
 
 /// Each policy's path below `/v1/`, the operation that changes it, and its Chinese and English name.
-const ALL_POLICIES: [(&str, &str, &str, &str); 5] = [
+const ALL_POLICIES: [(&str, &str, &str, &str); 6] = [
     ("policy", "set_policy", "账户", "Accounts"),
     ("bill-policy", "set_bill_policy", "缴费", "Bills"),
     ("award-policy", "set_award_policy", "派奖", "Prizes"),
     ("sp-admission-policy", "set_sp_admission_policy", "商户准入", "Merchant admission"),
     ("approval-policy", "set_approval_policy", "复核", "Approvals"),
+    ("service-policy", "set_service_policy", "客户服务", "Customer service"),
 ];
 
 pub(super) async fn number_plan(request: PageRequest) -> PageResult {
