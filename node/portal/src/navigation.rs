@@ -1,7 +1,7 @@
 //! The sidebar of the staff console. The permission table determines which links a user sees.
 
 use mpss_domain::staff::Permission::{self, *};
-use mpss_domain::staff::Principal;
+use mpss_domain::staff::{Principal, Role};
 
 use crate::lang::Lang;
 use crate::routes::*;
@@ -15,11 +15,15 @@ enum Audience {
     Staff,
     /// Those of them who have this permission.
     StaffWith(Permission),
+    /// Customer-service agents.
+    Agents,
+    /// Staff other than agents who have this permission.
+    OthersWith(Permission),
     /// The users of a merchant.
     Merchants,
 }
 
-use Audience::{All, Merchants, Staff, StaffWith};
+use Audience::{Agents, All, Merchants, OthersWith, Staff, StaffWith};
 
 /// Path, audience, icon, Chinese and English name.
 type Link = (&'static str, Audience, &'static str, &'static str, &'static str);
@@ -30,6 +34,7 @@ const SECTIONS: &[(&str, &str, &[Link])] = &[
         "",
         "",
         &[
+            (SERVICE, Agents, "phone", "用户查询", "Find a subscriber"),
             (HOME, Staff, "home", "总览", "Overview"),
             (SP_HOME, Merchants, "home", "总览", "Overview"),
             (SP_PRODUCTS, Merchants, "shopping", "我的商品", "My products"),
@@ -46,7 +51,7 @@ const SECTIONS: &[(&str, &str, &[Link])] = &[
         "客户服务",
         "Customer service",
         &[
-            (SERVICE, StaffWith(SubscriberRead), "phone", "用户查询", "Find a subscriber"),
+            (SERVICE, OthersWith(SubscriberRead), "phone", "用户查询", "Find a subscriber"),
             (WORK_ORDERS, StaffWith(WorkOrderRead), "message", "工单", "Work orders"),
             (DISPUTES, StaffWith(DisputeRead), "difference", "争议", "Disputes"),
             (INCIDENTS, StaffWith(IncidentRefund), "back", "批量退款", "Incident refunds"),
@@ -122,10 +127,13 @@ pub(crate) struct NavItem {
 
 /// Returns the sidebar of `user` on the page at the path `here`.
 pub(crate) fn sections(lang: Lang, user: &Principal, here: &str) -> Vec<NavSection> {
+    let is_agent = user.has_any(&[Role::Service1, Role::Service2]);
     let is_shown = |(_, audience, ..): &&Link| match *audience {
         All => true,
         Staff => user.sp.is_none(),
         StaffWith(permission) => user.sp.is_none() && user.may_initiate(permission),
+        Agents => user.sp.is_none() && is_agent,
+        OthersWith(permission) => user.sp.is_none() && !is_agent && user.may_initiate(permission),
         Merchants => user.sp.is_some(),
     };
     let current = current(links().filter(is_shown).map(|(path, ..)| *path), here);

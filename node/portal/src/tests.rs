@@ -33,6 +33,7 @@ mod orders;
 mod security;
 mod staff;
 mod statistics;
+mod subscriber_view;
 mod subscribers;
 mod upp_wallets;
 mod wallet;

@@ -18,7 +18,10 @@ use crate::builder::{Cell, PageBuilder, ROWS, Table};
 use crate::labels::{label, province_name, result_name};
 use crate::products;
 use crate::request::{PageRequest, PageResult};
-use crate::routes::{ADJUSTMENTS, DIFFERENCES, MERCHANTS, ORDERS, PRODUCTS, RUNS, SEARCH, SETTLEMENTS};
+use crate::routes::{
+    ADJUSTMENTS, DIFFERENCES, DISPUTES, MERCHANTS, ORDERS, PRODUCTS, RUNS, SEARCH, SETTLEMENTS, SUBSCRIBERS,
+    WORK_ORDERS,
+};
 
 /// The place that shows a record.
 #[derive(Clone, Copy)]
@@ -35,7 +38,7 @@ enum View {
 }
 
 /// The first letter of each kind of id, its view, and its Chinese and English name.
-const IDS: [(char, View, &str, &str); 20] = [
+const IDS: [(char, View, &str, &str); 22] = [
     ('O', View::Page(ORDERS, Permission::OrderRead), "订单号", "an order ID"),
     ('P', View::Payment, "支付编号", "a payment ID"),
     ('S', View::Page(MERCHANTS, Permission::ProductRead), "商户编号", "a merchant ID"),
@@ -52,6 +55,8 @@ const IDS: [(char, View, &str, &str); 20] = [
     ('L', View::Operation("get_sp_application"), "入网申请编号", "a merchant application ID"),
     ('Q', View::Operation("get_binding_request"), "绑卡申请编号", "a card binding request ID"),
     ('M', View::Operation("get_approval"), "复核申请编号", "an approval ID"),
+    ('K', View::Page(WORK_ORDERS, Permission::WorkOrderRead), "工单号", "a work order ID"),
+    ('E', View::Page(DISPUTES, Permission::DisputeRead), "争议编号", "a dispute ID"),
     ('V', View::None, "冲正编号", "a reversal ID"),
     ('R', View::None, "退款编号", "a refund ID"),
     ('C', View::Call, "通道请求编号", "the ID of a call to a payment rail"),
@@ -117,13 +122,17 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
         add_ticket(&mut page, ticket).await
     } else if let Some(msisdn) = Msisdn::parse_lenient(input) {
         explain("手机号码", "a phone number");
-        add_subscriber(&mut page, &msisdn.to_string()).await
+        add_number(&mut page, &msisdn.to_string()).await
     } else {
         explain("商户或商品名称", "the name of a merchant or product");
         request.portal.api.read(State::clone).await.map(|state| add_names(&mut page, &state, &input.to_lowercase()))
     };
     // A merchant chooses its request ids, so one can look like any of the above.
     let requests = add_requests(&mut page, input).await;
+    let subscriber = Msisdn::parse_lenient(input).filter(|_| request.can(Permission::SubscriberRead));
+    if let (Some(msisdn), Ok(false)) = (subscriber, &requests) {
+        return Ok(request.redirect(&format!("{SUBSCRIBERS}/{msisdn}")));
+    }
     let problem = match requests {
         Ok(true) => None,
         Ok(false) => found.err(),
@@ -305,41 +314,17 @@ async fn add_order_of_payment(page: &mut PageBuilder<'_>, id: PaymentId) -> Resu
     Ok(())
 }
 
-/// Adds the home province of a number and, if the user may read subscribers, its accounts.
-async fn add_subscriber(page: &mut PageBuilder<'_>, msisdn: &str) -> Result<(), ApiProblem> {
+/// Adds the home province of a number and, if the user may read subscribers, a link to its page.
+async fn add_number(page: &mut PageBuilder<'_>, msisdn: &str) -> Result<(), ApiProblem> {
     let (request, lang) = (page.request, page.layout.lang);
     let number = request.api().call(endpoints::number_lookup(msisdn)).await?;
     page.facts(vec![
         (request.t("归属省", "Home province"), Cell::text(request.province_name(&number.home_province))),
         (request.t("运营商", "Operator"), Cell::text(label(lang, &number.operator))),
     ]);
-    if !request.can(Permission::SubscriberRead) {
-        return Ok(());
+    if request.can(Permission::SubscriberRead) {
+        page.button(request.t("查看用户", "Open the subscriber's page"), format!("{SUBSCRIBERS}/{msisdn}"));
     }
-    let subscriber = request.api().call(endpoints::subscriber(msisdn)).await?;
-    page.operation_buttons(&["list_sms", "get_prizes", "record_tier"], &[("msisdn", msisdn)]);
-    let mut table = Table::new([
-        request.t("账户", "Account"),
-        request.t("余额", "Balance"),
-        request.t("今日已用", "Used today"),
-        request.t("日限额", "Daily limit"),
-        request.t("开户时间", "Opened"),
-        request.t("状态", "Status"),
-    ]);
-    for account in subscriber.accounts {
-        let statement = request.operation_link("get_statement", "", &[("id", &account.account_id)]);
-        table.row([
-            Cell::text(label(lang, &account.kind))
-                .link_if(statement.map(|(_, link)| link))
-                .caption(&account.account_id),
-            account.balance.as_deref().map_or_else(Cell::default, Cell::yuan),
-            Cell::yuan(&account.used_today),
-            Cell::yuan(&account.daily_limit),
-            Cell::timestamp(&account.opened_at),
-            Cell::status(lang, &account.status),
-        ]);
-    }
-    page.section(&format!("{} · {}", subscriber.customer_code, label(lang, &subscriber.tier)), table);
     Ok(())
 }
 

@@ -5,6 +5,7 @@ use crate::routes::Pages;
 pub(crate) mod disputes;
 pub(crate) mod incidents;
 pub(crate) mod recovery;
+mod start;
 pub(crate) mod subscriber;
 mod unmasking;
 mod work_order;

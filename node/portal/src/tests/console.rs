@@ -191,6 +191,7 @@ async fn prefilled_form_changes_only_the_edited_field() {
         ("set_policy", "password_failures_max", "4", "Wrong passwords before a lock"),
         ("set_award_policy", "tax_ppm", "100000", "Tax rate"),
         ("set_bill_policy", "known_for_ms", "86400000", "A paid bill stays known for"),
+        ("set_service_policy", "reset_payment_max", "100.00", "Limit per payment while restricted"),
         ("set_approval_policy", "approval_ttl_ms", "700000", "Approval requests expire after"),
     ] {
         let response = maker.edit(&format!("/operations/{link}"), &[(field, value)]).await;
@@ -260,7 +261,8 @@ async fn search_recognizes_ids_numbers_and_names() {
     let search = |text: &str| format!("/search?for={}", encoded(text));
     assert_eq!(agent.get(&search(&id.to_lowercase())).await.location, format!("/operator{order}"));
     agent.assert_contains(&search(&payment.to_string()), &["read as a payment ID", &format!("/operator{order}")]).await;
-    agent.assert_contains(&search(&format!("+86 {}", local(1))), &["read as a phone number", "Wallet balance"]).await;
+    let subscriber = agent.get(&search(&format!("+86 {}", local(1)))).await.location;
+    assert_eq!(subscriber, format!("/service/subscribers/{}", local(1)));
     site.staff_user("shen").await.assert_contains(&format!("/audit?user=mei&object={payment}"), &["1–1 of 1"]).await;
     agent.assert_contains(&search("FIRS"), &[&format!("/merchants/{sp}")]).await;
     agent.assert_contains("/search?q=FIRS", &[&format!("/merchants/{sp}")]).await;
@@ -273,7 +275,7 @@ async fn search_recognizes_ids_numbers_and_names() {
     let shown = agent.get(&search(&product.to_string())).await.location;
     agent.assert_contains(&shown, &["a thing", "On sale"]).await;
 
-    assert!(!operator.assert_contains(&search(&local(1).to_string()), &["Guangdong"]).await.contains("Wallet balance"));
+    assert!(!operator.assert_contains(&search(&local(1).to_string()), &["Guangdong"]).await.contains(&subscriber));
     for personal in [id.to_owned(), payment.to_string()] {
         operator.get(&search(&personal)).await.assert_error(403, "not_permitted");
     }
