@@ -16,6 +16,7 @@ pub mod amount;
 pub mod balance;
 pub mod caller;
 pub mod context;
+pub mod disputes;
 pub mod drain;
 pub mod effect_worker;
 pub mod env;

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use mpss_config::PasswordEncryptionSettings;
+use mpss_core::disputes::{CHARGEBACKS_PATH, DISPUTES_PATH};
 use mpss_core::self_service::messages::{MessageResult, ORDERS_PATH, SMS_PATH};
 use mpss_domain::ProvinceId;
 use mpss_routing::wire::{
@@ -220,7 +221,7 @@ impl FakeHome {
                 books.movements += u32::from(new);
                 PeerResult::Done
             }
-            ("POST", ["sms" | "orders"]) => match profile {
+            ("POST", ["sms" | "orders" | "disputes" | "chargebacks"]) => match profile {
                 HomeFaults::Refuses(number) => PeerResult::Refused { number, detail: None },
                 _ => {
                     books.messages.push(serde_json::from_slice(&call.body).unwrap());
@@ -338,10 +339,12 @@ impl PeerTransport for FakeHome {
                 }
             };
             let body = match (call.path.as_str(), result) {
-                (SMS_PATH | ORDERS_PATH, PeerResult::Refused { number, detail }) => {
+                (SMS_PATH | ORDERS_PATH | DISPUTES_PATH | CHARGEBACKS_PATH, PeerResult::Refused { number, detail }) => {
                     wire::encode(&MessageResult::Refused { number, detail })
                 }
-                (SMS_PATH | ORDERS_PATH, _) => wire::encode(&MessageResult::Done { replayed: false }),
+                (SMS_PATH | ORDERS_PATH | DISPUTES_PATH | CHARGEBACKS_PATH, _) => {
+                    wire::encode(&MessageResult::Done { replayed: false })
+                }
                 (_, result) => wire::encode(&PeerResponse { result, log_index: 1 }),
             };
             Ok(PeerReply { status: 200, headers: Vec::new(), body })

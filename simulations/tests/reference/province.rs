@@ -198,6 +198,7 @@ impl Province {
             Outcome::DeadlineChanged { .. } => "deadline changed",
             Outcome::SpApplication(_) => "application",
             Outcome::WorkOrder(_) | Outcome::CallRouted(_) => "work order",
+            Outcome::Dispute(_) => "dispute",
             Outcome::SmsAccepted(_) => "texts of an SP",
             Outcome::ApprovalPending(_) => "approval pending",
             Outcome::FileImported { .. }

@@ -67,6 +67,7 @@ pub(crate) struct SpEventInfo {
     /// `delivered`, `cancelled` (do not deliver, or revoke the delivery), `reversed` (the money has been returned),
     /// `refunded`, `refund_declined`, `cards_revealed`, `ticket_checked` or `received`. For an award:
     /// `award_awaiting_approval`, `award_crediting`, `award_accepted`, `award_rejected` or `award_returned`.
+    /// For a dispute: `dispute_opened`, `dispute_unanswered`, `dispute_decided`, `dispute_appealed` or `dispute_closed`.
     /// `payout_returned` means that the bank returned a payout and the account must be corrected.
     #[schema(example = "deliver")]
     kind: String,
@@ -89,7 +90,8 @@ pub(crate) struct SpEventInfo {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "R20260101120000000-44-00001")]
     refund_id: Option<AsString<RefundId>>,
-    /// With `refunded` and `payout_returned`: the amount in yuan.
+    /// With `refunded` and `payout_returned`: the amount in yuan. For a dispute, the amount claimed at its opening, and
+    /// afterwards the amount awarded.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "2.00")]
     amount: Option<Yuan>,
@@ -97,6 +99,10 @@ pub(crate) struct SpEventInfo {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "W20260101120000000-44-00001")]
     award_id: Option<AsString<AwardId>>,
+    /// For dispute events, the dispute.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, example = "E20260101120000000-44-00001")]
+    dispute_id: Option<AsString<mpss_domain::DisputeId>>,
     /// The log index of the event.
     log_index: u64,
 }
@@ -105,7 +111,7 @@ impl SpEventInfo {
     fn of(record: &JournalRecord) -> Option<Self> {
         let JournalBody::SpEventPublished { number, event, .. } = record.body else { return None };
         let (order, award) = match event {
-            SpEvent::Order { order, .. } => (Some(order), None),
+            SpEvent::Order { order, .. } | SpEvent::Dispute { order, .. } => (Some(order), None),
             SpEvent::Award { order, award, .. } => (Some(order), Some(award)),
             SpEvent::PayoutReturned { .. } => (None, None),
         };
@@ -120,12 +126,17 @@ impl SpEventInfo {
             refund_id: None,
             amount: None,
             award_id: award.map(AsString),
+            dispute_id: None,
             log_index: record.position.index(),
         };
         body.kind = match event {
             SpEvent::PayoutReturned { settlement, amount } => {
                 (body.settlement_id, body.amount) = (Some(AsString(settlement)), Some(Yuan(amount)));
                 "payout_returned".to_owned()
+            }
+            SpEvent::Dispute { dispute, event, amount, .. } => {
+                (body.dispute_id, body.amount) = (Some(AsString(dispute)), Some(Yuan(amount)));
+                format!("dispute_{}", event.name())
             }
             SpEvent::Award { status, .. } => format!("award_{}", status.name()),
             SpEvent::Order { event, before, .. } => match event {

@@ -11,6 +11,7 @@
 //! | `POST /peer/v1/awards` | credit a prize | done, refused |
 //! | `POST /peer/v1/payment-codes` | look up the owner of a payment code | code_of, refused |
 //! | `POST /peer/v1/replays` | count a repeated order as a password attempt | done, refused |
+//! | `POST /peer/v1/disputes`, `…/chargebacks` | report a dispute to the home province, or a chargeback to the serving one | done, refused |
 //! | `POST /peer/v1/sms` | process an SMS that another province has received | done, refused |
 //! | `POST /peer/v1/offers`, `…/orders` | quote and buy a product by its code, for the caller's subscriber | offer, done, refused |
 //! | `GET /peer/v1/encryption-key` | get the public key for passwords | encryption_key |
@@ -42,6 +43,7 @@ use bytes::Bytes;
 use mpss_core::accounting::close::certify;
 use mpss_core::caller::{AuthMethod, Caller, CallerIdentity};
 use mpss_core::context::Context;
+use mpss_core::disputes::{CHARGEBACKS_PATH, DISPUTES_PATH};
 use mpss_core::home::{Home, IncomingPrize};
 use mpss_core::request_error::RequestError;
 use mpss_core::self_service::messages::{OFFERS_PATH, ORDERS_PATH, SMS_PATH};
@@ -82,6 +84,7 @@ use self::days::{DatedResponse, Subject};
 mod close;
 mod days;
 pub mod directory;
+mod disputes;
 pub mod forwarded;
 pub mod members;
 pub mod postings;
@@ -127,6 +130,8 @@ pub fn router(context: Context, home: Home) -> (Router, InFlight) {
         (AWARDS, Method::POST),
         (CODES, Method::POST),
         (REPLAYS, Method::POST),
+        (DISPUTES_PATH, Method::POST),
+        (CHARGEBACKS_PATH, Method::POST),
         (SMS_PATH, Method::POST),
         (OFFERS_PATH, Method::POST),
         (ORDERS_PATH, Method::POST),
@@ -166,6 +171,8 @@ pub fn router(context: Context, home: Home) -> (Router, InFlight) {
         .route(AWARDS, post(award))
         .route(CODES, post(code_owner))
         .route(REPLAYS, post(count_replay))
+        .route(DISPUTES_PATH, post(disputes::dispute))
+        .route(CHARGEBACKS_PATH, post(disputes::chargeback))
         .route(SMS_PATH, post(self_service::sms))
         .route(OFFERS_PATH, post(self_service::offer))
         .route(ORDERS_PATH, post(self_service::order))

@@ -85,11 +85,11 @@ fn digest(text: &str) -> u128 {
     u128::from_be_bytes(Sha256::digest(text)[..16].try_into().expect("SHA-256 has 32 bytes"))
 }
 
-fn done(reply: Reply) -> MessageResult {
+pub(super) fn done(reply: Reply) -> MessageResult {
     MessageResult::Done { replayed: reply.replayed }
 }
 
-fn respond(result: Result<MessageResult, RequestError>) -> HandlerResult {
+pub(super) fn respond(result: Result<MessageResult, RequestError>) -> HandlerResult {
     Ok(json_response(&match result {
         Err(RequestError::Refused { refusal, .. }) => {
             let (number, detail) = refusal_to_wire(refusal);

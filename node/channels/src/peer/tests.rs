@@ -14,6 +14,7 @@ use tower::ServiceExt;
 use super::*;
 
 mod accounting;
+mod disputes;
 mod self_service;
 
 struct TestPeer {

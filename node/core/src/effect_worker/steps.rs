@@ -11,6 +11,7 @@
 //!  CreditTransfer   done or refused ─▶ RecordTransferCredit
 //!  CreditAward      done or refused ─▶ RecordAward
 //!  CapturePayment   done, or nothing to capture ─▶ RecordCapture
+//!  ReportDispute, ReportChargeback  done or refused ─▶ AcknowledgeEffects
 //!  Call             see `calls.rs`
 //! ```
 
@@ -47,6 +48,9 @@ pub(super) enum RetryReason {
     /// This node's key cannot decrypt the data for the bank.
     #[error(transparent)]
     Decryption(#[from] DecryptError),
+    /// The other province did not accept a report.
+    #[error(transparent)]
+    Report(#[from] crate::request_error::RequestError),
     /// The response or decision could not be recorded.
     #[error(transparent)]
     NotRecorded(#[from] RecordError),
@@ -69,7 +73,9 @@ pub(super) fn lane_of(row: &EffectRow, here: ProvinceId) -> Option<LaneKey> {
         Effect::ReversePayment { home, .. }
         | Effect::RefundPayment { home, .. }
         | Effect::CapturePayment { home, .. }
+        | Effect::ReportDispute { home, .. }
         | Effect::CreditAward { home, .. } => Some((home, Kind::Forward)),
+        Effect::ReportChargeback { serving, .. } => Some((serving, Kind::Forward)),
         Effect::NotifyBank { bank_name, .. } | Effect::RequestBinding { bank_name, .. } => {
             Some((here, Kind::BankWebhook(bank_name)))
         }
@@ -93,6 +99,7 @@ pub(super) async fn step(context: &Context, leadership: &LeadershipTerm, lane: L
         Effect::CreditTransfer { transfer, payee_home } => driver.credit(transfer, payee_home).await,
         Effect::CapturePayment { order, home } => driver.capture(order, home).await,
         Effect::CreditAward { award, home } => driver.credit_award(award, home).await,
+        Effect::ReportDispute { .. } | Effect::ReportChargeback { .. } => Box::pin(driver.report(row)).await,
         Effect::Call { call, .. } => driver.call(row.id, call).await,
         Effect::NotifyBank { binding, bank_name } => driver.notify_bank(row.id, binding, bank_name).await,
         Effect::RequestBinding { binding_request, .. } => driver.send_binding_request(row.id, binding_request).await,
@@ -264,6 +271,15 @@ impl Step<'_> {
             webhook.notify(payload, self.context.env.clock.real_ms()).await?;
         }
         self.leadership.record(Command::AcknowledgeEffects(command::AcknowledgeEffects { effects: vec![row] })).await?;
+        Ok(())
+    }
+
+    /// Reports a dispute or a chargeback to the other province of its order.
+    async fn report(&self, row: &EffectRow) -> Result<(), RetryReason> {
+        crate::disputes::report(self.context, &row.effect).await?;
+        self.leadership
+            .record(Command::AcknowledgeEffects(command::AcknowledgeEffects { effects: vec![row.id] }))
+            .await?;
         Ok(())
     }
 

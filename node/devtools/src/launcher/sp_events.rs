@@ -54,7 +54,9 @@ fn money_event(node: &Context, record: &JournalRecord) -> Option<MoneyEvent> {
             let prize = node.replica.read(|state| state.award(award).map(|award| award.prize))?;
             (MoneyEventKind::Prize, award.to_string(), order, prize)
         }
-        SpEvent::Order { .. } | SpEvent::Award { .. } | SpEvent::PayoutReturned { .. } => return None,
+        SpEvent::Order { .. } | SpEvent::Award { .. } | SpEvent::PayoutReturned { .. } | SpEvent::Dispute { .. } => {
+            return None;
+        }
     };
     Some(MoneyEvent { kind, id, order: order.to_string(), amount, at: record.at })
 }

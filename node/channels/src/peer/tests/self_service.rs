@@ -8,7 +8,7 @@ use super::*;
 
 impl TestPeer {
     /// Posts with the certificate of `province`.
-    async fn post_from(&self, province: u8, path: &str, body: &Value) -> (u16, Value) {
+    pub(super) async fn post_from(&self, province: u8, path: &str, body: &Value) -> (u16, Value) {
         let request = Request::builder().method("POST").uri(path).extension(NodeName { province, number: 1 });
         let request = request.body(Body::from(body.to_string())).unwrap();
         let (parts, body) = self.router.clone().oneshot(request).await.unwrap().into_parts();
