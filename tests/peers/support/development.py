@@ -10,6 +10,8 @@ TOKENS = [
     (r"GET /v1/(accounts|subscribers|orders|transfers|top-ups|bindings|sms)\b|\w+ /v1/subscribers/", "dev-service"),
     (r"POST /v1/orders/.*/(reversal|refunds|delivery|shipment)$", "dev-supervisor"),
     (r"\w+ /v1/(incident-refunds|approvals/.*/orders)$", "dev-service"),
+    (r"POST /v1/disputes/.*/decision$", "dev-supervisor"),
+    (r"\w+ /v1/(disputes\b|orders/.*/disputes$)", "dev-service"),
     (r"POST /v1/.*/review$", "dev-reviewer-2"),
     (r"POST /v1/approvals/.*/decision$", "dev-finance-2"),
     (r"\w+ /v1/(.*policy$|sps/.*/(prize-pool|award-files|fee-plan|payout-account|(monthly-)?statements))", "dev-finance"),

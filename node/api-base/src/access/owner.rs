@@ -63,6 +63,7 @@ impl AccessCheck<'_> {
         // check.
         let has_no_row = row.missing.is_none()
             && (is_write(&self.parts.method)
+                || self.operation.id == "list_disputes"
                 || self.operation.permissions == [Permission::ApprovalRead]
                 // The handler lists only the caller's own.
                 || self.operation.permissions == [Permission::WorkOrderRead]
@@ -141,6 +142,11 @@ impl AccessCheck<'_> {
             Counterparty::Sp(sp) => Some(of_sp(sp)),
             _ => None,
         };
+        let dispute = |state: &State, id| {
+            let row = state.dispute(id)?;
+            // The number may have changed hands between the order and its dispute.
+            Some(Row { sp: Some(row.sp), tenure: Some(Tenure::At(row.order.issued_at())), ..of_customer(row.msisdn) })
+        };
         match kind {
             "settlements" => self.find(id, Refusal::SettlementNotFound, settlement).await,
             "payout-files" => self.find(id, Refusal::SettlementNotFound, |_, _: mpss_domain::PayoutFileId| None).await,
@@ -164,6 +170,7 @@ impl AccessCheck<'_> {
                 self.find(id, Refusal::WorkOrderNotFound, owners).await
             }
             "sps" => self.find(id, Refusal::SpNotFound, |_, id| Some(of_sp(id))).await,
+            "disputes" => self.find(id, Refusal::DisputeNotFound, dispute).await,
             "products" => self.find(id, Refusal::ProductNotFound, product).await,
             "awards" => self.find(id, Refusal::AwardNotFound, award).await,
             "sp-applications" => self.find(id, Refusal::SpNotFound, |_, _: mpss_domain::SpApplicationId| None).await,

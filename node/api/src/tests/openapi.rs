@@ -415,6 +415,7 @@ async fn sample_requests_pass_validation() {
         let letter = match path.split('/').nth(2).unwrap_or_default() {
             "accounts" => 'A',
             "orders" => 'O',
+            "disputes" => 'E',
             "products" => 'G',
             "sps" => 'S',
             "sp-applications" => 'L',
