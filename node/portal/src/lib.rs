@@ -34,6 +34,7 @@ mod assets;
 mod banner;
 mod builder;
 mod console;
+mod disputes;
 pub mod embed;
 mod field_labels;
 mod finance;

@@ -39,6 +39,7 @@ const SECTIONS: &[(&str, &str, &[Link])] = &[
             (SP_HOME, Merchants, "home", "总览", "Overview"),
             (SP_PRODUCTS, Merchants, "shopping", "我的商品", "My products"),
             ("/sp/orders", Merchants, "orders", "订单", "Orders"),
+            (SP_DISPUTES, Merchants, "difference", "争议", "Disputes"),
             (SETTLEMENT, Merchants, "transfer", "结算", "Settlement"),
             (SP_WEBHOOKS, Merchants, "message", "通知记录", "Webhooks"),
             (SP_SUPPORT, Merchants, "phone", "工单", "Work orders"),

@@ -38,6 +38,7 @@ pub(crate) const REVIEW: &str = "/review";
 pub(crate) const APPLICATIONS: &str = "/review/applications";
 
 pub(crate) const SP_HOME: &str = "/sp";
+pub(crate) const SP_DISPUTES: &str = "/sp/disputes";
 pub(crate) const SP_PRODUCTS: &str = "/sp/products";
 pub(crate) const SP_WEBHOOKS: &str = "/sp/webhooks";
 pub(crate) const SP_SUPPORT: &str = "/sp/support";

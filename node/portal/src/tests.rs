@@ -27,6 +27,7 @@ mod alarms;
 mod changes;
 mod channels;
 mod console;
+mod disputes;
 mod finance;
 mod opening;
 mod orders;

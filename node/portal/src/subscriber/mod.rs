@@ -10,6 +10,7 @@ mod bind;
 mod buy;
 mod cards;
 mod confirm;
+mod disputes;
 mod home;
 mod monthly_bill;
 mod open;
@@ -40,6 +41,10 @@ pub(crate) fn pages() -> Pages {
         ("/orders/{id}/confirm", post(confirm::decide), POST),
         ("/orders/{id}/cards", post(cards::reveal), POST),
         ("/orders/{id}/receipt", post(receipt::record), POST),
+        ("/orders/{id}/disputes", get(disputes::of_order).post(disputes::create), BOTH),
+        ("/disputes/{id}", get(disputes::show).post(disputes::add_entry), BOTH),
+        ("/disputes/{id}/upload", post(disputes::upload), POST),
+        ("/disputes/{id}/file", get(disputes::file), GET),
         ("/accounts", get(accounts::show), GET),
         ("/accounts/{id}", get(statement::show), GET),
         ("/accounts/{id}/bank-balance", get(bank_balance::show), GET),

@@ -1,0 +1,108 @@
+//! A subscriber's disputes (争议): the form that opens one, and its progress.
+
+use askama::Template;
+use mpss_api::ApiProblem;
+use mpss_api_types::support::disputes::{self, DisputeResponse, OrderDisputesResponse};
+
+use crate::disputes::{REASONS, act, attach, download, next_step, open, state_of, word};
+use crate::layout::Layout;
+use crate::request::{PageRequest, PageResult};
+
+#[derive(Template)]
+#[template(path = "portal/subscriber/order_disputes.html")]
+struct OrderDisputesPage<'a> {
+    p: Layout,
+    order: &'a str,
+    found: OrderDisputesResponse,
+    /// The value and the label of each ground, and the attribute that selects it.
+    reasons: Vec<(&'static str, &'static str, &'static str)>,
+    amount: String,
+    text: &'a str,
+}
+
+impl OrderDisputesPage<'_> {
+    fn state(&self, row: &DisputeResponse) -> &'static str {
+        state_of(self.p.lang, row)
+    }
+}
+
+#[derive(Template)]
+#[template(path = "portal/subscriber/dispute.html")]
+struct DisputePage<'a> {
+    p: Layout,
+    row: DisputeResponse,
+    state: &'static str,
+    next: Option<String>,
+    text: &'a str,
+}
+
+impl DisputePage<'_> {
+    fn word(&self, value: &str) -> &'static str {
+        word(self.p.lang, value)
+    }
+
+    fn may(&self, action: &str) -> bool {
+        self.row.actions.iter().any(|known| known == action)
+    }
+}
+
+pub(super) async fn of_order(request: PageRequest) -> PageResult {
+    order_page(&request, None).await
+}
+
+pub(super) async fn create(request: PageRequest) -> PageResult {
+    request.require_subscriber()?;
+    match open(&request, request.id()).await {
+        Ok(id) => Ok(request.redirect(&format!("/disputes/{id}"))),
+        Err(problem) => order_page(&request, Some(&problem)).await,
+    }
+}
+
+async fn order_page(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResult {
+    request.require_subscriber()?;
+    let (order, form) = (request.id(), &request.form);
+    let found = request.or_error_page(request.api().call(disputes::disputes_of_order(order)).await)?;
+    let (p, status) = request.layout_with_error(request.t("订单争议", "Dispute this order"), &request.path, problem);
+    let selection = |reason: &str| if reason == form.get("reason") { " selected" } else { "" };
+    let reasons = REASONS.map(|reason| (reason, word(request.lang, reason), selection(reason))).into();
+    let amount = form.non_empty("amount").or(found.disputable.as_deref()).unwrap_or_default().to_owned();
+    Ok(request.render(status, &OrderDisputesPage { p, order, found, reasons, amount, text: form.get("text") }))
+}
+
+pub(super) async fn show(request: PageRequest) -> PageResult {
+    dispute_page(&request, None).await
+}
+
+async fn dispute_page(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResult {
+    request.require_subscriber()?;
+    let row = request.or_error_page(request.api().call(disputes::dispute(request.id())).await)?;
+    let path = format!("/disputes/{}", row.dispute_id);
+    let (p, status) = request.layout_with_error(request.t("争议", "Dispute"), &path, problem);
+    let (state, next) = (state_of(request.lang, &row), next_step(request.lang, &row));
+    Ok(request.render(status, &DisputePage { p, row, state, next, text: request.form.get("text") }))
+}
+
+async fn finish(request: &PageRequest, result: Result<(), ApiProblem>) -> PageResult {
+    match result {
+        Ok(()) => Ok(request.redirect(&format!("/disputes/{}", request.id()))),
+        Err(problem) => dispute_page(request, Some(&problem)).await,
+    }
+}
+
+pub(super) async fn add_entry(request: PageRequest) -> PageResult {
+    request.require_subscriber()?;
+    let result = act(&request).await;
+    finish(&request, result).await
+}
+
+pub(super) async fn upload(mut request: PageRequest) -> PageResult {
+    request.require_subscriber()?;
+    let file = request.upload.take();
+    let result = attach(&request, file).await;
+    finish(&request, result).await
+}
+
+pub(super) async fn file(request: PageRequest) -> PageResult {
+    request.require_subscriber()?;
+    download(&request).await
+}
