@@ -87,7 +87,7 @@ pub(crate) async fn open(request: &PageRequest, order: &str) -> Result<String, A
 }
 
 /// Sends the action of the submitted form.
-pub(crate) async fn act(request: &PageRequest) -> Result<(), ApiProblem> {
+pub(crate) async fn send_entry(request: &PageRequest) -> Result<(), ApiProblem> {
     let action = request.form.get("action");
     let call =
         disputes::add_entry(request.id(), action, request.form.non_empty("text")).with_key(key(request, action)?);

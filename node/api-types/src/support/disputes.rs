@@ -171,11 +171,11 @@ pub struct DisputeEntry {
     /// `opened`, `answered`, `commented`, `unanswered`, `decided`, `appealed`, `refund_failed` or `closed`.
     #[schema(example = "answered")]
     pub event: String,
-    /// The party that acted, `customer` or `merchant`. Absent for the second line, the bank and deadlines.
+    /// The party that caused the event, `customer` or `merchant`. Absent for the second line, the bank and deadlines.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "merchant")]
     pub party: Option<String>,
-    /// The user who acted. Only for staff.
+    /// The user who caused it. Only for staff.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub by: Option<String>,
     /// The amount awarded after the event, in yuan.
@@ -249,7 +249,7 @@ pub fn dispute(id: &str) -> Request<DisputeResponse> {
     Request::at("GET", &["disputes", id])
 }
 
-/// Acts as a party; see [`DisputeEntryRequest::action`].
+/// Sends a party's action; see [`DisputeEntryRequest::action`].
 pub fn add_entry(id: &str, action: &str, text: Option<&str>) -> Request<DisputeReceiptResponse> {
     let body = DisputeEntryRequest { action: action.to_owned(), text: text.map(str::to_owned) };
     Request::at("POST", &["disputes", id, "entries"]).json(body)

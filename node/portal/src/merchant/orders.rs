@@ -229,6 +229,7 @@ async fn render(request: &PageRequest, order: &OrderResponse, problem: Option<&A
     let path = format!("/sp/orders/{}", order.order_id);
     let mut page = crate::orders::start(request, &path, Some(order.product.title.as_str()), why.as_ref());
     crate::orders::add_facts(&mut page, order, Vec::new());
+    Box::pin(crate::service::disputes::order_section(request, &mut page, &order.order_id)).await;
     crate::orders::add_events(&mut page, order);
     page.layout.refresh = order.is_open();
     if let Some(refundable) = order.refundable() {

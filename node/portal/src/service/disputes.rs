@@ -7,7 +7,7 @@ use mpss_domain::staff::Permission;
 use mpss_http::ErrorCode;
 
 use crate::builder::{Cell, Field, Form, PageBuilder, Tab, Table, Tone};
-use crate::disputes::{REASONS, act, attach, next_step, open, state_of, word};
+use crate::disputes::{REASONS, attach, next_step, open, send_entry, state_of, word};
 use crate::request::{ErrorPage, PageRequest, PageResult, WORK_ORDER};
 use crate::routes::{BOTH, DIFFERENCES, DISPUTES, GET, ORDERS, POST, Pages, SP_DISPUTES, WORK_ORDERS};
 
@@ -304,7 +304,7 @@ async fn finish(request: &PageRequest, result: Result<(), ApiProblem>) -> PageRe
 
 async fn add_entry(request: PageRequest) -> PageResult {
     base(&request)?;
-    let result = act(&request).await;
+    let result = send_entry(&request).await;
     finish(&request, result).await
 }
 

@@ -4,7 +4,7 @@ use askama::Template;
 use mpss_api::ApiProblem;
 use mpss_api_types::support::disputes::{self, DisputeResponse, OrderDisputesResponse};
 
-use crate::disputes::{REASONS, act, attach, download, next_step, open, state_of, word};
+use crate::disputes::{REASONS, attach, download, next_step, open, send_entry, state_of, word};
 use crate::layout::Layout;
 use crate::request::{PageRequest, PageResult};
 
@@ -91,7 +91,7 @@ async fn finish(request: &PageRequest, result: Result<(), ApiProblem>) -> PageRe
 
 pub(super) async fn add_entry(request: PageRequest) -> PageResult {
     request.require_subscriber()?;
-    let result = act(&request).await;
+    let result = send_entry(&request).await;
     finish(&request, result).await
 }
 

@@ -129,6 +129,8 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
     let mut facts = work_orders::facts(request, &row);
     let order = row.order_id.as_ref().map(|id| Cell::text(id).link(format!("/orders/{id}")));
     facts.extend(order.map(|order| (lang.t("订单", "Order"), order)));
+    let dispute = row.dispute_id.as_ref().map(|id| Cell::text(id).link(format!("/disputes/{id}")));
+    facts.extend(dispute.map(|dispute| (lang.t("争议", "Dispute"), dispute)));
     let page = WorkOrderPage {
         p,
         is_solved: row.status == "solved",

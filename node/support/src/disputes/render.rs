@@ -30,7 +30,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Returns the party for which the caller acts.
+    /// Returns the party that the caller represents.
     pub(super) const fn party(self) -> DisputeParty {
         if matches!(self, Self::Merchant(_)) { DisputeParty::Merchant } else { DisputeParty::Customer }
     }

@@ -45,7 +45,7 @@ async fn contested_dispute_is_decided_appealed_and_seen_only_by_its_parties() {
     api.account(1, 10).await;
     api.account(2, 10).await;
     let shop = api.partner(SpKeyAlgorithm::HmacSha256, 1).await;
-    let other = api.partner(SpKeyAlgorithm::HmacSha256, 2).await;
+    let other = api.partner(SpKeyAlgorithm::Ed25519, 2).await;
     let order = delivered(&api, &shop, "buy").await;
 
     api.execute(claim(&order, "open", 2)).await.problem(404, "order_not_found");
