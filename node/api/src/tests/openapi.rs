@@ -56,7 +56,7 @@ async fn exactly_the_documented_operations_are_served() {
 fn routes_are_added_only_with_their_description() {
     // `.route(` would serve an undocumented route; `route!` cannot.
     let mut declared = 0;
-    let mut dirs = vec![PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("src")];
+    let mut dirs = Vec::from(["src", "../support/src"].map(|dir| PathBuf::from(env!("CARGO_MANIFEST_DIR")).join(dir)));
     while let Some(dir) = dirs.pop() {
         for entry in std::fs::read_dir(dir).unwrap() {
             let path = entry.unwrap().path();
