@@ -81,7 +81,7 @@ pub struct TimelineStep {
     /// The province that recorded the step, or that has not answered.
     #[schema(example = "44")]
     pub province: String,
-    /// Id of the participant that acted.
+    /// Id of the participant that took the step.
     #[schema(example = "serving")]
     pub from: String,
     /// Id of the participant that was addressed; the same as `from` for an internal step.

@@ -195,6 +195,8 @@ async fn every_route_with_a_foreign_id_forwards_or_refuses_staff() {
             let Some(id) = id.and_then(|id| id["example"].as_str()).filter(|id| id.contains("-44-")) else { continue };
             if operation["x-mpss-permission"][0] == "partner.call"
                 || exempt.iter().any(|path| template.starts_with(path))
+                // It gathers instead, and passes on only the error codes that it knows.
+                || template == "/v1/orders/{id}/why"
             {
                 continue;
             }

@@ -149,6 +149,7 @@ const TITLES: &[(&str, &str)] = &[
     ("set_bill_policy", "修改缴费限额"),
     ("get_sp_admission_policy", "查看商户价格上限"),
     ("set_sp_admission_policy", "修改商户价格上限"),
+    ("explain_order", "查询订单结果的原因"),
     ("list_order_actions", "查询订单可办理的操作"),
     ("refund_incident", "批量退款"),
     ("get_incident", "查看批量退款明细"),
