@@ -38,7 +38,7 @@ pub struct OrderSummary {
     #[schema(example = "11")]
     pub home_province: String,
     /// The buyer's number; masked except for the buyer.
-    #[schema(example = "189****6201")]
+    #[schema(example = "18912345678")]
     pub msisdn: String,
     /// Amount in yuan.
     #[schema(example = "60.00")]

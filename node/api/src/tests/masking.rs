@@ -25,6 +25,7 @@ const REVIEWED: &[(&str, &str)] = &[
     // Not personal data.
     ("get_subscriber", "customer_code"),
     ("get_subscriber_overview", "customer_action"),
+    ("explain_order", "customer_action"),
     ("list_purchases", "customer_action"),
     ("list_rejections", "customer_action"),
     ("_agreement", "payer"),
