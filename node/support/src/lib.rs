@@ -5,6 +5,7 @@ use mpss_api_base::access::Route;
 
 mod attachments;
 mod disputes;
+pub mod help;
 mod order_actions;
 mod policy;
 mod recovery;
