@@ -24,6 +24,7 @@ use mpss_core::supervision::Tree;
 use mpss_core::topology;
 use mpss_routing::PlanFileError;
 use mpss_runtime::Env;
+use mpss_support::help::{KnowledgeBase, LoadError};
 use tokio::sync::watch;
 
 mod alarm_delivery;
@@ -73,6 +74,9 @@ pub enum NodeError {
     /// The portability file is invalid.
     #[error("setting number_plan.portability_file: {0}")]
     Portability(#[source] PlanFileError),
+    /// The directory of help articles is invalid.
+    #[error("setting portal.help_dir")]
+    Help(#[from] LoadError),
     /// A configured file cannot be read.
     #[error("setting {setting}: {path} cannot be read")]
     Unreadable {
@@ -107,6 +111,7 @@ pub(crate) async fn read_inputs(settings: &Settings) -> Result<NodeTls, NodeErro
     let tls = NodeTls::open(settings)?;
     tls.with_partners(settings)?;
     plan::initial_plan(settings).await?;
+    KnowledgeBase::load(&settings.portal.help_dir)?;
     Ok(tls)
 }
 
@@ -193,6 +198,7 @@ impl Node {
         external: ExternalSystems,
     ) -> Result<(Self, Services), NodeError> {
         let number_plan = plan::initial_plan(&settings).await?;
+        let help = KnowledgeBase::load(&settings.portal.help_dir)?;
         let (fatal_sender, fatal) = watch::channel(None);
         let hook = Arc::new(move |reason: String| {
             tracing::error!(%reason, "fatal error");
@@ -209,7 +215,7 @@ impl Node {
             initial_staff::start_creating(&context);
         }
         let actors = Tree::start(&context, &external, hook).await?;
-        let services = Services::new(&context, home, serving);
+        let services = Services::new(&context, home, serving, &help);
         let gauges = gauges::start(&context);
         Ok((
             Self {

@@ -28,6 +28,7 @@ use mpss_http::pacer::Pacer;
 use mpss_http::rate_limit::RateLimiter;
 use mpss_http::route_metrics::RouteMetrics;
 use mpss_http::trace::RequestSampler;
+use mpss_support::help::KnowledgeBase;
 use tower::ServiceExt;
 
 mod assets;
@@ -40,6 +41,7 @@ mod field_labels;
 mod finance;
 mod form;
 mod headers;
+mod help;
 mod labels;
 mod lang;
 mod layout;
@@ -89,7 +91,7 @@ fn pages(site: Site) -> Pages {
             files(&[&STYLE, &CONSOLE_STYLE, &CONSOLE_SCRIPT]),
         ],
     };
-    groups.into_iter().flatten().collect()
+    groups.into_iter().flatten().chain(help::pages()).collect()
 }
 
 fn files(assets: &[&'static Asset]) -> Pages {
@@ -105,13 +107,13 @@ fn first_segment(path: &str) -> &str {
 }
 
 /// Builds the router for `portal.listen` and its in-flight counter. Returns `None` if no session key is configured.
-pub fn router(context: Context, api: InProcessClient) -> Option<(Router, InFlight)> {
-    router_of(Site::Subscribers, context, api)
+pub fn router(context: Context, api: InProcessClient, help: KnowledgeBase) -> Option<(Router, InFlight)> {
+    router_of(Site::Subscribers, context, api, help)
 }
 
 /// Adds the staff pages to the API router of a listener, if a session key is configured.
-pub fn with_staff_pages(listener: Router, context: Context, api: InProcessClient) -> Router {
-    let Some((pages, _)) = router_of(Site::Staff, context, api) else { return listener };
+pub fn with_staff_pages(listener: Router, context: Context, api: InProcessClient, help: KnowledgeBase) -> Router {
+    let Some((pages, _)) = router_of(Site::Staff, context, api, help) else { return listener };
     Router::new().fallback(async move |request: Request| {
         let is_page = match first_segment(request.uri().path()) {
             "" => {
@@ -124,7 +126,7 @@ pub fn with_staff_pages(listener: Router, context: Context, api: InProcessClient
     })
 }
 
-fn router_of(site: Site, context: Context, api: InProcessClient) -> Option<(Router, InFlight)> {
+fn router_of(site: Site, context: Context, api: InProcessClient, help: KnowledgeBase) -> Option<(Router, InFlight)> {
     let (settings, listener) = (&context.settings.portal, &context.settings.http);
     let session_keys = SessionKeys::of(&context.settings)?;
     let body_timeout = Duration::from_millis(listener.header_timeout_ms);
@@ -148,6 +150,7 @@ fn router_of(site: Site, context: Context, api: InProcessClient) -> Option<(Rout
         body: BodyLimits { bytes_max: settings.form_bytes_max, timeout: body_timeout },
         addresses: RateLimiter::new(settings.address_requests_per_second, &*context.env.random),
         site,
+        help,
         context,
     };
     let routed = all.into_iter().fold(Router::new(), |router, (path, page, _)| router.route(path, page));

@@ -46,6 +46,7 @@ const SECTIONS: &[(&str, &str, &[Link])] = &[
             ("/sp/keys", Merchants, "key", "密钥", "Keys"),
             (STATISTICS, Merchants, "chart", "业务统计", "Statistics"),
             (PENDING_APPROVALS, All, "check", "待复核", "Pending approvals"),
+            (HELP, All, "book", "帮助中心", "Help"),
         ],
     ),
     (

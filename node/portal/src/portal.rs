@@ -7,6 +7,7 @@ use mpss_config::PortalSettings;
 use mpss_core::context::Context;
 use mpss_http::body::BodyLimits;
 use mpss_http::rate_limit::RateLimiter;
+use mpss_support::help::KnowledgeBase;
 
 use crate::session::SessionKeys;
 
@@ -21,6 +22,7 @@ pub(crate) struct PortalParts {
     pub(crate) body: BodyLimits,
     pub(crate) addresses: RateLimiter,
     pub(crate) site: Site,
+    pub(crate) help: KnowledgeBase,
 }
 
 impl std::ops::Deref for Portal {

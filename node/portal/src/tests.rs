@@ -17,6 +17,7 @@ use mpss_domain::products::{Application, Terms};
 use mpss_domain::{Command, Money, Msisdn, Outcome, ProductId, Scope, SpId, State};
 use mpss_http::percent::encoded;
 use mpss_runtime::real::OsRandom;
+use mpss_support::help::KnowledgeBase;
 use mpss_test_province::{TEST_PASSWORD, TestNode, local, visitor};
 use tower::ServiceExt;
 
@@ -29,6 +30,7 @@ mod channels;
 mod console;
 mod disputes;
 mod finance;
+mod help;
 mod opening;
 mod orders;
 mod security;
@@ -71,7 +73,8 @@ impl Site {
     fn routers(node: &TestNode, context: Context) -> (Router, Router) {
         let options = HttpOptions::new(&context.settings.http, Arc::new(String::new));
         let inside = api(context.clone(), node.home.clone(), node.serving.clone(), options);
-        (router(context.clone(), inside.clone()).unwrap().0, with_staff_pages(Router::new(), context, inside))
+        let (portal, _) = router(context.clone(), inside.clone(), KnowledgeBase::default()).unwrap();
+        (portal, with_staff_pages(Router::new(), context, inside, KnowledgeBase::default()))
     }
 
     /// Serves the same state in production mode.

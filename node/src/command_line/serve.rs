@@ -199,6 +199,7 @@ fn failure(error: NodeError) -> Failure {
     match error {
         NodeError::Plan(_)
         | NodeError::Portability(_)
+        | NodeError::Help(_)
         | NodeError::Unreadable { .. }
         | NodeError::Tls(_)
         | NodeError::AuthMode { .. } => Failure::usage(message),

@@ -14,6 +14,7 @@ use mpss_http::accept::OverTls;
 use mpss_http::in_flight::InFlight;
 use mpss_http::{ServeOptions, drain, serve};
 use mpss_runtime::TaskHandle;
+use mpss_support::help::KnowledgeBase;
 use tokio::sync::{oneshot, watch};
 
 use super::Listeners;
@@ -33,7 +34,7 @@ pub struct Services {
 }
 
 impl Services {
-    pub(super) fn new(context: &Context, home: Home, serving: Serving) -> Self {
+    pub(super) fn new(context: &Context, home: Home, serving: Serving, help: &KnowledgeBase) -> Self {
         let changes = context.replica.watch();
         let here = context.clone();
         let metrics_text = Arc::new(move || {
@@ -43,12 +44,14 @@ impl Services {
         let options = HttpOptions::new(&context.settings.http, metrics_text);
         let api_client = mpss_api::api(context.clone(), home.clone(), serving.clone(), options);
         let drained = from_fn_with_state(context.drain.clone(), drain::refuse_clients);
-        let portal = mpss_portal::router(context.clone(), api_client.clone()).map(|(portal, _)| portal.layer(drained));
+        let portal = mpss_portal::router(context.clone(), api_client.clone(), help.clone())
+            .map(|(portal, _)| portal.layer(drained));
         let clock = Arc::clone(&context.env.clock);
         let sps = IsagSpRegistry::new(&context.settings, context.replica.clone(), context.pins.clone(), clock);
         let (at_isag, sps_in_flight) = isag::router(context.clone(), serving, Arc::new(sps));
         let (peer, provinces) = peer::router(context.clone(), home);
-        let with_staff_pages = |api| mpss_portal::with_staff_pages(api, context.clone(), api_client.clone());
+        let with_staff_pages =
+            |api| mpss_portal::with_staff_pages(api, context.clone(), api_client.clone(), help.clone());
         let (public, restricted) = if context.settings.auth.is_development() {
             (with_staff_pages(api_client.router_for(Listener::Development).merge(at_isag)), Vec::new())
         } else {

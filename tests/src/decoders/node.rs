@@ -173,8 +173,10 @@ impl Node {
         Self {
             api,
             peer: mpss_channels::peer::router(context.clone(), province.home.clone()).0,
-            subscriber_pages: mpss_portal::router(context.clone(), client.clone()).expect("a session key").0,
-            staff_pages: mpss_portal::with_staff_pages(Router::new(), context, client),
+            subscriber_pages: mpss_portal::router(context.clone(), client.clone(), Default::default())
+                .expect("a session key")
+                .0,
+            staff_pages: mpss_portal::with_staff_pages(Router::new(), context, client, Default::default()),
             sp_signer: Signer { key_id: format!("{sp}/k"), key },
             ids: [
                 ("$account", account.to_string()),
