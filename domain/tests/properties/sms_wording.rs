@@ -9,6 +9,7 @@ use mpss_domain::sms::keyword::Keyword;
 use mpss_domain::sms::recovery::RecoverySms;
 use mpss_domain::sms::reply::{AccountDetails, AccountSummary, Offer, SmsReply};
 use mpss_domain::sms::upp_wallet::UppWalletSms;
+use mpss_domain::sms::work_orders::WorkOrderSms;
 use mpss_domain::support::recovery::ResetCode;
 use mpss_domain::{
     AccountKind, AccountStatus, LogTime, Money, Msisdn, OrderId, ProductCode, Refusal, SmsContent, TransferId,
@@ -317,6 +318,11 @@ fn samples() -> Vec<(SmsContent, &'static str, &'static str)> {
             SmsContent::FreeOrderPlaced { order, title: "铃声".into() },
             "您已免费订购“铃声”。订单号O20261123020000000-44-00007。",
             "You ordered \"铃声\" free of charge. Order O20261123020000000-44-00007.",
+        ),
+        (
+            SmsContent::WorkOrder(WorkOrderSms::Received { id: IssuedId::issue(START, province(44), 9) }),
+            "您的留言已补充到工单K20261123020000000-44-00009。",
+            "Your message was added to work order K20261123020000000-44-00009.",
         ),
         (
             SmsContent::FreeOrderReversed { order },
