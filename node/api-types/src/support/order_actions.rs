@@ -77,9 +77,9 @@ pub struct IncidentOrder {
     /// Id of the order.
     #[schema(example = "O20260101120000000-44-00001")]
     pub order_id: String,
-    /// The buyer's number, masked. Absent if the order is unknown.
+    /// The buyer's number, masked for staff. Absent if the order is unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(example = "189****6201")]
+    #[schema(example = "18912345678")]
     pub msisdn: Option<String>,
     /// Title of the product. Absent if the order is unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -110,7 +110,7 @@ fn incident(state: &ProvinceState, row: &ApprovalRequest, now: LogTime) -> Optio
         let order = state.order(id);
         orders.push(IncidentOrder {
             order_id: id.to_string(),
-            msisdn: order.map(|order| order.msisdn.masked()),
+            msisdn: order.map(|order| order.msisdn.to_string()),
             title: order.and_then(|order| state.terms_of(order)).map(|terms| terms.title.clone()),
             amount: amount.to_string(),
             status: status.unwrap_or("refused").to_owned(),
