@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use mpss_domain::accounts::Language;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::orders::{OrderEvent, ReversalReason};
 use mpss_domain::rails::call::{CallStep, Phase};
@@ -17,6 +18,7 @@ use super::funds::Funds;
 use super::template::Values;
 use super::timeline::*;
 use super::{causes, of_refusal, steps};
+use crate::help::KnowledgeBase;
 
 /// The error codes that never end a purchase. Every other one needs a row in `causes.rs`.
 const OF_OTHER_OPERATIONS: &[&str] = &[
@@ -103,7 +105,10 @@ fn every_cause_is_one_sentence_with_next_steps_with_and_without_its_figures() {
         let finding = Finding { cause, ending: Ending::Failed, funds: Funds::NotDebited, values: Values::new() };
         let (staff, merchant) = (finding.explain(Audience::Staff), finding.explain(Audience::Merchant));
         assert_eq!((staff.sentence.zh.matches('。').count(), staff.sentence.en.matches('.').count()), (1, 1));
-        assert!(merchant.staff_action.is_none() && !staff.article.is_empty(), "{}", cause.name);
+        assert!(merchant.staff_action.is_none(), "{}", cause.name);
+        for article in [&staff.article, &merchant.article] {
+            assert!(KnowledgeBase::default().find(article, Language::Chinese).is_some(), "{}: {article}", cause.name);
+        }
         let staff_action = staff.staff_action.expect("staff get their step");
         for text in [staff.sentence, staff.customer_action, staff_action, merchant.customer_action] {
             assert!(text.zh.ends_with('。') && text.en.ends_with('.') && text.en.is_ascii(), "{text:?}");
