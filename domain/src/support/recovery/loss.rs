@@ -9,6 +9,7 @@ use crate::accounts::sign_out::{self, RevokeSessions};
 use crate::accounts::{AccountStatus, Attempt, attempts, freeze_account};
 use crate::base::ids::{AccountId, Msisdn, StaffName};
 use crate::base::refusal::Refusal;
+use crate::base::time::LogTime;
 use crate::fulfilment::payment_codes;
 use crate::sms::notify::notify;
 use crate::sms::recovery::RecoverySms;
@@ -75,8 +76,14 @@ pub(crate) fn report_loss(state: &mut State, command: &ReportLoss) -> Result<Out
     let frozen = note("全部账户已冻结，核验身份后方可解除。", "All accounts are frozen until an identity check.");
     automatic::set_status(state, work_order, WorkOrderStatus::Solved, frozen);
     let (at, period_ms) = (state.now, state.support.policy.reset_after_line_change_ms);
+    let is_after_reset = state.subscriber(msisdn).is_some_and(|row| {
+        let until = row.credential.restricted_until;
+        until != LogTime(0) && at < until.plus_ms(period_ms)
+    });
+    let is_contested = is_after_reset || state.in_person_until(msisdn, at).is_some();
     state.change_recovery(msisdn, |row| {
         line_changes::withdraw(row);
+        row.is_loss_contested = is_contested;
         // A thief who knows the password may have recorded this document, in order to lift the report.
         row.id_document.take_if(|document| document.is_by_password && at < document.valid_from.plus_ms(period_ms));
         row.loss = Some(Box::new(LossReport { at, by, caller, accounts, is_sim_replaced: false, work_order }));
@@ -121,11 +128,12 @@ impl StaffCommand for LiftLossReport {
 }
 
 /// Applies [`LiftLossReport`]. The thief can read three of the four answers on the phone, so a recorded ID document must
-/// be known. After a lift by phone without one, a password is reset only in person, as after a new SIM.
+/// be known. After a lift by phone without one, a password is reset only in person, as after a new SIM. A report that
+/// follows a reset, a new SIM or such a lift is not lifted that way, or the same answers would undo it.
 ///
 /// # Errors
 /// In this order: those of [`identity::subscriber_at_home`]; [`Refusal::LossNotReported`];
-/// [`Refusal::IdentityCheckNeeded`]; [`Refusal::IdDocumentNeeded`].
+/// [`Refusal::IdentityCheckNeeded`]; [`Refusal::IdDocumentNeeded`]; [`Refusal::InPersonOnly`].
 pub(crate) fn lift_loss_report(
     state: &mut State,
     &LiftLossReport { msisdn }: &LiftLossReport,
@@ -134,7 +142,10 @@ pub(crate) fn lift_loss_report(
     let report = state.loss_report(msisdn).ok_or(Refusal::LossNotReported)?.clone();
     let proof = identity::proof_of_maker(state, msisdn)?;
     identity::check_id_document_known(state, msisdn, proof)?;
-    let is_weak = proof.outlet.is_none() && !proof.has_id_document();
+    let is_weak = proof.is_weak();
+    if is_weak && state.recovery_of(msisdn).is_some_and(|row| row.is_loss_contested) {
+        return Err(Refusal::InPersonOnly);
+    }
 
     // All checks have passed; nothing below may fail.
     let (now, period_ms) = (state.now, state.support.policy.reset_after_line_change_ms);

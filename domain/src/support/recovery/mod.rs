@@ -50,6 +50,9 @@ pub(crate) struct RecoveryRows {
 pub(crate) struct Recovery {
     pub(crate) id_document: Option<IdDocument>,
     pub(crate) loss: Option<Box<LossReport>>,
+    /// Whether the report was made soon after a reset, an unlock, a line event or a lift by phone. The person who caused
+    /// that may be the reason for the report.
+    pub(crate) is_loss_contested: bool,
     /// The caller of the last report that was lifted, and the time of the lift.
     pub(crate) lifted: Option<(Msisdn, LogTime)>,
     pub(crate) proof: Option<Box<IdentityProof>>,
@@ -141,6 +144,11 @@ impl IdentityProof {
     #[must_use]
     pub fn has_id_document(&self) -> bool {
         self.questions.contains(&Question::IdDocument)
+    }
+
+    /// Returns `true` if the holder of the phone could have passed: the check was by phone, without the ID document.
+    pub(crate) fn is_weak(&self) -> bool {
+        self.outlet.is_none() && !self.has_id_document()
     }
 }
 

@@ -104,6 +104,12 @@ fn check_request(state: &State, msisdn: Msisdn) -> Result<&IdentityProof, Refusa
             return Err(Refusal::InPersonOnly);
         }
         identity::check_id_document_known(state, msisdn, proof)?;
+    } else if state.loss_report(msisdn).is_some() {
+        // A reset before the lift must not avoid the wait that follows a lift by phone.
+        if proof.is_weak() && state.id_document_verifier(msisdn).is_none() {
+            return Err(Refusal::InPersonOnly);
+        }
+        identity::check_id_document_known(state, msisdn, proof)?;
     }
     Ok(proof)
 }
