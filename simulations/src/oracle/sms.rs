@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use mpss_domain::sms::SmsStatus;
+use mpss_domain::sms::recovery::RecoverySms;
 use mpss_domain::sms::upp_wallet::UppWalletSms;
 use mpss_domain::state::journal::{AccountChange, JournalBody, PostingReason};
 use mpss_domain::{Command, Effect, EffectId, Msisdn, ProvinceId, SmsContent};
@@ -137,7 +138,9 @@ impl Property for SmsDelivery {
                     }
                     adjusted.retain(|number| number != to);
                 }
-                if !is_unrelated && !is_lock_without_account && !is_repeated_closing {
+                // Of the SMS about recovery, only this one reports a change in the journal.
+                let is_reset = matches!(content, SmsContent::Recovery(RecoverySms::PasswordReset { .. }));
+                if (is_reset || !is_unrelated) && !is_lock_without_account && !is_repeated_closing {
                     *owed.entry(*to).or_default() -= 1;
                 }
                 self.queued.insert(format!("{province}-{}", row.id.0), (*to, content.render(*language)));
