@@ -35,6 +35,7 @@ pub(crate) mod password_check;
 mod payment_codes;
 mod recharges;
 mod records;
+mod recovery;
 mod sign_in;
 
 pub use binding_requests::RequestedCard;

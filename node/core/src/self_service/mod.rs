@@ -109,7 +109,12 @@ impl SelfService {
         operation: Operation,
     ) -> Result<OperationResult, RequestError> {
         let (home, msisdn) = (&self.home, by.msisdn);
+        let is_lost = || self.context.replica.read(|state| state.loss_report(msisdn).is_some());
         let reply = match operation {
+            // These need no password, and would give the thief the answers to an identity check.
+            Operation::Balance | Operation::Limits | Operation::Details | Operation::Statement { .. } if is_lost() => {
+                return Err(RequestError::refused(Refusal::LossReported));
+            }
             Operation::Balance | Operation::Limits => return self.accounts(msisdn, false).await,
             Operation::Details => return self.accounts(msisdn, true).await,
             Operation::Statement { kind } => return self.statement(msisdn, kind).await,
