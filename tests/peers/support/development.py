@@ -7,6 +7,7 @@ import re
 TOKENS = [
     (r"POST /v1/(accounts|confirmations|pay-per-use/orders)$", "dev-channel"),
     (r"GET /v1/(products/.*/(bill|draw)|orders/.*/tickets|accounts/.*/bank-balance|number-plan/.*)$", None),
+    (r"POST /v1/subscribers/.*/(reset-codes|new-password|unlock-by-code|own-id-document)$", None),
     (r"GET /v1/(accounts|subscribers|orders|transfers|top-ups|bindings|sms)\b|\w+ /v1/subscribers/", "dev-service"),
     (r"POST /v1/orders/.*/(reversal|refunds|delivery|shipment)$", "dev-supervisor"),
     (r"\w+ /v1/(incident-refunds|approvals/.*/orders)$", "dev-service"),

@@ -1,1 +1,251 @@
 //! Types for loss reports, identity checks, password resets and unlocks.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::{Request, Secret};
+
+/// The state of a subscriber's account recovery. It contains no answer to an identity question, and no code.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[schema(as = Recovery)]
+pub struct RecoveryResponse {
+    /// The loss report, unless there is none or it was lifted. Only staff receive it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub loss_report: Option<LossReportInfo>,
+    /// End of the lock of the payment password.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(format = DateTime)]
+    pub password_locked_until: Option<String>,
+    /// End of the restriction of payments after a reset or an unlock.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(format = DateTime)]
+    pub restricted_until: Option<String>,
+    /// End of the period in which the password is reset or unlocked only in person.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(format = DateTime)]
+    pub in_person_until: Option<String>,
+    /// Time from which the recorded ID document answers an identity question; absent if none is recorded.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(format = DateTime)]
+    pub id_document_valid_from: Option<String>,
+    /// Number of today's failed identity checks of callers.
+    pub identity_failures: u8,
+    /// Whether those failures have locked the checks of callers until midnight.
+    pub identity_checks_locked: bool,
+    /// The identity check that is still valid. Only staff receive it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub identity_check: Option<IdentityCheckInfo>,
+    /// Expiry of the code of an approved reset, if it has not been used.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(format = DateTime)]
+    pub code_valid_until: Option<String>,
+    /// Position in the home province's log.
+    pub log_index: u64,
+}
+
+/// A loss report (挂失).
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[schema(as = LossReport)]
+pub struct LossReportInfo {
+    /// Time of the report.
+    #[schema(format = DateTime)]
+    pub at: String,
+    /// The agent who took it.
+    pub agent: String,
+    /// The number from which the loss was reported.
+    #[schema(example = "13912345678")]
+    pub caller_number: String,
+    /// Whether the SIM was replaced since the report.
+    pub sim_replaced: bool,
+    /// The work order that records the report.
+    #[schema(example = "K20260101120000000-44-00001")]
+    pub work_order_id: String,
+}
+
+/// An identity check that was passed.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[schema(as = IdentityCheck)]
+pub struct IdentityCheckInfo {
+    /// The agent who made it, and who alone can rely on it.
+    pub agent: String,
+    /// Time by which a request that relies on it must be approved.
+    #[schema(format = DateTime)]
+    pub valid_until: String,
+    /// The questions that were answered: `last_top_up`, `opening_month`, `id_document` or `recent_order`.
+    pub questions: Vec<String>,
+    /// The service outlet, if the check was made in person.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub outlet: Option<String>,
+}
+
+/// A loss report.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = ReportLoss)]
+pub struct ReportLossRequest {
+    /// The number from which the person is calling or, at an outlet, can be reached.
+    #[schema(example = "13912345678")]
+    pub caller_number: String,
+}
+
+/// The answers of a person who claims to be the subscriber.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = CheckIdentity)]
+pub struct CheckIdentityRequest<'a> {
+    /// The last top-up of the wallet.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_top_up: Option<TopUpAnswer>,
+    /// The month in which one of the accounts was opened.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(pattern = "^20[0-9]{2}-(0[1-9]|1[0-2])$", example = "2026-11")]
+    pub opening_month: Option<String>,
+    /// The last four characters of the number of the recorded ID document.
+    #[serde(borrow, default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, format = Password, pattern = "^[0-9A-Za-z]{4}$", example = "002X")]
+    pub id_document_end: Option<Secret<'a>>,
+    /// An order that was paid in the last 30 days, by its day and amount.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub recent_order: Option<OrderAnswer>,
+    /// An order that was paid in the last 30 days, by its id. It answers the same question as the day and amount.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(example = "O20260101120000000-44-00001")]
+    pub order_id: Option<String>,
+    /// The service outlet, only if the subscriber is there and has shown an ID document.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(max_length = 64)]
+    pub outlet: Option<String>,
+}
+
+/// The kind and day of a top-up.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct TopUpAnswer {
+    /// `cash`, `recharge_card` or `bank_card`.
+    #[schema(example = "cash")]
+    pub method: String,
+    /// The day in China.
+    #[schema(format = Date, example = "2026-11-23")]
+    pub day: String,
+}
+
+/// The day and amount of an order.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct OrderAnswer {
+    /// The day of the payment, in China.
+    #[schema(format = Date, example = "2026-11-23")]
+    pub day: String,
+    /// The amount in yuan.
+    #[schema(example = "60.00")]
+    pub amount: String,
+}
+
+/// The ID document that a subscriber has shown.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = RecordIdDocument)]
+pub struct RecordIdDocumentRequest<'a> {
+    /// The last four characters of its number.
+    #[serde(borrow)]
+    #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9A-Za-z]{4}$", example = "002X")]
+    pub id_document_end: Secret<'a>,
+}
+
+/// A subscriber's own ID document.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = SetIdDocument)]
+pub struct SetIdDocumentRequest<'a> {
+    /// The last four characters of its number.
+    #[serde(borrow)]
+    #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9A-Za-z]{4}$", example = "002X")]
+    pub id_document_end: Secret<'a>,
+    /// The payment password.
+    #[serde(borrow)]
+    #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{6}$")]
+    pub payment_password: Secret<'a>,
+}
+
+/// A new payment password, with the code that allows it.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = SetPasswordByCode)]
+pub struct SetPasswordByCodeRequest<'a> {
+    /// The six digits from the SMS.
+    #[serde(borrow)]
+    #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{6}$")]
+    pub sms_code: Secret<'a>,
+    /// The last four characters of the recorded ID document. A code from customer service needs none.
+    #[serde(borrow, default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, format = Password, pattern = "^[0-9A-Za-z]{4}$", example = "002X")]
+    pub id_document_end: Option<Secret<'a>>,
+    /// The new payment password: six digits.
+    #[serde(borrow)]
+    #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{6}$")]
+    pub new_payment_password: Secret<'a>,
+}
+
+/// The code that unlocks a payment password.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = UnlockByCode)]
+pub struct UnlockByCodeRequest<'a> {
+    /// The six digits from the SMS.
+    #[serde(borrow)]
+    #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{6}$")]
+    pub sms_code: Secret<'a>,
+    /// The last four characters of the recorded ID document. A code from customer service needs none.
+    #[serde(borrow, default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, format = Password, pattern = "^[0-9A-Za-z]{4}$", example = "002X")]
+    pub id_document_end: Option<Secret<'a>>,
+}
+
+/// Gets the state of a subscriber's account recovery.
+pub fn recovery(msisdn: &str) -> Request<RecoveryResponse> {
+    Request::at("GET", &["subscribers", msisdn, "recovery"])
+}
+
+fn post(msisdn: &str, action: &str) -> Request {
+    Request::at("POST", &["subscribers", msisdn, action])
+}
+
+/// Reports a lost phone, as staff.
+pub fn report_loss(msisdn: &str, caller_number: &str) -> Request {
+    post(msisdn, "loss-report").json(ReportLossRequest { caller_number: caller_number.to_owned() })
+}
+
+/// Requests the lift of a loss report, as staff.
+pub fn lift_loss_report(msisdn: &str) -> Request {
+    post(msisdn, "loss-report-lift")
+}
+
+/// Checks a person's answers, as staff.
+pub fn check_identity(msisdn: &str, answers: &CheckIdentityRequest<'_>) -> Request {
+    post(msisdn, "identity-checks").json(answers)
+}
+
+/// Requests a password reset, as staff.
+pub fn reset_password(msisdn: &str) -> Request {
+    post(msisdn, "password-reset")
+}
+
+/// Records the subscriber's first ID document.
+pub fn set_id_document(msisdn: &str, body: &SetIdDocumentRequest<'_>) -> Request {
+    post(msisdn, "own-id-document").json(body)
+}
+
+/// Requests a code for self-service.
+pub fn request_reset_code(msisdn: &str) -> Request {
+    post(msisdn, "reset-codes")
+}
+
+/// Sets a new payment password with a code.
+pub fn set_password_by_code(msisdn: &str, body: &SetPasswordByCodeRequest<'_>) -> Request {
+    post(msisdn, "new-password").json(body)
+}
+
+/// Unlocks the payment password with a code.
+pub fn unlock_by_code(msisdn: &str, body: &UnlockByCodeRequest<'_>) -> Request {
+    post(msisdn, "unlock-by-code").json(body)
+}
