@@ -145,6 +145,11 @@ const LABELS: &[(&str, &str, &str)] = &[
     ("correction", "调账", "Adjustment"),
     ("award", "中奖派奖", "Prize"),
     ("bank_card", "银行卡", "Bank card"),
+    ("cash", "现金", "Cash"),
+    ("last_top_up", "最近一次充值", "Last top-up"),
+    ("opening_month", "开户月份", "Month of opening"),
+    ("id_document", "证件尾号", "ID document"),
+    ("recent_order", "近期订单", "Recent order"),
     ("recharge_card", "充值卡", "Recharge card"),
     ("not_shipped", "待发货", "Awaiting shipment"),
     // Reasons for a declined card binding.
@@ -226,6 +231,13 @@ const ERRORS: &[(&str, &str, &str, &str)] = &[
     ("missing_field", "payment_password", "请输入支付密码。", "Enter your 6-digit payment password."),
     ("invalid_password", "", "请输入6位数字的支付密码。", "Enter your 6-digit payment password."),
     ("wrong_password", "", "支付密码错误，请重新输入。", "Incorrect payment password. Please try again."),
+    (
+        "invalid_value",
+        "id_document_end",
+        "请输入证件号码的后四位。",
+        "Enter the last four characters of the ID document.",
+    ),
+    ("invalid_value", "sms_code", "请输入6位数字的短信验证码。", "Enter the 6-digit code from the SMS."),
     ("missing_field", "msisdn", "请输入手机号码。", "Enter your phone number."),
     (
         "not_home",

@@ -91,10 +91,28 @@ fn term(lang: Lang, change: &ApprovalChange) -> [Cell; 3] {
     [Cell::text(name), value(lang, &field, &change.before), value(lang, &field, &change.after)]
 }
 
+/// Returns one fact of the identity check that a request relies on, in words.
+fn identity_check(lang: Lang, change: &ApprovalChange) -> [Cell; 3] {
+    let words = match (change.field.as_str(), change.after.as_str()) {
+        ("outlet", name) => name.to_owned(),
+        (_, "true") => lang.t("是", "Yes").to_owned(),
+        (_, "false") => lang.t("否", "No").to_owned(),
+        (_, names) => names.split(", ").map(|name| label(lang, name)).collect::<Vec<_>>().join(lang.t("、", ", ")),
+    };
+    [Cell::text(field_labels::label(lang, &change.field)), Cell::default(), Cell::text(words)]
+}
+
 /// Returns the field, the old value and the new value of a change that needs the permission called `action`.
 pub(crate) fn cells(lang: Lang, action: &str, change: &ApprovalChange) -> [Cell; 3] {
     match Permission::from_name(action) {
         Some(Permission::PolicySet | Permission::ProductUpload) => term(lang, change),
+        Some(
+            Permission::IdentityCheck
+            | Permission::LossLift
+            | Permission::IdDocumentRecord
+            | Permission::PasswordReset
+            | Permission::PasswordUnlock,
+        ) => identity_check(lang, change),
         _ => [&change.field, &change.before, &change.after].map(Cell::text),
     }
 }

@@ -33,6 +33,7 @@ mod finance;
 mod help;
 mod opening;
 mod orders;
+mod recovery;
 mod security;
 mod staff;
 mod statistics;

@@ -172,6 +172,7 @@ const TITLES: &[(&str, &str)] = &[
     ("get_award", "查看派奖记录"),
     ("move_prize_pool", "奖池注资或提款"),
     ("get_prize_pool", "查看奖池余额"),
+    ("get_recovery", "查看挂失与密码状态"),
     ("record_shipment", "登记物流信息"),
     ("record_delivery", "登记交付结果"),
     ("list_clearing_postings", "查询省际往来分录"),

@@ -12,8 +12,5 @@ mod work_order;
 pub(crate) mod work_orders;
 
 pub(crate) fn pages() -> Pages {
-    [disputes::pages(), incidents::pages(), recovery::pages(), subscriber::pages(), work_orders::pages()]
-        .into_iter()
-        .flatten()
-        .collect()
+    [disputes::pages(), incidents::pages(), subscriber::pages(), work_orders::pages()].into_iter().flatten().collect()
 }

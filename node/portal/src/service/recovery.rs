@@ -1,7 +1,149 @@
-//! Loss reports, identity checks, password resets and unlocks.
+//! Loss reports, identity checks, password resets and unlocks, as a section of the subscriber's page. Its forms submit
+//! the generated operations, which also show their refusals.
 
-use crate::routes::Pages;
+use mpss_api_types::support::recovery::{RecoveryResponse, recovery};
+use mpss_domain::Msisdn;
+use mpss_domain::staff::Permission;
 
-pub(super) fn pages() -> Pages {
-    Vec::new()
+use crate::builder::{Cell, Field, Form, PageBuilder, Tone};
+use crate::labels::label;
+use crate::lang::Lang;
+use crate::request::PageRequest;
+use crate::routes::WORK_ORDERS;
+
+/// Adds the state of a subscriber's recovery and, for agents of the home province, the steps that are possible now.
+pub(crate) async fn subscriber_section(request: &PageRequest, page: &mut PageBuilder<'_>, msisdn: &str) {
+    let lang = request.lang;
+    page.heading(lang.t("挂失与密码", "Lost phone and password"));
+    let status = match request.api().call(recovery(msisdn)).await {
+        Ok(status) => status,
+        Err(problem) => return page.warning(lang.t(problem.detail_zh.as_str(), problem.detail.as_str())),
+    };
+    page.facts(facts(lang, &status));
+    let is_local = request
+        .portal
+        .context
+        .replica
+        .read(|state| msisdn.parse::<Msisdn>().is_ok_and(|number| state.subscriber(number).is_some()));
+    if !is_local || !request.can(Permission::IdentityCheck) {
+        return;
+    }
+    let back = page.layout.here.clone();
+    let form = |operation: &str| request.row_action(operation, &back, &[("msisdn", msisdn)]);
+
+    if let Some(form) = form("report_loss").filter(|_| status.loss_report.is_none()) {
+        let caller = Field::input("caller_number", lang.t("来电号码", "Caller's number"), "type=tel autocomplete=off");
+        let effect = lang.t(
+            "立即冻结该号码的全部账户并短信通知用户，无需核验身份。解除时须核验身份并经复核。",
+            "Freezes all accounts of this number at once and sends it an SMS. No identity check is needed now; lifting it needs one, and a checker.",
+        );
+        page.form(form.field(caller.required()).confirm(lang.t("挂失", "Report the loss"), effect));
+    }
+    let check = status.identity_check.as_ref().filter(|check| Some(check.agent.as_str()) == request.staff_name());
+    if let Some(check) = check {
+        let id_document = Field::input("id_document_end", id_document_label(lang), ID_INPUT).required();
+        let steps = [
+            (
+                form("lift_loss_report").filter(|_| status.loss_report.is_some()),
+                lang.t("申请解除挂失", "Request to lift the report"),
+                lang.t("银行或用户本人设置的冻结不受影响。", "Freezes by the bank or the subscriber remain."),
+            ),
+            (
+                form("reset_password"),
+                lang.t("申请重置密码", "Request a password reset"),
+                lang.t(
+                    "复核通过后，验证码发送至用户手机，由用户在门户自行设置新密码。切勿索要验证码或密码。",
+                    "The approval sends a code to the phone, and the subscriber sets the password on the portal. Never ask for either.",
+                ),
+            ),
+            (
+                form("unlock_password").filter(|_| status.password_locked_until.is_some()),
+                lang.t("申请解锁密码", "Request an unlock"),
+                lang.t("每天限一次，解锁后支付暂时受限。", "Works once a day, and restricts payments for a time."),
+            ),
+            (
+                form("record_id_document").filter(|_| check.outlet.is_some()).map(|form| form.field(id_document)),
+                lang.t("申请登记证件", "Request to record the ID document"),
+                lang.t("请按用户出示的证件原件填写。", "Copy the characters from the original that the subscriber shows."),
+            ),
+        ];
+        for (form, title, effect) in steps {
+            let reason = Field::text("purpose", lang.t("事由（供复核人参考）", "Reason, for the checker"));
+            if let Some(form) = form {
+                page.form(form.field(reason).confirm(title, effect));
+            }
+        }
+    }
+    if let Some(form) = form("check_identity") {
+        page.form(identity_form(lang, form, status.id_document_valid_from.is_some()));
+    }
+}
+
+const ID_INPUT: &str = "maxlength=4 autocomplete=off spellcheck=false";
+
+fn id_document_label(lang: Lang) -> &'static str {
+    lang.t("证件号码后四位", "Last four characters of the ID document")
+}
+
+fn identity_form(lang: Lang, form: Form, has_id_document: bool) -> Form {
+    let methods = ["", "cash", "recharge_card", "bank_card"].map(|method| (method, label(lang, method)));
+    let (month, sum) = ("type=month placeholder=2026-01", "class=sum inputmode=decimal autocomplete=off");
+    let fields = [
+        has_id_document.then(|| Field::input("id_document_end", id_document_label(lang), ID_INPUT)),
+        Some(Field::input("opening_month", lang.t("开户月份", "Month of opening"), month)),
+        Some(Field::select("last_top_up.method", lang.t("最近一次充值：方式", "Last top-up: method"), methods)),
+        Some(Field::day("last_top_up.day", lang.t("最近一次充值：日期", "Last top-up: day"))),
+        Some(Field::day("recent_order.day", lang.t("30天内的订单：日期", "An order of the last 30 days: day"))),
+        Some(Field::input("recent_order.amount", lang.t("该订单的金额（元）", "Its amount (yuan)"), sum)),
+        Some(Field::text("order_id", lang.t("或该订单的订单号", "Or its order number"))),
+        Some(Field::text(
+            "outlet",
+            lang.t("营业厅（仅限本人持证到场）", "Outlet (only in person, with an ID document)"),
+        )),
+    ];
+    let how = lang.t(
+        "请用户回答至少两个问题，照其所说填写，全部正确方可通过。不要提示，也不要读出本页的信息。",
+        "Ask at least two questions, and enter the answers as given; all must be right. Give no hints, and read nothing aloud from this page.",
+    );
+    fields.into_iter().flatten().fold(form.vertical(), Form::field).confirm(lang.t("核验身份", "Check identity"), how)
+}
+
+fn facts(lang: Lang, status: &RecoveryResponse) -> Vec<(&'static str, Cell)> {
+    let time = |at: &Option<String>| at.as_deref().map_or_else(Cell::default, Cell::timestamp);
+    let loss = status.loss_report.as_ref().map(|report| {
+        let sim = match report.sim_replaced {
+            true => lang.t("已换卡", "SIM replaced"),
+            false => lang.t("尚未换卡，短信可能被他人收到", "SIM not replaced; the thief may receive SMS"),
+        };
+        let cell = Cell::timestamp(&report.at).link(format!("{WORK_ORDERS}/{}", report.work_order_id));
+        cell.caption(format!("{} · {} · {sim}", report.agent, report.caller_number))
+    });
+    let check = status.identity_check.as_ref().map(|check| {
+        let questions = check.questions.iter().map(|question| label(lang, question));
+        let parts: Vec<&str> =
+            [check.agent.as_str()].into_iter().chain(questions).chain(check.outlet.as_deref()).collect();
+        Cell::timestamp(&check.valid_until).caption(parts.join(" · "))
+    });
+    let failures = match (status.identity_checks_locked, status.identity_failures) {
+        (true, _) => Cell::badge(
+            lang.t("已锁定至今日24时，可到营业厅办理", "Locked until midnight, except in person"),
+            Tone::Bad,
+        ),
+        (false, 0) => Cell::default(),
+        (false, failures) => Cell::text(failures),
+    };
+    let id_document = match &status.id_document_valid_from {
+        Some(from) => Cell::timestamp(from),
+        None => Cell::text(lang.t("未登记", "Not recorded")),
+    };
+    vec![
+        (lang.t("挂失", "Reported lost"), loss.unwrap_or_default()),
+        (lang.t("密码锁定至", "Password locked until"), time(&status.password_locked_until)),
+        (lang.t("支付受限至", "Payments restricted until"), time(&status.restricted_until)),
+        (lang.t("仅限本人到场重置，至", "Reset only in person until"), time(&status.in_person_until)),
+        (lang.t("证件尾号生效时间", "ID document valid from"), id_document),
+        (lang.t("今日核验失败", "Failed checks today"), failures),
+        (lang.t("身份已核验，有效至", "Identity checked, valid until"), check.unwrap_or_default()),
+        (lang.t("验证码已发送，有效至", "Code sent, valid until"), time(&status.code_valid_until)),
+    ]
 }

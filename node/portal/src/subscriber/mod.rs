@@ -20,6 +20,7 @@ mod password;
 mod pay_code;
 mod product;
 mod receipt;
+mod recovery;
 mod result;
 pub(crate) mod sign_in;
 mod sms;
@@ -56,6 +57,9 @@ pub(crate) fn pages() -> Pages {
         ("/accounts/{id}/close", post(accounts::close), POST),
         ("/monthly-bill", get(monthly_bill::show), GET),
         ("/password", get(password::show).post(password::change), BOTH),
+        ("/forgot-password", get(recovery::show_forgot).post(recovery::request_code), BOTH),
+        ("/reset-password", get(recovery::show_reset).post(recovery::use_code), BOTH),
+        ("/id-document", get(recovery::show_id_document).post(recovery::set_id_document), BOTH),
         ("/pay-code", get(pay_code::show).post(pay_code::issue), BOTH),
         ("/top-up", get(top_up::show).post(top_up::make), BOTH),
         ("/top-ups/{id}", get(top_up::result), GET),

@@ -1,0 +1,74 @@
+//! A loss report and a password reset, on the pages of the agent, the checker and the subscriber.
+
+use mpss_domain::sms::recovery::RecoverySms;
+use mpss_domain::{Effect, EffectId, SmsContent};
+
+use super::*;
+
+const NEW_PASSWORD: &str = "480213";
+
+/// Returns the newest reset code that is queued.
+fn sent_code(site: &Site) -> String {
+    site.node.context.replica.read(|state| {
+        let codes = state.effects_from(EffectId(0)).filter_map(|row| match &row.effect {
+            Effect::Sms { content: SmsContent::Recovery(RecoverySms::ResetCode { code, .. }), .. } => *code,
+            _ => None,
+        });
+        format!("{:06}", codes.last().unwrap().0)
+    })
+}
+
+#[tokio::test(start_paused = true)]
+async fn subscriber_resets_the_password_alone_and_through_an_agent() {
+    let site = Site::open().await;
+    let (mut subscriber, number) = (site.signed_in(1).await, local(1).to_string());
+    let document = [("id_document_end", "002x"), ("payment_password", TEST_PASSWORD)];
+    assert_eq!(subscriber.submit("/id-document", "/id-document", &document).await.location, "/id-document");
+    subscriber.assert_contains("/id-document", &["is recorded"]).await;
+
+    // Self-service, from another browser.
+    let mut visitor = site.browser();
+    let sent = visitor.submit("/forgot-password", "/forgot-password", &[("msisdn", &number)]).await;
+    assert!(sent.text.contains("name=\"sms_code\""), "{}", sent.text);
+    let mut enter = async |code: &str, document: &str, again: &str| {
+        let form = [
+            ("msisdn", number.as_str()),
+            ("sms_code", code),
+            ("id_document_end", document),
+            ("new_payment_password", NEW_PASSWORD),
+            ("again", again),
+        ];
+        Box::pin(visitor.submit("/reset-password", "/reset-password", &form)).await
+    };
+    let code = sent_code(&site);
+    enter(&code, "002X", "480214").await.assert_error(422, "passwords_differ");
+    enter(&code, "0021", NEW_PASSWORD).await.assert_error(422, "identity_not_proved");
+    assert_eq!(enter(&code, "002X", NEW_PASSWORD).await.status, StatusCode::OK);
+    subscriber.get("/accounts").await.assert_error(401, "not_signed_in");
+    assert_eq!(subscriber.sign_in(local(1), NEW_PASSWORD).await.status, StatusCode::SEE_OTHER);
+
+    // The agent is offered a reset only after the check, and no staff page has the code.
+    let (mut agent, page) = (site.staff_user("mei").await, format!("/service/subscribers/{number}"));
+    assert!(!agent.assert_contains(&page, &["Check identity"]).await.contains("Request a password reset"));
+    let today = site.node.context.replica.read(|state| state.now().business_day().to_string());
+    let about = [("msisdn", number.as_str()), ("back", page.as_str())];
+    let answers = [about, [("opening_month", &today[..7]), ("id_document_end", "002X")]].concat();
+    let checked = agent.submit(&page, "/operations/check_identity", &answers).await;
+    agent.assert_contains(&checked.location, &["Request a password reset"]).await;
+    let approval = agent.submit(&page, "/operations/reset_password", &about).await.location;
+    let mut checker = site.staff_user("chen").await;
+    checker.assert_contains(&approval, &["Month of opening, ID document", "验证码******"]).await;
+    checker.approve(approval.rsplit('=').next().unwrap()).await;
+    let shown = agent.assert_contains(&page, &["Code sent"]).await;
+    let code = sent_code(&site);
+    assert!(!shown.contains(&format!("验证码{code}")) && !shown.contains("002X"), "{shown}");
+    assert_eq!(enter(&code, "", NEW_PASSWORD).await.status, StatusCode::OK);
+
+    // A loss report ends the session, and the password starts no other.
+    subscriber.sign_in(local(1), NEW_PASSWORD).await;
+    let report = [about.as_slice(), &[("caller_number", "13900000001")]].concat();
+    agent.submit(&page, "/operations/report_loss", &report).await;
+    agent.assert_contains(&page, &["139****0001", "SIM not replaced"]).await;
+    subscriber.get("/accounts").await.assert_error(401, "not_signed_in");
+    subscriber.sign_in(local(1), NEW_PASSWORD).await.assert_error(422, "loss_reported");
+}
