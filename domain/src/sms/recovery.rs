@@ -65,9 +65,9 @@ impl RecoverySms {
     }
 
     pub(super) fn chinese(&self) -> String {
-        let restricted = |verb: &str, until: LogTime, max: Money| {
+        let restricted = |action: &str, until: LogTime, max: Money| {
             let until = time_zh(until);
-            format!("支付密码已{verb}。{until}前不能使用银行卡，单笔限额{max}元。如非本人操作，请立即联系客服挂失。")
+            format!("支付密码已{action}。{until}前不能使用银行卡，单笔限额{max}元。如非本人操作，请立即联系客服挂失。")
         };
         match *self {
             Self::LossReported => "您的号码已挂失，全部账户已冻结。如需解除，请联系客服核验身份。".to_owned(),
@@ -94,10 +94,10 @@ impl RecoverySms {
 
     pub(super) fn english(&self) -> String {
         const WARNING: &str = "If this was not you, call customer service at once.";
-        let restricted = |verb: &str, until: LogTime, max: Money| {
+        let restricted = |action: &str, until: LogTime, max: Money| {
             let until = time_en(until);
             format!(
-                "Your payment password was {verb}. Until {until}: no bank cards, at most {max} yuan a payment. {WARNING}"
+                "Your payment password was {action}. Until {until}: no bank cards, at most {max} yuan a payment. {WARNING}"
             )
         };
         match *self {

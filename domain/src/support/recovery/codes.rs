@@ -18,7 +18,7 @@ use crate::staff::Permission;
 use crate::state::State;
 use crate::state::journal::AccountChange;
 use crate::state::outcome::Outcome;
-use crate::support::recovery::{IdDocumentCheck, ResetCode, SentCode, guards, identity};
+use crate::support::recovery::{IdDocumentCheck, ResetCode, SentCode, guards, identity, rows};
 
 /// Number of wrong guesses that ends a code. There is no daily limit, which a stranger could use up in advance.
 const CODE_FAILURES_MAX: u8 = 10;
@@ -43,13 +43,13 @@ pub(crate) fn request_reset_code(
     home_check::check_home_is_here(state, msisdn)?;
     attempts::check(state, msisdn, Attempt::ResetSms, 1)?;
     attempts::count(state, msisdn, Attempt::ResetSms);
-    let document = state.recovery_of(msisdn).and_then(|row| row.id_document.as_ref());
+    let document = rows::get(state, msisdn).and_then(|row| row.id_document.as_ref());
     let is_possible = document.is_some_and(|document| document.valid_from <= state.now)
         && state.loss_report(msisdn).is_none()
         && state.in_person_until(msisdn, state.now).is_none();
     if is_possible {
         let sent = send(state, msisdn, Some(code), true);
-        state.change_recovery(msisdn, |row| row.requested_code = sent);
+        rows::change(state, msisdn, |row| row.requested_code = sent);
     } else {
         notify_number(state, msisdn, SmsContent::Recovery(RecoverySms::SelfServiceUnavailable));
     }
@@ -92,7 +92,7 @@ pub(crate) fn use_reset_code(state: &mut State, command: &UseResetCode) -> Resul
     let msisdn = command.msisdn;
     home_check::check_home_is_here(state, msisdn)?;
     let (now, version) = (state.now, state.password_version(msisdn));
-    let codes = state.recovery_of(msisdn).map_or([None; 2], |row| [row.approved_code, row.requested_code]);
+    let codes = rows::get(state, msisdn).map_or([None; 2], |row| [row.approved_code, row.requested_code]);
     let is_entered = |sent: SentCode| sent.code == command.code && now < sent.until && sent.version == version;
     let [is_approved, is_requested] = codes.map(|sent| sent.is_some_and(is_entered));
     if !is_approved && !is_requested {
@@ -115,14 +115,14 @@ pub(crate) fn use_reset_code(state: &mut State, command: &UseResetCode) -> Resul
         unlock(state, msisdn)?;
         Permission::PasswordUnlock
     };
-    state.change_recovery(msisdn, |row| (row.approved_code, row.requested_code) = (None, None));
+    rows::change(state, msisdn, |row| (row.approved_code, row.requested_code) = (None, None));
     let used = AuditRecord { customer: Some(msisdn), ..AuditRecord::new(permission, "subscriber") };
     record::append(state, used.about(if is_approved { "approved-code" } else { "self-service" }), AuditOutcome::Done);
     Ok(Outcome::Done)
 }
 
 fn count_wrong_code(state: &mut State, msisdn: Msisdn) {
-    state.change_recovery(msisdn, |row| {
+    rows::change(state, msisdn, |row| {
         for slot in [&mut row.approved_code, &mut row.requested_code] {
             let counted = slot.map(|sent| SentCode { failures: sent.failures + 1, ..sent });
             *slot = counted.filter(|sent| sent.failures < CODE_FAILURES_MAX);
@@ -163,7 +163,7 @@ pub(super) fn unlock(state: &mut State, msisdn: Msisdn) -> Result<(), Refusal> {
 fn restrict(state: &mut State, msisdn: Msisdn) -> LogTime {
     // A second reset must not renew the allowance for transfers.
     if !guards::is_restricted(state, msisdn) {
-        state.change_recovery(msisdn, |row| row.transferred = Money::ZERO);
+        rows::change(state, msisdn, |row| row.transferred = Money::ZERO);
     }
     let until = state.now.plus_ms(state.support.policy.reset_restriction_ms);
     let credential = &mut state.accounts.subscribers.get_mut(&msisdn).expect("the caller has found it").credential;

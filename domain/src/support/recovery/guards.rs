@@ -5,6 +5,7 @@ use crate::base::ids::{AccountId, Msisdn};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::state::State;
+use crate::support::recovery::rows;
 
 /// Checks that a number has no loss report.
 ///
@@ -36,11 +37,11 @@ pub(crate) fn count_transfer(state: &mut State, payer: Msisdn, amount: Money) ->
     if !is_restricted(state, payer) {
         return Ok(());
     }
-    let total = state.recovery_of(payer).map_or(Money::ZERO, |row| row.transferred) + amount;
+    let total = rows::get(state, payer).map_or(Money::ZERO, |row| row.transferred) + amount;
     if total > state.support.policy.reset_payment_max {
         return Err(Refusal::LimitAfterResetExceeded);
     }
-    state.change_recovery(payer, |row| row.transferred = total);
+    rows::change(state, payer, |row| row.transferred = total);
     Ok(())
 }
 
@@ -48,7 +49,7 @@ pub(crate) fn count_transfer(state: &mut State, payer: Msisdn, amount: Money) ->
 pub(crate) fn keep_frozen(state: &mut State, owner: Msisdn, account: AccountId) -> bool {
     let Some(report) = state.loss_report(owner) else { return false };
     if !report.accounts.contains(&account) {
-        state.change_recovery(owner, |row| row.loss.iter_mut().for_each(|report| report.accounts.push(account)));
+        rows::change(state, owner, |row| row.loss.iter_mut().for_each(|report| report.accounts.push(account)));
     }
     true
 }

@@ -15,7 +15,7 @@ use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::outcome::Outcome;
-use crate::support::recovery::{IdDocument, guards, identity};
+use crate::support::recovery::{IdDocument, guards, identity, rows};
 
 /// Records a subscriber's first ID document, with the payment password. Runs in the home province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -76,13 +76,13 @@ pub(crate) fn record_id_document(state: &mut State, command: &RecordIdDocument) 
     let must_wait = identity::check_id_document_known(state, msisdn, proof).is_err();
     let valid_from = state.now.plus_ms(if must_wait { state.support.policy.reset_after_line_change_ms } else { 0 });
     // The next step needs a check against the new document.
-    state.change_recovery(msisdn, |row| row.proof = None);
+    rows::change(state, msisdn, |row| row.proof = None);
     Ok(store(state, msisdn, IdDocument { verifier: command.verifier.clone(), valid_from, is_by_password: false }))
 }
 
 fn store(state: &mut State, msisdn: Msisdn, document: IdDocument) -> Outcome {
     let valid_from = document.valid_from;
-    state.change_recovery(msisdn, |row| row.id_document = Some(document));
+    rows::change(state, msisdn, |row| row.id_document = Some(document));
     notify(state, msisdn, SmsContent::Recovery(RecoverySms::IdDocumentRecorded { valid_from }));
     Outcome::Done
 }

@@ -15,7 +15,7 @@ use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::outcome::Outcome;
-use crate::support::recovery::{IdDocumentCheck, IdentityProof, PROOF_VALID_MS, Question};
+use crate::support::recovery::{IdDocumentCheck, IdentityProof, PROOF_VALID_MS, Question, rows};
 
 /// Checks the answers of a person who claims to be the subscriber. Runs in the home province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -67,7 +67,7 @@ fn describe(questions: &[Question], outlet: Option<&str>) -> Value {
 
 /// Returns the case of a command that relies on an identity check. It shows the checker how strong the check was.
 pub(super) fn case_with_proof(state: &State, permission: Permission, about: &str, msisdn: Msisdn) -> Case {
-    let row = state.recovery_of(msisdn);
+    let row = rows::get(state, msisdn);
     let proof = row.and_then(|row| row.proof.as_deref());
     let mut after =
         describe(proof.map_or(&[][..], |proof| &proof.questions[..]), proof.and_then(|it| it.outlet.as_deref()));
@@ -102,8 +102,8 @@ pub(crate) fn check_identity(state: &mut State, command: &CheckIdentity) -> Resu
         return Err(Refusal::IdentityNotProved);
     }
     let was_opened_in = |month: u32| {
-        let mut rows = accounts.into_iter().flatten().filter_map(|id| state.account(id));
-        rows.any(|account| account.opened_at.business_day().month() == month)
+        let mut found = accounts.into_iter().flatten().filter_map(|id| state.account(id));
+        found.any(|account| account.opened_at.business_day().month() == month)
     };
     let results = [
         command.last_top_up,
@@ -121,13 +121,13 @@ pub(crate) fn check_identity(state: &mut State, command: &CheckIdentity) -> Resu
         outlet: command.outlet.clone(),
         has_sent_code: false,
     };
-    state.change_recovery(msisdn, |row| row.proof = Some(Box::new(proof)));
+    rows::change(state, msisdn, |row| row.proof = Some(Box::new(proof)));
     Ok(Outcome::Done)
 }
 
 /// Returns `true` if `check` has matched the ID document that is valid now.
 pub(super) fn is_id_document(state: &State, msisdn: Msisdn, check: IdDocumentCheck) -> bool {
-    let document = state.recovery_of(msisdn).and_then(|row| row.id_document.as_ref());
+    let document = rows::get(state, msisdn).and_then(|row| row.id_document.as_ref());
     check.matches && document.is_some_and(|row| row.verifier.salt == check.salt && row.valid_from <= state.now)
 }
 
@@ -145,7 +145,7 @@ pub(super) fn count_failure(state: &mut State, msisdn: Msisdn, attempt: Attempt)
 /// # Errors
 /// [`Refusal::IdentityCheckNeeded`].
 pub(super) fn proof_of_maker(state: &State, msisdn: Msisdn) -> Result<&IdentityProof, Refusal> {
-    let proof = state.recovery_of(msisdn).and_then(|row| row.proof.as_deref());
+    let proof = rows::get(state, msisdn).and_then(|row| row.proof.as_deref());
     let proof = proof.filter(|proof| Some(proof.by) == state.entry.actor && state.now < proof.until);
     proof.ok_or(Refusal::IdentityCheckNeeded)
 }

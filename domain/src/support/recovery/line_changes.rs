@@ -2,7 +2,7 @@
 
 use crate::base::ids::Msisdn;
 use crate::state::State;
-use crate::support::recovery::Recovery;
+use crate::support::recovery::{Recovery, rows};
 
 /// Withdraws the identity check and the codes, because the phone may now be in other hands.
 pub(super) fn withdraw(row: &mut Recovery) {
@@ -11,8 +11,8 @@ pub(super) fn withdraw(row: &mut Recovery) {
 
 /// Handles a new SIM.
 pub(crate) fn change_sim(state: &mut State, msisdn: Msisdn) {
-    if state.recovery_of(msisdn).is_some() {
-        state.change_recovery(msisdn, |row| {
+    if rows::get(state, msisdn).is_some() {
+        rows::change(state, msisdn, |row| {
             withdraw(row);
             if let Some(report) = &mut row.loss {
                 report.is_sim_replaced = true;
@@ -28,7 +28,7 @@ pub(crate) fn leave_number(state: &mut State, msisdn: Msisdn) -> Option<Recovery
 
 /// Stores the row of a subscriber under a new number, so that a change of number does not end a loss report.
 pub(crate) fn take_number(state: &mut State, msisdn: Msisdn, moved: Recovery) {
-    state.change_recovery(msisdn, |row| {
+    rows::change(state, msisdn, |row| {
         *row = moved;
         withdraw(row);
     });
@@ -36,9 +36,9 @@ pub(crate) fn take_number(state: &mut State, msisdn: Msisdn, moved: Recovery) {
 
 /// Ends all codes and identity checks, because the group that was lost before a restore may have used them.
 pub(crate) fn withdraw_all(state: &mut State) {
-    let rows = state.support.recovery.subscribers.iter();
-    let open = rows.filter(|(_, row)| row.proof.is_some() || row.approved_code.or(row.requested_code).is_some());
+    let all = state.support.recovery.subscribers.iter();
+    let open = all.filter(|(_, row)| row.proof.is_some() || row.approved_code.or(row.requested_code).is_some());
     for msisdn in open.map(|(msisdn, _)| *msisdn).collect::<Vec<_>>() {
-        state.change_recovery(msisdn, withdraw);
+        rows::change(state, msisdn, withdraw);
     }
 }

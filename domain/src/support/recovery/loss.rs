@@ -20,7 +20,7 @@ use crate::state::State;
 use crate::state::journal::ManualChange;
 use crate::state::outcome::Outcome;
 use crate::support::notes::SystemNote;
-use crate::support::recovery::{LossReport, guards, identity, line_changes};
+use crate::support::recovery::{LossReport, guards, identity, line_changes, rows};
 use crate::support::work_orders::{WorkOrderKind, WorkOrderStatus, automatic};
 
 /// Maximum number of reports that one agent takes in a business day.
@@ -81,7 +81,7 @@ pub(crate) fn report_loss(state: &mut State, command: &ReportLoss) -> Result<Out
         until != LogTime(0) && at < until.plus_ms(period_ms)
     });
     let is_contested = is_after_reset || state.in_person_until(msisdn, at).is_some();
-    state.change_recovery(msisdn, |row| {
+    rows::change(state, msisdn, |row| {
         line_changes::withdraw(row);
         row.is_loss_contested = is_contested;
         // A thief who knows the password may have recorded this document, in order to lift the report.
@@ -102,7 +102,7 @@ fn check_limits(state: &State, &ReportLoss { msisdn, caller }: &ReportLoss, agen
     }
     if identity::proof_of_maker(state, msisdn).is_err() {
         attempts::check(state, caller, Attempt::LossReport, 1)?;
-        let lifted = state.recovery_of(msisdn).and_then(|row| row.lifted);
+        let lifted = rows::get(state, msisdn).and_then(|row| row.lifted);
         if lifted.is_some_and(|(earlier, at)| earlier == caller && state.now < at.plus_ms(REPEAT_AFTER_MS)) {
             return Err(Refusal::LossReportLimitReached);
         }
@@ -143,13 +143,13 @@ pub(crate) fn lift_loss_report(
     let proof = identity::proof_of_maker(state, msisdn)?;
     identity::check_id_document_known(state, msisdn, proof)?;
     let is_weak = proof.is_weak();
-    if is_weak && state.recovery_of(msisdn).is_some_and(|row| row.is_loss_contested) {
+    if is_weak && rows::get(state, msisdn).is_some_and(|row| row.is_loss_contested) {
         return Err(Refusal::InPersonOnly);
     }
 
     // All checks have passed; nothing below may fail.
     let (now, period_ms) = (state.now, state.support.policy.reset_after_line_change_ms);
-    state.change_recovery(msisdn, |row| {
+    rows::change(state, msisdn, |row| {
         (row.loss, row.lifted) = (None, Some((report.caller, now)));
         if is_weak {
             row.in_person_until = now.plus_ms(period_ms);

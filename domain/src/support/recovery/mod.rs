@@ -19,6 +19,7 @@ pub(crate) mod line_changes;
 pub(crate) mod loss;
 mod queries;
 pub(crate) mod reset;
+mod rows;
 
 use std::fmt;
 

@@ -7,30 +7,19 @@ use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
 use crate::state::State;
-use crate::support::recovery::{LossReport, Recovery, RecoveryStatus};
+use crate::support::recovery::{LossReport, RecoveryStatus, rows};
 
 impl State {
-    pub(crate) fn recovery_of(&self, msisdn: Msisdn) -> Option<&Recovery> {
-        self.support.recovery.subscribers.get(&msisdn)
-    }
-
-    /// Changes the row of a subscriber, after creating it if necessary.
-    pub(crate) fn change_recovery(&mut self, msisdn: Msisdn, change: impl FnOnce(&mut Recovery)) {
-        let row = self.support.recovery.subscribers.get_or_insert_with(msisdn, Recovery::default);
-        change(row);
-        self.entry.digest.feed(&(msisdn, &*row));
-    }
-
     /// Returns a number's loss report, unless it was lifted.
     #[must_use]
     pub fn loss_report(&self, msisdn: Msisdn) -> Option<&LossReport> {
-        self.recovery_of(msisdn)?.loss.as_deref()
+        rows::get(self, msisdn)?.loss.as_deref()
     }
 
     /// Returns the keyed tag of the last four characters of a subscriber's ID document.
     #[must_use]
     pub fn id_document_verifier(&self, msisdn: Msisdn) -> Option<&PasswordVerifier> {
-        Some(&self.recovery_of(msisdn)?.id_document.as_ref()?.verifier)
+        Some(&rows::get(self, msisdn)?.id_document.as_ref()?.verifier)
     }
 
     /// Returns the refusal that a payment of `amount` (fen) gets at `now` because of a recent reset or unlock.
@@ -46,7 +35,8 @@ impl State {
     }
 
     /// Like [`Self::recovery_restriction`], without a lookup.
-    pub(crate) fn restriction_of(
+    #[must_use]
+    pub fn restriction_of(
         &self,
         credential: &Credential,
         kind: AccountKind,
@@ -63,16 +53,17 @@ impl State {
     }
 
     /// Returns the end of the period in which a password is reset only in person, if `now` is within one.
-    pub(crate) fn in_person_until(&self, msisdn: Msisdn, now: LogTime) -> Option<LogTime> {
+    #[must_use]
+    pub fn in_person_until(&self, msisdn: Msisdn, now: LogTime) -> Option<LogTime> {
         let period_ms = self.support.policy.reset_after_line_change_ms;
         let after_change = self.line_changed_at(msisdn).map(|at| at.plus_ms(period_ms));
-        after_change.max(self.recovery_of(msisdn).map(|row| row.in_person_until)).filter(|until| now < *until)
+        after_change.max(rows::get(self, msisdn).map(|row| row.in_person_until)).filter(|until| now < *until)
     }
 
     /// Returns the state of a subscriber's recovery at `now`, or `None` if the number has no subscriber.
     #[must_use]
     pub fn recovery_status(&self, msisdn: Msisdn, now: LogTime) -> Option<RecoveryStatus> {
-        let (credential, row) = (&self.subscriber(msisdn)?.credential, self.recovery_of(msisdn));
+        let (credential, row) = (&self.subscriber(msisdn)?.credential, rows::get(self, msisdn));
         let if_later = |until: LogTime| (now < until).then_some(until);
         let code = row.and_then(|row| row.approved_code).filter(|code| code.version == credential.version);
         let identity_failures = attempts::used(self, now.business_day(), msisdn, Attempt::IdentityByPhone);

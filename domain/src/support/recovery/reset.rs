@@ -9,7 +9,7 @@ use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 use crate::support::notes::SystemNote;
-use crate::support::recovery::{IdentityProof, ResetCode, codes, identity};
+use crate::support::recovery::{IdentityProof, ResetCode, codes, identity, rows};
 use crate::support::work_orders::{WorkOrderKind, WorkOrderStatus, automatic};
 
 /// Sends the subscriber a code for a new payment password (重置支付密码). Runs in the home province.
@@ -42,7 +42,7 @@ pub(crate) fn reset_password(
     // Without a second user this is a dry run, whose SMS the approval's preview shows to staff.
     let is_approved = state.entry.approval.is_some_and(|(_, checker)| Some(checker) != state.entry.actor);
     let sent = codes::send(state, msisdn, is_approved.then_some(code), false);
-    state.change_recovery(msisdn, |row| {
+    rows::change(state, msisdn, |row| {
         row.approved_code = sent;
         row.proof.iter_mut().for_each(|proof| proof.has_sent_code = true);
     });
