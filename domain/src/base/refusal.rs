@@ -735,9 +735,9 @@ refusals! {
     /// The dispute has changed since the version that the decision names.
     DisputeChanged = 12056 "dispute_changed" never "争议已有新的进展，请重新查看后再裁定"
         "The dispute has changed. Read it again, and decide its current version.";
-    /// The user has opened the dispute, or has made the decision that is appealed.
-    DisputeDeciderInvolved = 12057 "dispute_decider_involved" never "发起争议或作出原裁定的人员不能裁定，请交由他人处理"
-        "The user who opened the dispute, or made the appealed decision, cannot decide it.";
+    /// The user has opened the dispute, has appealed, or has made the decision that is appealed.
+    DisputeDeciderInvolved = 12057 "dispute_decider_involved" never "发起争议、提出申诉或作出原裁定的人员不能裁定，请交由他人处理"
+        "The user who opened the dispute, appealed, or made the appealed decision cannot decide it.";
 
     /// The phone was reported lost, and the report has not been lifted.
     LossReported = 12021 "loss_reported" retry "该号码已挂失，请联系客服核验身份后解除"

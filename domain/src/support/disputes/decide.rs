@@ -54,7 +54,8 @@ pub(crate) fn decide_dispute(state: &mut State, command: &DecideDispute) -> Resu
         return Err(Refusal::DisputeInvalidStatus);
     }
     let first_decision = row.last(DisputeEvent::Decided).filter(|_| row.status == DisputeStatus::Appealed);
-    let involved = row.history.first().into_iter().chain(first_decision).map(|entry| entry.by.as_str());
+    let involved = [row.history.first(), first_decision, row.last(DisputeEvent::Appealed)];
+    let involved = involved.into_iter().flatten().map(|entry| entry.by.as_str());
     check_not_maker(state.entry.actor, involved).map_err(|_| Refusal::DisputeDeciderInvolved)?;
     if amount.is_negative() || amount > row.amount {
         return Err(Refusal::AmountOutOfRange);

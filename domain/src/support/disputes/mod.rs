@@ -11,6 +11,9 @@
 //! The buyer is refunded as soon as the SP accepts, misses its deadline or loses, and never pays that back: if the SP
 //! wins afterwards, the company repays it. A chargeback is posted only when its dispute closes, because the cardholder
 //! already has the money. Every refund since the opening counts towards the claim.
+//!
+//! A missed deadline leads to `under_review`, without a refund, if the buyer may have used the goods, the SP has
+//! contested an earlier dispute about the order, or the province was restored from a backup meanwhile.
 
 mod amounts;
 pub(crate) mod chargebacks;
@@ -262,10 +265,10 @@ impl Dispute {
         !matches!(self.status, DisputeStatus::Decided | DisputeStatus::Closed) && !self.is_refunding
     }
 
-    /// Returns `true` if the SP can contest the claim.
+    /// Returns `true` if the SP can contest the claim: once, until the decision.
     #[must_use]
     pub fn may_be_answered(&self) -> bool {
-        matches!(self.status, DisputeStatus::AwaitingMerchant | DisputeStatus::Unanswered)
+        self.status != DisputeStatus::Closed && self.appeal_by.is_none() && self.last(DisputeEvent::Answered).is_none()
     }
 
     /// Returns `true` if the buyer can withdraw the claim.

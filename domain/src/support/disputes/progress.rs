@@ -9,6 +9,7 @@ use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
 use crate::orders::OrderEvent;
 use crate::orders::refund::begin_refund;
+use crate::products::Application;
 use crate::sps::events::SpEvent;
 use crate::sps::events::notify::publish_sp_event;
 use crate::state::State;
@@ -206,6 +207,18 @@ fn moot_outcome(state: &State, row: &Dispute) -> Option<DisputeOutcome> {
     Some(if is_unpaid { DisputeOutcome::NotRefundable } else { DisputeOutcome::Returned })
 }
 
+/// Returns `true` if the SP's silence is not enough for a refund, which could never be taken back.
+fn needs_decision(state: &State, row: &Dispute) -> bool {
+    let order = amounts::order_of(state, row);
+    // The buyer has the PINs, or may know that a bet without a closing time is lost.
+    let is_bet = state.terms_of(order).is_some_and(|terms| terms.application == Application::Lottery);
+    let may_be_used = order.revealed_at().is_some() || is_bet && state.draw_of(order.id).is_none();
+    // The buyer has withdrawn a contested claim and made it again.
+    let was_contested = state.disputes_of_order(row.order).any(|other| other.last(DisputeEvent::Answered).is_some());
+    // The lost group may have received the answer, or made the refund.
+    state.precedes_restore(row.id.issued_at()) || row.chargeback.is_none() && (may_be_used || was_contested)
+}
+
 /// Brings an open dispute up to date with its order, its chargeback and the time. Idempotent.
 pub(super) fn review(state: &mut State, mut row: Dispute) {
     track_refund(state, &mut row);
@@ -219,8 +232,12 @@ pub(super) fn review(state: &mut State, mut row: Dispute) {
     } else if next_deadline(state, &row).is_some_and(|due| due <= state.now) {
         match row.status {
             DisputeStatus::AwaitingMerchant => {
-                row.status = DisputeStatus::Unanswered;
-                award_all(state, &mut row);
+                if needs_decision(state, &row) {
+                    begin_review(state, &mut row);
+                } else {
+                    row.status = DisputeStatus::Unanswered;
+                    award_all(state, &mut row);
+                }
                 record(state, &mut row, DisputeEvent::Unanswered, None, "");
             }
             DisputeStatus::Unanswered => close(state, &mut row, DisputeOutcome::Unanswered, None),
