@@ -104,12 +104,24 @@ pub(crate) fn rows_named<'a>(state: &'a State, party: &Counterparty, name: &str)
 pub(super) fn exceeds_debit(state: &State, row: &Difference) -> bool {
     let is_chargeback = row.class == Class::Chargeback && row.fen.is_negative();
     let Some(case) = row.case.as_ref().filter(|_| is_chargeback) else { return false };
-    let earlier: Money = dispute_of(state, row.id)
-        .into_iter()
-        .filter(|other| other.class == Class::Chargeback && (other.id < row.id || other.fen.is_positive()))
-        .map(|other| -other.fen)
-        .sum();
+    let earlier = charged_before(state, row.id);
     earlier.is_positive() && earlier - row.fen > case.call.amount + related::taken_back(state, &case.call)
+}
+
+/// Returns the sum of the debit's chargebacks before `id`, less all reversals, in fen.
+fn charged_before(state: &State, id: DifferenceId) -> Money {
+    dispute_of(state, id)
+        .into_iter()
+        .filter(|other| other.class == Class::Chargeback && (other.id < id || other.fen.is_positive()))
+        .map(|other| -other.fen)
+        .sum()
+}
+
+/// Returns the part of the purchase that the chargebacks before `id` have taken, in fen; never negative.
+pub(crate) fn net_before(state: &State, id: DifferenceId) -> Money {
+    let case = state.difference(id).and_then(|row| row.case.as_deref());
+    let surplus = case.map_or(Money::ZERO, |case| related::taken_back(state, &case.call));
+    (charged_before(state, id) - surplus).max(Money::ZERO)
 }
 
 /// Returns the id of a difference's debit, or else the name that its line has for it.

@@ -75,10 +75,10 @@ pub(super) fn returned(order: &Order, row: &Dispute) -> Money {
 pub(super) fn payable(state: &State, row: &Dispute, total: Money) -> Money {
     let order = order_of(state, row);
     let outstanding = row.chargeback.map_or(total, |chargeback| chargeback.outstanding);
-    if row.chargeback.is_some() && row.home == state.province {
+    if let Some(chargeback) = row.chargeback.filter(|_| row.home == state.province) {
         // Refunds and chargebacks together may exceed the payment, and the SP has already borne the refunds.
-        let excess = (chargebacks::net_amount(state, order.payment) - order.refundable()).max(Money::ZERO);
-        return check_delivered(order).map_or(Money::ZERO, |()| total.min(outstanding - excess).max(Money::ZERO));
+        let left = order.refundable() - chargebacks::net_before(state, chargeback.difference);
+        return check_delivered(order).map_or(Money::ZERO, |()| total.min(outstanding).min(left).max(Money::ZERO));
     }
     let left = refundable(state, order).unwrap_or(Money::ZERO);
     in_whole_units(state, order, (total - returned(order, row)).min(outstanding).min(left))
