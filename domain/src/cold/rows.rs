@@ -252,4 +252,5 @@ fn payment_is_final(state: &State, payment: &Payment, since: LogTime) -> bool {
     !matches!(payment.status, PaymentStatus::Reserved | PaymentStatus::Pending | PaymentStatus::Reversing)
         && payment.at <= since
         && state.calls_of(payment.id).all(has_ended)
+        && !state.is_disputed_elsewhere(payment)
 }

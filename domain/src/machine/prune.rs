@@ -92,7 +92,7 @@ pub(crate) fn prune(state: &mut State) {
         let open = state.calls_of(payment.id).any(|call| !call.phase.is_final());
         // An old payment may have been put on hold only recently; it is not final.
         let held = payment.status == PaymentStatus::Reserved;
-        ended_before(payment.at, before) && !order_kept && !open && !held
+        ended_before(payment.at, before) && !order_kept && !open && !held && !state.is_disputed_elsewhere(payment)
     });
     let transfers = scan_from(&state.accounts.transfers, &mut progress.transfers, before, |transfer| {
         transfer.final_at.is_some_and(|(at, _)| ended_before(at, before))

@@ -50,7 +50,7 @@ pub(super) fn follow(state: &mut State, msisdn: Msisdn, notice: &DisputeNotice) 
         let (order, sp, dispute) = (Some(notice.order), Some(notice.sp), Some(notice.dispute));
         automatic::open(state, WorkOrderKind::Dispute, msisdn, order, sp, dispute, opening_note(notice))
     };
-    let row = Followed { work_order, version: notice.version, status: notice.status };
+    let row = Followed { work_order, version: notice.version, status: notice.status, at: state.now };
     state.entry.digest.feed(&(key, row));
     state.support.disputes.followed.insert(key, row);
 
@@ -148,12 +148,14 @@ fn note_of(notice: &DisputeNotice, sms: &DisputeSms) -> SystemNote {
     }
 }
 
-/// Forgets the disputes of orders issued before `before` that are closed or as old, up to `rows_max`.
+/// Forgets up to `rows_max` disputes without a notice since `before` that are closed or have lost their work order.
 pub(crate) fn prune_followed(state: &mut State, before: LogTime, rows_max: usize) {
-    let rows = &mut state.support.disputes.followed;
-    let old = rows.iter().take_while(|((order, _), _)| order.issued_at() < before);
-    let ended = old.filter(|((_, id), row)| row.status == DisputeStatus::Closed || id.issued_at() < before);
-    for key in ended.map(|(key, _)| *key).take(rows_max).collect::<Vec<_>>() {
-        rows.remove(&key);
+    let has_ended = |row: &Followed| {
+        row.at < before && (row.status == DisputeStatus::Closed || state.work_order(row.work_order).is_none())
+    };
+    let old = state.support.disputes.followed.iter().take_while(|((order, _), _)| order.issued_at() < before);
+    let ended: Vec<_> = old.filter(|(_, row)| has_ended(row)).map(|(key, _)| *key).take(rows_max).collect();
+    for key in ended {
+        state.support.disputes.followed.remove(&key);
     }
 }

@@ -347,6 +347,8 @@ pub(crate) struct Followed {
     pub(crate) work_order: WorkOrderId,
     pub(crate) version: u32,
     pub(crate) status: DisputeStatus,
+    /// Log time of the newest notice.
+    pub(crate) at: LogTime,
 }
 
 /// Disputes and their indexes. A `u64` in a key is the complement of a dispute id's bits, so that the newest is first.

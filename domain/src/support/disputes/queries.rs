@@ -2,6 +2,7 @@
 
 use crate::base::ids::{DisputeId, IssuedId, Msisdn, OrderId, SpId, WorkOrderId};
 use crate::base::refusal::Refusal;
+use crate::orders::payment::Payment;
 use crate::state::State;
 use crate::state::timer::{Timer, TimerKind};
 use crate::support::disputes::Dispute;
@@ -64,6 +65,16 @@ impl State {
     /// Returns `true` if a dispute needs the order, which is then neither evicted nor pruned.
     pub(crate) fn has_open_dispute(&self, order: OrderId) -> bool {
         !self.support.disputes.open.is_empty() && self.disputes_of_order(order).any(Dispute::is_open)
+    }
+
+    /// Returns `true` if another province's dispute may still refund the payment, which is then neither evicted nor
+    /// pruned.
+    pub(crate) fn is_disputed_elsewhere(&self, payment: &Payment) -> bool {
+        let followed = &self.support.disputes.followed;
+        let Some(order) = payment.order.filter(|_| payment.serving != self.province && !followed.is_empty()) else {
+            return false;
+        };
+        followed.iter_from((order, DisputeId::from_bits(0))).next().is_some_and(|((of, _), _)| *of == order)
     }
 
     /// Checks that no chargeback of the order was passed on to its SP, which a reversal would debit again.
