@@ -9,6 +9,26 @@ use crate::support::notes::Attachment;
 /// Time for which a removed attachment stays listed, so that a replica that was stopped deletes it too, in ms.
 const RELEASED_MS: u64 = 30 * DAY_MS;
 
+/// Maximum size of all customers' attachments on one business day, in bytes. It protects the disks from many numbers.
+const DAILY_BYTES_MAX: u64 = 2 << 30;
+
+fn uploaded_today(state: &State) -> u64 {
+    let uploaded = state.support.work_orders.uploaded;
+    uploaded.filter(|(day, _)| *day == state.now.business_day()).map_or(0, |(_, bytes)| bytes)
+}
+
+/// Returns `true` if the daily limit has room for a customer's file of any size.
+pub(crate) fn has_room(state: &State) -> bool {
+    uploaded_today(state) + u64::from(Attachment::BYTES_MAX) <= DAILY_BYTES_MAX
+}
+
+/// Counts a customer's file towards the daily limit.
+pub(crate) fn count(state: &mut State, file: &Attachment) {
+    let uploaded = (state.now.business_day(), uploaded_today(state) + u64::from(file.bytes));
+    state.entry.digest.feed(&uploaded);
+    state.support.work_orders.uploaded = Some(uploaded);
+}
+
 /// Lists the blob of an attachment for deletion. Call it when the attachment's record is removed.
 pub(crate) fn release(state: &mut State, file: &Attachment) {
     let (now, released) = (state.now, &mut state.support.work_orders.released);

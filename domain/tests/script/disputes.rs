@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! dispute o1 [amount=5.00]     dispute-answer o1     dispute-accept o1     dispute-withdraw o1
-//! dispute-comment o1 party=merchant     dispute-attach o1 party=customer     dispute-appeal o1 party=customer
+//! dispute-comment o1 party=merchant     dispute-attach o1 party=customer [bytes=9]     dispute-appeal o1 party=customer
 //! dispute-decide o1 amount=5.00 [version=1]     dispute-adjustment o1 bank by=lan [no]     finance's approval
 //! dispute-notice p1 version=2 status=decided [outcome=decided awarded=5.00 from=51 number=1]     in the home province
 //! dispute-chargeback o1 outstanding=5.00 [from=51]     dispute-refund o1 result=ok     from the home province
@@ -69,8 +69,9 @@ impl Runner {
             "dispute-appeal" => (DisputeParty::Customer, DisputeAction::Appeal(text)),
             "dispute-withdraw" => (DisputeParty::Customer, DisputeAction::Withdraw),
             "dispute-attach" => {
+                let bytes = step.get("bytes").map_or(Ok(9), number)?;
                 let file =
-                    Attachment { blob: [7; 32], name: "proof.png".into(), media_type: "image/png".into(), bytes: 9 };
+                    Attachment { blob: [7; 32], name: "proof.png".into(), media_type: "image/png".into(), bytes };
                 (DisputeParty::Merchant, DisputeAction::Attach(file))
             }
             other => return Err(format!("unknown step: {other}")),

@@ -9,6 +9,7 @@ use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::outcome::Outcome;
+use crate::support::attachments;
 use crate::support::disputes::{
     ADDITIONS_MAX, DisputeEvent, DisputeOutcome, DisputeParty, DisputeStatus, Evidence, VERSION_MAX, progress,
 };
@@ -74,7 +75,9 @@ impl State {
         let row = self.dispute(id).ok_or(Refusal::DisputeNotFound)?;
         ensure(row.status != DisputeStatus::Closed, Refusal::DisputeInvalidStatus)?;
         let count = row.evidence.iter().filter(|evidence| evidence.party == party).count();
-        ensure(count < ADDITIONS_MAX, Refusal::DisputeLimitReached)
+        // Buyers must not be able to use up the room for an SP's defence.
+        let has_room = party == DisputeParty::Merchant || attachments::has_room(self);
+        ensure(count < ADDITIONS_MAX && has_room, Refusal::DisputeLimitReached)
     }
 }
 
@@ -117,6 +120,9 @@ pub(crate) fn act_on_dispute(state: &mut State, command: &ActOnDispute) -> Resul
         }
         DisputeAction::Attach(file) => {
             state.check_evidence(row.id, party)?;
+            if !is_merchant {
+                attachments::count(state, file);
+            }
             row.evidence.push(Evidence { party, at: state.now, file: file.clone() });
         }
         DisputeAction::Appeal(text) => {

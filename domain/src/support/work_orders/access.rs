@@ -4,7 +4,7 @@ use crate::base::ids::{IssuedId, Msisdn, OrderId, SpId};
 use crate::base::refusal::Refusal;
 use crate::staff::{DAY_MS, Permission, Principal, Role};
 use crate::state::State;
-use crate::support::notes::Attachment;
+use crate::support::attachments;
 use crate::support::work_orders::{
     ActionKind, Audience, Author, Customer, EntryKind, Participant, Queue, WorkOrder, WorkOrderEntry, WorkOrderKind,
     WorkOrderStatus,
@@ -20,8 +20,6 @@ const STAFF_ENTRIES_MAX: usize = 200;
 const ATTACHMENTS_MAX: usize = 20;
 /// Maximum number of a subscriber's attachments in the quota period. A merchant may send ten times as many.
 const SUBSCRIBER_ATTACHMENTS_MAX: usize = 10;
-/// Maximum size of all customers' attachments on one business day, in bytes. It protects the disks from many numbers.
-const DAILY_BYTES_MAX: u64 = 2 << 30;
 
 /// The roles of customer service.
 pub(super) const AGENTS: [Role; 2] = [Role::Service1, Role::Service2];
@@ -182,12 +180,5 @@ fn check_attachment_quota(state: &State, customer: Customer, author: Author) -> 
     let sent = state.work_orders_linked_to(customer).flat_map(|row| &row.entries).filter(is_counted).count();
     let sent_max =
         if author == Author::Merchant { 10 * SUBSCRIBER_ATTACHMENTS_MAX } else { SUBSCRIBER_ATTACHMENTS_MAX };
-    let has_room = uploaded_today(state) + u64::from(Attachment::BYTES_MAX) <= DAILY_BYTES_MAX;
-    if sent < sent_max && has_room { Ok(()) } else { Err(Refusal::WorkOrderQuotaExceeded) }
-}
-
-/// Returns the size of all customers' attachments on the current business day, in bytes.
-pub(super) fn uploaded_today(state: &State) -> u64 {
-    let uploaded = state.support.work_orders.uploaded;
-    uploaded.filter(|(day, _)| *day == state.now.business_day()).map_or(0, |(_, bytes)| bytes)
+    if sent < sent_max && attachments::has_room(state) { Ok(()) } else { Err(Refusal::WorkOrderQuotaExceeded) }
 }

@@ -10,6 +10,7 @@ use crate::staff::case::{Case, StaffCommand};
 use crate::staff::{Actor, Name, Permission, Principal};
 use crate::state::State;
 use crate::state::outcome::Outcome;
+use crate::support::attachments;
 use crate::support::work_orders::{
     Audience, Author, Content, Customer, EntryKind, EscalationReason, Participant, Queue, WorkOrder, WorkOrderAction,
     WorkOrderStatus, access, rows,
@@ -52,8 +53,7 @@ pub(crate) fn act_on_work_order(state: &mut State, command: &ActOnWorkOrder) -> 
 
     // All checks have passed; nothing below may fail.
     if let (Participant::Customer(_), WorkOrderAction::Attach { file, .. }) = (&actor, &command.action) {
-        let bytes = access::uploaded_today(state) + u64::from(file.bytes);
-        state.support.work_orders.uploaded = Some((state.now.business_day(), bytes));
+        attachments::count(state, file);
     }
     if let Some(sms) = sms {
         rows::notify(state, &row, sms);

@@ -43,7 +43,7 @@ pub(crate) struct WorkOrderRows {
     /// Blobs whose work order or dispute was removed, by the time of the removal.
     pub(super) released: Table<(LogTime, [u8; 32]), (), 32>,
     /// A business day, and the bytes that all customers have attached on it.
-    uploaded: Option<(BusinessDay, u64)>,
+    pub(super) uploaded: Option<(BusinessDay, u64)>,
     agents: Table<Name, AgentLine, 32>,
 }
 

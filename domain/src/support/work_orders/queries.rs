@@ -47,7 +47,8 @@ impl State {
         ids.into_iter().rev().filter_map(|id| self.work_order(id))
     }
 
-    /// Returns one alarm for each kind of deadline that open work orders have missed at `now`. Scans all open ones.
+    /// Returns one alarm for each kind of deadline that open work orders have missed at `now`, and one for overdue
+    /// decisions on disputes. Scans all open ones.
     #[must_use]
     pub fn work_order_alarms(&self, now: LogTime) -> Vec<Alarm> {
         let mut missed = BTreeMap::new();
@@ -61,6 +62,11 @@ impl State {
             let about = format!("{count} overdue; the oldest is {id}");
             Alarm::new(AlarmCode::WorkOrderOverdue, format!("deadline:{}", deadline.name()), about, since)
         });
-        alarms.collect()
+        let undecided = || self.open_disputes(None).filter(move |row| row.awaits_decision() && row.decide_by < now);
+        let decisions = undecided().map(|row| (row.decide_by, row.id)).min().map(|(since, id)| {
+            let about = format!("{} overdue; the oldest is {id}", undecided().count());
+            Alarm::new(AlarmCode::WorkOrderOverdue, "deadline:dispute_decision".to_owned(), about, since)
+        });
+        alarms.chain(decisions).collect()
     }
 }
