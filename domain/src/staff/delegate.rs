@@ -77,6 +77,7 @@ impl Permission {
                 | Self::ApprovalRead
                 | Self::ApprovalDecide
                 | Self::WorkOrderRead
+                | Self::WorkOrderOpen
                 | Self::WorkOrderHandle
                 | Self::DisputeRead
                 | Self::DisputeOpen

@@ -96,6 +96,8 @@ impl Runner {
                 format!("{what}:{}", name_of(order))
             }
             SpEvent::Dispute { order, event, .. } => format!("dispute-{}:{}", event.name(), name_of(order)),
+            SpEvent::WorkOrder { needs_answer: true, .. } => "work-order-question".to_owned(),
+            SpEvent::WorkOrder { needs_answer: false, .. } => "work-order-message".to_owned(),
             SpEvent::PayoutReturned { amount, .. } => format!("payout-returned:{amount}"),
             SpEvent::Award { order, status, .. } => format!("award-{}:{}", status.name(), name_of(order)),
         }

@@ -68,7 +68,9 @@ impl Runner {
                 is_sms: false,
                 kind: WorkOrderKind::from_name(step.need("kind")?).ok_or("kind= is a kind of work order")?,
                 msisdn: step.get("msisdn").map(|name| self.msisdn(name)).transpose()?,
-                order: step.get("order").map(|name| self.order(name)),
+                order: step
+                    .get("order")
+                    .map(|name| self.payments.get(name).map_or_else(|| self.order(name), |ids| ids.1)),
                 sp: step.get("sp").map(|name| self.sp(name)),
                 topic: step.get("topic").and_then(MerchantTopic::from_name),
                 text,

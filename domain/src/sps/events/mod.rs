@@ -15,7 +15,7 @@ pub(crate) mod queries;
 
 use serde::{Deserialize, Serialize};
 
-use crate::base::ids::{AwardId, DisputeId, EffectId, OrderId, SettlementId, SpId};
+use crate::base::ids::{AwardId, DisputeId, EffectId, OrderId, SettlementId, SpId, WorkOrderId};
 use crate::base::money::Money;
 use crate::base::table::Table;
 use crate::fulfilment::lottery::awards::AwardStatus;
@@ -60,6 +60,13 @@ pub enum SpEvent {
         event: DisputeEvent,
         /// The amount claimed at the opening, and afterwards the amount awarded, in fen.
         amount: Money,
+    },
+    /// Staff have written to the SP in a work order.
+    WorkOrder {
+        /// Id of the work order.
+        work_order: WorkOrderId,
+        /// Whether the work order waits for the SP's answer.
+        needs_answer: bool,
     },
 }
 

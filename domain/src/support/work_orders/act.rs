@@ -13,7 +13,7 @@ use crate::state::outcome::Outcome;
 use crate::support::attachments;
 use crate::support::work_orders::{
     Audience, Author, Content, Customer, EntryKind, EscalationReason, Participant, Queue, WorkOrder, WorkOrderAction,
-    WorkOrderStatus, access, rows,
+    WorkOrderStatus, access, rows, triage,
 };
 
 /// Command to act on a work order. Runs in the province that stores it.
@@ -57,6 +57,10 @@ pub(crate) fn act_on_work_order(state: &mut State, command: &ActOnWorkOrder) -> 
     }
     if let Some(sms) = sms {
         rows::notify(state, &row, sms);
+    }
+    rows::notify_merchant(state, &row);
+    if matches!(command.action, WorkOrderAction::Link { .. }) {
+        triage::escalate_if_needed(state, &mut row);
     }
     Ok(rows::store(state, row))
 }

@@ -18,6 +18,7 @@ pub(crate) mod check;
 pub(crate) mod open;
 mod queries;
 pub(crate) mod rows;
+mod triage;
 
 use serde::{Deserialize, Serialize};
 

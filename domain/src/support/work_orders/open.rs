@@ -13,7 +13,7 @@ use crate::state::State;
 use crate::state::outcome::Outcome;
 use crate::support::work_orders::{
     ActionKind, Audience, Content, Customer, EntryKind, MerchantTopic, Participant, Queue, WorkOrder, WorkOrderAction,
-    WorkOrderChannel, WorkOrderKind, WorkOrderStatus, access, act, rows,
+    WorkOrderChannel, WorkOrderKind, WorkOrderStatus, access, act, rows, triage,
 };
 
 /// Maximum numbers of work orders that a subscriber has opened: open ones, and all in the quota period.
@@ -69,13 +69,17 @@ impl StaffCommand for OpenWorkOrder {
 /// [`Refusal::SpNotFound`]; [`Refusal::OrderNotFound`]; [`Refusal::WorkOrderQuotaExceeded`].
 pub(crate) fn open_work_order(state: &mut State, command: &OpenWorkOrder) -> Result<Outcome, Refusal> {
     let (actor, kind) = (access::participant(state, command.by)?, command.kind);
+    // The platform's second line asks this province's SP about another province's work order by opening one for it.
+    let is_delegated = state.entry.delegating_province().is_some();
+    let asks_sp =
+        kind == WorkOrderKind::Merchant && matches!(&actor, Participant::Staff(user) if state.is_second_line(user));
     let (customer, msisdn, sp) = match actor.customer() {
         own @ Some(Customer::Subscriber(msisdn)) if WorkOrderKind::OF_SUBSCRIBERS.contains(&kind) => {
             (own, Some(msisdn), None)
         }
         own @ Some(Customer::Merchant(sp)) if WorkOrderKind::OF_MERCHANTS.contains(&kind) => (own, None, Some(sp)),
         Some(_) => return Err(Refusal::NotPermitted),
-        None if state.entry.delegating_province().is_some() => return Err(Refusal::NotPermitted),
+        None if is_delegated && !asks_sp => return Err(Refusal::NotPermitted),
         None if kind == WorkOrderKind::Merchant => {
             let sp = command.sp.filter(|sp| state.sp(*sp).is_some()).ok_or(Refusal::SpNotFound)?;
             (Some(Customer::Merchant(sp)), None, Some(sp))
@@ -114,7 +118,12 @@ pub(crate) fn open_work_order(state: &mut State, command: &OpenWorkOrder) -> Res
         EntryKind::Opened,
         Content::text(&command.text),
     );
+    if is_delegated {
+        (row.status, row.replied_at) = (WorkOrderStatus::WaitingCustomer, Some(state.now));
+    }
     rows::notify_opened(state, &row);
+    rows::notify_merchant(state, &row);
+    triage::escalate_if_needed(state, &mut row);
     Ok(rows::store(state, row))
 }
 

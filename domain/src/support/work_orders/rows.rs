@@ -4,6 +4,8 @@ use crate::base::ids::WorkOrderId;
 use crate::sms::notify::notify_number;
 use crate::sms::templates::SmsContent;
 use crate::sms::work_orders::WorkOrderSms;
+use crate::sps::events::SpEvent;
+use crate::sps::events::notify::publish_sp_event;
 use crate::state::State;
 use crate::state::outcome::Outcome;
 use crate::state::timer::{Timer, TimerKind};
@@ -173,6 +175,17 @@ pub(super) fn notify(state: &mut State, row: &WorkOrder, sms: WorkOrderSms) {
         && state.former_owner_at(msisdn, row.id).is_none()
     {
         notify_number(state, msisdn, SmsContent::WorkOrder(sms));
+    }
+}
+
+/// Publishes an event for the linked SP if the newest entry is from staff and the SP sees it.
+pub(super) fn notify_merchant(state: &mut State, row: &WorkOrder) {
+    let Some((sp, entry)) = row.sp.zip(row.entries.last()) else { return };
+    let is_asked = entry.audience == Audience::Merchant;
+    let is_own = entry.audience == Audience::Customer && row.customer == Some(Customer::Merchant(sp));
+    if (is_asked || is_own) && matches!(entry.author, Author::Staff(_)) {
+        let needs_answer = is_asked || row.status == WorkOrderStatus::WaitingCustomer;
+        publish_sp_event(state, sp, SpEvent::WorkOrder { work_order: row.id, needs_answer });
     }
 }
 
