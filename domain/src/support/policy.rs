@@ -5,6 +5,7 @@ use std::ops::RangeInclusive;
 use serde::{Deserialize, Serialize};
 
 use crate::base::money::Money;
+use crate::base::time::LogTime;
 
 const HOUR_MS: u64 = 3_600_000;
 const DAY_MS: u64 = 24 * HOUR_MS;
@@ -53,6 +54,12 @@ pub struct ServicePolicy {
     pub dispute_appeal_ms: u64,
     /// Disputed amount from which a decision needs a checker, in fen.
     pub dispute_checker_from: Money,
+    /// Time within which staff call back, in ms. A call that is too late for the service hours waits for the next day's.
+    pub call_back_ms: u64,
+    /// The hour in China at which staff begin to call back.
+    pub service_start_hour: u8,
+    /// The hour in China at which staff stop calling back.
+    pub service_end_hour: u8,
 }
 
 impl Default for ServicePolicy {
@@ -74,6 +81,9 @@ impl Default for ServicePolicy {
             dispute_decision_ms: 10 * DAY_MS,
             dispute_appeal_ms: 7 * DAY_MS,
             dispute_checker_from: Money::yuan(500),
+            call_back_ms: 2 * HOUR_MS,
+            service_start_hour: 8,
+            service_end_hour: 20,
         }
     }
 }
@@ -107,6 +117,20 @@ impl ServicePolicy {
     pub const DISPUTE_APPEAL_MS: RangeInclusive<u64> = DAY_MS..=30 * DAY_MS;
     /// The allowed range of [`Self::dispute_checker_from`].
     pub const DISPUTE_CHECKER_FROM: RangeInclusive<Money> = Money::fen(1)..=Money::yuan(1_000);
+    /// The allowed range of [`Self::call_back_ms`].
+    pub const CALL_BACK_MS: RangeInclusive<u64> = 600_000..=4 * HOUR_MS;
+    /// The allowed range of [`Self::service_start_hour`].
+    pub const SERVICE_START_HOUR: RangeInclusive<u8> = 0..=12;
+    /// The allowed range of [`Self::service_end_hour`].
+    pub const SERVICE_END_HOUR: RangeInclusive<u8> = 16..=24;
+
+    /// Returns the time by which staff return a call made at `now`.
+    pub(crate) fn call_back_due(&self, now: LogTime) -> LogTime {
+        let [start, end] = [self.service_start_hour, self.service_end_hour].map(|hour| u64::from(hour) * HOUR_MS);
+        let day = now.business_day();
+        let due = now.max(day.start().plus_ms(start)).plus_ms(self.call_back_ms);
+        if due <= day.start().plus_ms(end) { due } else { day.next().start().plus_ms(start + self.call_back_ms) }
+    }
 
     /// Returns `true` if every field is in its allowed range.
     #[must_use]
@@ -125,5 +149,25 @@ impl ServicePolicy {
             && Self::DISPUTE_DECISION_MS.contains(&self.dispute_decision_ms)
             && Self::DISPUTE_APPEAL_MS.contains(&self.dispute_appeal_ms)
             && Self::DISPUTE_CHECKER_FROM.contains(&self.dispute_checker_from)
+            && Self::CALL_BACK_MS.contains(&self.call_back_ms)
+            && Self::SERVICE_START_HOUR.contains(&self.service_start_hour)
+            && Self::SERVICE_END_HOUR.contains(&self.service_end_hour)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn call_back_outside_the_service_hours_waits_for_their_start() {
+        let policy = ServicePolicy {
+            call_back_ms: HOUR_MS,
+            service_start_hour: 9,
+            service_end_hour: 17,
+            ..ServicePolicy::default()
+        };
+        let at = |hour: u64| LogTime(1_800_000_000_000).business_day().start().plus_ms(hour * HOUR_MS);
+        assert_eq!([3, 16, 17].map(|hour| policy.call_back_due(at(hour))), [10, 17, 24 + 10].map(at));
     }
 }

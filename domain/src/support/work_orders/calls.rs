@@ -5,7 +5,6 @@ use serde_json::json;
 
 use crate::base::ids::Msisdn;
 use crate::base::refusal::Refusal;
-use crate::base::time::LogTime;
 use crate::number_plan::home_check::check_home_is_here;
 use crate::sms::work_orders::WorkOrderSms;
 use crate::staff::case::{Case, StaffCommand};
@@ -22,10 +21,6 @@ const HOUR_MS: u64 = 3_600_000;
 const AVAILABLE_MS: u64 = 4 * HOUR_MS;
 /// Time for which a transferred call keeps an agent busy, unless the agent reports back sooner, in ms.
 const CALL_MS: u64 = 600_000;
-/// Time within which staff call back, counted in service hours, in ms.
-const CALL_BACK_MS: u64 = 2 * HOUR_MS;
-/// The start and the end of the hours in which staff call back, in ms since midnight in China.
-const SERVICE_HOURS_MS: (u64, u64) = (8 * HOUR_MS, 20 * HOUR_MS);
 /// Number of entries from which further calls are not recorded, because a calling number can be forged.
 const CALL_ENTRIES_MAX: usize = 20;
 
@@ -96,6 +91,7 @@ pub(crate) fn request_call(state: &mut State, &RequestCall { msisdn }: &RequestC
             if line.busy_until <= now {
                 (line.last_call, line.busy_until) = (Some((now, id)), now.plus_ms(CALL_MS));
             }
+            state.entry.digest.feed(&(name, &*line));
             (row.assignee, row.call_back_due) = (Some(name), None);
             if row.status == WorkOrderStatus::New {
                 row.status = WorkOrderStatus::InProgress;
@@ -105,9 +101,11 @@ pub(crate) fn request_call(state: &mut State, &RequestCall { msisdn }: &RequestC
         None if !has_agents => (CallTarget::CallCentre, Some(EntryKind::CallTransferred)),
         None => match row.call_back_due {
             // A missed promise stays overdue, although the caller gets a new time.
-            Some(due) => (CallTarget::CallBack(if due > now { due } else { call_back_due(now) }), None),
+            Some(due) => {
+                (CallTarget::CallBack(if due > now { due } else { state.service_policy().call_back_due(now) }), None)
+            }
             None => {
-                let due = call_back_due(now);
+                let due = state.service_policy().call_back_due(now);
                 row.call_back_due = Some(due);
                 rows::notify(state, &row, WorkOrderSms::CallBack { id, due });
                 (CallTarget::CallBack(due), Some(EntryKind::CallBackPromised))
@@ -146,13 +144,6 @@ fn choose_agent(state: &State, row: &WorkOrder) -> Option<Name> {
         })
         .min_by_key(|(name, line)| (!is_busy_with_it(line), row.assignee != Some(**name), line.last_call))
         .map(|(name, _)| *name)
-}
-
-/// Returns the time by which a call at `now` is returned.
-fn call_back_due(now: LogTime) -> LogTime {
-    let (day, (start, end)) = (now.business_day(), SERVICE_HOURS_MS);
-    let due = now.max(day.start().plus_ms(start)).plus_ms(CALL_BACK_MS);
-    if due <= day.start().plus_ms(end) { due } else { day.next().start().plus_ms(start + CALL_BACK_MS) }
 }
 
 impl State {
