@@ -79,6 +79,15 @@ struct ServicePolicyDocument {
         pattern = "^(0[.](0[1-9]|[1-9][0-9]?)|[1-9][0-9]{0,2}([.][0-9]{1,2})?|1000([.]0{1,2})?)$"
     )]
     dispute_checker_from: String,
+    /// Time within which staff call back, in ms. A call that is too late for the service hours waits for the next day's.
+    #[schema(minimum = 600_000, maximum = 14_400_000, example = 7_200_000)]
+    call_back_ms: u64,
+    /// The hour in China at which staff begin to call back.
+    #[schema(minimum = 0, maximum = 12, example = 8)]
+    service_start_hour: u8,
+    /// The hour in China at which staff stop calling back.
+    #[schema(minimum = 16, maximum = 24, example = 20)]
+    service_end_hour: u8,
 }
 
 /// Get the customer-service policy.
@@ -107,6 +116,9 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
         dispute_decision_ms: policy.dispute_decision_ms,
         dispute_appeal_ms: policy.dispute_appeal_ms,
         dispute_checker_from: policy.dispute_checker_from.to_string(),
+        call_back_ms: policy.call_back_ms,
+        service_start_hour: policy.service_start_hour,
+        service_end_hour: policy.service_end_hour,
     }))
 }
 
@@ -167,6 +179,13 @@ async fn set(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
             amount("dispute_checker_from", &body.dispute_checker_from)?,
             ServicePolicy::DISPUTE_CHECKER_FROM,
         )?,
+        call_back_ms: field::within("call_back_ms", body.call_back_ms, ServicePolicy::CALL_BACK_MS)?,
+        service_start_hour: field::within(
+            "service_start_hour",
+            body.service_start_hour,
+            ServicePolicy::SERVICE_START_HOUR,
+        )?,
+        service_end_hour: field::within("service_end_hour", body.service_end_hour, ServicePolicy::SERVICE_END_HOUR)?,
     };
     submit(&api, call.request(key, &body), Command::SetServicePolicy(Box::new(policy)), None).await
 }

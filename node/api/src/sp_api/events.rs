@@ -68,10 +68,11 @@ pub(crate) struct SpEventInfo {
     /// `refunded`, `refund_declined`, `cards_revealed`, `ticket_checked` or `received`. For an award:
     /// `award_awaiting_approval`, `award_crediting`, `award_accepted`, `award_rejected` or `award_returned`.
     /// For a dispute: `dispute_opened`, `dispute_unanswered`, `dispute_decided`, `dispute_appealed` or `dispute_closed`.
+    /// For a work order: `work_order_question` if it waits for an answer, otherwise `work_order_message`.
     /// `payout_returned` means that the bank returned a payout and the account must be corrected.
     #[schema(example = "deliver")]
     kind: String,
-    /// The order or bet. Present in every kind except `payout_returned`.
+    /// The order or bet. Present in every kind except `payout_returned` and those of work orders.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "O20260101120000000-44-00001")]
     order_id: Option<AsString<OrderId>>,
@@ -103,6 +104,10 @@ pub(crate) struct SpEventInfo {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "E20260101120000000-44-00001")]
     dispute_id: Option<AsString<mpss_domain::DisputeId>>,
+    /// For work order events, the work order.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, example = "K20260101120000000-44-00001")]
+    work_order_id: Option<AsString<mpss_domain::WorkOrderId>>,
     /// The log index of the event.
     log_index: u64,
 }
@@ -113,7 +118,7 @@ impl SpEventInfo {
         let (order, award) = match event {
             SpEvent::Order { order, .. } | SpEvent::Dispute { order, .. } => (Some(order), None),
             SpEvent::Award { order, award, .. } => (Some(order), Some(award)),
-            SpEvent::PayoutReturned { .. } => (None, None),
+            SpEvent::PayoutReturned { .. } | SpEvent::WorkOrder { .. } => (None, None),
         };
         let mut body = Self {
             number,
@@ -127,6 +132,7 @@ impl SpEventInfo {
             amount: None,
             award_id: award.map(AsString),
             dispute_id: None,
+            work_order_id: None,
             log_index: record.position.index(),
         };
         body.kind = match event {
@@ -137,6 +143,10 @@ impl SpEventInfo {
             SpEvent::Dispute { dispute, event, amount, .. } => {
                 (body.dispute_id, body.amount) = (Some(AsString(dispute)), Some(Yuan(amount)));
                 format!("dispute_{}", event.name())
+            }
+            SpEvent::WorkOrder { work_order, needs_answer } => {
+                body.work_order_id = Some(AsString(work_order));
+                format!("work_order_{}", if needs_answer { "question" } else { "message" })
             }
             SpEvent::Award { status, .. } => format!("award_{}", status.name()),
             SpEvent::Order { event, before, .. } => match event {

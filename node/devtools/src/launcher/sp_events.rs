@@ -54,7 +54,11 @@ fn money_event(node: &Context, record: &JournalRecord) -> Option<MoneyEvent> {
             let prize = node.replica.read(|state| state.award(award).map(|award| award.prize))?;
             (MoneyEventKind::Prize, award.to_string(), order, prize)
         }
-        SpEvent::Order { .. } | SpEvent::Award { .. } | SpEvent::PayoutReturned { .. } | SpEvent::Dispute { .. } => {
+        SpEvent::Order { .. }
+        | SpEvent::Award { .. }
+        | SpEvent::PayoutReturned { .. }
+        | SpEvent::Dispute { .. }
+        | SpEvent::WorkOrder { .. } => {
             return None;
         }
     };
