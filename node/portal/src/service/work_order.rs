@@ -91,6 +91,15 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
         facts.push((lang.t("订单", "Order"), order.unwrap_or_default()));
     }
     page.facts(facts);
+    // The SP's province does not store this work order, so the platform opens another one there.
+    let may_ask =
+        request.portal.context.province.is_national() && allows(&row, "answer") && !allows(&row, "ask_merchant");
+    if may_ask && let Some(order) = &row.order_id {
+        let form = format!("{WORK_ORDERS}/new?kind=merchant&topic=orders&order={}", mpss_http::percent::encoded(order));
+        page.links(vec![
+            Cell::text(lang.t("向商户核实（新建工单）", "Ask the merchant in a new work order")).link(form),
+        ]);
+    }
     page.button_row(|page| add_buttons(page, &row, &path));
     page.heading(lang.t("处理记录", "History"));
     page.history(work_orders::history(lang, &row, &path));

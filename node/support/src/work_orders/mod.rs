@@ -14,6 +14,7 @@ use mpss_api_base::errors::unexpected;
 use mpss_api_types::support::work_orders::{OpenWorkOrderRequest, WorkOrderReceiptResponse, WorkOrderResponse};
 use mpss_core::caller::{CallerIdentity, CallerRequest};
 use mpss_core::request_error::RequestError;
+use mpss_domain::base::ids::IssuedId;
 use mpss_domain::command::OpenWorkOrder;
 use mpss_domain::staff::Principal;
 use mpss_domain::support::work_orders::{Content, Customer, MerchantTopic, Participant, TEXT_CHARS_MAX, WorkOrderKind};
@@ -26,7 +27,7 @@ use crate::attachments;
 
 pub(crate) fn routes() -> Vec<Route> {
     let own = vec![
-        route!(open, WorkOrderOpen),
+        route!(open, WorkOrderOpen).delegated(),
         route!(show, WorkOrderRead).forward_by_id::<WorkOrderId>().delegated(),
         route!(download, WorkOrderRead).forward_by_id::<WorkOrderId>().delegated().unmasked(),
     ];
@@ -101,7 +102,8 @@ async fn propose(
 /// Open a work order.
 ///
 /// A subscriber's work order is stored in the home province, and the subscriber gets its id and both deadlines by SMS.
-/// Staff open work orders only for numbers of their own province.
+/// Staff open work orders only for numbers of their own province. The platform's second line asks a province's SP by
+/// opening one of the kind `merchant`, with the SP or one of its orders.
 #[utoipa::path(
     post, path = "/v1/work-orders", tag = "support", operation_id = "open_work_order", request_body = OpenWorkOrderRequest,
     responses((status = 201, description = "Opened", body = WorkOrderReceiptResponse)),
@@ -110,7 +112,7 @@ async fn open(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (by, body) = (participant(&call)?.customer(), call.json::<OpenWorkOrderRequest>()?);
     let request = caller_request(&call, &body)?;
     let topic = body.topic.as_deref().map(|topic| named("topic", topic, MerchantTopic::ALL, MerchantTopic::name));
-    let command = OpenWorkOrder {
+    let mut command = OpenWorkOrder {
         by,
         is_sms: false,
         kind: named("kind", &body.kind, WorkOrderKind::ALL, WorkOrderKind::name)?,
@@ -136,6 +138,15 @@ async fn open(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
             }
         }
         Some(Customer::Merchant(_)) => {}
+        None if command.kind == WorkOrderKind::Merchant => {
+            let owner = command.sp.map_or_else(|| command.order?.province(), IssuedId::province);
+            if let Some(owner) = api.remote_province(owner).filter(|_| api.here().is_national()) {
+                return Box::pin(api.forward(&call, owner)).await;
+            }
+            let seller = |state: &ProvinceState| Some(state.order(command.order?)?.sp);
+            let sp = command.sp.or_else(|| api.context.replica.read(seller));
+            command.sp = sp;
+        }
         None => command.msisdn.map_or(Ok(()), |number| api.check_number(&call, number))?,
     }
     let (receipt, reply) = propose(&api, request, Command::OpenWorkOrder(Box::new(command))).await?;

@@ -174,7 +174,9 @@ async fn merchant_reaches_reviewers_and_sees_only_the_question_of_a_buyers_work_
     api.execute(entry(&own.replace("/sp/", "/"), "solve", "approved").token("dev-reviewer")).await.is(200);
     assert_eq!(api.as_sp(&shop, TestRequest::get(own)).await.is(200).json()["actions"], json!(["reply", "close"]));
 
-    let body = json!({"kind": "risk_case", "text": "a stolen phone?", "msisdn": local(1).to_string(), "order_id": api.bought(&shop, "buy").await});
+    let order = api.bought(&shop, "buy").await;
+    let body =
+        json!({"kind": "risk_case", "text": "a stolen phone?", "msisdn": local(1).to_string(), "order_id": order});
     let path = api.post_as(AGENT, LIST, "risk", body).await.is(201).header("location").unwrap().to_owned();
     let signed = path.replace("/v1/", "/v1/sp/");
     api.execute(TestRequest::get(&path).subscriber(local(1))).await.problem(404, "work_order_not_found");
@@ -192,6 +194,15 @@ async fn merchant_reaches_reviewers_and_sees_only_the_question_of_a_buyers_work_
     assert_eq!(summaries(&api, by_number).await, ["was it delivered?", "please review"]);
     api.execute(entry(&path, "reply", "at noon").token("dev-sp")).await.is(200);
     api.execute(entry(&path, "note", "internal").token("dev-sp")).await.problem(403, "not_permitted");
+
+    // The platform asks the seller of an order, which learns of the question from its event feed.
+    let body = json!({"kind": "merchant", "text": "was it sent?", "order_id": order});
+    let ask = |province: &str| delegated(province, TestRequest::post(LIST, &format!("ask-{province}"), &body));
+    let asked = api.execute(ask("00")).await.is(201).json();
+    api.execute(ask("51")).await.problem(403, "not_permitted");
+    let feed = api.as_sp(&shop, TestRequest::get("/v1/sp/events")).await.is(200).json();
+    let last = feed["events"].as_array().unwrap().last().unwrap();
+    assert!(last["kind"] == "work_order_question" && last["work_order_id"] == asked["work_order_id"], "{feed}");
 }
 
 #[tokio::test(start_paused = true)]
