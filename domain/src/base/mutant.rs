@@ -144,6 +144,14 @@ mutants! {
     PayoutsNotHeld = "payouts-not-held";
     /// A lost payout is not deducted from a settlement that was drawn before the release.
     LostPayoutNotDeducted = "lost-payout-not-deducted";
+    /// One agent has a reset code sent without a checker.
+    ResetWithoutChecker = "reset-without-checker";
+    /// A reset code that was sent to the old SIM stays valid after a change of SIM.
+    CodeSurvivesSimChange = "code-survives-sim-change";
+    /// A dispute does not count the refunds since its opening, and so refunds its claim again.
+    DisputeRefundedAgain = "dispute-refunded-again";
+    /// Only the opening of a dispute is reported to the buyer's home province.
+    DisputeReportedOnce = "dispute-reported-once";
 }
 
 impl Mutant {

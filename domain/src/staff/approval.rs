@@ -67,6 +67,10 @@ pub(crate) fn execute(state: &mut State, actor: Actor, reason: &str, command: &C
             Command::SetPayoutAccount(_) if state.is_mutant(crate::base::mutant::Mutant::PayoutRedirectedAlone) => {
                 command.decide(state)
             }
+            #[cfg(feature = "mutants")]
+            Command::ResetPassword(_) if state.is_mutant(crate::base::mutant::Mutant::ResetWithoutChecker) => {
+                command.decide(state)
+            }
             _ if case.permission.always_needs_approval() || case.needs_checker => defer(state, maker, command, &case),
             _ => command.decide(state),
         }

@@ -62,7 +62,13 @@ pub(super) fn next_deadline(state: &State, row: &Dispute) -> Option<LogTime> {
 /// stays, and has no effect when it fires.
 pub(super) fn store(state: &mut State, row: Dispute) -> Outcome {
     let (id, key) = (row.id, !row.id.bits());
-    if state.dispute(id).map(Dispute::version) != Some(row.version()) {
+    let is_changed = state.dispute(id).map(Dispute::version) != Some(row.version());
+    #[cfg(feature = "mutants")]
+    let is_changed = is_changed
+        && (row.home == state.province
+            || state.dispute(id).is_none()
+            || !state.is_mutant(crate::base::mutant::Mutant::DisputeReportedOnce));
+    if is_changed {
         if row.home == state.province {
             follow::follow(state, row.msisdn, &row.notice());
         } else {

@@ -11,6 +11,10 @@ pub(super) fn withdraw(row: &mut Recovery) {
 
 /// Handles a new SIM.
 pub(crate) fn change_sim(state: &mut State, msisdn: Msisdn) {
+    #[cfg(feature = "mutants")]
+    if state.is_mutant(crate::base::mutant::Mutant::CodeSurvivesSimChange) && state.loss_report(msisdn).is_none() {
+        return;
+    }
     if rows::get(state, msisdn).is_some() {
         rows::change(state, msisdn, |row| {
             withdraw(row);
