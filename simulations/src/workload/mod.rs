@@ -22,6 +22,7 @@ mod finance;
 mod fixtures;
 mod flows;
 mod gate;
+mod idle;
 mod losses;
 mod month;
 mod old_orders;

@@ -25,12 +25,10 @@ use self::client::Client;
 use self::office::Office;
 use super::api_session::ApiSession;
 use super::fixtures::Fixtures;
+use super::idle::MORNING_MS;
 use crate::country::Country;
 use crate::oracle::month::{CLEARED, Failure};
 use crate::scenario::Month;
-
-/// Time at which a day's work starts, in ms after midnight. It precedes `positions_due`, so no province is late.
-const MORNING_MS: u64 = 5 * 3_600_000;
 
 /// The workload of a scenario with a month.
 pub(crate) struct MonthWorkload {
