@@ -29,7 +29,7 @@ pub(crate) fn order_event(state: &mut State, order: &mut Order, event: OrderEven
     accounting::order_moved(state, order, event);
     rejections::record::order_moved(state, order, event, before);
     if matches!(event, OrderEvent::Refunded(..) | OrderEvent::RefundDeclined(..) | OrderEvent::Reversed) {
-        state.review_disputes(order.id);
+        crate::support::disputes::queries::review_disputes(state, order.id);
     }
 }
 

@@ -299,7 +299,7 @@ impl State {
     pub fn check_decision(&self, row: &ApprovalRequest, checker: &Principal, approves: bool) -> Result<(), Refusal> {
         if approves {
             check_not_maker(Some(checker.name), [row.maker.to_string().as_str()])?;
-            if self.has_makers_phone(row, checker) {
+            if has_makers_phone(self, row, checker) {
                 return Err(Refusal::DecidedByMaker);
             }
             if let (ApprovalSubject::Settlement(id), None) = (&row.pending, row.by) {
@@ -354,14 +354,6 @@ impl State {
         case.permission.is_decidable_by_delegate() && self.may_delegate_change(principal, &case)
     }
 
-    /// Returns `true` if the maker and `checker` are users of two provinces with the same phone number, and therefore
-    /// one person.
-    fn has_makers_phone(&self, row: &ApprovalRequest, checker: &Principal) -> bool {
-        let is_across_provinces = Delegate::province_of(&row.maker.to_string()) != checker.delegating_province();
-        let maker = row.by.and_then(|actor| self.principal_of(actor, row.at));
-        is_across_provinces && checker.msisdn.is_some() && maker.is_some_and(|maker| maker.msisdn == checker.msisdn)
-    }
-
     /// Returns what the approval of a pending request would post and send.
     ///
     /// # Errors
@@ -369,4 +361,12 @@ impl State {
     pub fn preview(&self, row: &ApprovalRequest) -> Result<Preview, Refusal> {
         dry_run(self, row.maker, |state| apply_decision(state, row, row.maker, true))
     }
+}
+
+/// Returns `true` if the maker and `checker` are users of two provinces with the same phone number, and therefore
+/// one person.
+fn has_makers_phone(state: &State, row: &ApprovalRequest, checker: &Principal) -> bool {
+    let is_across_provinces = Delegate::province_of(&row.maker.to_string()) != checker.delegating_province();
+    let maker = row.by.and_then(|actor| state.principal_of(actor, row.at));
+    is_across_provinces && checker.msisdn.is_some() && maker.is_some_and(|maker| maker.msisdn == checker.msisdn)
 }

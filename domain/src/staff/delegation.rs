@@ -16,25 +16,22 @@ impl State {
     #[must_use]
     pub fn may_delegate_see(&self, principal: &Principal, customer: Option<Msisdn>) -> bool {
         principal.delegating_province().is_none_or(|province| {
-            province.is_national() || customer.is_some_and(|customer| self.is_subscriber_of(province, customer))
+            province.is_national() || customer.is_some_and(|customer| is_subscriber_of(self, province, customer))
         })
     }
 
     /// Returns `true` if `principal` may make or approve a change of the subscribers in `case`. The platform's
     /// delegates do so only as the second line.
-    pub(crate) fn may_delegate_change(&self, principal: &Principal, case: &Case) -> bool {
+    #[must_use]
+    pub fn may_delegate_change(&self, principal: &Principal, case: &Case) -> bool {
         let Some(province) = principal.delegating_province() else { return true };
         let mut customers = case.customer.iter().chain(&case.customers).peekable();
         let is_in_scope = if province.is_national() {
             self.is_second_line(principal)
         } else {
-            customers.peek().is_some() && customers.all(|customer| self.is_subscriber_of(province, *customer))
+            customers.peek().is_some() && customers.all(|customer| is_subscriber_of(self, province, *customer))
         };
         principal.is_user() && is_in_scope
-    }
-
-    fn is_subscriber_of(&self, province: ProvinceId, msisdn: Msisdn) -> bool {
-        self.plan().lookup(msisdn, self.now).is_some_and(|number| number.home == province)
     }
 }
 
@@ -54,4 +51,8 @@ pub(super) fn remember(state: &mut State, delegate: &Delegate) {
     let row = KnownDelegate { province, number: delegate.shown_number(), used_at: state.now };
     state.entry.digest.feed(&(name, row));
     state.staff.delegates.insert(name, row);
+}
+
+fn is_subscriber_of(state: &State, province: ProvinceId, msisdn: Msisdn) -> bool {
+    state.plan().lookup(msisdn, state.now).is_some_and(|number| number.home == province)
 }

@@ -13,7 +13,7 @@ impl State {
     pub fn second_line(&self) -> ProvinceId {
         let knows_platform =
             self.directory.provinces.contains_key(&ProvinceId::NATIONAL) || self.national_products_upto() > 0;
-        if knows_platform && self.accepts_platform_as_second_line() { ProvinceId::NATIONAL } else { self.province }
+        if knows_platform && accepts_platform_as_second_line(self) { ProvinceId::NATIONAL } else { self.province }
     }
 
     /// Returns `true` if `principal` has [`Role::Service2`] at the place of this province's second line. A delegate of
@@ -21,13 +21,13 @@ impl State {
     #[must_use]
     pub fn is_second_line(&self, principal: &Principal) -> bool {
         let is_in_place = match principal.delegating_province() {
-            Some(province) => province.is_national() && self.accepts_platform_as_second_line(),
+            Some(province) => province.is_national() && accepts_platform_as_second_line(self),
             None => self.second_line() == self.province,
         };
         is_in_place && principal.has_any(&[Role::Service2])
     }
+}
 
-    fn accepts_platform_as_second_line(&self) -> bool {
-        self.service_policy().second_line == SecondLine::Platform && self.check_connected(ProvinceId::NATIONAL).is_ok()
-    }
+fn accepts_platform_as_second_line(state: &State) -> bool {
+    state.service_policy().second_line == SecondLine::Platform && state.check_connected(ProvinceId::NATIONAL).is_ok()
 }

@@ -23,7 +23,7 @@ pub(crate) mod follow;
 pub(crate) mod open;
 pub(crate) mod parties;
 pub(crate) mod progress;
-mod queries;
+pub(crate) mod queries;
 
 use serde::{Deserialize, Serialize};
 

@@ -63,13 +63,15 @@ impl State {
     }
 
     /// Returns `true` if a dispute needs the order, which is then neither evicted nor pruned.
-    pub(crate) fn has_open_dispute(&self, order: OrderId) -> bool {
+    #[must_use]
+    pub fn has_open_dispute(&self, order: OrderId) -> bool {
         !self.support.disputes.open.is_empty() && self.disputes_of_order(order).any(Dispute::is_open)
     }
 
     /// Returns `true` if another province's dispute may still refund the payment, which is then neither evicted nor
     /// pruned.
-    pub(crate) fn is_disputed_elsewhere(&self, payment: &Payment) -> bool {
+    #[must_use]
+    pub fn is_disputed_elsewhere(&self, payment: &Payment) -> bool {
         let followed = &self.support.disputes.followed;
         let Some(order) = payment.order.filter(|_| payment.serving != self.province && !followed.is_empty()) else {
             return false;
@@ -81,17 +83,17 @@ impl State {
     ///
     /// # Errors
     /// [`Refusal::ChargedBack`].
-    pub(crate) fn check_not_charged_back(&self, order: OrderId) -> Result<(), Refusal> {
+    pub fn check_not_charged_back(&self, order: OrderId) -> Result<(), Refusal> {
         let is_charged =
             |row: &Dispute| row.chargeback.is_some() && row.adjustment.is_some() && row.awarded.is_positive();
         if self.disputes_of_order(order).any(is_charged) { Err(Refusal::ChargedBack) } else { Ok(()) }
     }
+}
 
-    /// Makes the next tick review the open disputes of an order whose money has moved.
-    pub(crate) fn review_disputes(&mut self, order: OrderId) {
-        let open: Vec<_> = self.disputes_of_order(order).filter(|row| row.is_open()).map(|row| row.id).collect();
-        for id in open {
-            self.timers.insert(Timer::new(self.now, TimerKind::Dispute(id)), ());
-        }
+/// Makes the next tick review the open disputes of an order whose money has moved.
+pub(crate) fn review_disputes(state: &mut State, order: OrderId) {
+    let open: Vec<_> = state.disputes_of_order(order).filter(|row| row.is_open()).map(|row| row.id).collect();
+    for id in open {
+        state.timers.insert(Timer::new(state.now, TimerKind::Dispute(id)), ());
     }
 }
