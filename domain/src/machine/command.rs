@@ -125,15 +125,15 @@ pub use crate::support::disputes::DisputeNotice;
 pub use crate::support::disputes::chargebacks::RecordChargeback;
 pub use crate::support::disputes::decide::DecideDispute;
 pub use crate::support::disputes::open::OpenDispute;
-pub use crate::support::disputes::parties::{ActOnDispute, DisputeAction};
+pub use crate::support::disputes::parties::{ChangeDispute, DisputeAction};
 pub use crate::support::policy::ServicePolicy;
 pub use crate::support::recovery::codes::{RequestResetCode, UseResetCode};
 pub use crate::support::recovery::id_document::{RecordIdDocument, SetIdDocument};
 pub use crate::support::recovery::identity::CheckIdentity;
 pub use crate::support::recovery::loss::{LiftLossReport, ReportLoss};
 pub use crate::support::recovery::reset::{ResetPassword, UnlockPassword};
-pub use crate::support::work_orders::act::ActOnWorkOrder;
 pub use crate::support::work_orders::calls::{RequestCall, SetAvailability};
+pub use crate::support::work_orders::change::ChangeWorkOrder;
 pub use crate::support::work_orders::open::OpenWorkOrder;
 use crate::{
     accounting, accounts, audit, cold, directory, fulfilment, machine, number_plan, orders, products, rails, restore,
@@ -355,11 +355,11 @@ commands! {
     staff SetServicePolicy(Box<ServicePolicy>) => support::set_policy::set_service_policy;
     staff RefundIncident(RefundIncident) => orders::incident::refund_incident;
     staff OpenWorkOrder(Box<OpenWorkOrder>) => support::work_orders::open::open_work_order;
-    staff ActOnWorkOrder(Box<ActOnWorkOrder>) => support::work_orders::act::act_on_work_order;
+    staff ChangeWorkOrder(Box<ChangeWorkOrder>) => support::work_orders::change::change_work_order;
     staff SetAvailability(SetAvailability) => support::work_orders::calls::set_availability;
     plain RequestCall(RequestCall) => support::work_orders::calls::request_call;
     staff OpenDispute(Box<OpenDispute>) => support::disputes::open::open_dispute;
-    staff ActOnDispute(Box<ActOnDispute>) => support::disputes::parties::act_on_dispute;
+    staff ChangeDispute(Box<ChangeDispute>) => support::disputes::parties::change_dispute;
     staff DecideDispute(Box<DecideDispute>) => support::disputes::decide::decide_dispute;
     plain RecordDisputeNotice(Box<DisputeNotice>) => support::disputes::follow::record_notice;
     plain RecordChargeback(RecordChargeback) => support::disputes::chargebacks::record_chargeback;

@@ -10,7 +10,7 @@
 //! ```
 
 use mpss_domain::base::ids::IssuedId;
-use mpss_domain::command::{ActOnDispute, DecideDispute, DisputeAction, DisputeNotice, OpenDispute, RecordChargeback};
+use mpss_domain::command::{ChangeDispute, DecideDispute, DisputeAction, DisputeNotice, OpenDispute, RecordChargeback};
 use mpss_domain::support::disputes::{Dispute, DisputeOutcome, DisputeParty, DisputeReason, DisputeStatus};
 use mpss_domain::support::notes::Attachment;
 use mpss_domain::{Command, DifferenceId, DisputeId, Money, OrderId, SpId};
@@ -77,7 +77,7 @@ impl Runner {
             other => return Err(format!("unknown step: {other}")),
         };
         let party = step.get("party").and_then(DisputeParty::from_name).unwrap_or(usual_party);
-        Ok(Command::ActOnDispute(Box::new(ActOnDispute { dispute, party, action })))
+        Ok(Command::ChangeDispute(Box::new(ChangeDispute { dispute, party, action })))
     }
 
     fn dispute_notice(&mut self, step: &ScriptStep<'_>) -> Result<Command, String> {

@@ -12,7 +12,7 @@
 use std::collections::BTreeMap;
 
 use mpss_domain::base::ids::IssuedId;
-use mpss_domain::command::{ActOnWorkOrder, OpenWorkOrder, RequestCall, SetAvailability};
+use mpss_domain::command::{ChangeWorkOrder, OpenWorkOrder, RequestCall, SetAvailability};
 use mpss_domain::support::notes::Attachment;
 use mpss_domain::support::work_orders::{
     ActionKind, Audience, CallTarget, Content, Customer, Escalation, EscalationReason, MerchantTopic, Participant,
@@ -84,7 +84,7 @@ impl Runner {
             "request-call" => Command::RequestCall(RequestCall { msisdn: self.msisdn(step.need("from")?)? }),
             _ => {
                 let (work_order, action) = (self.work_order_names.id(step.name(0)?), self.work_action(step, text)?);
-                Command::ActOnWorkOrder(Box::new(ActOnWorkOrder { work_order, by, action }))
+                Command::ChangeWorkOrder(Box::new(ChangeWorkOrder { work_order, by, action }))
             }
         })
     }

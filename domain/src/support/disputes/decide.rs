@@ -17,7 +17,7 @@ use crate::support::disputes::{DisputeEvent, DisputeOutcome, DisputeParty, Dispu
 pub struct DecideDispute {
     /// The dispute.
     pub dispute: DisputeId,
-    /// The version that the maker has seen, so that an answer that arrives before the approval is not passed over.
+    /// The version that the maker has seen, so that an answer that arrives before the approval is not skipped.
     pub version: u32,
     /// The part of the claim that the SP must bear, in fen; zero rejects the claim.
     pub amount: Money,

@@ -142,7 +142,7 @@ pub struct DisputeEntry {
     pub index: u64,
     /// The event.
     pub event: DisputeEvent,
-    /// The party that acted; `None` for the second line, the bank and deadlines.
+    /// The party that caused the event; `None` for the second line, the bank and deadlines.
     pub party: Option<DisputeParty>,
     /// The name of the caller; `node` for a deadline.
     pub by: String,

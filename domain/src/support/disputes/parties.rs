@@ -34,16 +34,16 @@ pub enum DisputeAction {
 
 /// Command of a party to a dispute. The proposer has checked that a subscriber or an SP's server is that party.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct ActOnDispute {
+pub struct ChangeDispute {
     /// The dispute.
     pub dispute: DisputeId,
-    /// The party that acts.
+    /// The party that makes the change.
     pub party: DisputeParty,
     /// The action.
     pub action: DisputeAction,
 }
 
-impl StaffCommand for ActOnDispute {
+impl StaffCommand for ChangeDispute {
     fn case(&self, state: &State) -> Case {
         let action = match self.action {
             DisputeAction::Answer(_) => "answer",
@@ -90,7 +90,7 @@ fn ensure(holds: bool, otherwise: Refusal) -> Result<(), Refusal> {
 /// # Errors
 /// In this order: [`Refusal::DisputeNotFound`]; [`Refusal::NotPermitted`] for an action of the other party;
 /// [`Refusal::DisputeInvalidStatus`] or [`Refusal::AppealNotAllowed`]; [`Refusal::DisputeLimitReached`].
-pub(crate) fn act_on_dispute(state: &mut State, command: &ActOnDispute) -> Result<Outcome, Refusal> {
+pub(crate) fn change_dispute(state: &mut State, command: &ChangeDispute) -> Result<Outcome, Refusal> {
     let mut row = state.dispute(command.dispute).ok_or(Refusal::DisputeNotFound)?.clone();
     let (party, is_merchant) = (command.party, command.party == DisputeParty::Merchant);
     // Staff speak for the buyer only, and an SP's users for the SP only.

@@ -11,9 +11,9 @@
 //! The status says what the work order waits for, and the queue says which team has it. The two are independent.
 
 pub(crate) mod access;
-pub(crate) mod act;
 pub(crate) mod automatic;
 pub(crate) mod calls;
+pub(crate) mod change;
 pub(crate) mod check;
 pub(crate) mod open;
 mod queries;
@@ -82,7 +82,7 @@ impl WorkOrderKind {
 named_enum! {
     /// The status of a work order.
     WorkOrderStatus {
-        /// No staff user has acted yet.
+        /// No staff user has handled it yet.
         New "new",
         /// Staff are working on it.
         InProgress "in_progress",
@@ -360,7 +360,7 @@ pub enum Participant {
 }
 
 impl Participant {
-    /// Returns the participant that a user or token acts as.
+    /// Returns the participant that corresponds to a user or token.
     #[must_use]
     pub fn of(principal: Principal) -> Self {
         match principal.sp {

@@ -13,7 +13,7 @@ use crate::state::State;
 use crate::state::outcome::Outcome;
 use crate::support::work_orders::{
     ActionKind, Audience, Content, Customer, EntryKind, MerchantTopic, Participant, Queue, WorkOrder, WorkOrderAction,
-    WorkOrderChannel, WorkOrderKind, WorkOrderStatus, access, act, rows, triage,
+    WorkOrderChannel, WorkOrderKind, WorkOrderStatus, access, change, rows, triage,
 };
 
 /// Maximum numbers of work orders that a subscriber has opened: open ones, and all in the quota period.
@@ -92,7 +92,7 @@ pub(crate) fn open_work_order(state: &mut State, command: &OpenWorkOrder) -> Res
     if command.is_sms
         && let Some(mut row) = conversation(state, &actor).cloned()
     {
-        let sms = act::act_as_customer(state, &mut row, &actor, &WorkOrderAction::Reply(command.text.clone()));
+        let sms = change::change_as_customer(state, &mut row, &actor, &WorkOrderAction::Reply(command.text.clone()));
         rows::notify(state, &row, sms.unwrap_or(WorkOrderSms::Received { id: row.id }));
         return Ok(rows::store(state, row));
     }

@@ -10,7 +10,7 @@ use mpss_api_types::support::disputes::{self, DisputeEntryRequest, DisputeListRe
 use mpss_core::caller::CallerRequest;
 use mpss_core::request_error::{RequestError, accepted};
 use mpss_domain::base::ids::IssuedId;
-use mpss_domain::command::{ActOnDispute, DisputeAction};
+use mpss_domain::command::{ChangeDispute, DisputeAction};
 use mpss_domain::support::disputes::Dispute;
 use mpss_domain::{Command, DisputeId, LogTime, Outcome, Refusal, Reply, State};
 use mpss_http::query::Query;
@@ -72,7 +72,7 @@ pub(super) async fn propose(
 
 fn command_of(api: &ApiState, call: &ApiRequest, action: DisputeAction) -> Result<Command, Problem> {
     let (dispute, party) = (read(api, call, |_, row| row.id)?, Reader::of(call)?.party());
-    Ok(Command::ActOnDispute(Box::new(ActOnDispute { dispute, party, action })))
+    Ok(Command::ChangeDispute(Box::new(ChangeDispute { dispute, party, action })))
 }
 
 async fn respond(api: &ApiState, request: CallerRequest, command: Command) -> HandlerResult {

@@ -141,7 +141,7 @@ advice! {
         "在客户的订单中查找该账单；账单也可能已由他人代缴。"
         "Look for the bill among the customer's orders; another person may have paid it.";
     NEXT_DRAW "lottery" WITHDRAW,
-        "如仍需投注，请购买下一期。" "Bet on the next draw if you wish."
+        "如仍需投注，请购买下一期。" "Bet on the next draw instead."
         "告知客户本次投注无效，不参与开奖。" "Tell the customer that the bet is void and takes no part in the draw.";
     NEW_CODE "payment-code" DO_NOT_DELIVER,
         "请重新生成付款码，并在一分钟内出示；付款码的金额上限须不低于商品金额。"

@@ -87,7 +87,7 @@ pub fn of_rejection(rejection: &Rejection) -> Explanation {
         .with_figure("limit", rejection.limit)
         .with_figure("used", rejection.used);
     let (cause, values) = refused(rejection.refusal, rejection.amount, values);
-    // These two stand for an order that was reversed while a debit may have been under way.
+    // These two stand for an order that was reversed while a debit may have been in flight.
     let is_reversed = matches!(rejection.refusal, Refusal::Unresolved | Refusal::AlreadyReversed);
     let funds = if is_reversed { Funds::ReturnedIfDebited } else { Funds::NotDebited };
     Finding { cause, ending: Ending::Failed, funds, values }.explain(Audience::Staff)

@@ -9,7 +9,7 @@ use mpss_api_types::support::work_orders::{
     AssignRequest, CloseRequest, EscalateRequest, LinkRequest, WorkOrderEntryRequest, WorkOrderReceiptResponse,
 };
 use mpss_core::request_error::RequestError;
-use mpss_domain::command::ActOnWorkOrder;
+use mpss_domain::command::ChangeWorkOrder;
 use mpss_domain::support::work_orders::{ActionKind, Escalation, EscalationReason, WorkOrderAction};
 use mpss_domain::{Command, Refusal, State as ProvinceState, WorkOrderId};
 use mpss_http::validation::field;
@@ -47,7 +47,7 @@ const TEXT_ACTIONS: [(&str, TextAction); 9] = [
 
 fn command(call: &ApiRequest, action: WorkOrderAction) -> Result<Command, Problem> {
     let (work_order, by) = (call.id::<WorkOrderId>()?, participant(call)?.customer());
-    Ok(Command::ActOnWorkOrder(Box::new(ActOnWorkOrder { work_order, by, action })))
+    Ok(Command::ChangeWorkOrder(Box::new(ChangeWorkOrder { work_order, by, action })))
 }
 
 /// Takes an action on the work order in the path.

@@ -16,18 +16,18 @@ use crate::support::work_orders::{
     WorkOrderStatus, access, rows, triage,
 };
 
-/// Command to act on a work order. Runs in the province that stores it.
+/// Command to change a work order. Runs in the province that stores it.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct ActOnWorkOrder {
+pub struct ChangeWorkOrder {
     /// The work order.
     pub work_order: WorkOrderId,
-    /// The authenticated customer who acts; `None` for staff.
+    /// The authenticated customer who makes the change; `None` for staff.
     pub by: Option<Customer>,
     /// The action.
     pub action: WorkOrderAction,
 }
 
-impl StaffCommand for ActOnWorkOrder {
+impl StaffCommand for ChangeWorkOrder {
     /// Omits the texts, which are personal data and stay in the work order.
     fn case(&self, state: &State) -> Case {
         let sp = if let Some(Customer::Merchant(sp)) = self.by { Some(sp) } else { None };
@@ -42,13 +42,13 @@ impl StaffCommand for ActOnWorkOrder {
 /// # Errors
 /// Those of [`State::check_work_order_action`]; then [`Refusal::AssigneeUnknown`] for an assignment, and
 /// [`Refusal::SpNotFound`] or [`Refusal::OrderNotFound`] for a link.
-pub(crate) fn act_on_work_order(state: &mut State, command: &ActOnWorkOrder) -> Result<Outcome, Refusal> {
+pub(crate) fn change_work_order(state: &mut State, command: &ChangeWorkOrder) -> Result<Outcome, Refusal> {
     let actor = access::participant(state, command.by)?;
     let mut row = state.work_order(command.work_order).ok_or(Refusal::WorkOrderNotFound)?.clone();
     state.check_work_order_action(&row, &actor, command.action.kind())?;
     let sms = match &actor {
-        Participant::Staff(principal) => act_as_staff(state, &mut row, principal, &command.action)?,
-        Participant::Customer(_) => act_as_customer(state, &mut row, &actor, &command.action),
+        Participant::Staff(principal) => change_as_staff(state, &mut row, principal, &command.action)?,
+        Participant::Customer(_) => change_as_customer(state, &mut row, &actor, &command.action),
     };
 
     // All checks have passed; nothing below may fail.
@@ -66,7 +66,7 @@ pub(crate) fn act_on_work_order(state: &mut State, command: &ActOnWorkOrder) -> 
 }
 
 /// Changes `row` by an action that has passed [`State::check_work_order_action`]. Returns the SMS for the customer.
-pub(super) fn act_as_customer(
+pub(super) fn change_as_customer(
     state: &State,
     row: &mut WorkOrder,
     actor: &Participant,
@@ -105,8 +105,8 @@ pub(super) fn act_as_customer(
     None
 }
 
-/// Like [`act_as_customer`], for staff. Also checks the action's arguments.
-fn act_as_staff(
+/// Like [`change_as_customer`], for staff. Also checks the action's arguments.
+fn change_as_staff(
     state: &State,
     row: &mut WorkOrder,
     principal: &Principal,
