@@ -13,6 +13,7 @@ use mpss_http::accept::RemoteAddress;
 use mpss_routing::PeerCall;
 use mpss_routing::http::NodeLink;
 use mpss_runtime::Random;
+use mpss_secrets::password::PasswordChecker;
 use xxhash_rust::xxh3::xxh3_64;
 
 /// The password pepper of every province.
@@ -54,6 +55,11 @@ pub(crate) fn url(host: &str, listener: Listener) -> String {
 /// Returns the issuer of the credentials of the built-in users and channels of `province`.
 pub(crate) fn issuer(province: ProvinceId, now_ms: u64, random: &dyn Random) -> Issuer<'_> {
     Issuer { province, pepper: &PEPPER, now_ms, random }
+}
+
+/// Returns a checker that verifies payment passwords as the nodes do.
+pub(crate) fn password_checker() -> PasswordChecker {
+    PasswordChecker::new(vec![(1, PEPPER.to_vec().into())])
 }
 
 /// Returns the IP address of the client with this name.

@@ -20,8 +20,9 @@ use crate::scenario::{FaultKind, Injection, Scenario, Target, injections};
 use crate::steps;
 use crate::stories;
 use crate::workload::{
-    ApiSession, Attackers, CLIENT_HOST, FinanceWorkload, Fixtures, Flow, FlowWeights, MonthWorkload, SimProduct,
-    WorkloadOptions, accept_losses, create_product, create_subscribers, first_batch, load_cards, run_subscriber,
+    ApiSession, Attackers, CLIENT_HOST, FinanceWorkload, Fixtures, Flow, FlowWeights, MonthWorkload, ServiceWorkload,
+    SimProduct, WorkloadOptions, accept_losses, create_product, create_subscribers, first_batch, load_cards,
+    run_subscriber,
 };
 use crate::world::SeededRandom;
 use crate::world::clock::BEGIN_MS;
@@ -71,6 +72,8 @@ struct Runner {
     supervisor: Supervisor,
     /// The workload of a month, between the setup and its start.
     month: Option<MonthWorkload>,
+    /// The same for customer service.
+    service: Option<ServiceWorkload>,
     /// The result of the steps, once they have ended.
     steps: Option<mpss_acceptance::RunResult>,
     leaders: Vec<Leadership>,
@@ -96,6 +99,9 @@ async fn execute(plan: &RunPlan) -> Record {
     if let Some(month) = &plan.scenario.month {
         MonthWorkload::prepare(&country, month);
     }
+    if let Some(section) = &plan.scenario.customer_service {
+        ServiceWorkload::prepare(&country, section);
+    }
     let session = ApiSession::new(&country);
     let supervisor = Supervisor::new(&session);
     let mut runner = Runner {
@@ -103,6 +109,7 @@ async fn execute(plan: &RunPlan) -> Record {
         session,
         supervisor,
         month: None,
+        service: None,
         steps: None,
         leaders: Vec::new(),
         workload_start_ms: 0,
@@ -155,7 +162,7 @@ impl Runner {
             let (session, subscribers, weights) =
                 (self.session.clone(), scenario.workload.subscribers, scenario.workload.weights);
             let staff = (!scenario.midnights_ms().is_empty()).then(|| FinanceWorkload::new(&session, province));
-            let (all_sps_accept, has_only_steps) = (scenario.month.is_some(), scenario.has_only_steps());
+            let (all_sps_accept, has_only_steps) = (scenario.has_own_days(), scenario.has_only_steps());
             setup_tasks.spawn(async move {
                 let part = if has_only_steps {
                     set_up_access(session.country(), province).await.map(|()| Fixtures::default())
@@ -191,6 +198,9 @@ impl Runner {
         if let Some(month) = &scenario.month {
             let workload = Box::pin(MonthWorkload::set_up(&self.session, month, fixtures.clone())).await;
             self.month = Some(workload.map_err(|(_, what)| what)?);
+        }
+        if let Some(section) = &scenario.customer_service {
+            self.service = Some(Box::pin(ServiceWorkload::set_up(&self.session, section, fixtures.clone())).await?);
         }
         Ok((fixtures, attackers))
     }
@@ -234,7 +244,10 @@ impl Runner {
         if let Some(month) = self.month.take() {
             workloads.spawn(month.run(plan.export.clone()));
         }
-        for subscriber in fixtures.subscribers.iter().filter(|_| plan.scenario.month.is_none()) {
+        if let Some(service) = self.service.take() {
+            workloads.spawn(service.run());
+        }
+        for subscriber in fixtures.subscribers.iter().filter(|_| !plan.scenario.has_own_days()) {
             let (session, fixtures, rules) = (self.session.clone(), fixtures.clone(), rules.clone());
             workloads.spawn(run_subscriber(session, subscriber.clone(), fixtures, rules, until));
         }

@@ -45,6 +45,8 @@ pub const REQUIRED_COVERAGE: &[&str] = &[
 pub(crate) const ATTACK_PREFIX: &str = "attack:";
 /// Prefix of the coverage items of a simulated month.
 pub(crate) const MONTH_PREFIX: &str = "month:";
+/// Prefix of the coverage items of customer service.
+pub(crate) const SERVICE_PREFIX: &str = "service:";
 /// Counter of the faults of external systems during which no request was sent to that system.
 pub(crate) const IDLE_FAULTS: &str = "faults that met no request";
 

@@ -178,8 +178,8 @@ pub(super) struct SweepArguments {
     /// Number of parallel processes; defaults to the number of CPUs
     #[arg(long)]
     pub(super) jobs: Option<usize>,
-    /// Coverage without which the sweep is inconclusive: `all`, `attacks`, `month` or `nothing`
-    #[arg(long, default_value = "all", value_parser = ["all", "attacks", "month", "nothing"])]
+    /// Coverage without which the sweep is inconclusive: `all`, `attacks`, `month`, `service` or `nothing`
+    #[arg(long, default_value = "all", value_parser = ["all", "attacks", "month", "service", "nothing"])]
     pub(super) require: String,
     /// Write the summary of the sweep to this file, as JSON
     #[arg(long, value_name = "FILE")]

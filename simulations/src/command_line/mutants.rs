@@ -92,6 +92,8 @@ pub(super) fn scenario_of(mutant: &str) -> &'static str {
         | "payout-redirected-alone"
         | "threshold-per-command"
         | "bank-top-up-replayed" => "attackers",
+        "reset-without-checker" | "code-survives-sim-change" => "takeover",
+        "dispute-refunded-again" | "dispute-reported-once" => "customer-service",
         "journal-index-not-rebuilt" => "lost-index",
         "sp-oversold" => "rush",
         "code-pays-twice" | "replacement-card-used" => "all-parties",

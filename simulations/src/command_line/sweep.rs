@@ -9,7 +9,7 @@ use crate::record::RunResult;
 use crate::report::sweep::SweepSummary;
 use crate::report::{json, junit, sweep_html};
 use crate::scenario::{FaultKind, Scenario};
-use crate::tally::{ATTACK_PREFIX, MONTH_PREFIX};
+use crate::tally::{ATTACK_PREFIX, MONTH_PREFIX, SERVICE_PREFIX};
 use crate::world::clock::BEGIN_MS;
 
 /// Returns the coverage items and the scenario's kinds of faults that never occurred.
@@ -60,6 +60,7 @@ pub(super) fn run(args: &SweepArguments) -> Result<u8, String> {
         "all" => true,
         "attacks" => item.starts_with(ATTACK_PREFIX),
         "month" => item.starts_with(MONTH_PREFIX),
+        "service" => item.starts_with(SERVICE_PREFIX),
         _ => false,
     });
     outputs::write("--junit", args.junit.as_deref(), || junit::of_sweep(&summary, &missed))?;

@@ -3,9 +3,10 @@
 use super::cold_rows::Shadows;
 use super::{
     Property, accounting, acknowledged, after_commit, agreement, attacks, awards, balance_reads, bill_payers, bills,
-    card_buyers, clearing, cold_rows, debits_at_home, deliveries, durability, finality, forgeries, group, idempotency,
-    late_debits, limits, log_ids, log_time, milestones, money, month, one_debit, payment_codes, rails, recharges,
-    replay, reversals, sms, sp_work, stock, storage, ticket_checks, upp, used_products, versions, visibility,
+    card_buyers, clearing, cold_rows, debits_at_home, delegation, deliveries, dispute_progress, dispute_refunds,
+    durability, finality, forgeries, group, idempotency, late_debits, limits, log_ids, log_time, milestones, money,
+    month, one_debit, payment_codes, rails, recharges, replay, reversals, sms, sp_work, stock, storage, takeovers,
+    ticket_checks, upp, used_products, versions, visibility,
 };
 use crate::country::Country;
 use crate::tally::Tally;
@@ -40,6 +41,8 @@ pub(crate) fn all_properties(tally: &Tally, twins: &Shadows) -> Vec<Box<dyn Prop
         Box::<attacks::BankReplays>::default(),
         Box::<attacks::LoneEmployees>::default(),
         Box::<attacks::Lockouts>::default(),
+        Box::new(takeovers::Takeovers),
+        Box::<takeovers::ResetSecrets>::default(),
         Box::<durability::Durability>::default(),
         Box::<log_ids::LogIds>::default(),
         Box::<log_time::LogTimes>::default(),
@@ -51,6 +54,9 @@ pub(crate) fn all_properties(tally: &Tally, twins: &Shadows) -> Vec<Box<dyn Prop
         Box::<debits_at_home::DebitsAtHome>::default(),
         Box::<visibility::Visibility>::default(),
         Box::<reversals::Reversals>::default(),
+        Box::<dispute_refunds::DisputeRefunds>::default(),
+        Box::new(dispute_progress::DisputeProgress),
+        Box::<delegation::Delegation>::default(),
         Box::<late_debits::LateDebits>::default(),
         Box::<stock::Stock>::default(),
         Box::<card_buyers::CardBuyers>::default(),

@@ -7,6 +7,7 @@ use mpss_acceptance::{Mistakes, Script};
 use mpss_domain::ProvinceId;
 use serde::{Deserialize, Serialize};
 
+mod customer_service;
 mod fault_kind;
 mod injections;
 mod month;
@@ -14,6 +15,7 @@ mod named;
 mod source;
 mod target;
 
+pub use customer_service::CustomerService;
 pub use fault_kind::{FaultKind, TargetKind};
 pub use injections::{Injection, injections};
 pub use month::{Month, Transaction};
@@ -58,6 +60,9 @@ pub struct Scenario {
     /// A month of business and accounting, in place of the random workload.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub month: Option<Month>,
+    /// Days of work orders and disputes, in place of the random workload.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub customer_service: Option<CustomerService>,
     /// Subscribers and their requests.
     pub workload: Workload,
     /// Faults to inject.
@@ -150,16 +155,29 @@ pub struct Workload {
     pub only: Option<BTreeSet<String>>,
 }
 
-/// A set of attacks. Each includes the one before it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+/// A set of attacks.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Attacks {
     /// No attacks.
     None,
     /// One attack each by a guesser, a replayer, an agent and an insider. The reference model implements their commands.
     Basic,
-    /// All attacks.
+    /// The basic attacks, and all others on money and on the limits of guessing.
     All,
+    /// Attempts to reset a subscriber's payment password, beside honest resets.
+    Takeover,
+}
+
+impl Attacks {
+    /// Returns `true` if this set has the attacks of `other`.
+    pub(crate) fn includes(self, other: Self) -> bool {
+        self == other || (self, other) == (Self::All, Self::Basic)
+    }
+
+    const fn is_at_most_basic(self) -> bool {
+        matches!(self, Self::None | Self::Basic)
+    }
 }
 
 impl Default for Workload {
@@ -263,6 +281,7 @@ impl Default for Scenario {
             topology: Topology::default(),
             calendar: Days::default(),
             month: None,
+            customer_service: None,
             workload: Workload::default(),
             faults: Faults::default(),
             steps: String::new(),
@@ -338,16 +357,22 @@ impl Scenario {
         self.calendar.midnights_ms.iter().copied().filter(|ms| *ms < self.workload.seconds * 1_000).collect()
     }
 
+    /// Returns `true` if a section replaces the random workload with whole business days.
+    pub(crate) const fn has_own_days(&self) -> bool {
+        self.month.is_some() || self.customer_service.is_some()
+    }
+
     /// Returns `true` if the reference model must compare every log entry. That is so unless the scenario uses external
-    /// rails, awards, payment codes, all attacks or the finance workload, which the model does not implement.
+    /// rails, awards, payment codes, more than the basic attacks, customer service or the finance workload,
+    /// which the model does not implement.
     #[must_use]
     pub fn is_fully_modelled(&self) -> bool {
         let FlowWeights { bill, card, award, recharge, upp, codes, bank_top_up, .. } = self.workload.weights;
         [bill, card, award, recharge, upp, codes, bank_top_up] == [0; 7]
-            && self.workload.attacks != Attacks::All
+            && self.workload.attacks.is_at_most_basic()
             && self.topology.upp_accounts.is_empty()
             && self.midnights_ms().is_empty()
-            && self.month.is_none()
+            && !self.has_own_days()
             && (self.steps.is_empty() || self.script().is_ok_and(|script| script.uses_only_wallets()))
     }
 
@@ -400,12 +425,22 @@ impl Scenario {
         if let Some(month) = &self.month {
             month.days().ok_or_else(|| invalid("month.period", "a month from 2026-02 on"))?;
             range("month.amount_fen", month.amount_fen.map(u64::from), 1)?;
-            let is_alone = self.calendar.are_none() && self.steps.is_empty() && self.topology.upp_accounts.is_empty();
-            if !is_alone || self.workload.attacks != Attacks::None {
-                return Err(invalid("month", "needs attacks = \"none\", and no calendar, steps or upp_accounts"));
+        }
+        if let Some(section) = &self.customer_service {
+            section.start().ok_or_else(|| invalid("customer_service.first_day", "a day from 2026-01-06 on"))?;
+            if !(1..=3).contains(&section.opening_days) {
+                return Err(invalid("customer_service.opening_days", "1 to 3"));
+            }
+            if self.month.is_some() {
+                return Err(invalid("customer_service", "a scenario has this section or [month], not both"));
             }
         }
-        if self.workload.attacks == Attacks::All && !self.midnights_ms().is_empty() {
+        let is_alone = self.calendar.are_none() && self.steps.is_empty() && self.topology.upp_accounts.is_empty();
+        if self.has_own_days() && (!is_alone || self.workload.attacks != Attacks::None) {
+            let section = if self.month.is_some() { "month" } else { "customer_service" };
+            return Err(invalid(section, "needs attacks = \"none\", and no calendar, steps or upp_accounts"));
+        }
+        if !self.workload.attacks.is_at_most_basic() && !self.midnights_ms().is_empty() {
             return Err(invalid("workload.attacks", "attacks need a single day; remove calendar.midnights_ms"));
         }
         self.workload.check(!self.steps.is_empty())?;

@@ -35,6 +35,8 @@ pub const NAMED: &[(&str, &str)] = &[
     ("lying-province", include_str!("../../scenarios/lying-province.toml")),
     ("stolen-certificate", include_str!("../../scenarios/stolen-certificate.toml")),
     ("attackers", include_str!("../../scenarios/attackers.toml")),
+    ("takeover", include_str!("../../scenarios/takeover.toml")),
+    ("customer-service", include_str!("../../scenarios/customer-service.toml")),
 ];
 
 /// Returns the name and TOML source of each built-in scenario. A flow's name is its number.

@@ -30,7 +30,9 @@ fn only_the_listed_built_in_scenarios_are_partly_modelled() {
             "all-parties",
             "accounting",
             "month",
-            "attackers"
+            "attackers",
+            "takeover",
+            "customer-service"
         ]
     );
     assert!(Scenario::default().is_fully_modelled());

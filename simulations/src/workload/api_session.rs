@@ -337,7 +337,7 @@ impl ApiSession {
         {
             let key = request.key.clone();
             // The index refers to the log of the serving province for an order, and of the home province otherwise.
-            if let Some(province) = province_named(response, request.province) {
+            if let Some(province) = province_named(response, request) {
                 reported.acks.push(Ack { province, key, index, at_ms: response.responded_ms });
             }
         }
@@ -355,14 +355,17 @@ impl ApiSession {
     }
 }
 
-/// Returns the province that issued the id in a response, or `requested` if there is no id.
-fn province_named(response: &ClientResponse, requested: ProvinceId) -> Option<ProvinceId> {
-    for name in ["order_id", "transfer_id", "account_id", "top_up_id", "binding_id", "payment_id"] {
-        if let Some(id) = response.body[name].as_str() {
-            return id.split('-').nth(1)?.parse().ok();
-        }
+/// Returns the province that issued the id in a response, or the one that got the request if there is no id.
+fn province_named(response: &ClientResponse, request: &ClientRequest) -> Option<ProvinceId> {
+    let names =
+        ["order_id", "transfer_id", "account_id", "top_up_id", "binding_id", "payment_id", "dispute_id", "approval_id"];
+    // The responses to these requests have no id, or that of another province's record.
+    let prefixes = ["/v1/approvals/", "/v1/disputes/", "/v1/work-orders/"];
+    let in_path = prefixes.into_iter().find_map(|prefix| request.path.strip_prefix(prefix));
+    match in_path.or_else(|| names.into_iter().find_map(|name| response.body[name].as_str())) {
+        Some(id) => id.split('-').nth(1)?.parse().ok(),
+        None => Some(request.province),
     }
-    Some(requested)
 }
 
 impl std::fmt::Debug for ApiSession {

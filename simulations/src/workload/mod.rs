@@ -28,6 +28,7 @@ mod month;
 mod old_orders;
 mod proposals;
 mod recharge;
+mod service;
 mod shopping;
 mod subscriber;
 mod tickets;
@@ -43,6 +44,7 @@ pub(crate) use fixtures::{PASSWORD, post_expecting_success};
 pub use flows::{Flow, FlowWeights};
 pub(crate) use losses::accept_losses;
 pub(crate) use month::MonthWorkload;
+pub(crate) use service::ServiceWorkload;
 pub use subscriber::{WorkloadOptions, run_subscriber};
 pub(crate) use upp::payment_status;
 
@@ -126,6 +128,21 @@ pub struct TicketCheck {
     pub result: TicketResult,
 }
 
+/// An acknowledged request of staff about a record of another province.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct DelegatedRequest {
+    /// The user's name.
+    pub user: &'static str,
+    /// The user's province.
+    pub from: ProvinceId,
+    /// The record's province.
+    pub to: ProvinceId,
+    /// The id of the record.
+    pub record: String,
+    /// The id of the work order that the user named, if any.
+    pub work_order: Option<String>,
+}
+
 /// Responses that clients received, for the properties.
 #[derive(Debug, Default)]
 pub struct ClientLog {
@@ -141,6 +158,10 @@ pub struct ClientLog {
     pub reveals: Vec<Reveal>,
     /// Tickets.
     pub checks: Vec<TicketCheck>,
+    /// Acknowledged texts, each after the id of its work order or dispute. No two are equal.
+    pub texts: Vec<(String, String)>,
+    /// Delegated requests.
+    pub delegated: Vec<DelegatedRequest>,
     /// Imported reconciliation files, each with the errors of its active version.
     pub files: BTreeMap<(ProvinceId, Counterparty, BusinessDay), Vec<InjectedError>>,
     /// Inconsistent responses to one request, and responses that must never occur.

@@ -74,6 +74,17 @@ fn every_attack_completes_and_violates_no_property() {
 }
 
 #[test]
+fn customer_service_and_takeovers_are_covered_and_violate_no_property() {
+    let report = passes(&["sweep", "customer-service", "--seeds", "1..1", "--require", "service"]);
+    assert!(report.contains("1 seeds, 0 violations"), "{report}");
+    for happened in ["disputes", "acknowledged texts", "delegated requests", "rows recalled", "province_cut"] {
+        assert!(count(&report, happened) > 0, "{happened}: {report}");
+    }
+    let report = passes(&["sweep", "takeover", "--seeds", "1..2", "--require", "attacks"]);
+    assert!(report.contains("2 seeds, 0 violations"), "{report}");
+}
+
+#[test]
 fn same_seed_twice_gives_equal_traces() {
     let report = passes(&["twice", "--seeds", "2..3", "--seconds", "20"]);
     assert!(report.contains("2 seeds twice: 2 equal traces"), "{report}");

@@ -8,7 +8,10 @@ mod attack;
 mod former_owner;
 mod guesser;
 mod insider;
+mod owner;
+mod recovery;
 mod replayer;
+mod takeover;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -60,6 +63,13 @@ const KINDS: &[AttackKind] = &[
     kind("open-phone-bill", Attacks::All, |attack| Box::pin(agent::open_phone_bill(attack))),
     kind("pay-out-alone", Attacks::All, |attack| Box::pin(insider::pay_out_alone(attack))),
     kind("former-owner", Attacks::All, |attack| Box::pin(former_owner::use_old_credentials(attack))),
+    kind("reset-as-stranger", Attacks::Takeover, |attack| Box::pin(takeover::call_as_stranger(attack))),
+    kind("reset-with-stolen-phone", Attacks::Takeover, |attack| Box::pin(takeover::use_stolen_phone(attack))),
+    kind("reset-after-sim-swap", Attacks::Takeover, |attack| Box::pin(takeover::swap_sim(attack))),
+    kind("reset-alone", Attacks::Takeover, |attack| Box::pin(takeover::reset_alone(attack))),
+    kind("honest-reset", Attacks::Takeover, |attack| Box::pin(owner::recover_from_loss(attack))),
+    kind("honest-unlock", Attacks::Takeover, |attack| Box::pin(owner::have_password_unlocked(attack))),
+    kind("honest-self-service", Attacks::Takeover, |attack| Box::pin(owner::use_self_service(attack))),
 ];
 
 /// The attacks of a run, before they start.
@@ -95,7 +105,7 @@ impl Attackers {
             .skip(FIRST_NUMBER)
             .filter(|number| !last.msisdn.starts_with(&number.prefix().to_string()));
         let mut attacks = Vec::new();
-        for kind in KINDS.iter().filter(|kind| kind.set <= set) {
+        for kind in KINDS.iter().filter(|kind| set.includes(kind.set)) {
             let numbers = numbers.by_ref().take(NUMBERS_PER_ATTACK).collect();
             attacks.push((Attack::new(kind.name, target.clone(), numbers), kind.script));
         }

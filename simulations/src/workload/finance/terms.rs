@@ -46,7 +46,7 @@ impl FinanceWorkload {
             }
             changes.push(Command::SetAgreement(Box::new(terms)));
         }
-        for (sp, other) in sps.iter().zip(sps.iter().cycle().skip(1)).take(2) {
+        for (sp, other) in sps.iter().zip(sps.iter().cycle().skip(1)).filter(|(sp, other)| sp != other).take(2) {
             changes.extend(plans(*sp, *other, today.next()).map(|plan| Command::SetFeePlan(Box::new(plan))));
         }
         for (nth, command) in changes.into_iter().enumerate() {
