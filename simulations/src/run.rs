@@ -163,11 +163,13 @@ impl Runner {
                 (self.session.clone(), scenario.workload.subscribers, scenario.workload.weights);
             let staff = (!scenario.midnights_ms().is_empty()).then(|| FinanceWorkload::new(&session, province));
             let (all_sps_accept, has_only_steps) = (scenario.has_own_days(), scenario.has_only_steps());
+            // The SP's silence does not refund a disputed bet.
+            let sold = if scenario.customer_service.is_some() { Application::PayPerUse } else { Application::Lottery };
             setup_tasks.spawn(async move {
                 let part = if has_only_steps {
                     set_up_access(session.country(), province).await.map(|()| Fixtures::default())
                 } else {
-                    set_up_province(&session, province, subscribers, &weights, staff, all_sps_accept).await
+                    set_up_province(&session, province, subscribers, &weights, staff, all_sps_accept, sold).await
                 };
                 (province, part)
             });
@@ -452,7 +454,7 @@ async fn set_up_access(country: &Country, province: ProvinceId) -> Result<(), St
     Ok(())
 }
 
-/// Creates the staff, products and subscribers of a province.
+/// Creates the staff, products and subscribers of a province. `application` is that of the products that every run has.
 async fn set_up_province(
     session: &ApiSession,
     province: ProvinceId,
@@ -460,10 +462,11 @@ async fn set_up_province(
     weights: &FlowWeights,
     staff: Option<FinanceWorkload>,
     all_sps_accept: bool,
+    application: Application,
 ) -> Result<Fixtures, String> {
     set_up_access(session.country(), province).await?;
     let mut fixtures = Fixtures::default();
-    let lotteries: &[(&str, &'static str)] = if province.is_national() {
+    let basic: &[(&str, &'static str)] = if province.is_national() {
         &[("accepts-national", "national"), ("slow-national", "national"), ("refuses-national", "national")]
     } else {
         &[
@@ -475,11 +478,11 @@ async fn set_up_province(
             ("silent-roaming", "roaming"),
         ]
     };
-    for (name, scope) in lotteries {
+    for (name, scope) in basic {
         if all_sps_accept && !name.starts_with("accepts") {
             continue;
         }
-        fixtures.products.push(create_product(session, province, name, scope, Application::Lottery).await?);
+        fixtures.products.push(create_product(session, province, name, scope, application).await?);
     }
     let scopes: &[&'static str] = if province.is_national() { &["national"] } else { &["local", "roaming"] };
     // Products exist only for flows with a weight, so that other scenarios are unaffected.

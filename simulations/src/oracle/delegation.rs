@@ -20,7 +20,7 @@ pub(super) struct Delegation {
 }
 
 impl Delegation {
-    /// Counts the records of `province` in which `user` acts for `request`, and that are about all of `about`.
+    /// Counts the records of `province` that name `user`, all of `about`, and the work order of `request`.
     fn count(&self, province: ProvinceId, user: &str, about: &[&str], request: &DelegatedRequest) -> usize {
         let is_match = |record: &&Value| {
             let names = |name: &&str| record["about"].as_array().is_some_and(|all| all.iter().any(|it| it == name));
@@ -39,7 +39,7 @@ impl Property for Delegation {
     }
 
     fn clause(&self) -> &'static str {
-        "decision 0801: who looked or acted, and for which work order"
+        "decision 0801: the user, the record and the work order are audited"
     }
 
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {

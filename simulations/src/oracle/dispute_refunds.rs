@@ -7,7 +7,7 @@ use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::clearing::{ClearingKind, Detail};
 use mpss_domain::orders::OrderEvent;
 use mpss_domain::state::journal::{JournalBody, PostingReason};
-use mpss_domain::support::disputes::{Dispute, DisputeEvent, DisputeParty};
+use mpss_domain::support::disputes::{Dispute, DisputeEvent, DisputeParty, DisputeStatus};
 use mpss_domain::{Money, OrderId, RefundId};
 
 use super::dispute_progress::{claims, final_states};
@@ -35,7 +35,8 @@ pub(super) struct DisputeRefunds {
 /// Returns the highest amount that the buyer has been awarded. A later decision takes nothing back.
 fn due(row: &Dispute) -> Money {
     let awards = row.history.iter().map(|entry| match (entry.event, entry.party) {
-        (DisputeEvent::Unanswered, _) | (DisputeEvent::Closed, Some(DisputeParty::Merchant)) => row.amount,
+        (DisputeEvent::Unanswered, _) if entry.status == DisputeStatus::Unanswered => row.amount,
+        (DisputeEvent::Closed, Some(DisputeParty::Merchant)) => row.amount,
         (DisputeEvent::Decided, _) => entry.amount,
         _ => Money::ZERO,
     });

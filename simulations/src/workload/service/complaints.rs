@@ -23,8 +23,12 @@ pub(super) async fn complain(desk: Desk, buyer: &SimSubscriber, order: OrderId) 
 
     add_entry(&desk, agent, &id, "ask_customer").await?;
     add_entry(&desk, subscriber, &id, "reply").await?;
-    escalate(&desk, agent, &id).await?;
-    desk.send(second_line, &work_orders::work_order(&id).header(WORK_ORDER, id.as_str())).await?;
+    // A rule has escalated it already if the SP is of another province.
+    let read = work_orders::work_order(&id).header(WORK_ORDER, id.as_str());
+    if desk.send(agent, &read).await?.body["handling"]["queue"] == "first_line" {
+        escalate(&desk, agent, &id).await?;
+    }
+    desk.send(second_line, &read).await?;
     if desk.random.chance(500_000) {
         add_entry(&desk, second_line, &id, "return").await?;
         desk.cover("escalation returned");

@@ -99,7 +99,7 @@ impl Case {
         if self.plan.course == Course::Reversed {
             let reversal = endpoints::sp_reverse_order(&order, "buyer complained");
             let (reversed, _) =
-                tokio::join!(desk.send(self.merchant(), &reversal), self.act(self.merchant(), &id, "accept"));
+                tokio::join!(desk.send(self.merchant(), &reversal), self.add_entry(self.merchant(), &id, "accept"));
             reversed?;
             desk.cover("reversal during a dispute");
         }
@@ -115,21 +115,23 @@ impl Case {
         match (row.status, self.plan.course) {
             (DisputeStatus::AwaitingMerchant, Course::Ignored) if is_due => rival.await,
             (DisputeStatus::AwaitingMerchant, Course::AnsweredLate) if is_due => {
-                tokio::join!(self.act(self.merchant(), &id, "answer"), rival).0
+                tokio::join!(self.add_entry(self.merchant(), &id, "answer"), rival).0
             }
             (DisputeStatus::AwaitingMerchant, Course::Accepted) => {
-                tokio::join!(self.act(self.merchant(), &id, "accept"), rival).0
+                tokio::join!(self.add_entry(self.merchant(), &id, "accept"), rival).0
             }
-            (DisputeStatus::AwaitingMerchant, Course::Withdrawn) => self.act(self.subscriber(), &id, "withdraw").await,
+            (DisputeStatus::AwaitingMerchant, Course::Withdrawn) => {
+                self.add_entry(self.subscriber(), &id, "withdraw").await
+            }
             (DisputeStatus::AwaitingMerchant, Course::Decided | Course::Appealed) => {
-                self.act(self.merchant(), &id, "answer").await
+                self.add_entry(self.merchant(), &id, "answer").await
             }
             (DisputeStatus::UnderReview, Course::Decided) => tokio::join!(self.decide(row, &work_order), rival).0,
             (DisputeStatus::UnderReview | DisputeStatus::Appealed, _) => self.decide(row, &work_order).await,
             // The first decision has awarded half, so either party may appeal.
             (DisputeStatus::Decided, Course::Appealed) if row.last(DisputeEvent::Appealed).is_none() => {
                 let party = *self.desk.random.pick(&[self.subscriber(), self.merchant()]);
-                self.act(party, &id, "appeal").await
+                self.add_entry(party, &id, "appeal").await
             }
             _ => None,
         }
@@ -148,8 +150,8 @@ impl Case {
         yuan(self.desk.random.between(2, fen_max).cast_signed())
     }
 
-    /// Takes an action as a party.
-    async fn act(&self, party: Caller<'_>, id: &str, action: &str) -> Option<()> {
+    /// Adds the entry of a party to the dispute.
+    async fn add_entry(&self, party: Caller<'_>, id: &str, action: &str) -> Option<()> {
         let text = matches!(action, "answer" | "appeal").then(|| self.desk.new_text());
         let prefix = if matches!(party, Caller::Sp(..)) { "/v1/sp" } else { "/v1" };
         let body = DisputeEntryRequest { action: action.to_owned(), text };
