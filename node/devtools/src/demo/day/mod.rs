@@ -10,6 +10,7 @@ mod awards;
 mod by_phone;
 mod catalogue;
 mod crash;
+mod customer_service;
 mod day_end;
 mod demo_products;
 mod disk_damage;
@@ -65,6 +66,7 @@ pub(crate) async fn run(runner: &mut DayRunner<'_>) -> Result<DemoProducts, Fail
     returns::not_delivered(runner, &products).await?;
     returns::partial_refund(runner, lounge).await?;
     returns::frozen_account(runner, &products, card).await?;
+    Box::pin(customer_service::run(runner, &products)).await?;
     reassigned_number::run(runner, &products).await?;
     attacks::run(runner, &products).await?;
     disk_damage::flipped_bits(runner).await?;
