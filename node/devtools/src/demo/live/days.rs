@@ -9,10 +9,10 @@ use mpss_api_types::{PlaceOrderRequest, Request, Response, endpoints};
 use mpss_domain::BusinessDay;
 use serde_json::json;
 
-use super::finance;
 use super::nation::{HISTORY_DAYS, HOUR_MS, Nation, Phase, Sale, Timeline};
 use super::shop::{FEATURED, Product};
 use super::subscribers::{CROWD, Subscriber, TOP_UP};
+use super::{finance, service};
 use crate::command_line::{Failure, Paint, Printer};
 use crate::demo::cluster::SP_PROVINCE;
 use crate::demo::subscribers::PASSWORD;
@@ -62,11 +62,11 @@ struct Days<'a> {
 }
 
 #[derive(Clone, Copy)]
-struct Purchase<'a> {
-    product: &'a Product,
-    buyer: &'a Subscriber,
-    account: &'static str,
-    quantity: u32,
+pub(super) struct Purchase<'a> {
+    pub(super) product: &'a Product,
+    pub(super) buyer: &'a Subscriber,
+    pub(super) account: &'static str,
+    pub(super) quantity: u32,
 }
 
 impl<'a> Days<'a> {
@@ -93,7 +93,7 @@ impl<'a> Days<'a> {
         let last_minute = self.open_day.start().plus_ms(24 * HOUR_MS - 60_000);
         self.nation.advance_to(timeline.present().min(last_minute)).await?;
         self.sell_each_product(CROWD, "virtual").await;
-        Ok(())
+        Box::pin(service::add_cases(self.nation)).await
     }
 
     /// Closes the open day. On the user's request it also skips the night.
@@ -145,7 +145,7 @@ impl<'a> Days<'a> {
 }
 
 /// Places an order, tops up the wallet if necessary, and shows the result. Returns the id of an accepted order.
-async fn buy(nation: &Nation, purchase: Purchase<'_>) -> Option<String> {
+pub(super) async fn buy(nation: &Nation, purchase: Purchase<'_>) -> Option<String> {
     let Purchase { product, buyer, account, quantity } = purchase;
     let place = if product.serving.is_national() { buyer.home } else { product.serving };
     let order = PlaceOrderRequest::new(&buyer.msisdn, &product.id, PASSWORD);

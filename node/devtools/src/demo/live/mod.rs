@@ -27,6 +27,7 @@ mod nation;
 mod page;
 mod proxy;
 mod roles;
+mod service;
 mod shop;
 mod subscribers;
 mod watch;
@@ -39,6 +40,7 @@ use roles::ROLES;
 /// Adapts `plan` to the live demo in `dir`. Fails if a demo has run there before.
 pub(super) fn plan(plan: Plan, dir: &Path, timeline: &Timeline) -> Result<Plan, Failure> {
     let plan = production(Plan { starts_at: Some(timeline.start()), ..plan }, dir)?;
+    let plan = plan.set(format!("ivr.operator = {:?}", service::CALL_CENTRE));
     Ok(plan.set(format!("backup.dir = {:?}", dir.join("backup").display().to_string())))
 }
 

@@ -110,7 +110,7 @@ impl StartPage {
             sales: view.sales.iter().map(|sale| sale_row(sale, lang)).collect(),
             leads: leads(nation, &view, &roles, lang),
             missing_file: view.missing_file.map(|_| WITHHELD_FILE.to_owned()),
-            test_data: test_data(&view, lang).into_iter().chain(voice_command(nation, lang)).collect(),
+            test_data: test_data(nation, &view, lang).into_iter().chain(voice_command(nation, lang)).collect(),
             groups: provinces().into_iter().map(group).collect(),
             roles,
         }
@@ -197,6 +197,30 @@ fn leads(nation: &Nation, view: &View, roles: &[RoleLink], lang: Lang) -> Vec<Le
             ],
         ),
         lead(
+            "agent",
+            "/service",
+            ["陈静在北京购票为何失败？", "Why did the purchase of 陈静 in Beijing fail?"],
+            [
+                "她已发短信投诉。请按测试数据中的手机号码查询。",
+                "She has complained by SMS. Look up her number from the test data.",
+            ],
+        ),
+        lead(
+            "second-line",
+            "/service/work-orders",
+            ["处理升级工单", "Answer an escalation"],
+            [
+                "广东一线客服升级了一件对四川商户的投诉。",
+                "Guangdong has escalated a complaint about a merchant of Sichuan.",
+            ],
+        ),
+        lead(
+            "subscriber",
+            "/help",
+            ["浏览帮助中心", "Read the help"],
+            ["用户和客服使用同一个知识库。", "Subscribers and agents search the same knowledge base."],
+        ),
+        lead(
             "finance",
             "/finance/differences",
             ["处理对账差错", "Resolve the differences"],
@@ -234,12 +258,14 @@ fn leads(nation: &Nation, view: &View, roles: &[RoleLink], lang: Lang) -> Vec<Le
     leads
 }
 
-fn test_data(view: &View, lang: Lang) -> Vec<(&'static str, String, String)> {
+fn test_data(nation: &Nation, view: &View, lang: Lang) -> Vec<(&'static str, String, String)> {
     let worth = yuan(RECHARGE_FEN);
     let pin =
         lang.t(format!("充值卡密码（¥{worth}，用后更换）"), format!("Recharge PIN (¥{worth}, replaced after use)"));
     let bill = lang.t("电费账单号（末六位为金额，单位分）", "Electricity bill (ends in the amount in fen)");
+    let number = lang.t("陈静的手机号码", "Phone number of 陈静");
     vec![
+        ("number", number.to_owned(), nation.subscribers[LOCAL].msisdn.clone()),
         ("password", lang.t("支付密码", "Payment password").to_owned(), PASSWORD.to_owned()),
         ("card", lang.t("银行卡号（任选银行）", "Bank card (at any bank)").to_owned(), TEST_CARD.to_owned()),
         ("pin", pin, view.recharge_pin.clone()),

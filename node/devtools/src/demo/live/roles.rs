@@ -30,7 +30,7 @@ pub(super) struct DemoRole {
 }
 
 /// All roles, in the order in which they are shown.
-pub(super) const ROLES: [DemoRole; 13] = [
+pub(super) const ROLES: [DemoRole; 15] = [
     DemoRole {
         key: "operator",
         province: 44,
@@ -72,6 +72,20 @@ pub(super) const ROLES: [DemoRole; 13] = [
         identity: Identity::Staff("zhou", Role::Finance),
         name: ["财务复核", "Finance checker"],
         purpose: ["复核结算单和调账", "Approves settlements and adjustments"],
+    },
+    DemoRole {
+        key: "agent",
+        province: 44,
+        identity: Identity::Staff("su", Role::Service1),
+        name: ["一线客服", "Agent"],
+        purpose: ["广东：查询用户、处理工单、挂失", "Guangdong's subscribers and work orders"],
+    },
+    DemoRole {
+        key: "second-line",
+        province: 0,
+        identity: Identity::Staff("gao", Role::Service2),
+        name: ["二线客服", "Second line"],
+        purpose: ["全国：升级工单、争议、密码重置复核", "Escalations, disputes and password resets"],
     },
     DemoRole {
         key: "reviewer",
