@@ -8,7 +8,6 @@ import collections
 import contextlib
 import csv
 import datetime
-import functools
 import http.client
 import itertools
 import json
@@ -23,16 +22,13 @@ import pytest
 
 from support.checks import TIMEOUT, CheckFailed, expect, fen, json_server, until, yuan
 from support.cluster import RETRYABLE
-from support.processes import FIRST_PORT, Process, reserve_network
-from support.production import CA, Staff, cli_ok, configure
+from support.production import CA, METRICS, OPERATOR, ProductionNation
 from support.secure_demo import PASSWORD, ListenerClient
-from support.tls_nation import ROOT_OPTIONS
 
 # Timeout of steps whose duration grows with the number of purchases, in seconds.
 LONG = 1800
 pytestmark = [pytest.mark.full, pytest.mark.timeout(4 * LONG)]
 
-PUBLIC, PEER, OPERATOR, METRICS = (FIRST_PORT + offset for offset in (0, 1, 5, 6))
 FIRST_DAY = datetime.date(2026, 11, 1)
 DIMENSIONS = ["day", "hour", "sp", "product", "serving", "home", "scope", "channel", "account", "application", "result"]
 PREFIXES = {"44": "1892200", "51": "1898000"}
@@ -49,56 +45,14 @@ Product = collections.namedtuple("Product", "id sp serving scope price")
 Purchase = collections.namedtuple("Purchase", "order keys measures")
 
 
-class Nation:
+class Nation(ProductionNation):
     """Three nodes of province 44, and one each of 51 and the national platform. `purchases` are the clients' records."""
 
     def __init__(self, mpss, stack):
-        self.mpss, self.stack, self.cli = mpss, stack, functools.partial(cli_ok, mpss)
-        self.network, self.processes, self.purchases = reserve_network(), {}, []
-        self.nodes = {"44": [1, 2, 3], "51": [1], "00": [1]}
-        Path("passphrase").write_text("correct horse battery")
-        self.cli(f"ca init --nation 中国电信 {ROOT_OPTIONS}")
         sms_url = json_server(lambda _url, _headers, body: (200, {"accepted": [sms["message_id"] for sms in json.loads(body)["messages"]]}))
-        settings = {"auth.verifying_channels": "app", "outbox.sms_url": sms_url, "outbound.webhook_exceptions": ["*"]}
-        settings |= {f"provinces.{code}.peer_urls": [f"https://{self.host(code, n)}:{PEER}" for n in numbers] for code, numbers in self.nodes.items()}
-        for code, numbers in self.nodes.items():
-            self.cli(f"init {code} --province {code} --port {FIRST_PORT} --hosts {','.join(self.host(code, n) for n in (1, 2, 3))}")
-            for number in numbers:
-                configure(code, number, settings)
-            Path(f"{code}.csr").write_text(Path(f"{code}/nodes/tls/{code}.csr").read_text())
-        root = self.cli(f"ca sign 44.csr 51.csr 00.csr --yes {ROOT_OPTIONS}")[0].split()[-1]
-        self.start_day(FIRST_DAY - datetime.timedelta(1), "{code}/nodes/tls/{code}.pem")
-        for code in self.nodes:
-            self.cli(f"join nation {code}.chain.pem --root {root} --config {code}/node-1.toml")
-        self.wait_until_ready()
-        self.staff = {code: Staff(mpss, code, self.client(code, 1, OPERATOR), self.client(code, 1)) for code in self.nodes}
+        super().__init__(mpss, stack, ["51", "00"], sms_url, FIRST_DAY - datetime.timedelta(1))
+        self.purchases = []
         self.tokens = {code: self.cli("token create statistics --role operator", **staff.wei)[0] for code, staff in self.staff.items()}
-
-    def host(self, code, number):
-        return f"{self.network}.{100 + int(code) + number}"
-
-    def client(self, code, number, port=PUBLIC, ca=CA):
-        return ListenerClient(f"https://{self.host(code, number)}:{port}", code, ca)
-
-    def start(self, code, number):
-        command = [self.mpss, "serve", "--config", f"{code}/node-{number}.toml"]
-        environment = {"MPSS_TEST_CLOCK_OFFSET_MS": str(self.offset_ms)}
-        self.processes[code, number] = self.stack.enter_context(Process(command, f"{code}-{number}.log", environment))
-
-    def wait_until_ready(self, ca=CA):
-        for (code, number), process in self.processes.items():
-            process.wait_for(f"node {number} of {code} is ready", self.client(code, number, ca=ca.format(code=code)).is_ready)
-
-    def start_day(self, day, ca=CA):
-        """Restarts all nodes at 09:00 of `day`."""
-        self.day, morning = day, datetime.datetime.fromisoformat(f"{day}T09:00:00+08:00")
-        self.offset_ms = int((morning.timestamp() - time.time()) * 1000)
-        for process in self.processes.values():
-            process.kill()
-        for code, numbers in self.nodes.items():
-            for number in numbers:
-                self.start(code, number)
-        self.wait_until_ready(ca)
 
     def get(self, path, code="44", number=1):
         return self.client(code, number, OPERATOR).request_ok(f"GET {path}", self.tokens[code])

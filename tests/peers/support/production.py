@@ -1,17 +1,20 @@
 """The configuration, staff and merchants of provinces with production settings. Paths are relative to the current directory."""
 
+import datetime
 import functools
 import re
 import shlex
+import time
 import tomllib
 from pathlib import Path
 
 from support.checks import expect
-from support.processes import toml_lines
-from support.secure_demo import PASSWORD, PageClient, cli, one_time_code
-from support.tls_nation import HTTP_SETTINGS, SETTINGS
+from support.processes import FIRST_PORT, Process, reserve_network, toml_lines
+from support.secure_demo import PASSWORD, ListenerClient, PageClient, cli, one_time_code
+from support.tls_nation import HTTP_SETTINGS, ROOT_OPTIONS, SETTINGS
 
 CA, STAFF_PASSWORD = "root/root.pem", "correct horse battery"
+PUBLIC, PEER, PORTAL, OPERATOR, METRICS = (FIRST_PORT + offset for offset in (0, 1, 3, 5, 6))
 
 
 def cli_ok(mpss, line, stdin="", **environment):
@@ -118,3 +121,56 @@ class Staff:
         self.request_as(lin, f"POST /v1/products/{product}/review", {"decision": "approve"})
         self.request_as(hua, f"POST /v1/products/{product}/publish")
         return product
+
+
+class ProductionNation:
+    """Three `mpss serve` processes of province 44, and one of each province in `others`. They end with `stack`.
+
+    Their business time starts at 09:00 of `day`, which needs a build with mutants (docs/how-to/testing.md).
+    """
+
+    def __init__(self, mpss, stack, others, sms_url, day):
+        self.mpss, self.stack, self.cli = mpss, stack, functools.partial(cli_ok, mpss)
+        self.network, self.processes = reserve_network(), {}
+        self.nodes = {"44": [1, 2, 3]} | {code: [1] for code in others}
+        Path("passphrase").write_text("correct horse battery")
+        self.cli(f"ca init --nation 中国电信 {ROOT_OPTIONS}")
+        settings = {"auth.verifying_channels": "app", "outbox.sms_url": sms_url, "outbound.webhook_exceptions": ["*"]}
+        settings |= {f"provinces.{code}.peer_urls": [f"https://{self.host(code, n)}:{PEER}" for n in numbers] for code, numbers in self.nodes.items()}
+        for code, numbers in self.nodes.items():
+            self.cli(f"init {code} --province {code} --port {FIRST_PORT} --hosts {','.join(self.host(code, n) for n in (1, 2, 3))}")
+            for number in numbers:
+                configure(code, number, settings)
+            Path(f"{code}.csr").write_text(Path(f"{code}/nodes/tls/{code}.csr").read_text())
+        root = self.cli(f"ca sign {' '.join(f'{code}.csr' for code in self.nodes)} --yes {ROOT_OPTIONS}")[0].split()[-1]
+        self.start_day(day, "{code}/nodes/tls/{code}.pem")
+        for code in self.nodes:
+            self.cli(f"join nation {code}.chain.pem --root {root} --config {code}/node-1.toml")
+        self.wait_until_ready()
+        self.staff = {code: Staff(mpss, code, self.client(code, 1, OPERATOR), self.client(code, 1)) for code in self.nodes}
+
+    def host(self, code, number):
+        return f"{self.network}.{100 + int(code) + number}"
+
+    def client(self, code, number, port=PUBLIC, ca=CA):
+        return ListenerClient(f"https://{self.host(code, number)}:{port}", code, ca)
+
+    def start(self, code, number):
+        command = [self.mpss, "serve", "--config", f"{code}/node-{number}.toml"]
+        environment = {"MPSS_TEST_CLOCK_OFFSET_MS": str(self.offset_ms)}
+        self.processes[code, number] = self.stack.enter_context(Process(command, f"{code}-{number}.log", environment))
+
+    def wait_until_ready(self, ca=CA):
+        for (code, number), process in self.processes.items():
+            process.wait_for(f"node {number} of {code} is ready", self.client(code, number, ca=ca.format(code=code)).is_ready)
+
+    def start_day(self, day, ca=CA):
+        """Restarts all nodes at 09:00 of `day`."""
+        self.day, morning = day, datetime.datetime.fromisoformat(f"{day}T09:00:00+08:00")
+        self.offset_ms = int((morning.timestamp() - time.time()) * 1000)
+        for process in self.processes.values():
+            process.kill()
+        for code, numbers in self.nodes.items():
+            for number in numbers:
+                self.start(code, number)
+        self.wait_until_ready(ca)
