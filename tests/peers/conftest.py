@@ -22,6 +22,7 @@ LONGEST_FIRST = [
     "test_demo.py",
     "test_bank.py",
     "test_access.py",
+    "test_customer_service.py",
     "test_alarms.py",
     "test_browser.py",
     "test_tls.py",

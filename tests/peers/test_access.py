@@ -352,6 +352,7 @@ def test_console_pages_are_accessible_and_refresh_themselves(request, staff, wid
     # Pages that no sidebar links to.
     details = {
         "hua": [],
+        "mei": [f"/service/subscribers/{staff.buyer[0]}", f"/operator/orders/{order}"],
         "zhu": [f"/sp/orders/{order}", f"/sp/products/{staff.product}"],
         "shen": ["/users/cai", f"/merchants/products/{staff.product}", "/audit/changes?kind=user&object=mei", "/statistics?rows=sp&columns=channel"],
         "wei": ["/tokens/counter", f"/merchants/{sp}", f"/merchants/{sp}/webhooks", "/cluster?replace=1", "/alarms/runbooks/no_leader", "/search?for=a", "/operations/set_channel"],

@@ -337,8 +337,7 @@ def test_maker_writes_off_a_difference_and_checker_approves(site):
         form = "form[action='/finance/upload']"
         maker.open(f"{site.staff}/finance")
         maker.choose(f"{form} [name=counterparty]", party)
-        # The order of a date's parts depends on the locale, so WebDriver sets the value. This works with JavaScript disabled.
-        maker.driver.execute_script("arguments[0].value = arguments[1]", maker.one(f"{form} [name=day]"), day)
+        maker.set_date(f"{form} [name=day]", day)
         maker.one(f"{form} [name=file]").send_keys(path)
         maker.press(f"{form} button")
         until("the run shows its differences", TIMEOUT, lambda: "长款" in maker.text())

@@ -21,6 +21,8 @@ ROLES = {
     "national": (f"/nation?day={YESTERDAY}", "Roaming sales"),
     "finance": ("/finance/differences", "88.00"),
     "checker": ("/operator/approvals", "羊城地铁"),
+    "agent": ("/service/disputes", "电影票"),
+    "second-line": ("/service/work-orders", "景区当天临时闭园"),
     "reviewer": ("/review", "广州塔观光票"),
     "security": ("/users", "zhang"),
     "auditor": ("/audit", "Audit log"),
@@ -67,10 +69,6 @@ class Visit:
     def wait_for_status(self, status):
         self.reload_until(f"the status {status}", lambda: self.browser.find(f"[data-status={status}]"))
 
-    def submit(self, form, **fields):
-        self.browser.fill(form, **fields)
-        self.browser.press(f"{form} button")
-
     def balance_fen(self, role):
         self.enter(role)
         return int(re.sub(r"\D", "", self.browser.one(".wallet .sum").text))
@@ -83,8 +81,8 @@ class Visit:
         for url in products.values():
             self.browser.open(url)
             if self.browser.find("[name=bill]"):
-                self.submit("main form", bill=bill)
-            self.submit("form[action$='/buy']", payment_password=password)
+                self.browser.submit("main form", bill=bill)
+            self.browser.submit("form[action$='/buy']", payment_password=password)
             self.wait_for_status("delivered")
         return set(products)
 
@@ -126,8 +124,23 @@ def test_start_page_is_live_and_accessible(visit, workdir, screenshots):
 def test_each_role_signs_in_and_finds_its_history(visit):
     for role, (path, text) in ROLES.items():
         visit.enter(role, path)
-        visit.browser.wait_for_text(text)
+        visit.browser.reload_until_text(text)
         visit.browser.screenshot(f"demo-{role}")
+
+
+def test_agent_has_open_work_orders_and_finds_the_failed_roaming_purchase(visit):
+    browser, number = visit.browser, visit.read("#number")
+    visit.enter("agent", "/service/work-orders")
+    for text in ("扣了款却没有收到票", "Loss report ·", "Dispute ·", "Merchant request ·", "景区当天临时闭园", "地铁闸机无法识别付款码"):
+        browser.wait_for_text(text)
+    browser.follow("Call-backs")
+    expect("the number of call-backs", len(browser.find("tbody tr")), 1)
+    browser.open(browser.attribute("#menu a[href='/service']", "href"))
+    browser.submit("main form", **{"for": number})
+    browser.reload_until_text("merchant refused to deliver")
+    browser.open(visit.url)
+    browser.follow("Read the help")
+    browser.one("a[href='/help/lost-phone']")
 
 
 def test_role_signs_in_again_after_a_sign_out_and_the_node_offers_no_shortcut(visit):
@@ -153,14 +166,14 @@ def test_test_card_and_pin_top_up_the_wallet(visit):
     password, card, pin = (visit.read(selector) for selector in ("#password", "#card", "#pin"))
     before = visit.balance_fen("subscriber")
     visit.enter("subscriber", "/bind")
-    visit.submit("form[action='/bind']", card_number=card)
+    visit.browser.submit("form[action='/bind']", card_number=card)
     visit.wait_for_status("bound")
     last_sms = lambda: visit.browser.retry_if_stale(lambda: visit.browser.one("#last-sms").text)
     code = visit.reload_until("the bank's code", lambda: re.search(r"验证码(\d{6})", last_sms()))[1]
-    visit.submit("form[action='/bind/confirm']", code=code, payment_password=password)
+    visit.browser.submit("form[action='/bind/confirm']", code=code, payment_password=password)
     for fields in ({"amount": "30.00", "payment_password": password}, {"card_pin": pin}):
         visit.enter("subscriber", "/top-up")
-        visit.submit(f"form:has([name={next(iter(fields))}])", **fields)
+        visit.browser.submit(f"form:has([name={next(iter(fields))}])", **fields)
         visit.wait_for_status("credited")
     expect("the credit", visit.balance_fen("subscriber") - before, 3_000 + 10_000)
     until("a new PIN", TIMEOUT, lambda: visit.read("#pin") != pin)

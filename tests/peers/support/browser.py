@@ -28,7 +28,7 @@ class Browser:
 
         for executable in ("chromium", "chromedriver"):
             assert shutil.which(executable), f"{executable} is not installed"
-        self.width, self.screenshots, self.language, self.number = width, screenshots, language, itertools.count(1)
+        self.screenshots, self.language, self.number = screenshots, language, itertools.count(1)
         options = webdriver.ChromeOptions()
         options.binary_location = shutil.which("chromium")
         profile = os.path.join(directory, f"profile-{width}-{language}-{os.urandom(4).hex()}")
@@ -42,14 +42,18 @@ class Browser:
         options.set_capability("goog:loggingPrefs", {"browser": "ALL", "performance": "ALL"})
         self.driver = webdriver.Chrome(options=options, service=Service(shutil.which("chromedriver")))
         self.driver.set_page_load_timeout(TIMEOUT)
-        screen = {"width": width, "height": height, "deviceScaleFactor": 1, "mobile": width < 600}
-        self.driver.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", screen)
+        self.resize(width, height)
         self.driver.execute_cdp_cmd("Network.setExtraHTTPHeaders", {"headers": {"Accept-Language": language}})
         self.driver.execute_cdp_cmd("Network.enable", {})
         self.origins = set()
 
     def close(self):
         self.driver.quit()
+
+    def resize(self, width, height):
+        self.width, self.height = width, height
+        screen = {"width": width, "height": height, "deviceScaleFactor": 1, "mobile": width < 600}
+        self.driver.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", screen)
 
     def open(self, url):
         self.driver.get(url)
@@ -137,6 +141,15 @@ class Browser:
             field.clear()
             field.send_keys(value)
 
+    def submit(self, form, **fields):
+        """Fills in a form and presses its first button."""
+        self.fill(form, **fields)
+        self.press(f"{form} button")
+
+    def set_date(self, selector, value):
+        # The order of a date's parts depends on the locale, so WebDriver sets the value. This works with JavaScript disabled.
+        self.driver.execute_script("arguments[0].value = arguments[1]", self.one(selector), value)
+
     def choose(self, selector, value):
         from selenium.webdriver.support.select import Select
 
@@ -181,6 +194,13 @@ class Browser:
     def expand(self, form):
         """Expands the `details` element that contains the form."""
         self.press(f"details:has({form}) > summary")
+
+    def reload_until_text(self, text):
+        """Like `wait_for_text`, for a page that omits the records of a province that answers late."""
+        try:
+            until(text, TIMEOUT, lambda: text in self.text() or self.open(self.driver.current_url))
+        except CheckFailed as error:
+            raise CheckFailed(f"{error}\n{self.driver.current_url} has:\n{self.text()[:1500]}") from None
 
     def wait_for_text(self, text):
         with contextlib.suppress(CheckFailed):

@@ -129,13 +129,13 @@ class ProductionNation:
     Their business time starts at 09:00 of `day`, which needs a build with mutants (docs/how-to/testing.md).
     """
 
-    def __init__(self, mpss, stack, others, sms_url, day):
+    def __init__(self, mpss, stack, others, sms_url, day, settings=None):
         self.mpss, self.stack, self.cli = mpss, stack, functools.partial(cli_ok, mpss)
         self.network, self.processes = reserve_network(), {}
         self.nodes = {"44": [1, 2, 3]} | {code: [1] for code in others}
         Path("passphrase").write_text("correct horse battery")
         self.cli(f"ca init --nation 中国电信 {ROOT_OPTIONS}")
-        settings = {"auth.verifying_channels": "app", "outbox.sms_url": sms_url, "outbound.webhook_exceptions": ["*"]}
+        settings = {"auth.verifying_channels": "app", "outbox.sms_url": sms_url, "outbound.webhook_exceptions": ["*"]} | (settings or {})
         settings |= {f"provinces.{code}.peer_urls": [f"https://{self.host(code, n)}:{PEER}" for n in numbers] for code, numbers in self.nodes.items()}
         for code, numbers in self.nodes.items():
             self.cli(f"init {code} --province {code} --port {FIRST_PORT} --hosts {','.join(self.host(code, n) for n in (1, 2, 3))}")
@@ -164,13 +164,14 @@ class ProductionNation:
         for (code, number), process in self.processes.items():
             process.wait_for(f"node {number} of {code} is ready", self.client(code, number, ca=ca.format(code=code)).is_ready)
 
-    def start_day(self, day, ca=CA):
-        """Restarts all nodes at 09:00 of `day`."""
+    def start_day(self, day, ca=CA, without=None):
+        """Restarts all nodes at 09:00 of `day`. Those of the province `without` stay stopped."""
         self.day, morning = day, datetime.datetime.fromisoformat(f"{day}T09:00:00+08:00")
         self.offset_ms = int((morning.timestamp() - time.time()) * 1000)
         for process in self.processes.values():
             process.kill()
+        self.processes = {}
         for code, numbers in self.nodes.items():
-            for number in numbers:
+            for number in numbers if code != without else ():
                 self.start(code, number)
         self.wait_until_ready(ca)
