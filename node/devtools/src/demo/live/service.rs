@@ -23,7 +23,7 @@ use crate::launcher::Secret;
 /// The number of the call centre. It makes the voice menu offer key 0.
 pub(super) const CALL_CENTRE: &str = "10000";
 
-/// Adds the cases to Guangdong. The built-in agent acts as a colleague of the user.
+/// Adds the cases to Guangdong. The built-in agent makes the requests, as a colleague of the user.
 pub(super) async fn add_cases(nation: &Nation) -> Result<(), Failure> {
     let office = Office::new(&nation.cluster, &nation.caller, province(SP_PROVINCE));
     // Each is a subscriber of Guangdong.
