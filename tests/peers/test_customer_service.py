@@ -235,10 +235,10 @@ def test_password_reset_by_both_lines_shows_no_secret_to_staff(site):
 def test_complaint_is_escalated_to_the_platform_and_answered(site):
     desk, phone, number = site.desk, site.phone, site.subscriber()
     complaint, answer, resolution = "茶叶受潮，商户不理我", "The merchant admits the damage", "商户将在三天内补发"
-    order = site.buy(number)
     site.sign_in(number)
-    phone.open(f"{site.portal}/orders/{order}")
-    phone.follow("就此订单联系客服")
+    # It names no order, because that of another province would escalate it without the agent.
+    phone.open(f"{site.portal}/support")
+    phone.follow("咨询与投诉")
     phone.press("[name=kind][value=complaint]")
     phone.submit("form[action='/support/new']", text=complaint)
     work_order = phone.driver.current_url.split("/support/")[1]
@@ -247,7 +247,7 @@ def test_complaint_is_escalated_to_the_platform_and_answered(site):
     desk.open(f"{site.first_line}/service/work-orders")
     desk.follow(complaint)
     desk.choose("[name=cause]", "sp_of_other_province")
-    desk.submit("form:has([name=cause])", wanted="A replacement", checked="The order is paid and delivered")
+    desk.submit("form:has([name=cause])", wanted="A replacement", checked="The order in Guangdong is paid and delivered")
     desk.open(f"{site.second_line}/service/work-orders")
     desk.reload_until_text(complaint)
     desk.screenshot("second-line")

@@ -27,7 +27,7 @@ pub(super) async fn run(runner: &mut DayRunner<'_>, products: &DemoProducts) -> 
         return Ok(());
     }
     let explanation = explain(runner, &buyer, order).await?;
-    complain(runner, &buyer, order, &explanation).await
+    complain(runner, &buyer, &explanation).await
 }
 
 async fn explain(runner: &mut DayRunner<'_>, buyer: &DemoSubscriber, order: &str) -> Result<Explanation, Failure> {
@@ -52,14 +52,13 @@ async fn explain(runner: &mut DayRunner<'_>, buyer: &DemoSubscriber, order: &str
 async fn complain(
     runner: &mut DayRunner<'_>,
     buyer: &DemoSubscriber,
-    order: &str,
     explanation: &Explanation,
 ) -> Result<(), Failure> {
     let (actor, urls, session) = (DayRunner::actor(buyer), runner.urls(buyer.home), runner.session_of(buyer).await?);
+    // A link to another province's order would escalate it.
     let complaint = OpenWorkOrderRequest {
         kind: "complaint".to_owned(),
         text: "在广州机场付不了款".to_owned(),
-        order_id: Some(order.to_owned()),
         ..OpenWorkOrderRequest::default()
     };
     let opened = session.send(&urls, &work_orders::open_work_order(&complaint)).await?;

@@ -2,7 +2,7 @@
 
 use mpss_api_types::support::disputes::{OpenDisputeRequest, open_dispute};
 use mpss_api_types::support::recovery::report_loss;
-use mpss_api_types::support::work_orders::{self, EscalateRequest, OpenWorkOrderRequest};
+use mpss_api_types::support::work_orders::{self, EscalateRequest, LinkRequest, OpenWorkOrderRequest};
 use mpss_api_types::{OpenAccountRequest, Request, endpoints};
 use mpss_domain::LogTime;
 use mpss_routing::{national_plan, subscribers_of};
@@ -78,14 +78,15 @@ async fn ask_questions(nation: &Nation, office: &Office, subscriber: &Subscriber
 /// A complaint about a merchant of Sichuan goes to the second line.
 async fn escalate_complaint(nation: &Nation, office: &Office, buyer: &Subscriber) -> Result<(), Failure> {
     let order_id = Some(buy(nation, buyer, "熊猫基地门票", "delivered").await?);
-    let complaint = request_of(buyer, "complaint", "景区当天临时闭园，商户不同意退票。");
-    let id = open(office, &OpenWorkOrderRequest { order_id, ..complaint }).await?;
+    let id = open(office, &request_of(buyer, "complaint", "景区当天临时闭园，商户不同意退票。")).await?;
     let escalation = EscalateRequest {
         reason: "sp_of_other_province".to_owned(),
         wanted: "退回门票款 55.00 元。".to_owned(),
         checked: "订单已扣款，门票未使用；商户在四川，本省无法直接联系。".to_owned(),
     };
-    office.send(work_orders::escalate(&id, &escalation).cast()).await.map(drop)
+    office.send(work_orders::escalate(&id, &escalation).cast()).await?;
+    // An earlier link would have escalated it without the agent's findings.
+    office.send(work_orders::link(&id, &LinkRequest { order_id, sp_id: None }).cast()).await.map(drop)
 }
 
 /// The featured merchant gets a dispute to answer.
