@@ -77,8 +77,8 @@ advice! {
         "在用户页查看客户的其他账户，指导其改选账户。"
         "See the customer's other accounts on the subscriber page, and help to choose one.";
     UNFREEZE "frozen-account" DO_NOT_DELIVER,
-        "本人冻结的，请凭支付密码解冻；挂失的请联系客服，银行冻结的请联系银行。"
-        "If you froze it, unfreeze it with the payment password. After a loss report, contact customer service; if the bank froze it, contact the bank."
+        "本人冻结的，请凭支付密码解冻；银行冻结的，请联系银行；挂失或其他情况请联系客服。"
+        "If you froze it, unfreeze it with the payment password. If the bank froze it, contact the bank; otherwise contact customer service."
         "在用户页查看由谁冻结。解除挂失须先核验身份；银行的冻结只能由银行解除。"
         "See on the subscriber page who froze it. Lifting a loss report needs an identity check; only the bank lifts its own freeze.";
     PER_PAYMENT_LIMIT "limits" DO_NOT_DELIVER,

@@ -172,6 +172,8 @@ causes! {
     // Refunds
     SP_REFUND "refunded_by_merchant" REFUNDED "商户办理了退款" "the merchant granted a refund";
     STAFF_REFUND "refunded_by_staff" REFUNDED "客服办理了退款" "customer service granted a refund";
+    DISPUTE_REFUND "refunded_after_dispute" REFUNDED "平台因订单争议办理了退款" "a dispute led to a refund";
+    PARTLY_CHARGED "partly_charged" COMPLETED "商户只扣取了预留款项的一部分" "the merchant charged only a part of the reservation";
     REFUND_DECLINED "refund_declined" REFUND_AGAIN "{home}拒绝了[ {returned} 元的]退款[（{reason}）]"
         "{home} refused the refund[ of {returned} yuan][ ({reason})]";
 
@@ -196,7 +198,7 @@ causes! {
     DELIVERING "delivering" AWAIT_DELIVERY "订单正在等待商户答复发货通知" "the order is waiting for the merchant to answer the delivery request";
     AWAITING_SHIPMENT "awaiting_shipment" AWAIT_SHIPMENT "商户已接受订单，但还没有寄出商品" "the merchant accepted the order, but has not shipped it yet";
     SHIPPED "shipped" COMPLETED "商户已寄出商品" "the merchant has shipped the goods";
-    DELIVERED "delivered" COMPLETED "商户已发货，订单已完成" "the merchant delivered the order";
+    DELIVERED "delivered" COMPLETED "订单已完成" "the order is complete";
 
     // The serving province has not answered
     DELIVERY_UNKNOWN "serving_unavailable" ASK_LATER "{serving}暂时没有应答，目前查不到发货结果"

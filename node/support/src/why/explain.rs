@@ -6,6 +6,7 @@ use mpss_api_types::support::Bilingual;
 use mpss_api_types::support::why::Explanation;
 use mpss_domain::orders::paid::RESERVED_MS;
 use mpss_domain::orders::{OrderEvent, ReversalReason};
+use mpss_domain::rails::call::{CallStep, Phase};
 use mpss_domain::sms::SmsStatus;
 use mpss_domain::support::disputes::{DisputeOutcome, DisputeReason, DisputeStatus};
 use mpss_domain::support::rejections::Rejection;
@@ -126,7 +127,7 @@ pub(super) fn message_of(refusal: Refusal) -> Bilingual {
 pub(super) fn values_of(timeline: &Timeline, audience: Audience) -> Values {
     let (order, payment) = (timeline.order(), timeline.payment());
     let kind = payment.and_then(|payment| payment.kind).or(order.and_then(|order| order.kind));
-    let amount = order.map(|order| order.amount).or(payment.map(|payment| payment.amount));
+    let amount = timeline.amount();
     Values::new()
         .with_serving(Some(timeline.serving))
         .with_text("home", Some(template::platform(timeline.home)))
@@ -145,7 +146,7 @@ pub(super) fn of_timeline(timeline: &Timeline, audience: Audience) -> Explanatio
         (None, Some(payment)) => reader.of_payment(payment),
         (None, None) => reader.finding(causes::DELIVERY_UNKNOWN, Ending::Plain, Funds::Undecided),
     };
-    if timeline.order().is_some_and(|order| order.amount == Money::ZERO) && finding.ending != Ending::Failed {
+    if timeline.amount() == Some(Money::ZERO) && finding.ending != Ending::Failed {
         finding.funds = Funds::Free;
     }
     finding.explain(audience)
@@ -190,7 +191,12 @@ impl Reader<'_> {
             OrderStatus::AwaitingConfirmation if payment.is_none_or(|payment| payment.status.is_none()) => {
                 // The order's own deadline is later: it allows for the home province's response.
                 let until = payment.and_then(|payment| payment.confirm_by);
-                self.waiting(causes::AWAITING_CONFIRMATION, Funds::NotDebitedYet, until)
+                // Another home province debits before the order learns of the reply.
+                let is_known = payment.is_some()
+                    || self.timeline.home == self.timeline.serving
+                    || self.timeline.events().any(|event| matches!(event, Event::NoPayment));
+                let funds = if is_known { Funds::NotDebitedYet } else { Funds::Undecided };
+                self.waiting(causes::AWAITING_CONFIRMATION, funds, until)
             }
             OrderStatus::Reserved => {
                 let funds = if self.audience == Audience::Merchant { Funds::NotDebitedYet } else { Funds::Held };
@@ -314,6 +320,13 @@ impl Reader<'_> {
             };
         }
         let Some((at, refund, amount)) = last_refund else {
+            // A provider without holds has debited the whole reservation, and refunds what was not charged.
+            let rest =
+                timeline.calls().find(|call| call.step == CallStep::Refund && call.exchange == Exchange::Unrelated);
+            if let Some(rest) = rest.filter(|call| call.phase != Phase::Approved) {
+                let finding = self.finding(causes::PARTLY_CHARGED, Ending::Plain, Funds::of_return(rest));
+                return Finding { values: finding.values.with_figure("returned", Some(rest.amount)), ..finding };
+            }
             let cause = match (order.needs_shipping, timeline.has(OrderEvent::Shipped)) {
                 (true, false) => causes::AWAITING_SHIPMENT,
                 (true, true) if !timeline.has(OrderEvent::Received) => causes::SHIPPED,
@@ -330,8 +343,10 @@ impl Reader<'_> {
             let values = finding.values.with_figure("returned", Some(amount));
             return Finding { values: values.with_text("reason", Some(message_of(refusal))), ..finding };
         }
+        let is_its_dispute = |event: &Event| matches!(event, Event::Dispute(row) if row.refunds.contains(&refund));
         // Only a merchant refunds without a checker.
         let cause = match order.draw_cancelled_at {
+            _ if timeline.events().any(is_its_dispute) => causes::DISPUTE_REFUND,
             _ if self.is_by_staff(Exchange::Refund(refund)) => causes::STAFF_REFUND,
             Some(cancelled_at) if cancelled_at <= at => causes::DRAW_CANCELLED,
             _ => causes::SP_REFUND,

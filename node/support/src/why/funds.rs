@@ -21,8 +21,14 @@ pub(super) enum Funds {
     Held,
     Debited,
     Released,
+    /// The provider has not confirmed the release of its hold.
+    Releasing,
     /// It is not known here whether there was a debit, and any debit is undone.
     ReturnedIfDebited,
+    /// The provider has confirmed the reversal of a debit that it may have made.
+    Undone,
+    /// The provider has confirmed neither the debit nor its reversal, and is not asked again.
+    AwaitingReconciliation,
     /// For a merchant: the buyer has paid.
     Paid,
     /// For a merchant: the buyer has paid, and gets the money back.
@@ -34,7 +40,7 @@ pub(super) enum Funds {
     AwaitingHome,
     Returned,
     ChargedBack,
-    /// The return has failed, and finance has resolved the difference.
+    /// The return has failed or got no answer, and finance has resolved the difference.
     Reconciled,
     Returning,
     InSuspense,
@@ -54,7 +60,16 @@ impl Funds {
                 "{account}上预留的 {returned} 元已解除，没有扣款",
                 "the hold of {returned} yuan on {account} was released",
             ),
+            Self::Releasing => (
+                "没有扣款，但{provider}尚未确认解除预留的 {returned} 元",
+                "nothing was debited, but {provider} has not confirmed that the hold of {returned} yuan is released",
+            ),
             Self::ReturnedIfDebited => ("如有扣款，会自动原路退回", "any debit is returned automatically"),
+            Self::Undone => ("如有扣款，{provider}已原路退回", "{provider} has undone any debit"),
+            Self::AwaitingReconciliation => (
+                "如有扣款，将在与{provider}对账后由财务退回",
+                "finance returns any debit after reconciliation with {provider}",
+            ),
             Self::Paid => ("买家已支付 {amount} 元", "the buyer paid {amount} yuan"),
             Self::ToBuyer => ("{returned} 元退还买家", "{returned} yuan goes back to the buyer"),
             Self::NotEarned => ("本单没有收款", "no payment was received"),
@@ -71,7 +86,7 @@ impl Funds {
             }
             Self::Reconciled => (
                 "{returned} 元的退还已由财务对账处理，请以账户明细为准",
-                "finance has dealt with the return of {returned} yuan, as the account's statement shows",
+                "finance has reviewed the return of {returned} yuan, so check the statement for the result",
             ),
             Self::Returning => (
                 "{returned} 元正在退回{source}，{provider}尚未确认",
@@ -79,7 +94,7 @@ impl Funds {
             ),
             Self::InSuspense => (
                 "但 {returned} 元没能确认退回{source}，已挂账等待财务处理",
-                "but the return of {returned} yuan to {source} did not go through, and awaits a review by finance",
+                "but the return of {returned} yuan to {source} is not confirmed, and awaits a review by finance",
             ),
         }
     }
@@ -118,14 +133,27 @@ impl Funds {
             _ if !payment.is_accepted || payment.refusal.is_some() => Self::NotDebited,
             Some(PaymentStatus::Captured | PaymentStatus::Reserved) => Self::AwaitingHome,
             Some(PaymentStatus::Pending) => Self::ReturnedIfDebited,
-            Some(PaymentStatus::Released) => Self::Released,
-            _ => match timeline.calls().rfind(|call| call.exchange == Exchange::Reversal) {
-                Some(call) if call.step != CallStep::Undo => Self::of_return(call),
-                Some(undo) if !matches!(undo.phase, Phase::Approved | Phase::NotDone) => Self::ReturnedIfDebited,
-                // The provider has never seen the debit, or has undone it.
-                _ if timeline.calls().next().is_some() => Self::NotDebited,
-                _ => Self::Returned,
+            status => match timeline.calls().rfind(|call| call.exchange == Exchange::Reversal) {
+                Some(call) => Self::of_reversal(call),
+                None if status == Some(PaymentStatus::Released) => Self::Released,
+                // The debit was never sent to the provider.
+                None if timeline.calls().next().is_some() => Self::NotDebited,
+                None => Self::Returned,
             },
+        }
+    }
+
+    /// Returns the state of the money after the last call of a reversal.
+    fn of_reversal(call: &CallFacts) -> Self {
+        match (call.step, call.phase) {
+            (CallStep::Release, Phase::Approved) => Self::Released,
+            (CallStep::Release, _) => Self::Releasing,
+            // The provider has declined the debit after all.
+            (CallStep::Undo, Phase::NotDone) => Self::NotDebited,
+            (CallStep::Undo, Phase::Approved) => Self::Undone,
+            (CallStep::Undo, phase) if phase.is_final() => Self::AwaitingReconciliation,
+            (CallStep::Undo, _) => Self::ReturnedIfDebited,
+            _ => Self::of_return(call),
         }
     }
 
@@ -147,7 +175,8 @@ impl Funds {
         }
     }
 
-    fn of_return(call: &CallFacts) -> Self {
+    /// Returns the state of the money that a void or a refund returns.
+    pub(super) fn of_return(call: &CallFacts) -> Self {
         match call.phase {
             Phase::Approved => Self::Returned,
             Phase::Declined(Refusal::ChargedBack) => Self::ChargedBack,

@@ -83,7 +83,6 @@ async fn respond(api: &ApiParts, call: &ApiRequest, audience: Audience) -> Handl
 fn describe(id: OrderId, timeline: &Timeline, audience: Audience) -> WhyResponse {
     let (order, payment) = (timeline.order(), timeline.payment());
     let msisdn = order.map(|order| order.msisdn.clone()).or_else(|| payment?.msisdn.clone()).unwrap_or_default();
-    let amount = order.map(|order| order.amount).or(payment.map(|payment| payment.amount)).unwrap_or_default();
     let summary = OrderSummary {
         order_id: id.to_string(),
         serving_province: timeline.serving.to_string(),
@@ -93,7 +92,7 @@ fn describe(id: OrderId, timeline: &Timeline, audience: Audience) -> WhyResponse
             Ok(number) if audience == Audience::Merchant => number.masked(),
             _ => msisdn,
         },
-        amount: amount.to_string(),
+        amount: timeline.amount().unwrap_or_default().to_string(),
         status: order.map(|order| order.status.name().to_owned()),
         title: order.map(|order| order.title.clone()),
         quantity: order.map(|order| order.quantity),

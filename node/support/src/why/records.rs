@@ -328,8 +328,9 @@ fn decision(state: &State, order: OrderId, payment: &Payment, is_trusted: bool) 
         events.push(Event::Limits { policy_version, is_exceeded, current });
     }
     let rejection = rejection.filter(|_| is_trusted);
-    let limit_after_reset =
-        (refusal == Some(LimitAfterResetExceeded)).then(|| state.service_policy().reset_payment_max);
+    // The policy may have been raised since.
+    let limit_after_reset = Some(state.service_policy().reset_payment_max)
+        .filter(|limit| refusal == Some(LimitAfterResetExceeded) && *limit < payment.amount);
     events.push(Event::Payment(Box::new(PaymentFacts {
         msisdn: payment.msisdn.map(|msisdn| msisdn.to_string()),
         amount: payment.amount,

@@ -256,8 +256,12 @@ fn reversed_order_says_that_the_money_is_back_only_if_the_bank_has_confirmed_it(
     for (phase, is_in_suspense, money) in [
         (Phase::Approved, false, "60.00 yuan is back on the bank card."),
         (Phase::Unknown, false, "on its way back to the bank card, which the bank has not confirmed yet."),
-        (Phase::Abandoned, true, "did not go through, and awaits a review by finance."),
-        (Phase::Abandoned, false, "finance has dealt with the return of 60.00 yuan, as the account's statement shows."),
+        (Phase::Abandoned, true, "is not confirmed, and awaits a review by finance."),
+        (
+            Phase::Abandoned,
+            false,
+            "finance has reviewed the return of 60.00 yuan, so check the statement for the result.",
+        ),
         (Phase::Declined(Refusal::ChargedBack), false, "the bank has returned 60.00 yuan by a chargeback."),
     ] {
         let (cause, sentence) = Story::refused(phase, is_in_suspense).explained();
@@ -268,6 +272,70 @@ fn reversed_order_says_that_the_money_is_back_only_if_the_bank_has_confirmed_it(
     assert!(staff_action.is_some_and(|action| action.en.contains("money in suspense")));
     let without_home = of_timeline(&stuck.timeline(None), Audience::Staff).sentence.en;
     assert!(without_home.ends_with("Beijing has agreed to return 60.00 yuan to the paying account."), "{without_home}");
+}
+
+#[test]
+fn reversed_hold_or_unanswered_debit_is_described_as_far_as_the_bank_has_confirmed() {
+    for (step, phase, money) in [
+        (CallStep::Release, Phase::Approved, "the hold of 60.00 yuan on the bank card was released."),
+        (CallStep::Release, Phase::Unknown, "the bank has not confirmed that the hold of 60.00 yuan is released."),
+        (CallStep::Undo, Phase::Unknown, "; any debit is returned automatically."),
+        (CallStep::Undo, Phase::Approved, "; the bank has undone any debit."),
+        (CallStep::Undo, Phase::Abandoned, "; finance returns any debit after reconciliation with the bank."),
+        (CallStep::Undo, Phase::NotDone, "; nothing was debited."),
+    ] {
+        let mut story = Story::refused(phase, false);
+        story.home = vec![call(step, Exchange::Reversal, phase, false)];
+        let status = if step == CallStep::Release { PaymentStatus::Released } else { PaymentStatus::Reversed };
+        story.payment.status = Some(status);
+        let sentence = story.explained().1;
+        assert!(sentence.ends_with(money), "{sentence}");
+    }
+}
+
+#[test]
+fn partly_charged_reservation_names_the_rest_until_the_bank_has_returned_it() {
+    for (phase, cause, money) in [
+        (Phase::Unknown, "partly_charged", "which the bank has not confirmed yet."),
+        (Phase::Approved, "delivered", "was paid from the bank card."),
+    ] {
+        let mut story = Story::paid();
+        story.order.status = OrderStatus::Delivered;
+        story.home.push(call(CallStep::Refund, Exchange::Unrelated, phase, false));
+        let (found, sentence) = story.explained();
+        assert!(found == cause && sentence.ends_with(money), "{sentence}");
+    }
+}
+
+#[test]
+fn sentence_without_one_province_claims_no_more_than_the_other_knows() {
+    let mut story = Story::paid();
+    story.serving = vec![Event::Order(OrderEvent::ConfirmationRequested)];
+    story.order.status = OrderStatus::AwaitingConfirmation;
+    let without_home = of_timeline(&story.timeline(None), Audience::Staff).sentence.en;
+    assert!(without_home.ends_with("it is not known yet whether money was debited."), "{without_home}");
+
+    let free = Event::Payment(Box::new(PaymentFacts { amount: Money::ZERO, ..story.payment }));
+    let records = Records { serving: Vec::new(), home: vec![free.at(START)] };
+    let without_serving = of_timeline(&Timeline::new(province(44), province(11), records), Audience::Staff).sentence.en;
+    assert!(without_serving.ends_with("the order was free."), "{without_serving}");
+}
+
+#[test]
+fn limits_of_an_accepted_payment_are_called_todays_and_omitted_for_a_bill() {
+    for (is_bill, start) in [
+        (
+            false,
+            "Within the limits (account policy version 2); today's limits, which may have changed since, are 60.00",
+        ),
+        (true, "Within the limits for bills"),
+    ] {
+        let mut story = Story::paid();
+        story.order.is_bill = is_bill;
+        story.home.push(Event::Limits { policy_version: 2, is_exceeded: false, current: Some((PRICE, PRICE)) });
+        let (_, steps) = steps::describe(&story.timeline(Some(START)), Audience::Staff);
+        assert!(steps.iter().any(|step| step.text.en.starts_with(start)), "{steps:?}");
+    }
 }
 
 #[test]
@@ -308,6 +376,8 @@ fn delivered_order_is_explained_by_its_dispute_and_a_later_refund() {
     assert_eq!(disputed(DisputeStatus::Closed, Some(DisputeOutcome::Withdrawn), &[]).explained().0, "delivered");
     assert_eq!(rejected().explained().0, "dispute_rejected");
     assert_eq!(refunded(rejected()).explained().0, "refunded_by_merchant");
+    let withdrawn = disputed(DisputeStatus::Closed, Some(DisputeOutcome::Withdrawn), &[refund]);
+    assert_eq!(refunded(withdrawn).explained().0, "refunded_after_dispute");
     assert_eq!(
         refunded(disputed(DisputeStatus::Unanswered, None, &[refund])).explained().1,
         "The merchant did not answer the dispute in time; 60.00 yuan is back on the bank card."

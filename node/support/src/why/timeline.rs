@@ -413,6 +413,11 @@ impl Timeline {
         self.events().find_map(Event::as_payment)
     }
 
+    /// Returns the amount of the order, or else that of its payment.
+    pub(super) fn amount(&self) -> Option<Money> {
+        self.order().map(|order| order.amount).or_else(|| self.payment().map(|payment| payment.amount))
+    }
+
     /// Returns the events of the order's own timeline, with their times.
     pub(super) fn order_events(&self) -> impl DoubleEndedIterator<Item = (LogTime, OrderEvent)> {
         let of_order =

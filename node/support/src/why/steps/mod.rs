@@ -118,22 +118,7 @@ impl Writer<'_> {
             Event::Order(event) => self.order_event(*event),
             Event::Authorization { is_accepted } => self.authorization(*is_accepted),
             Event::Limits { policy_version, is_exceeded, current } => {
-                let values = self
-                    .values()
-                    .with_figure("version", Some(policy_version))
-                    .with_figure("single", current.map(|limits| limits.0))
-                    .with_figure("daily", current.map(|limits| limits.1));
-                let text = values.render(match is_exceeded {
-                    true => (
-                        "超过限额（账户策略第 {version} 版[，限额 {limit} 元][，当日已用 {used} 元]）",
-                        "Above the limit (account policy version {version}[, limit {limit} yuan][, {used} yuan used that day])",
-                    ),
-                    false => (
-                        "未超过限额（账户策略第 {version} 版[；现行限额为单笔 {single} 元、每日 {daily} 元]）",
-                        "Within the limits (account policy version {version}[; now {single} yuan per payment and {daily} yuan per day])",
-                    ),
-                });
-                Line::new("limit", (Home, Home), text).failed_if(*is_exceeded)
+                self.limits(*policy_version, *is_exceeded, *current)
             }
             Event::Payment(payment) => self.payment(payment),
             Event::NoPayment => {
@@ -339,6 +324,32 @@ impl Writer<'_> {
             ("{proof}：验证未通过", "{proof}: refused")
         };
         Line::new("password", (Home, Home), self.values().with("proof", proof).render(text)).failed_if(!is_accepted)
+    }
+
+    fn limits(&self, policy_version: u32, is_exceeded: bool, current: Option<(Money, Money)>) -> Line {
+        // A bill has limits of its own, and only the order says that it is one.
+        let current = current.filter(|_| self.order.is_some());
+        let values = self
+            .values()
+            .with_figure("version", Some(policy_version))
+            .with_figure("single", current.map(|limits| limits.0))
+            .with_figure("daily", current.map(|limits| limits.1));
+        let text = values.render(match (self.order.is_some_and(|order| order.is_bill), is_exceeded) {
+            (true, true) => (
+                "超过缴费限额[ {limit} 元][，当日已用 {used} 元]",
+                "Above the limit for bills[ of {limit} yuan][, with {used} yuan used that day]",
+            ),
+            (true, false) => ("未超过缴费限额", "Within the limits for bills"),
+            (false, true) => (
+                "超过限额（账户策略第 {version} 版[，限额 {limit} 元][，当日已用 {used} 元]）",
+                "Above the limit (account policy version {version}[, limit {limit} yuan][, {used} yuan used that day])",
+            ),
+            (false, false) => (
+                "未超过限额（账户策略第 {version} 版）[；现行限额为单笔 {single} 元、每日 {daily} 元，可能与当时不同]",
+                "Within the limits (account policy version {version})[; today's limits, which may have changed since, are {single} yuan per payment and {daily} yuan per day]",
+            ),
+        });
+        Line::new("limit", (Home, Home), text).failed_if(is_exceeded)
     }
 
     fn payment(&self, payment: &PaymentFacts) -> Line {
