@@ -10,8 +10,9 @@
 use axum::http::HeaderValue;
 use mpss_core::caller::Caller;
 use mpss_domain::audit::events::AuditEvent;
+use mpss_domain::base::ids::IssuedId;
 use mpss_domain::staff::{Actor, Delegate, Name, Principal};
-use mpss_domain::{Msisdn, ProvinceId, Refusal};
+use mpss_domain::{Msisdn, OrderId, PaymentId, ProvinceId, Refusal};
 use mpss_http::guard::is_write;
 use mpss_http::validation::{field, text};
 use mpss_http::{ErrorCode, Problem};
@@ -85,6 +86,13 @@ pub(crate) fn parse_assertion(province: ProvinceId, header: &HeaderValue) -> Res
     };
     let reason = given.reason.map(|reason| text::text(FORWARDED_STAFF, &reason, text::REASON_CHARS_MAX));
     Ok((delegate, reason.transpose()?.unwrap_or_default()))
+}
+
+/// Returns the id of an order's payment, which is issued right after the order's. The home province knows another
+/// province's order only by it.
+#[must_use]
+pub fn payment_of(order: OrderId) -> PaymentId {
+    PaymentId::from_bits(order.bits().wrapping_add(1))
 }
 
 pub(crate) fn wrong_province(owner: ProvinceId) -> Problem {

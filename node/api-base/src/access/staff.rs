@@ -4,7 +4,7 @@ use axum::http::HeaderValue;
 use mpss_core::caller::{AuthMethod, Caller, CallerIdentity};
 use mpss_domain::audit::events::AuditEvent;
 use mpss_domain::staff::{Actor, Permission, Principal};
-use mpss_domain::{ProvinceId, Refusal};
+use mpss_domain::{Msisdn, OrderId, ProvinceId, Refusal, State};
 use mpss_http::guard::is_write;
 use mpss_http::validation::{field, text};
 use mpss_http::{ErrorCode, Problem};
@@ -12,7 +12,18 @@ use mpss_http::{ErrorCode, Problem};
 use super::AccessCheck;
 use super::identity::REASON;
 use super::owner::Row;
-use crate::delegation::{StaffRequest, UNMASK, WORK_ORDER, may_delegate, parse_assertion, wrong_province};
+use crate::api_state::ApiParts;
+use crate::delegation::{StaffRequest, UNMASK, WORK_ORDER, may_delegate, parse_assertion, payment_of, wrong_province};
+
+/// Returns the subscriber who has paid another province's order here, or was asked to.
+async fn payer_of(api: &ApiParts, order: OrderId) -> Option<Msisdn> {
+    let id = payment_of(order);
+    let payer = |state: &State| match state.payment(id) {
+        Some(payment) => payment.msisdn,
+        None => state.confirmation(id).map(|open| open.msisdn),
+    };
+    api.context.replica.read_linearizable_with_cold(id, payer).await.ok().flatten()
+}
 
 impl AccessCheck<'_> {
     /// Returns the delegate that the forwarding `province` asserts in `header`.
@@ -47,7 +58,12 @@ impl AccessCheck<'_> {
         principal: &Principal,
         row: Row,
     ) -> Result<(), Problem> {
-        let mut note = AuditEvent { customer: row.customer, ..self.audit_event(caller) };
+        let order = row.id.as_deref().and_then(|id| id.parse::<OrderId>().ok());
+        let customer = match (row.customer, order) {
+            (None, Some(order)) => Box::pin(payer_of(self.api, order)).await,
+            (known, _) => known,
+        };
+        let mut note = AuditEvent { customer, ..self.audit_event(caller) };
         note.about.extend(row.id);
         let is_unmasked =
             self.check_unmasking(principal, &note.reason).map_err(|problem| self.audit_refusal(caller, problem))?;

@@ -6,6 +6,7 @@ use std::time::Duration;
 use futures::future::join;
 use mpss_api_base::api_request::ApiRequest;
 use mpss_api_base::api_state::ApiParts;
+use mpss_api_base::delegation::payment_of;
 use mpss_core::caller::{AuthMethod, CallerIdentity};
 use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::IssuedId;
@@ -42,7 +43,7 @@ pub(super) async fn own_records(
     id: OrderId,
     audience: Audience,
 ) -> Result<Records, Problem> {
-    let (serving, payment) = (id.province().ok_or_else(not_found)?, records::payment_of(id));
+    let (serving, payment) = (id.province().ok_or_else(not_found)?, payment_of(id));
     let name: ColdRef = if serving == api.here() { id.into() } else { payment.into() };
     // Cloning the state is cheap, and the scans then block no other request.
     let state = api.context.replica.read_linearizable_with_cold(name, |state: &State| Box::new(state.clone())).await;
@@ -116,7 +117,10 @@ pub(super) async fn timeline(
     let home = home
         .or_else(|| (!own_home.is_empty()).then_some(here))
         .or_else(|| homes.iter().flatten().find(|(_, answer)| has_payment(answer)).map(|(province, _)| *province));
-    let unavailable = || Problem::detailed(ErrorCode::Unavailable, "the province of this order does not answer");
+    let unavailable = || {
+        let detail = format!("the order's serving province, {serving} ({}), does not answer", serving.name_en());
+        Problem::detailed(ErrorCode::Unavailable, detail)
+    };
     let home = home.ok_or_else(unavailable)?;
 
     let is_serving_silent = records.is_none();

@@ -11,6 +11,7 @@ use futures::future::{Either, select};
 use mpss_api_base::access::masking::mask_text;
 use mpss_api_base::api_request::ApiRequest;
 use mpss_api_base::api_state::ApiParts;
+use mpss_api_base::delegation::payment_of;
 use mpss_api_base::leader::remote_leader;
 use mpss_api_types::WebhookLogResponse;
 use mpss_core::caller::Caller;
@@ -53,11 +54,6 @@ pub(super) async fn within<T>(api: &ApiParts, timeout: Duration, future: impl Fu
         Either::Left((output, _)) => Some(output),
         Either::Right(_) => None,
     }
-}
-
-/// Returns the id of an order's payment, which is issued right after the order's.
-pub(super) fn payment_of(order: OrderId) -> PaymentId {
-    PaymentId::from_bits(order.bits().wrapping_add(1))
 }
 
 /// Returns the serving province's events.

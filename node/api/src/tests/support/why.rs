@@ -394,6 +394,12 @@ async fn each_reader_gets_its_own_part_of_the_timeline_and_a_stopped_province_is
     let (document, body) = (openapi_document(), serde_json::to_value(&whole).unwrap());
     fits(&document, &document["components"]["schemas"]["OrderExplanation"], &body, "why");
 
+    // The home province has no row of the order, but its audit log names the buyer.
+    let log = beijing.execute(TestRequest::get("/v1/audit").token("dev-auditor")).await.is(200).json();
+    let lines = log["lines"].as_array().unwrap().iter().filter_map(Value::as_str);
+    let reads: Vec<&str> = lines.filter(|line| line.contains("explain_order")).collect();
+    assert!(!reads.is_empty() && reads.iter().all(|line| line.contains(&buyer.masked())), "{reads:?}");
+
     // The subscriber gets the same sentence without internals, and another subscriber nothing.
     let own = explained(beijing, why(order).subscriber(buyer)).await;
     assert_eq!((&own.explanation.sentence, &own.explanation.staff_action), (&whole.explanation.sentence, &None));
@@ -456,4 +462,38 @@ async fn each_reader_gets_its_own_part_of_the_timeline_and_a_stopped_province_is
         assert!(partial.explanation.sentence.en.ends_with(money), "{partial:?}");
     }
     beijing.execute(why(order).subscriber(stranger)).await.problem(503, "unavailable");
+}
+
+#[tokio::test(start_paused = true)]
+async fn platform_gathers_from_both_provinces_and_finds_the_home_without_the_serving_one() {
+    let shop = Box::pin(Shop::open()).await;
+    let platform = Box::pin(shop.provinces.platform()).await;
+    let Provinces { beijing, to_guangdong, to_beijing, .. } = &shop.provinces;
+    beijing.node.open(of_beijing(1), Money::yuan(73)).await;
+    let product = shop.product("prompt", Scope::Roaming, SpMode::Accepts).await;
+    let order = shop.order(of_beijing(1), &product, 80, json!({})).await;
+    let request = || why(order).token("dev-supervisor");
+
+    // Only the home province knows the balance, and only the serving province the status.
+    for (serving, home, missing) in [
+        (Link::Up, Link::Up, None),
+        (Link::Stopped, Link::Up, Some("44")),
+        (Link::Refused, Link::Up, Some("44")),
+        (Link::Up, Link::Stopped, Some("11")),
+    ] {
+        *to_guangdong.link.lock() = serving;
+        *to_beijing.link.lock() = home;
+        let started = tokio::time::Instant::now();
+        let found = explained(&platform, request()).await;
+        assert!(started.elapsed() <= Duration::from_secs(2), "virtual time: {:?}", started.elapsed());
+        assert_eq!(found.missing_provinces, missing.as_slice());
+        assert_eq!([&found.explanation.cause, &found.order.home_province], ["insufficient_funds", "11"]);
+        assert_eq!(found.explanation.sentence.en.contains("73.00"), home == Link::Up, "{found:?}");
+        assert_eq!(found.order.status.is_some(), serving == Link::Up, "{found:?}");
+    }
+
+    *to_guangdong.link.lock() = Link::Stopped;
+    let silent = platform.execute(request()).await;
+    silent.problem(503, "unavailable");
+    assert!(silent.json()["detail"].as_str().unwrap().contains("Guangdong"), "{}", silent.json());
 }

@@ -49,6 +49,25 @@ impl PeerTransport for Transport {
     }
 }
 
+/// The national platform's transport to both provinces.
+struct Star {
+    to_guangdong: Arc<Transport>,
+    to_beijing: Arc<Transport>,
+}
+
+impl PeerTransport for Star {
+    fn call(
+        &self,
+        province: ProvinceId,
+        api: PeerApi,
+        call: PeerCall,
+        timeout: Duration,
+    ) -> BoxFuture<'_, Result<PeerReply, PeerError>> {
+        let transport: &Transport = if province.code() == 44 { &self.to_guangdong } else { &self.to_beijing };
+        transport.call(province, api, call, timeout)
+    }
+}
+
 /// Guangdong, which sells and has a bank, and Beijing, whose subscribers visit it.
 pub(super) struct Provinces {
     pub(super) guangdong: TestApi,
@@ -67,14 +86,20 @@ pub(super) fn of_beijing(last: u64) -> Msisdn {
 impl Provinces {
     pub(super) async fn open() -> Self {
         let (to_guangdong, to_beijing) = (Arc::new(Transport::default()), Arc::new(Transport::default()));
-        let mut guangdong = Box::pin(start("44", "11", &to_beijing)).await;
-        let beijing = Box::pin(start("11", "44", &to_guangdong)).await;
+        let mut guangdong = Box::pin(start("44", &["11"], to_beijing.clone())).await;
+        let beijing = Box::pin(start("11", &["44"], to_guangdong.clone())).await;
         let bank = BankSimulator::new(1);
         bank.host.lock().set_card(TOKEN, CardState { balance: Money::yuan(1_000), held: Money::ZERO, blocked: false });
         guangdong.context.rails.bank = Some(Arc::new(BankRail::new(Arc::new(bank.clone()), acquirer())));
         let actors = guangdong.actors().await;
         let (guangdong, beijing) = (serve(guangdong, &to_guangdong), serve(beijing, &to_beijing));
         Self { guangdong, beijing, to_guangdong, to_beijing, bank, _actors: actors }
+    }
+
+    /// Starts the national platform, which reaches both provinces.
+    pub(super) async fn platform(&self) -> TestApi {
+        let star = Star { to_guangdong: self.to_guangdong.clone(), to_beijing: self.to_beijing.clone() };
+        serve(Box::pin(start("00", &["44", "11"], Arc::new(star))).await, &Transport::default())
     }
 
     /// Advances the time of both provinces.
@@ -84,12 +109,12 @@ impl Provinces {
     }
 }
 
-/// Starts a province that reaches `other` through `transport`.
-async fn start(code: &str, other: &str, transport: &Arc<Transport>) -> TestNode {
+/// Starts a province that reaches `others` through `transport`.
+async fn start(code: &str, others: &[&str], transport: Arc<dyn PeerTransport>) -> TestNode {
     let mut node = TestNode::start_with(|settings| {
         settings.node.province = code.to_owned();
         let addresses = settings.provinces.remove("51").unwrap();
-        settings.provinces.insert(other.to_owned(), addresses);
+        settings.provinces.extend(others.iter().map(|other| ((*other).to_owned(), addresses.clone())));
     })
     .await;
     node.install_plan(2, vec![range(1_890_000, 44), range(1_330_000, 51), range(1_530_000, 11)]).await;
@@ -104,7 +129,7 @@ async fn start(code: &str, other: &str, transport: &Arc<Transport>) -> TestNode 
         circuit_open: Duration::from_millis(1),
     };
     let random = context.env.random.fork("provinces");
-    context.dispatch = Dispatch::new(transport.clone(), context.env.clock.clone(), random, options);
+    context.dispatch = Dispatch::new(transport, context.env.clock.clone(), random, options);
     node
 }
 
