@@ -139,7 +139,7 @@ fn result_banner(p: &Layout, order: &OrderResponse) -> ResultBanner {
             let reason = order.declined_because().map(|code| p.error_message(code));
             ResultBanner::failure(p.label(&order.status), reason)
         }
-        "reversed" => ResultBanner::returned(p.t("交易未成功，款项已退回", "Order failed; money returned"), None),
+        "reversed" => ResultBanner::returned(p.t("交易已撤销", "Order reversed"), None),
         "refunded" | "partly_refunded" => ResultBanner::returned(p.label(&order.status), None),
         "reversing" => ResultBanner::pending(p.lang).titled(p.label(&order.status)),
         _ => ResultBanner::pending(p.lang),

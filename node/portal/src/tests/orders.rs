@@ -47,6 +47,7 @@ async fn refused_order_is_explained_to_staff_its_merchant_and_its_buyer() {
     assert!(unmasked.text.contains(&number), "{}", unmasked.text);
 
     let own = buyer.assert_contains(&format!("/orders/{refused}"), &[cause, "/support/new?order="]).await;
+    assert!(own.contains(">Order reversed<"), "only the sentence says where the money is: {own}");
     let sold = site.staff_user("zhu").await.assert_contains(&format!("/sp/orders/{refused}"), &["id=\"why\""]).await;
     assert!(!sold.contains(&number), "{sold}");
     for page in [own, sold] {
