@@ -1,6 +1,8 @@
 //! An order as staff see it: the reason for its outcome, the possible actions, and its timeline across provinces. It is
 //! read through the API, which audits the access.
 
+use axum::http::StatusCode;
+use axum::response::Response;
 use mpss_api_types::support::order_actions::order_actions;
 use mpss_api_types::support::why::{OrderSummary, TimelineStep, WhyResponse, explain_order};
 use mpss_api_types::{OrderResponse, endpoints};
@@ -25,6 +27,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     let why = match Box::pin(api.call(explain_order(id))).await {
         Ok(why) => Some(why),
         Err(_) if is_served_here(&request) => None,
+        Err(problem) if problem.code == "unavailable" => return Ok(without_records(&request)),
         Err(problem) => return Err(request.error_page(&problem).into()),
     };
     let order = match &why {
@@ -56,6 +59,15 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
         add_events(&mut page, order);
     }
     Ok(page.render(None))
+}
+
+/// Names the serving province, which does not respond, if no other knows the order.
+fn without_records(request: &PageRequest) -> Response {
+    let serving = request.id().parse::<OrderId>().ok().and_then(IssuedId::province);
+    let name = serving.map(|province| request.province_name(&province.to_string())).unwrap_or_default();
+    let zh = format!("该订单由{name}受理，但未能取得其记录，也没有查到对应的支付。请稍后刷新。");
+    let en = format!("The records of {name} are not available, and no payment of this order was found. Reload later.");
+    request.message(StatusCode::SERVICE_UNAVAILABLE, &request.t(zh, en), "unavailable")
 }
 
 /// Returns `true` if the order in the path is this province's.

@@ -84,7 +84,7 @@ async fn show(request: PageRequest) -> PageResult {
         add_last_failure(&mut page, &found.purchases);
     }
     if let Ok(overview) = &overview {
-        page.operation_buttons(&["get_prizes", "list_sms"], &[("msisdn", &number)]);
+        page.operation_buttons(&["list_rejections", "get_prizes", "list_sms"], &[("msisdn", &number)]);
         add_accounts(&mut page, overview, &number);
         Box::pin(recovery::subscriber_section(&request, &mut page, &number)).await;
     }
@@ -102,7 +102,7 @@ async fn show(request: PageRequest) -> PageResult {
     Ok(page.render(problem.as_ref()))
 }
 
-/// Reads the recent purchases, and asks for the reason of each failed order that has none yet.
+/// Reads the recent purchases, and asks for the reason of each failed order. A rejection fully explains only a refusal.
 async fn read_purchases(request: &PageRequest, number: &str, everywhere: bool) -> Result<RecentPurchases, ApiProblem> {
     let api = &request.api();
     let query = [("everywhere", if everywhere { "true" } else { "false" })];
@@ -110,9 +110,12 @@ async fn read_purchases(request: &PageRequest, number: &str, everywhere: bool) -
     let mut requests = Vec::new();
     for row in &mut found.purchases {
         // A row without a title is of a province that has not answered.
-        let is_unexplained = has_failed(row) && row.explanation.is_none() && row.title.is_some();
+        let is_refused = row.status == "declined" && row.explanation.is_some();
+        let is_unexplained = has_failed(row) && !is_refused && row.title.is_some();
         let Some(why) = row.order_id.as_deref().filter(|_| is_unexplained).map(explain_order) else { continue };
-        requests.push(async move { row.explanation = api.call(why).await.ok().map(|why| why.explanation) });
+        requests.push(async move {
+            row.explanation = api.call(why).await.ok().map(|why| why.explanation).or(row.explanation.take())
+        });
     }
     join_all(requests).await;
     Ok(found)
@@ -197,18 +200,22 @@ fn add_notices(page: &mut PageBuilder<'_>, overview: &SubscriberOverview) {
     }
 }
 
-/// Adds the newest failed purchase, if it is recent.
+/// Adds the failed purchase whose time is in the query, or else the newest one if it is recent.
 fn add_last_failure(page: &mut PageBuilder<'_>, purchases: &[RecentPurchase]) {
     let request = page.request;
     let since = LogTime(request.portal.now_ms().saturating_sub(RECENT_MS)).to_string();
-    let Some(row) = purchases.iter().find(|row| has_failed(row) && row.at >= since) else { return };
+    let chosen = request.query.non_empty("failed_at");
+    let is_shown = |row: &&RecentPurchase| has_failed(row) && chosen.map_or(row.at >= since, |at| row.at == at);
+    let Some(row) = purchases.iter().find(is_shown) else { return };
     let Some(explanation) = &row.explanation else { return };
     let facts = vec![
         (request.t("商品", "Product"), product(request, row)),
         (request.t("金额", "Amount"), row.amount.as_deref().map_or_else(Cell::default, Cell::yuan)),
         (request.t("时间", "Time"), Cell::timestamp(&row.at)),
     ];
-    add_explanation(page, "last-failure", request.t("最近一次失败的购买", "Last failed purchase"), explanation, facts);
+    let (zh, en) =
+        chosen.map_or(("最近一次失败的购买", "Last failed purchase"), |_| ("失败的购买", "Failed purchase"));
+    add_explanation(page, "last-failure", request.t(zh, en), explanation, facts);
 }
 
 /// Adds a card with a sentence, its `facts`, and the next steps.
@@ -306,7 +313,7 @@ fn add_accounts(page: &mut PageBuilder<'_>, overview: &SubscriberOverview, numbe
     ]);
 }
 
-/// Returns the product of a purchase, with a link to its order.
+/// Returns the product of a purchase, with a link to its order or, without one, to its explanation.
 fn product(request: &PageRequest, row: &RecentPurchase) -> Cell {
     let title = match (&row.title, row.quantity) {
         (Some(title), Some(quantity @ 2..)) => format!("{title} ×{quantity}"),
@@ -316,6 +323,7 @@ fn product(request: &PageRequest, row: &RecentPurchase) -> Cell {
     };
     let work_order = request.query.non_empty("work_order").map(|id| format!("?work_order={}", encoded(id)));
     let link = row.order_id.as_deref().map(|id| format!("{ORDERS}/{}{}", encoded(id), work_order.unwrap_or_default()));
+    let link = link.or_else(|| has_failed(row).then(|| request.link(&request.path, &[("failed_at", row.at.as_str())])));
     Cell::text(title).link_if(link).caption(row.sp_name.as_deref().unwrap_or_default())
 }
 
@@ -360,8 +368,8 @@ fn add_purchases(page: &mut PageBuilder<'_>, found: &RecentPurchases, everywhere
     page.table_or(Table::new(headings).with_rows(rows), lang.t("最近没有购买记录。", "No recent purchases."));
     page.hint(if everywhere {
         lang.t(
-            "含漫游和全国业务。点击商品查看订单详情；更早的记录请点击账户查看明细。",
-            "Includes roaming and national purchases. A product links to its order, and an account to its statement.",
+            "含漫游和全国业务。点击商品查看订单或失败原因；更早的记录请点击账户查看明细。",
+            "Includes roaming and national purchases. A product links to its details, and an account to its statement.",
         )
     } else {
         lang.t("仅含本省掌握的记录。", "Only this province's records are shown.")

@@ -7,6 +7,7 @@ use askama::Template;
 use axum::http::StatusCode;
 use futures::future::join_all;
 use mpss_api::ApiProblem;
+use mpss_api_types::support::subscriber_view::{RejectedPurchase, rejections};
 use mpss_api_types::{OrderResponse, StatementEntry, endpoints};
 use mpss_domain::Msisdn;
 use mpss_http::percent::encoded;
@@ -24,6 +25,8 @@ const LINES: &str = "100";
 struct Orders {
     p: Layout,
     orders: Vec<OrderResponse>,
+    /// The purchases that ended unpaid, newest first. Most have no order.
+    rejected: Vec<RejectedPurchase>,
     /// URL of the next older page.
     earlier: Option<String>,
     /// `true` if a lost record hides older entries.
@@ -51,10 +54,10 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     let mut found = request.orders_by_id(ids.iter().copied().collect()).await;
     let orders = ids.iter().filter_map(|id| found.remove(*id)).collect();
     let earlier = earlier.map(|at| format!("/orders?before={}", encoded(&at)));
-    Ok(request.render(
-        StatusCode::OK,
-        &Orders { p: request.layout(request.t("订单", "Orders"), "/orders"), orders, earlier, incomplete },
-    ))
+    let unpaid = request.api().call(rejections(&msisdn.to_string())).await.ok().filter(|_| before.is_none());
+    let rejected = unpaid.map(|found| found.rejections).unwrap_or_default();
+    let p = request.layout(request.t("订单", "Orders"), "/orders");
+    Ok(request.render(StatusCode::OK, &Orders { p, orders, rejected, earlier, incomplete }))
 }
 
 /// Returns the latest purchases from all accounts before `before`, the cursor of the next page, and whether a lost

@@ -88,6 +88,10 @@ async fn order_page_shows_the_remaining_records_when_either_province_is_down() {
     let mut about_order = calls.iter().filter(|call| call.contains(&served_there.to_string()));
     assert!(about_order.all(|call| call.ends_with("/why")), "the page waits only once: {calls:?}");
 
+    let unpaid = agent.get(&format!("/operator/orders/{}", OrderId::issue(now, sichuan(), 7))).await;
+    unpaid.assert_error(503, "unavailable");
+    assert!(unpaid.text.contains(gap), "{}", unpaid.text);
+
     let parts = [gap, diagram, "id=\"why\"", "a thing", "/operations/reverse_order?"];
     agent.assert_contains(&format!("/operator/orders/{served_here}"), &parts).await;
 }

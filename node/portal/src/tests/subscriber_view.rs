@@ -49,3 +49,22 @@ async fn subscriber_page_shows_problems_before_details() {
     operator.get(&path).await.assert_error(404, "not_found");
     operator.assert_contains("/policies?policy=service-policy", &["National platform", "¥200.00", "15 d"]).await;
 }
+
+#[tokio::test(start_paused = true)]
+async fn purchase_that_was_refused_without_an_order_is_explained_to_its_buyer_and_to_staff() {
+    let (site, _) = site().await;
+    let (product, mut buyer) = (site.node.product(Scope::Local).await, site.signed_in(1).await);
+    let wrong = mpss_test_province::purchase(local(1), product, "730518");
+    assert!(site.node.serving.place_order(site.node.request(), wrong).await.is_err());
+    let (sentence, step) = ("The payment password was wrong, so the purchase failed", "Never ask for the password");
+    let own = buyer.assert_contains("/orders", &[sentence, "/help/forgot-password"]).await;
+    assert!(!own.contains(step), "{own}");
+
+    // An old failure is no longer at the top, but its row leads to the same explanation.
+    site.node.advance_time(4 * 86_400_000).await;
+    let (mut agent, path) = (site.staff_user("mei").await, format!("/service/subscribers/{}", local(1)));
+    let page = agent.assert_contains(&path, &[sentence, "?failed_at="]).await;
+    assert!(!page.contains(step), "{page}");
+    let at = page.split("?failed_at=").nth(1).unwrap().split('"').next().unwrap();
+    agent.assert_contains(&format!("{path}?failed_at={at}"), &["Failed purchase", step]).await;
+}
