@@ -30,7 +30,7 @@ impl Injector {
                     return self.skip(injection);
                 }
                 let span = self.begin_span(injection, &name, "");
-                self.lose_and_replace(&name, injection.lasts_ms).await;
+                Box::pin(self.lose_and_replace(&name, injection.lasts_ms)).await;
                 self.end_span(span);
             }
             (FaultKind::ProvinceReplaced, Target::Province(province)) => {
@@ -41,7 +41,7 @@ impl Injector {
                 let mut replaced = 0;
                 for name in self.country.names_of(*province) {
                     if self.wait_until_it_may_be_lost(*province, &name).await {
-                        self.lose_and_replace(&name, injection.lasts_ms).await;
+                        Box::pin(self.lose_and_replace(&name, injection.lasts_ms)).await;
                         replaced += 1;
                     }
                 }
