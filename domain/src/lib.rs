@@ -45,6 +45,7 @@ pub use accounts::password::{PasswordCheck, PasswordVerifier};
 pub use accounts::transfer::{Transfer, TransferStatus};
 pub use accounts::{Account, AccountKind, AccountSelector, AccountStatus, Subscriber};
 pub use base::bank_name::BankName;
+pub use base::hidden_reason::HiddenReason;
 pub use base::ids::{
     AccountId, AdjustmentId, AnyId, ApprovalId, AwardId, BindingId, BindingRequestId, CallId, ClosingRefundId,
     CustomerCode, DifferenceId, DisputeId, EffectId, LayoutName, Msisdn, OrderId, PaymentId, PayoutFileId, ProductId,
@@ -53,7 +54,7 @@ pub use base::ids::{
 };
 pub use base::money::Money;
 pub use base::product_code::ProductCode;
-pub use base::refusal::{HiddenReason, Refusal};
+pub use base::refusal::Refusal;
 pub use base::time::{BusinessDay, LogTime};
 pub use base::version::{StateVersion, VersionRange};
 pub use ledger::{LedgerAccount, TrialBalance};

@@ -3,8 +3,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::base::hidden_reason::HiddenReason;
 use crate::base::ids::ProvinceId;
-use crate::base::refusal::HiddenReason;
 
 /// The subscribers to whom a product is sold.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

@@ -23,13 +23,14 @@ use crate::accounts::{Account, AccountSelector, Subscriber};
 use crate::alarms::Acknowledgements;
 use crate::audit::AuditRows;
 use crate::base::digest::{ContentDigest, DigestRing};
+use crate::base::hidden_reason::HiddenReason;
 use crate::base::id_source::IdSource;
 use crate::base::ids::{
     AccountId, EffectId, IssuedId, Msisdn, OrderId, PaymentId, ProductId, ProvinceId, SpId, TransferId,
 };
 #[cfg(feature = "mutants")]
 use crate::base::mutant::Mutant;
-use crate::base::refusal::{HiddenReason, Refusal};
+use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
 use crate::base::version::StateVersion;
 use crate::cold::ColdRows;
