@@ -638,27 +638,6 @@ refusals! {
     AssigneeUnknown = 12006 "assignee_unknown" never "处理人不存在，或没有处理该工单的角色"
         "The assignee is not an active user who works in this queue.";
 
-    /// The dispute does not exist in this province, or its retention period has ended.
-    DisputeNotFound = 12051 "dispute_not_found" missing "争议不存在" "There is no such dispute.";
-    /// The order has an open dispute, or one that ended with a decision or a refund.
-    DisputeExists = 12052 "dispute_exists" never "该订单已有争议，请查看原争议"
-        "The order already has a dispute. Add to that one, or appeal against its decision.";
-    /// The dispute's status does not allow the action, or its refund is still in flight.
-    DisputeInvalidStatus = 12053 "dispute_invalid_status" never "争议的当前状态不允许此操作"
-        "The dispute's status does not allow this. Read the dispute again.";
-    /// The dispute is not decided, the party has not lost, the deadline has passed, or the one appeal is used.
-    AppealNotAllowed = 12054 "appeal_not_allowed" never "不能申诉：仅未获支持的一方可在期限内申诉，且每项争议限一次"
-        "Only a party that has lost can appeal, before the deadline, and a dispute has one appeal.";
-    /// The subscriber has opened too many disputes, or the party has added too many comments or files.
-    DisputeLimitReached = 12055 "dispute_limit_reached" never "争议或补充材料的数量已达上限，请联系客服"
-        "The limit of disputes, comments or files is reached. Contact customer service.";
-    /// The dispute has changed since the version that the decision names.
-    DisputeChanged = 12056 "dispute_changed" never "争议已有新的进展，请重新查看后再裁定"
-        "The dispute has changed. Read it again, and decide its current version.";
-    /// The user has opened the dispute, has appealed, or has made the decision that is appealed.
-    DisputeDeciderInvolved = 12057 "dispute_decider_involved" never "发起争议、提出申诉或作出原裁定的人员不能裁定，请交由他人处理"
-        "The user who opened the dispute, appealed, or made the appealed decision cannot decide it.";
-
     /// The phone was reported lost, and the report has not been lifted.
     LossReported = 12021 "loss_reported" retry "该号码已挂失，请联系客服核验身份后解除"
         "The phone was reported lost. Customer service lifts the report after an identity check.";
@@ -695,6 +674,27 @@ refusals! {
     /// The payment, or the sum of the transfers, exceeds the limit after a password reset or unlock.
     LimitAfterResetExceeded = 12033 "limit_after_reset_exceeded" retry "支付密码刚重置或解锁，金额超过保护期内的限额"
         "The amount exceeds the limit that applies shortly after a password reset or unlock.";
+
+    /// The dispute does not exist in this province, or its retention period has ended.
+    DisputeNotFound = 12051 "dispute_not_found" missing "争议不存在" "There is no such dispute.";
+    /// The order has an open dispute, or one that ended with a decision or a refund.
+    DisputeExists = 12052 "dispute_exists" never "该订单已有争议，请查看原争议"
+        "The order already has a dispute. Add to that one, or appeal against its decision.";
+    /// The dispute's status does not allow the action, or its refund is still in flight.
+    DisputeInvalidStatus = 12053 "dispute_invalid_status" never "争议的当前状态不允许此操作"
+        "The dispute's status does not allow this. Read the dispute again.";
+    /// The dispute is not decided, the party has not lost, the deadline has passed, or the one appeal is used.
+    AppealNotAllowed = 12054 "appeal_not_allowed" never "不能申诉：仅未获支持的一方可在期限内申诉，且每项争议限一次"
+        "Only a party that has lost can appeal, before the deadline, and a dispute has one appeal.";
+    /// The subscriber has opened too many disputes, or the party has added too many comments or files.
+    DisputeLimitReached = 12055 "dispute_limit_reached" never "争议或补充材料的数量已达上限，请联系客服"
+        "The limit of disputes, comments or files is reached. Contact customer service.";
+    /// The dispute has changed since the version that the decision names.
+    DisputeChanged = 12056 "dispute_changed" never "争议已有新的进展，请重新查看后再裁定"
+        "The dispute has changed. Read it again, and decide its current version.";
+    /// The user has opened the dispute, has appealed, or has made the decision that is appealed.
+    DisputeDeciderInvolved = 12057 "dispute_decider_involved" never "发起争议、提出申诉或作出原裁定的人员不能裁定，请交由他人处理"
+        "The user who opened the dispute, appealed, or made the appealed decision cannot decide it.";
 }
 
 impl Refusal {
