@@ -695,6 +695,9 @@ refusals! {
     /// The user has opened the dispute, has appealed, or has made the decision that is appealed.
     DisputeDeciderInvolved = 12057 "dispute_decider_involved" never "发起争议、提出申诉或作出原裁定的人员不能裁定，请交由他人处理"
         "The user who opened the dispute, appealed, or made the appealed decision cannot decide it.";
+    /// An open dispute claims the price of the ticket.
+    TicketDisputed = 12058 "ticket_disputed" retry "该票有争议尚未处理，撤回争议或裁定后方可使用"
+        "The ticket is disputed. It can be used after the dispute is withdrawn or rejected.";
 }
 
 impl Refusal {

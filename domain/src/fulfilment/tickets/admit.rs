@@ -7,6 +7,7 @@ use crate::orders;
 use crate::orders::OrderEvent;
 use crate::state::State;
 use crate::state::outcome::Outcome;
+use crate::support::disputes::amounts;
 use serde::{Deserialize, Serialize};
 
 /// Command from a gate to check a ticket. Runs in the serving province.
@@ -23,7 +24,7 @@ pub struct CheckTicket {
 ///
 /// # Errors
 /// In this order: [`Refusal::TicketNotFound`]; [`Refusal::TicketVoid`] if the ticket is refunded or being refunded, or
-/// its order was reversed; [`Refusal::TicketUsed`], with the time of the first check.
+/// its order was reversed; [`Refusal::TicketUsed`], with the time of the first check; [`Refusal::TicketDisputed`].
 pub(crate) fn check_ticket(
     state: &mut State,
     &CheckTicket { ticket: id, gate }: &CheckTicket,
@@ -34,7 +35,7 @@ pub(crate) fn check_ticket(
         #[cfg(feature = "mutants")]
         Ticket::Checked { .. } if state.is_mutant(crate::base::mutant::Mutant::TicketCheckedTwice) => {}
         Ticket::Checked { at, .. } => return Err(Refusal::TicketUsed(at)),
-        Ticket::Valid => {}
+        Ticket::Valid => amounts::check_ticket_not_claimed(state, id.order)?,
     }
 
     // All checks have passed; nothing below may fail.

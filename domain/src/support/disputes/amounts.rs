@@ -1,6 +1,7 @@
 //! The amounts that a dispute can still take from its order.
 
 use crate::accounting::balancing::chargebacks;
+use crate::base::ids::OrderId;
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::fulfilment::lottery::{awards, draws};
@@ -8,7 +9,7 @@ use crate::fulfilment::pin_cards;
 use crate::fulfilment::tickets::{self, Ticket};
 use crate::orders::{Order, OrderEvent, OrderStatus};
 use crate::state::State;
-use crate::support::disputes::Dispute;
+use crate::support::disputes::{Dispute, DisputeStatus};
 
 /// Returns the order of an open dispute.
 pub(super) fn order_of<'a>(state: &'a State, row: &Dispute) -> &'a Order {
@@ -86,4 +87,23 @@ pub(super) fn payable(state: &State, row: &Dispute, total: Money) -> Money {
         return in_whole_units(state, order, total.min(outstanding).min(left));
     }
     in_whole_units(state, order, (total - returned(order, row)).min(outstanding).min(left))
+}
+
+/// Checks that the other valid tickets of an order cover its open claims. The gate belongs to the SP, which could
+/// otherwise end a dispute by checking the tickets.
+///
+/// # Errors
+/// [`Refusal::TicketDisputed`].
+pub(crate) fn check_ticket_not_claimed(state: &State, id: OrderId) -> Result<(), Refusal> {
+    let Some((order, all)) = state.order(id).zip(state.tickets_of(id)) else { return Ok(()) };
+    let valid: i64 = all.iter().map(|ticket| i64::from(*ticket == Ticket::Valid)).sum();
+    let others = Money::fen((valid - 1) * (order.amount.as_fen() / i64::from(order.quantity)));
+    let claimed = |row: &Dispute| match row.status {
+        DisputeStatus::AwaitingMerchant | DisputeStatus::UnderReview | DisputeStatus::Appealed => row.amount,
+        DisputeStatus::Unanswered | DisputeStatus::Decided => row.awarded,
+        DisputeStatus::Closed => Money::ZERO,
+    };
+    // A local chargeback is posted without a refund, so it needs no ticket.
+    let mut rows = state.disputes_of_order(id).filter(|row| row.chargeback.is_none() || row.home != state.province);
+    if rows.any(|row| claimed(row) - returned(order, row) > others) { Err(Refusal::TicketDisputed) } else { Ok(()) }
 }

@@ -15,7 +15,7 @@
 //! A missed deadline leads to `under_review`, without a refund, if the buyer may have used the goods, the SP has
 //! contested an earlier dispute about the order, or the province was restored from a backup meanwhile.
 
-mod amounts;
+pub(crate) mod amounts;
 pub(crate) mod chargebacks;
 pub(crate) mod check;
 pub(crate) mod decide;
