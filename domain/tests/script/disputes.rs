@@ -4,8 +4,8 @@
 //! dispute o1 [amount=5.00]     dispute-answer o1     dispute-accept o1     dispute-withdraw o1
 //! dispute-comment o1 party=merchant     dispute-attach o1 party=customer [bytes=9]     dispute-appeal o1 party=customer
 //! dispute-decide o1 amount=5.00 [version=1]     dispute-adjustment o1 bank by=lan [no]     finance's approval
-//! dispute-notice p1 version=2 status=decided [outcome=decided awarded=5.00 from=51 number=1]     in the home province
-//! dispute-chargeback o1 outstanding=5.00 [from=51]     dispute-refund o1 result=ok     from the home province
+//! dispute-notice p1 version=2 status=decided [outcome=decided awarded=5.00 from=51 number=1] [bank]     in the home province
+//! dispute-chargeback o1 outstanding=5.00 [from=51 number=1]     dispute-refund o1 result=ok     from the home province
 //! see-dispute o1 status=closed outcome=decided awarded=5.00 refunded=5.00 history=opened,closed work_order=solved
 //! ```
 
@@ -54,7 +54,8 @@ impl Runner {
                 return Ok(staff::decision(adjustment.and_then(|row| row.approval), !step.names.contains(&"no")));
             }
             "dispute-chargeback" => {
-                let difference = DifferenceId::issue(START, province(step.get("from").unwrap_or("51"))?, 1);
+                let from = province(step.get("from").unwrap_or("51"))?;
+                let difference = DifferenceId::issue(START, from, step.get("number").map_or(Ok(1), number)?);
                 let outstanding = step.money("outstanding")?;
                 return Ok(Command::RecordChargeback(RecordChargeback { difference, order, outstanding }));
             }
@@ -88,7 +89,7 @@ impl Runner {
             payment,
             sp: SpId::issue(START, province("51")?, 1),
             version: number(step.need("version")?)?,
-            is_chargeback: false,
+            is_chargeback: step.names.contains(&"bank"),
             status: DisputeStatus::from_name(step.need("status")?).ok_or("there is no such status")?,
             outcome: step.get("outcome").and_then(DisputeOutcome::from_name),
             amount: step.maybe_money("amount")?.unwrap_or(Money::yuan(10)),

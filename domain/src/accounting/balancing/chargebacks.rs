@@ -15,6 +15,7 @@ use crate::base::refusal::Refusal;
 use crate::rails::call::{Call, CallStep, OriginalCall, Phase, Subject};
 use crate::rails::payment_calls;
 use crate::state::State;
+use crate::state::timer::{Timer, TimerKind};
 
 /// Maximum number of differences that are read for one key. It bounds the work for a forged file.
 pub(crate) const ROWS_MAX: usize = 32;
@@ -256,6 +257,16 @@ pub(crate) fn is_covered(state: &State, call: &Call) -> bool {
     let Subject::Refund(payment, _) = call.subject else { return false };
     state.payment(payment).is_some_and(|payment| payment.serving != state.province)
         && charged_back(state, call).0.iter().any(|row| row.class == Class::Chargeback && call.amount <= -row.item)
+}
+
+/// Makes the next tick report the open chargebacks of a payment that has several.
+pub(crate) fn report_again(state: &mut State, id: PaymentId) {
+    let mut rows = payment_calls::debit_call(state, id).map_or_else(Vec::new, |debit| charged_back(state, debit).0);
+    rows.retain(|row| row.class == Class::Chargeback && row.fen.is_negative());
+    let open: Vec<_> = rows.iter().filter(|row| rows.len() > 1 && row.item.is_negative()).map(|row| row.id).collect();
+    for id in open {
+        state.timers.insert(Timer::new(state.now, TimerKind::Chargeback(id)), ());
+    }
 }
 
 /// Returns the net amount of a payment's chargebacks, in fen; never negative. Only the home province knows of them.

@@ -11,7 +11,9 @@ use crate::state::State;
 use crate::state::effect::Effect;
 use crate::state::outcome::Outcome;
 use crate::state::timer::Timer;
-use crate::support::disputes::{Chargeback, Dispute, DisputeReason, PER_ORDER_MAX, amounts, open, progress};
+use crate::support::disputes::{
+    Chargeback, Dispute, DisputeReason, DisputeStatus, PER_ORDER_MAX, amounts, open, progress,
+};
 
 /// The home province's report of a chargeback. Runs in the serving province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -64,6 +66,12 @@ pub(crate) fn record_chargeback(state: &mut State, report: &RecordChargeback) ->
     let order =
         state.order(order).filter(|order| Some(order.home) == difference.province()).ok_or(Refusal::OrderNotFound)?;
     let earlier = state.disputes_of_order(order.id).filter(|row| row.chargeback.is_some()).count();
+    // A refund does not name its chargeback, and the home province sets it against the oldest, so the disputes take
+    // turns. The home province reports this one again when the other has closed.
+    let is_undecided = |row: &Dispute| row.chargeback.is_some() && row.status != DisputeStatus::Closed;
+    if order.home != state.province && state.disputes_of_order(order.id).any(is_undecided) {
+        return Ok(Outcome::Done);
+    }
     let mut row = open::draft(state, order, DisputeReason::Chargeback, outstanding);
     row.chargeback = Some(Chargeback { difference, outstanding });
     row.amount = amounts::payable(state, &row, outstanding);

@@ -1,5 +1,6 @@
 //! The home province's side of a dispute: the work order that follows it, and the buyer's SMS.
 
+use crate::accounting::balancing::chargebacks;
 use crate::base::ids::{DisputeId, IssuedId, Msisdn};
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
@@ -53,6 +54,11 @@ pub(super) fn follow(state: &mut State, msisdn: Msisdn, notice: &DisputeNotice) 
     let row = Followed { work_order, version: notice.version, status: notice.status, at: state.now };
     state.entry.digest.feed(&(key, row));
     state.support.disputes.followed.insert(key, row);
+    let is_roaming = notice.dispute.province() != Some(state.province);
+    if is_roaming && notice.is_chargeback && notice.status == DisputeStatus::Closed {
+        // The serving province takes one chargeback of an order at a time.
+        chargebacks::report_again(state, notice.payment);
+    }
 
     // The mere end of the time for an appeal or a late answer is no news to the buyer.
     let has_only_expired = !notice.is_chargeback
