@@ -156,8 +156,11 @@ pub(super) fn close(state: &mut State, row: &mut Dispute, outcome: DisputeOutcom
         };
         row.adjustment = adjust::resolve_for_dispute(state, row.id, chargeback.difference, resolution, -amount);
     } else if row.chargeback.is_some() {
-        // The home province withholds this refund, and sets it against the chargeback.
-        refund(state, row);
+        // The home province withholds this refund, and sets it against the chargeback. If the lost group has made it
+        // already, a second one would reach the card, so after a restore the item is left to finance staff.
+        if !state.precedes_restore(row.id.issued_at()) {
+            refund(state, row);
+        }
     } else if row.refunded > row.awarded {
         compensate(state, row);
     }
