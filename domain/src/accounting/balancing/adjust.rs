@@ -321,31 +321,34 @@ pub(crate) fn write_off_tolerated(state: &mut State, id: DifferenceId) {
     }
 }
 
-/// Resolves `amount` (fen, negative) of an item as the result of a dispute. A claim is posted at once; anything else
-/// awaits a checker from finance. Returns `None` if staff have already proposed or made a decision.
+/// Resolves an amount (fen, with the sign of its item) of each difference as the result of a dispute. A claim is posted at
+/// once; anything else awaits a checker from finance. Returns `None` if staff have already proposed or made a decision.
 pub(crate) fn resolve_for_dispute(
     state: &mut State,
     dispute: DisputeId,
-    difference: DifferenceId,
-    resolution: Resolution,
-    amount: Money,
+    parts: &[(DifferenceId, Resolution, Money)],
 ) -> Option<AdjustmentId> {
-    let row = state.difference(difference)?;
-    let is_open = matches!(row.status, DifferenceStatus::Open | DifferenceStatus::NeedsReview);
-    if !is_open || amount < row.item || !state.is_possible(row, resolution, None) {
-        return None;
+    let mut decisions = Vec::new();
+    for &(difference, resolution, amount) in parts {
+        let row = state.difference(difference)?;
+        let is_open = matches!(row.status, DifferenceStatus::Open | DifferenceStatus::NeedsReview);
+        if !is_open || amount < row.item || !state.is_possible(row, resolution, None) {
+            return None;
+        }
+        decisions.push((Decision { difference, resolution, note: format!("dispute {dispute}"), sp: None }, amount));
     }
     // The node is the maker, because the user whose command has closed the dispute may not make adjustments.
     let caller = (state.entry.actor.take(), state.entry.staff.take());
-    let decision = Decision { difference, resolution, note: format!("dispute {dispute}"), sp: None };
-    let row = Adjustment { decisions: vec![(decision, amount)], ..new_adjustment(state, &[]) };
+    let row = Adjustment { decisions, ..new_adjustment(state, &[]) };
     let id = row.id;
-    if resolution == Resolution::Claim {
+    if parts.iter().all(|(_, resolution, _)| *resolution == Resolution::Claim) {
         post(state, row);
     } else {
-        suspense::change(state, difference, |row| {
-            (row.status, row.adjustment) = (DifferenceStatus::Proposed, Some(id))
-        });
+        for &(difference, ..) in parts {
+            suspense::change(state, difference, |row| {
+                (row.status, row.adjustment) = (DifferenceStatus::Proposed, Some(id))
+            });
+        }
         let by = state.entry.actor_name();
         propose(state, Adjustment { by, ..row });
     }

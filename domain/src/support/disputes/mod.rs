@@ -9,8 +9,8 @@
 //! ```
 //!
 //! The buyer is refunded as soon as the SP accepts, misses its deadline or loses, and never pays that back: if the SP
-//! wins afterwards, the company repays it. A chargeback is posted only when its dispute closes, because the cardholder
-//! already has the money. Every refund since the opening counts towards the claim.
+//! wins afterwards, the company repays it if finance approves. A chargeback is posted only when its dispute closes,
+//! because the cardholder already has the money. Every refund since the opening counts towards the claim.
 //!
 //! A missed deadline leads to `under_review`, without a refund, if the buyer may have used the goods, the SP has
 //! contested an earlier dispute about the order, or the province was restored from a backup meanwhile.
@@ -201,13 +201,13 @@ pub struct Dispute {
     pub awarded: Money,
     /// Sum of the completed refunds that the dispute has made, in fen.
     pub refunded: Money,
-    /// The part of `refunded` that the company has repaid to the SP, in fen.
+    /// The part of `refunded` that the company repays to the SP once finance approves `adjustment`, in fen.
     pub compensated: Money,
     /// The refunds that the dispute has requested, oldest first.
     pub refunds: Vec<RefundId>,
     /// Whether the last of `refunds` awaits the home province's response.
     pub is_refunding: bool,
-    /// The adjustment that posts the result of a local chargeback, or writes off `compensated`.
+    /// The adjustment that posts the result of a local chargeback, or repays and writes off `compensated`.
     pub adjustment: Option<AdjustmentId>,
     /// The current status.
     pub status: DisputeStatus,

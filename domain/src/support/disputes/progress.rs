@@ -154,7 +154,7 @@ pub(super) fn close(state: &mut State, row: &mut Dispute, outcome: DisputeOutcom
             true => (Resolution::ChargeSp, amount),
             false => (Resolution::Claim, chargeback.outstanding),
         };
-        row.adjustment = adjust::resolve_for_dispute(state, row.id, chargeback.difference, resolution, -amount);
+        row.adjustment = adjust::resolve_for_dispute(state, row.id, &[(chargeback.difference, resolution, -amount)]);
     } else if row.chargeback.is_some() {
         // The home province withholds this refund, and sets it against the chargeback. If the lost group has made it
         // already, a second one would reach the card, so after a restore the item is left to finance staff.
@@ -167,31 +167,38 @@ pub(super) fn close(state: &mut State, row: &mut Dispute, outcome: DisputeOutcom
     record(state, row, DisputeEvent::Closed, party, "");
 }
 
-/// Credits the SP with what it has refunded in excess of the final decision, and proposes to write that off.
+/// Proposes to repay what the SP has refunded in excess of the final decision, and to write that off. The two items
+/// cancel each other in `suspense`, so no money moves before finance approves.
 fn compensate(state: &mut State, row: &mut Dispute) {
     let (amount, day) = (row.refunded - row.awarded, state.open_day());
-    let claim = Side {
-        our_id: row.order.to_string(),
-        their_id: row.id.to_string(),
-        time: Some(state.now),
-        amount,
-        status: "done".to_owned(),
-        day: Some(day),
-        note: "the SP has won a dispute after its refund".to_owned(),
-        ..Side::default()
-    };
-    let difference = Difference {
-        theirs: Some(Box::new(claim)),
-        fen: amount,
-        order: Some(row.order),
-        msisdn: Some(row.msisdn),
-        sp: Some(row.sp),
-        ..suspense::new_difference(state, Counterparty::Sp(row.sp), day, Class::TheirsOnly)
-    };
-    let difference = suspense::store(state, difference);
-    suspense::park(state, difference, -amount);
+    let parts = [
+        (Resolution::ChargeSp, amount, "the SP has won a dispute after its refund, and is owed the refund"),
+        (Resolution::WriteOff, -amount, "the company's loss, because the buyer keeps the refund"),
+    ];
+    let parts = parts.map(|(resolution, item, note)| {
+        let claim = Side {
+            our_id: row.order.to_string(),
+            their_id: row.id.to_string(),
+            time: Some(state.now),
+            amount,
+            status: "done".to_owned(),
+            day: Some(day),
+            note: note.to_owned(),
+            ..Side::default()
+        };
+        let difference = Difference {
+            theirs: Some(Box::new(claim)),
+            fen: amount,
+            item,
+            order: Some(row.order),
+            msisdn: Some(row.msisdn),
+            sp: Some(row.sp),
+            ..suspense::new_difference(state, Counterparty::Sp(row.sp), day, Class::TheirsOnly)
+        };
+        (suspense::store(state, difference), resolution, item)
+    });
     row.compensated = amount;
-    row.adjustment = adjust::resolve_for_dispute(state, row.id, difference, Resolution::WriteOff, -amount);
+    row.adjustment = adjust::resolve_for_dispute(state, row.id, &parts);
 }
 
 /// Returns the outcome of a dispute that has nothing left to decide.
