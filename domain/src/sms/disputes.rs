@@ -64,6 +64,15 @@ pub enum DisputeSms {
         /// The disputed order.
         order: OrderId,
     },
+    /// For the SP's contact: a dispute needs an answer.
+    AnswerNeeded {
+        /// The disputed order.
+        order: OrderId,
+        /// The amount claimed.
+        amount: Money,
+        /// The SP's deadline.
+        answer_by: LogTime,
+    },
 }
 
 impl DisputeSms {
@@ -92,6 +101,10 @@ impl DisputeSms {
             Self::Withdrawn { order } => format!("订单{order}的争议已撤回。"),
             Self::Returned { order } => format!("订单{order}的款项已退回，争议已办结。"),
             Self::NotRefundable { order } => format!("订单{order}已使用或已截止，无法退款，争议已办结。"),
+            Self::AnswerNeeded { order, amount, answer_by } => format!(
+                "贵商户的订单{order}发生争议，金额{amount}元。请于{}前登录商户控制台答复，逾期该款项可能从结算款中扣除。",
+                time_zh(answer_by)
+            ),
         }
     }
 
@@ -125,6 +138,10 @@ impl DisputeSms {
             Self::NotRefundable { order } => {
                 format!("Order {order} was used or has closed and cannot be refunded, so your dispute is closed.")
             }
+            Self::AnswerNeeded { order, amount, answer_by } => format!(
+                "{amount} yuan of your sale {order} is disputed. Answer in the merchant console by {}, or it may be deducted.",
+                time_en(answer_by)
+            ),
         }
     }
 }

@@ -39,7 +39,9 @@ impl Runner {
                 Command::RequestAdmission(Box::new(RequestAdmission {
                     name: step.name(0)?.into(),
                     webhook_url: "http://sp.example/notice".into(),
-                    contact: Contact { name: "李雷".into(), phone: "02087654321".into() },
+                    contact: Contact {
+                        name: "李雷".into(), phone: step.get("phone").unwrap_or("02087654321").into()
+                    },
                     documents: given.map(|(kind, until)| document(kind, until)).collect::<Result<_, _>>()?,
                     account: SettlementAccount {
                         bank: "中国工商银行".into(),

@@ -3,11 +3,14 @@
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use crate::base::ids::{DisputeId, IssuedId, OrderId};
+use crate::base::ids::{DisputeId, IssuedId, Msisdn, OrderId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::cold::keys;
 use crate::orders::Order;
+use crate::sms::disputes::DisputeSms;
+use crate::sms::notify::notify_number;
+use crate::sms::templates::SmsContent;
 use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
@@ -128,5 +131,11 @@ pub(super) fn draft(state: &State, order: &Order, reason: DisputeReason, amount:
 pub(super) fn begin(state: &mut State, mut row: Dispute, party: Option<DisputeParty>, text: &str) -> Outcome {
     row.id = state.ids.issue(state.now, state.province);
     progress::record(state, &mut row, DisputeEvent::Opened, party, text);
+    // An SP that uses only webhooks or the ISAG does not read its events.
+    let contact = state.application_of(row.sp).and_then(|application| application.contact.phone.parse::<Msisdn>().ok());
+    if let Some(contact) = contact {
+        let sms = DisputeSms::AnswerNeeded { order: row.order, amount: row.amount, answer_by: row.answer_by };
+        notify_number(state, contact, SmsContent::Dispute(sms));
+    }
     progress::store(state, row)
 }
