@@ -30,7 +30,9 @@ pub(crate) fn check(state: &State, msisdn: Msisdn, attempt: Attempt, count: usiz
         Attempt::OpeningSms | Attempt::ResetSms => (5, Refusal::SmsLimitReached),
         Attempt::OpeningCode => (5, Refusal::SmsCodesLocked),
         Attempt::FreeOrder => (10, Refusal::DailyLimitExceeded),
-        Attempt::LossReport => (3, Refusal::LossReportLimitReached),
+        Attempt::LossReport => {
+            (usize::from(state.support.policy.loss_reports_per_caller_max), Refusal::LossReportLimitReached)
+        }
         Attempt::IdentityByPhone | Attempt::IdentityInPerson | Attempt::IdentityWithCode => {
             (usize::from(state.support.policy.identity_failures_max), Refusal::IdentityChecksLocked)
         }

@@ -60,6 +60,10 @@ pub struct ServicePolicy {
     pub service_start_hour: u8,
     /// The hour in China at which staff stop calling back.
     pub service_end_hour: u8,
+    /// Maximum number of loss reports that one caller makes in a business day without an identity check.
+    pub loss_reports_per_caller_max: u8,
+    /// Maximum number of loss reports that one agent takes in a business day.
+    pub loss_reports_per_agent_max: u8,
 }
 
 impl Default for ServicePolicy {
@@ -84,6 +88,8 @@ impl Default for ServicePolicy {
             call_back_ms: 2 * HOUR_MS,
             service_start_hour: 8,
             service_end_hour: 20,
+            loss_reports_per_caller_max: 3,
+            loss_reports_per_agent_max: 50,
         }
     }
 }
@@ -123,6 +129,10 @@ impl ServicePolicy {
     pub const SERVICE_START_HOUR: RangeInclusive<u8> = 0..=12;
     /// The allowed range of [`Self::service_end_hour`].
     pub const SERVICE_END_HOUR: RangeInclusive<u8> = 16..=24;
+    /// The allowed range of [`Self::loss_reports_per_caller_max`].
+    pub const LOSS_REPORTS_PER_CALLER_MAX: RangeInclusive<u8> = 1..=20;
+    /// The allowed range of [`Self::loss_reports_per_agent_max`].
+    pub const LOSS_REPORTS_PER_AGENT_MAX: RangeInclusive<u8> = 1..=250;
 
     /// Returns the time by which staff return a call made at `now`.
     pub(crate) fn call_back_due(&self, now: LogTime) -> LogTime {
@@ -152,6 +162,8 @@ impl ServicePolicy {
             && Self::CALL_BACK_MS.contains(&self.call_back_ms)
             && Self::SERVICE_START_HOUR.contains(&self.service_start_hour)
             && Self::SERVICE_END_HOUR.contains(&self.service_end_hour)
+            && Self::LOSS_REPORTS_PER_CALLER_MAX.contains(&self.loss_reports_per_caller_max)
+            && Self::LOSS_REPORTS_PER_AGENT_MAX.contains(&self.loss_reports_per_agent_max)
     }
 }
 

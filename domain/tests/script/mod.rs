@@ -389,6 +389,7 @@ impl Runner {
             "user" | "roles" | "suspend-user" | "enrol" | "log-in" | "recover" | "agent" | "script-token"
             | "revoke-token" => self.user_command(step)?,
             "disconnect" | "connect" | "copy-directory" => connections::command(step, self.at)?,
+            "loss-limits" => self.loss_limits_command(step)?,
             "join-nation" | "second-line" => self.delegation_command(step),
             "initial-staff" => staff::initial_staff(step)?,
             "accept-loss" => staff::accept_loss(step)?,

@@ -6,6 +6,7 @@
 //! set-id alice [password=wrong]                     record-id alice staff=mei request=r2
 //! reset alice code=111111 staff=mei request=r3      unlock alice staff=mei request=r4
 //! request-code alice code=222222                    use-code alice code=222222 [id=right] [unlock]
+//! loss-limits caller=3 agent=50                     sets the policy
 //! see-recovery alice loss=yes id=yes restricted=no in_person=no locked=no checks_locked=no sessions=2
 //! see-preview r3 "text"                             an SMS in the preview of a request contains the text
 //! ```
@@ -22,6 +23,14 @@ use super::accounts::verifier;
 use super::step::{ScriptStep, same};
 
 impl Runner {
+    pub(super) fn loss_limits_command(&self, step: &ScriptStep<'_>) -> Result<Command, String> {
+        let mut policy = *self.state.service_policy();
+        policy.version += 1;
+        policy.loss_reports_per_caller_max = super::accounting::number(step.need("caller")?)?;
+        policy.loss_reports_per_agent_max = super::accounting::number(step.need("agent")?)?;
+        Ok(Command::SetServicePolicy(Box::new(policy)))
+    }
+
     pub(super) fn recovery_command(&self, step: &ScriptStep<'_>) -> Result<Command, String> {
         let msisdn = self.msisdn(step.name(0)?)?;
         let number = |key: &str| step.get(key).map(str::parse::<u32>).transpose().map_err(|error| error.to_string());

@@ -23,9 +23,6 @@ use crate::support::notes::SystemNote;
 use crate::support::recovery::{LossReport, guards, identity, line_changes, rows};
 use crate::support::work_orders::{WorkOrderKind, WorkOrderStatus, automatic};
 
-/// Maximum number of reports that one agent takes in a business day.
-const REPORTS_PER_AGENT_MAX: u8 = 50;
-
 /// Time after a lift in which the same caller must prove their identity to report the number again, in ms.
 const REPEAT_AFTER_MS: u64 = 30 * 86_400_000;
 
@@ -97,7 +94,7 @@ pub(crate) fn report_loss(state: &mut State, command: &ReportLoss) -> Result<Out
 fn check_limits(state: &State, &ReportLoss { msisdn, caller }: &ReportLoss, agent: StaffName) -> Result<u8, Refusal> {
     let today = state.now.business_day();
     let taken = state.support.recovery.reports.get(&agent).filter(|(day, _)| *day == today).map_or(0, |row| row.1);
-    if taken >= REPORTS_PER_AGENT_MAX {
+    if taken >= state.support.policy.loss_reports_per_agent_max {
         return Err(Refusal::LossReportLimitReached);
     }
     if identity::proof_of_maker(state, msisdn).is_err() {
