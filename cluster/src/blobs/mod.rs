@@ -149,6 +149,28 @@ impl BlobStore {
         .await
     }
 
+    /// Returns the blobs of which this replica has a copy.
+    ///
+    /// # Errors
+    /// Fails if the disk fails or the replica has stopped.
+    pub async fn list(&self) -> Result<Vec<BlobId>, BlobError> {
+        let store = self.store.clone();
+        self.on_disk(async move { Ok(store.list().await?) }).await
+    }
+
+    /// Returns `true` if this replica has a copy that starts with `prefix`, of at most 256 KiB. It is not verified.
+    ///
+    /// # Errors
+    /// Fails if the disk fails or the replica has stopped.
+    pub async fn starts_with(&self, id: BlobId, prefix: &'static [u8]) -> Result<bool, BlobError> {
+        let store = self.store.clone();
+        self.on_disk(async move {
+            let Some(copy) = store.copy_of(id).await? else { return Ok(false) };
+            Ok(copy.part(0).await?.starts_with(prefix))
+        })
+        .await
+    }
+
     /// Deletes this replica's copy of a blob, if it has one. The log must no longer refer to it. Backups keep theirs.
     ///
     /// # Errors

@@ -1,13 +1,7 @@
-//! The blobs that the state refers to, and those that replicas may delete.
+//! The blobs that the state refers to, and the daily limit of customers' attachments.
 
-use std::collections::BTreeSet;
-
-use crate::staff::DAY_MS;
 use crate::state::State;
 use crate::support::notes::Attachment;
-
-/// Time for which a removed attachment stays listed, so that a replica that was stopped deletes it too, in ms.
-const RELEASED_MS: u64 = 30 * DAY_MS;
 
 /// Maximum size of all customers' attachments on one business day, in bytes. It protects the disks from many numbers.
 const DAILY_BYTES_MAX: u64 = 2 << 30;
@@ -29,34 +23,11 @@ pub(crate) fn count(state: &mut State, file: &Attachment) {
     state.support.work_orders.uploaded = Some(uploaded);
 }
 
-/// Lists the blob of an attachment for deletion. Call it when the attachment's record is removed.
-pub(crate) fn release(state: &mut State, file: &Attachment) {
-    let (now, released) = (state.now, &mut state.support.work_orders.released);
-    while let Some(old) = released.first().map(|(key, ())| *key).filter(|(at, _)| now.ms_since(*at) > RELEASED_MS) {
-        released.remove(&old);
-    }
-    released.insert((now, file.blob), ());
-}
-
 impl State {
     /// Returns the SHA-256 of every blob that the state refers to: attachments, then imported files. One may occur twice.
     pub fn blobs(&self) -> impl Iterator<Item = [u8; 32]> {
         let of_work_orders = self.support.work_orders.blobs.iter().map(|((_, blob), ())| *blob);
         let imported = self.runs().flat_map(|run| run.all_files()).map(|(file, ..)| file.sha256);
         of_work_orders.chain(self.dispute_attachments().map(|file| file.blob)).chain(imported)
-    }
-
-    /// Returns the blobs of recently removed attachments to which nothing else refers.
-    #[must_use]
-    pub fn released_blobs(&self) -> BTreeSet<[u8; 32]> {
-        let released = self.support.work_orders.released.iter().map(|(key, ())| *key);
-        let mut unused: BTreeSet<_> =
-            released.filter(|(at, _)| self.now.ms_since(*at) <= RELEASED_MS).map(|(_, blob)| blob).collect();
-        if !unused.is_empty() {
-            for blob in self.blobs() {
-                unused.remove(&blob);
-            }
-        }
-        unused
     }
 }

@@ -6,7 +6,7 @@
 //! work w1 reply staff=mei text="sent"       any action; also with to=, order=, sp=, reason=, rating=, file=, `internal`
 //! available staff=mei [extension=8001]      request-call w1 from=alice      see-routing agent=8001 | call_back=2h | call_centre
 //! see-work-order w1 [from=alice] status=new queue=first_line assignee=mei overdue=first_reply entries=opened,note
-//! see-work-alarms deadline:first_reply      see-blobs used=1 released=0     same-work-order w1 w2 [no]
+//! see-work-alarms deadline:first_reply      see-blobs used=1     same-work-order w1 w2 [no]
 //! ```
 
 use std::collections::BTreeMap;
@@ -129,11 +129,7 @@ impl Runner {
                 let objects = self.state.work_order_alarms(self.at).into_iter().map(|alarm| alarm.object);
                 same("the alarms", list(objects).as_str(), step.name(0)?)
             }
-            "see-blobs" => {
-                same("the used blobs", self.state.blobs().count().to_string().as_str(), step.need("used")?)?;
-                let released = self.state.released_blobs().into_iter().map(|blob| blob[0]);
-                same("the released blobs", list(released).as_str(), step.need("released")?)
-            }
+            "see-blobs" => same("the used blobs", self.state.blobs().count().to_string().as_str(), step.need("used")?),
             _ => {
                 let expected = match step.get("agent") {
                     Some(extension) => CallTarget::Agent(extension.to_owned()),

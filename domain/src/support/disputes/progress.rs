@@ -16,7 +16,6 @@ use crate::state::State;
 use crate::state::effect::Effect;
 use crate::state::outcome::Outcome;
 use crate::state::timer::{Timer, TimerKind};
-use crate::support::attachments;
 use crate::support::disputes::{
     Dispute, DisputeEntry, DisputeEvent, DisputeOutcome, DisputeParty, DisputeStatus, amounts, follow,
 };
@@ -274,9 +273,6 @@ pub(crate) fn on_timer(state: &mut State, timer: Timer, id: DisputeId) {
         state.timers.insert(Timer::new(due, timer.kind), ());
     } else {
         state.entry.digest.feed(&id);
-        for evidence in &row.evidence {
-            attachments::release(state, &evidence.file);
-        }
         let (rows, key) = (&mut state.support.disputes, !id.bits());
         rows.by_id.remove(&key);
         rows.by_order.remove(&(row.order, id));

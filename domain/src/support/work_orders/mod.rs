@@ -41,8 +41,6 @@ pub(crate) struct WorkOrderRows {
     unsolved: Table<WorkOrderId, (), 128>,
     /// The blobs of all attachments.
     pub(super) blobs: Table<(WorkOrderId, [u8; 32]), (), 32>,
-    /// Blobs whose work order or dispute was removed, by the time of the removal.
-    pub(super) released: Table<(LogTime, [u8; 32]), (), 32>,
     /// A business day, and the bytes that all customers have attached on it.
     pub(super) uploaded: Option<(BusinessDay, u64)>,
     agents: Table<Name, AgentLine, 32>,

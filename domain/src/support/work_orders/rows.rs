@@ -9,7 +9,6 @@ use crate::sps::events::notify::publish_sp_event;
 use crate::state::State;
 use crate::state::outcome::Outcome;
 use crate::state::timer::{Timer, TimerKind};
-use crate::support::attachments;
 use crate::support::work_orders::{
     Audience, Author, Content, Customer, EntryKind, Escalation, EscalationReason, OpenEscalation, Queue, WorkOrder,
     WorkOrderChannel, WorkOrderEntry, WorkOrderKind, WorkOrderReceipt, WorkOrderStatus,
@@ -98,7 +97,6 @@ fn remove(state: &mut State, row: &WorkOrder) {
     }
     for file in row.attachments() {
         state.support.work_orders.blobs.remove(&(row.id, file.blob));
-        attachments::release(state, file);
     }
 }
 
