@@ -269,9 +269,12 @@ pub(crate) fn report_again(state: &mut State, id: PaymentId) {
     }
 }
 
-/// Returns the net amount of a payment's chargebacks, in fen; never negative. Only the home province knows of them.
-pub(crate) fn net_amount(state: &State, id: PaymentId) -> Money {
-    payment_calls::debit_call(state, id).map_or(Money::ZERO, |debit| charged_back(state, debit).1.max(Money::ZERO))
+impl State {
+    /// Returns the net amount of a payment's chargebacks, in fen; never negative. Only the home province knows of them.
+    #[must_use]
+    pub fn charged_back_amount(&self, id: PaymentId) -> Money {
+        payment_calls::debit_call(self, id).map_or(Money::ZERO, |debit| charged_back(self, debit).1.max(Money::ZERO))
+    }
 }
 
 /// Checks that chargebacks leave `amount` of a payment to refund. Only the home province knows of them.

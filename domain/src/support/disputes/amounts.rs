@@ -54,7 +54,7 @@ pub(super) fn refundable(state: &State, order: &Order) -> Result<Money, Refusal>
         }
         left = Money::fen(valid * (order.amount.as_fen() / i64::from(order.quantity)));
     }
-    let uncharged = order.refundable() - chargebacks::net_amount(state, order.payment);
+    let uncharged = order.refundable() - state.charged_back_amount(order.payment);
     Some(in_whole_units(state, order, left.min(uncharged)))
         .filter(|left| left.is_positive())
         .ok_or(Refusal::ChargedBack)
