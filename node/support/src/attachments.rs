@@ -15,9 +15,9 @@ use mpss_http::validation::text;
 use mpss_http::{ErrorCode, Problem};
 use sha2::{Digest, Sha256};
 
-/// The start of every attachment's blob. Without it, an SP could attach its own reconciliation file, whose blob would
-/// then be deleted with the work order.
-const BLOB_HEADER: &[u8] = b"\0mpss attachment\0";
+/// Length of the random salt after a blob's header, in bytes. It gives each upload a blob of its own, so that replicas
+/// that delete an unused blob never delete that of a later upload of the same file.
+const SALT_BYTES: usize = 16;
 
 /// Returns the media type of an accepted file and its extensions, the usual one first.
 fn detect(file: &[u8]) -> Option<(&'static str, &'static [&'static str])> {
@@ -49,7 +49,8 @@ fn file_name(given: &str, extensions: &[&str]) -> String {
     }
 }
 
-/// Validates an upload, whose body is the file and whose query has its `name`. Stores nothing.
+/// Validates an upload, whose body is the file and whose query has its `name`. Stores nothing: `blob` is the
+/// digest of the file, by which a repeated request is recognized.
 pub(crate) fn describe(call: &ApiRequest) -> Result<Attachment, Problem> {
     let own = call.parts.uri.query().unwrap_or_default().split('&').filter(|part| part.starts_with("name="));
     let query = mpss_http::query::Query::read(&own.collect::<Vec<_>>().join("&"), &["name"])?;
@@ -66,28 +67,31 @@ pub(crate) fn describe(call: &ApiRequest) -> Result<Attachment, Problem> {
             "attach a PNG, JPEG, GIF, WebP or PDF file, or text in UTF-8",
         )
     })?;
-    let blob = Sha256::new().chain_update(BLOB_HEADER).chain_update(&call.body).finalize().into();
+    let blob = Sha256::digest(&call.body).into();
     Ok(Attachment { blob, name: file_name(&name, extensions), media_type: media_type.to_owned(), bytes })
 }
 
 /// Validates an upload like [`describe`], and stores it on a majority of the replicas, so that a command may refer to it.
 ///
-/// A blob that no command refers to is never deleted, so check first that the command will be accepted.
+/// A blob that no command refers to is deleted only after some minutes, so check first that the command will be accepted.
 pub(crate) async fn store(api: &ApiState, call: &ApiRequest) -> Result<Attachment, Problem> {
     let (attachment, blobs) = (describe(call)?, api.context.replica.blobs());
     let failed = |error: BlobError| Problem::from(not_stored(&api.context, &error));
-    let contents = [BLOB_HEADER, &call.body[..]].concat();
+    let mut salt = [0; SALT_BYTES];
+    api.context.env.random.fill(&mut salt);
+    let contents = [Attachment::BLOB_HEADER, &salt[..], &call.body[..]].concat();
     let id = Box::pin(blobs.put(&contents)).await.map_err(failed)?;
     api.context.alarms.report_part(mpss_domain::alarms::AlarmCode::DiskFailed, "new blobs", None);
     Box::pin(blobs.replicate(id)).await.map_err(failed)?;
-    Ok(attachment)
+    Ok(Attachment { blob: id, ..attachment })
 }
 
 /// Responds with the file as an `application/octet-stream` download, so that no browser renders it in our origin.
 pub(crate) async fn serve(api: &ApiState, attachment: &Attachment) -> HandlerResult {
     let blob = Box::pin(api.context.replica.blobs().read(attachment.blob)).await;
     let blob = Bytes::from(blob.map_err(|error| Problem::detailed(ErrorCode::Unavailable, error.to_string()))?);
-    let file = blob.slice_ref(blob.strip_prefix(BLOB_HEADER).ok_or(ErrorCode::Internal)?);
+    let file = blob.strip_prefix(Attachment::BLOB_HEADER).and_then(|salted| salted.get(SALT_BYTES..));
+    let file = blob.slice_ref(file.ok_or(ErrorCode::Internal)?);
     let response = Response::builder()
         .header(CONTENT_TYPE, "application/octet-stream")
         .header(CONTENT_DISPOSITION, format!("attachment; filename*=UTF-8''{}", encoded(&attachment.name)))

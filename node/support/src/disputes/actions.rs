@@ -107,12 +107,13 @@ pub(super) async fn attach(api: &ApiState, call: &ApiRequest) -> HandlerResult {
     call.query(&["name"])?;
     let file = attachments::describe(call)?;
     let (request, party) = (request_of(call, &file)?, Reader::of(call)?.party());
-    let command = command_of(api, call, DisputeAction::Attach(file))?;
+    let mut command = command_of(api, call, DisputeAction::Attach(file))?;
     // A file is stored only if its command can succeed, but a repeated request gets its first response.
     let id = request.command(command.clone()).request;
     if !id.is_some_and(|id| api.context.replica.read(|state| state.knows_request(id))) {
         read(api, call, |state, row| state.check_evidence(row.id, party))??;
-        attachments::store(api, call).await?;
+        let stored = attachments::store(api, call).await?;
+        command = command_of(api, call, DisputeAction::Attach(stored))?;
     }
     respond(api, request, command).await
 }

@@ -61,8 +61,9 @@ pub(super) async fn apply(api: &ApiState, call: &ApiRequest, action: WorkOrderAc
 /// repeated uploads take no disk space.
 pub(super) async fn upload(api: &ApiState, call: &ApiRequest, is_internal: bool) -> HandlerResult {
     let (actor, id) = (participant(call)?, call.id::<WorkOrderId>()?);
-    let action = WorkOrderAction::Attach { file: attachments::describe(call)?, is_internal };
-    let request_id = caller_request(call, &action)?.command(command(call, action.clone())?).request;
+    let mut action = WorkOrderAction::Attach { file: attachments::describe(call)?, is_internal };
+    let request = caller_request(call, &action)?;
+    let request_id = request.command(command(call, action.clone())?).request;
     let needs_blob = |state: &ProvinceState| -> Result<bool, Refusal> {
         if request_id.is_some_and(|request_id| state.knows_request(request_id)) {
             return Ok(false);
@@ -72,9 +73,10 @@ pub(super) async fn upload(api: &ApiState, call: &ApiRequest, is_internal: bool)
     };
     let checked = api.context.replica.read_linearizable(needs_blob).await.map_err(RequestError::from)?;
     if checked.map_err(|refusal| Problem::refused(refusal).for_path_resource())? {
-        attachments::store(api, call).await?;
+        action = WorkOrderAction::Attach { file: attachments::store(api, call).await?, is_internal };
     }
-    apply(api, call, action).await
+    let (receipt, reply) = propose(api, request, command(call, action)?).await?;
+    Ok(response::changed(StatusCode::OK, &receipt, &reply))
 }
 
 /// Add a text to a work order.

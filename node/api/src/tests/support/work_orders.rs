@@ -1,5 +1,7 @@
 //! Tests of the module `work_orders` of `mpss-support`.
 
+use std::collections::BTreeSet;
+
 use mpss_domain::alarms::AlarmCode;
 use mpss_domain::command::RequestCall;
 use mpss_domain::sps::keys::SpKeyAlgorithm;
@@ -132,6 +134,7 @@ async fn attachment_is_a_download_for_its_audience_and_a_refused_one_is_not_stor
     let large = vec![b'a'; Attachment::BYTES_MAX as usize + 1];
     own(upload(&path, "large", "name=a.txt", &large)).await.problem(413, "body_too_large");
     own(upload(&path, "medium", "name=a.txt", &large[..300_000])).await.is(200);
+    api.execute(upload(&path, "same", "name=log.txt&internal=true", b"secret").token(AGENT)).await.is(200);
 
     // The subscriber's second entry is their own file, and that of staff the internal one.
     let second = TestRequest::get(format!("{path}/attachments/2"));
@@ -147,17 +150,9 @@ async fn attachment_is_a_download_for_its_audience_and_a_refused_one_is_not_stor
     assert_eq!(replayed.header("idempotent-replayed"), Some("true"));
     own(upload(&path, "png", "name=a.txt", b"reused key")).await.problem(422, "duplicate_request");
     own(upload(&path, "late", "name=a.txt", b"too late")).await.problem(422, "work_order_invalid_status");
-    let blobs = api.node.context.replica.blobs();
-    for file in [&b"reused key"[..], b"too late"] {
-        assert!(blobs.ensure(blob_of(file)).await.is_err());
-    }
-    assert!(api.node.context.replica.read(State::clone).blobs().any(|blob| blob == blob_of(PNG)));
-    blobs.ensure(blob_of(PNG)).await.unwrap();
-}
-
-fn blob_of(file: &[u8]) -> [u8; 32] {
-    use sha2::{Digest, Sha256};
-    Sha256::new().chain_update(b"\0mpss attachment\0").chain_update(file).finalize().into()
+    let stored = BTreeSet::from_iter(api.node.context.replica.blobs().list().await.unwrap());
+    let used = BTreeSet::from_iter(api.node.context.replica.read(State::clone).blobs());
+    assert_eq!((stored.len(), &stored), (4, &used), "each accepted upload has a blob of its own");
 }
 
 #[tokio::test(start_paused = true)]
