@@ -301,6 +301,8 @@ const FIELDS: &[(&str, &str, &str)] = &[
     ("call_back_ms", "回电时限（毫秒）", "Call back within (ms)"),
     ("service_start_hour", "回电服务开始时间（时）", "Call-backs begin at (hour)"),
     ("service_end_hour", "回电服务结束时间（时）", "Call-backs end at (hour)"),
+    ("loss_reports_per_caller_max", "每个主叫号码每日挂失次数上限", "Loss reports per caller and day"),
+    ("loss_reports_per_agent_max", "每名客服每日受理挂失次数上限", "Loss reports per agent and day"),
     ("list_purchases/everywhere", "同时查询其他省", "Also ask other provinces"),
     ("list_rejections/everywhere", "同时查询其他省", "Also ask other provinces"),
     ("list_purchases/order_ids", "订单号（以逗号分隔）", "Order IDs, separated by commas"),

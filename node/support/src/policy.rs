@@ -88,6 +88,12 @@ struct ServicePolicyDocument {
     /// The hour in China at which staff stop calling back.
     #[schema(minimum = 16, maximum = 24, example = 20)]
     service_end_hour: u8,
+    /// Maximum number of loss reports that one caller makes in a business day without an identity check.
+    #[schema(minimum = 1, maximum = 20, example = 3)]
+    loss_reports_per_caller_max: u8,
+    /// Maximum number of loss reports that one agent takes in a business day.
+    #[schema(minimum = 1, maximum = 250, example = 50)]
+    loss_reports_per_agent_max: u8,
 }
 
 /// Get the customer-service policy.
@@ -119,6 +125,8 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
         call_back_ms: policy.call_back_ms,
         service_start_hour: policy.service_start_hour,
         service_end_hour: policy.service_end_hour,
+        loss_reports_per_caller_max: policy.loss_reports_per_caller_max,
+        loss_reports_per_agent_max: policy.loss_reports_per_agent_max,
     }))
 }
 
@@ -186,6 +194,16 @@ async fn set(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
             ServicePolicy::SERVICE_START_HOUR,
         )?,
         service_end_hour: field::within("service_end_hour", body.service_end_hour, ServicePolicy::SERVICE_END_HOUR)?,
+        loss_reports_per_caller_max: field::within(
+            "loss_reports_per_caller_max",
+            body.loss_reports_per_caller_max,
+            ServicePolicy::LOSS_REPORTS_PER_CALLER_MAX,
+        )?,
+        loss_reports_per_agent_max: field::within(
+            "loss_reports_per_agent_max",
+            body.loss_reports_per_agent_max,
+            ServicePolicy::LOSS_REPORTS_PER_AGENT_MAX,
+        )?,
     };
     submit(&api, call.request(key, &body), Command::SetServicePolicy(Box::new(policy)), None).await
 }
