@@ -141,7 +141,17 @@ impl ApiParts {
         provinces: &[ProvinceId],
         target: &str,
     ) -> Vec<(ProvinceId, Result<T, Problem>)> {
-        let replies = Box::pin(self.fan_out(call, provinces, target)).await;
+        self.ask_each_province(call, provinces, &|_| target.to_owned()).await
+    }
+
+    /// Like [`Self::ask_provinces`], with a target for each province, so that none learns what concerns another.
+    pub async fn ask_each_province<T: DeserializeOwned>(
+        &self,
+        call: &ApiRequest,
+        provinces: &[ProvinceId],
+        target_of: &(dyn Fn(ProvinceId) -> String + Sync),
+    ) -> Vec<(ProvinceId, Result<T, Problem>)> {
+        let replies = Box::pin(self.fan_out(call, provinces, target_of)).await;
         let decode = |reply: PeerReply| serde_json::from_slice::<T>(&reply.body).map_err(|_| invalid_response());
         provinces.iter().copied().zip(replies.into_iter().map(|reply| reply.and_then(decode))).collect()
     }
@@ -150,7 +160,7 @@ impl ApiParts {
         &self,
         call: &ApiRequest,
         provinces: &[ProvinceId],
-        target: &str,
+        target_of: &(dyn Fn(ProvinceId) -> String + Sync),
     ) -> Vec<Result<PeerReply, Problem>> {
         let admitted = match call.staff_request() {
             _ if call.is_forwarded() => Err(Problem::refused(Refusal::NotHome)),
@@ -159,21 +169,20 @@ impl ApiParts {
             }
             _ => Ok(()),
         };
-        let asked = provinces.iter().map(|province| self.ask_province(call, *province, target));
+        let asked = provinces.iter().map(|province| self.ask_province(call, *province, target_of(*province)));
         match admitted {
             Ok(()) => futures::future::join_all(asked.collect::<Vec<_>>()).await,
             Err(problem) => vec![Err(problem); provinces.len()],
         }
     }
 
-    async fn ask_province(&self, call: &ApiRequest, to: ProvinceId, target: &str) -> Result<PeerReply, Problem> {
+    async fn ask_province(&self, call: &ApiRequest, to: ProvinceId, target: String) -> Result<PeerReply, Problem> {
         let mut headers = match call.staff_request() {
             Some(request) => self.delegate_headers(call, request, to)?,
             None => self.caller_header(call, to)?.into_iter().collect(),
         };
         headers.push((DEADLINE_HEADER.to_owned(), FAN_OUT_MS.to_string()));
-        let peer_call =
-            PeerCall { method: "GET".to_owned(), path: target.to_owned(), headers, body: bytes::Bytes::new() };
+        let peer_call = PeerCall { method: "GET".to_owned(), path: target, headers, body: bytes::Bytes::new() };
         let reply = self.context.dispatch.forward(to, peer_call).await;
         let reply = reply.map_err(|error| Problem::from_read_error(error.into()))?;
         if reply.status == 200 { Ok(reply) } else { Err(problem_of(&reply)) }

@@ -96,9 +96,11 @@ async fn gather(
     provinces.extend(wanted.iter().filter_map(|id| id.province()));
     let provinces: Vec<_> =
         provinces.into_iter().filter(|other| Some(*other) != home && *other != api.here()).collect();
-    let ids = wanted.iter().map(ToString::to_string).collect::<Vec<_>>().join(",");
-    let target = request().query(&[("order_ids", &ids)]).path;
-    let mut replies = api.ask_provinces::<RecentPurchases>(call, &provinces, &target).await;
+    let target_of = |province: ProvinceId| {
+        let own = wanted.iter().filter(|id| id.province() == Some(province));
+        request().query(&[("order_ids", &own.map(ToString::to_string).collect::<Vec<_>>().join(","))]).path
+    };
+    let mut replies = api.ask_each_province::<RecentPurchases>(call, &provinces, &target_of).await;
     if home.is_some() {
         replies.push((api.here(), known_here(api, call, msisdn, &wanted).await));
     }

@@ -127,6 +127,10 @@ async fn purchases_include_refused_and_roaming_ones_and_name_a_silent_province()
     );
     let (.., call) = api.peers.calls().pop().unwrap();
     assert!(call.path.contains(&paid), "{}", call.path);
+    let of_beijing = "O20260101120000000-11-00001";
+    read(&api, &format!("purchases?everywhere=true&order_ids={of_beijing}"), "RecentPurchases").await;
+    let calls = api.peers.calls();
+    assert!(!calls.iter().any(|(.., call)| call.path.contains(&paid) && call.path.contains(of_beijing)));
 
     // As a serving province, it describes an order only together with its buyer's number.
     let order = api.node.paying_order(api.node.product(Scope::Roaming).await).await;
