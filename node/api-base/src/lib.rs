@@ -10,6 +10,7 @@ pub mod delegation;
 pub mod errors;
 pub mod forward;
 pub mod leader;
+pub mod merged_page;
 pub mod national_cache;
 pub mod path_limits;
 pub mod submit;

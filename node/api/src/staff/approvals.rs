@@ -7,6 +7,7 @@ use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
 use mpss_api_base::delegation::MISSING_PROVINCES;
+use mpss_api_base::merged_page::merged_page;
 use mpss_api_types::{ApprovalDecision, OrderApproval};
 use mpss_core::caller::CallerRequest;
 use mpss_core::request_error::{RequestError, accepted};
@@ -254,26 +255,26 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let rows = state
         .approval_requests()
         .filter(|row| Some(row.id) > after && row.status == ApprovalStatus::Pending && may_see(&state, caller, row));
+    let rows = rows.take(ApprovalResponse::PAGE);
     let mut page: Vec<_> =
-        rows.take(ApprovalResponse::PAGE).map(|row| ApprovalResponse::of(&api, &state, row, caller)).collect();
-    for body in &page {
+        rows.map(|row| (row.id.bits(), None, ApprovalResponse::of(&api, &state, row, caller))).collect();
+    for (.., body) in &page {
         audit_account_numbers(&api, &call, body).await?;
     }
     let target = after.map_or_else(|| "/v1/approvals".to_owned(), |id| format!("/v1/approvals?after={id}"));
     let mut missing = Vec::new();
     for (province, rows) in api.ask_provinces::<Vec<ApprovalResponse>>(&call, &provinces, &target).await {
         // A decision goes to the province in the id, so no other province may describe that request.
-        let is_own = |row: &ApprovalResponse| {
-            row.approval_id.parse::<ApprovalId>().is_ok_and(|id| id.province() == Some(province) && Some(id) > after)
+        let own = |row: ApprovalResponse| {
+            let id = row.approval_id.parse::<ApprovalId>().ok()?;
+            (id.province() == Some(province) && Some(id) > after).then_some((id.bits(), Some(province), row))
         };
         match rows {
-            Ok(rows) => page.extend(rows.into_iter().filter(is_own)),
+            Ok(rows) => page.extend(rows.into_iter().filter_map(own)),
             Err(_) => missing.push(province.to_string()),
         }
     }
-    page.sort_by(|one, other| one.approval_id.cmp(&other.approval_id));
-    page.truncate(ApprovalResponse::PAGE);
-    let mut response = response::found(&page);
+    let mut response = response::found(&merged_page(page, ApprovalResponse::PAGE));
     if !missing.is_empty() {
         response.headers_mut().insert(MISSING_PROVINCES, missing.join(",").parse().expect("digits are ASCII"));
     }

@@ -1,18 +1,17 @@
 //! The operations that the public, staff and signed endpoints share.
 
-use std::cmp::Reverse;
-
 use axum::http::StatusCode;
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
 use mpss_api_base::errors::{of_path, unexpected};
+use mpss_api_base::merged_page::merged_page;
 use mpss_api_types::support::disputes::{self, DisputeEntryRequest, DisputeListResponse, DisputeReceiptResponse};
 use mpss_core::caller::CallerRequest;
 use mpss_core::request_error::{RequestError, accepted};
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::command::{ChangeDispute, DisputeAction};
 use mpss_domain::support::disputes::Dispute;
-use mpss_domain::{Command, DisputeId, LogTime, Outcome, Refusal, Reply, State};
+use mpss_domain::{Command, DisputeId, LogTime, OrderId, Outcome, Refusal, Reply, State};
 use mpss_http::query::Query;
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
@@ -150,7 +149,7 @@ pub(super) async fn list(api: &ApiState, call: &ApiRequest, query: Query) -> Han
             View::All => true,
         };
         let rows = rows.filter(|row| is_in_view(row) && row.order.issued_at() >= since && reader.may_read(state, row));
-        rows.take(limit + 1).map(|row| (row.id, render::summary(state, row, reader))).collect()
+        rows.take(limit + 1).map(|row| (!row.id.bits(), None, render::summary(state, row, reader))).collect()
     };
     let mut rows = api.context.replica.read_linearizable(local).await.map_err(RequestError::from)?;
     let (mut has_more, mut missing_provinces) = (false, Vec::new());
@@ -163,16 +162,16 @@ pub(super) async fn list(api: &ApiState, call: &ApiRequest, query: Query) -> Han
                 continue;
             };
             has_more |= page.next_cursor.is_some();
-            // A province can list only its own disputes.
-            let own =
-                page.disputes.into_iter().filter_map(|row| Some((row.dispute_id.parse::<DisputeId>().ok()?, row)));
-            rows.extend(own.filter(|(id, _)| id.province() == Some(province)));
+            // A province can list only the disputes of its own orders, and cannot move the cursor back.
+            rows.extend(page.disputes.into_iter().take(limit).filter_map(|row| {
+                let (id, order) = (row.dispute_id.parse::<DisputeId>().ok()?, row.order_id.parse::<OrderId>().ok()?);
+                let is_own = [id.province(), order.province()] == [Some(province); 2];
+                (is_own && cursor.is_none_or(|cursor| id < cursor)).then_some((!id.bits(), Some(province), row))
+            }));
         }
     }
-    rows.sort_by_key(|(id, _)| Reverse(*id));
     has_more |= rows.len() > limit;
-    rows.truncate(limit);
-    let next_cursor = rows.last().filter(|_| has_more).map(|(id, _)| id.to_string());
-    let disputes = rows.into_iter().map(|(_, row)| row).collect();
+    let disputes = merged_page(rows, limit);
+    let next_cursor = disputes.last().filter(|_| has_more).map(|row| row.dispute_id.clone());
     Ok(response::found(&DisputeListResponse { disputes, next_cursor, missing_provinces }))
 }

@@ -4,6 +4,7 @@ use axum::extract::State;
 use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
+use mpss_api_base::merged_page::merged_page;
 use mpss_api_types::support::work_orders::{WorkOrderListResponse, WorkOrderResponse};
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::staff::{Principal, Role};
@@ -163,9 +164,10 @@ pub(super) async fn page(api: &ApiState, call: &ApiRequest, query: &Query) -> Ha
     {
         return api.forward(call, home).await;
     }
-    let mut rows = {
+    let mut rows: Vec<_> = {
         let state = view(api).await?;
-        filter.select(&state, &reader, api.wall_time().max(state.now()))
+        let own = filter.select(&state, &reader, api.wall_time().max(state.now()));
+        own.into_iter().map(|(position, row)| (position, None, row)).collect()
     };
     let (mut missing_provinces, mut has_more) = (Vec::new(), false);
     // A subscriber's work orders are all at home, so only the platform has any elsewhere.
@@ -180,13 +182,13 @@ pub(super) async fn page(api: &ApiState, call: &ApiRequest, query: &Query) -> Ha
             // A province can list only its own work orders, and cannot move the cursor back.
             rows.extend(reply.work_orders.into_iter().take(filter.limit).filter_map(|row| {
                 let id = row.work_order_id.parse::<WorkOrderId>().ok()?;
-                (id.province() == Some(province) && filter.is_after_cursor(id)).then(|| (filter.position(id), row))
+                (id.province() == Some(province) && filter.is_after_cursor(id))
+                    .then(|| (filter.position(id), Some(province), row))
             }));
         }
-        rows.sort_by_key(|(position, _)| *position);
     }
     has_more |= rows.len() > filter.limit;
-    let work_orders: Vec<_> = rows.into_iter().take(filter.limit).map(|(_, row)| row).collect();
+    let work_orders = merged_page(rows, filter.limit);
     let next_cursor = work_orders.last().filter(|_| has_more).map(|row| row.work_order_id.clone());
     Ok(response::found(&WorkOrderListResponse { work_orders, next_cursor, missing_provinces }))
 }
