@@ -274,7 +274,7 @@ advice! {
     CHARGEBACK_SETTLED "bank-card" READ_DECISION,
         "请向发卡银行查询退单的到账情况，无需再向平台申请退款。"
         "Ask your bank about the chargeback; there is no need to request a refund here."
-        "请勿再办退款。由谁承担见争议详情。" "Do not refund. The dispute's page says who bears the loss.";
+        "请勿再办退款。由谁承担见争议详情或对账差异。" "Do not refund. The dispute or the difference says who bears the loss.";
     ASK_LATER "service-unavailable" NO_ACTION,
         "请勿重复下单，稍后再查看本订单。" "Do not order again; look at this order again later."
         "稍后重新查询；{serving}持续没有应答的，创建故障工单通知运维。"

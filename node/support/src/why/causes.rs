@@ -189,6 +189,8 @@ causes! {
     CHARGEBACK_OPEN "chargeback_open" CHARGEBACK_PENDING "持卡人向银行否认了这笔支付，由谁承担尚待确定"
         "the cardholder contested the payment at the bank, and who bears the loss is still open";
     CHARGEBACK "chargeback" CHARGEBACK_SETTLED "持卡人向银行否认了这笔支付" "the cardholder contested the payment at the bank";
+    CHARGEBACK_RESOLVED "chargeback_resolved" CHARGEBACK_SETTLED "持卡人曾向银行否认这笔支付，退单已由银行撤销或由财务另行处理"
+        "the cardholder contested the payment at the bank, and the bank has reversed the chargeback or finance has resolved it";
 
     // Orders that are open or went well
     AWAITING_CONFIRMATION "awaiting_confirmation" REPLY "订单正在等待用户回复确认短信" "the order is waiting for the subscriber's reply to the confirmation SMS";

@@ -308,7 +308,8 @@ impl Reader<'_> {
             _ => None,
         });
         if let Some((cause, dispute)) = self.dispute(last_refund.map(|(at, id, _)| (at, id))) {
-            let finding = if dispute.reason == DisputeReason::Chargeback {
+            let is_resolved = dispute.outcome == Some(DisputeOutcome::ChargebackResolved);
+            let finding = if dispute.reason == DisputeReason::Chargeback && !is_resolved {
                 let finding = self.finding(cause, Ending::Plain, Funds::ChargedBack);
                 Finding { values: finding.values.with_figure("returned", Some(dispute.claimed)), ..finding }
             } else {
@@ -318,6 +319,12 @@ impl Reader<'_> {
                 values: finding.values.with_text("until", dispute.deadline.map(template::time)),
                 ..finding
             };
+        }
+        // Finance has resolved the chargeback by itself, or it has opened no dispute.
+        let charged_back = timeline.payment().map(|payment| payment.charged_back).filter(|amount| amount.is_positive());
+        if charged_back.is_some() {
+            let finding = self.finding(causes::CHARGEBACK, Ending::Plain, Funds::ChargedBack);
+            return Finding { values: finding.values.with_figure("returned", charged_back), ..finding };
         }
         let Some((at, refund, amount)) = last_refund else {
             // A provider without holds has debited the whole reservation, and refunds what was not charged.
@@ -368,7 +375,9 @@ impl Reader<'_> {
             (_, Some(DisputeOutcome::Withdrawn | DisputeOutcome::Returned | DisputeOutcome::NotRefundable)) => {
                 return None;
             }
-            (_, Some(DisputeOutcome::ChargebackResolved)) => return None,
+            // Only the home province knows whether the bank has reversed it.
+            (_, Some(DisputeOutcome::ChargebackResolved)) if self.timeline.payment().is_some() => return None,
+            (_, Some(DisputeOutcome::ChargebackResolved)) => causes::CHARGEBACK_RESOLVED,
             (DisputeStatus::AwaitingMerchant | DisputeStatus::Unanswered, _) if is_chargeback => {
                 causes::CHARGEBACK_OPEN
             }

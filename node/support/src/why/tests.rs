@@ -66,7 +66,7 @@ const OF_OTHER_OPERATIONS: &[&str] = &[
     // Work orders and disputes.
     "work_order_not_found work_order_invalid_status work_order_quota_exceeded work_order_full
      escalation_returned_before assignee_unknown dispute_not_found dispute_exists dispute_invalid_status
-     appeal_not_allowed dispute_limit_reached dispute_changed dispute_decider_involved",
+     appeal_not_allowed dispute_limit_reached dispute_changed dispute_decider_involved ticket_disputed",
 ];
 
 #[test]
@@ -172,6 +172,7 @@ impl Story {
             msisdn: Some(order.msisdn.clone()),
             amount: PRICE,
             refunded: Money::ZERO,
+            charged_back: Money::ZERO,
             status: Some(PaymentStatus::Captured),
             refusal: None,
             is_accepted: true,
@@ -382,4 +383,29 @@ fn delivered_order_is_explained_by_its_dispute_and_a_later_refund() {
         refunded(disputed(DisputeStatus::Unanswered, None, &[refund])).explained().1,
         "The merchant did not answer the dispute in time; 60.00 yuan is back on the bank card."
     );
+}
+
+#[test]
+fn chargeback_that_finance_has_resolved_is_named_unless_the_bank_has_reversed_it() {
+    let mut story = Story::paid();
+    (story.order.status, story.payment.charged_back) = (OrderStatus::Delivered, PRICE);
+    story.serving.push(Event::Order(OrderEvent::Delivered));
+    assert_eq!(story.explained().0, "chargeback", "without a dispute");
+
+    story.serving.push(Event::Dispute(Box::new(DisputeFacts {
+        event: DisputeEvent::Closed,
+        party: None,
+        reason: DisputeReason::Chargeback,
+        status: DisputeStatus::Closed,
+        outcome: Some(DisputeOutcome::ChargebackResolved),
+        claimed: PRICE,
+        awarded: Money::ZERO,
+        deadline: None,
+        refunds: Vec::new(),
+    })));
+    let sentence = story.explained().1;
+    assert!(sentence.ends_with("the bank has returned 60.00 yuan by a chargeback."), "{sentence}");
+    assert_eq!(of_timeline(&story.timeline(None), Audience::Merchant).cause, "chargeback_resolved");
+    story.payment.charged_back = Money::ZERO;
+    assert_eq!(story.explained().0, "delivered");
 }

@@ -92,6 +92,9 @@ pub(super) struct PaymentFacts {
     pub(super) msisdn: Option<String>,
     pub(super) amount: Money,
     pub(super) refunded: Money,
+    /// The net amount of its chargebacks.
+    #[serde(default)]
+    pub(super) charged_back: Money,
     /// `None` while the subscriber has not confirmed the purchase.
     pub(super) status: Option<PaymentStatus>,
     /// The reason why it was declined, even if it was reversed afterwards.
