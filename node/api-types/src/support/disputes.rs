@@ -129,7 +129,8 @@ pub struct DisputeResponse {
     /// The sum of the completed refunds that the dispute has made.
     #[schema(example = "60.00")]
     pub refunded: String,
-    /// The part of the refunds that the operator has repaid to the SP. Absent if there is none, and for the buyer.
+    /// The part of the refunds that the operator repays to the SP if its finance staff approve. Absent if there is none,
+    /// and for the buyer.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "20.00")]
     pub compensated: Option<String>,
@@ -146,7 +147,7 @@ pub struct DisputeResponse {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "D20260101120000000-44-00001")]
     pub difference_id: Option<String>,
-    /// The adjustment that posts a chargeback's result, or writes off the repayment to the SP. Only for staff.
+    /// The adjustment that posts a chargeback's result, or makes the repayment to the SP. Only for staff.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "J20260101120000000-44-00001")]
     pub adjustment_id: Option<String>,

@@ -3,12 +3,12 @@
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::staff::Permission;
 
-use crate::builder::PageBuilder;
+use crate::builder::{Cell, PageBuilder};
 use crate::console::sales;
 use crate::finance::balance;
 use crate::finance::console::Console;
 use crate::request::{PageRequest, PageResult};
-use crate::routes::{SP_HOME, SP_WEBHOOKS};
+use crate::routes::{SP_DISPUTES, SP_HOME, SP_WEBHOOKS};
 use crate::webhook_log;
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
@@ -20,6 +20,13 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
             "商户已被停用，所有商品均已停止销售。",
             "This merchant is suspended, so none of its products can be bought.",
         ));
+    }
+    if console.state.open_disputes(None).any(|row| row.sp == sp && row.may_be_answered()) {
+        page.warning(console.t(
+            "有争议等待您答复。逾期未答复的，争议金额可能从结算款中扣除。",
+            "A dispute needs your answer. If you miss its deadline, its amount may be deducted from your settlement.",
+        ));
+        page.links(vec![Cell::text(console.t("查看争议", "Show the disputes")).link(SP_DISPUTES)]);
     }
     webhook_log::add_summary(&mut page, sp, SP_WEBHOOKS).await;
     sales::add_of_merchant(&mut page, sp, console.today()).await;

@@ -202,7 +202,7 @@ async fn dispute_page(request: &PageRequest, problem: Option<&ApiProblem>) -> Pa
         (lang.t("用户", "Buyer"), Cell::text(&row.msisdn).caption(request.province_name(&row.home_province))),
         (lang.t("期限", "Due"), due(request, &row)),
         (
-            lang.t("平台补付商户", "Repaid to the merchant"),
+            lang.t("平台补付商户（须财务复核）", "Repayment, subject to approval"),
             row.compensated.as_deref().map(Cell::yuan).unwrap_or_default(),
         ),
         (lang.t("工单", "Work order"), record(&row.work_order_id, WORK_ORDERS, request.can(Permission::WorkOrderRead))),
