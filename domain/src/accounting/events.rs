@@ -215,7 +215,6 @@ pub(crate) fn order_moved(state: &mut State, order: &Order, event: OrderEvent) {
             let (_, reason) = order.reversal().expect("a reversed order has a reversal request");
             count::failed(state, order, PurchaseResult::Undelivered(reason));
         }
-        OrderEvent::Declined(refusal) => count::failed(state, order, PurchaseResult::Refused(refusal.number())),
         _ => {}
     }
 }

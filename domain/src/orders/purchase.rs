@@ -56,7 +56,6 @@ use crate::state::State;
 use crate::state::effect::Effect;
 use crate::state::outcome::Outcome;
 use crate::state::timer::{Timer, TimerKind};
-use crate::statistics::count;
 use crate::support::rejections;
 
 /// The product data that an order needs: version, SP, scope and total amount.
@@ -79,10 +78,7 @@ struct Quote {
 pub(crate) fn place_order(state: &mut State, purchase: &Purchase) -> Result<Outcome, Refusal> {
     let place = if purchase.home == state.province { place_local } else { place_remote };
     let placed = check_purchase(state, purchase).and_then(|quote| place(state, purchase, &quote));
-    placed.inspect_err(|refusal| {
-        count::refused(state, purchase, *refusal);
-        rejections::record::purchase_refused(state, purchase, *refusal);
-    })
+    placed.inspect_err(|refusal| rejections::record::purchase_refused(state, purchase, *refusal))
 }
 
 /// Runs the serving province's checks (steps 1 to 6) and returns the quote.

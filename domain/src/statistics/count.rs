@@ -4,14 +4,14 @@ use crate::accounting::cdrs::{Cdr, CdrKind};
 use crate::accounting::clearing::ClearingKind;
 use crate::accounting::counterparty::Counterparty;
 use crate::accounts::{AccountKind, AccountSelector};
-use crate::base::ids::{AwardId, Msisdn};
+use crate::base::ids::{AwardId, Msisdn, ProvinceId};
 use crate::base::money::Money;
-use crate::base::refusal::Refusal;
-use crate::orders::{Order, Purchase};
+use crate::orders::Order;
 use crate::state::State;
 use crate::state::journal::JournalBody;
 use crate::statistics::Measure::{self, Amount, Fees, Orders, Prizes, Refunded, Rejected, Reversed, Units};
 use crate::statistics::{BATCH_EVENTS, BatchCell, CellKey, NetSales, PurchaseResult, StatisticsBatch, StatisticsRows};
+use crate::support::rejections::Rejection;
 
 impl State {
     /// Returns the number of the last statistics batch in the journal, or 0.
@@ -45,23 +45,20 @@ pub(crate) fn failed(state: &mut State, order: &Order, result: PurchaseResult) {
     add(state, CellKey { result, ..key_of(state, order) }, &[(Rejected, 1)], None);
 }
 
-/// Counts a purchase that was refused without an order, unless the node repeats it by itself.
-pub(crate) fn refused(state: &mut State, purchase: &Purchase, refusal: Refusal) {
-    if refusal.is_transient() && refusal != Refusal::SpBusy {
-        return;
-    }
-    // An unknown product is not recorded, so that a caller cannot create cells at will.
-    let terms = state.product(purchase.product).map(|product| product.terms());
+/// Counts the rejection of a purchase that has left no order.
+pub(crate) fn refused(state: &mut State, row: &Rejection, home: ProvinceId, account: AccountSelector) {
+    // A rejection names no unknown product, so a caller cannot create cells at will.
+    let terms = row.product.and_then(|id| state.product(id)).map(|product| product.terms());
     let key = CellKey {
-        product: terms.map(|_| purchase.product),
+        product: row.product,
         sp: terms.map(|terms| terms.sp),
-        serving: state.province,
-        home: purchase.home,
+        serving: row.serving,
+        home,
         scope: terms.map(|terms| terms.scope),
-        channel: Some(purchase.channel),
-        account: account_kind(state, purchase.msisdn, purchase.account),
+        channel: row.channel,
+        account: account_kind(state, row.msisdn, account),
         application: terms.map(|terms| terms.application),
-        result: PurchaseResult::Refused(refusal.number()),
+        result: PurchaseResult::Refused(row.refusal.number()),
         hour: hour(state),
     };
     add(state, key, &[(Rejected, 1)], None);

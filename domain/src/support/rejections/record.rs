@@ -1,4 +1,4 @@
-//! Records a rejection wherever a purchase ends unpaid.
+//! Records a rejection wherever a purchase ends unpaid, and counts it in the serving province's statistics.
 
 use crate::accounts::{Account, AccountSelector};
 use crate::base::ids::{Msisdn, OrderId, ProvinceId};
@@ -6,6 +6,7 @@ use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::orders::{Order, OrderEvent, OrderStatus, Purchase, ReversalReason};
 use crate::state::State;
+use crate::statistics::{PurchaseResult, count};
 use crate::support::rejections::{QUEUE_MAX, Rejection};
 
 /// Number of expired rejections that a new one removes from each queue.
@@ -52,6 +53,7 @@ pub(crate) fn purchase_refused(state: &mut State, purchase: &Purchase, refusal: 
         location: Some(purchase.location),
         ..new_rejection(state, purchase.msisdn, refusal)
     };
+    count::refused(state, &row, purchase.home, purchase.account);
     store(state, row, purchase.account, if bill.is_some() { Checked::Bill } else { Checked::Account });
 }
 
@@ -73,11 +75,15 @@ pub(crate) fn order_moved(state: &mut State, order: &Order, event: OrderEvent, b
         location: Some(order.location),
         ..new_rejection(state, order.msisdn, refusal)
     };
+    // A reversed order is counted when its reversal ends.
+    if matches!(event, OrderEvent::Declined(_)) {
+        count::failed(state, order, PurchaseResult::Refused(row.refusal.number()));
+    }
     let is_checked_here = before == OrderStatus::AwaitingConfirmation && order.home == state.province;
     store(state, row, order.account, if is_checked_here { Checked::Account } else { Checked::Elsewhere });
 }
 
-/// Records a declined payment in the home province.
+/// Records a declined payment in the home province. The statistics count it where its order is.
 pub(crate) fn payment_declined(state: &mut State, payment: &Declined, refusal: Refusal) {
     let row = Rejection {
         order: payment.order,
