@@ -14,6 +14,7 @@ use crate::support::disputes::{
     ADDITIONS_MAX, DisputeEvent, DisputeOutcome, DisputeParty, DisputeStatus, Evidence, VERSION_MAX, progress,
 };
 use crate::support::notes::Attachment;
+use crate::support::recovery::identity;
 
 /// An action of a party.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -89,7 +90,8 @@ fn ensure(holds: bool, otherwise: Refusal) -> Result<(), Refusal> {
 ///
 /// # Errors
 /// In this order: [`Refusal::DisputeNotFound`]; [`Refusal::NotPermitted`] for an action of the other party;
-/// [`Refusal::DisputeInvalidStatus`] or [`Refusal::AppealNotAllowed`]; [`Refusal::DisputeLimitReached`].
+/// [`Refusal::DisputeInvalidStatus`] or [`Refusal::AppealNotAllowed`]; [`Refusal::DisputeLimitReached`];
+/// [`Refusal::IdentityCheckNeeded`] for a withdrawal by staff, who can check only this province's subscribers.
 pub(crate) fn change_dispute(state: &mut State, command: &ChangeDispute) -> Result<Outcome, Refusal> {
     let mut row = state.dispute(command.dispute).ok_or(Refusal::DisputeNotFound)?.clone();
     let (party, is_merchant) = (command.party, command.party == DisputeParty::Merchant);
@@ -134,6 +136,10 @@ pub(crate) fn change_dispute(state: &mut State, command: &ChangeDispute) -> Resu
         DisputeAction::Withdraw => {
             ensure(!is_merchant, Refusal::NotPermitted)?;
             ensure(row.may_be_withdrawn(), Refusal::DisputeInvalidStatus)?;
+            // The merchant could otherwise call in the buyer's name.
+            if state.entry.staff.is_some() {
+                identity::proof_of_maker(state, row.msisdn)?;
+            }
             progress::close(state, &mut row, DisputeOutcome::Withdrawn, Some(party));
         }
     }

@@ -144,9 +144,8 @@ pub(super) fn count_failure(state: &mut State, msisdn: Msisdn, attempt: Attempt)
 ///
 /// # Errors
 /// [`Refusal::IdentityCheckNeeded`].
-pub(super) fn proof_of_maker(state: &State, msisdn: Msisdn) -> Result<&IdentityProof, Refusal> {
-    let proof = rows::get(state, msisdn).and_then(|row| row.proof.as_deref());
-    let proof = proof.filter(|proof| Some(proof.by) == state.entry.actor && state.now < proof.until);
+pub(crate) fn proof_of_maker(state: &State, msisdn: Msisdn) -> Result<&IdentityProof, Refusal> {
+    let proof = state.entry.actor.and_then(|agent| state.identity_proof(msisdn, agent, state.now));
     proof.ok_or(Refusal::IdentityCheckNeeded)
 }
 

@@ -2,18 +2,24 @@
 
 use crate::accounts::password::{Credential, PasswordVerifier};
 use crate::accounts::{AccountKind, Attempt, attempts};
-use crate::base::ids::Msisdn;
+use crate::base::ids::{Msisdn, StaffName};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
 use crate::state::State;
-use crate::support::recovery::{LossReport, RecoveryStatus, rows};
+use crate::support::recovery::{IdentityProof, LossReport, RecoveryStatus, rows};
 
 impl State {
     /// Returns a number's loss report, unless it was lifted.
     #[must_use]
     pub fn loss_report(&self, msisdn: Msisdn) -> Option<&LossReport> {
         rows::get(self, msisdn)?.loss.as_deref()
+    }
+
+    /// Returns the identity check of a subscriber that `agent` has made, if it is valid at `now`.
+    #[must_use]
+    pub fn identity_proof(&self, msisdn: Msisdn, agent: StaffName, now: LogTime) -> Option<&IdentityProof> {
+        rows::get(self, msisdn)?.proof.as_deref().filter(|proof| proof.by == agent && now < proof.until)
     }
 
     /// Returns the keyed tag of the last four characters of a subscriber's ID document.
