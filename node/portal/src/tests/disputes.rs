@@ -36,7 +36,7 @@ async fn dispute_goes_from_the_buyer_through_the_merchant_to_the_second_line() {
 
     let staffs = format!("/service{own}");
     let first_line = site.staff_user("mei").await.assert_contains(&staffs, &["it was hot", "log.txt"]).await;
-    assert!(!first_line.contains("/decision"), "{first_line}");
+    assert!(!first_line.contains("/decision") && !first_line.contains("Withdraw for the buyer"), "{first_line}");
     let mut second_line = site.staff_user("chen").await;
     second_line.assert_contains("/service/disputes?view=to_decide", &[&staffs]).await;
     let decision = [("version", "2"), ("amount", "0.50"), ("text", "half each")];

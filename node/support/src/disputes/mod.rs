@@ -119,7 +119,8 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 
 /// Answer, accept, withdraw, comment on or appeal a dispute.
 ///
-/// The users of an SP represent it, and customer-service staff represent the buyer.
+/// The users of an SP represent it, and customer-service staff represent the buyer. Staff can withdraw a dispute only
+/// after their own identity check of the buyer.
 #[utoipa::path(
     post, path = "/v1/disputes/{id}/entries", tag = "support", operation_id = "add_dispute_entry",
     params(("id" = String, Path, description = "The dispute", example = "E20260101120000000-44-00001")),

@@ -124,13 +124,17 @@ fn actions(state: &State, row: &Dispute, reader: Reader<'_>) -> Vec<String> {
         Reader::Staff(user) => (user.may_initiate(Permission::DisputeAnswer), state.is_second_line(user)),
         _ => (true, false),
     };
+    let is_identified = match reader {
+        Reader::Staff(user) => state.identity_proof(row.msisdn, user.name, state.now()).is_some(),
+        _ => true,
+    };
     let all = [
         ("answer", is_merchant && row.may_be_answered()),
         ("accept", is_merchant && row.may_be_decided()),
         ("appeal", is_party && row.may_appeal(party, state.now())),
         ("comment", is_party && row.status != DisputeStatus::Closed),
         ("attach", is_party && state.check_evidence(row.id, party).is_ok()),
-        ("withdraw", is_party && !is_merchant && row.may_be_withdrawn()),
+        ("withdraw", is_party && is_identified && !is_merchant && row.may_be_withdrawn()),
         ("decide", is_second_line && row.may_be_decided()),
     ];
     all.into_iter().filter(|(_, is_possible)| *is_possible).map(|(name, _)| name.to_owned()).collect()
