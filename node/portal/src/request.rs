@@ -233,6 +233,12 @@ impl PageRequest {
         self.principal.as_ref()?.work_order
     }
 
+    /// Returns the URL of the record `id` under `list`, which keeps the work order that the user is handling.
+    pub(crate) fn record_link(&self, list: &str, id: &str) -> String {
+        let query = self.work_order().map(|work_order| format!("?{WORK_ORDER}={work_order}")).unwrap_or_default();
+        format!("{list}/{}{query}", mpss_http::percent::encoded(id))
+    }
+
     /// Audits a read of the record `about` that does not go through the API.
     pub(crate) async fn audit_read(
         &self,

@@ -214,6 +214,27 @@ impl<'a> PageBuilder<'a> {
         self.blocks.push(Block::Text("alert", text.to_owned()));
     }
 
+    /// Adds a warning that the provinces with these `codes` did not respond, if there are any.
+    pub(crate) fn missing_provinces(&mut self, codes: &[String]) {
+        let request = self.request;
+        let names: Vec<_> = codes.iter().map(|code| request.province_name(code)).collect();
+        let names = names.join(request.t("、", ", "));
+        if !names.is_empty() {
+            self.warning(&request.t(
+                format!("{names}暂无响应，本页缺少其记录。请稍后刷新。"),
+                format!("No response from {names}, so this page lacks the records there. Reload it later."),
+            ));
+        }
+    }
+
+    /// Adds the link to the next page of a list of the API, if there is one.
+    pub(crate) fn next_page(&mut self, cursor: Option<&str>) {
+        let request = self.request;
+        if let Some(link) = cursor.map(|cursor| request.link(&self.layout.here, &[("cursor", cursor)])) {
+            self.links(vec![Cell::text(request.t("下一页", "Next")).link(link)]);
+        }
+    }
+
     /// Adds the placeholder for an empty list.
     pub(crate) fn empty_state(&mut self, text: &str) {
         self.blocks.push(Block::Text("card nothing", text.to_owned()));

@@ -38,12 +38,8 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     };
     let (path, title) = (format!("{ORDERS}/{}", encoded(id)), order.as_ref().map(|order| order.product.title.as_str()));
     let mut page = start(&request, &path, title, why.as_ref().map(|why| &why.explanation));
-    for code in why.iter().flat_map(|why| &why.missing_provinces) {
-        let name = request.province_name(code);
-        page.warning(&request.t(
-            format!("未能取得{name}的记录，本页内容不完整。"),
-            format!("The records of {name} are not available, so this page is incomplete."),
-        ));
+    if let Some(why) = &why {
+        page.missing_provinces(&why.missing_provinces);
     }
     if let Some(order) = &order {
         add_facts(&mut page, order, staff_facts(&request, order));

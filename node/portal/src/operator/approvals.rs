@@ -26,7 +26,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
 }
 
 /// Returns the request named by `?id=` if it is pending and the user may read it, and otherwise a page of the queue,
-/// with the names of the provinces that did not respond.
+/// with the codes of the provinces that did not respond.
 async fn pending(request: &PageRequest) -> Result<(Vec<ApprovalResponse>, Vec<String>), ApiProblem> {
     if let Some(id) = request.query.non_empty("id") {
         let found = request.api().call(Request::<ApprovalResponse>::at("GET", &["approvals", id])).await;
@@ -40,8 +40,7 @@ async fn pending(request: &PageRequest) -> Result<(Vec<ApprovalResponse>, Vec<St
     let list = Request::get("/v1/approvals?everywhere=true").query(after.as_slice());
     let (parts, body) = request.api().download(list).await?.into_parts();
     let missing = parts.headers.get(MISSING_PROVINCES).and_then(|codes| codes.to_str().ok());
-    let missing =
-        missing.into_iter().flat_map(|codes| codes.split(',')).map(|code| request.province_name(code)).collect();
+    let missing = missing.into_iter().flat_map(|codes| codes.split(',')).map(str::to_owned).collect();
     let body = axum::body::to_bytes(body, PAGE_BYTES_MAX).await.unwrap_or_default();
     Ok((serde_json::from_slice(&body).map_err(|_| ErrorCode::Internal)?, missing))
 }
@@ -65,12 +64,7 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
             ));
         }
     }
-    if !missing.is_empty() {
-        page.note(&request.t(
-            format!("{}暂无响应，其待复核事项未列出。", missing.join("、")),
-            format!("No response from {}, so requests that are pending there are not listed.", missing.join(", ")),
-        ));
-    }
+    page.missing_provinces(&missing);
     if approvals.is_empty() {
         page.empty_state(request.t("暂无待您复核的事项。", "Nothing is awaiting your approval."));
     }

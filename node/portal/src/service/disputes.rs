@@ -8,7 +8,7 @@ use mpss_http::ErrorCode;
 
 use crate::builder::{Cell, Field, Form, PageBuilder, Tab, Table, Tone};
 use crate::disputes::{REASONS, attach, next_step, open, send_entry, state_of, word};
-use crate::request::{ErrorPage, PageRequest, PageResult, WORK_ORDER};
+use crate::request::{ErrorPage, PageRequest, PageResult};
 use crate::routes::{BOTH, DIFFERENCES, DISPUTES, GET, ORDERS, POST, Pages, SP_DISPUTES, WORK_ORDERS};
 
 pub(super) fn pages() -> Pages {
@@ -37,12 +37,6 @@ fn base(request: &PageRequest) -> Result<&'static str, ErrorPage> {
     }
 }
 
-/// Returns the URL of a dispute, which keeps the work order that the user is handling.
-fn link(request: &PageRequest, base: &str, id: &str) -> String {
-    let query = request.work_order().map(|work_order| format!("?{WORK_ORDER}={work_order}")).unwrap_or_default();
-    format!("{base}/{id}{query}")
-}
-
 fn badge(request: &PageRequest, row: &DisputeResponse) -> Cell {
     let tone = match row.status.as_str() {
         _ if row.is_overdue => Tone::Bad,
@@ -63,7 +57,7 @@ fn table(request: &PageRequest, base: &str, rows: &[DisputeResponse]) -> Table {
     Table::new(headings).with_rows(rows.iter().map(|row| {
         [
             Cell::text(&row.dispute_id)
-                .link(link(request, base, &row.dispute_id))
+                .link(request.record_link(base, &row.dispute_id))
                 .caption(word(request.lang, &row.reason)),
             Cell::text(&row.title).caption(&row.sp_name),
             Cell::yuan(&row.amount),
@@ -92,20 +86,9 @@ async fn list(request: PageRequest) -> PageResult {
         is_current: name == view,
     });
     page.tabs(tabs.into());
-    if !found.missing_provinces.is_empty() {
-        let names: Vec<_> = found.missing_provinces.iter().map(|code| request.province_name(code)).collect();
-        let names = names.join(request.t("、", ", "));
-        page.note(
-            &request
-                .t(format!("{names}未响应，其争议未列出。"), format!("No response, and no disputes, from: {names}.")),
-        );
-    }
+    page.missing_provinces(&found.missing_provinces);
     page.table_or(table(&request, base, &found.disputes), request.t("没有争议。", "There are no disputes."));
-    if let Some(cursor) = &found.next_cursor {
-        page.links(vec![
-            Cell::text(request.t("下一页", "Next")).link(request.link(base, &[("cursor", cursor.as_str())])),
-        ]);
-    }
+    page.next_page(found.next_cursor.as_deref());
     Ok(page.render(None))
 }
 
@@ -132,7 +115,7 @@ async fn new(request: PageRequest) -> PageResult {
 async fn create(request: PageRequest) -> PageResult {
     request.require_staff(Permission::DisputeOpen)?;
     match open(&request, request.query.get("order")).await {
-        Ok(id) => Ok(request.redirect(&link(&request, DISPUTES, &id))),
+        Ok(id) => Ok(request.redirect(&request.record_link(DISPUTES, &id))),
         Err(problem) => opening_page(&request, Some(&problem)).await,
     }
 }
@@ -142,7 +125,7 @@ async fn opening_page(request: &PageRequest, problem: Option<&ApiProblem>) -> Pa
     let (order, lang) = (request.query.non_empty("order").ok_or_else(|| request.not_found())?, request.lang);
     let found = request.or_error_page(request.api().call(disputes::disputes_of_order(order)).await)?;
     let mut page = PageBuilder::new(request, lang.t("发起争议", "Open a dispute"), &request.path);
-    page.facts(vec![(lang.t("订单", "Order"), Cell::text(order).link(format!("{ORDERS}/{order}")))]);
+    page.facts(vec![(lang.t("订单", "Order"), Cell::text(order).link(request.record_link(ORDERS, order)))]);
     if let Some(obstacle) = &found.obstacle {
         page.note(lang.t(&obstacle.zh, &obstacle.en));
     }
@@ -194,7 +177,8 @@ async fn dispute_page(request: &PageRequest, problem: Option<&ApiProblem>) -> Pa
     let record = |id: &Option<String>, list: &str, is_readable: bool| {
         Cell::maybe(id.as_ref()).link_if(id.as_ref().filter(|_| is_readable).map(|id| format!("{list}/{id}")))
     };
-    let order_link = (!is_staff || request.can(Permission::OrderRead)).then(|| format!("{orders}/{}", row.order_id));
+    let order_link =
+        (!is_staff || request.can(Permission::OrderRead)).then(|| request.record_link(orders, &row.order_id));
     page.facts(vec![
         (lang.t("争议原因", "Ground"), Cell::text(word(lang, &row.reason))),
         (lang.t("订单", "Order"), Cell::text(&row.order_id).link_if(order_link)),
@@ -294,7 +278,7 @@ fn add_forms(page: &mut PageBuilder<'_>, row: &DisputeResponse, path: &str) {
 async fn finish(request: &PageRequest, result: Result<(), ApiProblem>) -> PageResult {
     let base = base(request)?;
     match result {
-        Ok(()) => Ok(request.redirect(&link(request, base, request.id()))),
+        Ok(()) => Ok(request.redirect(&request.record_link(base, request.id()))),
         Err(problem) if problem.code == ErrorCode::AwaitsApproval.code() => {
             Ok(request.redirect(&format!("{base}/{}?pending=true", request.id())))
         }

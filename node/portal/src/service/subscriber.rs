@@ -4,7 +4,6 @@ use axum::routing::get;
 use futures::future::join_all;
 use mpss_api::ApiProblem;
 use mpss_api_types::encoded;
-use mpss_api_types::support::Bilingual;
 use mpss_api_types::support::subscriber_view::{
     self, AccountOverview, RecentPurchase, RecentPurchases, SmsOverview, SubscriberOverview,
 };
@@ -17,6 +16,7 @@ use crate::builder::{Cell, Field, Form, PageBuilder, Table, Tone};
 use crate::labels::label;
 use crate::lang::Lang;
 use crate::layout::{china_time, yuan};
+use crate::orders::in_language;
 use crate::request::{PageRequest, PageResult};
 use crate::routes::{GET, HELP, ORDERS, Pages, SERVICE, SUBSCRIBERS};
 
@@ -125,10 +125,6 @@ fn has_failed(row: &RecentPurchase) -> bool {
     matches!(row.status.as_str(), "declined" | "expired" | "reversing" | "reversed")
 }
 
-fn text(lang: Lang, text: &Bilingual) -> &str {
-    lang.t(&text.zh, &text.en)
-}
-
 /// Adds the reasons why a purchase of `amount`, or of any amount, would be refused now, and other unusual states.
 fn add_problems(page: &mut PageBuilder<'_>, overview: &SubscriberOverview, amount: Option<&str>) {
     let (lang, accounts) = (page.layout.lang, &overview.accounts);
@@ -226,19 +222,19 @@ fn add_explanation(
     explanation: &Explanation,
     mut facts: Vec<(&'static str, Cell)>,
 ) {
-    let lang = page.layout.lang;
+    let (request, lang) = (page.request, page.layout.lang);
     let article = Cell::text(lang.t("查看知识库文章", "Read the help article"));
     facts.extend([
-        (lang.t("告知用户", "Tell the caller"), Cell::text(text(lang, &explanation.customer_action))),
+        (lang.t("告知用户", "Tell the caller"), Cell::text(in_language(request, &explanation.customer_action))),
         (
             lang.t("客服处理", "Your next step"),
-            Cell::maybe(explanation.staff_action.as_ref().map(|step| text(lang, step))),
+            Cell::maybe(explanation.staff_action.as_ref().map(|step| in_language(request, step))),
         ),
         (lang.t("参考", "More"), article.link(format!("{HELP}/{}", encoded(&explanation.article)))),
     ]);
     page.card(id, |page| {
         page.heading(title);
-        page.warning(text(lang, &explanation.sentence));
+        page.warning(in_language(request, &explanation.sentence));
         page.facts(facts);
     });
 }
@@ -321,24 +317,14 @@ fn product(request: &PageRequest, row: &RecentPurchase) -> Cell {
         (None, _) if row.at_upp => request.t("统一支付平台订单", "Order at the UPP").to_owned(),
         (None, _) => row.order_id.clone().unwrap_or_else(|| request.t("未知商品", "Unknown product").to_owned()),
     };
-    let work_order = request.query.non_empty("work_order").map(|id| format!("?work_order={}", encoded(id)));
-    let link = row.order_id.as_deref().map(|id| format!("{ORDERS}/{}{}", encoded(id), work_order.unwrap_or_default()));
+    let link = row.order_id.as_deref().map(|id| request.record_link(ORDERS, id));
     let link = link.or_else(|| has_failed(row).then(|| request.link(&request.path, &[("failed_at", row.at.as_str())])));
     Cell::text(title).link_if(link).caption(row.sp_name.as_deref().unwrap_or_default())
 }
 
 fn add_purchases(page: &mut PageBuilder<'_>, found: &RecentPurchases, everywhere: bool) {
     let (request, lang) = (page.request, page.layout.lang);
-    if !found.missing_provinces.is_empty() {
-        let names: Vec<String> = found.missing_provinces.iter().map(|code| request.province_name(code)).collect();
-        let names = names.join(lang.t("、", ", "));
-        page.warning(&lang.t(
-            format!("{names}未应答，在当地的购买可能缺失或状态不是最新。请稍后刷新。"),
-            format!(
-                "No answer from {names}. Purchases made there may be missing or out of date. Reload the page later."
-            ),
-        ));
-    }
+    page.missing_provinces(&found.missing_provinces);
     if found.incomplete {
         page.warning(lang.t(
             "部分历史记录无法读取，列表可能不完整。",
@@ -350,7 +336,7 @@ fn add_purchases(page: &mut PageBuilder<'_>, found: &RecentPurchases, everywhere
             Some(request.province_name(&row.serving_province)),
             row.channel.as_deref().map(|channel| label(lang, channel).to_owned()),
         ];
-        let reason = row.explanation.as_ref().map(|explanation| text(lang, &explanation.sentence));
+        let reason = row.explanation.as_ref().map(|explanation| in_language(request, &explanation.sentence));
         let account = row.account_kind.as_deref().map(|kind| label(lang, kind));
         [
             product(request, row),

@@ -103,17 +103,9 @@ async fn render_list(request: &PageRequest, problem: Option<&ApiProblem>) -> Pag
         Ok(found) => found,
         Err(refused) => return Ok(page.render(Some(&refused))),
     };
-    if !found.missing_provinces.is_empty() {
-        let names: Vec<_> = found.missing_provinces.iter().map(|code| request.province_name(code)).collect();
-        page.note(&lang.t(
-            format!("{}暂无响应，其工单未列出。", names.join("、")),
-            format!("No response from {}, so the work orders there are not listed.", names.join(", ")),
-        ));
-    }
+    page.missing_provinces(&found.missing_provinces);
     page.table_or(table(request, path, &found.work_orders), lang.t("暂无工单。", "No work orders."));
-    if let Some(cursor) = &found.next_cursor {
-        page.links(vec![Cell::text(lang.t("下一页", "Next")).link(request.link(path, &[("cursor", cursor.as_str())]))]);
-    }
+    page.next_page(found.next_cursor.as_deref());
     Ok(page.render(problem))
 }
 

@@ -15,11 +15,10 @@ use mpss_domain::{Command, DisputeId, LogTime, OrderId, Outcome, Refusal, Reply,
 use mpss_http::query::Query;
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
-use serde::Serialize;
 
 use super::render::{self, Reader};
 use crate::attachments;
-use crate::work_orders::message;
+use crate::work_orders::{caller_request, message};
 
 const PAGE_DEFAULT: usize = 50;
 const PAGE_MAX: usize = 100;
@@ -47,12 +46,6 @@ fn read<R>(api: &ApiState, call: &ApiRequest, query: impl FnOnce(&State, &Disput
         Some(query(state, row))
     });
     found.ok_or_else(|| Problem::refused(Refusal::DisputeNotFound).for_path_resource())
-}
-
-/// Returns the caller with the request id, which for an SP's server is in that SP's namespace.
-fn request_of(call: &ApiRequest, input: &impl Serialize) -> Result<CallerRequest, Problem> {
-    let key = call.key()?;
-    Ok(call.request(call.sp().map_or(key, |sp| key.of_sp(sp)), input))
 }
 
 /// Proposes a command that opens or changes a dispute, and returns the dispute as of that command.
@@ -86,7 +79,7 @@ pub(super) fn show(api: &ApiState, call: &ApiRequest) -> HandlerResult {
 
 pub(super) async fn add_entry(api: &ApiState, call: &ApiRequest) -> HandlerResult {
     let body: DisputeEntryRequest = call.json()?;
-    let request = request_of(call, &body)?;
+    let request = caller_request(call, &body)?;
     let names = ["answer", "accept", "withdraw", "comment", "appeal"].map(|name| (name, name));
     let name = field::choice("action", &body.action, &names)?;
     let text = body.text.as_deref().map(|text| message("text", text)).transpose()?;
@@ -105,7 +98,7 @@ pub(super) async fn add_entry(api: &ApiState, call: &ApiRequest) -> HandlerResul
 pub(super) async fn attach(api: &ApiState, call: &ApiRequest) -> HandlerResult {
     call.query(&["name"])?;
     let file = attachments::describe(call)?;
-    let (request, party) = (request_of(call, &file)?, Reader::of(call)?.party());
+    let (request, party) = (caller_request(call, &file)?, Reader::of(call)?.party());
     let mut command = command_of(api, call, DisputeAction::Attach(file))?;
     // A file is stored only if its command can succeed, but a repeated request gets its first response.
     let id = request.command(command.clone()).request;

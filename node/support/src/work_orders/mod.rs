@@ -61,7 +61,7 @@ fn participant(call: &ApiRequest) -> Result<Participant, Problem> {
 }
 
 /// Returns the caller's request, in the SP's key space if the call is signed.
-fn caller_request(call: &ApiRequest, input: &impl Serialize) -> Result<CallerRequest, Problem> {
+pub(crate) fn caller_request(call: &ApiRequest, input: &impl Serialize) -> Result<CallerRequest, Problem> {
     let key = call.key()?;
     Ok(call.request(call.sp().map_or(key, |sp| key.of_sp(sp)), input))
 }
