@@ -7,9 +7,9 @@ use mpss_api_types::support::order_actions::order_actions;
 use mpss_api_types::support::why::{OrderSummary, TimelineStep, WhyResponse, explain_order};
 use mpss_api_types::{OrderResponse, endpoints};
 use mpss_diagrams::sequence::{Arrow, Banner, Diagram, Event, Lifeline};
-use mpss_domain::OrderId;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::staff::Permission;
+use mpss_domain::{OrderId, PaymentId, State};
 use mpss_http::percent::encoded;
 use mpss_http::validation::field;
 
@@ -18,7 +18,7 @@ use crate::labels::label;
 use crate::orders::{add_events, add_facts, in_language, start};
 use crate::request::{PageRequest, PageResult};
 use crate::routes::{MERCHANTS, ORDERS};
-use crate::service::disputes;
+use crate::service::{disputes, recovery};
 
 /// Shows the order. If a province does not respond, the page has the records of the other.
 pub(super) async fn show(request: PageRequest) -> PageResult {
@@ -109,6 +109,13 @@ fn add_summary(page: &mut PageBuilder<'_>, order: &OrderSummary) {
 async fn add_actions(page: &mut PageBuilder<'_>, order: &OrderResponse) {
     let request = page.request;
     page.heading(request.t("可办理的操作", "Actions"));
+    // The response has only the masked number.
+    if let Ok(payment) = order.payment_id.parse::<PaymentId>() {
+        let read = move |state: &State| state.payment(payment)?.msisdn;
+        if let Ok(Some(buyer)) = request.portal.context.replica.read_linearizable_with_cold(payment, read).await {
+            recovery::add_caller_status(page, buyer);
+        }
+    }
     let found = match request.api().call(order_actions(&order.order_id)).await {
         Ok(found) => found,
         Err(problem) => return page.warning(request.t(problem.detail_zh.as_str(), problem.detail.as_str())),

@@ -2,14 +2,35 @@
 //! the generated operations, which also show their refusals.
 
 use mpss_api_types::support::recovery::{RecoveryResponse, recovery};
-use mpss_domain::Msisdn;
 use mpss_domain::staff::Permission;
+use mpss_domain::{Msisdn, State};
 
 use crate::builder::{Cell, Field, Form, PageBuilder, Tone};
 use crate::labels::label;
 use crate::lang::Lang;
+use crate::layout::china_time;
 use crate::request::PageRequest;
 use crate::routes::WORK_ORDERS;
+
+/// Tells an agent of the subscriber's home province whether the agent has verified the caller.
+pub(crate) fn add_caller_status(page: &mut PageBuilder<'_>, msisdn: Msisdn) {
+    let request = page.request;
+    let Some(agent) = request.principal.as_ref().filter(|_| request.can(Permission::IdentityCheck)) else { return };
+    let read = |state: &State| {
+        state.subscriber(msisdn).map(|_| state.identity_proof(msisdn, agent.name, state.now()).map(|it| it.until))
+    };
+    let Some(until) = request.portal.context.replica.read(read) else { return };
+    match until.map(|until| china_time(&until.to_string(), 16)) {
+        Some(until) => page.note(&request.t(
+            format!("您已核验来电人身份，有效至 {until}。再次来电须重新核验。"),
+            format!("You have verified the caller, until {until}. A new call needs a new check."),
+        )),
+        None => page.note(request.t(
+            "来电人身份尚未核验。在用户页面核验之前，只能应其要求办理挂失，不得告知账户或订单信息。",
+            "The caller is not verified. Until the check on the subscriber's page, disclose nothing, and do nothing for the caller but report a loss.",
+        )),
+    }
+}
 
 /// Adds the state of a subscriber's recovery and, for agents of the home province, the steps that are possible now.
 pub(crate) async fn subscriber_section(request: &PageRequest, page: &mut PageBuilder<'_>, msisdn: &str) {

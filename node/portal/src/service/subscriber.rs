@@ -65,6 +65,7 @@ async fn show(request: PageRequest) -> PageResult {
     let everywhere = has_home_answered && request.can(Permission::LossReport);
     let purchases = Box::pin(read_purchases(&request, &number, everywhere)).await;
 
+    recovery::add_caller_status(&mut page, msisdn);
     page.heading(request.t("当前状况", "Right now"));
     match &overview {
         Ok(overview) => add_problems(&mut page, overview, amount),

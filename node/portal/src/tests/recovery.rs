@@ -49,14 +49,20 @@ async fn subscriber_resets_the_password_alone_and_through_an_agent() {
 
     // The agent is offered a reset only after the check, and no staff page has the code.
     let (mut agent, page) = (site.staff_user("mei").await, format!("/service/subscribers/{number}"));
-    assert!(!agent.assert_contains(&page, &["Check identity"]).await.contains("Request a password reset"));
+    assert!(
+        !agent
+            .assert_contains(&page, &["Check identity", "caller is not verified"])
+            .await
+            .contains("Request a password reset")
+    );
     let today = site.node.context.replica.read(|state| state.now().business_day().to_string());
     let about = [("msisdn", number.as_str()), ("back", page.as_str())];
     let answers = [about, [("opening_month", &today[..7]), ("id_document_end", "002X")]].concat();
     let checked = agent.submit(&page, "/operations/check_identity", &answers).await;
-    agent.assert_contains(&checked.location, &["Request a password reset"]).await;
+    agent.assert_contains(&checked.location, &["Request a password reset", "You have verified the caller"]).await;
     let approval = agent.submit(&page, "/operations/reset_password", &about).await.location;
     let mut checker = site.staff_user("chen").await;
+    checker.assert_contains(&page, &["caller is not verified"]).await;
     checker.assert_contains(&approval, &["Month of opening, ID document", "验证码******"]).await;
     checker.approve(approval.rsplit('=').next().unwrap()).await;
     let shown = agent.assert_contains(&page, &["Code sent"]).await;

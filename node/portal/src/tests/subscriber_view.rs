@@ -17,6 +17,7 @@ async fn subscriber_page_shows_problems_before_details() {
     let link = format!("href=\"/operator{order}\"");
     let page = agent.assert_contains(&path, &["Can pay now: Wallet balance (up to ¥49.00)", &link, "Top-up"]).await;
     assert!(page.contains(&local(1).masked()) && !page.contains("cannot pay"), "{page}");
+    agent.assert_contains(&format!("/operator{order}"), &["caller is not verified"]).await;
     agent.assert_contains(&format!("{path}?amount=50.00"), &["Wallet balance: cannot pay ¥50.00 now"]).await;
     let mistyped = agent.get(&format!("{path}?amount=much")).await;
     mistyped.assert_error(400, "invalid_amount");
