@@ -2,8 +2,10 @@
 
 use mpss_api::ApiProblem;
 use mpss_api_types::support::work_orders::{self as api, WorkOrderHandling, WorkOrderResponse};
+use mpss_domain::audit::events::AuditEvent;
 use mpss_domain::staff::Permission;
 use mpss_domain::{Msisdn, State, WorkOrderId};
+use mpss_http::validation::text;
 
 use crate::builder::{Cell, Field, Form, PageBuilder};
 use crate::lang::Lang;
@@ -12,7 +14,7 @@ use crate::request::{ErrorPage, PageRequest, PageResult};
 use crate::routes::{DISPUTES, MERCHANTS, ORDERS, SP_SUPPORT, SUBSCRIBERS, WORK_ORDERS};
 use crate::work_orders::{self, CHANNELS, DEADLINES, KINDS, OPERATION, QUEUES, RATINGS, REASONS, allows};
 
-/// The form field with which the assignee requests the subscriber's number.
+/// The form field with the reason for which the assignee needs the subscriber's number.
 const CONTACT: &str = "contact";
 
 /// The actions that take a text, each with its name and its effect in Chinese and English.
@@ -121,7 +123,11 @@ async fn contact_number(request: &PageRequest) -> Result<Option<String>, ApiProb
         state.work_orders_of(msisdn).any(|row| Some(row.id) == id).then_some(msisdn)
     };
     let Some(msisdn) = request.portal.api.read(find).await? else { return Ok(None) };
-    request.audit_read(Permission::Unmask, request.id().to_owned(), Some(msisdn)).await?;
+    let reason = text::text(CONTACT, request.form.get(CONTACT), text::REASON_CHARS_MAX)?;
+    let (action, about) = (Permission::Unmask.rule().name.to_owned(), vec![request.id().to_owned()]);
+    let actor = request.principal.as_ref().map(ToString::to_string).unwrap_or_default();
+    let event = AuditEvent { action, actor, about, customer: Some(msisdn), reason, refused: None, work_order: id };
+    request.portal.api.staff().audit_before(event).await?;
     Ok(Some(msisdn.to_string()))
 }
 
@@ -174,7 +180,12 @@ fn add_buttons(page: &mut PageBuilder<'_>, row: &WorkOrderResponse, path: &str) 
         page.form(action_form(path, "assign").button(request.t("由我处理", "Assign to me")));
     }
     if is_contact(request, row) && row.msisdn.as_ref().is_some_and(|number| number.parse::<Msisdn>().is_err()) {
-        page.form(Form::post(path).hidden(CONTACT, ["1"]).button(request.t("查看联系号码", "Show the contact number")));
+        let reason = Field::text(CONTACT, request.t("联系事由", "Reason for the contact")).required();
+        let audited =
+            request.t("本次查看及事由将记入审计日志。", "The audit log will record this view and your reason.");
+        page.form(
+            Form::post(path).field(reason).confirm(request.t("查看联系号码", "Show the contact number"), audited),
+        );
     }
     page.unmask_form();
 }

@@ -85,8 +85,9 @@ async fn assignee_alone_gets_the_contact_number() {
     let id = agent.open_work_order(QUEUE, &[("kind", "question"), ("msisdn", &number), ("text", "call me")]).await;
     let page = format!("{QUEUE}/{id}");
     assert!(!agent.take_action(&page, "assign", &[]).await.contains(&number));
-    assert!(!colleague.submit(&page, &page, &[("contact", "1")]).await.text.contains(&number));
-    let shown = agent.submit(&page, &page, &[("contact", "1")]).await.text;
+    assert!(!colleague.submit(&page, &page, &[("contact", "call-back")]).await.text.contains(&number));
+    assert!(!agent.submit(&page, &page, &[("contact", "")]).await.text.contains(&number));
+    let shown = agent.submit(&page, &page, &[("contact", "call-back")]).await.text;
     assert!(shown.contains(&format!("/service/subscribers/{number}?work_order={id}")), "{shown}");
 
     let availability = format!("{QUEUE}/availability");
