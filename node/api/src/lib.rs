@@ -57,6 +57,7 @@ use api_state::ApiState;
 pub use api_state::{HttpOptions, MetricsText};
 pub use docs::sample::examples;
 pub use in_process_client::{ApiProblem, InProcessClient};
+pub use mpss_api_base::access::masking::mask_text;
 pub use mpss_api_base::delegation::MISSING_PROVINCES;
 pub use mpss_api_base::leader::TO_LEADER;
 use routes::ROUTES;

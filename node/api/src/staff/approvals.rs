@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use axum::extract::State;
+use mpss_api_base::access::masking::mask_text;
 use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
@@ -120,13 +121,15 @@ impl ApprovalResponse {
             ApprovalStatus::Expired => ("expired", None),
             ApprovalStatus::Failed(checker, ..) => ("failed", Some(checker)),
         };
+        // In other requests, a long number is a bank's reference, which the checker needs.
+        let is_personal = case.customer.is_some() || case.permission == Permission::IncidentRefund;
         let mut body = Self {
             approval_id: row.id.to_string(),
             permission: case.permission.rule().name.to_owned(),
             status: status.to_owned(),
             about: case.about.into_iter().chain(case.customer.map(Msisdn::masked)).collect(),
             maker: row.maker.to_string(),
-            reason: row.reason.clone(),
+            reason: if is_personal { mask_text(&row.reason) } else { row.reason.clone() },
             work_order_id: row.work_order.map(|id| id.to_string()),
             approvers: names_of(&row.approvers),
             checker: checker.map(|name| state.actor_shown_to(caller.sp, &name.to_string())),

@@ -2,7 +2,7 @@
 
 use axum::http::header::LOCATION;
 use axum::routing::get;
-use mpss_api::{ApiProblem, ApprovalResponse};
+use mpss_api::{ApiProblem, ApprovalResponse, mask_text};
 use mpss_api_types::Request;
 use mpss_api_types::support::order_actions::{RefundIncidentRequest, incident, refund_incident};
 use mpss_domain::base::ids::IssuedId;
@@ -53,7 +53,7 @@ async fn render(request: &PageRequest, problem: Option<ApiProblem>) -> PageResul
         let is_own =
             request.principal.as_ref().is_some_and(|user| user.name == row.maker || user.has_any(&row.approvers));
         if is_own && let Some(Command::RefundIncident(command)) = row.command() {
-            let name = Cell::text(&command.note).link(format!("{INCIDENTS}/{}", row.id)).caption(row.id);
+            let name = Cell::text(mask_text(&command.note)).link(format!("{INCIDENTS}/{}", row.id)).caption(row.id);
             rows.push([
                 name,
                 Cell::count(command.refunds.len()),

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use axum::extract::State;
+use mpss_api_base::access::masking::mask_text;
 use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
@@ -118,7 +119,7 @@ fn incident(state: &ProvinceState, row: &ApprovalRequest, now: LogTime) -> Optio
             text: status.err().map(|refusal| texts::refusal(refusal, order.map(|order| order.status))),
         });
     }
-    Some(Incident { amount: total.to_string(), maker: row.maker.to_string(), reason: command.note, orders })
+    Some(Incident { amount: total.to_string(), maker: row.maker.to_string(), reason: mask_text(&command.note), orders })
 }
 
 /// Returns the status of an approved refund, which another home province may have yet to answer, or have declined.

@@ -108,7 +108,7 @@ async fn incident_of_evicted_orders_is_refunded_once_with_a_result_for_each() {
     api.node.propose(Command::RefundOrder(refund)).await;
     api.node.evict_all().await;
 
-    let request = |ids: &[&str]| json!({"order_ids": ids, "reason": "outage"});
+    let request = |ids: &[&str]| json!({"order_ids": ids, "reason": "outage, says 13900000001"});
     let (first, second, refunded) = (orders[0].as_str(), orders[1].as_str(), orders[2].as_str());
     for (ids, code) in [(vec![], "out_of_range"), (vec![first; 501], "out_of_range"), (vec![first, "x"], "invalid_id")]
     {
@@ -128,6 +128,8 @@ async fn incident_of_evicted_orders_is_refunded_once_with_a_result_for_each() {
         ["waiting", "waiting", "refund_exceeds_paid", "order_not_found"]
     );
     assert_eq!((&before["amount"], &before["orders"][0]["msisdn"]), (&json!("2.00"), &json!(local(1).masked())));
+    assert_eq!(before["reason"], "outage, says 139****0001");
+    assert_eq!(read(&api, SUPERVISOR, &approval).await.is(200).json()["reason"], before["reason"]);
     assert_eq!(balances(), [Money::yuan(9); 2]);
     read(&api, "dev-operator", &path).await.problem(404, "approval_not_found");
 
