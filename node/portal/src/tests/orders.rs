@@ -79,7 +79,7 @@ async fn order_page_shows_the_remaining_records_when_either_province_is_down() {
     let served_here = site.node.paying_order(site.node.product(Scope::Roaming).await).await;
     site.node.peers.behave(HomeFaults::Unreachable);
     let mut agent = site.staff_user("mei").await;
-    let (gap, diagram) = ("The records of Sichuan are not available", "class=\"banner fault\"");
+    let (gap, diagram) = ("No response from Sichuan, so", "class=\"banner fault\"");
 
     let parts = [gap, diagram, "id=\"why\"", "¥7.00", &local(1).masked(), "need the serving province"];
     let page = agent.assert_contains(&format!("/operator/orders/{served_there}"), &parts).await;
