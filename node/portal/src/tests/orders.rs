@@ -90,7 +90,7 @@ async fn order_page_shows_the_remaining_records_when_either_province_is_down() {
 
     let unpaid = agent.get(&format!("/operator/orders/{}", OrderId::issue(now, sichuan(), 7))).await;
     unpaid.assert_error(503, "unavailable");
-    assert!(unpaid.text.contains(gap), "{}", unpaid.text);
+    assert!(unpaid.text.contains("The records of Sichuan are not available"), "{}", unpaid.text);
 
     let parts = [gap, diagram, "id=\"why\"", "a thing", "/operations/reverse_order?"];
     agent.assert_contains(&format!("/operator/orders/{served_here}"), &parts).await;
