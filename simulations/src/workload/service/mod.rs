@@ -12,11 +12,13 @@ mod desk;
 mod disputes;
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures::future::join_all;
 use mpss_api_types::Request;
 use mpss_domain::support::disputes::DisputeStatus;
 use mpss_domain::{BusinessDay, ProvinceId};
+use mpss_runtime::Clock;
 
 use self::desk::Desk;
 use self::disputes::{COURSES, Case, Plan, RIVALS};
@@ -32,6 +34,8 @@ use crate::scenario::CustomerService;
 /// Number of days after which the workload ends even if a dispute is open.
 const DAYS_MAX: u32 = 30;
 const HOUR_MS: u64 = 3_600_000;
+/// Time within which a delivered order is evicted if `topology.hot_ms` is 1000.
+const EVICTION_TIME: Duration = Duration::from_secs(3);
 
 /// The workload of a scenario with customer service.
 pub(crate) struct ServiceWorkload {
@@ -137,6 +141,10 @@ impl ServiceWorkload {
             purchases.push(Box::pin(self.buy(buyer, plans)));
         }
         let bought = join_all(purchases).await;
+        // In production, most disputes are about orders that have been evicted.
+        if day == 0 {
+            self.country().clock().sleep(EVICTION_TIME).await;
+        }
         // Only a delivered order can be disputed.
         self.idle_states().await?;
         let (mut openings, mut complaints) = (Vec::new(), Vec::new());
