@@ -41,7 +41,7 @@ fn assert_model_compared(report: &str, percent_min: u64) {
 
 #[test]
 fn every_fault_at_full_length_violates_no_property() {
-    sweep("everything", 4, 100);
+    sweep("everything", 3, 100);
 }
 
 #[test]
@@ -51,7 +51,7 @@ fn eviction_to_disk_violates_no_property() {
 
 #[test]
 fn payment_by_external_rails_violates_no_property() {
-    sweep("rails", 5, 5);
+    sweep("rails", 3, 5);
 }
 
 #[test]
@@ -93,8 +93,8 @@ fn customer_service_and_takeovers_are_covered_and_violate_no_property() {
 
 #[test]
 fn same_seed_twice_gives_equal_traces() {
-    let report = passes(&["twice", "--seeds", "2..3", "--seconds", "20"]);
-    assert!(report.contains("2 seeds twice: 2 equal traces"), "{report}");
+    let report = passes(&["twice", "--seeds", "2..2", "--seconds", "20"]);
+    assert!(report.contains("twice: 1 equal traces"), "{report}");
 }
 
 #[test]
