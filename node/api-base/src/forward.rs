@@ -1,7 +1,9 @@
 //! Forwarding of a request to the province that owns its record. A request is forwarded unchanged and at most once.
 
 use axum::body::Body;
-use axum::http::header::{CONTENT_DISPOSITION, CONTENT_ENCODING, CONTENT_TYPE, LOCATION, RETRY_AFTER};
+use axum::http::header::{
+    CONTENT_DISPOSITION, CONTENT_ENCODING, CONTENT_TYPE, LOCATION, RETRY_AFTER, X_CONTENT_TYPE_OPTIONS,
+};
 use axum::http::{HeaderName, HeaderValue, StatusCode};
 use axum::response::Response;
 use mpss_core::request_error::RequestError;
@@ -24,6 +26,9 @@ static REQUEST_HEADERS: [HeaderName; 6] =
 /// The response headers that are returned to the caller.
 static RESPONSE_HEADERS: [HeaderName; 7] =
     [CONTENT_TYPE, CONTENT_DISPOSITION, LOG_INDEX, REPLAYED, RETRY_AFTER, NOT_DONE, LOCATION];
+/// The media types that another province's reply may keep. A browser renders none of them as a page, and runs none.
+const PASSIVE_TYPES: [&str; 5] =
+    ["application/json", "application/problem+json", "application/x-ndjson", "text/csv", "text/plain"];
 
 /// Marks a request to a former home province, which must not forward it.
 pub static FORMER_HOME: HeaderName = HeaderName::from_static("mpss-former-home");
@@ -75,7 +80,8 @@ impl ApiParts {
     }
 }
 
-/// Converts another province's reply to a response.
+/// Converts another province's reply to a response. A reply that is not of a passive type becomes a download, because
+/// the portals serve attachments in their own origin, where a page or a script would act as the user.
 pub fn into_response(reply: PeerReply) -> HandlerResult {
     let mut response = Response::new(Body::from(reply.body));
     // An invalid status cannot have come from one of our nodes.
@@ -87,5 +93,42 @@ pub fn into_response(reply: PeerReply) -> HandlerResult {
             response.headers_mut().insert(name, value);
         }
     }
+    let headers = response.headers_mut();
+    if headers.get(CONTENT_TYPE).is_some_and(|given| !is_passive(given)) {
+        headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/octet-stream"));
+        headers.insert(X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
+    }
     Ok(response)
+}
+
+fn is_passive(content_type: &HeaderValue) -> bool {
+    let text = content_type.to_str().unwrap_or_default();
+    let media_type = text.split_once(';').map_or(text, |(media_type, _)| media_type);
+    // Of a list of types, browsers use the last.
+    PASSIVE_TYPES.contains(&media_type) && !text.contains(',')
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn reply_that_a_browser_could_render_or_run_becomes_a_download() {
+        let download = "application/octet-stream";
+        for (given, expected) in [
+            ("application/json", "application/json"),
+            ("text/csv; charset=utf-8", "text/csv; charset=utf-8"),
+            (download, download),
+            ("text/html", download),
+            ("text/javascript", download),
+            ("image/svg+xml", download),
+            ("text/plain; charset=utf-8, text/html", download),
+        ] {
+            let headers = vec![("content-type".to_owned(), given.to_owned())];
+            let reply = PeerReply { status: 200, headers, body: bytes::Bytes::new() };
+            let response = into_response(reply).expect("the status is valid");
+            assert_eq!(response.headers()[CONTENT_TYPE], expected, "{given}");
+            assert_eq!(response.headers().contains_key(X_CONTENT_TYPE_OPTIONS), expected == download, "{given}");
+        }
+    }
 }
