@@ -117,7 +117,8 @@ pub(super) async fn download(api: &ApiState, call: &ApiRequest) -> HandlerResult
     let file = read(api, call, |_, row| row.evidence.get(position).map(|evidence| evidence.file.clone()))?;
     let missing =
         || Problem::refused(Refusal::DisputeNotFound).for_path_resource().with_detail("there is no such file");
-    let file = file.ok_or_else(missing)?;
+    let mut file = file.ok_or_else(missing)?;
+    file.name = Reader::of(call)?.text(&file.name);
     attachments::serve(api, &file).await
 }
 

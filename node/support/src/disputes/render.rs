@@ -49,7 +49,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Returns a free text. The access check masks it only for users, and not for an SP's server.
-    fn text(self, text: &str) -> String {
+    pub(super) fn text(self, text: &str) -> String {
         if matches!(self, Self::Merchant(_)) { mask_text(text) } else { text.to_owned() }
     }
 }

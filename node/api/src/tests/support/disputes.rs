@@ -107,6 +107,25 @@ async fn contested_dispute_is_decided_appealed_and_seen_only_by_its_parties() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn number_in_a_file_name_is_masked_in_the_merchants_download() {
+    let api = TestApi::open().await;
+    api.account(1, 10).await;
+    let shop = api.partner(SpKeyAlgorithm::HmacSha256, 1).await;
+    let order = delivered(&api, &shop, "buy").await;
+    let opened = api.execute(claim(&order, "open", 1)).await.is(201);
+    let files = format!("{}/attachments", opened.header("location").unwrap());
+    let upload = TestRequest::post(format!("{files}?name=18912345678.txt"), "file", &Value::Null);
+    let upload = upload.header("content-type", "application/octet-stream").body("a receipt");
+    api.execute(upload.subscriber(local(1))).await.is(200);
+
+    let path = format!("{files}/1");
+    let own = api.execute(TestRequest::get(&path).subscriber(local(1))).await.is(200);
+    let merchants = api.as_sp(&shop, TestRequest::get(of_sp(&path))).await.is(200);
+    let has_number = [own, merchants].map(|file| file.header("content-disposition").unwrap().contains("18912345678"));
+    assert_eq!(has_number, [true, false]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn ignored_disputes_of_evicted_orders_are_refunded_once_and_listed_in_scope() {
     let api = TestApi::open().await;
     let account = api.account(1, 10).await;
