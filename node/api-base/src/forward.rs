@@ -81,7 +81,7 @@ impl ApiParts {
 }
 
 /// Converts another province's reply to a response. A reply that is not of a passive type becomes a download, because
-/// the portals serve attachments in their own origin, where a page or a script would act as the user.
+/// the portals serve attachments in their own origin, where a script would have the user's session.
 pub fn into_response(reply: PeerReply) -> HandlerResult {
     let mut response = Response::new(Body::from(reply.body));
     // An invalid status cannot have come from one of our nodes.
