@@ -113,6 +113,9 @@ pub(crate) fn cells(lang: Lang, action: &str, change: &ApprovalChange) -> [Cell;
             | Permission::PasswordReset
             | Permission::PasswordUnlock,
         ) => identity_check(lang, change),
+        Some(Permission::OrderRefund) if change.field == "amount" => {
+            [&field_labels::label(lang, &change.field), &change.before, &change.after].map(Cell::text)
+        }
         _ => [&change.field, &change.before, &change.after].map(Cell::text),
     }
 }

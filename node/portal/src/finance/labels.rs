@@ -209,7 +209,7 @@ pub(super) fn consequence(resolution: Resolution, lang: Lang) -> &'static str {
 }
 
 /// Returns the label of a ledger account type, the part of an account name before the colon.
-pub(super) fn account(kind: &str, lang: Lang) -> &str {
+pub(crate) fn account(kind: &str, lang: Lang) -> &str {
     let (zh, en) = match kind {
         "wallets" => ("用户钱包余额", "Subscriber wallets"),
         "sp_payable" => ("应付商户款", "Merchant payables"),

@@ -12,7 +12,7 @@ use serde_json::json;
 use crate::builder::{Cell, Form, PageBuilder, Table};
 use crate::finance::approval::{Description, changed_term, describe};
 use crate::finance::console::{Console, selected_ids};
-use crate::finance::days;
+use crate::finance::{days, labels};
 use crate::labels::label;
 use crate::request::{PageRequest, PageResult};
 use crate::routes::{PENDING_APPROVALS, WORK_ORDERS};
@@ -55,7 +55,7 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
     let mut page = PageBuilder::new(request, request.t("待复核", "Pending approvals"), PENDING_APPROVALS);
     if let Some(approval) = decided {
         let status = label(request.lang, if approval.status == "done" { "approved" } else { &approval.status });
-        page.status(format!("{status} · {} · {}", title(request, &approval), approval.about.join(" · ")));
+        page.status(format!("{status} · {} · {}", title(request, &approval), about(&approval)));
         if let Some(code) = approval.approver_code {
             page.figures(vec![(request.t("激活码", "Activation code"), Cell::text(code))]);
             page.hint(request.t(
@@ -100,6 +100,28 @@ fn title<'a>(request: &PageRequest, approval: &'a ApprovalResponse) -> &'a str {
         .map_or(&approval.permission, |permission| request.t(permission.rule().zh, permission.rule().en))
 }
 
+/// Returns what a request is about. A request of account recovery begins with an internal name, which is left out.
+fn about(approval: &ApprovalResponse) -> String {
+    let is_recovery = matches!(
+        Permission::from_name(&approval.permission),
+        Some(
+            Permission::LossLift
+                | Permission::IdDocumentRecord
+                | Permission::PasswordReset
+                | Permission::PasswordUnlock
+        )
+    );
+    approval.about.get(usize::from(is_recovery)..).unwrap_or_default().join(" · ")
+}
+
+/// Returns the label of a ledger account for a user who may not read accounting data. The owner stays an id.
+fn account_label(request: &PageRequest, name: &str) -> String {
+    match name.split_once(':') {
+        Some((kind, owner)) => format!("{} · {owner}", labels::account(kind, request.lang)),
+        None => labels::account(name, request.lang).to_owned(),
+    }
+}
+
 /// Returns the amount and the fees of the adjustment or settlement that awaits this approval, without signs.
 fn finance_amount(state: &State, approval: &ApprovalResponse) -> Option<[Money; 2]> {
     let id = approval.about.first()?;
@@ -122,7 +144,7 @@ fn add_request(
     approval: &ApprovalResponse,
 ) {
     page.heading(title(request, approval));
-    let plain = || Description { subject: Cell::text(approval.about.join(" · ")), ..Description::default() };
+    let plain = || Description { subject: Cell::text(about(approval)), ..Description::default() };
     let Description { subject, facts: details, tables, covered } =
         console.and_then(|console| describe(console, approval)).unwrap_or_else(plain);
     let requested_at = approval.approval_id.parse::<ApprovalId>().ok().map(IssuedId::issued_at);
@@ -140,8 +162,10 @@ fn add_request(
     facts.extend(details);
     for posting in &approval.postings {
         let side = if posting.amount.starts_with('-') { request.t("贷", "Credit") } else { request.t("借", "Debit") };
-        let account =
-            console.map_or_else(|| posting.account.clone(), |console| days::account(console, &posting.account));
+        let account = console.map_or_else(
+            || account_label(request, &posting.account),
+            |console| days::account(console, &posting.account),
+        );
         facts.push((side, Cell::yuan(posting.amount.trim_start_matches('-')).caption(account)));
     }
     facts.extend(approval.sms.iter().map(|text| (request.t("短信", "SMS"), Cell::text(text))));
