@@ -16,6 +16,8 @@ const NOTICES: &[(&str, &str, &str)] = &[
     ("suspend_sp", "已停用该商户。", "The merchant was suspended."),
     ("suspend_user", "已停用该用户。", "The user was suspended."),
     ("revoke_token", "已吊销该令牌。", "The token was revoked."),
+    ("check_identity", "身份核验已通过。", "The identity check has passed."),
+    ("report_loss", "已挂失，该号码的全部账户已冻结。", "The loss is reported, and all accounts are frozen."),
     ("work_order_passed_on", "工单已转出。", "The work order was passed on."),
     ("product_approved", "商品已通过审核。", "The product was approved."),
     ("product_rejected", "商品已驳回。", "The product was rejected."),

@@ -33,7 +33,7 @@ pub(crate) fn start<'a>(
     };
     let text = |text| Cell::text(in_language(request, text));
     let next = match why.staff_action {
-        Some(_) => request.t("客户可以", "The customer can"),
+        Some(_) => request.t("告知用户", "Tell the caller"),
         None => request.t("下一步", "Next step"),
     };
     let article = Cell::text(request.t("查看帮助文章", "Read the article")).link(format!("{HELP}/{}", why.article));
@@ -41,7 +41,7 @@ pub(crate) fn start<'a>(
         page.lead(in_language(request, &why.sentence));
         page.facts(vec![
             (next, text(&why.customer_action)),
-            (request.t("客服可以", "Staff can"), why.staff_action.as_ref().map(text).unwrap_or_default()),
+            (request.t("客服处理", "Your next step"), why.staff_action.as_ref().map(text).unwrap_or_default()),
             (request.t("帮助", "Help"), article),
         ]);
     });

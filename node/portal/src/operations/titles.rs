@@ -43,6 +43,7 @@ const BUTTONS: &[(&str, &str, &str)] = &[
     ("get_prizes", "待领奖金", "Prizes"),
     ("get_stock", "卡密库存", "Card stock"),
     ("install_number_plan", "更新号段表", "Install plan"),
+    ("list_rejections", "被拒绝的购买", "Rejected purchases"),
     ("list_sms", "短信记录", "SMS messages"),
     ("list_sp_keys", "商户密钥", "Keys"),
     ("port_number", "携号转网", "Port a number"),

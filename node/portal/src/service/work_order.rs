@@ -212,9 +212,17 @@ fn add_forms(page: &mut PageBuilder<'_>, row: &WorkOrderResponse, path: &str) {
     }
     if allows(row, "assign") {
         let assignee = input("assignee", lang.t("同事的用户名", "Colleague's user name")).required();
+        page.heading(lang.t("转派给同事", "Assign to a colleague"));
         page.form(action_form(path, "assign").field(assignee).quiet(lang.t("转派", "Assign")));
     }
     if allows(row, "link") {
+        page.heading(lang.t("关联订单或商户", "Link an order or a merchant"));
+        if row.customer == "subscriber" && allows(row, "escalate") {
+            page.hint(lang.t(
+                "投诉或退款申请关联外省销售的订单后，将自动升级至二线。",
+                "Linking an order that another province sold escalates a complaint or a refund request.",
+            ));
+        }
         let form = action_form(path, "link").field(input("order", lang.t("订单号", "Order ID")));
         page.form(form.field(input("sp", lang.t("商户编号", "Merchant ID"))).quiet(lang.t("关联", "Link")));
     }

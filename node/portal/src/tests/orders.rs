@@ -33,7 +33,7 @@ async fn refused_order_is_explained_to_staff_its_merchant_and_its_buyer() {
     let (cause, number) = ("refused to deliver", local(1).to_string());
 
     let (mut agent, path) = (site.staff_user("mei").await, format!("/operator/orders/{refused}"));
-    let parts = [cause, "Staff can", "href=\"/help/", "class=\"sequence", "class=\"hop ", "The order is reversed"];
+    let parts = [cause, "Your next step", "href=\"/help/", "class=\"sequence", "class=\"hop ", "The order is reversed"];
     let page = agent.assert_contains(&path, &parts).await;
     assert!(page.find(cause) < page.find("Payment ID"), "the sentence comes first: {page}");
     // The content security policy forbids inline styles.
@@ -42,7 +42,7 @@ async fn refused_order_is_explained_to_staff_its_merchant_and_its_buyer() {
     }
     let parts = ["1.00 yuan goes back to the wallet", "/operations/refund_order?", "/operations/reverse_order?"];
     agent.assert_contains(&format!("/operator/orders/{delivered}"), &parts).await;
-    agent.assert_contains(&format!("{path}?lang=zh"), &["商户拒绝发货", "客服可以", "北京时间"]).await;
+    agent.assert_contains(&format!("{path}?lang=zh"), &["商户拒绝发货", "客服处理", "北京时间"]).await;
     let unmasked = site.staff_user("chen").await.submit(&path, &path, &[("unmask_reason", "call back")]).await;
     assert!(unmasked.text.contains(&number), "{}", unmasked.text);
 
@@ -51,7 +51,7 @@ async fn refused_order_is_explained_to_staff_its_merchant_and_its_buyer() {
     let sold = site.staff_user("zhu").await.assert_contains(&format!("/sp/orders/{refused}"), &["id=\"why\""]).await;
     assert!(!sold.contains(&number), "{sold}");
     for page in [own, sold] {
-        assert!(!page.contains("Staff can") && !page.contains("class=\"sequence"), "{page}");
+        assert!(!page.contains("Your next step") && !page.contains("class=\"sequence"), "{page}");
     }
 }
 
