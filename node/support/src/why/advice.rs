@@ -190,8 +190,8 @@ advice! {
     ASK_MERCHANT "not-delivered" WITHDRAW,
         "如仍需要，请向商户了解原因后重新购买，或另选商品。"
         "Ask the merchant for the reason before you buy again, or choose another product."
-        "无需再办退款。客户要求说明原因的，创建商户工单。"
-        "No refund is needed. If the customer wants the reason, open a merchant work order.";
+        "无需再办退款。客户要求说明原因的，在其工单中询问商户；外省商户则升级至二线。"
+        "No refund is needed. If the customer wants the reason, ask the merchant in the work order; for a merchant of another province, escalate it.";
     STAFF_REVERSED "refunds" WITHDRAW,
         "请核对退回的款项；如仍需要该商品，请重新购买。"
         "Check that the money is back, and buy again if you still want the product."
