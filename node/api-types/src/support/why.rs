@@ -75,9 +75,10 @@ pub struct TimelineParticipant {
 /// One step of an order's timeline.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct TimelineStep {
-    /// Time of the step, by the clock of `province`. For a step that describes a present state, the time of the request.
+    /// Time of the step, by the clock of `province`. Absent if the step describes a present state or has not happened.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(format = DateTime)]
-    pub at: String,
+    pub at: Option<String>,
     /// The province that recorded the step, or that has not answered.
     #[schema(example = "44")]
     pub province: String,

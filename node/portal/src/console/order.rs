@@ -150,7 +150,7 @@ fn add_timeline(page: &mut PageBuilder<'_>, why: &WhyResponse) {
         [
             Cell::text(in_language(request, &step.text)).highlighted(step.failed),
             Cell::nowrap(request.province_name(&step.province)),
-            Cell::timestamp(&step.at),
+            step.at.as_deref().map_or_else(Cell::default, Cell::timestamp),
         ]
     });
     page.section(request.t("订单进度", "Timeline"), Table::new(headings).with_rows(rows));
@@ -165,6 +165,10 @@ fn diagram(request: &PageRequest, why: &WhyResponse) -> Diagram {
         ..Lifeline::default()
     });
     let column = |id: &str| why.participants.iter().position(|participant| participant.id == id);
+    let time = |step: &TimelineStep| field::time("at", step.at.as_deref()?).ok().map(|at| at.0);
+    let end = why.timeline.iter().filter_map(time).max().unwrap_or_default();
+    // A step without a time has no place on the axis, but the diagram must not hide that records are missing.
+    let steps = why.timeline.iter().filter(|step| step.at.is_some() || step.kind == "no_answer");
     let event = |step: &TimelineStep| {
         let text = in_language(request, &step.text).to_owned();
         let event = match column(&step.from).zip(column(&step.to)).filter(|_| step.kind != "no_answer") {
@@ -176,12 +180,12 @@ fn diagram(request: &PageRequest, why: &WhyResponse) -> Diagram {
             Some((lifeline, _)) => Event::Note(lifeline, text),
             None => Event::Banner(Banner::Fault, text),
         };
-        (field::time("at", &step.at).map_or(0, |at| at.0), event)
+        (time(step).unwrap_or(end), event)
     };
     Diagram {
         description: request.t("订单进度的时序图", "Sequence diagram of the timeline").to_owned(),
         lifelines: lifelines.collect(),
-        events: why.timeline.iter().map(event).collect(),
+        events: steps.map(event).collect(),
         faults: Vec::new(),
     }
 }

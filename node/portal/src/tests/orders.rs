@@ -41,7 +41,9 @@ async fn refused_order_is_explained_to_staff_its_merchant_and_its_buyer() {
         assert!(!page.contains(hidden), "{hidden}: {page}");
     }
     let parts = ["1.00 yuan goes back to the wallet", "/operations/refund_order?", "/operations/reverse_order?"];
-    agent.assert_contains(&format!("/operator/orders/{delivered}"), &parts).await;
+    let page = agent.assert_contains(&format!("/operator/orders/{delivered}"), &parts).await;
+    let (table, diagram) = page.split_once("class=\"sequence").unwrap();
+    assert!(table.contains("not settled yet") && !diagram.contains("not settled yet"), "it has no time: {page}");
     agent.assert_contains(&format!("{path}?lang=zh"), &["商户拒绝发货", "客服处理", "北京时间"]).await;
     let unmasked = site.staff_user("chen").await.submit(&path, &path, &[("unmask_reason", "call back")]).await;
     assert!(unmasked.text.contains(&number), "{}", unmasked.text);

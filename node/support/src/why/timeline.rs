@@ -290,6 +290,19 @@ impl Event {
         }
     }
 
+    /// Returns `false` if the event is a present state, whose entry's time serves only to order it.
+    pub(super) const fn has_time(&self) -> bool {
+        !matches!(
+            self,
+            Self::NoPayment
+                | Self::NoWebhooks { .. }
+                | Self::NoAnswer { .. }
+                | Self::Reconciled { .. }
+                | Self::DayClose { status: DayStatus::Open, .. }
+                | Self::Settlement { state: None, .. }
+        )
+    }
+
     /// Returns the event's exchange and its rank there. Events of a lower rank are its causes.
     fn position(&self) -> (Exchange, u8) {
         use Exchange::{Closing, Purchase, Reversal, Unrelated};

@@ -76,7 +76,7 @@ pub(super) fn describe(timeline: &Timeline, audience: Audience) -> (Vec<Timeline
     let step = |entry: &Entry| {
         let Line { kind, arrow: (from, to), text, failed } = writer.line(entry);
         TimelineStep {
-            at: entry.at.min(TIME_MAX).to_string(),
+            at: entry.event.has_time().then(|| entry.at.min(TIME_MAX).to_string()),
             province: timeline.province_of(entry).to_string(),
             from: id(from).to_owned(),
             to: id(to).to_owned(),
