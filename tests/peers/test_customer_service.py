@@ -198,6 +198,7 @@ def test_password_reset_by_both_lines_shows_no_secret_to_staff(site):
 
     answer_questions("bank_card")
     desk.expect_refusal("identity_not_proved")
+    desk.wait_for_text("Failed checks by phone today: 1 of 5")
     answer_questions("cash")
     site.operate("reset_password", purpose="Forgotten password")
     approval = desk.driver.current_url.split("?id=")[1]

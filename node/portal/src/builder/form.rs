@@ -225,6 +225,11 @@ impl Form {
         Self { confirmation: Some((opener, consequence.to_owned())), ..self }.with(opener, "danger", "")
     }
 
+    /// Like [`Self::confirm`], for an action that does no harm.
+    pub(crate) fn collapsed(self, opener: &'static str, hint: &str) -> Self {
+        Self { confirmation: Some((opener, hint.to_owned())), ..self }.with(opener, "", "")
+    }
+
     fn with(mut self, label: &str, class: &'static str, decision: &'static str) -> Self {
         self.buttons.push(Button { label: label.to_owned(), class, decision });
         self

@@ -22,6 +22,7 @@ use crate::layout::{FormError, status_of};
 use crate::notice;
 use crate::request::{ErrorPage, PageRequest, PageResult, WORK_ORDER};
 use crate::routes::{BOTH, GET, OPERATIONS, PENDING_APPROVALS, POST, Pages};
+use crate::service::recovery::{self, CHECK_IDENTITY};
 use crate::upload::Upload;
 
 mod catalogue;
@@ -160,6 +161,12 @@ async fn submit(mut request: PageRequest) -> PageResult {
         return Err(request.not_found().into());
     }
     let outcome = send(&request, operation, &request.form, file).await;
+    let refusal = outcome.as_ref().err().filter(|problem| operation.id == CHECK_IDENTITY && problem.status < 500);
+    if let (Some(problem), Some(path)) = (refusal, back(&request.form))
+        && let Some(page) = Box::pin(recovery::refused_check(&request, path, problem)).await
+    {
+        return Ok(page);
+    }
     let next = match &outcome {
         Ok(Outcome::Json(response)) if response["secret"].is_null() => match response["approval_id"].as_str() {
             Some(id) => (operation.id != REPEATED).then(|| format!("{PENDING_APPROVALS}?id={id}")),

@@ -1,6 +1,8 @@
 //! Loss reports, identity checks, password resets and unlocks, as a section of the subscriber's page. Its forms submit
-//! the generated operations, which also show their refusals.
+//! the generated operations, which also show their refusals, except those of an identity check.
 
+use axum::response::Response;
+use mpss_api::ApiProblem;
 use mpss_api_types::support::recovery::{RecoveryResponse, recovery};
 use mpss_domain::staff::Permission;
 use mpss_domain::{Msisdn, State};
@@ -11,6 +13,9 @@ use crate::lang::Lang;
 use crate::layout::china_time;
 use crate::request::PageRequest;
 use crate::routes::WORK_ORDERS;
+
+/// The operation whose refusals [`refused_check`] shows.
+pub(crate) const CHECK_IDENTITY: &str = "check_identity";
 
 /// Tells an agent of the subscriber's home province whether the agent has verified the caller.
 pub(crate) fn add_caller_status(page: &mut PageBuilder<'_>, msisdn: Msisdn) {
@@ -62,7 +67,7 @@ pub(crate) async fn subscriber_section(request: &PageRequest, page: &mut PageBui
     }
     let check = status.identity_check.as_ref().filter(|check| Some(check.agent.as_str()) == request.staff_name());
     if let Some(check) = check {
-        let id_document = Field::input("id_document_end", id_document_label(lang), ID_INPUT).required();
+        let id_document = id_document_field(lang).required();
         let steps = [
             (
                 form("lift_loss_report").filter(|_| status.loss_report.is_some()),
@@ -95,38 +100,59 @@ pub(crate) async fn subscriber_section(request: &PageRequest, page: &mut PageBui
             }
         }
     }
-    if let Some(form) = form("check_identity") {
-        page.form(identity_form(lang, form, status.id_document_valid_from.is_some()));
+    if let Some(form) = form(CHECK_IDENTITY) {
+        page.form(identity_form(request, form, &status));
     }
 }
 
-const ID_INPUT: &str = "maxlength=4 autocomplete=off spellcheck=false";
-
-fn id_document_label(lang: Lang) -> &'static str {
-    lang.t("证件号码后四位", "Last four characters of the ID document")
+/// Returns the questions again with `problem`, for an agent who came from the page `back`. Returns `None` if the submitted
+/// number cannot be read.
+pub(crate) async fn refused_check(request: &PageRequest, back: &str, problem: &ApiProblem) -> Option<Response> {
+    let (lang, number) = (request.lang, request.form.get("msisdn"));
+    let masked = number.parse::<Msisdn>().ok()?.masked();
+    let status = request.api().call(recovery(number)).await.ok()?;
+    let form = request.row_action(CHECK_IDENTITY, back, &[("msisdn", number)])?;
+    let max = request.portal.context.replica.read(|state| state.service_policy().identity_failures_max);
+    let failures = status.identity_failures;
+    let mut page = PageBuilder::new(request, &format!("{} {masked}", lang.t("核验身份", "Check identity")), back);
+    page.quiet_button(lang.t("← 返回", "← Back"), back);
+    page.note(&lang.t(
+        format!("今日电话核验已失败 {failures} 次，累计 {max} 次将锁定至今日24时，其间只能到营业厅办理。系统不提示哪一项有误。"),
+        format!("Failed checks by phone today: {failures} of {max}. At the limit, only an outlet can check until midnight. The wrong answer is never named."),
+    ));
+    page.form(identity_form(request, form, &status));
+    Some(page.render(Some(problem)))
 }
 
-fn identity_form(lang: Lang, form: Form, has_id_document: bool) -> Form {
+fn id_document_field(lang: Lang) -> Field {
+    let label = lang.t("证件号码后四位", "Last four characters of the ID document");
+    Field::input("id_document_end", label, "maxlength=4 autocomplete=off spellcheck=false")
+}
+
+/// Adds the questions to `form`. It keeps the submitted answers, except for the ID document, which staff pages never show.
+fn identity_form(request: &PageRequest, form: Form, status: &RecoveryResponse) -> Form {
+    let lang = request.lang;
+    let input = |name: &'static str, zh: &'static str, en: &'static str, attributes: &'static str| {
+        Field::input(name, lang.t(zh, en), attributes).value(request.form.get(name))
+    };
     let methods = ["", "cash", "recharge_card", "bank_card"].map(|method| (method, label(lang, method)));
-    let (month, sum) = ("type=month placeholder=2026-01", "class=sum inputmode=decimal autocomplete=off");
-    let fields = [
-        has_id_document.then(|| Field::input("id_document_end", id_document_label(lang), ID_INPUT)),
-        Some(Field::input("opening_month", lang.t("开户月份", "Month of opening"), month)),
-        Some(Field::select("last_top_up.method", lang.t("最近一次充值：方式", "Last top-up: method"), methods)),
-        Some(Field::day("last_top_up.day", lang.t("最近一次充值：日期", "Last top-up: day"))),
-        Some(Field::day("recent_order.day", lang.t("30天内的订单：日期", "An order of the last 30 days: day"))),
-        Some(Field::input("recent_order.amount", lang.t("该订单的金额（元）", "Its amount (yuan)"), sum)),
-        Some(Field::text("order_id", lang.t("或该订单的订单号", "Or its order number"))),
-        Some(Field::text(
-            "outlet",
-            lang.t("营业厅（仅限本人持证到场）", "Outlet (only in person, with an ID document)"),
-        )),
-    ];
+    let method = Field::select("last_top_up.method", lang.t("最近一次充值：方式", "Last top-up: method"), methods);
+    let (sum, day, text) = ("class=sum inputmode=decimal autocomplete=off", "type=date", "maxlength=200");
+    let id_document = status.id_document_valid_from.is_some().then(|| id_document_field(lang));
+    let fields = id_document.into_iter().chain([
+        input("opening_month", "开户月份", "Month of opening", "type=month placeholder=2026-01"),
+        method.value(request.form.get("last_top_up.method")),
+        input("last_top_up.day", "最近一次充值：日期", "Last top-up: day", day),
+        input("recent_order.day", "30天内的订单：日期", "An order of the last 30 days: day", day),
+        input("recent_order.amount", "该订单的金额（元）", "Its amount (yuan)", sum),
+        input("order_id", "或该订单的订单号", "Or its order number", text),
+        input("outlet", "营业厅（仅限本人持证到场）", "Outlet (only in person, with an ID document)", text),
+    ]);
     let how = lang.t(
         "请用户回答至少两个问题，照其所说填写，全部正确方可通过。不要提示，也不要读出本页的信息。",
         "Ask at least two questions, and enter the answers as given; all must be right. Give no hints, and read nothing aloud from this page.",
     );
-    fields.into_iter().flatten().fold(form.vertical(), Form::field).confirm(lang.t("核验身份", "Check identity"), how)
+    fields.fold(form.vertical(), Form::field).collapsed(lang.t("核验身份", "Check identity"), how)
 }
 
 fn facts(lang: Lang, status: &RecoveryResponse) -> Vec<(&'static str, Cell)> {

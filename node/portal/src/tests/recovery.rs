@@ -57,6 +57,13 @@ async fn subscriber_resets_the_password_alone_and_through_an_agent() {
     );
     let today = site.node.context.replica.read(|state| state.now().business_day().to_string());
     let about = [("msisdn", number.as_str()), ("back", page.as_str())];
+    let wrong = [about, [("opening_month", "2020-01"), ("id_document_end", "002X")]].concat();
+    let refused = agent.submit(&page, "/operations/check_identity", &wrong).await;
+    refused.assert_error(422, "identity_not_proved");
+    for part in ["Failed checks by phone today: ", " of 5. ", "Ask at least two questions", "value=\"2020-01\""] {
+        assert!(refused.text.contains(part), "{part}: {}", refused.text);
+    }
+    assert!(!refused.text.contains("value=\"002X\""), "{}", refused.text);
     let answers = [about, [("opening_month", &today[..7]), ("id_document_end", "002X")]].concat();
     let checked = agent.submit(&page, "/operations/check_identity", &answers).await;
     agent.assert_contains(&checked.location, &["Request a password reset", "You have verified the caller"]).await;
