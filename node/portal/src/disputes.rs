@@ -96,9 +96,9 @@ pub(crate) async fn send_entry(request: &PageRequest) -> Result<(), ApiProblem> 
 
 /// Attaches the uploaded file.
 pub(crate) async fn attach(request: &PageRequest, file: Option<Upload>) -> Result<(), ApiProblem> {
-    let call = disputes::attach(request.id(), request.form.get("name").trim()).with_key(key(request, "attach")?);
-    let body = file.ok_or(ErrorCode::BodyIncomplete)?.into_body();
-    request.api().upload(call, body).await.map(drop)
+    let file = file.ok_or(ErrorCode::BodyIncomplete)?;
+    let call = disputes::attach(request.id(), file.file_name()).with_key(key(request, "attach")?);
+    request.api().upload(call, file.into_body()).await.map(drop)
 }
 
 /// Returns the file whose `number` is in the query.

@@ -234,6 +234,10 @@ pub struct WorkOrderHandling {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "chen@00")]
     pub second_line_assignee: Option<String>,
+    /// How the second line has ended the last escalation, `answered` or `returned`, until staff next address the customer.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(example = "answered")]
+    pub second_line_result: Option<String>,
     /// A reason to escalate that the work order's links show.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "sp_of_other_province")]

@@ -56,9 +56,9 @@ fn table(request: &PageRequest, base: &str, rows: &[DisputeResponse]) -> Table {
         request.t(["争议", "商品", "金额", "状态", "期限"], ["Dispute", "Product", "Amount", "Status", "Due"]);
     Table::new(headings).with_rows(rows.iter().map(|row| {
         [
-            Cell::text(&row.dispute_id)
+            Cell::text(word(request.lang, &row.reason))
                 .link(request.record_link(base, &row.dispute_id))
-                .caption(word(request.lang, &row.reason)),
+                .caption(&row.dispute_id),
             Cell::text(&row.title).caption(&row.sp_name),
             Cell::yuan(&row.amount),
             badge(request, row),
@@ -156,7 +156,8 @@ async fn dispute_page(request: &PageRequest, problem: Option<&ApiProblem>) -> Pa
     let (base, lang) = (base(request)?, request.lang);
     let row = request.or_error_page(request.api_for_display().call(disputes::dispute(request.id())).await)?;
     let (path, is_staff) = (format!("{base}/{}", row.dispute_id), base == DISPUTES);
-    let mut page = PageBuilder::new(request, &format!("{} {}", lang.t("争议", "Dispute"), row.dispute_id), &path);
+    let title = format!("{}{}", lang.t("争议：", "Dispute: "), word(lang, &row.reason));
+    let mut page = PageBuilder::new(request, &title, &path);
     if request.query.get("pending") == "true" {
         page.status(
             lang.t("裁定已提交复核，复核通过后生效。", "The decision takes effect when a checker approves it.")
@@ -180,7 +181,7 @@ async fn dispute_page(request: &PageRequest, problem: Option<&ApiProblem>) -> Pa
     let order_link =
         (!is_staff || request.can(Permission::OrderRead)).then(|| request.record_link(orders, &row.order_id));
     page.facts(vec![
-        (lang.t("争议原因", "Ground"), Cell::text(word(lang, &row.reason))),
+        (lang.t("争议编号", "Dispute ID"), Cell::text(&row.dispute_id)),
         (lang.t("订单", "Order"), Cell::text(&row.order_id).link_if(order_link)),
         (lang.t("商品", "Product"), Cell::text(&row.title).caption(&row.sp_name)),
         (lang.t("用户", "Buyer"), Cell::text(&row.msisdn).caption(request.province_name(&row.home_province))),
@@ -256,10 +257,9 @@ fn add_forms(page: &mut PageBuilder<'_>, row: &DisputeResponse, path: &str) {
         page.form(entry(action).field(text_field(request, field)).vertical().button(label));
     }
     if may("attach") {
-        let name = Field::text("name", lang.t("文件名称", "File name")).required();
         let file =
-            Field::file(lang.t("证据文件（双方可见，不超过 5 MiB）", "Evidence, which both parties see (up to 5 MiB)"));
-        page.form(Form::post(format!("{path}/upload")).field(name).field(file).quiet(lang.t("上传", "Upload")));
+            Field::file(lang.t("证据文件（双方可见，不超过 5 MB）", "Evidence, which both parties see (up to 5 MB)"));
+        page.form(Form::post(format!("{path}/upload")).field(file).quiet(lang.t("上传", "Upload")));
     }
     if may("accept") {
         let consequence = lang.t(

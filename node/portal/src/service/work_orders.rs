@@ -134,9 +134,14 @@ fn table(request: &PageRequest, path: &str, rows: &[WorkOrderResponse]) -> Table
     }
     Table::new(headings).with_rows(rows.iter().map(|row| {
         let subject = work_orders::subject(lang, row, path);
+        let second_line = match row.handling.as_ref().and_then(|handling| handling.second_line_result.as_deref()) {
+            Some("answered") => lang.t("二线已答复，请告知客户", "The second line has answered; tell the customer"),
+            Some(_) => lang.t("二线已退回，请补充材料", "The second line has returned it; add what is missing"),
+            None => "",
+        };
         let mut cells = vec![
             subject.caption(format!("{} · {}", KINDS.of(lang, &row.kind), row.work_order_id)),
-            work_orders::status(lang, row),
+            work_orders::status(lang, row).caption(second_line),
             next_deadline(request, row),
             Cell::nowrap(china_time(&row.updated_at, 16)),
         ];

@@ -23,7 +23,7 @@ impl Browser<'_> {
         self.assert_contains(&response.location, &[]).await
     }
 
-    async fn attach_to_work_order(&mut self, page: &str, is_internal: bool, name: &str, file: &str) -> PageResponse {
+    pub(super) async fn attach_file(&mut self, page: &str, is_internal: bool, name: &str, file: &str) -> PageResponse {
         let (shown, part) = (self.get(page).await, "--cut\r\ncontent-disposition: form-data; name=");
         let fields = [
             ("form_token", shown.field("form_token")),
@@ -50,16 +50,16 @@ async fn complaint_is_escalated_answered_and_rated_and_its_customer_sees_nothing
 
     // The file exceeds the size limit of a form.
     let receipt = "paid\n".repeat(20_000);
-    assert_eq!(customer.attach_to_work_order(&own, false, "receipt.txt", &receipt).await.location, own);
+    assert_eq!(customer.attach_file(&own, false, "receipt.txt", &receipt).await.location, own);
     assert!(agent.get(&format!("{page}/file?entry=2")).await.text == receipt);
-    customer.attach_to_work_order(&own, false, "setup.exe", "MZ\0").await.assert_error(415, "unsupported_media_type");
+    customer.attach_file(&own, false, "setup.exe", "MZ\0").await.assert_error(415, "unsupported_media_type");
     for path in [own.clone(), format!("{own}/file?entry=2")] {
         assert_eq!(stranger.get(&path).await.status, StatusCode::NOT_FOUND, "{path}");
     }
 
     agent.assert_contains(&format!("{QUEUE}?view=unassigned"), &[&id]).await;
     agent.take_action(&page, "note", &[("text", "secret note")]).await;
-    assert_eq!(agent.attach_to_work_order(&page, true, "secret.txt", "log").await.location, page);
+    assert_eq!(agent.attach_file(&page, true, "secret.txt", "log").await.location, page);
     let mut escalation = [("operation", "escalate"), ("cause", ""), ("wanted", "a refund"), ("checked", "secret log")];
     let refused = agent.submit(&page, &format!("{page}/actions"), &escalation).await;
     assert!(refused.status.is_client_error() && refused.text.contains(">secret log</textarea>"), "{}", refused.text);
@@ -68,7 +68,10 @@ async fn complaint_is_escalated_answered_and_rated_and_its_customer_sees_nothing
     expert.assert_contains(&format!("{QUEUE}?view=second_line"), &[&id]).await;
     assert!(expert.take_action(&page, "pick_up", &[]).await.contains("The customer wants: a refund"));
     assert!(expert.take_action(&page, "answer", &[("text", "secret advice")]).await.contains("passed on"));
+    let (list, mark) = (format!("{QUEUE}?view=all"), "The second line has answered");
+    agent.assert_contains(&list, &[mark]).await;
     assert!(agent.take_action(&page, "solve", &[("text", "we have sent it")]).await.contains("secret advice"));
+    assert!(!agent.assert_contains(&list, &[&id]).await.contains(mark));
 
     let shown = customer.assert_contains(&own, &["we have sent it", "Open to objection until"]).await;
     assert!(!shown.contains("secret") && !shown.contains(">mei<"), "{shown}");

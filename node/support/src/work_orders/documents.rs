@@ -98,9 +98,21 @@ fn handling(state: &State, row: &WorkOrder, now: LogTime) -> WorkOrderHandling {
         escalation_reason: row.escalation.map(|open| open.reason.name().to_owned()),
         pick_up_due: row.escalation.filter(|open| open.assignee.is_none()).map(|open| open.pick_up_due.to_string()),
         second_line_assignee: row.escalation.and_then(|open| open.assignee).map(|name| name.to_string()),
+        second_line_result: second_line_result(row).map(|kind| kind.name().to_owned()),
         suggested_escalation: is_suggested.then(|| EscalationReason::SpOfOtherProvince.name().to_owned()),
         overdue: row.overdue(now).map(|(deadline, _)| deadline.name().to_owned()).collect(),
     }
+}
+
+/// Returns the second line's answer or return, unless the first line has acted on it.
+fn second_line_result(row: &WorkOrder) -> Option<EntryKind> {
+    let result = row.entries_for(Audience::Internal).fold(None, |result, entry| match (entry.kind, &entry.author) {
+        (EntryKind::Answered | EntryKind::Returned, _) => Some(entry.kind),
+        (EntryKind::Escalated | EntryKind::Solved | EntryKind::Called, _) => None,
+        (EntryKind::Message, Author::Staff(_)) if entry.audience == Audience::Customer => None,
+        _ => result,
+    });
+    result.filter(|_| row.status.is_open())
 }
 
 fn entry(state: &State, entry: &WorkOrderEntry, number: u32, reader: Audience) -> EntryResponse {
