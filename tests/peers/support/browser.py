@@ -34,6 +34,9 @@ class Browser:
         profile = os.path.join(directory, f"profile-{width}-{language}-{os.urandom(4).hex()}")
         for argument in ("--headless=new", "--no-sandbox", "--disable-dev-shm-usage", "--disable-gpu", f"--user-data-dir={profile}"):
             options.add_argument(argument)
+        # Headless Chromium would still draw its toolbar and start renderers that no test uses.
+        options.add_argument("--kiosk")
+        options.add_argument("--disable-features=BackForwardCache,RenderDocument,SpareRendererForSitePerProcess,WebUIOmniboxPopup,WebUIOmniboxAimPopup")
         # The browser does not trust the demo's root CA.
         options.accept_insecure_certs = True
         # Pages must work without JavaScript, as on WAP phones.
@@ -136,10 +139,12 @@ class Browser:
         return self.retry_if_stale(lambda: self.one(selector).get_attribute(name))
 
     def fill(self, form, **fields):
+        """Enters each text at once, as an input method does. Single keystrokes take twice the CPU time."""
+        focus = "const field = arguments[0]; field.focus(); field.value = ''; return field === document.activeElement && !field.readOnly"
         for name, value in fields.items():
-            field = self.one(f"{form} [name={name}]")
-            field.clear()
-            field.send_keys(value)
+            if not self.driver.execute_script(focus, self.one(f"{form} [name={name}]")):
+                raise CheckFailed(f"{self.driver.current_url}: the field {name} accepts no input")
+            self.driver.execute_cdp_cmd("Input.insertText", {"text": str(value)})
 
     def submit(self, form, **fields):
         """Fills in a form and presses its first button."""
