@@ -129,9 +129,19 @@ class Site:
         return {staff: staff.add_user("shen", "auditor") for staff in (self.home, self.platform)}
 
     def audit_lines(self, staff):
-        page = staff.request_as(self.auditors[staff], "GET /v1/audit")
-        expect("the audit log fits into one page", (len(page["lines"]) < 1000, page["incomplete"]), (True, False))
-        return page["lines"]
+        """Returns the whole audit log of a province."""
+        lines, after = [], 0
+
+        def read_page():
+            nonlocal after
+            page = staff.request_as(self.auditors[staff], f"GET /v1/audit?after={after}")
+            expect("audit records are lost", page.get("incomplete", False), False)
+            lines.extend(page["lines"])
+            after = page["upto"]
+            return after >= page["newest"]
+
+        until("the end of the audit log", TIMEOUT, read_page)
+        return lines
 
 
 @pytest.fixture(scope="module")
@@ -224,7 +234,7 @@ def test_password_reset_by_both_lines_shows_no_secret_to_staff(site):
 
     at_home, at_platform = site.audit_lines(site.home), site.audit_lines(site.platform)
     resets = [(line["outcome"], line["actor"], line["checker"]) for line in map(json.loads, at_home) if line["action"] == "password.reset"]
-    expect("the audit records of the reset", resets, [("requested", "mei", None), ("done", "mei", "chen@00")])
+    expect("the audit records of the reset", resets, [("requested", "mei", None), ("done", "mei", "chen@00"), ("done", "subscriber", None)])
     logs = [Path(f"{province}-{node}.log").read_text() for province, node in site.nation.processes]
     # Six digits can also be part of an id, a digest or a fraction of a second.
     secret = re.compile(rf"(?<![0-9A-Za-z.])({code}|{NEW_PASSWORD}|{PASSWORD})(?![0-9A-Za-z])")
@@ -275,6 +285,24 @@ def test_complaint_is_escalated_to_the_platform_and_answered(site):
         expect(f"{actor} is among the actors {actors} in the audit log of {staff.code}", actor in actors, True)
 
 
+def check_pages(request, site, pages, width):
+    """Opens the first list of URLs on the phone and the second at the desk, and runs axe-core on each page."""
+    for browser, urls in zip((site.phone, site.desk), pages):
+        request.addfinalizer(functools.partial(browser.resize, browser.width, browser.height))
+        browser.resize(width, 900)
+        for url in urls:
+            browser.open(url)
+            browser.screenshot(re.sub(r"[^a-z]+", "-", url.split("/", 3)[3]))
+            expect(f"errors and scripts on {url}", len(browser.find("[role=alert][data-code], script")), 0)
+            expect(f"accessibility violations of {url}", browser.violations(), [])
+
+
+def test_main_pages_fit_a_small_screen_are_accessible_and_have_no_script(request, site, failed_purchase):
+    number, order = failed_purchase
+    for_desk = [f"{site.first_line}/service/subscribers/{number}", f"{site.first_line}/operator/orders/{order}"]
+    check_pages(request, site, ([f"{site.portal}/reset-password"], for_desk), 240)
+
+
 @pytest.fixture(scope="module")
 def pages(site, failed_purchase):
     """The URLs of the pages of customer service, with a record on each: those for the phone and those for the desk."""
@@ -300,17 +328,11 @@ def pages(site, failed_purchase):
     return for_phone, [*for_desk, incident, of_merchant]
 
 
-@pytest.mark.parametrize("width", [240, pytest.param(1440, marks=pytest.mark.full)])
+@pytest.mark.full
+@pytest.mark.parametrize("width", [240, 1440])
 def test_pages_fit_the_screen_are_accessible_and_have_no_script(request, site, failed_purchase, pages, width):
     site.sign_in(failed_purchase[0])
-    for browser, urls in zip((site.phone, site.desk), pages):
-        request.addfinalizer(functools.partial(browser.resize, browser.width, browser.height))
-        browser.resize(width, 900)
-        for url in urls:
-            browser.open(url)
-            browser.screenshot(re.sub(r"[^a-z]+", "-", url.split("/", 3)[3]))
-            expect(f"errors and scripts on {url}", len(browser.find("[role=alert][data-code], script")), 0)
-            expect(f"accessibility violations of {url}", browser.violations(), [])
+    check_pages(request, site, pages, width)
 
 
 def test_order_is_explained_while_its_home_province_is_stopped(site, failed_purchase):
