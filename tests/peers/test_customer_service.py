@@ -58,8 +58,8 @@ class Site:
         self.finance, self.webhook_url = self.serving.add_user("cai", "finance"), json_server(respond_as_sp)
         self.sp, self.product = self.add_merchant("茶庄")
         # axe-core needs JavaScript. The test that runs it also checks that the pages have none.
-        self.desk = stack.enter_context(contextlib.closing(Desk(directory, 1440, 900, "en", screenshots, has_scripts=True)))
-        self.phone = stack.enter_context(contextlib.closing(Browser(directory, 240, 320, "zh", screenshots, has_scripts=True)))
+        self.desk = stack.enter_context(contextlib.closing(Desk(directory, 1440, 900, "en", screenshots, has_scripts=True, is_private=True)))
+        self.phone = stack.enter_context(contextlib.closing(Browser(directory, 240, 320, "zh", screenshots, has_scripts=True, is_private=True)))
         self.first_line = self.sign_in_staff(self.home, "mei", "service_1")
         self.second_line = self.sign_in_staff(self.platform, "chen", "service_2")
 

@@ -22,7 +22,7 @@ def is_stale_error(error):
 class Browser:
     """Chromium with the viewport of a phone or a desktop. JavaScript is disabled unless `has_scripts` is set."""
 
-    def __init__(self, directory, width, height, language, screenshots, has_scripts=False):
+    def __init__(self, directory, width, height, language, screenshots, has_scripts=False, is_private=False):
         from selenium import webdriver
         from selenium.webdriver.chrome.service import Service
 
@@ -37,6 +37,9 @@ class Browser:
         # Headless Chromium would still draw its toolbar and start renderers that no test uses.
         options.add_argument("--kiosk")
         options.add_argument("--disable-features=BackForwardCache,RenderDocument,SpareRendererForSitePerProcess,WebUIOmniboxPopup,WebUIOmniboxAimPopup")
+        # A private window is cheaper, because it records no history and no form entries.
+        if is_private:
+            options.add_argument("--incognito")
         # The browser does not trust the demo's root CA.
         options.accept_insecure_certs = True
         # Pages must work without JavaScript, as on WAP phones.
