@@ -147,3 +147,6 @@ groups:
       - alert: test
         expr: max by (province, object, severity) (mpss_alarm{name="test"})
         annotations: {summary: 'Test alarm', summary_zh: '测试告警', runbook_url: '{{ $externalLabels.console }}/alarms/runbooks/test'}
+      - alert: work_order_overdue
+        expr: max by (province, object, severity) (mpss_alarm{name="work_order_overdue"})
+        annotations: {summary: 'Work orders overdue', summary_zh: '工单超时', runbook_url: '{{ $externalLabels.console }}/alarms/runbooks/work_order_overdue'}

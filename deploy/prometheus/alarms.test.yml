@@ -290,3 +290,9 @@ tests:
     alert_rule_test:
       - {eval_time: 1m, alertname: test, exp_alerts: [{exp_labels: {province: '44', object: x, severity: warning}, exp_annotations: {summary: 'Test alarm', summary_zh: '测试告警', runbook_url: 'https://c/alarms/runbooks/test'}}]}
       - {eval_time: 3m, alertname: test}
+  - interval: 1m
+    external_labels: {console: 'https://c'}
+    input_series: [{series: 'mpss_alarm{province="44",node="1",name="work_order_overdue",object="x",severity="minor"}', values: '1 1 stale'}, {series: 'mpss_alarm{province="44",node="2",name="work_order_overdue",object="x",severity="minor"}', values: '1 1 stale'}]
+    alert_rule_test:
+      - {eval_time: 1m, alertname: work_order_overdue, exp_alerts: [{exp_labels: {province: '44', object: x, severity: minor}, exp_annotations: {summary: 'Work orders overdue', summary_zh: '工单超时', runbook_url: 'https://c/alarms/runbooks/work_order_overdue'}}]}
+      - {eval_time: 3m, alertname: work_order_overdue}
