@@ -52,7 +52,7 @@ const MAY_USE: &[(&str, &str)] = &[
     ),
     (
         "node",
-        "domain runtime config routing cluster secrets api-types gateways formats core http channels api portal tls alarms traces",
+        "domain runtime config routing cluster secrets api-types gateways formats core http channels api support portal tls alarms traces",
     ),
     ("acceptance", "domain runtime routing secrets api-types gateways simulators core http diagrams"),
     (
@@ -210,6 +210,24 @@ fn feature_has_the_same_name_in_every_layer() {
         }
     }
     assert!(capabilities > 10, "only {capabilities} were found");
+}
+
+/// The OpenAPI document keeps only one of two schemas with the same name, without an error.
+#[test]
+fn openapi_schemas_have_distinct_names() {
+    let mut names = BTreeSet::new();
+    for text in sources("node") {
+        for item in text.split("ToSchema)]").skip(1) {
+            let (attributes, rest) = item.split_at(
+                ["struct ", "enum "].map(|word| item.find(word)).into_iter().flatten().min().expect("a type"),
+            );
+            let name = attributes.split_once("as = ").or_else(|| rest.split_once(' ')).expect("a name").1;
+            let name = String::from_iter(name.chars().take_while(char::is_ascii_alphanumeric));
+            // The name of a type that a macro declares is not known here.
+            assert!(name.is_empty() || names.insert(name.clone()), "two schemas are named {name}");
+        }
+    }
+    assert!(names.len() > 200, "only {} schemas were found", names.len());
 }
 
 #[test]

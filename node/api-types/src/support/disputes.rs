@@ -104,6 +104,7 @@ pub struct DisputeResponse {
     /// The SP's name.
     pub sp_name: String,
     /// The buyer's number; masked for all but the buyer.
+    #[schema(example = "18912345678")]
     pub msisdn: String,
     /// The buyer's home province.
     #[schema(example = "44")]

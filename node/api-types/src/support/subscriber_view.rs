@@ -176,7 +176,7 @@ pub struct RecentPurchase {
 
 /// The recent purchases of a number.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
-pub struct RecentPurchases {
+pub struct SubscriberPurchases {
     /// Newest first: at most 15 that ended unpaid, and 15 others.
     pub purchases: Vec<RecentPurchase>,
     /// The time since which the number has had its current owner, if it has had another.
@@ -235,7 +235,7 @@ pub fn overview(msisdn: &str) -> Request<SubscriberOverview> {
 }
 
 /// Lists the recent purchases of a number that the asked province knows; with `everywhere=true`, those in all provinces.
-pub fn purchases(msisdn: &str) -> Request<RecentPurchases> {
+pub fn purchases(msisdn: &str) -> Request<SubscriberPurchases> {
     Request::at("GET", &["subscribers", msisdn, "purchases"])
 }
 

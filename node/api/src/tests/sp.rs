@@ -48,7 +48,10 @@ impl TestApi {
     }
 
     pub(super) async fn partner(&self, algorithm: SpKeyAlgorithm, byte: u8) -> TestSp {
-        let product = self.product(Scope::Local).await;
+        self.partner_selling(self.product(Scope::Local).await, algorithm, byte).await
+    }
+
+    pub(super) async fn partner_selling(&self, product: String, algorithm: SpKeyAlgorithm, byte: u8) -> TestSp {
         let id = product.parse().unwrap();
         let sp = self.node.context.replica.read(|state| state.product(id).unwrap().terms().sp).to_string();
         let key = private(algorithm, byte);

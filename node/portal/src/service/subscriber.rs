@@ -5,7 +5,7 @@ use futures::future::join_all;
 use mpss_api::ApiProblem;
 use mpss_api_types::encoded;
 use mpss_api_types::support::subscriber_view::{
-    self, AccountOverview, RecentPurchase, RecentPurchases, SmsOverview, SubscriberOverview,
+    self, AccountOverview, RecentPurchase, SmsOverview, SubscriberOverview, SubscriberPurchases,
 };
 use mpss_api_types::support::why::{Explanation, explain_order};
 use mpss_domain::staff::Permission;
@@ -104,7 +104,11 @@ async fn show(request: PageRequest) -> PageResult {
 }
 
 /// Reads the recent purchases, and asks for the reason of each failed order. A rejection fully explains only a refusal.
-async fn read_purchases(request: &PageRequest, number: &str, everywhere: bool) -> Result<RecentPurchases, ApiProblem> {
+async fn read_purchases(
+    request: &PageRequest,
+    number: &str,
+    everywhere: bool,
+) -> Result<SubscriberPurchases, ApiProblem> {
     let api = &request.api();
     let query = [("everywhere", if everywhere { "true" } else { "false" })];
     let mut found = api.call(subscriber_view::purchases(number).query(&query)).await?;
@@ -323,7 +327,7 @@ fn product(request: &PageRequest, row: &RecentPurchase) -> Cell {
     Cell::text(title).link_if(link).caption(row.sp_name.as_deref().unwrap_or_default())
 }
 
-fn add_purchases(page: &mut PageBuilder<'_>, found: &RecentPurchases, everywhere: bool) {
+fn add_purchases(page: &mut PageBuilder<'_>, found: &SubscriberPurchases, everywhere: bool) {
     let (request, lang) = (page.request, page.layout.lang);
     page.missing_provinces(&found.missing_provinces);
     if found.incomplete {

@@ -9,7 +9,7 @@ use axum::extract::State;
 use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::{ApiParts, ApiState};
-use mpss_api_types::support::subscriber_view::{self, RecentPurchase, RecentPurchases};
+use mpss_api_types::support::subscriber_view::{self, RecentPurchase, SubscriberPurchases};
 use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::cold::ColdRef;
@@ -46,7 +46,7 @@ pub(super) fn routes() -> Vec<Route> {
         ("everywhere" = Option<bool>, Query, description = "For customer service: also ask the other provinces and the national platform"),
         ("order_ids" = Option<String>, Query, description = "Up to 30 order ids, separated by commas. Those that the province has sold to this number are included"),
     ),
-    responses((status = 200, description = "The purchases", body = RecentPurchases)),
+    responses((status = 200, description = "The purchases", body = SubscriberPurchases)),
 )]
 async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (query, msisdn) = (call.query(&["everywhere", "order_ids"])?, call.msisdn()?);
@@ -79,11 +79,11 @@ async fn gather(
     msisdn: Msisdn,
     home: Option<ProvinceId>,
     mut wanted: Vec<OrderId>,
-) -> Result<RecentPurchases, Problem> {
+) -> Result<SubscriberPurchases, Problem> {
     let request = || subscriber_view::purchases(&msisdn.to_string());
     let mut all = if let Some(home) = home {
         let (provinces, target) = ([home], request().path);
-        let mut replies = api.ask_provinces::<RecentPurchases>(call, &provinces, &target).await;
+        let mut replies = api.ask_provinces::<SubscriberPurchases>(call, &provinces, &target).await;
         replies.pop().ok_or(ErrorCode::Internal)?.1?
     } else {
         known_here(api, call, msisdn, &wanted).await?
@@ -100,7 +100,7 @@ async fn gather(
         let own = wanted.iter().filter(|id| id.province() == Some(province));
         request().query(&[("order_ids", &own.map(ToString::to_string).collect::<Vec<_>>().join(","))]).path
     };
-    let mut replies = api.ask_each_province::<RecentPurchases>(call, &provinces, &target_of).await;
+    let mut replies = api.ask_each_province::<SubscriberPurchases>(call, &provinces, &target_of).await;
     if home.is_some() {
         replies.push((api.here(), known_here(api, call, msisdn, &wanted).await));
     }
@@ -143,7 +143,7 @@ fn merge(rows: &mut Vec<RecentPurchase>, row: RecentPurchase) {
 }
 
 /// Sorts the purchases, and drops those of former owners and those beyond [`PURCHASES_MAX`].
-fn keep_newest(all: &mut RecentPurchases) {
+fn keep_newest(all: &mut SubscriberPurchases) {
     all.purchases.retain(|row| all.owned_since.as_ref().is_none_or(|since| row.at >= *since));
     all.purchases.sort_by(|one, other| (&other.at, &other.order_id).cmp(&(&one.at, &one.order_id)));
     let mut counts = [0; 2];
@@ -160,10 +160,10 @@ async fn known_here(
     call: &ApiRequest,
     msisdn: Msisdn,
     wanted: &[OrderId],
-) -> Result<RecentPurchases, Problem> {
+) -> Result<SubscriberPurchases, Problem> {
     let replica = &api.context.replica;
     let state = replica.read_linearizable(|state| Box::new(state.clone())).await.map_err(RequestError::from)?;
-    let mut all = RecentPurchases {
+    let mut all = SubscriberPurchases {
         purchases: state.rejections_of(msisdn).map(|row| rejections::purchase_of(call, &state, row)).collect(),
         owned_since: owned_since(&state, msisdn),
         missing_provinces: Vec::new(),

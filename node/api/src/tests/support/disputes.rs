@@ -129,7 +129,9 @@ async fn number_in_a_file_name_is_masked_in_the_merchants_download() {
 async fn ignored_disputes_of_evicted_orders_are_refunded_once_and_listed_in_scope() {
     let api = TestApi::open().await;
     let account = api.account(1, 10).await;
-    let shop = api.partner(SpKeyAlgorithm::HmacSha256, 1).await;
+    // The second line would have to decide a dispute about the default product, a bet.
+    let product = api.node.product_for(mpss_domain::products::Application::PayPerUse, Scope::Local).await;
+    let shop = api.partner_selling(product.to_string(), SpKeyAlgorithm::HmacSha256, 1).await;
     let orders = [delivered(&api, &shop, "one").await, delivered(&api, &shop, "two").await];
     api.node.evict_all().await;
     assert_eq!(

@@ -100,7 +100,7 @@ async fn purchases_include_refused_and_roaming_ones_and_name_a_silent_province()
     assert_eq!((&rejections[0]["limit"], &rejections[1]["limit"]), (&json!("7.00"), &json!("9.00")));
 
     api.peers.replies(Reply::Never);
-    let list = read(&api, "purchases?everywhere=true", "RecentPurchases").await;
+    let list = read(&api, "purchases?everywhere=true", "SubscriberPurchases").await;
     assert!(list["missing_provinces"].as_array().unwrap().contains(&json!("51")), "{list}");
     assert_eq!(only(&list, "order_id", bought["order_id"].as_str().unwrap())["status"], "delivering");
     assert_eq!(only(&list, "amount", "20.00")["explanation"]["cause"], "insufficient_funds");
@@ -116,7 +116,7 @@ async fn purchases_include_refused_and_roaming_ones_and_name_a_silent_province()
         [row(&json!(paid), "delivered"), row(&json!(declined), "declined"), row(&bought["order_id"], "refunded")];
     let theirs = json!({"purchases": rows, "missing_provinces": [], "incomplete": false});
     api.peers.replies(Reply::Responds(200, Vec::new(), theirs.to_string()));
-    let merged = read(&api, "purchases?everywhere=true", "RecentPurchases").await;
+    let merged = read(&api, "purchases?everywhere=true", "SubscriberPurchases").await;
     assert_eq!((merged["purchases"].as_array().unwrap().len(), &merged["missing_provinces"]), (4, &json!([])));
     assert_eq!(only(&merged, "status", "delivered")["order_id"], paid);
     assert_eq!(only(&merged, "status", "delivering")["order_id"], bought["order_id"]);
@@ -128,7 +128,7 @@ async fn purchases_include_refused_and_roaming_ones_and_name_a_silent_province()
     let (.., call) = api.peers.calls().pop().unwrap();
     assert!(call.path.contains(&paid), "{}", call.path);
     let of_beijing = "O20260101120000000-11-00001";
-    read(&api, &format!("purchases?everywhere=true&order_ids={of_beijing}"), "RecentPurchases").await;
+    read(&api, &format!("purchases?everywhere=true&order_ids={of_beijing}"), "SubscriberPurchases").await;
     let calls = api.peers.calls();
     assert!(!calls.iter().any(|(.., call)| call.path.contains(&paid) && call.path.contains(of_beijing)));
 
@@ -146,7 +146,7 @@ async fn purchases_include_refused_and_roaming_ones_and_name_a_silent_province()
     api.node.propose(Command::RecordLineEvent(event)).await;
     api.node.advance_time(1_000).await;
     api.account(1, 0).await;
-    assert_eq!(read(&api, "purchases?everywhere=true", "RecentPurchases").await["purchases"], json!([]));
+    assert_eq!(read(&api, "purchases?everywhere=true", "SubscriberPurchases").await["purchases"], json!([]));
     assert_eq!(read(&api, "rejections", "RejectedPurchases").await["rejections"], json!([]));
     assert_eq!(read(&api, "overview", "SubscriberOverview").await["sms"].as_array().unwrap().len(), 1);
 }
