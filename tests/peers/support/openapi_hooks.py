@@ -36,7 +36,7 @@ NON_SCHEMA_ERRORS = {
     "invalid_choice": {"holder_checked", "fallback", "auto", "node", "area", "booked_in"},
     "invalid_cursor": None,
     # The document gives no pattern for the query parameters sp_id and order_id.
-    "invalid_id": {"account_ids", "difference_ids", "settlement_ids", "sp_id", "order_id"},
+    "invalid_id": {"account_ids", "difference_ids", "order_ids", "settlement_ids", "sp_id", "order_id"},
     "invalid_number_plan": None,
     "invalid_policy": None,
     "invalid_text": None,
