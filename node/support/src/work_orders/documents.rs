@@ -104,7 +104,7 @@ fn handling(state: &State, row: &WorkOrder, now: LogTime) -> WorkOrderHandling {
     }
 }
 
-/// Returns the second line's answer or return, unless the first line has acted on it.
+/// Returns the second line's answer or return, unless the first line has followed it up.
 fn second_line_result(row: &WorkOrder) -> Option<EntryKind> {
     let result = row.entries_for(Audience::Internal).fold(None, |result, entry| match (entry.kind, &entry.author) {
         (EntryKind::Answered | EntryKind::Returned, _) => Some(entry.kind),
