@@ -88,7 +88,7 @@ impl Values {
         };
         let parts = template.split(['[', ']']).enumerate().filter_map(|(index, part)| {
             let filled = fill_part(part);
-            debug_assert!(filled.is_some() || index % 2 == 1, "a value is missing in {template:?}");
+            assert!(!cfg!(test) || filled.is_some() || index % 2 == 1, "a value is missing in {template:?}");
             filled
         });
         parts.collect()
