@@ -96,6 +96,7 @@ pub(super) async fn run_blob_sync(context: Context) {
 }
 
 #[cfg(test)]
+#[allow(clippy::unwrap_used, reason = "tests")]
 mod tests {
     use mpss_domain::command::{ChangeWorkOrder, OpenWorkOrder};
     use mpss_domain::support::work_orders::{Customer, WorkOrderAction};
