@@ -131,8 +131,11 @@ def test_each_role_signs_in_and_finds_its_history(visit):
 def test_agent_has_open_work_orders_and_finds_the_failed_roaming_purchase(visit):
     browser, number = visit.browser, visit.read("#number")
     visit.enter("agent", "/service/work-orders")
-    for text in ("扣了款却没有收到票", "Loss report ·", "Dispute ·", "Merchant request ·", "景区当天临时闭园", "地铁闸机无法识别付款码"):
+    for text in ("扣了款却没有收到票", "Dispute ·", "Merchant request ·", "景区当天临时闭园", "地铁闸机无法识别付款码"):
         browser.wait_for_text(text)
+    # The work order of a loss report is solved as soon as the accounts are frozen.
+    browser.open(browser.attribute("main a[href*='view=all']", "href"))
+    browser.wait_for_text("Loss report ·")
     browser.follow("Call-backs")
     expect("the number of call-backs", len(browser.find("tbody tr")), 1)
     browser.open(browser.attribute("#menu a[href='/service']", "href"))
