@@ -139,7 +139,7 @@ impl Alarms {
         }
     }
 
-    /// Like [`Self::report`], for descriptions of what is wrong with a `part` of this node, such as its inbox.
+    /// Reports descriptions of what is wrong with a `part` of this node, such as its inbox.
     pub fn report_part(&self, code: AlarmCode, part: &str, about: impl IntoIterator<Item = String>) {
         self.report(code, part, about.into_iter().map(|about| self.describe_part(part, &about)));
     }
