@@ -4,6 +4,7 @@
 //! its interface with delivery receipts.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use askama::Template;
@@ -166,6 +167,7 @@ pub struct SmsSimulator {
     smsc: Arc<Mutex<Smsc>>,
     /// Notified whenever SMS arrive.
     arrived: Arc<Notify>,
+    pending_receipts: Arc<AtomicU64>,
     /// Nodes that receive inbound SMS.
     nodes: Option<Arc<Nodes>>,
 }
@@ -187,6 +189,7 @@ impl Default for SmsSimulator {
                 listener: None,
             })),
             arrived: Arc::default(),
+            pending_receipts: Arc::default(),
             recorder: Recorder::default(),
             nodes: None,
         }
@@ -240,6 +243,18 @@ impl SmsSimulator {
         self.smsc.lock().behaviour = behaviour;
     }
 
+    /// Returns the delay of a response.
+    fn delay(&self) -> Duration {
+        let Behaviour { mode, delay_ms } = self.smsc.lock().behaviour;
+        Duration::from_millis(if mode == Mode::Slow { delay_ms.min(DELAY_MS_MAX) } else { 0 })
+    }
+
+    /// Returns the number of receipts over SMPP or SMGP that no node has recorded yet.
+    #[must_use]
+    pub fn pending_receipts(&self) -> u64 {
+        self.pending_receipts.load(Ordering::Relaxed)
+    }
+
     /// Returns the counters.
     #[must_use]
     pub fn totals(&self) -> Totals {
@@ -272,17 +287,17 @@ impl SmsSimulator {
 
     /// Handles a submission according to the mode. Returns the accepted ids or an error status.
     async fn submit(&self, messages: Vec<ReceivedSms>) -> Result<Vec<String>, StatusCode> {
-        let Behaviour { mode, delay_ms } = {
+        let mode = {
             let mut smsc = self.smsc.lock();
             smsc.totals.requests += 1;
-            smsc.behaviour
+            smsc.behaviour.mode
         };
         match mode {
             Mode::Accepts => Ok(self.accept(messages)),
             Mode::Partial => Ok(self.accept(messages.into_iter().step_by(2).collect())),
             Mode::Slow => {
                 let ids = self.accept(messages);
-                tokio::time::sleep(Duration::from_millis(delay_ms.min(DELAY_MS_MAX))).await;
+                tokio::time::sleep(self.delay()).await;
                 Ok(ids)
             }
             Mode::LosesResponses => {

@@ -18,6 +18,8 @@ use tokio::sync::{Notify, watch};
 
 /// Id of the first message. Ids are hexadecimal with a leading zero, so that tests can vary their notation.
 const FIRST_ID: usize = 0x0A00_0001;
+/// Maximum number of segments that [`SmscAccount::forget_delivered`] keeps.
+const SEGMENTS_MAX: usize = 100_000;
 
 /// A scripted fault of one submission.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -68,6 +70,8 @@ pub struct AccountState {
     pub acknowledgements: Vec<bool>,
     /// Number of messages that have left the delivery queue.
     dequeued: usize,
+    /// Number of messages that have been removed from `messages`.
+    forgotten: usize,
     /// Receipts and inbound SMS that wait for a node.
     events: VecDeque<SmscEvent>,
     /// Latest segments on each handset, by recipient, concatenation reference and position.
@@ -103,7 +107,7 @@ impl SmscAccount {
 
     /// Accepts a message for delivery and returns its id.
     pub fn accept(&self, submission: Submission) -> String {
-        let messages = &mut self.state.lock().messages;
+        let AccountState { messages, forgotten, .. } = &mut *self.state.lock();
         if self.format == (SubmissionFormat::WholeSms { deduplicates: true })
             && let Some(duplicate) = messages.iter().rfind(|message| message.submission == submission)
         {
@@ -113,7 +117,7 @@ impl SmscAccount {
             Submission::Message(message) => message.to,
             Submission::WholeSms(text) => text.to,
         };
-        let id = format!("{:08X}", FIRST_ID + messages.len());
+        let id = format!("{:08X}", FIRST_ID + *forgotten + messages.len());
         messages.push(Message { id: id.clone(), to, submission, status: ReceiptStatus::EnRoute });
         id
     }
@@ -178,6 +182,16 @@ impl SmscAccount {
             Submission::Message(short) => alphabet::read(short.coding, &short.bytes),
         };
         Some((to, text))
+    }
+
+    /// Drops the records of delivered messages, so that a long run needs bounded memory.
+    pub(super) fn forget_delivered(&self) {
+        let AccountState { messages, dequeued, forgotten, acknowledgements, segments, .. } = &mut *self.state.lock();
+        *forgotten += messages.drain(..std::mem::take(dequeued)).count();
+        acknowledgements.clear();
+        if segments.len() > SEGMENTS_MAX {
+            segments.pop_first();
+        }
     }
 
     /// Queues a receipt or an inbound SMS for the node. A receipt is redelivered until the node has recorded it.

@@ -1,8 +1,10 @@
 //! Sessions of the simulated SMSC over TCP, in any protocol. It delivers every message at once, with a receipt.
+//! In slow mode each response and each receipt is delayed, while further requests are read.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::io;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use bytes::BytesMut;
 use mpss_domain::sms::receipt::Receipt;
@@ -11,12 +13,13 @@ use mpss_gateways::smsc_client::{InboundEvent, ShortMessage, SmscClient, SmscEve
 use parking_lot::Mutex;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
+use tokio::time::Instant;
 
 use super::{ReceivedSms, SmsSimulator, SmscAccount};
 use crate::recorder::{Party, submission_text};
 
 /// Maximum number of receipts that a connection has not acknowledged.
-const WINDOW: usize = 32;
+const WINDOW: usize = 256;
 
 /// The accounts, by the name that logs in.
 type Accounts = Arc<Mutex<BTreeMap<String, Arc<SmscAccount>>>>;
@@ -71,14 +74,22 @@ async fn session<S: Server>(server: S, mut stream: TcpStream, accounts: Accounts
             sms.recorder.message(sender, Party::Smsc, &submission_text(S::SUBMIT, &message));
         }
         let id = account.accept(Submission::Message(message));
+        sms.pending_receipts.fetch_add(1, Ordering::Relaxed);
         if let Some((to, text)) = account.deliver_next(1) {
             let message_id = format!("{name}-{id}");
             sms.accept(vec![ReceivedSms { message_id, to: to.to_string(), text, language: String::new() }]);
         }
+        account.forget_delivered();
         id
     };
     let (mut unacknowledged, mut sequence) = (BTreeMap::new(), 0_u32);
+    let mut delayed = VecDeque::<(Instant, Vec<u8>)>::new();
     loop {
+        let now = Instant::now();
+        let due = delayed.iter().take_while(|(at, _)| *at <= now).count();
+        let bytes: Vec<u8> = delayed.drain(..due).flat_map(|(_, pdu)| pdu).collect();
+        stream.write_all(&bytes).await.ok()?;
+        let next = delayed.front().map(|(at, _)| *at);
         let output = tokio::select! {
             biased;
             InboundEvent { event, acknowledge } = account.next(), if unacknowledged.len() < WINDOW => {
@@ -93,13 +104,15 @@ async fn session<S: Server>(server: S, mut stream: TcpStream, accounts: Accounts
                     let acknowledge = unacknowledged.remove(&number)?;
                     if is_recorded {
                         acknowledge.done();
+                        sms.pending_receipts.fetch_sub(1, Ordering::Relaxed);
                     }
                     continue;
                 }
                 S::respond(number, &input, &accept)?
             }
+            () = tokio::time::sleep_until(next.unwrap_or(now)), if next.is_some() => continue,
         };
-        stream.write_all(&output).await.ok()?;
+        delayed.push_back((Instant::now() + sms.delay(), output));
     }
 }
 

@@ -148,6 +148,7 @@ async fn long_sms_reaches_the_handset_with_receipts_over_smpp_and_smgp() {
     let (to, text) = (mpss_domain::Msisdn::new(18_912_345_678).expect("a number"), "支付成功".repeat(20));
     for is_smgp in [false, true] {
         let (mut smsc, listener) = (SmsSimulator::new(), std::net::TcpListener::bind("127.0.0.1:0").expect("a port"));
+        smsc.behave(Behaviour { mode: Mode::Slow, delay_ms: u64::from(!is_smgp) });
         let (account, label) = if is_smgp { ("35100123", "Submit") } else { ("mpss44", "submit_sm") };
         let province: mpss_domain::ProvinceId = "44".parse().expect("a province");
         smsc.recorder = Recorder::new(env.clock.clone(), [(account.to_owned(), province)].into());
