@@ -1,47 +1,94 @@
-//! HTTP load generator. In a closed loop each connection has one request in flight and sends the next when it gets the
-//! response. A purchase without a response is retried with the same idempotency key, and its latency runs from the
-//! first attempt. Every other response is counted by name.
-//!
-//! In an open loop purchases are due at a fixed rate, and each latency runs from the due time. A stall then counts
-//! against every purchase that would have arrived during it.
+//! HTTP load generator. Each connection has one request in flight. A purchase without a response, or with a refusal
+//! for overload, is retried with the same idempotency key, and its latency runs from the first attempt. Every other
+//! response is counted by name.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
-use std::net::SocketAddr;
-use std::rc::Rc;
 use std::time::{Duration, Instant};
 
+use futures::{StreamExt, TryStreamExt};
 use hdrhistogram::Histogram;
 use mpss_domain::Msisdn;
 
-use super::http1::{Connection, ID_BYTES, PurchaseRequest, RequestStyle, orders_of};
-use super::latency::{Latency, new_histogram};
+use super::http1::{Connection, Endpoint, ID_BYTES, PurchaseRequest, orders_of};
+use super::latency::{Latency, Second, new_histogram};
 use super::proposer::{PASSWORD, RunResult, micros, millis, scattered};
+use crate::command_line::Failure;
 
-/// Backoff before a retry.
+/// Backoff before a retry that ignores `Retry-After`.
 const RETRY_DELAY: Duration = Duration::from_millis(5);
 /// Timeout of a single attempt.
-const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(20);
+const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(120);
 /// Timeout for all attempts of a purchase, after which its outcome is unknown.
-const ATTEMPTS_MAX: Duration = Duration::from_secs(60);
+const ATTEMPTS_MAX: Duration = Duration::from_secs(240);
+/// Number of connections that are opened concurrently.
+const CONCURRENT_HANDSHAKES: usize = 32;
 
-/// Subscribers of another province, and the roaming products that they buy.
-pub(super) type RoamingBuyers<'a> = (&'a [Msisdn], &'a [[u8; ID_BYTES]]);
+/// When purchases are sent.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Pace {
+    /// A closed loop: a connection sends the next purchase when it gets the response.
+    Closed,
+    /// Like `Closed`, but obeys `Retry-After`. The latency is that of each attempt, accepted or refused.
+    BackingOff,
+    /// An open loop: this many purchases are due per second, and each latency runs from the due time. A stall then
+    /// counts against every purchase that would have arrived during it.
+    Open(u64),
+    /// Like `Open`, but purchases that are overdue at the end are not sent.
+    Flood(u64),
+}
 
-/// A purchase workload: products, buyers, connections.
+/// The subscribers who buy.
+#[derive(Debug, Default)]
+pub(super) struct Buyers {
+    pub(super) local: Vec<Msisdn>,
+    /// Subscribers of another province.
+    pub(super) visitors: Vec<Msisdn>,
+    /// The visitors' share of the purchases.
+    pub(super) roaming_percent: u64,
+}
+
+impl Buyers {
+    /// Returns the buyer of the purchase with this key. Roaming purchases are evenly spaced.
+    fn of(&self, key: u64) -> Msisdn {
+        let is_roaming = key * self.roaming_percent % 100 < self.roaming_percent;
+        let buyers = if is_roaming { &self.visitors } else { &self.local };
+        buyers[usize::try_from(scattered(key)).unwrap_or_default() % buyers.len()]
+    }
+}
+
+/// Connections to the public API. One that fails is reopened.
+pub(super) struct Pool(Vec<(Endpoint, Option<Connection>)>);
+
+impl Pool {
+    /// Opens one connection to each endpoint, so that no handshake falls into a measurement.
+    pub(super) async fn open(endpoints: Vec<Endpoint>) -> Result<Self, Failure> {
+        let opened = futures::stream::iter(endpoints).map(|endpoint| async move {
+            let mut connection = Connection::open(&endpoint).await?;
+            // A node closes a new connection that sends no request.
+            connection.send(endpoint.get("/healthz").as_bytes()).await?;
+            Ok((endpoint, Some(connection)))
+        });
+        let opened: std::io::Result<_> = opened.buffer_unordered(CONCURRENT_HANDSHAKES).try_collect().await;
+        opened
+            .map(Self)
+            .map_err(|error| Failure::check(format!("a connection was not opened (see ulimit -n): {error}")))
+    }
+
+    /// Returns the number of connections to `address`.
+    pub(super) fn count(&self, address: std::net::SocketAddr) -> usize {
+        self.0.iter().filter(|(endpoint, _)| endpoint.address == address).count()
+    }
+}
+
+/// A purchase workload.
 pub(super) struct HttpLoad<'a> {
-    /// Addresses of the public API, assigned to connections round-robin.
-    pub(super) urls: &'a [SocketAddr],
-    pub(super) connections: u32,
-    /// Buyers' numbers.
-    pub(super) buyers: &'a [Msisdn],
+    pub(super) buyers: &'a Buyers,
     /// Products, chosen round-robin.
     pub(super) products: &'a [[u8; ID_BYTES]],
-    /// Buyers and products of every third purchase, if that is to be a roaming purchase.
-    pub(super) roaming_buyers: Option<RoamingBuyers<'a>>,
-    pub(super) request_style: RequestStyle,
-    /// Purchases per second of an open loop; `None` for a closed loop.
-    pub(super) rate: Option<u64>,
+    /// Number of purchases per batch request; `None` for single purchases.
+    pub(super) batch: Option<usize>,
+    pub(super) pace: Pace,
     pub(super) warm_up: Duration,
     pub(super) run: Duration,
     /// Number of purchases after which the run ends early.
@@ -52,186 +99,159 @@ pub(super) struct HttpLoad<'a> {
     pub(super) each: &'a dyn Fn(Instant, Duration),
 }
 
-impl<'a> HttpLoad<'a> {
-    /// Returns a closed loop of single purchases that runs for an hour.
-    pub(super) fn new(
-        urls: &'a [SocketAddr],
-        connections: u32,
-        buyers: &'a [Msisdn],
-        products: &'a [[u8; ID_BYTES]],
-    ) -> Self {
-        Self {
-            urls,
-            connections,
-            buyers,
-            products,
-            roaming_buyers: None,
-            request_style: RequestStyle::Single,
-            rate: None,
-            warm_up: Duration::ZERO,
-            run: Duration::from_secs(3_600),
-            purchases_max: u64::MAX,
-            first_key: 1,
-            each: &|_, _| {},
-        }
-    }
-
-    /// Returns the buyer and the product of the purchase with this key.
-    fn purchase(&self, key: u64) -> (u64, &'a [u8; ID_BYTES]) {
-        let (buyers, products) =
-            self.roaming_buyers.filter(|_| key.is_multiple_of(3)).unwrap_or((self.buyers, self.products));
-        let buyer = buyers[usize::try_from(scattered(key)).unwrap_or_default() % buyers.len()];
-        (buyer.number(), &products[usize::try_from(key).unwrap_or_default() % products.len()])
-    }
-}
-
 /// Result of a purchase workload.
 pub(super) struct HttpLoadResult {
     pub(super) done: RunResult,
     /// Every acknowledged order.
     pub(super) orders: Vec<[u8; ID_BYTES]>,
-    /// The next unused idempotency key.
-    pub(super) next_key: u64,
+    /// The requests that were due in each second after the warm-up.
+    pub(super) seconds: Vec<Second>,
 }
 
 /// State shared by the connections, which all run on one thread.
+struct Run<'a> {
+    load: &'a HttpLoad<'a>,
+    counts_from: Instant,
+    ends: Instant,
+    tally: RefCell<Tally>,
+}
+
 struct Tally {
-    next_key: u64,
+    sent: u64,
     counted: u64,
     latency: Histogram<u64>,
+    /// The latencies of each second, in µs.
+    seconds: Vec<Vec<u64>>,
     errors: BTreeMap<String, u64>,
     orders: Vec<[u8; ID_BYTES]>,
 }
 
-impl Tally {
-    fn error(&mut self, name: String) {
-        *self.errors.entry(name).or_default() += 1;
-    }
-}
-
 /// Runs a workload and returns when every purchase has ended.
-pub(super) async fn buy(request: &HttpLoad<'_>) -> HttpLoadResult {
-    let ledger = Rc::new(RefCell::new(Tally {
-        next_key: request.first_key,
-        counted: 0,
-        latency: new_histogram(),
-        errors: BTreeMap::new(),
-        orders: Vec::new(),
-    }));
-    let counts_from = Instant::now() + request.warm_up;
-    let ends = counts_from + request.run;
-    let connections = (0..request.connections).map(|number| {
-        let url = request.urls[number as usize % request.urls.len()];
-        connection(request, url, ledger.clone(), counts_from, ends)
-    });
+pub(super) async fn buy(pool: &mut Pool, load: &HttpLoad<'_>) -> HttpLoadResult {
+    let (seconds, errors, orders) = Default::default();
+    let tally = RefCell::new(Tally { sent: 0, counted: 0, latency: new_histogram(), seconds, errors, orders });
+    let counts_from = Instant::now() + load.warm_up;
+    let run = Run { load, counts_from, ends: counts_from + load.run, tally };
     // One thread, so that no memory is shared between cores.
-    futures::future::join_all(connections).await;
-    let ledger =
-        Rc::try_unwrap(ledger).map_or_else(|_| unreachable!("every connection has ended"), RefCell::into_inner);
+    futures::future::join_all(pool.0.iter_mut().map(|(endpoint, open)| run.connection(endpoint, open))).await;
+    let Tally { counted, latency, seconds, errors, orders, .. } = run.tally.into_inner();
     let done = RunResult {
-        acknowledged: ledger.orders.len() as u64,
-        counted: ledger.counted,
-        counted_ms: millis(request.run),
-        latency: Latency::of(&ledger.latency),
-        errors: ledger.errors,
+        acknowledged: orders.len() as u64,
+        counted,
+        counted_ms: millis(load.run),
+        latency: Latency::of(&latency),
+        errors,
         orders: Vec::new(),
     };
-    HttpLoadResult { done, orders: ledger.orders, next_key: ledger.next_key }
+    HttpLoadResult { done, orders, seconds: seconds.into_iter().map(Second::of).collect() }
 }
 
-async fn connection(
-    load: &HttpLoad<'_>,
-    url: SocketAddr,
-    ledger: Rc<RefCell<Tally>>,
-    counts_from: Instant,
-    ends: Instant,
-) {
-    let mut request = PurchaseRequest::new(url, PASSWORD, load.request_style);
-    let (mut open, purchases, started) = (None, request.purchases(), counts_from - load.warm_up);
-    loop {
-        let key = ledger.borrow().next_key;
-        let before = key - load.first_key;
-        let sent =
-            load.rate.map_or_else(Instant::now, |rate| started + Duration::from_micros(before * 1_000_000 / rate));
-        if sent >= ends || before >= load.purchases_max {
-            return;
-        }
-        ledger.borrow_mut().next_key += purchases as u64;
-        if load.rate.is_some() {
-            tokio::time::sleep_until(sent.into()).await;
-        }
-        let bytes = request.patched(key, |key| load.purchase(key));
-        let Some(orders) = send_with_retries(&mut open, url, (bytes, purchases), &ledger).await else { continue };
-        let now = Instant::now();
-        let mut ledger = ledger.borrow_mut();
-        ledger.orders.extend(orders);
-        (load.each)(sent, now - sent);
-        if sent >= counts_from && (now <= ends || load.rate.is_some()) {
-            ledger.counted += purchases as u64;
-            ledger.latency.saturating_record(micros(now - sent));
-        }
-    }
-}
-
-/// Retries a request until all its purchases are acknowledged. Returns `None` if it is rejected or times out.
-async fn send_with_retries(
-    open: &mut Option<Connection>,
-    url: SocketAddr,
-    (request, purchases): (&[u8], usize),
-    ledger: &Rc<RefCell<Tally>>,
-) -> Option<Vec<[u8; ID_BYTES]>> {
-    let abandon = Instant::now() + ATTEMPTS_MAX;
-    loop {
-        let error = match tokio::time::timeout(ATTEMPT_TIMEOUT, send_once(open, url, request, purchases)).await {
-            Ok(Ok((200 | 201, orders))) if orders.len() == purchases => return Some(orders),
-            Ok(Ok((200, _))) => Some("batch_incomplete".to_owned()),
-            Ok(Ok((status, _))) => {
-                ledger.borrow_mut().error(format!("http_{status}"));
-                if !matches!(status, 429 | 503 | 504) {
-                    return None;
+impl Run<'_> {
+    async fn connection(&self, endpoint: &Endpoint, open: &mut Option<Connection>) {
+        let load = self.load;
+        let mut request = PurchaseRequest::new(endpoint, PASSWORD, load.batch);
+        let (purchases, started) = (request.purchases(), self.counts_from - load.warm_up);
+        loop {
+            let (before, now) = (self.tally.borrow().sent, Instant::now());
+            let due = match load.pace {
+                Pace::Open(rate) | Pace::Flood(rate) => {
+                    started + Duration::from_micros(before * 1_000_000 / rate.max(1))
                 }
-                None
+                Pace::Closed | Pace::BackingOff => now,
+            };
+            let is_cut_off = matches!(load.pace, Pace::Flood(_)) && now >= self.ends;
+            if due >= self.ends || is_cut_off || before >= load.purchases_max {
+                return;
             }
-            Ok(Err(error)) => Some(format!("connection_{:?}", error.kind()).to_lowercase()),
-            Err(_) => Some("attempt_timed_out".to_owned()),
-        };
-        if let Some(error) = error {
-            *open = None;
-            ledger.borrow_mut().error(error);
+            self.tally.borrow_mut().sent += purchases as u64;
+            if due > now {
+                tokio::time::sleep_until(due.into()).await;
+            }
+            let bytes = request.patched(load.first_key + before, |key| {
+                let product = &load.products[usize::try_from(key).unwrap_or_default() % load.products.len()];
+                (load.buyers.of(key).number(), product)
+            });
+            let Some(orders) = self.send_with_retries(endpoint, open, bytes, purchases).await else { continue };
+            (load.each)(due, due.elapsed());
+            if load.pace != Pace::BackingOff {
+                self.record(due);
+            }
+            let mut tally = self.tally.borrow_mut();
+            tally.orders.extend(orders);
+            if (self.counts_from..=self.ends).contains(&Instant::now()) {
+                tally.counted += purchases as u64;
+            }
         }
-        if Instant::now() > abandon {
-            ledger.borrow_mut().error("timed_out".to_owned());
-            return None;
+    }
+
+    /// Records the latency of a request that has just been answered.
+    fn record(&self, sent: Instant) {
+        let Some(since) = sent.checked_duration_since(self.counts_from) else { return };
+        let (second, us) = (usize::try_from(since.as_secs()).unwrap_or_default(), micros(sent.elapsed()));
+        let Tally { latency, seconds, .. } = &mut *self.tally.borrow_mut();
+        latency.saturating_record(us);
+        seconds.resize_with(seconds.len().max(second + 1), Vec::new);
+        seconds[second].push(us);
+    }
+
+    fn error(&self, name: String) {
+        *self.tally.borrow_mut().errors.entry(name).or_default() += 1;
+    }
+
+    /// Retries a request until all its purchases are acknowledged. Returns `None` if it is rejected or times out.
+    async fn send_with_retries(
+        &self,
+        endpoint: &Endpoint,
+        open: &mut Option<Connection>,
+        request: &[u8],
+        purchases: usize,
+    ) -> Option<Vec<[u8; ID_BYTES]>> {
+        let (abandon, backs_off) = (Instant::now() + ATTEMPTS_MAX, self.load.pace == Pace::BackingOff);
+        while Instant::now() < abandon {
+            let attempt = async {
+                let mut connection = match open.take() {
+                    Some(connection) => connection,
+                    None => Connection::open(endpoint).await?,
+                };
+                let response = connection.send(request).await?;
+                let orders: Vec<_> = orders_of(response.body).take(purchases).collect();
+                let answer = (response.status, response.retry_after, orders);
+                *open = Some(connection);
+                Ok::<_, std::io::Error>(answer)
+            };
+            let (sent, mut pause) = (Instant::now(), RETRY_DELAY);
+            let outcome = tokio::time::timeout(ATTEMPT_TIMEOUT, attempt).await;
+            if backs_off {
+                self.record(sent);
+            }
+            match outcome {
+                Ok(Ok((200 | 201, _, orders))) if orders.len() == purchases => return Some(orders),
+                Ok(Ok((200, ..))) => self.error("batch_incomplete".to_owned()),
+                Ok(Ok((status, retry_after, _))) => {
+                    self.error(format!("http_{status}"));
+                    if !matches!(status, 429 | 503 | 504) {
+                        return None;
+                    }
+                    pause = retry_after.filter(|_| backs_off).unwrap_or(pause);
+                }
+                Ok(Err(error)) => self.error(format!("connection_{:?}", error.kind()).to_lowercase()),
+                Err(_) => self.error("attempt_timed_out".to_owned()),
+            }
+            tokio::time::sleep(pause).await;
         }
-        tokio::time::sleep(RETRY_DELAY).await;
+        self.error("timed_out".to_owned());
+        None
     }
 }
 
-async fn send_once(
-    open: &mut Option<Connection>,
-    url: SocketAddr,
-    request: &[u8],
-    purchases: usize,
-) -> std::io::Result<(u16, Vec<[u8; ID_BYTES]>)> {
-    let connection = match open {
-        Some(connection) => connection,
-        None => open.insert(Connection::open(url).await?),
-    };
-    let response = connection.send(request).await?;
-    Ok((response.status, orders_of(response.body).take(purchases).collect()))
-}
-
-/// Reads every order as an auditor and returns the number that are missing or not paid.
-pub(super) async fn missing(urls: &[SocketAddr], connections: u32, orders: &[[u8; ID_BYTES]]) -> std::io::Result<u64> {
-    let share = orders.len().div_ceil(connections as usize).max(1);
-    let lookups = orders.chunks(share).enumerate().map(|(number, orders)| async move {
-        let url = urls[number % urls.len()];
-        let mut connection = Connection::open(url).await?;
+/// Reads every order with one connection per endpoint, and returns the number that are missing or not paid.
+pub(super) async fn missing(endpoints: &[Endpoint], orders: &[[u8; ID_BYTES]]) -> std::io::Result<u64> {
+    let share = orders.len().div_ceil(endpoints.len()).max(1);
+    let lookups = orders.chunks(share).zip(endpoints).map(|(orders, endpoint)| async move {
+        let mut connection = Connection::open(endpoint).await?;
         let mut missing = 0;
         for order in orders {
-            let id = std::str::from_utf8(order).unwrap_or_default();
-            let request =
-                format!("GET /v1/orders/{id} HTTP/1.1\r\nhost: {url}\r\nauthorization: Bearer dev-auditor\r\n\r\n");
+            let request = endpoint.get(&format!("/v1/orders/{}", String::from_utf8_lossy(order)));
             let response = connection.send(request.as_bytes()).await?;
             let is_there = response.status == 200
                 && orders_of(response.body).next().as_ref() == Some(order)
@@ -249,4 +269,18 @@ fn is_paid(body: &[u8]) -> bool {
     [&b"\"status\":\"paid\""[..], b"\"status\":\"delivering\"", b"\"status\":\"delivered\""]
         .iter()
         .any(|status| body.windows(status.len()).any(|window| window == *status))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn visitors_make_their_share_of_the_purchases() {
+        let [local, visitor] = ["18912345678", "18987654321"].map(|number| number.parse().expect("a number"));
+        for roaming_percent in [0, 10, 37, 100] {
+            let buyers = Buyers { local: vec![local], visitors: vec![visitor], roaming_percent };
+            assert_eq!((0..100).filter(|key| buyers.of(*key) == visitor).count() as u64, roaming_percent);
+        }
+    }
 }

@@ -31,6 +31,23 @@ impl Latency {
     }
 }
 
+/// The requests of one second.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+pub(super) struct Second {
+    pub(super) count: usize,
+    pub(super) p50_us: u64,
+    pub(super) p99_us: u64,
+}
+
+impl Second {
+    pub(super) fn of(mut latencies_us: Vec<u64>) -> Self {
+        latencies_us.sort_unstable();
+        let count = latencies_us.len();
+        let at = |percent: usize| latencies_us.get(count.saturating_sub(1) * percent / 100).copied().unwrap_or(0);
+        Self { count, p50_us: at(50), p99_us: at(99) }
+    }
+}
+
 /// Formats microseconds as ms with two decimals.
 pub(super) fn ms(us: u64) -> String {
     let hundredths = (us + 5) / 10;
@@ -46,6 +63,12 @@ pub(super) fn per_second(count: u64, ms: u64) -> u64 {
 pub(super) fn ratio(a: u64, b: u64) -> String {
     let tenths = a.saturating_mul(10) / b.max(1);
     format!("{}.{}", tenths / 10, tenths % 10)
+}
+
+/// Formats `a / b` with three decimals.
+pub(super) fn thousandths(a: u64, b: u64) -> String {
+    let thousandths = a.saturating_mul(1_000) / b.max(1);
+    format!("{}.{:03}", thousandths / 1_000, thousandths % 1_000)
 }
 
 /// Formats a number with thousands separators: `1 234 567`.
@@ -82,5 +105,6 @@ mod tests {
         (1..=1_000_u64).for_each(|us| histogram.saturating_record(us));
         let latency = Latency::of(&histogram);
         assert_eq!((latency.p50_us, latency.p99_us, latency.max_us), (500, 990, 1_000));
+        assert_eq!(Second::of((1..=1_000).rev().collect()), Second { count: 1_000, p50_us: 500, p99_us: 990 });
     }
 }

@@ -10,12 +10,13 @@ use serde::Serialize;
 
 use super::count::bytes_below;
 use super::latency::{Latency, figure, ms, per_second, ratio};
+use super::measure::{Bench, query_leader, read, rows, wait_for_eviction_policy};
 use super::processes::{Province, bench_url, usage_of};
 use super::proposer::{Purchases, Refunds, Rows, RunResult, millis};
 use super::reconcile::AcknowledgedPurchases;
 use super::scale::{follower, fresh_start};
 use super::usage::Usage;
-use super::{Bench, PRICE, query_leader, read, rows, shop, wait_for_eviction_policy};
+use super::{PRICE, shop};
 use crate::command_line::{BenchArguments, Failure, Printer};
 
 const PARTS: u64 = 20;
@@ -54,16 +55,15 @@ pub(super) struct LongRun {
 /// Runs the measurement in a new province.
 pub(super) async fn measure(arguments: &BenchArguments, dir: &Path, printer: &mut Printer) -> Result<LongRun, Failure> {
     printer.heading(format!("{} purchases in one run; replicas: {}", figure(arguments.purchases), arguments.replicas));
-    let province = Province::start_of(dir, arguments.replicas).await?;
+    let province = Province::start(dir, arguments.replicas).await?;
     wait_for_eviction_policy(&province).await?;
-    let bench = Bench { arguments, province: &province, roaming_buyers: None };
-    bench.load(printer).await?;
+    let bench = Bench { arguments, province: &province };
+    bench.load(arguments.accounts.into(), printer).await?;
     let (shop, mut days) = (shop::open(&province, arguments.sps).await?, 0);
     pass_half_a_day(&bench).await?;
     let restarted = follower(&province).await?;
     let (_, resident_before, _) = fresh_start(&province, restarted).await?;
     let ids_before = rows(&province).await?.cold_requests;
-    let bench = Bench { arguments, province: &province, roaming_buyers: None };
     // A restarted node is back at the system time.
     catch_up_clocks(&province).await?;
 
@@ -83,9 +83,9 @@ pub(super) async fn measure(arguments: &BenchArguments, dir: &Path, printer: &mu
             pass_half_a_day(&bench).await?;
         }
         let rate = per_second(done.acknowledged, millis(before.elapsed()));
-        let cpu_ms =
-            before.until_now(&province).iter().find(|used| used.process == leader).map_or(0, |used| used.cpu_ms);
-        let (purchases, leader_ns) = (part * usual.count, cpu_ms * 1_000_000 / done.acknowledged.max(1));
+        let used = before.until_now(&province, done.acknowledged);
+        let leader_ns = used.iter().find(|used| used.process == leader).map_or(0, |used| used.purchase_ns);
+        let purchases = part * usual.count;
         let [a, b, c, d, e] = [purchases, rate, resident_mib, rows.orders, rows.cold_requests].map(figure);
         printer.line(format!(
             "  {a:>10}  {:>3}  {b:>8}  {:>9}  {c:>12}  {d:>16}  {e:>16}",
@@ -103,7 +103,7 @@ pub(super) async fn measure(arguments: &BenchArguments, dir: &Path, printer: &mu
         }
     }
     let disk_bytes_per_purchase = on_disk()?.total.saturating_sub(disk_before.total) / (PARTS * usual.count);
-    proof.check(&province, arguments.connections, &[&shop], PRICE, printer).await?;
+    proof.check(&province, &shop, PRICE, printer).await?;
 
     let refunds = refund(&bench, &usual, first, printer).await?;
     pass_half_a_day(&bench).await?;
@@ -166,7 +166,7 @@ async fn pass_half_a_day(bench: &Bench<'_>) -> Result<(), Failure> {
         move_clock(bench.province, &bench_url(node), HALF_DAY_MS).await?;
     }
     bench.until("rows are not evicted", |rows| rows.orders + rows.requests == 0).await?;
-    bench.wait_until_idle().await.map(drop)
+    bench.wait_until_idle().await
 }
 
 async fn move_clock(province: &Province, url: &String, by_ms: i64) -> Result<i64, Failure> {

@@ -1,4 +1,4 @@
-//! The effect of many accounts on a purchase: the leader's CPU time compared with a province with few accounts, and the
+//! The effect of many accounts on a purchase: the busiest node's CPU time compared with a province with few accounts, and the
 //! latency while a snapshot is written.
 
 use std::cell::{Cell, RefCell};
@@ -8,29 +8,28 @@ use std::time::{Duration, Instant};
 use serde::Serialize;
 use serde_json::json;
 
-use super::http_load::{self, HttpLoad};
-use super::http1::RequestStyle;
+use super::http_load::{self, Buyers, HttpLoad, Pace};
 use super::latency::{Latency, figure, ms, new_histogram, ratio};
+use super::measure::{Bench, numbers};
 use super::processes::Province;
 use super::proposer::{micros, millis};
 use super::reconcile::AcknowledgedPurchases;
-use super::shop::Shop;
-use super::{Bench, OPEN_LOOP_CONNECTIONS, shop};
+use super::shop::{self, Shop};
 use crate::command_line::{BenchArguments, Failure, Printer};
 
 const FEW_ACCOUNTS: u64 = 10_000;
 /// Each figure is the median of this many comparisons, so that one stall does not decide it.
 const ROUNDS: u64 = 7;
 const SNAPSHOTS: u64 = 3;
-/// Number of request ids reserved for the load during one snapshot; more than it can use.
-const KEYS_PER_SNAPSHOT: u64 = 1_000_000_000;
+/// Maximum duration of a snapshot.
+const SNAPSHOT_MAX: Duration = Duration::from_secs(3_600);
 /// Duration of the baseline before a snapshot.
 const BEFORE: Duration = Duration::from_secs(10);
 
 /// Figures of a province with many accounts.
 #[derive(Debug, Clone, Copy, Default, Serialize)]
 pub(super) struct ManyAccounts {
-    /// The leader's CPU time per purchase, in percent of that with few accounts: over HTTP and at the proposer.
+    /// The busiest node's CPU time per purchase, in percent of that with few accounts: over HTTP and at the proposer.
     cost_percent: [u64; 2],
     /// Latency of an open loop at half the peak rate: before a snapshot and during it.
     latency: [Latency; 2],
@@ -43,25 +42,28 @@ pub(super) async fn measure(
     dir: &Path,
     printer: &mut Printer,
 ) -> Result<ManyAccounts, Failure> {
-    let small = Province::start_of(dir, arguments.replicas).await?;
-    let [many, few] = [province, &small].map(|province| Bench { arguments, province, roaming_buyers: None });
-    let buyers = [many.buyers(accounts), few.load_only(FEW_ACCOUNTS, printer).await?];
+    let small = Province::start(dir, arguments.replicas).await?;
+    let [many, few] = [province, &small].map(|province| Bench { arguments, province });
+    province.connect_smpp(&[], &[]).await?;
+    province.set_smsc_delay(arguments.smsc_delay_ms);
+    let buyers =
+        [Buyers { local: numbers(province, accounts), ..Buyers::default() }, few.load(FEW_ACCOUNTS, printer).await?];
     let shops = [shop::open(province, arguments.sps).await?, shop::open(&small, arguments.sps).await?];
-    let (mut key, mut proof, mut rounds, mut rates) = (1, AcknowledgedPurchases::default(), Vec::new(), Vec::new());
+    let (mut proof, mut rounds, mut rates) = (AcknowledgedPurchases::default(), Vec::new(), Vec::new());
     for round in 0..ROUNDS {
         let mut costs = [[0; 2]; 2];
         // Alternate the order, so that a machine that slows down favours neither side.
         for side in [round % 2, 1 - round % 2].map(|side| side as usize) {
             let (bench, shop, buyers) = ([&many, &few][side], &shops[side], &buyers[side]);
             bench.wait_until_idle().await?;
-            let url = bench.measure_http("", (RequestStyle::Single, None), shop, buyers, &mut key, &mut proof).await?;
-            let proposer = bench.measure_proposer(shop, buyers.len() as u64, 10 + round, &mut proof).await?;
-            let [over_http, at_proposer] = [url.leader_ns, proposer.leader_ns].map(|ns| ratio(ns, 1_000));
-            let accounts = figure(buyers.len() as u64);
+            let url = bench.measure_http("", arguments.connections, &bench.workload(buyers, shop), &mut proof).await?;
+            let proposer = bench.measure_proposer(shop, buyers.local.len() as u64, 10 + round, &mut proof).await?;
+            let [over_http, at_proposer] = [url.busiest_ns, proposer.busiest_ns].map(|ns| ratio(ns, 1_000));
+            let accounts = figure(buyers.local.len() as u64);
             printer.line(format!(
-                "  {accounts} accounts: {over_http} µs of leader CPU over HTTP, {at_proposer} at the proposer"
+                "  {accounts} accounts: {over_http} µs on the busiest node over HTTP, {at_proposer} at the proposer"
             ));
-            (costs[0][side], costs[1][side]) = (url.leader_ns, proposer.leader_ns);
+            (costs[0][side], costs[1][side]) = (url.busiest_ns, proposer.busiest_ns);
             rates.push(url.sustained_per_second);
         }
         rounds.push(costs.map(|[many, few]| many * 100 / few.max(1)));
@@ -71,12 +73,11 @@ pub(super) async fn measure(
     printer.line(format!(
         "  with many accounts a purchase takes {url} % of the time over HTTP, {proposer} % at the proposer"
     ));
-    drop(small);
-    let many = Bench { arguments, province, roaming_buyers: None };
+    small.cluster.stop();
     let (rate, mut latencies) = (median(&mut rates, |rate| *rate) / 2, Vec::new());
-    for first_key in (0..SNAPSHOTS).map(|number| key + number * KEYS_PER_SNAPSHOT) {
+    for _ in 0..SNAPSHOTS {
         many.wait_until_idle().await?;
-        latencies.push(during_snapshot(&many, &shops[0], &buyers[0], (rate, first_key), printer).await?);
+        latencies.push(during_snapshot(&many, &shops[0], &buyers[0], rate, printer).await?);
     }
     let latency = median(&mut latencies, |[before, beside]| beside.p99_us * 100 / before.p99_us.max(1));
     printer.line(format!("  a snapshot moves p99 by {} ×", ratio(latency[1].p99_us, latency[0].p99_us)));
@@ -87,15 +88,16 @@ fn median<T: Copy>(all: &mut [T], key: impl Fn(&T) -> u64) -> T {
     *all.select_nth_unstable_by_key(all.len() / 2, key).1
 }
 
-/// Buys at a fixed `rate`, with request ids from `first_key`, until the leader has written a snapshot.
+/// Buys at a fixed `rate` until the leader has written a snapshot.
 async fn during_snapshot(
     bench: &Bench<'_>,
     shop: &Shop,
-    buyers: &[mpss_domain::Msisdn],
-    (rate, first_key): (u64, u64),
+    buyers: &Buyers,
+    rate: u64,
     printer: &mut Printer,
 ) -> Result<[Latency; 2], Failure> {
-    let (urls, warm_up) = (bench.urls().await?, Duration::from_secs(bench.arguments.warm_up_seconds));
+    let (mut pool, warm_up) =
+        (bench.connect(bench.arguments.connections).await?, Duration::from_secs(bench.arguments.warm_up_seconds));
     let (started, windows) = (Cell::new(None), [(); 2].map(|()| RefCell::new(new_histogram())));
     let counts_from = Instant::now() + warm_up;
     let each = |sent: Instant, took: Duration| {
@@ -104,8 +106,7 @@ async fn during_snapshot(
             windows[usize::from(is_beside)].borrow_mut().saturating_record(micros(took));
         }
     };
-    let usual = HttpLoad::new(&urls, bench.arguments.connections * OPEN_LOOP_CONNECTIONS, buyers, &shop.products);
-    let request = HttpLoad { rate: Some(rate.max(1)), first_key, each: &each, ..usual };
+    let request = HttpLoad { pace: Pace::Open(rate), run: SNAPSHOT_MAX, each: &each, ..bench.workload(buyers, shop) };
     let snapshot = async {
         tokio::time::sleep(warm_up + BEFORE).await;
         started.set(Some(Instant::now()));
@@ -116,7 +117,7 @@ async fn during_snapshot(
         outcome = snapshot => if let Some(error) = outcome?["error"].as_str() {
             return Err(Failure::check(format!("no snapshot: {error}")));
         },
-        _ = http_load::buy(&request) => return Err(Failure::check("the snapshot takes more than an hour")),
+        _ = http_load::buy(&mut pool, &request) => return Err(Failure::check("the snapshot takes more than an hour")),
     }
     let took = figure(started.get().map_or(0, |started| millis(started.elapsed())));
     let [before, beside] = [0, 1].map(|window| Latency::of(&windows[window].borrow()));

@@ -12,10 +12,11 @@ use serde::Serialize;
 
 use super::http_load::{self, HttpLoad};
 use super::latency::{Latency, figure, ms, new_histogram};
+use super::measure::{Bench, read, rows, wait_for_eviction_policy};
 use super::processes::{Province, bench_url};
 use super::proposer::{micros, millis};
 use super::reconcile::AcknowledgedPurchases;
-use super::{Bench, PRICE, read, rows, shop, wait_for_eviction_policy};
+use super::{PRICE, shop};
 use crate::command_line::{BenchArguments, Failure, Printer};
 use crate::launcher::clocks::ahead_ms;
 
@@ -50,16 +51,17 @@ pub(super) async fn measure(
     printer: &mut Printer,
 ) -> Result<Midnight, Failure> {
     printer.heading("Midnight under load");
-    let province = Province::start(dir).await?;
+    let province = Province::start(dir, 3).await?;
     wait_for_eviction_policy(&province).await?;
     let day = LogTime(TokioClock::new().wall_ms()).plus_ms(2 * millis(PREPARATION)).business_day();
     let midnight = day.next().start();
     set_clocks(&province, midnight, PREPARATION).await?;
-    let bench = Bench { arguments, province: &province, roaming_buyers: None };
-    let (buyers, shop) = (bench.load(printer).await?, shop::open(&province, arguments.sps).await?);
-    bench.wait_until_idle().await?;
+    let bench = Bench { arguments, province: &province };
+    let shop = shop::open(&province, arguments.sps).await?;
+    let buyers = bench.load(arguments.accounts.into(), printer).await?;
 
-    let (urls, warm_up) = (bench.urls().await?, Duration::from_secs(arguments.warm_up_seconds));
+    let (mut pool, warm_up) =
+        (bench.connect(arguments.connections).await?, Duration::from_secs(arguments.warm_up_seconds));
     let cut_at = set_clocks(&province, midnight, warm_up + BEFORE + HALF).await?;
     let (before, cut) = (RefCell::new(new_histogram()), RefCell::new(new_histogram()));
     let each = |sent: Instant, took: Duration| {
@@ -68,9 +70,8 @@ pub(super) async fn measure(
             window.borrow_mut().saturating_record(micros(took));
         }
     };
-    let usual = HttpLoad::new(&urls, arguments.connections, &buyers, &shop.products);
-    let request = HttpLoad { warm_up, run: BEFORE + 2 * HALF + AFTER, each: &each, ..usual };
-    let bought = http_load::buy(&request).await;
+    let request = HttpLoad { run: BEFORE + 2 * HALF + AFTER, each: &each, ..bench.workload(&buyers, &shop) };
+    let bought = http_load::buy(&mut pool, &request).await;
     if rows(&province).await?.now_ms < midnight.0 || cut.borrow().is_empty() {
         return Err(Failure::check("no purchase was made in the second of the cut".to_owned()));
     }
@@ -85,8 +86,9 @@ pub(super) async fn measure(
     ));
     let mut proof = AcknowledgedPurchases::default();
     proof.bought(&bought.done, bought.orders);
+    province.set_smsc_delay(0);
     bench.wait_until_idle().await?;
-    proof.check(&province, arguments.connections, &[&shop], PRICE, printer).await?;
+    proof.check(&province, &shop, PRICE, printer).await?;
     Ok(Midnight { day: day.to_string(), before, cut, p99_percent, refused })
 }
 
@@ -94,7 +96,7 @@ pub(super) async fn measure(
 pub(super) async fn set_clocks(province: &Province, midnight: LogTime, left: Duration) -> Result<Instant, Failure> {
     let comes = Instant::now() + left;
     let requested_ms = ahead_ms(LogTime(midnight.0 - millis(left)), &TokioClock::new());
-    for node in &province.nodes {
+    for node in &province.cluster.nodes() {
         let response = province.caller.post(&[bench_url(node)], "/bench/clock", &requested_ms.into()).await?;
         if read::<i64>(response)? != requested_ms {
             return Err(Failure::check("midnight came while the accounts were opened".to_owned()));

@@ -2,7 +2,7 @@
 //! measures the log without the HTTP layer. Only `mpss bench` opens it, and only on loopback.
 
 use std::collections::BTreeMap;
-use std::net::TcpListener;
+use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
@@ -42,14 +42,18 @@ const NAMED: (u64, u64) = (1_000, 47);
 /// Maximum number of attempts per command.
 const ATTEMPTS_MAX: u32 = 2_000;
 
+/// Returns the address of the endpoint of the node with this metrics listener. The launcher reserves the port.
+pub(super) fn address(metrics: SocketAddr) -> SocketAddr {
+    (Ipv4Addr::LOCALHOST, metrics.port().saturating_add(1)).into()
+}
+
 /// Opens the endpoint.
 ///
 /// # Errors
 /// Fails if its port is in use.
 pub(crate) fn listen(context: Context, clock: Arc<MovableClock>) -> Result<(), Failure> {
     let failed = |error: std::io::Error| Failure::start(format!("cannot open the benchmark endpoint: {error}"));
-    // Development mode leaves the port of the metrics listener unused.
-    let listener = TcpListener::bind(("127.0.0.1", context.settings.listen.metrics.port())).map_err(failed)?;
+    let listener = TcpListener::bind(address(context.settings.listen.metrics)).map_err(failed)?;
     let router = Router::new()
         .route("/bench/load", post(load))
         .route("/bench/purchases", post(purchases))
@@ -152,6 +156,17 @@ pub(super) struct RunResult {
     pub(super) errors: BTreeMap<String, u64>,
     /// A sample of the first orders of a proposer run, far enough apart to be evicted in different blocks.
     pub(super) orders: Vec<String>,
+}
+
+impl RunResult {
+    /// Adds the counts of a concurrent run.
+    pub(super) fn add(&mut self, other: &Self) {
+        self.acknowledged += other.acknowledged;
+        self.counted += other.counted;
+        for (name, count) in &other.errors {
+            *self.errors.entry(name.clone()).or_default() += count;
+        }
+    }
 }
 
 /// Size of the state, in rows.

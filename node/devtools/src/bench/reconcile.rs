@@ -14,6 +14,9 @@ use super::shop::Shop;
 use crate::command_line::{Failure, Paint, Printer};
 use crate::launcher::{Ledgers, TrialBalance};
 
+/// Number of connections that read the orders.
+const READERS: usize = 192;
+
 /// The acknowledged purchases, to be compared with the ledger.
 #[derive(Default)]
 pub(super) struct AcknowledgedPurchases {
@@ -36,8 +39,7 @@ impl AcknowledgedPurchases {
     pub(super) async fn check(
         &self,
         province: &Province,
-        connections: u32,
-        shops: &[&Shop],
+        shop: &Shop,
         price: i64,
         printer: &mut Printer,
     ) -> Result<(), Failure> {
@@ -46,8 +48,9 @@ impl AcknowledgedPurchases {
         if distinct.len() != self.orders.len() {
             violations.push(format!("{} acknowledged orders have only {} ids", self.orders.len(), distinct.len()));
         }
-        let urls = province.urls().await?;
-        let missing = http_load::missing(&urls, connections, &self.orders).await;
+        let endpoints: Vec<_> =
+            province.nodes.iter().cycle().take(READERS).map(|node| province.as_auditor(node)).collect();
+        let missing = http_load::missing(&endpoints, &self.orders).await;
         match missing {
             Ok(0) => printer.line(format!(
                 "  {} orders acknowledged over HTTP were read: none is missing",
@@ -61,7 +64,7 @@ impl AcknowledgedPurchases {
         let trial_balance =
             ledgers.trial_balances.get(&province.id).ok_or_else(|| Failure::check(ledgers.lagging.join("\n")))?;
         violations.extend(ledgers.permanent_violations());
-        violations.extend(self.ledger_violations(trial_balance, shops, price));
+        violations.extend(self.ledger_violations(trial_balance, shop, price));
         if violations.is_empty() {
             let (debits, purchases) = (yuan(trial_balance.debits), figure(self.purchases));
             printer.line(format!("  debits = credits = {debits}; SPs are owed exactly {purchases} purchases"));
@@ -75,9 +78,8 @@ impl AcknowledgedPurchases {
     }
 
     /// Compares what the SPs are owed with the acknowledged purchases.
-    fn ledger_violations(&self, trial_balance: &TrialBalance, shops: &[&Shop], price: i64) -> Option<String> {
-        let sps: BTreeSet<String> =
-            shops.iter().flat_map(|shop| &shop.sps).map(|sp| format!("sp_payable:{sp}")).collect();
+    fn ledger_violations(&self, trial_balance: &TrialBalance, shop: &Shop, price: i64) -> Option<String> {
+        let sps: BTreeSet<String> = shop.sps.iter().map(|sp| format!("sp_payable:{sp}")).collect();
         let owed = -trial_balance.balance(|name| sps.contains(name));
         let least = i128::from(self.purchases) * i128::from(price);
         let most = least + i128::from(self.unknown) * i128::from(price);
@@ -100,10 +102,10 @@ mod tests {
             ..TrialBalance::default()
         };
         let ten = AcknowledgedPurchases { purchases: 10, ..AcknowledgedPurchases::default() };
-        assert!(ten.ledger_violations(&trial_balance(10), &[&shop], 1).is_none());
-        assert!(ten.ledger_violations(&trial_balance(9), &[&shop], 1).is_some(), "lost");
-        assert!(ten.ledger_violations(&trial_balance(11), &[&shop], 1).is_some(), "twice");
+        assert!(ten.ledger_violations(&trial_balance(10), &shop, 1).is_none());
+        assert!(ten.ledger_violations(&trial_balance(9), &shop, 1).is_some(), "lost");
+        assert!(ten.ledger_violations(&trial_balance(11), &shop, 1).is_some(), "twice");
         let one_unknown = AcknowledgedPurchases { purchases: 10, unknown: 1, ..AcknowledgedPurchases::default() };
-        assert!(one_unknown.ledger_violations(&trial_balance(11), &[&shop], 1).is_none());
+        assert!(one_unknown.ledger_violations(&trial_balance(11), &shop, 1).is_none());
     }
 }

@@ -8,9 +8,10 @@ use serde_json::json;
 
 use super::latency::figure;
 use super::many_accounts::{self, ManyAccounts};
+use super::measure::{query_leader, read, rows};
 use super::processes::{Province, bench_url, usage_of};
 use super::proposer::{Load, Purchases, Rows, RunResult, millis};
-use super::{query_leader, read, rows, shop};
+use super::shop;
 use crate::command_line::{Align, BenchArguments, Failure, Printer, Table};
 
 /// Maximum number of open orders. They must not reach their delivery deadline before a replica has restarted.
@@ -48,7 +49,7 @@ pub(super) async fn measure(arguments: &BenchArguments, dir: &Path, printer: &mu
     printer.heading(format!("{} accounts; replicas: {}", figure(accounts), arguments.replicas));
     let (open_orders, bytes_per_open_order) = open_orders(&dir.join("orders"), accounts.min(ORDERS_MAX)).await?;
     printer.line(format!("  {} open orders: {} bytes each", figure(open_orders), figure(bytes_per_open_order)));
-    let province = Province::start_of(dir, arguments.replicas).await?;
+    let province = Province::start(dir, arguments.replicas).await?;
     let follower = follower(&province).await?;
     let mut scale = Scale { accounts, open_orders, bytes_per_open_order, ..Scale::default() };
     let (_, resident, start) = fresh_start(&province, follower).await?;
@@ -84,7 +85,7 @@ async fn load(province: &Province, accounts: u64) -> Result<(), Failure> {
 /// Returns the number of open orders and the memory of each in bytes, including its payment, webhook and response. It
 /// uses a small province, because next to gigabytes of accounts the allocator's slack would hide the difference.
 async fn open_orders(dir: &Path, orders: u64) -> Result<(u64, u64), Failure> {
-    let province = Province::start_of(dir, 1).await?;
+    let province = Province::start(dir, 1).await?;
     let number = follower(&province).await?;
     load(&province, orders).await?;
     let shop = shop::open(&province, 1).await?;

@@ -2,19 +2,20 @@
 //! without a pass in progress.
 
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use mpss_cluster::scrub::ScrubOptions;
 use serde::Serialize;
 use serde_json::json;
 
-use super::http_load::{self, HttpLoad};
+use super::http_load;
 use super::latency::{figure, per_second, ratio};
+use super::measure::{Bench, read, wait_for_eviction_policy};
 use super::processes::{Province, bench_url};
 use super::proposer::{Purchases, RunResult, ScrubRequest, millis};
 use super::reconcile::AcknowledgedPurchases;
 use super::scale::{follower, fresh_start};
-use super::{Bench, PRICE, read, shop, wait_for_eviction_policy};
+use super::{PRICE, shop};
 use crate::command_line::{BenchArguments, Failure, Printer};
 use crate::launcher::Node;
 
@@ -42,11 +43,12 @@ pub(super) async fn measure(
 ) -> Result<ScrubCost, Failure> {
     printer.heading(format!("Scrub of {} orders; replicas: {}", figure(arguments.scrub_orders), arguments.replicas));
     // An order is written to the journal when it is evicted.
-    let province = Province::start_with(dir, arguments.replicas, "journal.hot_ms = 1000").await?;
+    let province = Province::start_with(dir, arguments.replicas, false, &["journal.hot_ms = 1000"]).await?;
     wait_for_eviction_policy(&province).await?;
+    let bench = Bench { arguments, province: &province };
+    let (buyers, shop) =
+        (bench.load(arguments.accounts.into(), printer).await?, shop::open(&province, arguments.sps).await?);
     set_rates(&province, 0).await?;
-    let bench = Bench { arguments, province: &province, roaming_buyers: None };
-    let (buyers, shop) = (bench.load(printer).await?, shop::open(&province, arguments.sps).await?);
     let fill = Purchases::counted(&shop, arguments.accounts.into(), arguments.scrub_orders);
     let filled: RunResult = bench.query_leader("/bench/purchases", &fill).await?;
     let mut proof = AcknowledgedPurchases::default();
@@ -58,14 +60,12 @@ pub(super) async fn measure(
     let pass_ms = time_pass(&province, node, ("at the default rate", default_rate), printer).await?;
     let unthrottled_pass_ms = time_pass(&province, node, ("unthrottled", u64::MAX), printer).await?;
 
-    let (warm_up, run) = (Duration::from_secs(arguments.warm_up_seconds), Duration::from_secs(arguments.seconds));
-    let (mut first_key, mut sums) = (1, [0, 0]);
+    let mut sums = [0, 0];
     for is_scrubbing in ROUNDS {
-        let urls = bench.urls().await?;
-        let usual = HttpLoad::new(&urls, arguments.connections, &buyers, &shop.products);
+        let mut pool = bench.connect(arguments.connections).await?;
         let (started, before) =
             (Instant::now(), set_rates(&province, if is_scrubbing { default_rate } else { 0 }).await?);
-        let bought = http_load::buy(&HttpLoad { warm_up, run, first_key, ..usual }).await;
+        let bought = http_load::buy(&mut pool, &bench.workload(&buyers, &shop)).await;
         let scrubbed = (set_rates(&province, 0).await? - before) / arguments.replicas;
         let rate = per_second(bought.done.counted, bought.done.counted_ms);
         printer.line(format!(
@@ -76,13 +76,12 @@ pub(super) async fn measure(
             ratio(per_second(scrubbed, millis(started.elapsed())), 1 << 20)
         ));
         sums[usize::from(is_scrubbing)] += rate;
-        first_key = bought.next_key;
         proof.bought(&bought.done, bought.orders);
         wait_until_evicted(&bench).await?;
     }
     let rate_percent = sums[1] * 100 / u64::max(sums[0], 1);
     printer.line(format!("  purchases with the scrub: {rate_percent} % of the rate without"));
-    proof.check(&province, arguments.connections, &[&shop], PRICE, printer).await?;
+    proof.check(&province, &shop, PRICE, printer).await?;
     Ok(ScrubCost { orders: filled.acknowledged, pass_ms, unthrottled_pass_ms, reindex_ms, rate_percent })
 }
 

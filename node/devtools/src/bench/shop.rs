@@ -9,6 +9,8 @@ use crate::products::put_on_sale;
 
 /// Price of every product, in fen.
 pub(super) const PRICE: i64 = 1;
+/// Title of every product: twelve characters, which count towards the length of the SMS.
+const TITLE: &str = "天翼视频黄金会员连续包月";
 /// Delivery deadline, in ms. No order may reach it while the outbox has a backlog.
 const DELIVERY_DEADLINE_MS: u32 = 600_000;
 
@@ -25,22 +27,17 @@ impl Shop {
     }
 }
 
-/// Admits `count` SPs and puts one product of each on sale.
+/// Admits `count` SPs and puts one product of each on sale, also to visitors.
 pub(super) async fn open(province: &Province, count: u32) -> Result<Shop, Failure> {
-    open_for(province, count, "local").await
-}
-
-/// Like [`open`], with products of this scope.
-pub(super) async fn open_for(province: &Province, count: u32, scope: &str) -> Result<Shop, Failure> {
     let leader = province.leader().await?.url();
     let urls = [leader];
     let mut shop = Shop { products: Vec::new(), sps: Vec::new() };
     for number in 0..count {
-        let webhook_url = format!("{}/sps/bench-{count}-{number}/webhooks", province.cluster.sp_url());
+        let webhook_url = format!("{}/sps/bench-{count}-{number}/webhooks", province.sp_url);
         let sp =
             province.caller.call(&urls, &endpoints::admit_sp(&format!("SP {number} of {count}"), &webhook_url)).await?;
         let sp = sp["sp_id"].as_str().unwrap_or_default().to_owned();
-        let mut product = ProductRequest::new(&sp, "bench", "pay_per_use", scope, yuan(PRICE));
+        let mut product = ProductRequest::new(&sp, TITLE, "pay_per_use", "roaming", yuan(PRICE));
         product.delivery_deadline_ms = Some(DELIVERY_DEADLINE_MS);
         let product = put_on_sale(&province.caller, &urls, &product).await?;
         let id = product.as_bytes().try_into();

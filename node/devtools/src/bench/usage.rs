@@ -5,8 +5,11 @@ use std::time::{Duration, Instant};
 use mpss_node::telemetry::ProcessUsage;
 use serde::Serialize;
 
-use super::processes::Province;
+use super::processes::{Province, usage_of};
 use super::proposer::millis;
+
+/// The name of this process, which generates the load and runs the simulators.
+const LOAD: &str = "load";
 
 /// Resource usage at the start of a measurement.
 pub(super) struct Usage {
@@ -21,24 +24,35 @@ pub(super) struct UsageDelta {
     /// CPU use, in percent of one core.
     pub(super) cpu_percent: u64,
     pub(super) cpu_ms: u64,
+    /// CPU time per purchase, in ns.
+    pub(super) purchase_ns: u64,
     pub(super) resident_mib: u64,
 }
 
+impl UsageDelta {
+    pub(super) fn is_node(&self) -> bool {
+        self.process != LOAD
+    }
+}
+
 impl Usage {
+    /// Reads the usage of the running nodes of both provinces, and of this process.
     pub(super) fn now(province: &Province) -> Self {
-        Self { at: Instant::now(), before: province.usage() }
+        let nodes = province.cluster.nodes().into_iter().filter(|node| node.is_running());
+        let nodes = nodes.map(|node| (node.name().to_owned(), usage_of(&node)));
+        let before = nodes.chain([(LOAD.to_owned(), ProcessUsage::of_self().unwrap_or_default())]).collect();
+        Self { at: Instant::now(), before }
     }
 
     pub(super) fn elapsed(&self) -> Duration {
         self.at.elapsed()
     }
 
-    /// Returns the resources used since this reading.
-    pub(super) fn until_now(self, province: &Province) -> Vec<UsageDelta> {
-        let wall = self.at.elapsed();
-        let after = province.usage();
+    /// Returns the resources used for this many purchases since this reading.
+    pub(super) fn until_now(self, province: &Province, purchases: u64) -> Vec<UsageDelta> {
+        let (wall, after) = (self.at.elapsed(), Self::now(province).before);
         let pairs = self.before.iter().zip(&after);
-        pairs.map(|((name, before), (_, after))| used(name, before, after, wall)).collect()
+        pairs.map(|((name, before), (_, after))| used(name, (before, after), wall, purchases)).collect()
     }
 }
 
@@ -52,12 +66,13 @@ pub(super) fn processor() -> String {
     format!("{}, {cores} cores, {sha} SHA instructions", model.map_or("unknown", |(_, name)| name.trim()))
 }
 
-fn used(name: &str, before: &ProcessUsage, after: &ProcessUsage, wall: Duration) -> UsageDelta {
-    let cpu = after.cpu.saturating_sub(before.cpu);
+fn used(name: &str, (before, after): (&ProcessUsage, &ProcessUsage), wall: Duration, purchases: u64) -> UsageDelta {
+    let cpu_ms = millis(after.cpu.saturating_sub(before.cpu));
     UsageDelta {
         process: name.to_owned(),
-        cpu_percent: millis(cpu) * 100 / millis(wall).max(1),
-        cpu_ms: millis(cpu),
+        cpu_percent: cpu_ms * 100 / millis(wall).max(1),
+        cpu_ms,
+        purchase_ns: cpu_ms * 1_000_000 / purchases.max(1),
         resident_mib: after.resident_bytes >> 20,
     }
 }
@@ -73,7 +88,7 @@ mod tests {
             resident_bytes: mib << 20,
             ..ProcessUsage::default()
         };
-        let used = used("44-1", &usage(500, 10), &usage(2_500, 20), Duration::from_secs(2));
-        assert_eq!((used.cpu_percent, used.resident_mib), (100, 20));
+        let used = used("44-1", (&usage(500, 10), &usage(2_500, 20)), Duration::from_secs(2), 10_000);
+        assert_eq!((used.cpu_percent, used.purchase_ns, used.resident_mib), (100, 200_000, 20));
     }
 }

@@ -10,7 +10,7 @@ use mpss_node::command_line::{self as server, EXIT_CODES, ServeArguments};
 mod bench;
 mod trial;
 
-pub(crate) use bench::{BenchArguments, BenchTarget};
+pub(crate) use bench::{BenchArguments, BenchMeasurement, BenchTarget};
 pub(crate) use trial::{TrialArguments, TrialStep};
 
 /// Mobile payment service system: a node, a demo cluster, a benchmark, and simulators of external systems.

@@ -34,7 +34,7 @@ impl Extension for TestNode {
     }
 }
 
-/// Opens the benchmark endpoint, which can also advance the node's clock.
+/// Like [`TestNode`], and opens the benchmark endpoint, which can also advance the node's clock.
 #[derive(Default)]
 pub(super) struct BenchNode {
     clock: Option<Arc<MovableClock>>,
@@ -48,6 +48,7 @@ impl Extension for BenchNode {
     }
 
     fn on_start(&mut self, context: &Context) -> Result<(), Failure> {
+        TestNode.on_start(context)?;
         let clock = self.clock.take().expect("the clock is wrapped before the node starts");
         crate::bench::proposer::listen(context.clone(), clock)
     }

@@ -55,7 +55,7 @@ pub struct Cluster {
     pub(crate) simulators: Simulators,
     pub(crate) taps: Taps,
     /// The simulators have their own threads, so that a caller that blocks does not stall them.
-    _threads: Threads,
+    threads: Threads,
 }
 
 impl Cluster {
@@ -94,8 +94,7 @@ impl Cluster {
         let probes = Client::new("probe", Arc::new(BuiltInUsers(link.clone())));
         let (dir, fatal) = (dir.to_owned(), Fatal::new(None));
         let taps = Taps { recorder: simulators.recorder.clone(), cut_off: Arc::default() };
-        let cluster =
-            Self { plan, dir, layout, nodes, link, probes, clocks, fatal, simulators, taps, _threads: threads };
+        let cluster = Self { plan, dir, layout, nodes, link, probes, clocks, fatal, simulators, taps, threads };
         cluster.route(&|_, node| node.addresses())?;
         Ok(cluster)
     }
@@ -350,7 +349,18 @@ impl Cluster {
     /// Returns the base URL of an HTTP listener of a simulator.
     #[must_use]
     pub fn simulator_url(&self, simulator: Simulator) -> String {
-        format!("http://{}", self.layout.simulator(simulator))
+        format!("http://{}", self.simulator_address(simulator))
+    }
+
+    pub(crate) fn simulator_address(&self, simulator: Simulator) -> std::net::SocketAddr {
+        self.layout.simulator(simulator)
+    }
+
+    /// Serves the simulated SPs over TLS too, and returns that base URL. Call it before [`Cluster::start`].
+    pub(crate) fn serve_sps_over_tls(&self) -> Result<String, Failure> {
+        let handle = self.threads.handle();
+        let _runtime = handle.enter();
+        super::sp_tls::serve(&self.dir, self.plan.provinces[0].0, self.simulators.sps.router())
     }
 
     /// Returns the base URL of the simulated SPs.

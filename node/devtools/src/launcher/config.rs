@@ -234,7 +234,7 @@ impl Layout {
 }
 
 /// Returns the name of a province at the SMSC.
-pub(super) fn smpp_system_id(province: ProvinceId) -> String {
+pub(crate) fn smpp_system_id(province: ProvinceId) -> String {
     format!("mpss{province}")
 }
 
@@ -248,7 +248,7 @@ pub(super) fn bank_webhook_path(province: ProvinceId) -> String {
     format!("/bank/v1/webhooks/{province}")
 }
 
-fn tls_dir(dir: &Path) -> PathBuf {
+pub(super) fn tls_dir(dir: &Path) -> PathBuf {
     dir.join("tls")
 }
 

@@ -26,11 +26,12 @@ pub mod process;
 pub mod reaper;
 mod simulators;
 mod sp_events;
+mod sp_tls;
 mod threads;
 
 pub use cluster::Cluster;
-pub(crate) use config::institution;
 pub use config::{Routes, Secret, Simulator};
+pub(crate) use config::{institution, smpp_system_id};
 pub(crate) use data_dir::DataDir;
 pub use ledgers::Ledgers;
 pub use mpss_node::command_line::TrialBalance;

@@ -60,11 +60,18 @@ impl Process {
     /// # Panics
     /// Panics if it is already running or cannot be started.
     pub fn start(&self) {
+        self.start_inside(&[]);
+    }
+
+    /// Like [`Process::start`], as the last arguments of the command `wrapper`.
+    pub(crate) fn start_inside(&self, wrapper: &[String]) {
         let mut child = self.lock();
         assert!(child.is_none(), "{} is already running", self.name);
         let log = self.open_log();
         let binary = &self.binary;
-        let started = Command::new(binary)
+        let mut words = wrapper.iter().map(Path::new).chain([binary.as_path()]);
+        let started = Command::new(words.next().unwrap_or(binary))
+            .args(words)
             .args(&self.arguments)
             .envs(self.environment.iter().map(|(name, value)| (name, value)))
             .stdin(Stdio::null())

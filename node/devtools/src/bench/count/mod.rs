@@ -1,156 +1,297 @@
-//! `mpss bench --count`: the leader's cost of one purchase over HTTP, including its webhook, its SMS and its eviction.
-//! The counts hardly depend on the machine or its load, so CI can enforce limits on them.
+//! `mpss bench --count`: the cost of one purchase over HTTP to each node, including its webhook, its SMS and receipt,
+//! its CDR and its eviction. The counts depend little on the machine or its load, so CI can enforce limits on them.
 //!
-//! A single replica runs twice: under callgrind for instructions and allocations, and natively, for longer, for bytes.
+//! Three replicas run under callgrind for instructions and allocations. One runs natively, for longer, for bytes.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
-use mpss_domain::{LogTime, Msisdn};
+use mpss_domain::LogTime;
 use serde::Serialize;
 
 use self::callgrind::Callgrind;
 use self::limits::CostLimits;
-use super::http_load::{self, HttpLoad};
-use super::latency::figure;
+use super::http_load::{self, Buyers, HttpLoad, Pool};
+use super::http1::Connection;
+use super::latency::{figure, thousandths};
+use super::measure::{Bench, rows, wait, wait_for_eviction_policy};
 use super::midnight::set_clocks;
 use super::processes::Province;
+use super::report;
 use super::shop::{self, Shop};
-use super::{Bench, report, rows, wait_for_eviction_policy};
-use crate::command_line::{Align, BenchArguments, Failure, Printer, Table};
+use super::usage::Usage;
+use crate::command_line::{Align, BenchArguments, BenchMeasurement as Only, Failure, Printer, Table};
 
 mod callgrind;
 mod limits;
 
-const ACCOUNTS: u64 = 256;
-const CONNECTIONS: u32 = 64;
-const SPS: u32 = 4;
-/// Number of purchases before counting starts, which open the connections and trigger lazy initialization.
-const WARM_UP: u64 = 128;
-/// Number of purchases whose instructions are counted.
-const COUNTED: u64 = 1_024;
-/// Number of purchases whose bytes are counted: two full CDR files, and many growth steps of the journal store.
-const STORED: u64 = 40_000;
+/// Default number of purchases whose instructions are counted. Each has its own account.
+const COUNTED: u64 = if cfg!(debug_assertions) { 1_024 } else { 4_096 };
+/// Minimum number of purchases per connection.
+const PER_CONNECTION_MIN: u64 = 2;
+/// Number of purchases whose bytes are counted: a full CDR file, and many growth steps of the journal store.
+const STORED: u64 = 20_000;
+/// Number of TLS connections whose instructions are counted.
+const HANDSHAKES: u64 = 64;
 /// Business time after which completed rows have been evicted.
 const FINAL: Duration = Duration::from_secs(2 * 3_600);
+/// A node is quiet if it uses less than this share of a core, in percent, for this long.
+const QUIET: (u64, Duration) = (10, Duration::from_millis(400));
 /// Callgrind slows a node down fiftyfold, but not its timers. With these settings nothing times out and few timers
 /// fire.
-const LONG_TIMEOUTS: [&str; 7] = [
-    "replication.heartbeat_ms = 2000",
-    "replication.election_min_ms = 6000",
-    "replication.election_max_ms = 8000",
+const LONG_TIMEOUTS: [&str; 10] = [
+    "replication.heartbeat_ms = 4000",
+    "replication.election_min_ms = 12000",
+    "replication.election_max_ms = 14000",
     "replication.propose_timeout_ms = 120000",
     "http.header_timeout_ms = 60000",
     "http.request_timeout_ms = 240000",
     "outbox.request_timeout_ms = 120000",
+    "smpp.response_timeout_ms = 120000",
+    "smpp.connect_timeout_ms = 60000",
+    "scrub.bytes_per_second = 65536",
 ];
 
-/// The cost of one purchase.
-#[derive(Debug, Clone, Copy, Serialize)]
-struct Counts {
-    /// User-mode instructions of all threads.
+/// The cost of one purchase to one node.
+#[derive(Debug, Serialize)]
+struct NodeCost {
+    node: String,
+    is_leader: bool,
+    connections: usize,
+    /// User-mode instructions of all threads, without SHA-256.
     instructions: u64,
     /// Calls that allocate or reallocate memory.
     allocations: u64,
-    /// Growth of the replicated log.
-    log_bytes: u64,
-    /// Growth of the files that outlive the log: the journal and CDR files.
-    disk_bytes: u64,
 }
 
-impl Counts {
-    const fn named(self) -> [(&'static str, u64); 4] {
-        [
-            ("instructions", self.instructions),
-            ("allocations", self.allocations),
-            ("log_bytes", self.log_bytes),
-            ("disk_bytes", self.disk_bytes),
-        ]
-    }
+/// All figures of a run.
+#[derive(Debug, Default, Serialize)]
+struct Counts {
+    /// The costs that have limits, by name.
+    #[serde(flatten)]
+    limited: BTreeMap<&'static str, u64>,
+    /// The nodes of each run under callgrind.
+    nodes: BTreeMap<&'static str, Vec<NodeCost>>,
+    /// Instructions of all nodes for a roaming purchase, in percent of those for a local one.
+    roaming_percent_of_local: Option<u64>,
+    /// Instructions of a new TLS connection on the node that accepts it.
+    handshake_instructions: Option<u64>,
 }
 
 /// Measures and prints the costs, and checks them against their limits.
 pub(super) async fn run(arguments: &BenchArguments, dir: &Path, printer: &mut Printer) -> Result<(), Failure> {
     let limits = arguments.limits.as_deref().map(CostLimits::read).transpose()?;
-    let callgrind = Callgrind::new(dir)?;
-
-    printer.heading(format!("{} purchases under callgrind", figure(COUNTED)));
-    let province = Province::start_alone(&dir.join("counted"), &callgrind.command(), &LONG_TIMEOUTS).await?;
-    let mut market = Market::open(arguments, &province, printer).await?;
-    let node = province.nodes[0].process.pid().expect("the node runs");
-    callgrind::begin(node)?;
-    market.buy(COUNTED).await?;
-    let profile = callgrind.end(node)?;
-    drop(province);
-
-    printer.heading(format!("{} purchases on disk", figure(STORED)));
-    let province = Province::start_alone(&dir.join("stored"), &[], &[]).await?;
-    let mut market = Market::open(arguments, &province, printer).await?;
-    let data = dir.join("stored").join(province.nodes[0].name());
-    let measure = || bytes_below(&data).map_err(|error| Failure::check(format!("{}: {error}", data.display())));
-    let before = measure()?;
-    market.buy(STORED).await?;
-    let after = measure()?;
-
-    let counts = Counts {
-        instructions: profile.instructions / COUNTED,
-        allocations: profile.allocations / COUNTED,
-        log_bytes: after.log.saturating_sub(before.log) / STORED,
-        disk_bytes: after.total.saturating_sub(before.total) / STORED,
-    };
-    printer.heading("One purchase");
-    let mut table = Table::new(&[("", Align::Left), ("counted", Align::Right), ("limit", Align::Right)]);
-    for (name, count) in counts.named() {
-        let limit = limits.as_ref().and_then(|limits| limits.of(name));
-        table.row([name.to_owned(), figure(count), limit.map_or_else(|| "·".to_owned(), figure)]);
+    if let Some(profiles) = &arguments.profiles {
+        let failed = |error| Failure::usage(format!("--profiles {}: {error}", profiles.display()));
+        std::fs::create_dir_all(profiles).map_err(failed)?;
     }
-    printer.table(&table);
+    let mut counts = Counts::default();
+    if [Only::Instructions, Only::Roaming, Only::Handshake].into_iter().any(|only| arguments.includes(only)) {
+        Box::pin(count_instructions(arguments, dir, &mut counts, printer)).await?;
+    }
+    if arguments.includes(Only::Bytes) {
+        Box::pin(count_bytes(arguments, &dir.join("stored"), &mut counts, printer)).await?;
+    }
+    let named = Vec::from_iter(counts.limited.clone());
+    if !named.is_empty() {
+        printer.heading("One local purchase");
+        let mut table = Table::new(&[("", Align::Left), ("counted", Align::Right), ("limit", Align::Right)]);
+        for &(name, count) in &named {
+            let limit = limits.as_ref().and_then(|limits| limits.of(name));
+            table.row([name.to_owned(), figure(count), limit.map_or_else(|| "·".to_owned(), figure)]);
+        }
+        printer.table(&table);
+    }
     if let Some(path) = &arguments.json {
         report::write(&counts, path)?;
     }
-    limits.map_or(Ok(()), |limits| limits.check(&counts.named()).map_err(Failure::check))
+    limits.map_or(Ok(()), |limits| limits.check(&named).map_err(Failure::check))
+}
+
+async fn count_instructions(
+    arguments: &BenchArguments,
+    dir: &Path,
+    counts: &mut Counts,
+    printer: &mut Printer,
+) -> Result<(), Failure> {
+    let (callgrind, purchases) = (Callgrind::new(dir)?, arguments.count_purchases.unwrap_or(COUNTED));
+    let has_visitors = arguments.includes(Only::Roaming);
+    printer.heading("Starting three replicas of each province under callgrind");
+    let province = Province::start_with(&dir.join("counted"), 3, has_visitors, &[]).await?;
+    let mut market = Market::open(arguments, &province, purchases, Some(&callgrind), printer).await?;
+    let sum = |nodes: &[NodeCost]| nodes.iter().map(|node| node.instructions).sum::<u64>();
+    if arguments.includes(Only::Instructions) || has_visitors {
+        let local = market.count(&callgrind, ("local", 0), purchases, printer).await?;
+        if has_visitors {
+            let roaming = market.count(&callgrind, ("roaming", 100), purchases, printer).await?;
+            printer.line(format!("  roaming ÷ local, all nodes: {}", thousandths(sum(&roaming), sum(&local))));
+            counts.roaming_percent_of_local = Some(sum(&roaming) * 100 / sum(&local).max(1));
+            counts.nodes.insert("roaming", roaming);
+        }
+        counts.limited.extend([
+            ("busiest_instructions", local.iter().map(|node| node.instructions).max().unwrap_or(0)),
+            ("sum_instructions", sum(&local)),
+            ("sum_allocations", local.iter().map(|node| node.allocations).sum()),
+        ]);
+        counts.nodes.insert("local", local);
+    }
+    if arguments.includes(Only::Handshake) {
+        printer.heading(format!("{HANDSHAKES} new TLS connections to a follower"));
+        let node = province.node(super::scale::follower(&province).await?);
+        let (endpoint, process) = (province.as_channel(node), node.process.pid().expect("the node runs"));
+        callgrind::begin(process)?;
+        let connections = futures::future::try_join_all((0..HANDSHAKES).map(|_| Connection::open(&endpoint))).await;
+        drop(connections.map_err(|error| Failure::check(format!("no TLS connection: {error}")))?);
+        wait_until_quiet(&province).await?;
+        let keep = arguments.profiles.as_ref().map(|dir| dir.join("handshake.callgrind"));
+        let instructions = callgrind.end(process, keep)?.instructions / HANDSHAKES;
+        printer.line(format!("  {} instructions each", figure(instructions)));
+        counts.handshake_instructions = Some(instructions);
+    }
+    Ok(())
+}
+
+/// Counts the growth of the replicated log, and of the files that outlive it: the journal and CDR files.
+async fn count_bytes(
+    arguments: &BenchArguments,
+    dir: &Path,
+    counts: &mut Counts,
+    printer: &mut Printer,
+) -> Result<(), Failure> {
+    printer.heading(format!("{} purchases on the disk of one replica", figure(STORED)));
+    let province = Province::start(dir, 1).await?;
+    let mut market = Market::open(arguments, &province, COUNTED, None, printer).await?;
+    let (mut pool, data) = (market.warm_up(STORED).await?, &province.nodes[0].data_dir);
+    let measure = || bytes_below(data).map_err(|error| Failure::check(format!("{}: {error}", data.display())));
+    let before = measure()?;
+    market.buy(&mut pool, STORED).await?;
+    let after = measure()?;
+    counts.limited.insert("log_bytes", after.log.saturating_sub(before.log) / STORED);
+    counts.limited.insert("disk_bytes", after.total.saturating_sub(before.total) / STORED);
+    Ok(())
+}
+
+/// Waits until no node is busy. Unlike a request, this costs the nodes nothing, and it covers work in the background.
+async fn wait_until_quiet(province: &Province) -> Result<(), Failure> {
+    wait("a node stays busy", async || {
+        let before = Usage::now(province);
+        tokio::time::sleep(QUIET.1).await;
+        Ok(before.until_now(province, 1).into_iter().find(|used| used.is_node() && used.cpu_percent >= QUIET.0))
+    })
+    .await
 }
 
 /// A province with buyers and products.
 struct Market<'a> {
     bench: Bench<'a>,
-    buyers: Vec<Msisdn>,
+    buyers: Buyers,
     shop: Shop,
-    key: u64,
     /// The next midnight, which business time approaches but never reaches, and the time that remains until then.
     midnight: (LogTime, Duration),
 }
 
 impl<'a> Market<'a> {
+    /// Opens the accounts natively, and then restarts the nodes, under `callgrind` if it is given.
     async fn open(
         arguments: &'a BenchArguments,
         province: &'a Province,
+        accounts: u64,
+        callgrind: Option<&Callgrind>,
         printer: &mut Printer,
     ) -> Result<Self, Failure> {
-        wait_for_eviction_policy(province).await?;
-        let midnight = (LogTime(rows(province).await?.now_ms).business_day().next().next().start(), 4 * FINAL);
+        for province in province.with_home() {
+            wait_for_eviction_policy(province).await?;
+        }
+        let midnight = (LogTime(rows(province).await?.now_ms).business_day().next().next().start(), 7 * FINAL);
         set_clocks(province, midnight.0, midnight.1).await?;
-        let bench = Bench { arguments, province, roaming_buyers: None };
-        let (buyers, shop) = (bench.load_only(ACCOUNTS, printer).await?, shop::open(province, SPS).await?);
-        let mut market = Self { bench, buyers, shop, key: 1, midnight };
-        market.buy(WARM_UP).await?;
+        let (bench, shop) = (Bench { arguments, province }, shop::open(province, arguments.sps).await?);
+        let buyers = Buyers { roaming_percent: 0, ..bench.open_accounts(accounts, 100, printer).await? };
+        let mut market = Self { bench, buyers, shop, midnight };
+        market.evict().await?;
+        match callgrind {
+            Some(callgrind) => province.connect_smpp(&callgrind.command(), &LONG_TIMEOUTS).await?,
+            None => province.connect_smpp(&[], &[]).await?,
+        }
+        // A restarted node is back at the system time.
+        set_clocks(province, market.midnight.0, market.midnight.1).await?;
         Ok(market)
     }
 
+    /// Opens the connections for a run of `purchases`, and makes enough purchases for the node to connect to every SP
+    /// and to complete its lazy initialization.
+    async fn warm_up(&mut self, purchases: u64) -> Result<Pool, Failure> {
+        let arguments = self.bench.arguments;
+        let connections = arguments.connections.min(u32::try_from(purchases / PER_CONNECTION_MIN).unwrap_or(u32::MAX));
+        let mut pool = self.bench.connect(connections).await?;
+        self.buy(&mut pool, connections.max(arguments.sps).into()).await?;
+        Ok(pool)
+    }
+
+    /// Counts and prints the cost of a purchase to each node.
+    async fn count(
+        &mut self,
+        callgrind: &Callgrind,
+        (name, roaming_percent): (&str, u64),
+        purchases: u64,
+        printer: &mut Printer,
+    ) -> Result<Vec<NodeCost>, Failure> {
+        printer.heading(format!("{} {name} purchases", figure(purchases)));
+        self.buyers.roaming_percent = roaming_percent;
+        let (mut pool, Bench { arguments, province }) = (self.warm_up(purchases).await?, self.bench);
+        let (profiles, cluster) = (&arguments.profiles, &province.cluster);
+        // The home province has no part in a local purchase.
+        let nodes = if roaming_percent == 0 { province.nodes.clone() } else { cluster.nodes() };
+        let processes: Vec<_> = nodes.iter().map(|node| node.process.pid().expect("the node runs")).collect();
+        processes.iter().copied().try_for_each(callgrind::begin)?;
+        self.buy(&mut pool, purchases).await?;
+        let mut costs = Vec::new();
+        for (node, process) in nodes.iter().zip(processes) {
+            let keep = profiles.as_ref().map(|dir| dir.join(format!("{name}-{}.callgrind", node.name())));
+            let profile = callgrind.end(process, keep)?;
+            if profile.allocations == 0 {
+                return Err(Failure::check("callgrind finds no allocator; is the binary stripped?"));
+            }
+            costs.push(NodeCost {
+                node: node.name().to_owned(),
+                is_leader: cluster.is_leader(node).await,
+                connections: pool.count(node.public),
+                instructions: profile.instructions / purchases,
+                allocations: profile.allocations / purchases,
+            });
+        }
+        let columns = ["connections", "instructions", "allocations"].map(|name| (name, Align::Right));
+        let mut table = Table::new(&[[("node", Align::Left)].as_slice(), &columns].concat());
+        for cost in &costs {
+            let node = format!("{}{}", cost.node, if cost.is_leader { ", leader" } else { "" });
+            table.row([node, cost.connections.to_string(), figure(cost.instructions), figure(cost.allocations)]);
+        }
+        printer.table(&table);
+        Ok(costs)
+    }
+
     /// Makes this many purchases and waits until their effects are complete and their rows are evicted.
-    async fn buy(&mut self, purchases: u64) -> Result<(), Failure> {
-        let urls = self.bench.urls().await?;
-        let usual = HttpLoad::new(&urls, CONNECTIONS, &self.buyers, &self.shop.products);
-        let bought = http_load::buy(&HttpLoad { purchases_max: purchases, first_key: self.key, ..usual }).await;
-        if bought.done.acknowledged != purchases {
+    async fn buy(&mut self, pool: &mut Pool, purchases_max: u64) -> Result<(), Failure> {
+        let usual = self.bench.workload(&self.buyers, &self.shop);
+        let bought = http_load::buy(pool, &HttpLoad { purchases_max, run: FINAL, ..usual }).await;
+        if bought.done.acknowledged != purchases_max {
             return Err(Failure::check(format!("not all purchases were accepted: {:?}", bought.done.errors)));
         }
-        self.key = bought.next_key;
-        self.bench.wait_until_idle().await?;
+        self.evict().await
+    }
+
+    /// Waits for all effects, advances business time, and waits until completed rows are evicted.
+    async fn evict(&mut self) -> Result<(), Failure> {
+        let (bench, province) = (&self.bench, self.bench.province);
+        let busy = async |counts_rows: bool| {
+            wait_until_quiet(province).await?;
+            let hot = if counts_rows { rows(province).await.map(|rows| rows.orders + rows.requests)? } else { 0 };
+            Ok(Some((bench.pending().await?, hot)).filter(|left| *left != ((0, 0), 0)))
+        };
+        wait("the province does not become idle", async || busy(false).await).await?;
         self.midnight.1 -= FINAL;
-        set_clocks(self.bench.province, self.midnight.0, self.midnight.1).await?;
-        self.bench.until("rows are not evicted", |rows| rows.orders + rows.requests == 0).await?;
-        self.bench.wait_until_idle().await.map(drop)
+        set_clocks(province, self.midnight.0, self.midnight.1).await?;
+        wait("rows are not evicted", async || busy(true).await).await
     }
 }
 

@@ -16,6 +16,8 @@ const PURCHASE: &str = "\\set buyer random(1, :accounts)\n\\set seller random(1,
                         SELECT id FROM buy(to_hex(:request::bigint), :buyer::bigint, :seller::integer, 1);\n";
 /// PostgreSQL refuses to run as root, so root runs it as `nobody`.
 const NOBODY: u32 = 65_534;
+/// Maximum number of connections. More would only slow PostgreSQL down, so a deployment would pool them.
+const CLIENTS_MAX: u32 = 64;
 /// Keeps checkpoints and cache misses out of the measurement.
 const SETTINGS: &str = "-c listen_addresses=127.0.0.1 -c unix_socket_directories= -c shared_buffers=1GB -c max_wal_size=16GB \
                         -c checkpoint_timeout=1h -c wal_keep_size=2GB";
@@ -26,6 +28,8 @@ pub(super) struct Postgres {
     pub(super) version: String,
     pub(super) per_second: u64,
     pub(super) latency: Latency,
+    /// CPU time per purchase of all processes of the primary, in ns.
+    pub(super) primary_ns: u64,
 }
 
 /// Runs the measurement in `dir`.
@@ -34,19 +38,20 @@ pub(super) struct Postgres {
 /// The reason why it could not run, such as that PostgreSQL is not installed.
 pub(super) fn measure(arguments: &BenchArguments, dir: &Path) -> Result<Postgres, String> {
     let mut cluster = Cluster::new(dir)?;
+    let connections = arguments.connections.min(CLIENTS_MAX);
     let (accounts, sps) = (format!("accounts={}", arguments.accounts), format!("sps={}", arguments.sps));
     cluster.run("initdb", &["-D", "primary", "--auth=trust", "--no-sync", "-E", "UTF8"])?;
-    cluster.start("primary", cluster.port, arguments.connections)?;
+    cluster.start("primary", cluster.port, connections)?;
     cluster.run("psql", &["-q", "-v", "ON_ERROR_STOP=1", "-v", &accounts, "-v", &sps, "-f", "ledger.sql"])?;
     for standby in ["one", "other"] {
         cluster
             .run("pg_basebackup", &["-D", standby, "-R", "-c", "fast", "-d", &format!("application_name={standby}")])?;
-        cluster.start(standby, free_port()?, arguments.connections)?;
+        cluster.start(standby, free_port()?, connections)?;
     }
     let synchronous = "ALTER SYSTEM SET synchronous_standby_names = 'ANY 1 (one, other)'";
     cluster.run("psql", &["-c", synchronous, "-c", "SELECT pg_reload_conf()", "-c", "CHECKPOINT"])?;
 
-    let clients = arguments.connections.to_string();
+    let clients = connections.to_string();
     let load = ["-n", "-M", "prepared", "-j", "2", "-c", &clients, "-D", &accounts, "-D", &sps, "-f", "purchase.sql"];
     cluster.run("pgbench", &[&load[..], &["-T", &arguments.warm_up_seconds.max(1).to_string()]].concat())?;
     let waited_for =
@@ -54,8 +59,10 @@ pub(super) fn measure(arguments: &BenchArguments, dir: &Path) -> Result<Postgres
     if waited_for != "2" {
         return Err(format!("{waited_for} of its 2 standbys are synchronous"));
     }
+    let before = cluster.primary_cpu_ms()?;
     cluster
         .run("pgbench", &[&load[..], &["-T", &arguments.seconds.to_string(), "-l", "--log-prefix=latency"]].concat())?;
+    let cpu_ms = cluster.primary_cpu_ms()?.saturating_sub(before);
 
     let mut latency = new_histogram();
     for entry in std::fs::read_dir(dir).map_err(|error| error.to_string())?.flatten() {
@@ -70,7 +77,8 @@ pub(super) fn measure(arguments: &BenchArguments, dir: &Path) -> Result<Postgres
         }
     }
     let version = format!("PostgreSQL {}", cluster.run("psql", &["-Atc", "SHOW server_version"])?);
-    Ok(Postgres { version, per_second: latency.len() / arguments.seconds, latency: Latency::of(&latency) })
+    let primary_ns = cpu_ms * 1_000_000 / latency.len().max(1);
+    Ok(Postgres { version, primary_ns, per_second: latency.len() / arguments.seconds, latency: Latency::of(&latency) })
 }
 
 /// PostgreSQL servers in one directory. They stop on drop.
@@ -99,6 +107,25 @@ impl Cluster {
         let options = format!("-p {port} -c max_connections={} {SETTINGS}", clients + 10);
         self.started.push(name);
         self.run("pg_ctl", &["-D", name, "-o", &options, "-l", &format!("{name}.log"), "-w", "start"]).map(drop)
+    }
+
+    /// Returns the CPU time of the primary's postmaster and of its children, running or ended, in ms.
+    fn primary_cpu_ms(&self) -> Result<u64, String> {
+        // A backend that ends during the reading would be missed, so those of `pgbench` get time to end.
+        std::thread::sleep(std::time::Duration::from_millis(500));
+        let file =
+            std::fs::read_to_string(self.dir.join("primary/postmaster.pid")).map_err(|error| error.to_string())?;
+        let postmaster = file.lines().next().unwrap_or_default();
+        let ticks = |process: std::fs::DirEntry| {
+            let stat = std::fs::read_to_string(process.path().join("stat")).ok()?;
+            // The parent is field 4 of proc(5), and the times are 14 to 17. The first after the name is field 3.
+            let fields: Vec<_> = stat.rsplit_once(')')?.1.split_whitespace().collect();
+            let is_primary = process.file_name() == postmaster || fields.get(1) == Some(&postmaster);
+            let times = fields.get(11..15).filter(|_| is_primary)?;
+            times.iter().map(|ticks| ticks.parse::<u64>().ok()).sum::<Option<u64>>()
+        };
+        let all: u64 = std::fs::read_dir("/proc").map_err(|error| error.to_string())?.flatten().filter_map(ticks).sum();
+        Ok(all * 1_000 / rustix::param::clock_ticks_per_second().max(1))
     }
 
     /// Runs a PostgreSQL binary to completion and returns its output.

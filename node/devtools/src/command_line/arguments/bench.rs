@@ -8,13 +8,18 @@ use clap::{Args, ValueEnum};
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
-  mpss bench                                      everything, about four minutes
-  mpss bench --seconds 3 --accounts 1000          a short run
+  mpss bench                                      everything that is timed, about six minutes
+  mpss bench --only peak --accounts 1000          a short run
   mpss bench --scale-accounts 1000000             also memory per account and start-up time
   mpss bench --scrub-orders 1000000               also the cost of the scrub and of reindexing
   mpss bench --count                              instructions and bytes of a purchase
+  mpss bench --count --only roaming,handshake     instructions of roaming and of a TLS handshake
   mpss bench --json bench.json                    machine-readable figures")]
 pub(crate) struct BenchArguments {
+    /// Run only these measurements, separated by commas; without --count the peak is always measured
+    #[arg(long, value_name = "NAME", value_enum, value_delimiter = ',')]
+    pub only: Vec<BenchMeasurement>,
+
     /// Number of buying accounts
     #[arg(long, value_name = "N", default_value_t = 400_000, value_parser = clap::value_parser!(u32).range(1..=20_000_000))]
     pub accounts: u32,
@@ -23,12 +28,28 @@ pub(crate) struct BenchArguments {
     #[arg(long, value_name = "S", default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..=3_600))]
     pub seconds: u64,
 
+    /// Length of the measurement `sms`, in seconds
+    #[arg(long, value_name = "S", default_value_t = 60, value_parser = clap::value_parser!(u64).range(1..=3_600))]
+    pub sms_seconds: u64,
+
+    /// Make the leader write a snapshot this many seconds into the measurement `sms`
+    #[arg(long, value_name = "S", value_parser = clap::value_parser!(u64).range(0..=3_600))]
+    pub snapshot_at: Option<u64>,
+
+    /// Share of the purchases that visitors from a second province make; 0 starts no second province
+    #[arg(long, value_name = "N", default_value_t = 10, value_parser = clap::value_parser!(u64).range(0..=100))]
+    pub roaming_percent: u64,
+
+    /// Time that the simulated SMSC takes for a response or a receipt, in ms
+    #[arg(long, value_name = "MS", default_value_t = 20, value_parser = clap::value_parser!(u64).range(0..=5_000))]
+    pub smsc_delay_ms: u64,
+
     /// Warm-up before each measurement, in seconds
     #[arg(long, value_name = "S", default_value_t = 2, value_parser = clap::value_parser!(u64).range(0..=600))]
     pub warm_up_seconds: u64,
 
     /// HTTP connections; each has one purchase in flight
-    #[arg(long, value_name = "N", default_value_t = 64, value_parser = clap::value_parser!(u32).range(1..=4_096))]
+    #[arg(long, value_name = "N", default_value_t = 512, value_parser = clap::value_parser!(u32).range(1..=4_096))]
     pub connections: u32,
 
     /// Commands in flight at the proposer
@@ -36,10 +57,10 @@ pub(crate) struct BenchArguments {
     pub in_flight: u32,
 
     /// Nodes that the connections go to
-    #[arg(long, value_enum, default_value_t = BenchTarget::Leader)]
+    #[arg(long, value_enum, default_value_t = BenchTarget::Weight)]
     pub target: BenchTarget,
 
-    /// Number of SPs in the measurement with many
+    /// Number of SPs
     #[arg(long, value_name = "N", default_value_t = 100, value_parser = clap::value_parser!(u32).range(2..=1_000))]
     pub sps: u32,
 
@@ -62,22 +83,21 @@ pub(crate) struct BenchArguments {
     #[arg(long, value_name = "N", default_value_t = 3, value_parser = clap::value_parser!(u64).range(1..=3))]
     pub replicas: u64,
 
-    /// Also measure the HTTP API with and without TLS between replicas and provinces, alternating this many times; 0
-    /// skips it
-    #[arg(long, value_name = "N", default_value_t = 0)]
-    pub tls_rounds: u8,
-
     /// Also pass midnight under load, and compare the second of the day cut with the ten seconds before it
     #[arg(long)]
     pub midnight: bool,
 
-    /// Skip PostgreSQL, which is otherwise measured for comparison if it is installed
-    #[arg(long)]
-    pub no_postgres: bool,
-
     /// Count the cost of a purchase instead of timing it: instructions, allocations, and bytes of log and disk
-    #[arg(long, conflicts_with_all = ["midnight", "tls_rounds", "scale_accounts", "purchases", "scrub_orders"])]
+    #[arg(long, conflicts_with_all = ["midnight", "scale_accounts", "purchases", "scrub_orders"])]
     pub count: bool,
+
+    /// With --count: number of purchases under callgrind [default: 4096; 1024 in an unoptimised build]
+    #[arg(long, value_name = "N", requires = "count", value_parser = clap::value_parser!(u64).range(64..=100_000))]
+    pub count_purchases: Option<u64>,
+
+    /// With --count: keep callgrind's profile of each node in this directory
+    #[arg(long, value_name = "DIR", requires = "count")]
+    pub profiles: Option<PathBuf>,
 
     /// With --count: fail when a count exceeds its limit in this file
     #[arg(long, value_name = "FILE", requires = "count")]
@@ -92,11 +112,57 @@ pub(crate) struct BenchArguments {
     pub json: Option<PathBuf>,
 }
 
+impl BenchArguments {
+    /// Returns `true` if `measurement` is selected.
+    pub(crate) fn includes(&self, measurement: BenchMeasurement) -> bool {
+        let is_default = !matches!(measurement, BenchMeasurement::Roaming | BenchMeasurement::Handshake);
+        if self.only.is_empty() { is_default } else { self.only.contains(&measurement) }
+    }
+}
+
+/// A measurement of the benchmark.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub(crate) enum BenchMeasurement {
+    /// A closed loop of single purchases
+    Peak,
+    /// The same with one SP
+    HotSp,
+    /// Requests of 256 purchases
+    Batches,
+    /// Local purchases proposed inside the leader, without HTTP
+    Proposer,
+    /// An open loop at half the peak: the latency of each second, and the time until the outbox is empty
+    Sms,
+    /// 3 500 connections at three times the peak that ignore Retry-After, and 64 that obey it
+    Overload,
+    /// The peak with one follower killed
+    NodeDown,
+    /// PostgreSQL with two standbys, if it is installed
+    Postgres,
+    /// With --count: instructions and allocations of a local purchase on each node
+    Instructions,
+    /// With --count: bytes of log and disk of a purchase
+    Bytes,
+    /// With --count, only on request: instructions of a roaming purchase against a local one
+    Roaming,
+    /// With --count, only on request: instructions of a new TLS connection
+    Handshake,
+}
+
+impl BenchMeasurement {
+    /// Returns `true` if it belongs to `--count`.
+    pub(crate) const fn is_counted(self) -> bool {
+        matches!(self, Self::Instructions | Self::Bytes | Self::Roaming | Self::Handshake)
+    }
+}
+
 /// Nodes that the benchmark's connections go to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum BenchTarget {
+    /// In proportion to each node's /health/weight, as a load balancer spreads them
+    Weight,
+    /// Evenly over the nodes
+    Even,
     /// All to the leader
     Leader,
-    /// Spread over the three nodes; followers forward purchases
-    Spread,
 }

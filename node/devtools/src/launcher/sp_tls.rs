@@ -1,0 +1,85 @@
+//! The simulated SPs behind TLS, as production requires of a webhook URL.
+
+use std::io;
+use std::net::{SocketAddr, TcpListener};
+use std::path::Path;
+use std::sync::Arc;
+
+use mpss_domain::ProvinceId;
+use mpss_node::command_line::Failure;
+use mpss_runtime::BoxFuture;
+use mpss_runtime::real::handshake::{AcceptedConnection, Acceptor, Handshake, HandshakeLimits, Stream};
+use mpss_tls::ServerCa;
+use mpss_tls::directory::{TlsDir, write_public};
+use rustls::pki_types::pem::PemObject;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use tokio::net::TcpStream;
+use tokio_rustls::TlsAcceptor;
+
+use super::{config, ports};
+
+/// Serves `router` on the current runtime, makes the nodes in `dir` trust its certificate, and returns its base URL.
+pub(super) fn serve(dir: &Path, province: ProvinceId, router: axum::Router) -> Result<String, Failure> {
+    let (address, tls_dir, now) = (ports::free(), config::tls_dir(dir), jiff::Timestamp::now().as_second());
+    let ca = ServerCa::generate(province, now)?;
+    let partners = tls_dir.join("partners");
+    std::fs::create_dir_all(&partners).map_err(failed)?;
+    write_public(&partners.join("sp.ca.pem"), &ca.bundle(&TlsDir::new(&tls_dir, province).read_key()?, now)?)?;
+
+    let pem = ca.issue(&[address.ip().to_string()], now)?;
+    let certificate = CertificateDer::from_pem_slice(pem.as_bytes()).map_err(failed)?;
+    let key = PrivateKeyDer::from_pem_slice(pem.as_bytes()).map_err(failed)?;
+    let config = rustls::ServerConfig::builder().with_no_client_auth().with_single_cert(vec![certificate], key);
+    let handshake = Arc::new(ServerTls(Arc::new(config.map_err(failed)?).into()));
+
+    let listener = TcpListener::bind(address).map_err(failed)?;
+    listener.set_nonblocking(true).map_err(failed)?;
+    let acceptor = Acceptor::new(tokio::net::TcpListener::from_std(listener).map_err(failed)?, handshake);
+    tokio::spawn(axum::serve(Listener(acceptor, address), router).into_future());
+    Ok(format!("https://{address}"))
+}
+
+fn failed(error: impl std::fmt::Display) -> Failure {
+    Failure::start(format!("the simulated SPs cannot serve TLS: {error}"))
+}
+
+struct ServerTls(TlsAcceptor);
+
+impl Handshake for ServerTls {
+    fn accept(&self, socket: TcpStream) -> BoxFuture<'_, io::Result<AcceptedConnection>> {
+        Box::pin(async move {
+            socket.set_nodelay(true)?;
+            let stream: Box<dyn Stream> = Box::new(self.0.accept(socket).await?);
+            Ok((stream, None))
+        })
+    }
+
+    fn connect(&self, _: TcpStream, _: u64) -> BoxFuture<'_, io::Result<Box<dyn Stream>>> {
+        Box::pin(async { Err(io::ErrorKind::Unsupported.into()) })
+    }
+
+    /// One node connects to all SPs at once, and under callgrind it does so slowly.
+    fn limits(&self) -> HandshakeLimits {
+        HandshakeLimits { timeout: std::time::Duration::from_secs(120), pending_max: 4_096 }
+    }
+}
+
+struct Listener(Acceptor, SocketAddr);
+
+impl axum::serve::Listener for Listener {
+    type Io = Box<dyn Stream>;
+    type Addr = SocketAddr;
+
+    async fn accept(&mut self) -> (Self::Io, Self::Addr) {
+        loop {
+            match self.0.accept_from().await {
+                Ok(((stream, _), from)) => return (stream, from),
+                Err(_) => tokio::task::yield_now().await,
+            }
+        }
+    }
+
+    fn local_addr(&self) -> io::Result<Self::Addr> {
+        Ok(self.1)
+    }
+}
