@@ -30,9 +30,15 @@ pub(super) fn client_tls(root: &Path) -> Result<Arc<ClientConfig>, Failure> {
     roots.add_parsable_certificates([
         certificate.map_err(|error| Failure::start(format!("{}: {error}", root.display())))?
     ]);
-    let mut config = ClientConfig::builder().with_root_certificates(roots).with_no_client_auth();
+    Ok(trusting(roots))
+}
+
+fn trusting(roots: RootCertStore) -> Arc<ClientConfig> {
+    let builder = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::aws_lc_rs::default_provider()));
+    let builder = builder.with_safe_default_protocol_versions().expect("the provider supports the default versions");
+    let mut config = builder.with_root_certificates(roots).with_no_client_auth();
     config.resumption = rustls::client::Resumption::disabled();
-    Ok(Arc::new(config))
+    Arc::new(config)
 }
 
 /// A listener of a node, and the bearer token for it.
@@ -239,8 +245,7 @@ mod tests {
 
     #[test]
     fn patched_request_is_well_formed() {
-        let tls =
-            Arc::new(ClientConfig::builder().with_root_certificates(RootCertStore::empty()).with_no_client_auth());
+        let tls = trusting(RootCertStore::empty());
         let (address, province) = ("127.0.0.1:80".parse().expect("an address"), ProvinceId::NATIONAL);
         let mut request = PurchaseRequest::new(&Endpoint { address, province, token: "t".into(), tls }, "482913", None);
         let product = *b"G20260101120000000-44-00001";

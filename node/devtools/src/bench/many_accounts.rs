@@ -1,5 +1,5 @@
-//! The effect of many accounts on a purchase: the busiest node's CPU time compared with a province with few accounts, and the
-//! latency while a snapshot is written.
+//! The effect of many accounts on a purchase: the busiest node's CPU time compared with a province with few accounts,
+//! and the latency while a snapshot is written.
 
 use std::cell::{Cell, RefCell};
 use std::path::Path;

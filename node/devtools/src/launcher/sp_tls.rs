@@ -29,7 +29,9 @@ pub(super) fn serve(dir: &Path, province: ProvinceId, router: axum::Router) -> R
     let pem = ca.issue(&[address.ip().to_string()], now)?;
     let certificate = CertificateDer::from_pem_slice(pem.as_bytes()).map_err(failed)?;
     let key = PrivateKeyDer::from_pem_slice(pem.as_bytes()).map_err(failed)?;
-    let config = rustls::ServerConfig::builder().with_no_client_auth().with_single_cert(vec![certificate], key);
+    let builder = rustls::ServerConfig::builder_with_provider(Arc::new(rustls::crypto::aws_lc_rs::default_provider()));
+    let builder = builder.with_safe_default_protocol_versions().map_err(failed)?;
+    let config = builder.with_no_client_auth().with_single_cert(vec![certificate], key);
     let handshake = Arc::new(ServerTls(Arc::new(config.map_err(failed)?).into()));
 
     let listener = TcpListener::bind(address).map_err(failed)?;
