@@ -49,10 +49,14 @@ pub(super) struct Buyers {
 }
 
 impl Buyers {
-    /// Returns the buyer of the purchase with this key. Roaming purchases are evenly spaced.
+    /// Returns `true` if a visitor makes the purchase with this key. Such purchases are evenly spaced.
+    const fn is_roaming(&self, key: u64) -> bool {
+        key * self.roaming_percent % 100 < self.roaming_percent
+    }
+
+    /// Returns the buyer of the purchase with this key.
     fn of(&self, key: u64) -> Msisdn {
-        let is_roaming = key * self.roaming_percent % 100 < self.roaming_percent;
-        let buyers = if is_roaming { &self.visitors } else { &self.local };
+        let buyers = if self.is_roaming(key) { &self.visitors } else { &self.local };
         buyers[usize::try_from(scattered(key)).unwrap_or_default() % buyers.len()]
     }
 }
@@ -86,6 +90,7 @@ pub(super) struct HttpLoad<'a> {
     pub(super) buyers: &'a Buyers,
     /// Products, chosen round-robin.
     pub(super) products: &'a [[u8; ID_BYTES]],
+    pub(super) roaming_products: &'a [[u8; ID_BYTES]],
     /// Number of purchases per batch request; `None` for single purchases.
     pub(super) batch: Option<usize>,
     pub(super) pace: Pace,
@@ -168,7 +173,8 @@ impl Run<'_> {
                 tokio::time::sleep_until(due.into()).await;
             }
             let bytes = request.patched(load.first_key + before, |key| {
-                let product = &load.products[usize::try_from(key).unwrap_or_default() % load.products.len()];
+                let products = if load.buyers.is_roaming(key) { load.roaming_products } else { load.products };
+                let product = &products[usize::try_from(key).unwrap_or_default() % products.len()];
                 (load.buyers.of(key).number(), product)
             });
             let Some(orders) = self.send_with_retries(endpoint, open, bytes, purchases).await else { continue };

@@ -115,6 +115,7 @@ impl Bench<'_> {
         HttpLoad {
             buyers,
             products: &shop.products,
+            roaming_products: &shop.roaming_products,
             batch: None,
             pace: Pace::Closed,
             warm_up: Duration::from_secs(self.arguments.warm_up_seconds),

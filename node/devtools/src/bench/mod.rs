@@ -142,7 +142,8 @@ async fn measure_all(
     let peak = report.peak().purchases_per_second;
 
     if arguments.includes(Only::HotSp) {
-        let load = HttpLoad { products: &shop.products[..1], ..usual() };
+        let roaming_products = shop.roaming_products.get(..1).unwrap_or_default();
+        let load = HttpLoad { products: &shop.products[..1], roaming_products, ..usual() };
         report.add(bench.measure_http("hot-sp", connections, &load, proof).await?, printer);
         report.compare_hot(printer);
     }

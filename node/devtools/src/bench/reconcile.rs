@@ -96,7 +96,7 @@ mod tests {
 
     #[test]
     fn lost_or_duplicate_purchase_is_detected() {
-        let shop = Shop { products: Vec::new(), sps: vec!["S1".into()] };
+        let shop = Shop { products: Vec::new(), roaming_products: Vec::new(), sps: vec!["S1".into()] };
         let trial_balance = |credit: i128| TrialBalance {
             accounts: [("sp_payable:S1".to_owned(), (0, credit)), ("sp_payable:S2".to_owned(), (0, 900))].into(),
             ..TrialBalance::default()

@@ -17,6 +17,8 @@ const DELIVERY_DEADLINE_MS: u32 = 600_000;
 /// Products on sale.
 pub(super) struct Shop {
     pub(super) products: Vec<[u8; ID_BYTES]>,
+    /// The products for visitors, if the province has any.
+    pub(super) roaming_products: Vec<[u8; ID_BYTES]>,
     pub(super) sps: Vec<String>,
 }
 
@@ -27,21 +29,24 @@ impl Shop {
     }
 }
 
-/// Admits `count` SPs and puts one product of each on sale, also to visitors.
+/// Admits `count` SPs and puts one local product of each on sale, and one for visitors if there are any.
 pub(super) async fn open(province: &Province, count: u32) -> Result<Shop, Failure> {
     let leader = province.leader().await?.url();
     let urls = [leader];
-    let mut shop = Shop { products: Vec::new(), sps: Vec::new() };
+    let mut shop = Shop { products: Vec::new(), roaming_products: Vec::new(), sps: Vec::new() };
     for number in 0..count {
         let webhook_url = format!("{}/sps/bench-{count}-{number}/webhooks", province.sp_url);
         let sp =
             province.caller.call(&urls, &endpoints::admit_sp(&format!("SP {number} of {count}"), &webhook_url)).await?;
         let sp = sp["sp_id"].as_str().unwrap_or_default().to_owned();
-        let mut product = ProductRequest::new(&sp, TITLE, "pay_per_use", "roaming", yuan(PRICE));
-        product.delivery_deadline_ms = Some(DELIVERY_DEADLINE_MS);
-        let product = put_on_sale(&province.caller, &urls, &product).await?;
-        let id = product.as_bytes().try_into();
-        shop.products.push(id.map_err(|_| Failure::start(format!("{product:?} is not a product id")))?);
+        let shelves = [("local", &mut shop.products), ("roaming", &mut shop.roaming_products)];
+        for (scope, products) in shelves.into_iter().take(province.with_home().count()) {
+            let mut product = ProductRequest::new(&sp, TITLE, "pay_per_use", scope, yuan(PRICE));
+            product.delivery_deadline_ms = Some(DELIVERY_DEADLINE_MS);
+            let product = put_on_sale(&province.caller, &urls, &product).await?;
+            let id = product.as_bytes().try_into();
+            products.push(id.map_err(|_| Failure::start(format!("{product:?} is not a product id")))?);
+        }
         shop.sps.push(sp);
     }
     Ok(shop)
