@@ -7,10 +7,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use futures::{Stream, StreamExt};
-use mpss_domain::{ApplyResult, Command, Outcome, ProvinceId, Refusal, Reply, State, StateVersion};
+use metrics::{Gauge, Histogram, gauge, histogram};
+use mpss_domain::{ApplyResult, Batch, Command, Outcome, ProvinceId, Refusal, Reply, State, StateVersion};
+use mpss_runtime::Clock;
 use openraft::storage::{EntryResponder, RaftStateMachine};
 use openraft::{OptionalSend, RaftSnapshotBuilder, Snapshot};
-use parking_lot::RwLock;
+use parking_lot::{RwLock, RwLockReadGuard};
 use tokio::sync::watch;
 
 use crate::apply_observer::{AppliedEntry, ApplyObserver};
@@ -33,6 +35,10 @@ pub(crate) struct Shared {
     pub(crate) effects: watch::Sender<u64>,
     /// Size of the entries applied since the last snapshot was started, in bytes.
     pub(crate) bytes_since_snapshot: AtomicU64,
+    clock: Arc<dyn Clock>,
+    lock_held: Histogram,
+    apply_wait: Histogram,
+    read_wait: Histogram,
 }
 
 impl Shared {
@@ -45,14 +51,36 @@ impl Shared {
         let outcome = Outcome::Refused(Refusal::UpgradeInProgress);
         (command.since() > state.version()).then(|| Reply { outcome, index: state.index(), replayed: false })
     }
-    pub(crate) fn new(state: State) -> Arc<Self> {
+
+    pub(crate) fn new(state: State, clock: Arc<dyn Clock>) -> Arc<Self> {
         let index = state.index();
         Arc::new(Self {
             state: RwLock::new(state),
             applied: watch::Sender::new(index),
             effects: watch::Sender::new(index),
             bytes_since_snapshot: AtomicU64::new(0),
+            clock,
+            lock_held: histogram!("mpss_state_lock_held_seconds"),
+            apply_wait: histogram!("mpss_state_lock_wait_seconds", "by" => "apply"),
+            read_wait: histogram!("mpss_state_lock_wait_seconds", "by" => "read"),
         })
+    }
+
+    /// Locks the state for reading. Only a read that has to wait is timed.
+    pub(crate) fn read(&self) -> RwLockReadGuard<'_, State> {
+        self.state.try_read().unwrap_or_else(|| self.timed(&self.read_wait, || self.state.read()))
+    }
+
+    fn apply(&self, index: u64, batch: &Batch) -> ApplyResult {
+        let mut state = self.state.try_write().unwrap_or_else(|| self.timed(&self.apply_wait, || self.state.write()));
+        self.timed(&self.lock_held, move || state.apply(index, batch))
+    }
+
+    fn timed<T>(&self, seconds: &Histogram, work: impl FnOnce() -> T) -> T {
+        let started = self.clock.monotonic();
+        let result = work();
+        seconds.record(self.clock.monotonic().saturating_sub(started));
+        result
     }
 }
 
@@ -68,6 +96,7 @@ pub(crate) struct Machine {
     supported_versions: SupportedVersions,
     last_applied: Option<RaftLogId>,
     membership: StoredMembership,
+    snapshot_writing: Gauge,
 }
 
 /// Dependencies of the state machine.
@@ -93,6 +122,8 @@ impl Machine {
         if let Some(observer) = observer.as_ref().filter(|_| last_applied.is_some()) {
             observer.installed(&shared.state.read());
         }
+        let snapshot_writing = gauge!("mpss_snapshot_writing");
+        snapshot_writing.set(0);
         Self {
             shared,
             snapshots,
@@ -104,6 +135,7 @@ impl Machine {
             supported_versions,
             last_applied,
             membership,
+            snapshot_writing,
         }
     }
 
@@ -121,7 +153,7 @@ impl Machine {
                 self.supported_versions.unsupported_message(&format!("the log requires {to} at entry {index}"), to);
             return Err(io::Error::other(self.refuse(detail)));
         }
-        let applied = std::panic::catch_unwind(AssertUnwindSafe(|| self.shared.state.write().apply(index, &batch)));
+        let applied = std::panic::catch_unwind(AssertUnwindSafe(|| self.shared.apply(index, &batch)));
         let applied = applied.map_err(|panic| {
             let detail = panic
                 .downcast_ref::<String>()
@@ -172,6 +204,7 @@ impl Machine {
             snapshots: self.snapshots.clone(),
             flush,
             scope: self.scope.clone(),
+            writing: self.snapshot_writing.clone(),
         }
     }
 }
@@ -285,6 +318,7 @@ pub(crate) struct Builder {
     /// The flush of the journal up to the same index.
     flush: Option<PendingFlush>,
     scope: Arc<NodeScope>,
+    writing: Gauge,
 }
 
 impl RaftSnapshotBuilder<Types> for Builder {
@@ -308,8 +342,10 @@ impl RaftSnapshotBuilder<Types> for Builder {
         };
         let snapshots = self.snapshots.clone();
         let work = async move { snapshots.build(&state, head).await };
-        let built = self.scope.on_low_priority("snapshot build", work).await.unwrap_or_else(|| Err(ended()))?;
-        Ok(as_raft(built))
+        self.writing.set(1);
+        let built = self.scope.on_low_priority("snapshot build", work).await.unwrap_or_else(|| Err(ended()));
+        self.writing.set(0);
+        built.map(as_raft)
     }
 }
 

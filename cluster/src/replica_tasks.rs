@@ -156,7 +156,7 @@ impl ReplicaTasks {
 
         let (feed, feeder) = feeder::channel(journal_store.clone());
         scope.spawn_service_dedicated("journal feeder", feeder.run(env.clock.clone(), fatal.clone()));
-        let shared = Shared::new(state);
+        let shared = Shared::new(state, env.clock.clone());
         let link = Arc::new(Link {
             transport: env.transport.clone(),
             province: options.province,

@@ -35,6 +35,7 @@ mod gauges;
 mod initial_staff;
 mod listeners;
 mod plan;
+mod runtime_lag;
 mod servers;
 mod signing_link;
 mod smsc_session;
@@ -127,6 +128,7 @@ pub struct Node {
     _directory: Option<Task>,
     _trace_export: Option<Task>,
     _topology: Option<Task>,
+    _runtime_lag: Option<Task>,
     alarm_delivery: Option<AlarmDelivery>,
     fatal: watch::Receiver<Option<String>>,
 }
@@ -164,6 +166,7 @@ impl Node {
                 _directory: tls.map(|tls| directory::start(&node.context, peers, tls)),
                 _trace_export: trace_export::start(&node.context)?,
                 _topology: Some(topology::start(&node.context)),
+                _runtime_lag: Some(runtime_lag::start(&node.context.env)),
                 service_levels: Some(service_levels::start(&node.context)),
                 smsc,
                 alarm_delivery,
@@ -235,6 +238,7 @@ impl Node {
                 _directory: None,
                 _trace_export: None,
                 _topology: None,
+                _runtime_lag: None,
                 alarm_delivery: None,
                 fatal,
             },

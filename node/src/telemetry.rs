@@ -23,6 +23,8 @@ use tracing_subscriber::filter::Directive;
 /// Bucket limits of duration histograms, in seconds: from one fast write to the longest request.
 const DURATION_BUCKETS_SECONDS: [f64; 16] =
     [0.000_5, 0.001, 0.002, 0.003, 0.005, 0.007_5, 0.01, 0.015, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 10.0];
+/// Bucket limits of histograms of queue lengths, in log entries.
+const QUEUE_BUCKETS_ENTRIES: [f64; 6] = [16.0, 64.0, 256.0, 1_024.0, 2_048.0, 4_096.0];
 
 /// Maximum number of nodes with metrics in one process.
 const NODES_MAX: usize = 1_000;
@@ -103,6 +105,9 @@ impl NodeMetrics {
             .add_global_label("province", province)
             .add_global_label("node", node.to_string())
             .set_buckets_for_metric(Matcher::Suffix("_seconds".into()), &DURATION_BUCKETS_SECONDS)
+            .and_then(|builder| {
+                builder.set_buckets_for_metric(Matcher::Suffix("_entries".into()), &QUEUE_BUCKETS_ENTRIES)
+            })
             .expect("the bucket list is not empty")
             .build_recorder();
         describe(&recorder);
@@ -138,7 +143,16 @@ pub fn metrics_text(status: &ReplicaStatus, contact: &Contact, record: impl FnOn
     record_replica(&scraped.recorder, status, contact);
     metrics::with_local_recorder(&scraped.recorder, record);
     record_process(&here.recorder);
+    metrics::with_local_recorder(&here.recorder, record_machine);
     [here.text(), scraped.text()].concat()
+}
+
+/// Moves the samples of the current node's histograms into their buckets. Until then each sample takes memory, so a node
+/// must not rely on being scraped.
+pub(crate) fn fold_histograms() {
+    if let Some(here) = current_node() {
+        here.handle.run_upkeep();
+    }
 }
 
 fn current_node() -> Option<Arc<NodeMetrics>> {
@@ -201,6 +215,7 @@ const SCRAPED_GAUGES: &[(&str, &str)] = &[
     ("process_resident_memory_bytes", "Resident memory of the process"),
     ("process_open_fds", "Open file descriptors of the process"),
     ("process_threads", "Threads of the process"),
+    ("mpss_machine_pressure_seconds", "Time since boot in which a task waited, by resource (cpu, io, memory)"),
 ];
 
 /// HELP of the gauges that other components set.
@@ -219,6 +234,7 @@ const GAUGES: &[(&str, &str)] = &[
     ("mpss_disk_size_bytes", "Size of the fullest file system of the data directory"),
     ("mpss_disk_until_full_seconds", "Time until only the disk reserve is left; absent unless the disk is filling"),
     ("mpss_snapshot_timestamp_seconds", "Unix time of the newest snapshot; absent if it is from before the start"),
+    ("mpss_snapshot_writing", "1 while this replica writes a snapshot of its state, else 0"),
     ("mpss_outbox_oldest_age_seconds", "Time for which the oldest effect has been due, by kind"),
     ("mpss_link_up", "1 if an external system that this node uses responds, else 0, by link"),
     ("mpss_backup_configured", "1 if this node has a backup directory"),
@@ -252,6 +268,9 @@ const COUNTERS: &[(&str, &str)] = &[
     ("mpss_other_key_requests_total", "Requests signed with a key version other than the active one"),
     ("mpss_backup_errors_total", "Failed attempts to open or write the backup"),
     ("mpss_callers_refused_total", "Requests of staff and channels that access control rejected"),
+    ("mpss_machine_cpu_ticks_total", "Time of all CPUs of the machine, busy or idle, in clock ticks"),
+    ("mpss_machine_steal_ticks_total", "CPU time that the hypervisor has withheld from the machine, in clock ticks"),
+    ("process_major_page_faults_total", "Page faults of the process that had to read from disk"),
     ("mpss_scrub_bytes_total", "Bytes that the scrub has read, by data"),
     ("mpss_scrub_passes_total", "Completed scrub passes, by data"),
     ("mpss_scrub_repairs_total", "Repairs of damage that the scrub or a read found, by data"),
@@ -282,6 +301,10 @@ const COUNTERS: &[(&str, &str)] = &[
 const HISTOGRAMS: &[(&str, &str)] = &[
     ("mpss_http_seconds", "HTTP request latency, by method and route"),
     ("mpss_log_sync_seconds", "Duration of the syncs of the Raft log"),
+    ("mpss_state_lock_held_seconds", "Time for which applying one log entry held the lock of the state"),
+    ("mpss_state_lock_wait_seconds", "Waits for the lock of the state when it was taken, by waiter (apply, read)"),
+    ("mpss_runtime_lag_seconds", "Delay of a timer on the threads that serve requests, sampled every 50 ms"),
+    ("mpss_journal_queue_entries", "Applied log entries that wait for the journal after each of its writes"),
     ("mpss_sms_lag_seconds", "Time from the commit of an SMS to its acceptance by the SMSC"),
 ];
 
@@ -342,6 +365,36 @@ fn record_process(recorder: &PrometheusRecorder) {
     // The exporter's counters are integers, so this is in whole seconds.
     let cpu = recorder.register_counter(&Key::from_static_name(CPU_SECONDS.0), &METADATA);
     cpu.absolute(usage.cpu.as_secs());
+    let faults = recorder.register_counter(&Key::from_static_name("process_major_page_faults_total"), &METADATA);
+    faults.absolute(usage.major_faults);
+}
+
+/// Records the machine's steal time and pressure. A series is absent if the kernel does not provide it.
+fn record_machine() {
+    let read = |path: &str| std::fs::read_to_string(path).ok();
+    if let Some((all, stolen)) = read("/proc/stat").as_deref().and_then(parse_cpu_ticks) {
+        metrics::counter!("mpss_machine_cpu_ticks_total").absolute(all);
+        metrics::counter!("mpss_machine_steal_ticks_total").absolute(stolen);
+    }
+    for resource in ["cpu", "io", "memory"] {
+        if let Some(waited) = read(&format!("/proc/pressure/{resource}")).as_deref().and_then(parse_pressure) {
+            // The exporter's counters are integers, and whole seconds are too coarse.
+            metrics::gauge!("mpss_machine_pressure_seconds", "resource" => resource).set(Duration::from_micros(waited));
+        }
+    }
+}
+
+/// Returns all clock ticks and the stolen ones from the text of `/proc/stat`.
+fn parse_cpu_ticks(stat: &str) -> Option<(u64, u64)> {
+    // Steal time is the eighth field. The time of guests follows it and is already part of the user time.
+    let fields = stat.lines().next()?.strip_prefix("cpu ")?.split_whitespace().take(8);
+    let ticks: Vec<u64> = fields.map(|field| field.parse().ok()).collect::<Option<_>>()?;
+    Some((ticks.iter().sum(), *ticks.get(7)?))
+}
+
+/// Returns the microseconds in which at least one task waited, from the text of a file in `/proc/pressure`.
+fn parse_pressure(pressure: &str) -> Option<u64> {
+    pressure.lines().find(|line| line.starts_with("some "))?.rsplit_once("total=")?.1.parse().ok()
 }
 
 /// Memory, CPU time, threads and file descriptors of a process, from `/proc`.
@@ -355,6 +408,8 @@ pub struct ProcessUsage {
     pub open_files: u64,
     /// Number of threads.
     pub threads: u64,
+    /// Page faults that had to read from disk.
+    pub major_faults: u64,
 }
 
 impl ProcessUsage {
@@ -392,6 +447,8 @@ impl ProcessUsage {
             cpu: Duration::from_millis(ticks * 1_000 / ticks_per_second.max(1)),
             open_files: 0,
             threads: figure("Threads:")?,
+            // Field 12.
+            major_faults: fields.get(9)?.parse().ok()?,
         })
     }
 }
@@ -487,13 +544,29 @@ mod tests {
     }
 
     #[test]
+    fn steal_time_and_pressure_are_parsed_from_proc() {
+        assert_eq!(parse_cpu_ticks("cpu  10 0 5 70 5 0 0 10 3 0\ncpu0 1 2 3\n"), Some((100, 10)));
+        assert_eq!(parse_cpu_ticks("cpu  10 0 5 70\n"), None);
+        let pressure = "some avg10=1.00 avg60=0.50 avg300=0.10 total=1234\nfull avg10=0.00 total=7\n";
+        assert_eq!((parse_pressure(pressure), parse_pressure("")), (Some(1_234), None));
+    }
+
+    #[test]
+    fn queue_lengths_are_rendered_as_buckets() {
+        let node = NodeMetrics::new("44", 1);
+        metrics::with_local_recorder(&node.recorder, || metrics::histogram!("mpss_journal_queue_entries").record(100));
+        let text = node.text();
+        assert!(text.contains("le=\"64\"} 0") && text.contains("le=\"256\"} 1"), "{text}");
+    }
+
+    #[test]
     fn process_usage_is_parsed_from_proc() {
         let status = "Name:\tm (p) s\nVmRSS:\t    2048 kB\nThreads:\t7\n";
         let stat = "12 (m (p) s) S 1 2 3 4 5 6 7 8 9 10 150 50 0 0 20 0 7 0 99 0 0";
         let usage = ProcessUsage::parse(status, stat, 100).expect("well formed");
         assert_eq!(usage.resident_bytes, 2_097_152);
         assert_eq!(usage.cpu, Duration::from_secs(2));
-        assert_eq!(usage.threads, 7);
+        assert_eq!((usage.threads, usage.major_faults), (7, 9));
         assert!(ProcessUsage::of_self().is_some_and(|own| own.resident_bytes > 0 && own.open_files > 0));
     }
 }

@@ -43,11 +43,13 @@ pub(crate) struct Feed {
 pub(crate) struct Feeder {
     appender: Appender,
     queue: mpsc::Receiver<Item>,
+    queued: metrics::Histogram,
 }
 
 pub(crate) fn channel(journal_store: JournalStore) -> (Feed, Feeder) {
     let (sender, queue) = mpsc::channel(QUEUE_ENTRIES_MAX);
-    (Feed { queue: sender }, Feeder { appender: Appender::new(journal_store), queue })
+    let queued = metrics::histogram!("mpss_journal_queue_entries");
+    (Feed { queue: sender }, Feeder { appender: Appender::new(journal_store), queue, queued })
 }
 
 /// A requested flush of the journal.
@@ -111,6 +113,8 @@ impl Feeder {
                 } else {
                     self.appender.write().await?;
                 }
+                // The queue is longest after a write.
+                self.queued.record(u32::try_from(self.queue.len()).unwrap_or(u32::MAX));
                 continue;
             }
             tokio::select! {

@@ -512,9 +512,9 @@ impl openraft::testing::log::StoreBuilder<Types, LogStore, Machine, Guard> for B
                 .await
                 .unwrap();
         let (feed, feeder) = feeder::channel(journal_store);
-        scope.spawn_service_dedicated("feeder", feeder.run(clock, fatal.clone()));
+        scope.spawn_service_dedicated("feeder", feeder.run(clock.clone(), fatal.clone()));
         let machine = Machine::new(Parts {
-            shared: Shared::new(mpss_domain::State::new(province)),
+            shared: Shared::new(mpss_domain::State::new(province), clock),
             snapshots: Arc::new(snapshots),
             journal_store: feed,
             scope,

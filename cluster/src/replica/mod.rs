@@ -113,7 +113,7 @@ impl Replica {
 
     /// Reads this replica's local state, which may be stale on a follower.
     pub fn read<R>(&self, query: impl FnOnce(&State) -> R) -> R {
-        query(&self.inner.shared.state.read())
+        query(&self.inner.shared.read())
     }
 
     /// Waits until this replica has applied entry `index`, then reads. Use it to read the result of a command that was
