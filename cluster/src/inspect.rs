@@ -245,6 +245,12 @@ pub fn is_segment(name: &str) -> bool {
     segment::segment_epoch(name).is_some()
 }
 
+/// Returns the size of `command` in a log entry.
+#[must_use]
+pub fn command_bytes(command: &CommandEnvelope) -> usize {
+    codec::encode_command(command).len()
+}
+
 /// Returns the offsets and the bytes of the unencrypted frame of `record` at journal offset `offset`.
 #[must_use]
 pub fn journal_frame(province: ProvinceId, offset: u64, record: &JournalRecord) -> (Range<u64>, Vec<u8>) {

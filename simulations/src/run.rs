@@ -14,6 +14,7 @@ use crate::access;
 use crate::country::{Country, CountryPlan, number_plan};
 use crate::faults::{Faults, Supervisor};
 use crate::oracle::storage::{FinalScrub, check_storage_reports};
+use crate::oracle::work::Work;
 use crate::oracle::{FinalState, all_properties, is_idle};
 use crate::record::{FORMAT, Leadership, Province, Record, RunResult, Violation};
 use crate::scenario::{FaultKind, Injection, Scenario, Target, injections};
@@ -245,6 +246,9 @@ impl Runner {
         let begin = clock.monotonic();
         let until = begin + Duration::from_secs(workload.seconds);
         self.workload_start_ms = clock.elapsed_ms();
+        if workload.count_work {
+            self.country.oracles().add_property(Box::new(Work(self.country.tally().clone())));
+        }
         let rules = WorkloadOptions {
             weights: workload.weights,
             pause_ms: (workload.pause_ms[0], workload.pause_ms[1]),

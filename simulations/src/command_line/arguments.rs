@@ -40,6 +40,8 @@ pub(super) enum Command {
     Explain(ExplainArguments),
     /// Rerun every seed that ever failed, as a regression test
     Pinned(PinnedArguments),
+    /// Run 2, 8 and 31 provinces, and check that the work per purchase does not grow with their number
+    Country(super::country::CountryArguments),
     // No doc comment: it would replace the help text of the argument struct.
     Http(super::http::HttpArguments),
     /// List the built-in scenarios, or print one

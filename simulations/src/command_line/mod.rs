@@ -4,6 +4,7 @@ use std::process::ExitCode;
 
 mod arguments;
 mod child_process;
+mod country;
 mod exit_code;
 mod explain;
 mod http;
@@ -43,6 +44,7 @@ pub fn run(arguments: Arguments, entropy: Entropy) -> ExitCode {
         Command::Shrink(args) => shrink::run(&args),
         Command::Explain(args) => explain::run(&args),
         Command::Pinned(args) => pinned::run(&args),
+        Command::Country(args) => country::run(&args),
         Command::Http(args) => args.run(entropy),
         Command::Scenarios(args) => text_output::scenarios(args.name.as_deref()),
         Command::Faults => text_output::faults(),

@@ -18,13 +18,15 @@ const NAME_WIDTH: usize = 13;
 /// Width at which a list of counters continues on the next line, in characters.
 const LIST_WIDTH: usize = 104;
 /// The counters that have a row of their own: the name of the row, and the prefix of its counters.
-const GROUPS: [(&str, &str); 6] = [
+const GROUPS: [(&str, &str); 8] = [
     ("done", "done: "),
     ("refused", "refused: "),
     ("faults", "fault: "),
     ("skipped", "skipped: "),
     ("reversals", "reversals: "),
     ("calls", "calls: "),
+    ("work", crate::oracle::work::PURCHASES),
+    ("background", crate::oracle::work::BACKGROUND),
 ];
 
 /// Formats a row of a summary, with its line end.

@@ -72,6 +72,7 @@ mod upp;
 mod used_products;
 mod versions;
 mod visibility;
+pub(crate) mod work;
 
 pub(crate) use registry::all_properties;
 pub use registry::{catalogue, is_idle};
@@ -304,6 +305,11 @@ impl Oracles {
     /// Returns `true` if injected damage has destroyed the last copy of any journal record.
     pub(crate) fn has_excused_records(&self) -> bool {
         self.expected.lock().values().any(|data| data.excused().next().is_some())
+    }
+
+    /// Adds a property that observes only the events from now on.
+    pub(crate) fn add_property(&self, property: Box<dyn Property>) {
+        self.inner.lock().properties.push(property);
     }
 
     /// Passes an event to all properties.

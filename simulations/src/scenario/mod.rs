@@ -158,6 +158,9 @@ pub struct Workload {
     pub hot_sp_ppm: u32,
     /// The attacks that run beside the subscribers.
     pub attacks: Attacks,
+    /// Whether to count log commands, journal records and calls between provinces.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub count_work: bool,
     /// Relative weights of the subscribers' actions.
     pub weights: FlowWeights,
     /// Workload turns to run, as `number:turn` (such as `13300046201:7`) or `attack:name`. `None` runs all.
@@ -199,6 +202,7 @@ impl Default for Workload {
             twice_ppm: 60_000,
             hot_sp_ppm: 300_000,
             attacks: Attacks::Basic,
+            count_work: false,
             weights: FlowWeights::default(),
             only: None,
         }

@@ -19,6 +19,7 @@ pub const NAMED: &[(&str, &str)] = &[
     ("disks", include_str!("../../scenarios/disks.toml")),
     ("lost-index", include_str!("../../scenarios/lost-index.toml")),
     ("whole-nation", include_str!("../../scenarios/whole-nation.toml")),
+    ("country", include_str!("../../scenarios/country.toml")),
     ("one-replica", include_str!("../../scenarios/one-replica.toml")),
     ("five-replicas", include_str!("../../scenarios/five-replicas.toml")),
     ("national-platform-down", include_str!("../../scenarios/national-platform-down.toml")),

@@ -161,6 +161,19 @@ fn month_of_100_000_purchases_gives_the_same_30_cases_on_all_replicas() {
 }
 
 #[test]
+fn work_per_purchase_does_not_grow_from_2_to_4_provinces() {
+    let report = passes(&["country", "--sizes", "2,4", "--seconds", "10"]);
+    assert!(report.contains("passed: work per purchase"), "{report}");
+}
+
+#[test]
+#[ignore = "full tier: 96 replicas"]
+fn work_per_purchase_does_not_grow_from_2_to_31_provinces() {
+    let report = passes(&["country"]);
+    assert!(report.contains("passed: work per purchase"), "{report}");
+}
+
+#[test]
 fn same_seed_twice_gives_equal_traces() {
     let report = passes(&["twice", "--seeds", "2..2", "--seconds", "20"]);
     assert!(report.contains("twice: 1 equal traces"), "{report}");
