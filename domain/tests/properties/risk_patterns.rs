@@ -247,7 +247,7 @@ fn restarted_detector_gives_the_same_later_hits() {
 }
 
 #[test]
-#[ignore = "searches 100 000 purchases more than 100 times"]
+#[ignore = "full tier: searches 100 000 purchases more than 100 times"]
 fn restarted_detector_gives_the_same_later_hits_in_a_full_month() {
     let trade = Trade::generate(100_000);
     trade.assert_restarts_agree(&short_memory());

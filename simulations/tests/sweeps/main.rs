@@ -152,7 +152,7 @@ fn rules_for_payment_institutions_are_covered_and_violate_no_property() {
 }
 
 #[test]
-#[ignore = "sends 100 000 purchases through nine replicas"]
+#[ignore = "full tier: sends 100 000 purchases through nine replicas"]
 fn month_of_100_000_purchases_gives_the_same_30_cases_on_all_replicas() {
     let report = passes(&["sweep", "compliance-month", "--seeds", "1..1", "--require", "nothing"]);
     assert!(report.contains("1 seeds, 0 violations"), "{report}");
