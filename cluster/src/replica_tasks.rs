@@ -44,6 +44,7 @@ use crate::options::ReplicaOptions;
 use crate::peer_monitor::PeerMonitor;
 use crate::proposer::{Proposer, Queue};
 use crate::raft_runtime::NodeScope;
+use crate::replica::read_rounds::ReadRounds;
 use crate::replica_status::{ReplicaStatus, Role};
 use crate::scrub::Scrub;
 use crate::snapshot::receiver::Receiver;
@@ -72,6 +73,7 @@ pub(crate) struct ReplicaTasks {
     pub(crate) sync_times: Arc<SyncTimes>,
     /// Monotonic time until which the last result of [`crate::Replica::is_quorum_confirmed`] is valid, and that result.
     pub(crate) quorum_check: tokio::sync::Mutex<(Duration, bool)>,
+    pub(crate) read_rounds: ReadRounds,
     pub(crate) backup_progress: Arc<Mutex<BackupProgress>>,
     pub(crate) status: watch::Receiver<ReplicaStatus>,
     pub(crate) journal_store: JournalStore,
@@ -248,6 +250,7 @@ impl ReplicaTasks {
             disk_guard,
             sync_times,
             quorum_check: tokio::sync::Mutex::default(),
+            read_rounds: ReadRounds::default(),
             backup_progress: Arc::default(),
             status,
             journal_store,

@@ -204,6 +204,7 @@ const SCRAPED_GAUGES: &[(&str, &str)] = &[
         "On the leader: 1 if a replica responds, 0 after several election timeouts without a response, by replica",
     ),
     ("mpss_clock_ahead_seconds", "Offset of this machine's clock from the group's; negative when it is behind"),
+    ("mpss_read_index_rounds_total", "Quorum rounds that this node has started for linearizable reads"),
     ("mpss_replica_term", "Election term this replica knows of"),
     ("mpss_replica_log_last_index", "Last log entry this replica has"),
     ("mpss_replica_log_first_index", "Oldest log entry this replica still has"),

@@ -28,9 +28,12 @@ use crate::versions::Versions;
 mod cold;
 mod contact;
 mod membership;
+pub(crate) mod read_rounds;
 
 /// Backoff before a read or a wait is retried.
 const RETRY_BACKOFF: Duration = Duration::from_millis(10);
+/// Timeout of one ReadIndex round on fast links. Later reads wait for the round, so a lost one must end before they do.
+const READ_ROUND_TIMEOUT: Duration = Duration::from_secs(2);
 /// Timeout of [`Replica::snapshot_now`].
 const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(600);
 
@@ -145,7 +148,12 @@ impl Replica {
         Box::pin(async move {
             let deadline = self.deadline();
             loop {
-                if let Some(index) = self.read_index(deadline).await? {
+                let confirmed = tokio::select! {
+                    biased;
+                    confirmed = self.inner.read_rounds.join(|| self.clone().read_round()) => confirmed?,
+                    () = self.inner.clock.sleep_until(deadline) => None,
+                };
+                if let Some(index) = confirmed {
                     return self.wait_applied(index, deadline).await;
                 }
                 if self.inner.clock.monotonic() >= deadline {
@@ -154,6 +162,28 @@ impl Replica {
                 self.inner.clock.sleep(RETRY_BACKOFF).await;
             }
         })
+    }
+
+    /// Returns a ReadIndex round that starts when it is first polled. It ends without an index if the leader changes.
+    fn read_round(self) -> BoxFuture<'static, Result<Option<u64>, ReadError>> {
+        Box::pin(async move {
+            let deadline =
+                self.inner.clock.monotonic() + self.inner.link.raft_clock.request_timeout(READ_ROUND_TIMEOUT);
+            let mut status = self.watch();
+            let leader = status.borrow().leader;
+            let leader_changed = async move { status.wait_for(|status| status.leader != leader).await.is_ok() };
+            tokio::select! {
+                biased;
+                confirmed = self.read_index(deadline) => confirmed,
+                is_running = leader_changed => if is_running { Ok(None) } else { Err(ReadError::Stopped) },
+            }
+        })
+    }
+
+    /// Returns the number of ReadIndex rounds that linearizable reads have started on this replica.
+    #[must_use]
+    pub fn read_rounds(&self) -> u64 {
+        self.inner.read_rounds.count()
     }
 
     /// Returns a log index, confirmed by the leader, that covers all writes acknowledged before the call, or `None` if
@@ -172,8 +202,7 @@ impl Replica {
                 Ok(Some(*inner.shared.applied.subscribe().borrow()))
             }
             (Role::Leader, _) => {
-                // Always confirm with a quorum (concurrent reads share a round): a lease is not safe against a
-                // restarted voter.
+                // Always confirm with a quorum: a lease is not safe against a restarted voter.
                 let confirmed = tokio::select! {
                     biased;
                     confirmed = inner.raft.get_read_linearizer(ReadPolicy::ReadIndex) => confirmed,
