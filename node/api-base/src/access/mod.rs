@@ -194,8 +194,7 @@ impl AccessCheck<'_> {
                 return Err(self.audit_refusal(&Caller::ANONYMOUS, problem));
             }
         };
-        self.check_rate(&caller)?;
-        self.bucket(&caller).map(|bucket| self.parts.extensions.insert(bucket));
+        self.charge_caller(&caller)?;
         self.read_work_order(&mut caller)?;
         self.check_permission(&caller).map_err(|problem| self.audit_refusal(&caller, problem))?;
         let row = self.check_ownership(&caller).await.map_err(|problem| self.audit_refusal(&caller, problem))?;

@@ -47,7 +47,7 @@ impl ApiParts {
 
 /// The token bucket that a request was charged to. Further lines of a batch are charged to the same one.
 #[derive(Clone, Copy)]
-pub(super) struct Bucket(fn(&CallerRates) -> &RateLimiter, u64);
+struct Bucket(fn(&CallerRates) -> &RateLimiter, u64);
 
 impl Bucket {
     fn of(principal: &Principal) -> Self {
@@ -77,7 +77,7 @@ impl ApiParts {
 
 impl AccessCheck<'_> {
     /// Returns the caller's token bucket, or `None` if the caller has no rate limit here.
-    pub(super) fn bucket(&self, caller: &Caller) -> Option<Bucket> {
+    fn bucket(&self, caller: &Caller) -> Option<Bucket> {
         Some(match (&caller.identity, self.forwarder()) {
             // The portal has its own limit, and one page makes many requests.
             _ if self.listener.is_none() => return None,
@@ -91,6 +91,13 @@ impl AccessCheck<'_> {
 
     pub(super) fn check_rate(&self, caller: &Caller) -> Result<(), Problem> {
         self.bucket(caller).map_or(Ok(()), |Bucket(kind, key)| self.api.charge(kind, key))
+    }
+
+    /// Like [`Self::check_rate`], and keeps the bucket for the lines of a batch.
+    pub(super) fn charge_caller(&mut self, caller: &Caller) -> Result<(), Problem> {
+        let Some(bucket @ Bucket(kind, key)) = self.bucket(caller) else { return Ok(()) };
+        self.parts.extensions.insert(bucket);
+        self.api.charge(kind, key)
     }
 
     pub(super) fn check_rate_of(&self, principal: &Principal) -> Result<(), Problem> {
