@@ -6,7 +6,7 @@ use std::sync::Arc;
 use crate::support::memory_group::MemoryGroup;
 use crate::support::{self, TcpGroup, admit, propose, until, within};
 use mpss_cluster::{MembershipError, Role};
-use mpss_domain::{Outcome, SpId};
+use mpss_domain::{Command, CommandEnvelope, CredentialVersion, Msisdn, Origin, Outcome, SpId, command};
 use mpss_runtime::memory::Crash;
 use parking_lot::Mutex;
 
@@ -161,6 +161,25 @@ async fn partitioned_leader_confirms_no_stale_read_and_majority_continues() {
         }
     })
     .await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn credential_that_a_lagging_follower_still_accepts_is_refused_in_the_log() {
+    let group = MemoryGroup::start_tuned(3, support::quick).await;
+    let leader = group.leader().await;
+    let (follower, msisdn) = (leader % 3 + 1, Msisdn::new(18_900_000_001).expect("a mobile number"));
+    let opened = propose(group.replica(leader), support::open_account(1)).await;
+    let version = group
+        .replica(follower)
+        .read_at(opened.index, |state| state.subscriber(msisdn).map(|row| row.credential.session_version()))
+        .await;
+    let session = CredentialVersion::Session(msisdn, version.expect("catches up").expect("the account is open"));
+    group.cut(follower, true);
+    propose(group.replica(leader), Command::RevokeSessions(command::RevokeSessions { msisdn }).into()).await;
+    assert!(group.replica(follower).read(|state| session.is_current(state)));
+    group.cut(follower, false);
+    let request = CommandEnvelope { origin: Origin::Credential(Box::new(session)), ..admit("late") };
+    assert_eq!(propose(group.replica(follower), request).await.outcome, Outcome::CredentialEnded);
 }
 
 /// The leader's heartbeats and entries still arrive, so the followers would never start an election.

@@ -64,6 +64,7 @@ pub use base::version::{StateVersion, VersionRange};
 pub use ledger::{LedgerAccount, TrialBalance};
 pub use machine::batch::{Batch, CommandEnvelope, Origin};
 pub use machine::command::{self, Command};
+pub use machine::credential::CredentialVersion;
 pub use number_plan::visibility::Scope;
 pub use number_plan::{NumberPlan, Operator};
 pub use orders::payment::{Payment, PaymentStatus};

@@ -160,6 +160,8 @@ mutants! {
     SpendingLimitPerNumber = "spending-limit-per-number";
     /// Only the last hit of a suspicious pattern is known to be raised, so a new leader raises the others again.
     RiskHitRaisedTwice = "risk-hit-raised-twice";
+    /// `apply` does not check the caller's credential, as if the proposer's local check were enough.
+    CredentialOutsideApply = "credential-outside-apply";
 }
 
 impl Mutant {

@@ -7,6 +7,7 @@ use crate::audit::signatures::DebitEvidence;
 use crate::base::time::LogTime;
 use crate::base::version::StateVersion;
 use crate::machine::command::{Command, RaiseVersion};
+use crate::machine::credential::CredentialVersion;
 use crate::staff::{Actor, Name, Purpose};
 use crate::state::requests::Request;
 
@@ -53,6 +54,9 @@ pub enum Origin {
     },
     /// A caller without a role that the proposing node has authorized, such as `bank` or `sp:S…`. Rules record its name.
     Named(Box<Name>),
+    /// A caller whose credential the proposing node has checked only locally. The command has no effect unless the
+    /// credential is still current.
+    Credential(Box<CredentialVersion>),
 }
 
 impl CommandEnvelope {

@@ -6,6 +6,7 @@ pub mod batch;
 pub(crate) mod check_all;
 pub mod command;
 pub mod compare_digest;
+pub mod credential;
 pub(crate) mod hooks;
 mod prefetch;
 pub(crate) mod prune;
@@ -107,6 +108,10 @@ impl State {
 
 /// Executes `command`, or replays the stored reply if its request id is known.
 fn reply_to(state: &mut State, command: &CommandEnvelope) -> Reply {
+    // First, so that an ended credential neither receives a stored reply nor leaves one.
+    if matches!(&command.origin, Origin::Credential(credential) if !credential.is_current(state)) {
+        return Reply { outcome: Outcome::CredentialEnded, index: state.index, replayed: false };
+    }
     let not_in_memory = Reply { outcome: Outcome::NotInMemory, index: state.index, replayed: false };
     if !residency::is_resident(state, &command.command) {
         return not_in_memory;
@@ -162,6 +167,10 @@ fn execute(state: &mut State, CommandEnvelope { origin, command, .. }: &CommandE
         }
         Origin::Named(name) => {
             state.entry.actor = Some(**name);
+            run(state)
+        }
+        Origin::Credential(credential) => {
+            state.entry.actor = credential.holder();
             run(state)
         }
         Origin::Province { note, evidence } => {

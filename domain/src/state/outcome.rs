@@ -149,6 +149,8 @@ pub enum Outcome {
     Backtest(u32),
     /// A till or a sign was registered or blocked.
     Terminal(crate::base::ids::TerminalId),
+    /// The caller's credential is no longer valid. The command had no effect, and this outcome is never stored.
+    CredentialEnded,
 }
 
 /// An account as of the command that changed it.

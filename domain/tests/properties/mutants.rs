@@ -28,6 +28,16 @@ fn former_owner_who_keeps_access_can_sign_in() {
 }
 
 #[test]
+#[should_panic(expected = "expected credential ended")]
+fn credential_that_apply_does_not_check_outlasts_a_sign_out() {
+    let script = "mutant credential-outside-apply
+        open alice msisdn=18900000001
+        sign-out msisdn=18900000001
+        sign-in msisdn=18900000001 via=session:alice:old -> credential ended";
+    crate::script::run_script("inline", script);
+}
+
+#[test]
 fn double_debit_on_retry_shows_in_the_balance() {
     let mut world = World::new(44);
     let account = world.open(msisdn(44, 0), None);

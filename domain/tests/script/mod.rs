@@ -328,11 +328,14 @@ impl Runner {
 
     fn submit(&mut self, step: &ScriptStep<'_>, expected: &str) -> Result<(), String> {
         let command = self.command(step)?;
-        let origin = staff::origin(step, &command)?.map_or_else(|| accounting::origin(step, &command), Ok)?;
+        let origin = match step.get("via") {
+            Some(credential) => self.credential_origin(credential)?,
+            None => staff::origin(step, &command)?.map_or_else(|| accounting::origin(step, &command), Ok)?,
+        };
         let mut content = String::new();
         write!(content, "{} {:?}", step.keyword, step.names).expect("writing to a string cannot fail");
         for (key, value) in &step.values {
-            if !matches!(*key, "key" | "password") {
+            if !matches!(*key, "key" | "password" | "via") {
                 write!(content, " {key}={value}").expect("writing to a string cannot fail");
             }
         }
@@ -353,6 +356,7 @@ impl Runner {
             Outcome::Refused(refusal) => format!("refused {}", refusal.code()),
             Outcome::OrderDeclined(_, refusal) => format!("declined {}", refusal.code()),
             Outcome::ApprovalPending(_) => "pending".to_owned(),
+            Outcome::CredentialEnded => "credential ended".to_owned(),
             Outcome::CardsLoaded(results) => pin_cards::results(results),
             Outcome::InboundSms { duplicate, .. } => if *duplicate { "ok again" } else { "ok" }.to_owned(),
             Outcome::TicketChecked(_, at) => format!("ok {}s ago", self.at.ms_since(*at) / 1_000),

@@ -1,5 +1,6 @@
 //! Script steps for staff users. `staff=mei` or `token=counter` sets the caller of any step; `request=` names its
-//! approval request. `by=lucy` names a caller without checking permissions.
+//! approval request. `by=lucy` names a caller without checking permissions. `via=channel:counter`,
+//! `via=session:alice` or `via=key:shop:a` names a credential for `apply` to check; `:old` is an earlier version.
 //!
 //! ```text
 //! user mei roles=service_1,reviewer [phone=alice]     roles mei roles=finance     suspend-user mei
@@ -21,7 +22,7 @@ use mpss_domain::staff::initial::{InitialToken, InitialUser};
 use mpss_domain::staff::sign_in::SignInResult;
 use mpss_domain::staff::users::UserChange;
 use mpss_domain::staff::{Actor, Factors, Grant, Holder, Name, Role};
-use mpss_domain::{ApprovalId, Origin};
+use mpss_domain::{ApprovalId, CredentialVersion, Origin};
 
 use super::step::{ScriptStep, duration_ms, province, same};
 use super::{Runner, delegation};
@@ -146,6 +147,23 @@ impl Runner {
             })),
             _ => Command::RevokeToken(RevokeToken { name }),
         })
+    }
+
+    /// Returns the origin of a step with `via=`.
+    pub(super) fn credential_origin(&self, text: &str) -> Result<Origin, String> {
+        let parts: Vec<_> = text.split(':').collect();
+        let is_old = parts.ends_with(&["old"]);
+        let credential = match parts[..] {
+            ["channel", name, ..] => CredentialVersion::Channel(named(name)?, [if is_old { 1 } else { 2 }; 4]),
+            ["session", name, ..] => {
+                let msisdn = self.msisdn(name)?;
+                let version = self.state.subscriber(msisdn).ok_or("no such subscriber")?.credential.session_version();
+                CredentialVersion::Session(msisdn, version - u32::from(is_old))
+            }
+            ["key", sp, key] => CredentialVersion::SpKey(self.sp(sp), key.parse().map_err(|_| "not a key id")?),
+            _ => return Err(format!("{text} is not a credential")),
+        };
+        Ok(Origin::Credential(Box::new(credential)))
     }
 
     pub(super) fn approval_command(&self, step: &ScriptStep<'_>) -> Result<Command, String> {

@@ -56,6 +56,8 @@ impl ApiParts {
         to: ProvinceId,
         more: Option<(&str, &str)>,
     ) -> Result<PeerReply, Problem> {
+        // The other province's log cannot check a credential of this one.
+        self.context.confirm(&call.caller).await?;
         let caller = match call.staff_request() {
             Some(request) => Box::pin(self.delegate(call, request, to)).await?,
             None => self.caller_header(call, to)?.into_iter().collect(),

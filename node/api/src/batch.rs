@@ -230,10 +230,27 @@ pub(super) async fn handle<K: BatchKind>(api: &ApiState, call: &ApiRequest) -> H
         () = api.context.env.clock.sleep(api.options.request_timeout * 9 / 10) => {}
     }
 
-    let results: Vec<_> =
-        requests.iter().zip(results.into_inner()).map(|(input, outcome)| LineResult::of(input, outcome)).collect();
+    let results = unless_credential_ended(results.into_inner())?;
+    let results: Vec<_> = requests.iter().zip(results).map(|(input, outcome)| LineResult::of(input, outcome)).collect();
     let accepted = results.iter().filter(|line| line.accepted.is_some()).count();
     Ok(response::found(&BatchResponse { accepted, problems: results.len() - accepted, results }))
+}
+
+/// Refuses the whole batch if its credential has ended before any line could take effect.
+fn unless_credential_ended(mut results: Vec<LineOutcome>) -> Result<Vec<LineOutcome>, Problem> {
+    let has_code = |line: &LineOutcome, code: ErrorCode| match line {
+        LineOutcome::Refused(problem) => problem.code() == code.code(),
+        _ => false,
+    };
+    let has_ended =
+        |line: &LineOutcome| has_code(line, ErrorCode::CredentialInvalid) || has_code(line, ErrorCode::KeyNotValid);
+    if results.iter().all(|line| matches!(line, LineOutcome::Refused(_)) && !has_code(line, ErrorCode::OutcomeUnknown))
+        && let Some(position) = results.iter().position(has_ended)
+        && let LineOutcome::Refused(problem) = results.swap_remove(position)
+    {
+        return Err(problem);
+    }
+    Ok(results)
 }
 
 /// Executes one subscriber's lines in order. `results` is accurate if the future is cancelled: not started, unknown or

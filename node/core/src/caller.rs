@@ -7,7 +7,8 @@ use mpss_domain::accounting::notes::Note;
 use mpss_domain::audit::signatures::DebitEvidence;
 use mpss_domain::staff::{Name, Principal, Purpose};
 use mpss_domain::{
-    BankName, Command, CommandEnvelope, LogTime, Msisdn, Origin, ProvinceId, Request as RequestId, SpId,
+    BankName, Command, CommandEnvelope, CredentialVersion, LogTime, Msisdn, Origin, ProvinceId, Request as RequestId,
+    SpId,
 };
 
 /// Identity of a caller.
@@ -79,6 +80,9 @@ pub struct Caller {
     pub owned_since: LogTime,
     /// For a user of the portal, the start of the session in real time, in ms since the Unix epoch; otherwise 0.
     pub session_begun_ms: u64,
+    /// The credential, if it was checked only against this replica's state. Commands carry it for `apply` to check. Any
+    /// other use of the caller's authority needs [`crate::context::Context::confirm`] first.
+    pub unconfirmed: Option<Box<CredentialVersion>>,
 }
 
 impl Caller {
@@ -88,7 +92,7 @@ impl Caller {
     /// Creates a caller without accounting data.
     #[must_use]
     pub const fn new(identity: CallerIdentity, auth: AuthMethod) -> Self {
-        Self { identity, auth, note: None, owned_since: LogTime(0), session_begun_ms: 0 }
+        Self { identity, auth, note: None, owned_since: LogTime(0), session_begun_ms: 0, unconfirmed: None }
     }
 
     /// Returns the effective roles of a staff user, script or channel.
@@ -172,6 +176,9 @@ impl CallerRequest {
     /// Wraps `cmd` in an envelope with the caller's idempotency key and authenticated origin.
     #[must_use]
     pub fn command(&self, cmd: Command) -> CommandEnvelope {
+        if let Some(credential) = &self.caller.unconfirmed {
+            return CommandEnvelope { request: self.id, origin: Origin::Credential(credential.clone()), command: cmd };
+        }
         let evidence =
             if let CallerIdentity::Signer(_, evidence) = &self.caller.identity { Some(evidence.clone()) } else { None };
         let mut request = self.id;

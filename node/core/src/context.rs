@@ -23,7 +23,7 @@ use mpss_traces::Tracer;
 
 use crate::accounting::local_state::LocalAccountingState;
 use crate::alarms::shared::Alarms;
-use crate::caller::CallerRequest;
+use crate::caller::{Caller, CallerRequest};
 use crate::drain::Drain;
 use crate::external::{Certificates, ExternalSystems, Rails};
 use crate::home_keys::HomeKeys;
@@ -180,12 +180,23 @@ impl Context {
         nodes.into_iter().zip(replies).collect()
     }
 
+    /// Checks the caller's credential with a linearizable read, if it has only been checked locally.
+    ///
+    /// # Errors
+    /// [`RequestError::CredentialEnded`], or the error of the read.
+    pub async fn confirm(&self, caller: &Caller) -> Result<(), RequestError> {
+        let Some(credential) = &caller.unconfirmed else { return Ok(()) };
+        let is_current = self.replica.read_linearizable(|state| credential.is_current(state)).await?;
+        if is_current { Ok(()) } else { Err(RequestError::CredentialEnded(caller.auth)) }
+    }
+
     /// Proposes a command for an authenticated caller and waits until it is applied. A business refusal is an `Ok`
     /// reply. The node's own commands go directly to the replica as [`mpss_domain::CommandEnvelope::internal`].
     ///
     /// # Errors
     /// - [`RequestError::Busy`], [`RequestError::Unavailable`]: not applied, safe to retry.
     /// - [`RequestError::Unknown`]: may have been applied; retry with the same idempotency key.
+    /// - [`RequestError::CredentialEnded`]: not applied.
     pub async fn propose(&self, request: &CallerRequest, command: Command) -> Result<Reply, RequestError> {
         tracing::debug!(caller = %request.caller, command = command.name(), "proposing a caller's command");
         let span = traces::start_commit(&command);
@@ -200,6 +211,9 @@ impl Context {
             self.alarms.requests().count_shed();
         }
         let reply = reply?;
+        if matches!(reply.outcome, mpss_domain::Outcome::CredentialEnded) {
+            return Err(RequestError::CredentialEnded(request.caller.auth));
+        }
         if matches!(reply.outcome, mpss_domain::Outcome::ApprovalPending(_)) {
             return Box::pin(crate::staff::approved::resolve(self, reply)).await;
         }

@@ -7,6 +7,8 @@ use mpss_domain::{ApprovalId, OrderId, Outcome, ProvinceId, Refusal, Reply};
 use mpss_routing::PeerError;
 use mpss_secrets::password::PepperMissing;
 
+use crate::caller::AuthMethod;
+
 /// Backoff suggested when another province is overloaded.
 const PEER_BUSY_BACKOFF: Duration = Duration::from_secs(1);
 
@@ -43,6 +45,9 @@ pub enum RequestError {
         /// `true` if this is a replay of the original reply to the same request.
         replayed: bool,
     },
+    /// The caller's credential, of this kind, has been revoked or replaced, or has expired. The request had no effect.
+    #[error("the credential is no longer valid")]
+    CredentialEnded(AuthMethod),
     /// The node is overloaded. The request had no effect.
     #[error("too busy")]
     Busy {

@@ -326,6 +326,10 @@ impl From<RequestError> for Problem {
                 replayed,
                 ..Self::new(ErrorCode::AwaitsApproval)
             },
+            RequestError::CredentialEnded(mpss_core::caller::AuthMethod::Signature) => {
+                mpss_secrets::message_signature::Fault::KeyNotValid.into()
+            }
+            RequestError::CredentialEnded(_) => Self::new(ErrorCode::CredentialInvalid),
             RequestError::Busy { retry_after } => Self::new(ErrorCode::Busy).retry_after(retry_after),
             RequestError::Unavailable(reason) => Self::detailed(ErrorCode::Unavailable, reason),
             RequestError::DiskSpaceLow => {

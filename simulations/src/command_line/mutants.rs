@@ -8,12 +8,14 @@ pub(super) fn names() -> Vec<&'static str> {
     use mpss_domain::base::mutant::Mutant;
 
     // Domain tests cover these. The first needs a recharge platform that stays silent past its timeout, but in the
-    // simulation every system responds eventually. The others need a restore.
+    // simulation every system responds eventually. The next three need a restore, and the last needs a purchase
+    // that overtakes a revocation.
     let excluded = [
         Mutant::RechargeLostAfterTimeout,
         Mutant::NumbersNotFenced,
         Mutant::PayoutsNotHeld,
         Mutant::LostPayoutNotDeducted,
+        Mutant::CredentialOutsideApply,
     ];
     let can_trigger = |mutant: &&Mutant| !excluded.contains(*mutant);
     let domain = Mutant::ALL.iter().filter(can_trigger).map(|mutant| mutant.name());

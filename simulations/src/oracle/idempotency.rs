@@ -79,6 +79,8 @@ impl Property for Idempotency {
         let Observation::Applied { province, entry, first: true, .. } = seen else { return Vec::new() };
         let time = (entry.state.now(), entry.state.policy().duplicate_window_ms);
         let pairs = entry.batch.commands.iter().zip(entry.replies);
+        // The command of an ended credential never reaches the stored replies.
+        let pairs = pairs.filter(|(_, reply)| reply.outcome != Outcome::CredentialEnded);
         let violations = pairs.filter_map(|(command, reply)| self.check(*province, time, command, reply));
         violations.map(|what| format!("{province}: {what}")).collect()
     }

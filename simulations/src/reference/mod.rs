@@ -240,6 +240,10 @@ impl Reference {
     /// Returns the expected reply: a replay for a known request id, or else the command's outcome.
     fn reply(&mut self, command: &CommandEnvelope, found: &Reply) -> Reply {
         let now = |outcome, index| Reply { outcome, index, replayed: false };
+        // The model has no credentials. It expects that the command of an ended one changes nothing.
+        if found.outcome == Outcome::CredentialEnded && matches!(command.origin, mpss_domain::Origin::Credential(_)) {
+            return now(Outcome::CredentialEnded, self.index);
+        }
         if found.outcome == Outcome::Refused(Refusal::SpBusy) && self.may_be_busy(&command.command) {
             return now(Outcome::Refused(Refusal::SpBusy), self.index);
         }

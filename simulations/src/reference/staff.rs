@@ -59,6 +59,7 @@ impl Reference {
         self.actor = match origin {
             Origin::Staff { actor, .. } => Some(name_of(**actor)),
             Origin::Named(name) => Some(**name),
+            Origin::Credential(credential) => credential.holder(),
             Origin::Local | Origin::Province { .. } => None,
         };
         let (Origin::Staff { .. }, Some(maker)) = (origin, self.actor) else { return self.decide(command) };

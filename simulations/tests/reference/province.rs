@@ -214,6 +214,7 @@ impl Province {
             Outcome::MembersSet(_) => "members set",
             Outcome::Terminal(_) => "terminal",
             Outcome::Done => "done",
+            Outcome::CredentialEnded => "credential ended",
             Outcome::NotInMemory => "not in memory",
         };
         self.note(what);

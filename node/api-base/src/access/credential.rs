@@ -95,9 +95,7 @@ impl ApiParts {
             signed.map(|()| Caller::new(identity, AuthMethod::SharedKey))
         };
         match credential {
-            Credential::Sp => {
-                Ok(Caller::new(CallerIdentity::Sp(Box::pin(self.signed_by(call)).await?), AuthMethod::Signature))
-            }
+            Credential::Sp => Box::pin(self.signed_by(call)).await,
             Credential::Bank => {
                 let rails = &self.context.rails;
                 for (name, bank) in &*rails.named_banks {

@@ -7,7 +7,7 @@ use mpss_core::caller::{AuthMethod, Caller, CallerIdentity};
 use mpss_core::request_error::RequestError;
 use mpss_core::staff::{SessionHolder, built_in, principal_in_session};
 use mpss_domain::staff::{Actor, CallerType, Permission, Principal};
-use mpss_domain::{LogTime, Msisdn, ProvinceId, State};
+use mpss_domain::{CredentialVersion, LogTime, Msisdn, ProvinceId, State};
 use mpss_http::validation::{field, text};
 use mpss_http::{ErrorCode, Problem};
 use mpss_routing::PeerCall;
@@ -26,6 +26,9 @@ pub(super) const REASON: &str = "mpss-reason";
 /// The minimum interval between two recorded uses of a token, in ms.
 const TOKEN_USE_INTERVAL_MS: u64 = 3_600_000;
 const INVALID: ErrorCode = ErrorCode::CredentialInvalid;
+
+/// The result of a credential's lookup, and the credential if `apply` has to confirm it.
+type Found<R> = (R, Option<CredentialVersion>);
 
 pub(super) fn bearer(headers: &HeaderMap) -> Option<&str> {
     let (scheme, token) = headers.get(AUTHORIZATION)?.to_str().ok()?.split_once(' ')?;
@@ -72,7 +75,7 @@ impl AccessCheck<'_> {
                 return self.subscriber(token).await;
             }
         }
-        let (principal, renewed) = match (listener, bearer(headers)) {
+        let ((principal, unconfirmed), renewed) = match (listener, bearer(headers)) {
             (Some(Listener::Public | Listener::Operator | Listener::Metrics), Some(token))
                 if built_in::actor_of(token).is_some() =>
             {
@@ -88,7 +91,8 @@ impl AccessCheck<'_> {
         let reason = headers.get(REASON).map(|value| String::from_utf8_lossy(value.as_bytes()));
         let reason = reason.map(|reason| text::text(REASON, &reason, text::REASON_CHARS_MAX)).transpose()?;
         let proof = if principal.is_user() { AuthMethod::Session } else { AuthMethod::Token };
-        Ok((Caller::new(CallerIdentity::Staff(Box::new(principal), reason.unwrap_or_default()), proof), renewed))
+        let caller = Caller::new(CallerIdentity::Staff(Box::new(principal), reason.unwrap_or_default()), proof);
+        Ok((Caller { unconfirmed: unconfirmed.map(Box::new), ..caller }, renewed))
     }
 
     /// Returns the forwarding province, from its certificate. In development mode without TLS, the header is trusted.
@@ -106,41 +110,47 @@ impl AccessCheck<'_> {
     }
 
     /// Returns the permissions of a built-in user or channel. Their tokens are valid in development mode only.
-    async fn built_in(&self, token: &str) -> Result<Principal, Problem> {
+    async fn built_in(&self, token: &str) -> Result<Found<Principal>, Problem> {
         let (actor, now) = (development::actor(self.api, token).ok_or(INVALID)?, self.api.wall_time());
         if !self.api.context.replica.read(built_in::is_provisioned) {
             return Err(Problem::detailed(ErrorCode::Unavailable, "the built-in users do not exist yet"));
         }
         let read = |state: &State| {
             let principal = state.principal_of(actor, now.max(state.now()))?;
-            let used_at = state.token(principal.name).filter(|_| principal.channel.is_some()).map(|row| row.used_at);
-            (principal.channel.is_some() == (self.listener == Some(Listener::Public))).then_some((principal, used_at))
+            let row = state.token(principal.name).filter(|_| principal.channel.is_some());
+            let (used_at, version) = (row.map(|row| row.used_at), row.map(CredentialVersion::of_channel));
+            (principal.channel.is_some() == (self.listener == Some(Listener::Public)))
+                .then_some(((principal, used_at), version))
         };
-        let (principal, used_at) = self.read_credential(read).await?;
+        let ((principal, used_at), unconfirmed) = self.read_credential(read).await?;
         if used_at.is_some_and(|used_at| now.ms_since(used_at) > TOKEN_USE_INTERVAL_MS) {
             self.api.staff.record_token_use(principal.name);
         }
-        Ok(principal)
+        Ok((principal, unconfirmed))
     }
 
     /// Looks up a credential with a linearizable read, so that a revocation takes effect on all nodes at once. Cluster
     /// status, metrics and alarms use a local read, because they are needed most when there is no quorum.
-    async fn read_credential<R>(&self, read: impl Fn(&State) -> Option<R>) -> Result<R, Problem> {
+    ///
+    /// A local read also suffices if `read` returns a version and the operation lets `apply` confirm it.
+    async fn read_credential<R>(&self, read: impl Fn(&State) -> Option<Found<R>>) -> Result<Found<R>, Problem> {
         let replica = &self.api.context.replica;
         match replica.read(&read) {
-            Some(found)
+            Some(found @ (_, Some(_))) if self.operation.is_confirmed_in_log => return Ok(found),
+            Some((found, _))
                 if matches!(
                     self.operation.permissions,
                     [Permission::GroupRead | Permission::MetricsRead | Permission::AlarmRead, ..]
                 ) =>
             {
-                return Ok(found);
+                return Ok((found, None));
             }
             Some(_) => {}
             // The credential is probably invalid, so the anonymous rate limit applies before the Raft round trip.
             None => self.check_rate(&Caller::ANONYMOUS)?,
         }
-        replica.read_linearizable(read).await.map_err(RequestError::from)?.ok_or_else(|| INVALID.into())
+        let (found, _) = replica.read_linearizable(read).await.map_err(RequestError::from)?.ok_or(INVALID)?;
+        Ok((found, None))
     }
 
     fn client(&self) -> Option<&Client> {
@@ -149,14 +159,14 @@ impl AccessCheck<'_> {
 
     /// Returns the permissions of a token or, without one, of the channel named by the client certificate. Issuing a
     /// new channel token invalidates the old token and older certificates.
-    async fn token(&self, token: Option<&str>) -> Result<Principal, Problem> {
+    async fn token(&self, token: Option<&str>) -> Result<Found<Principal>, Problem> {
         let (digest, now, address) = (token.map(digest), self.api.wall_time(), self.address());
         let read = |state: &State| {
             if let Some(till) = digest.as_ref().and_then(|digest| state.terminal_with(digest)) {
                 let principal = state.principal_of(Actor::Terminal(till), now)?;
                 // A till's token has no idle timeout, so its use is not recorded.
                 let name = principal.name;
-                return (self.listener == Some(Listener::Public)).then_some((principal, name, now));
+                return (self.listener == Some(Listener::Public)).then_some(((principal, name, now), None));
             }
             let token = match (&digest, self.client()) {
                 (Some(digest), _) => state.token_with(digest)?,
@@ -171,21 +181,24 @@ impl AccessCheck<'_> {
                 || networks.any(|network| address.is_some_and(|at| network.contains(&at)));
             let principal = state.principal_of(Actor::Token(token.created.name), now.max(state.now()))?;
             let is_at_its_listener = principal.channel.is_some() == (self.listener == Some(Listener::Public));
-            (is_allowed_address && is_at_its_listener).then_some((principal, token.created.name, token.used_at))
+            let version = principal.channel.map(|_| CredentialVersion::of_channel(token));
+            (is_allowed_address && is_at_its_listener)
+                .then_some(((principal, token.created.name, token.used_at), version))
         };
-        let (principal, name, used_at) = self.read_credential(read).await?;
+        let ((principal, name, used_at), unconfirmed) = self.read_credential(read).await?;
         if now.ms_since(used_at) > TOKEN_USE_INTERVAL_MS {
             self.api.staff.record_token_use(name);
         }
-        Ok(principal)
+        Ok((principal, unconfirmed))
     }
 
-    async fn staff_user(&self, token: &str) -> Result<(Principal, Option<String>), Problem> {
+    async fn staff_user(&self, token: &str) -> Result<(Found<Principal>, Option<String>), Problem> {
         let session = self.api.staff.open_session(token).ok_or(INVALID)?;
         let SessionHolder::User(name, session_index) = &session.of else { return Err(INVALID.into()) };
-        let principal =
-            self.read_credential(|state| principal_in_session(state, name.parse().ok()?, *session_index)).await?;
-        Ok((principal, Some(self.api.staff.renew_session(session))))
+        let found = self
+            .read_credential(|state| Some((principal_in_session(state, name.parse().ok()?, *session_index)?, None)))
+            .await?;
+        Ok((found, Some(self.api.staff.renew_session(session))))
     }
 
     async fn subscriber(&self, token: &str) -> Result<(Caller, Option<String>), Problem> {
@@ -195,12 +208,11 @@ impl AccessCheck<'_> {
         }
         let session = self.api.staff.open_session(token).ok_or(INVALID)?;
         let SessionHolder::Subscriber(msisdn, version) = session.of else { return Err(INVALID.into()) };
-        self.read_credential(|state| (state.subscriber(msisdn)?.credential.session_version() == version).then_some(()))
-            .await?;
-        Ok((
-            Caller::new(CallerIdentity::Subscriber(msisdn), AuthMethod::Session),
-            Some(self.api.staff.renew_session(session)),
-        ))
+        let credential = CredentialVersion::Session(msisdn, version);
+        let ((), unconfirmed) =
+            self.read_credential(|state| credential.is_current(state).then_some(((), Some(credential)))).await?;
+        let caller = Caller::new(CallerIdentity::Subscriber(msisdn), AuthMethod::Session);
+        Ok((Caller { unconfirmed: unconfirmed.map(Box::new), ..caller }, Some(self.api.staff.renew_session(session))))
     }
 
     /// Validates a session at the province that issued it, which is trusted only about its own subscribers.
@@ -208,7 +220,8 @@ impl AccessCheck<'_> {
         // Limit the caller first, so that an anonymous one cannot exhaust this province's rate limit at the issuer.
         let channel = bearer(&self.parts.headers).filter(|token| is_token(token));
         if channel.is_some() || self.client().is_some() {
-            self.check_rate_of(&self.token(channel).await?)?;
+            // The channel only selects the rate limit, so its credential needs no confirmation in the log.
+            self.check_rate_of(&self.token(channel).await?.0)?;
         } else {
             self.check_rate(&Caller::ANONYMOUS)?;
         }

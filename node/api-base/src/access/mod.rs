@@ -6,7 +6,7 @@
 //! ```
 //!
 //! A request with a password or a code also needs room in its sender's failure budget.
-//! The state machine checks the permission for a write again when it applies the command.
+//! The state machine checks the permission for a write again when it applies the command, and a purchase's credential.
 
 use std::net::IpAddr;
 
@@ -125,7 +125,7 @@ async fn handle(api: &ApiState, listener: Option<Listener>, request: Request, ne
     let (caller, session) = check.authorize().await?;
     let is_masked = operation.is_masked_for(&caller, listener)
         && check.parts.extensions.get::<StaffRequest>().is_none_or(|request| !request.is_unmasked);
-    let is_staff = caller.principal().is_some();
+    let (is_staff, is_unconfirmed) = (caller.principal().is_some(), caller.unconfirmed.is_some());
     let (body, guess) = match operation.secret() {
         Some(secret) => {
             // The body comes first, so that a slow sender does not hold a part of the budget.
@@ -137,6 +137,9 @@ async fn handle(api: &ApiState, listener: Option<Listener>, request: Request, ne
     check.parts.extensions.insert(caller);
     if let Some(credential) = operation.credential {
         check.parts.extensions.insert(credential);
+        if operation.is_confirmed_in_log {
+            check.parts.extensions.insert(sp_signature::ConfirmedInLog);
+        }
     }
     let owner = check.remote_owner().await;
     let request = Request::from_parts(check.parts, body);
@@ -146,6 +149,10 @@ async fn handle(api: &ApiState, listener: Option<Listener>, request: Request, ne
         Err(problem) => problem.into_response(),
     };
     let mut response = guess.finish_with_response(response).await?;
+    if is_unconfirmed && response.status() == StatusCode::UNAUTHORIZED {
+        // The credential has ended, so the session is not renewed and the connection is not trusted.
+        return Ok(response);
+    }
     response.headers_mut().extend(session.and_then(|token| Some((SESSION, HeaderValue::try_from(token).ok()?))));
     if is_staff || operation.permissions == [Permission::PartnerCall] && response.status().is_success() {
         response.extensions_mut().insert(mpss_http::accept::Authenticated);

@@ -76,6 +76,7 @@ impl Route {
             masking: Masking::ForStaff,
             owner: None,
             is_delegated: false,
+            is_confirmed_in_log: false,
             is_audited_read: permissions[0].is_audited_read(),
         };
         operation.describe(spec);
@@ -121,6 +122,15 @@ impl Route {
     /// machine does so for every write. Any other handler must filter with [`ApiParts::may_delegate_see`].
     pub fn delegated(mut self) -> Self {
         self.operation.is_delegated = true;
+        self
+    }
+
+    /// Checks the credential of a channel, subscriber or SP against the local state only, and lets `apply` confirm it.
+    ///
+    /// Until its command is applied, the handler must do and reveal nothing that needs the credential, unless it calls
+    /// [`mpss_core::context::Context::confirm`] first. Forwarding does so. The handler's local reads may be stale.
+    pub fn confirmed_in_log(mut self) -> Self {
+        self.operation.is_confirmed_in_log = true;
         self
     }
 
@@ -175,6 +185,8 @@ pub struct Operation {
     pub(super) owner: Option<FindOwner>,
     /// Whether the customer-service staff of other provinces may call the endpoint.
     pub is_delegated: bool,
+    /// Whether `apply` confirms the credential, in place of a linearizable read.
+    pub(super) is_confirmed_in_log: bool,
     /// Whether each request by staff is written to the audit log before it is served.
     pub(super) is_audited_read: bool,
 }

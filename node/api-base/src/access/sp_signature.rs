@@ -1,10 +1,11 @@
 //! Verification of an SP's request signature (source §6.3.2).
 
 use axum::http::header::HOST;
+use mpss_core::caller::{AuthMethod, Caller, CallerIdentity};
 use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::{IssuedId, SpKeyId};
 use mpss_domain::sps::keys::{SpKey, SpKeyAlgorithm, SpKeyMaterial};
-use mpss_domain::{LogTime, SpId, State as ProvinceState};
+use mpss_domain::{CredentialVersion, LogTime, SpId, State as ProvinceState};
 use mpss_http::accept::OverTls;
 use mpss_http::guard::is_write;
 use mpss_http::{ErrorCode, Problem};
@@ -16,15 +17,19 @@ use crate::api_state::ApiParts;
 /// The maximum length of a signed request target, in bytes.
 const TARGET_BYTES_MAX: usize = 4 << 10;
 
+/// Marks a request whose key `apply` confirms.
+#[derive(Clone, Copy)]
+pub(super) struct ConfirmedInLog;
+
 impl ApiParts {
     /// Verifies the signature over the request's headers and returns the SP that signed it. The body is not checked.
     ///
     /// The key is finally checked with a linearizable read, so that a revocation takes effect on all nodes at once.
-    /// Later reads are at least as new.
+    /// Later reads are at least as new. A request with [`ConfirmedInLog`] leaves that check to `apply`.
     ///
     /// # Errors
     /// Any [`Fault`], or `too_many_requests`.
-    pub(super) async fn signed_by(&self, call: &ApiRequest) -> Result<SpId, Problem> {
+    pub(super) async fn signed_by(&self, call: &ApiRequest) -> Result<Caller, Problem> {
         let host = call.headers().get(HOST).and_then(|host| host.to_str().ok());
         let uri = &call.parts.uri;
         let authority = uri.authority().map_or(host, |authority| Some(authority.as_str()));
@@ -65,10 +70,15 @@ impl ApiParts {
         // Rate limit only after verification, so that a forger can neither exhaust the SP's limit nor cause Raft reads
         // for a known key.
         self.sp_rates.admit(sp.bits(), self.context.env.clock.monotonic())?;
-        let newest = replica.read_linearizable(read).await.map_err(RequestError::from)?;
-        self.check_validity(&newest.ok_or(Fault::UnknownKey)?)?;
+        let mut caller = Caller::new(CallerIdentity::Sp(sp), AuthMethod::Signature);
+        if call.parts.extensions.get::<ConfirmedInLog>().is_some() {
+            caller.unconfirmed = Some(Box::new(CredentialVersion::SpKey(sp, id)));
+        } else {
+            let newest = replica.read_linearizable(read).await.map_err(RequestError::from)?;
+            self.check_validity(&newest.ok_or(Fault::UnknownKey)?)?;
+        }
         match self.nonces.consume(&presented.key_id, &presented.nonce, presented.created_s, now_s) {
-            Ok(()) => Ok(sp),
+            Ok(()) => Ok(caller),
             Err(NonceFault::Used) => Err(Fault::Replayed.into()),
             Err(NonceFault::Full) => Err(Problem::detailed(ErrorCode::TooManyRequests, "too many signed requests")),
         }

@@ -21,7 +21,7 @@ use crate::batch::{self, AcceptedRequest, BatchKind, BatchResponse, Line, LineOu
 use crate::orders::order_accepted;
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(place, AccountUse)]
+    vec![route!(place, AccountUse).confirmed_in_log()]
 }
 
 batch::define_schema!(OrderBatch of OrderBatchRequest with PlaceOrderRequest);

@@ -38,7 +38,7 @@ pub(crate) mod order_response;
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        route!(place, AccountUse),
+        route!(place, AccountUse).confirmed_in_log(),
         route!(show, OrderRead).forward_by_id::<OrderId>().delegated(),
         route!(reverse, OrderReverse | OwnOrder).forward_by_id::<OrderId>().delegated(),
         route!(refund, OrderRefund | OwnOrder).forward_by_id::<OrderId>().delegated(),

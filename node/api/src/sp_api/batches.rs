@@ -19,7 +19,7 @@ use crate::batch::{self, AcceptedRequest, BatchKind, BatchResponse, Line, LineOu
 use crate::orders::order_accepted;
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(charge, Credential::Sp), route!(award, Credential::Sp)]
+    vec![route!(charge, Credential::Sp).confirmed_in_log(), route!(award, Credential::Sp)]
 }
 
 batch::define_schema!(SpChargeBatch of SpChargeBatchRequest with SpChargeRequest);

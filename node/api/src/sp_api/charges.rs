@@ -22,7 +22,7 @@ use crate::sp_api::orders::sp_order_of;
 use crate::sp_api::own_order;
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(create, Credential::Sp), route!(charge, Credential::Sp)]
+    vec![route!(create, Credential::Sp).confirmed_in_log(), route!(charge, Credential::Sp)]
 }
 
 pub(super) fn validate(input: &SpChargeRequest<'_>, sp: SpId) -> Result<ChargeRequest, Problem> {

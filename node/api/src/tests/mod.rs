@@ -40,6 +40,7 @@ mod cold_rows;
 mod compliance;
 mod confirmations;
 mod corporate;
+mod credentials;
 mod development_mode;
 mod draws;
 mod finance;

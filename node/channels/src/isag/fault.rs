@@ -145,6 +145,7 @@ impl From<RequestError> for Fault {
         match request_error {
             RequestError::Refused { refusal, .. } => refusal.into(),
             RequestError::Malformed { code, .. } => Code::Policy.with([code]),
+            RequestError::CredentialEnded(_) => Code::Policy.with(["credential_invalid"]),
             RequestError::Busy { .. }
             | RequestError::Unavailable(_)
             | RequestError::DiskSpaceLow

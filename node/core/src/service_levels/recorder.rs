@@ -130,7 +130,12 @@ impl PurchaseTimer<'_> {
     /// Counts the request with its result.
     pub(crate) fn finish(mut self, result: &Result<Reply, RequestError>) {
         match result {
-            Ok(_) | Err(RequestError::Malformed { .. } | RequestError::ApprovalPending { .. }) => {}
+            Ok(_)
+            | Err(
+                RequestError::Malformed { .. }
+                | RequestError::ApprovalPending { .. }
+                | RequestError::CredentialEnded(_),
+            ) => {}
             // A declined order is counted from the log.
             Err(RequestError::Refused { order, replayed, .. }) => self.is_refused = order.is_none() && !*replayed,
             Err(_) => self.has_failed = true,

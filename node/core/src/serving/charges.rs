@@ -46,7 +46,10 @@ impl Serving {
     pub async fn request_charge(&self, request: CallerRequest, params: ChargeRequest) -> Result<Reply, RequestError> {
         let ChargeRequest { sp, product, msisdn, quantity, account, channel, reserve } = params;
         let query = |state: &State| state.product(product).map(|product| product.terms().sp);
-        if self.context.replica.read_linearizable(query).await? != Some(sp) {
+        // A product never changes its SP, so only a mismatch can be due to a stale replica.
+        let replica = &self.context.replica;
+        if replica.read(query) != Some(sp) && replica.read_linearizable(query).await? != Some(sp) {
+            self.context.confirm(&request.caller).await?;
             return Err(RequestError::refused(Refusal::ProductNotFound));
         }
         let kind = OrderKind::Consent { reserve };

@@ -354,6 +354,7 @@ fn result_name(result: &Result<Reply, RequestError>) -> &'static str {
         Ok(_) => "accepted",
         Err(RequestError::Refused { refusal, .. }) => refusal.code(),
         Err(RequestError::Malformed { code, .. }) => code,
+        Err(RequestError::CredentialEnded(_)) => "credential_invalid",
         Err(RequestError::Busy { .. }) => "busy",
         Err(RequestError::Unavailable(_)) => "unavailable",
         Err(RequestError::DiskSpaceLow) => "disk_space_low",
