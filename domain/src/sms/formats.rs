@@ -6,6 +6,15 @@ use crate::base::time::{LogTime, civil};
 /// China is eight hours ahead of UTC all year.
 const CHINA_OFFSET_MS: u64 = 8 * 3_600_000;
 
+/// The sender's signature (签名), with which every Chinese SMS begins.
+pub(crate) const SIGNATURE_ZH: &str = "【移动支付】";
+
+/// Capacity of an SMS of one part, in UTF-16 code units.
+const ONE_PART_UNITS: usize = 70;
+
+/// Length below which a title is not shortened, in UTF-16 code units.
+const TITLE_UNITS_MIN: usize = 4;
+
 pub(crate) const fn kind_zh(kind: AccountKind) -> &'static str {
     match kind {
         AccountKind::Communication => "话费账户",
@@ -62,6 +71,24 @@ pub(crate) fn title_zh(title: &str) -> String {
     let mut quoted = String::with_capacity(title.len() + "“”".len());
     quoted.extend(['“'].into_iter().chain(inner).chain(['”']));
     quoted
+}
+
+/// Quotes a title between two texts, and shortens it so that the signed SMS fits into one part.
+pub(crate) fn one_part_zh(before: &str, title: &str, after: &str) -> String {
+    let units = |text: &str| text.encode_utf16().count();
+    let fixed = units(SIGNATURE_ZH) + units(before) + units("“”") + units(after);
+    let room = ONE_PART_UNITS.saturating_sub(fixed).max(TITLE_UNITS_MIN);
+    let quoted = if units(title) <= room {
+        title_zh(title)
+    } else {
+        let mut used = 0;
+        let start = title.chars().take_while(|letter| {
+            used += letter.len_utf16();
+            used < room
+        });
+        title_zh(&start.chain(['…']).collect::<String>())
+    };
+    [before, quoted.as_str(), after].concat()
 }
 
 /// English version of [`title_zh`].

@@ -13,8 +13,8 @@ use crate::rails::binding_request::BindingRequestRefusal;
 use crate::sms::corporate_customers::CustomerSms;
 use crate::sms::disputes::DisputeSms;
 use crate::sms::formats::{
-    kind_en, kind_zh, name_en, name_zh, paying_account_en, paying_account_zh, tier_zh, time_en, time_zh, title_en,
-    title_zh,
+    SIGNATURE_ZH, kind_en, kind_zh, name_en, name_zh, one_part_zh, paying_account_en, paying_account_zh, tier_zh,
+    time_en, time_zh, title_en, title_zh,
 };
 use crate::sms::payers::PayerSms;
 use crate::sms::recovery::RecoverySms;
@@ -27,7 +27,7 @@ impl SmsContent {
     #[must_use]
     pub fn render(&self, language: Language) -> String {
         match language {
-            Language::Chinese => format!("【移动支付】{}", self.chinese()),
+            Language::Chinese => [SIGNATURE_ZH, self.chinese().as_str()].concat(),
             Language::English => format!("[Mobile Payment] {}", self.english()),
         }
     }
@@ -64,8 +64,7 @@ impl SmsContent {
             }
             Self::ToppedUp { amount, balance } => format!("充值{amount}元成功，当前可用余额{balance}元。"),
             Self::Debited { order, title, amount, balance } => {
-                let title = title_zh(title);
-                format!("您购买{title}支付{amount}元成功，可用余额{balance}元。订单号{order}。")
+                one_part_zh("", title, &format!("已付{amount}元，余额{balance}元，订单{order}"))
             }
             Self::Reversed { order, amount, balance } => {
                 format!("订单{order}已冲正，{amount}元已退回您的账户，可用余额{balance}元。")
@@ -83,8 +82,7 @@ impl SmsContent {
                 format!("转账{transfer}未能入账，{amount}元已退回您的账户，可用余额{balance}元。")
             }
             Self::PaidExternal { order, title, amount, kind } => {
-                let title = title_zh(title);
-                format!("您购买{title}使用{}支付{amount}元成功。订单号{order}。", kind_zh(*kind))
+                one_part_zh("", title, &format!("已付{amount}元，付款账户：{}，订单{order}", kind_zh(*kind)))
             }
             Self::ConfirmOpening { code, until } => {
                 format!(
@@ -217,7 +215,7 @@ impl SmsContent {
             Self::AgreementAnnounced { first_day } => {
                 format!("服务协议已修订，将于{first_day}生效，请登录门户网站查看并确认。如不同意，可注销账户。")
             }
-            Self::FreeOrderPlaced { order, title } => format!("您已免费订购{}。订单号{order}。", title_zh(title)),
+            Self::FreeOrderPlaced { order, title } => one_part_zh("您已免费订购", title, &format!("。订单号{order}。")),
             Self::FreeOrderReversed { order } => format!("免费订单{order}已取消。"),
             Self::Reply(response) => response.chinese(),
             Self::FromSp { sender, content } => format!("{sender}：{content}"),

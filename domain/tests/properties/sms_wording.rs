@@ -193,7 +193,7 @@ fn samples() -> Vec<(SmsContent, &'static str, &'static str)> {
         ),
         (
             SmsContent::Debited { order, title: "双色球".into(), amount, balance },
-            "您购买“双色球”支付12.30元成功，可用余额987.70元。订单号O20261123020000000-44-00007。",
+            "“双色球”已付12.30元，余额987.70元，订单O20261123020000000-44-00007",
             "You paid 12.30 yuan for \"双色球\". Available: 987.70 yuan. Order O20261123020000000-44-00007.",
         ),
         (
@@ -223,7 +223,7 @@ fn samples() -> Vec<(SmsContent, &'static str, &'static str)> {
         ),
         (
             SmsContent::PaidExternal { order, title: "双色球".into(), amount, kind: AccountKind::Communication },
-            "您购买“双色球”使用话费账户支付12.30元成功。订单号O20261123020000000-44-00007。",
+            "“双色球”已付12.30元，付款账户：话费账户，订单O20261123020000000-44-00007",
             "You paid 12.30 yuan for \"双色球\" by your phone bill account. Order O20261123020000000-44-00007.",
         ),
         (
@@ -532,6 +532,23 @@ fn every_sms_renders_expected_wording() {
     for (text, chinese, english) in samples() {
         assert_eq!(text.render(Language::Chinese), format!("【移动支付】{chinese}"));
         assert_eq!(text.render(Language::English), format!("[Mobile Payment] {english}"));
+    }
+}
+
+#[test]
+fn chinese_purchase_notification_fits_one_part() {
+    let (order, amount) = (OrderId::issue(START, province(44), 7), Money::fen(99_999));
+    let twelve = "一二三四五六七八九十百千";
+    for title in [twelve.to_owned(), twelve.repeat(5), "🎫".repeat(12)] {
+        for content in [
+            SmsContent::Debited { order, title: title.clone(), amount, balance: Money::fen(999_999) },
+            SmsContent::PaidExternal { order, title: title.clone(), amount, kind: AccountKind::Bank },
+            SmsContent::FreeOrderPlaced { order, title: title.clone() },
+        ] {
+            let text = content.render(Language::Chinese);
+            assert!(text.encode_utf16().count() <= 70 && text.contains(&order.to_string()), "{text}");
+            assert!(text.contains(if title == twelve { twelve } else { "…”" }), "{text}");
+        }
     }
 }
 

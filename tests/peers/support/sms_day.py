@@ -73,7 +73,7 @@ class SmsCluster(Cluster):
 SMS_PATTERNS = {
     "opened": r"您的钱包已开通|account is open",
     "topped up": r"充值100\.00元成功|100\.00 yuan topped up",
-    "bought": r"支付12\.30元成功|You paid 12\.30 yuan",
+    "bought": r"已付12\.30元|You paid 12\.30 yuan",
     "accounts": r"钱包(正常|已冻结)，可用余额|wallet account (active|frozen), available",
     "frozen": r"钱包已冻结，冻结期间|account is frozen",
     "unfrozen": r"钱包已解冻|no longer frozen",

@@ -110,10 +110,10 @@ fn ordered_on_the_web_in_44_confirmed_by_sms_debited_in_51() {
         assert_eq!(harness.balance("51", &account).await, MONEY - PRICE);
         let messages = poll::until("the debit is reported by SMS", TIMEOUT, async || {
             let messages = harness.cluster.sms_of(&visitor).await.to_string();
-            if messages.contains("支付12.50元成功") { Ok(messages) } else { Err(messages) }
+            if messages.contains("已付12.50元") { Ok(messages) } else { Err(messages) }
         })
         .await;
-        assert_eq!(messages.matches("支付12.50元成功").count(), 1, "the debit is reported once: {messages}");
+        assert_eq!(messages.matches("已付12.50元").count(), 1, "the debit is reported once: {messages}");
         reconcile::check(harness).await;
         println!("{order}: placed in 44, confirmed by SMS, {} debited in 51; {refused}: declined by SMS", yuan(PRICE));
     });

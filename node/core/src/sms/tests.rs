@@ -498,7 +498,7 @@ async fn purchase_pays_the_written_amount_once() {
     assert!(node.send_sms(me, "DG 4400016").await[0].contains("“a thing”售价1.00元"));
     assert!(node.send_sms(me, "DG 4400016 0.99 739164").await[0].contains("购买未成功：价格已变更"));
     let content = "DG 4400016 2 2 739164";
-    assert!(node.send_sms(me, content).await[0].contains("支付2.00元成功"));
+    assert!(node.send_sms(me, content).await[0].contains("已付2.00元"));
     assert_eq!(node.send_sms(me, content).await.len(), 0, "redelivery by the SMSC");
     node.advance_time(21_000).await;
     assert!(node.send_sms(me, content).await[0].contains("本次未重复执行"));

@@ -88,7 +88,7 @@ pub(super) fn each_change_sends_one_sms(fixture: &mut Fixture) -> Check {
     if fixture.status(1) == Some(PaymentStatus::Captured) {
         fixture.refund(1, 1, 50);
         fixture.settle();
-        let reported = (fixture.sms_containing("支付120.00元成功"), fixture.sms_containing("退款50.00元"));
+        let reported = (fixture.sms_containing("已付120.00元"), fixture.sms_containing("退款50.00元"));
         ensure(reported == (1, 1), || format!("SMS counts are {reported:?}"))?;
     }
     Ok(())

@@ -92,9 +92,9 @@ async fn confirm(
     started: Instant,
 ) -> Result<(), Failure> {
     let (actor, what) = (DayRunner::actor(buyer), format!("buys {} {how}", product.title));
-    let paid = format!("“{}”支付{}元成功，可用余额", product.title, yuan(product.price));
+    let paid = format!("”已付{}元，余额", yuan(product.price));
     let rest = next_sms(runner, buyer, known, &paid).await.unwrap_or_default();
-    let Some((_, id)) = rest.trim_end_matches('。').split_once("订单号") else {
+    let Some((_, id)) = rest.split_once("订单") else {
         runner.report_failure(&actor, format!("{what}: no SMS reports the payment"));
         return Ok(());
     };
