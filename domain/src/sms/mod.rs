@@ -226,7 +226,7 @@ pub struct SmsRows {
     /// Parts with status unknown and no message id.
     pub(crate) doubtful: Table<(Msisdn, EffectId, u8), (), 64>,
     /// Parts by the digest of their message id.
-    pub(crate) messages: Table<u128, (EffectId, u8), 128>,
+    pub(crate) messages: Table<u64, (EffectId, u8), 128>,
     /// Parts that await a receipt, by the log time of the SMSC's last confirmation.
     pub(crate) awaited: Table<(LogTime, EffectId, u8), (), 128>,
     /// Final records, by the log time at which they became final.
@@ -236,8 +236,8 @@ pub struct SmsRows {
 }
 
 /// Returns the digest of an SMSC message id.
-pub(crate) fn digest_of_message(message: &str) -> u128 {
-    xxhash_rust::xxh3::xxh3_128(message.as_bytes())
+pub(crate) fn digest_of_message(message: &str) -> u64 {
+    xxhash_rust::xxh3::xxh3_64(message.as_bytes())
 }
 
 /// Returns the SMPP `user_message_reference` of a part, which changes with each submission. Some SMSCs echo it in the

@@ -1,104 +1,98 @@
 //! Status changes of SMS parts, and the status of the whole SMS that is derived from them.
+//!
+//! A change looks its record up once and passes the slot on. No function that takes a slot inserts or removes a record.
 
-use crate::base::ids::{EffectId, Msisdn};
-use crate::sms;
-use crate::sms::{MESSAGE_CHARS_MAX, Part, PartStatus, SmsStatus, digest_of_message};
+use crate::base::ids::EffectId;
+use crate::base::table::Slot;
+use crate::sms::{MESSAGE_CHARS_MAX, PartStatus, SmsRecord, SmsStatus, digest_of_message};
 use crate::state::State;
 
+/// Returns the status of a part, or `None` if the record has no such part.
+pub(crate) fn status_of_part(state: &State, slot: Slot, at: u8) -> Option<PartStatus> {
+    state.sms.rows.at(slot).parts.get(usize::from(at)).map(|part| part.status)
+}
+
 /// Records that the SMSC accepted a part under the id `message`.
-pub(crate) fn part_accepted(state: &mut State, id: EffectId, at: u8, message: &str) {
-    let Some(part) = part_of(state, id, at) else { return };
-    if !matches!(part.status, PartStatus::Submitted(_) | PartStatus::Unknown) || message.is_empty() {
+pub(crate) fn part_accepted(state: &mut State, slot: Slot, at: u8, message: &str) {
+    let is_open = matches!(status_of_part(state, slot, at), Some(PartStatus::Submitted(_) | PartStatus::Unknown));
+    if !is_open || message.is_empty() {
         return;
     }
-    let message: String = message.chars().take(MESSAGE_CHARS_MAX).collect();
-    free_number(state, id, at);
-    let now = state.now;
-    let sms = &mut state.sms;
-    sms.messages.insert(digest_of_message(&message), (id, at));
-    set_part(state, id, at, PartStatus::Accepted(now), Some(message));
-    settle(state, id);
+    let message = truncated(message);
+    let digest = digest_of_message(message);
+    let record = state.sms.rows.at_mut(slot);
+    record.parts[usize::from(at)].message = Some(message.to_owned());
+    state.sms.messages.insert(digest, (record.id, at));
+    state.entry.digest.feed(&digest);
+    let status = PartStatus::Accepted(state.now);
+    set_part(state, slot, at, status);
 }
 
 /// Records that the SMSC did not accept a submitted part. `status` is `Waiting` to retry, or `Failed`.
-pub(crate) fn part_not_accepted(state: &mut State, id: EffectId, at: u8, status: PartStatus, reason: Option<&str>) {
-    if !part_of(state, id, at).is_some_and(|part| matches!(part.status, PartStatus::Submitted(_))) {
-        return;
+pub(crate) fn part_not_accepted(state: &mut State, slot: Slot, at: u8, status: PartStatus, reason: Option<&str>) {
+    if matches!(status_of_part(state, slot, at), Some(PartStatus::Submitted(_))) {
+        if let Some(reason) = reason {
+            set_reason(state, slot, reason);
+        }
+        set_part(state, slot, at, status);
     }
-    free_number(state, id, at);
-    set_reason(state, id, reason);
-    set_part(state, id, at, status, None);
-    settle(state, id);
 }
 
 /// Records that a part's delivery is unknown.
-pub(crate) fn part_unknown(state: &mut State, id: EffectId, at: u8) {
-    let Some(part) = part_of(state, id, at) else { return };
-    let in_flight = match part.status {
-        PartStatus::Submitted(_) => true,
-        PartStatus::Accepted(_) => false,
-        _ => return,
-    };
-    free_number(state, id, at);
-    if in_flight {
-        let to = state.sms_record(id).expect("it has this part").to;
-        state.sms.doubtful.insert((to, id, at), ());
+pub(crate) fn part_unknown(state: &mut State, slot: Slot, at: u8) {
+    if matches!(status_of_part(state, slot, at), Some(PartStatus::Submitted(_) | PartStatus::Accepted(_))) {
+        set_part(state, slot, at, PartStatus::Unknown);
     }
-    let message = part_of(state, id, at).and_then(|part| part.message.clone());
-    set_part(state, id, at, PartStatus::Unknown, message);
-    settle(state, id);
 }
 
-pub(crate) fn part_of(state: &State, id: EffectId, at: u8) -> Option<&Part> {
-    state.sms_record(id)?.parts.get(usize::from(at))
-}
-
-/// Updates an existing part and the index of parts that await a receipt.
-pub(crate) fn set_part(state: &mut State, id: EffectId, at: u8, status: PartStatus, message: Option<String>) {
+/// Sets the status of an existing part, and updates the indexes and the status of its SMS.
+pub(crate) fn set_part(state: &mut State, slot: Slot, at: u8, status: PartStatus) {
     let sms = &mut state.sms;
-    let record = sms.rows.get_mut(&id).expect("the caller has found it");
-    let part = &mut record.parts[usize::from(at)];
-    if let PartStatus::Accepted(since) = part.status {
-        sms.awaited.remove(&(since, id, at));
+    let record = sms.rows.at_mut(slot);
+    let (id, to) = (record.id, record.to);
+    let before = std::mem::replace(&mut record.parts[usize::from(at)].status, status);
+    match before {
+        PartStatus::Submitted(_) => _ = sms.submitted.remove(&to),
+        PartStatus::Accepted(since) => _ = sms.awaited.remove(&(since, id, at)),
+        PartStatus::Unknown => _ = sms.doubtful.remove(&(to, id, at)),
+        _ => {}
     }
-    if let PartStatus::Accepted(since) = status {
-        sms.awaited.insert((since, id, at), ());
+    match (before, status) {
+        (_, PartStatus::Submitted(_)) => _ = sms.submitted.insert(to, (id, at)),
+        (_, PartStatus::Accepted(since)) => _ = sms.awaited.insert((since, id, at), ()),
+        (PartStatus::Submitted(_), PartStatus::Unknown) => _ = sms.doubtful.insert((to, id, at), ()),
+        _ => {}
     }
-    *part = Part { status, message };
-    state.entry.digest.feed(&*record);
+    state.entry.digest.feed(&(id, at, status));
+    let record = state.sms.rows.at(slot);
+    let derived = derive_status(state, record);
+    if derived != record.status {
+        set_sms_status(state, slot, derived);
+    }
 }
 
-/// Clears a part's in-flight and in-doubt entries, so that the next part can be sent to its number.
-fn free_number(state: &mut State, id: EffectId, at: u8) {
-    let to: Msisdn = state.sms_record(id).expect("the caller has found it").to;
-    let sms = &mut state.sms;
-    if sms.submitted.get(&to) == Some(&(id, at)) {
-        sms.submitted.remove(&to);
-    }
-    sms.doubtful.remove(&(to, id, at));
+/// Records the reason for a failure, unless the SMS has one.
+pub(crate) fn set_reason(state: &mut State, slot: Slot, reason: &str) {
+    let reason = state.sms.rows.at_mut(slot).reason.get_or_insert_with(|| truncated(reason).to_owned());
+    state.entry.digest.feed(reason.as_str());
 }
 
-pub(crate) fn set_reason(state: &mut State, id: EffectId, reason: Option<&str>) {
-    let sms = state.sms.rows.get_mut(&id).expect("the caller has found it");
-    if let (None, Some(reason)) = (&sms.reason, reason) {
-        sms.reason = Some(reason.chars().take(MESSAGE_CHARS_MAX).collect());
-    }
+/// Returns at most the first [`MESSAGE_CHARS_MAX`] characters.
+fn truncated(text: &str) -> &str {
+    text.char_indices().nth(MESSAGE_CHARS_MAX).map_or(text, |(end, _)| &text[..end])
 }
 
 /// Derives the status of an SMS from its parts.
-pub(crate) fn settle(state: &mut State, id: EffectId) {
-    let sms = state.sms_record(id).expect("the caller has found it");
+fn derive_status(state: &State, sms: &SmsRecord) -> SmsStatus {
     let any = |is: fn(&PartStatus) -> bool| sms.parts.iter().any(|part| is(&part.status));
     let waiting = any(|part| *part == PartStatus::Waiting);
     let (failed, unknown) = (any(|part| *part == PartStatus::Failed), any(|part| *part == PartStatus::Unknown));
     let open = any(|part| matches!(part, PartStatus::Submitted(_)));
-    let any_accepted = any(|part| matches!(part, PartStatus::Accepted(_)));
     // Once one part is lost, the rest is not sent and the content is dropped. A late receipt for the lost part does not
     // restore it.
-    let has_content = state.outbox.effects.get(&id).is_some();
-    let status = if open || (waiting && has_content && !failed && !unknown) {
+    if open || (waiting && !failed && !unknown && state.effect(sms.id).is_some()) {
         SmsStatus::Sending
-    } else if any_accepted {
+    } else if any(|part| matches!(part, PartStatus::Accepted(_))) {
         SmsStatus::Sent
     } else if failed {
         SmsStatus::Failed
@@ -108,43 +102,65 @@ pub(crate) fn settle(state: &mut State, id: EffectId) {
         SmsStatus::Failed
     } else {
         SmsStatus::Delivered
-    };
-    if status != sms.status {
-        set_sms_status(state, id, status);
     }
 }
 
-/// Sets the delivery status of an SMS, and removes its effect once nothing remains to be sent.
-pub(crate) fn set_sms_status(state: &mut State, id: EffectId, status: SmsStatus) {
-    let now = state.now;
+/// Changes the delivery status of an SMS, and removes its effect once nothing remains to be sent.
+pub(crate) fn set_sms_status(state: &mut State, slot: Slot, status: SmsStatus) {
     let sms = &mut state.sms;
-    let record = sms.rows.get_mut(&id).expect("the caller has found it");
-    sms.totals.by_status[record.status as usize] -= 1;
+    let record = sms.rows.at_mut(slot);
+    let (id, before) = (record.id, std::mem::replace(&mut record.status, status));
+    sms.totals.by_status[before as usize] -= 1;
     sms.totals.by_status[status as usize] += 1;
-    if let Some(before) = record.final_at.take() {
-        sms.by_final_time.remove(&(before, id));
+    if let Some(end) = record.final_at.take() {
+        sms.by_final_time.remove(&(end, id));
     }
-    record.status = status;
     if status.is_final() {
-        record.final_at = Some(now);
-        sms.by_final_time.insert((now, id), ());
+        record.final_at = Some(state.now);
+        sms.by_final_time.insert((state.now, id), ());
     }
-    state.entry.digest.feed(&*record);
-    if status != SmsStatus::Sending {
+    state.entry.digest.feed(&(id, status));
+    if before == SmsStatus::Sending {
         state.remove_effect(id);
     }
-    sms::retention::prune_excess_sms(state);
 }
 
 /// Counts an SMS accepted by an SMSC without receipts. Drops its delivery record, if sending began at an SMSC with
 /// receipts.
 pub(crate) fn sms_acknowledged(state: &mut State, id: EffectId) {
-    if let Some(sms) = state.sms_record(id).cloned() {
-        for (at, _) in (0_u8..).zip(&sms.parts) {
-            free_number(state, id, at);
-        }
-        sms::retention::remove_sms_record(state, &sms);
-        state.sms.totals.by_status[sms.status as usize] -= 1;
+    if let Some(record) = remove_record(state, id) {
+        state.sms.totals.by_status[record.status as usize] -= 1;
     }
     state.sms.totals.by_status[SmsStatus::Sent as usize] += 1;
+}
+
+/// Inserts a delivery record that has no part in flight, and returns its slot.
+pub(crate) fn insert_record(state: &mut State, record: SmsRecord) -> Slot {
+    let (id, sms) = (record.id, &mut state.sms);
+    state.entry.digest.feed(&record);
+    sms.by_msisdn.insert((record.to, id), ());
+    sms.rows.insert(id, record);
+    sms.rows.find(&id).expect("just inserted")
+}
+
+/// Removes a delivery record and its entries in all indexes except those by final time.
+pub(crate) fn remove_record(state: &mut State, id: EffectId) -> Option<SmsRecord> {
+    let sms = &mut state.sms;
+    let record = sms.rows.remove(&id)?;
+    sms.by_msisdn.remove(&(record.to, id));
+    for (at, part) in (0_u8..).zip(&record.parts) {
+        match part.status {
+            PartStatus::Submitted(_) => _ = sms.submitted.remove(&record.to),
+            PartStatus::Accepted(since) => _ = sms.awaited.remove(&(since, id, at)),
+            PartStatus::Unknown => _ = sms.doubtful.remove(&(record.to, id, at)),
+            _ => {}
+        }
+        // If the SMSC has reused the id, the entry belongs to a newer part.
+        if let Some(digest) = part.message.as_deref().map(digest_of_message)
+            && let Some(newer) = sms.messages.remove(&digest).filter(|owner| *owner != (id, at))
+        {
+            sms.messages.insert(digest, newer);
+        }
+    }
+    Some(record)
 }

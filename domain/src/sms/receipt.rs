@@ -94,38 +94,40 @@ fn is_same_number(one: &str, other: &str) -> bool {
 /// matched if there is exactly one candidate.
 pub(crate) fn apply_receipt(state: &mut State, receipt: &Receipt) {
     let known = state.sms.messages.get(&digest_of_message(&receipt.message)).copied();
-    let found = match known {
-        Some((id, at)) => state.sms_record(id).filter(|sms| sms.to == receipt.to).map(|_| (id, at)),
-        None if receipt.status == ReceiptStatus::Deleted => return,
-        None => unconfirmed_part(state, receipt),
+    let find = |state: &State, (id, at): (EffectId, u8)| {
+        state.sms.rows.find(&id).filter(|slot| state.sms.rows.at(*slot).to == receipt.to).map(|slot| (slot, at))
     };
-    let Some((id, at)) = found else {
+    let mut found = known.and_then(|part| find(state, part));
+    if known.is_none() && found.is_none() {
+        if receipt.status == ReceiptStatus::Deleted {
+            return;
+        }
+        found = unconfirmed_part(state, receipt).and_then(|part| find(state, part));
+    }
+    let Some((slot, at)) = found else {
         state.sms.totals.unmatched += 1;
         state.entry.digest.feed(&state.sms.totals);
         return;
     };
-    sms::parts::part_accepted(state, id, at, &receipt.message);
-    let Some(part) = sms::parts::part_of(state, id, at) else { return };
-    if !matches!(part.status, PartStatus::Accepted(_)) {
+    sms::parts::part_accepted(state, slot, at, &receipt.message);
+    if !matches!(sms::parts::status_of_part(state, slot, at), Some(PartStatus::Accepted(_))) {
         // Duplicate receipt.
         return;
     }
-    let message = part.message.clone();
     let status = match &receipt.status {
         ReceiptStatus::EnRoute => PartStatus::Accepted(state.now),
         ReceiptStatus::Delivered => PartStatus::Delivered,
         ReceiptStatus::Failed { reason } => {
-            sms::parts::set_reason(state, id, Some(reason));
+            sms::parts::set_reason(state, slot, reason);
             PartStatus::Failed
         }
         ReceiptStatus::Deleted => {
-            sms::parts::set_reason(state, id, Some("DELETED"));
+            sms::parts::set_reason(state, slot, "DELETED");
             PartStatus::Failed
         }
         ReceiptStatus::Unknown => PartStatus::Unknown,
     };
-    sms::parts::set_part(state, id, at, status, message);
-    sms::parts::settle(state, id);
+    sms::parts::set_part(state, slot, at, status);
 }
 
 /// Returns the part that a receipt with an unknown message id refers to, if there is exactly one candidate.

@@ -3,7 +3,6 @@
 
 use crate::base::time::LogTime;
 use crate::sms;
-use crate::sms::{PartStatus, SmsRecord, digest_of_message};
 use crate::state::State;
 
 /// Retention of a delivery record after it becomes final, in ms of log time.
@@ -41,26 +40,5 @@ fn remove_oldest_record(state: &mut State) {
     let sms = &mut state.sms;
     let Some((&(end, id), ())) = sms.by_final_time.first() else { return };
     sms.by_final_time.remove(&(end, id));
-    if let Some(record) = sms.rows.get(&id).cloned() {
-        remove_sms_record(state, &record);
-    }
-}
-
-/// Removes a delivery record and its entries in the indexes by number, message id and pending receipt.
-pub(crate) fn remove_sms_record(state: &mut State, sms: &SmsRecord) {
-    let (id, messages) = (sms.id, &mut state.sms);
-    messages.rows.remove(&id);
-    messages.by_msisdn.remove(&(sms.to, id));
-    for (at, part) in (0_u8..).zip(&sms.parts) {
-        messages.doubtful.remove(&(sms.to, id, at));
-        if let PartStatus::Accepted(since) = part.status {
-            messages.awaited.remove(&(since, id, at));
-        }
-        if let Some(message) = &part.message {
-            let digest = digest_of_message(message);
-            if messages.messages.get(&digest) == Some(&(id, at)) {
-                messages.messages.remove(&digest);
-            }
-        }
-    }
+    sms::parts::remove_record(state, id);
 }
