@@ -1,5 +1,7 @@
 //! Invariants of outbound SMS.
 
+use std::collections::BTreeSet;
+
 use crate::sms::{PartStatus, SmsStatus};
 use crate::state::State;
 use crate::state::effect::Effect;
@@ -28,7 +30,8 @@ pub(crate) fn check_sms(state: &State) -> Result<(), String> {
         }
         if let Some(end) = record.final_at {
             ends += 1;
-            sms.by_final_time.get(&(end, *id)).ok_or_else(|| format!("SMS {} would never be pruned", id.0))?;
+            let listed = sms.by_final_time.get(&(end, *id)).or_else(|| sms.kept.get(&(end, *id)));
+            listed.ok_or_else(|| format!("SMS {} would never be pruned", id.0))?;
         }
         for (at, part) in (0_u8..).zip(&record.parts) {
             match part.status {
@@ -52,9 +55,15 @@ pub(crate) fn check_sms(state: &State) -> Result<(), String> {
             }
         }
     }
-    if (requested, awaited, ends) != (sms.submitted.len(), sms.awaited.len(), sms.by_final_time.len()) {
+    if (requested, awaited, ends) != (sms.submitted.len(), sms.awaited.len(), sms.by_final_time.len() + sms.kept.len())
+    {
         return Err("an index lists an SMS that does not exist".into());
     }
+    let late: BTreeSet<_> = sms.late.iter().map(|(_, part)| part.id).collect();
+    if let Some(id) = late.iter().find(|id| state.sms_record(**id).is_some()) {
+        return Err(format!("SMS {} has both a record and a compact row", id.0));
+    }
+    counted[SmsStatus::Sent as usize] += late.len() as u64;
     let is = |status: SmsStatus| (counted[status as usize], sms.totals.of(status));
     let (sending, counted_sending) = is(SmsStatus::Sending);
     let too_few = SmsStatus::ALL.iter().any(|status| is(*status).0 > is(*status).1);

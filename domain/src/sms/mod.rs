@@ -27,6 +27,7 @@ pub mod from_sp;
 pub mod identity;
 pub mod inbound;
 pub mod keyword;
+pub(crate) mod late;
 pub mod members;
 pub mod merchants;
 pub(crate) mod notify;
@@ -39,6 +40,8 @@ pub mod recovery;
 pub mod reply;
 pub(crate) mod retention;
 pub mod templates;
+#[cfg(test)]
+mod tests;
 mod topic;
 pub mod upp_wallet;
 pub mod work_orders;
@@ -229,10 +232,28 @@ pub struct SmsRows {
     pub(crate) messages: Table<u64, (EffectId, u8), 128>,
     /// Parts that await a receipt, by the log time of the SMSC's last confirmation.
     pub(crate) awaited: Table<(LogTime, EffectId, u8), (), 128>,
-    /// Final records, by the log time at which they became final.
+    /// The newest final records, by the log time at which they became final.
     pub(crate) by_final_time: Table<(LogTime, EffectId), (), 128>,
+    /// Older final records that are still needed, by the log time at which they became final.
+    pub(crate) kept: Table<(LogTime, EffectId), (), 128>,
+    /// Parts that await a receipt and whose record was removed to save memory.
+    pub(crate) late: Table<LateKey, LatePart, 128>,
     pub(crate) totals: SmsTotals,
     pub(crate) inbound: InboundRows,
+}
+
+/// The period in which a part lost its record, its recipient, and the fingerprint of its message id.
+pub(crate) type LateKey = (u32, Msisdn, u32);
+
+/// The fields from which a receipt rebuilds a removed delivery record.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+pub(crate) struct LatePart {
+    pub(crate) id: EffectId,
+    pub(crate) at: LogTime,
+    pub(crate) attempts: u32,
+    pub(crate) topic: SmsTopic,
+    /// Whether the SMS has several parts.
+    pub(crate) is_split: bool,
 }
 
 /// Returns the digest of an SMSC message id.

@@ -114,6 +114,7 @@ pub(crate) fn set_sms_status(state: &mut State, slot: Slot, status: SmsStatus) {
     sms.totals.by_status[status as usize] += 1;
     if let Some(end) = record.final_at.take() {
         sms.by_final_time.remove(&(end, id));
+        sms.kept.remove(&(end, id));
     }
     if status.is_final() {
         record.final_at = Some(state.now);

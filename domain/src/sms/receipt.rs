@@ -90,14 +90,23 @@ fn is_same_number(one: &str, other: &str) -> bool {
         || decimal(other) == Some(one_hexadecimal)
 }
 
-/// Applies a receipt to its part. An unknown message id can only belong to a part whose response was lost, and is
-/// matched if there is exactly one candidate.
+/// Applies a receipt to its part. A message id that no record and no compact row has can only belong to a part whose
+/// response was lost, and is matched if there is exactly one candidate.
 pub(crate) fn apply_receipt(state: &mut State, receipt: &Receipt) {
     let known = state.sms.messages.get(&digest_of_message(&receipt.message)).copied();
     let find = |state: &State, (id, at): (EffectId, u8)| {
         state.sms.rows.find(&id).filter(|slot| state.sms.rows.at(*slot).to == receipt.to).map(|slot| (slot, at))
     };
     let mut found = known.and_then(|part| find(state, part));
+    if found.is_none()
+        && let Some(key) = sms::late::find(state, receipt.to, &receipt.message)
+    {
+        if receipt.status == ReceiptStatus::EnRoute || receipt.message.is_empty() {
+            return;
+        }
+        let Some(id) = sms::late::end_wait(state, key, receipt.status == ReceiptStatus::Delivered) else { return };
+        found = find(state, (id, 0));
+    }
     if known.is_none() && found.is_none() {
         if receipt.status == ReceiptStatus::Deleted {
             return;

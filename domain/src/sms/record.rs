@@ -42,7 +42,7 @@ pub(crate) fn record_sms_results(
     for receipt in receipts {
         sms::receipt::apply_receipt(state, receipt);
     }
-    sms::retention::prune_excess_sms(state);
+    sms::retention::prune_excess_sms(state, sms::retention::ROW_LIMITS);
     Outcome::Done
 }
 
