@@ -34,5 +34,6 @@ pub(crate) fn acknowledge_effects(
         }
         state.remove_effect(id);
     }
+    sms::backlog::queue_summaries(state, sms::backlog::QUEUED_MAX);
     Outcome::Done
 }

@@ -13,6 +13,10 @@ use crate::state::effect::Effect;
 /// may be pruned first.
 pub(crate) fn check_sms(state: &State) -> Result<(), String> {
     let sms = &state.sms;
+    let queued = state.outbox.effects.iter().filter(|(_, row)| matches!(row.effect, Effect::Sms { .. })).count();
+    if queued != state.outbox.sms_count {
+        return Err(format!("the outbox holds {queued} SMS, but its count is {}", state.outbox.sms_count));
+    }
     let mut counted = [0_u64; 6];
     let (mut requested, mut awaited, mut ends) = (0, 0, 0);
     for (id, record) in sms.rows.iter() {

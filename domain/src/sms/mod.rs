@@ -19,6 +19,7 @@
 //! handles SMS from SPs.
 
 pub mod automatic_limits;
+pub(crate) mod backlog;
 pub(crate) mod check;
 pub mod corporate_customers;
 pub mod disputes;
@@ -48,7 +49,9 @@ pub mod work_orders;
 
 use serde::{Deserialize, Serialize};
 
+use crate::accounts::Language;
 use crate::base::ids::{EffectId, Msisdn, SpId};
+use crate::base::money::Money;
 use crate::base::table::Table;
 use crate::base::time::LogTime;
 
@@ -238,8 +241,22 @@ pub struct SmsRows {
     pub(crate) kept: Table<(LogTime, EffectId), (), 128>,
     /// Parts that await a receipt and whose record was removed to save memory.
     pub(crate) late: Table<LateKey, LatePart, 128>,
+    /// For each number, the purchases that a full outbox has kept from being notified.
+    pub(crate) merged: Table<Msisdn, MergedPurchases, 64>,
+    /// The number whose summary was queued last.
+    pub(crate) last_summary: Option<Msisdn>,
     pub(crate) totals: SmsTotals,
     pub(crate) inbound: InboundRows,
+}
+
+/// Purchases of one subscriber that one SMS will report.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+pub(crate) struct MergedPurchases {
+    /// Log time of the first purchase.
+    pub(crate) since: LogTime,
+    pub(crate) count: u32,
+    pub(crate) total: Money,
+    pub(crate) language: Language,
 }
 
 /// The period in which a part lost its record, its recipient, and the fingerprint of its message id.

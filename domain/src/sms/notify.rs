@@ -3,6 +3,7 @@
 use crate::accounts::{AccountKind, Subscriber};
 use crate::base::ids::{AccountId, Msisdn};
 use crate::base::table::Slot;
+use crate::sms::backlog;
 use crate::sms::templates::SmsContent;
 use crate::sms::upp_wallet::UppWalletSms;
 use crate::state::State;
@@ -50,7 +51,7 @@ pub(crate) fn notify_owner(state: &mut State, account: AccountId, sms: SmsConten
 /// Like [`notify`], but takes the slot of the subscriber's row.
 pub(crate) fn notify_at(state: &mut State, subscriber: Slot, sms: SmsContent) {
     let &Subscriber { msisdn, language, .. } = state.accounts.subscribers.at(subscriber);
-    state.add_effect(Effect::Sms { to: msisdn, language, content: sms });
+    backlog::queue_or_merge(state, msisdn, language, sms, backlog::QUEUED_MAX);
 }
 
 /// Queues an SMS to a number that may not be a subscriber yet.

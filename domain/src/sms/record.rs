@@ -43,6 +43,7 @@ pub(crate) fn record_sms_results(
         sms::receipt::apply_receipt(state, receipt);
     }
     sms::retention::prune_excess_sms(state, sms::retention::ROW_LIMITS);
+    sms::backlog::queue_summaries(state, sms::backlog::QUEUED_MAX);
     Outcome::Done
 }
 

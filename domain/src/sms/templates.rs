@@ -216,6 +216,9 @@ impl SmsContent {
                 format!("服务协议已修订，将于{first_day}生效，请登录门户网站查看并确认。如不同意，可注销账户。")
             }
             Self::FreeOrderPlaced { order, title } => one_part_zh("您已免费订购", title, &format!("。订单号{order}。")),
+            Self::PurchaseSummary { since, count, total } => {
+                format!("您自{}起另有{count}笔消费，合计{total}元，明细请登录门户网站查询。", time_zh(*since))
+            }
             Self::FreeOrderReversed { order } => format!("免费订单{order}已取消。"),
             Self::Reply(response) => response.chinese(),
             Self::FromSp { sender, content } => format!("{sender}：{content}"),
@@ -428,6 +431,12 @@ impl SmsContent {
             ),
             Self::FreeOrderPlaced { order, title } => {
                 format!("You ordered {} free of charge. Order {order}.", title_en(title))
+            }
+            Self::PurchaseSummary { since, count, total } => {
+                format!(
+                    "Further purchases since {}: {count}, for {total} yuan in all. See the portal.",
+                    time_en(*since)
+                )
             }
             Self::FreeOrderReversed { order } => format!("The free order {order} was cancelled."),
             Self::Reply(response) => response.english(),
@@ -828,6 +837,15 @@ pub enum SmsContent {
     AgreementAnnounced {
         /// The day on which it takes effect.
         first_day: crate::base::time::BusinessDay,
+    },
+    /// Purchases that were not notified one by one, because the SMSC was behind.
+    PurchaseSummary {
+        /// Log time of the first purchase.
+        since: LogTime,
+        /// Number of purchases.
+        count: u32,
+        /// Their total amount, in fen.
+        total: Money,
     },
 }
 

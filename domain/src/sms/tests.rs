@@ -4,6 +4,7 @@ use crate::accounts::Language;
 use crate::base::ids::{EffectId, IssuedId, Msisdn, OrderId, ProvinceId};
 use crate::base::money::Money;
 use crate::base::time::LogTime;
+use crate::sms::backlog::{queue_or_merge, queue_summaries};
 use crate::sms::check::check_sms;
 use crate::sms::receipt::{Receipt, ReceiptStatus};
 use crate::sms::record::{RecordSmsResults, record_sms_results};
@@ -174,4 +175,43 @@ fn receipt_is_matched_after_a_million_later_sms() {
         assert_eq!(status(&state, id), Some(SmsStatus::Delivered));
     }
     assert_eq!(state.sms_totals().unmatched, 0);
+}
+
+#[test]
+fn full_outbox_merges_purchases_and_nothing_else() {
+    let mut state = new_state();
+    for n in 0..1_000 {
+        queue_or_merge(&mut state, number(n % 5), Language::Chinese, purchase(100), 10);
+    }
+    assert_eq!((state.outbox.sms_count, state.sms.merged.len()), (10, 5));
+    let code = SmsContent::ConfirmOpening { code: 1, until: state.now };
+    queue_or_merge(&mut state, number(0), Language::Chinese, code, 10);
+    assert_eq!((state.outbox.sms_count, check_sms(&state)), (11, Ok(())));
+}
+
+#[test]
+fn slow_smsc_reports_every_purchase_once_and_starves_no_number() {
+    let mut state = new_state();
+    let mut reported = [(0, Money::ZERO); 20];
+    for round in 0..200 {
+        if round < 100 {
+            for n in 0..20 {
+                queue_or_merge(&mut state, number(n), Language::Chinese, purchase(7), 10);
+            }
+        }
+        assert!(state.outbox.sms_count <= 10 && state.sms.merged.len() <= 20);
+        let Some(row) = state.effects_from(EffectId(0)).next().cloned() else { break };
+        let Effect::Sms { to, content, .. } = row.effect else { panic!("not an SMS") };
+        let (count, total) = match content {
+            SmsContent::Debited { amount, .. } => (1, amount),
+            SmsContent::PurchaseSummary { count, total, .. } => (count, total),
+            other => panic!("{other:?}"),
+        };
+        let sum = &mut reported[usize::try_from(to.number() % 100).expect("small")];
+        *sum = (sum.0 + count, sum.1 + total);
+        state.remove_effect(row.id);
+        queue_summaries(&mut state, 10);
+        assert!(round != 40 || reported.iter().all(|(count, _)| *count > 0));
+    }
+    assert_eq!(reported, [(100, Money::fen(700)); 20]);
 }

@@ -12,6 +12,7 @@ impl SmsContent {
             Self::Debited { .. }
             | Self::PaidExternal { .. }
             | Self::PartlyCharged { .. }
+            | Self::PurchaseSummary { .. }
             | Self::FreeOrderPlaced { .. } => SmsTopic::Payment,
             Self::Reversed { .. }
             | Self::Refunded { .. }

@@ -20,6 +20,8 @@ use crate::sms::templates::SmsContent;
 pub(crate) struct OutboxRows {
     pub(crate) effects: Table<EffectId, EffectRow, 64>,
     pub(crate) last_effect: EffectId,
+    /// Number of SMS among the effects.
+    pub(crate) sms_count: usize,
 }
 
 /// One row of the outbox.

@@ -16,6 +16,7 @@ impl State {
     pub(crate) fn add_effect_not_before(&mut self, not_before: LogTime, effect: Effect) -> EffectId {
         let id = EffectId(self.outbox.last_effect.0 + 1);
         self.outbox.last_effect = id;
+        self.outbox.sms_count += usize::from(matches!(effect, Effect::Sms { .. }));
         let row = EffectRow { id, at: self.now, not_before, effect };
         self.entry.digest.feed(&row);
         self.entry.effects_added = true;
@@ -25,8 +26,11 @@ impl State {
 
     /// Removes a completed effect. Does nothing if it was already removed.
     pub(crate) fn remove_effect(&mut self, id: EffectId) {
-        if self.outbox.effects.remove(&id).is_some() {
-            self.entry.digest.feed(&id);
+        let Some(row) = self.outbox.effects.remove(&id) else { return };
+        self.entry.digest.feed(&id);
+        if matches!(row.effect, Effect::Sms { .. }) {
+            self.outbox.sms_count -= 1;
+        } else {
             events::notify::unlink_webhook(self, id);
         }
     }

@@ -4,13 +4,15 @@
 use mpss_domain::command;
 use std::collections::BTreeMap;
 
+use mpss_domain::products::Scope;
+use mpss_domain::sms::SendSms;
 use mpss_domain::sms::receipt::{Receipt, ReceiptStatus};
 use mpss_domain::sms::{PartUpdate, SmsStatus, SmsUpdate, reference_of};
-use mpss_domain::{Command, EffectId, Msisdn, Outcome};
+use mpss_domain::{Command, Effect, EffectId, Money, Msisdn, Outcome, SmsContent};
 use proptest::prelude::*;
 
 use crate::properties::versions::restored;
-use crate::properties::world::{World, msisdn};
+use crate::properties::world::{World, buying, code_of, msisdn, province};
 
 const NUMBERS: u64 = 3;
 
@@ -144,4 +146,37 @@ proptest! {
         let copy = restored(&world.state);
         prop_assert_eq!(copy.content_digest(), world.state.content_digest());
     }
+}
+
+#[test]
+#[ignore = "full tier: 500 000 queued SMS"]
+fn purchases_behind_500_000_queued_sms_get_one_summary() {
+    let mut world = World::new(44);
+    let to: Vec<_> = (0..10).map(number).collect();
+    for &buyer in &to {
+        let account = world.open(buyer, None);
+        world.top_up(account, 100);
+    }
+    let sp = world.admit();
+    let product = world.publish(sp, Scope::Local, Money::yuan(2));
+    let queued = |world: &World| -> Vec<(EffectId, SmsContent)> {
+        let rows = world.state.effects_from(EffectId(0)).filter_map(|row| match &row.effect {
+            Effect::Sms { content, .. } => Some((row.id, content.clone())),
+            _ => None,
+        });
+        rows.collect()
+    };
+    for _ in 0..(500_000 - queued(&world).len()) / to.len() {
+        world.submit(Command::SendSms(SendSms { sp, to: to.clone(), content: "news".into() }));
+    }
+    for _ in 0..3 {
+        assert_eq!(code_of(&world.submit(buying(to[0], province(44), province(44), product, 1))), "ok");
+    }
+    let before = queued(&world);
+    assert_eq!(before.len(), 500_000);
+
+    world.submit(Command::AcknowledgeEffects(command::AcknowledgeEffects { effects: vec![before[0].0] }));
+    let summary = SmsContent::PurchaseSummary { since: world.at, count: 3, total: Money::yuan(6) };
+    assert_eq!(queued(&world).pop().map(|(_, content)| content), Some(summary));
+    assert_eq!(world.state.check_all(), Ok(()));
 }

@@ -505,6 +505,11 @@ fn samples() -> Vec<(SmsContent, &'static str, &'static str)> {
             "Payer account \"研发部\": 12.30 yuan for 2026-10 could not be collected. Check your bank account before the next attempt on 2026-11-23.",
         ),
         (
+            SmsContent::PurchaseSummary { since: START, count: 3, total: amount },
+            "您自2026年11月23日10:00起另有3笔消费，合计12.30元，明细请登录门户网站查询。",
+            "Further purchases since 2026-11-23 10:00: 3, for 12.30 yuan in all. See the portal.",
+        ),
+        (
             SmsContent::AgreementAnnounced { first_day: START.business_day() },
             "服务协议已修订，将于2026-11-23生效，请登录门户网站查看并确认。如不同意，可注销账户。",
             "The service agreement changes on 2026-11-23. Accept it in the portal. If you disagree, you may close your account.",
