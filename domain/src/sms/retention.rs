@@ -52,8 +52,8 @@ pub(crate) fn prune_sms_due(state: &State) -> Option<LogTime> {
 pub(crate) fn prune_sms(state: &mut State, rows_max: usize) {
     let now = state.now;
     for _ in 0..rows_max {
-        let mut indexes = [&mut state.sms.kept, &mut state.sms.by_final_time].into_iter();
-        let expired = indexes.find(|index| expiry(index).is_some_and(|end| end < now));
+        let indexes = [&mut state.sms.kept, &mut state.sms.by_final_time];
+        let expired = indexes.into_iter().find(|index| expiry(index).is_some_and(|end| end < now));
         let Some((_, id)) = expired.and_then(pop_oldest) else { break };
         sms::parts::remove_record(state, id);
     }

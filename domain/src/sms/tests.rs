@@ -81,7 +81,7 @@ fn status(state: &State, id: EffectId) -> Option<SmsStatus> {
 
 fn pass_hours(state: &mut State, hours: u64) {
     state.now = state.now.plus_ms(hours * 3_600_000);
-    prune_sms(state, usize::MAX);
+    prune_sms(state, 1_000);
     assert_eq!(check_sms(state), Ok(()));
 }
 

@@ -4,11 +4,10 @@
 use mpss_domain::command;
 use std::collections::BTreeMap;
 
-use mpss_domain::products::Scope;
 use mpss_domain::sms::SendSms;
 use mpss_domain::sms::receipt::{Receipt, ReceiptStatus};
 use mpss_domain::sms::{PartUpdate, SmsStatus, SmsUpdate, reference_of};
-use mpss_domain::{Command, Effect, EffectId, Money, Msisdn, Outcome, SmsContent};
+use mpss_domain::{Command, Effect, EffectId, Money, Msisdn, Outcome, Scope, SmsContent};
 use proptest::prelude::*;
 
 use crate::properties::versions::restored;
@@ -167,7 +166,7 @@ fn purchases_behind_500_000_queued_sms_get_one_summary() {
         rows.collect()
     };
     for _ in 0..(500_000 - queued(&world).len()) / to.len() {
-        world.submit(Command::SendSms(SendSms { sp, to: to.clone(), content: "news".into() }));
+        world.submit(Command::SendSms(Box::new(SendSms { sp, to: to.clone(), content: "news".into() })));
     }
     for _ in 0..3 {
         assert_eq!(code_of(&world.submit(buying(to[0], province(44), province(44), product, 1))), "ok");
