@@ -112,6 +112,9 @@ impl DispatcherState {
 
     /// Returns `true` if no other message from `source` to `to` is in flight.
     fn is_alone(&self, state: &State, to: Msisdn, source: &str) -> bool {
+        if state.awaits_late_receipt(to) {
+            return false;
+        }
         state.sms_records_of(to).all(|record| {
             (0_u8..).zip(&record.parts).all(|(at, part)| {
                 !matches!(part.status, PartStatus::Accepted(_)) || self.source_of(record.id, at) != source
