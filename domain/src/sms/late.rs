@@ -61,7 +61,7 @@ pub(crate) fn compact_oldest(state: &mut State) {
     let slot = state.sms.rows.find(&id).expect("an awaited part has a record");
     let record = state.sms.rows.at(slot);
     if record.status == SmsStatus::Sending {
-        // Other parts remain to be sent, so this one waits anew.
+        // Other parts remain to be sent, so this one waits again.
         let status = PartStatus::Accepted(state.now);
         sms::parts::set_part(state, slot, at, status);
         return;
