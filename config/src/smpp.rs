@@ -20,6 +20,7 @@ pub(crate) const KEYS: &[Key] = &[
     number("smpp.destination_npi", 0, 18, ""),
     Key { path: "smpp.destination_prefix", kind: Kind::OneOf(&["", "86", "+86"]) },
     Key { path: "smpp.alphabet", kind: Kind::OneOf(&["gsm", "ucs2"]) },
+    number("smpp.binds", 1, 32, "sessions"),
     number("smpp.window", 1, 1_000, "PDUs"),
     number("smpp.validity_s", 0, 2_592_000, "s"),
     number("smpp.response_timeout_ms", 10, 300_000, "ms"),
@@ -62,7 +63,9 @@ pub struct SmppSettings {
     pub destination_prefix: String,
     /// Encoding of messages without Chinese characters: "gsm" (if the SMSC's default alphabet is GSM 03.38) or "ucs2".
     pub alphabet: String,
-    /// Maximum number of PDUs that await a response.
+    /// Maximum number of sessions.
+    pub binds: usize,
+    /// Maximum number of PDUs that await a response in one session.
     pub window: usize,
     /// Validity period of a message, in s; 0 for the SMSC's default.
     pub validity_s: u64,

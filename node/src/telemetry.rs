@@ -258,6 +258,7 @@ const GAUGES: &[(&str, &str)] = &[
     ("mpss_webhook_targets_active", "SPs with webhooks in flight"),
     ("mpss_circuit_open", "1 while calls to a province are blocked because it is unreachable, by peer"),
     ("mpss_bank_connected", "1 while this node is signed on to the bank, by address"),
+    ("mpss_smsc_binds", "Open sessions of this node with the SMSC"),
     ("mpss_smsc_connected", "1 while this node is logged in to the SMSC"),
 ];
 

@@ -58,6 +58,7 @@ def cluster(mpss, workdir, protocol):
     with SmsGateway("smsc.js", protocol, SYSTEM_ID, SECRET, SOURCE) as gateway:
         settings = {
             f"{protocol}.address": f"127.0.0.1:{gateway.ports['smsc']}",
+            "smpp.binds": 1,
             "smpp.source": SOURCE,
             "smpp.source_extension_digits": 1,
             "smpp.response_timeout_ms": 1_500,

@@ -188,6 +188,12 @@ pub trait SmscClient: Send + Sync + 'static {
     /// Returns the form of submission that the SMSC accepts.
     fn format(&self) -> SubmissionFormat;
 
+    /// Returns the number of requests that may now be in flight, or `None` if the client has no limit of its own.
+    /// [`SmscClient::connected_since`] signals each change.
+    fn window(&self) -> Option<usize> {
+        None
+    }
+
     /// Submits a message, without retrying.
     fn submit(&self, submission: Submission) -> BoxFuture<'_, Result<SubmitResult, ExchangeError>>;
 

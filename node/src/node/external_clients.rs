@@ -167,6 +167,7 @@ fn smsc_of(settings: &Settings, tls: &PartnerTls) -> Result<Option<SmscConnector
     let options = |address: &str| LinkOptions {
         address: address.to_owned(),
         tls: tls.of(Partner::Smsc),
+        binds: link.binds,
         window: link.window,
         response_timeout: ms(link.response_timeout_ms),
         connect_timeout: ms(link.connect_timeout_ms),

@@ -188,6 +188,10 @@ impl SmscClient for Link<Identity> {
         SubmissionFormat::Segments
     }
 
+    fn window(&self) -> Option<usize> {
+        Some(self.open_window())
+    }
+
     fn submit(&self, submission: Submission) -> BoxFuture<'_, Result<SubmitResult, ExchangeError>> {
         Box::pin(async move {
             let Submission::Message(message) = submission else {

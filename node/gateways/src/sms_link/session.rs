@@ -7,25 +7,26 @@ use std::time::Duration;
 use bytes::BytesMut;
 use mpss_domain::LogTime;
 use mpss_runtime::Env;
-use parking_lot::Mutex;
 use tokio::io::AsyncReadExt;
 use tokio::sync::mpsc;
 
-use super::link::{LOGOUT_TIMEOUT, LinkOptions, PduSender, QueuedPdu, Shared, within};
+use super::link::{Bind, LOGOUT_TIMEOUT, LinkOptions, PduSender, QueuedPdu, Shared, within};
 use super::protocol::{BadLength, Frame, PDU_BYTES_MAX, Protocol, RESPONSE_BIT, Request};
-use super::reassembly::Reassembler;
 use crate::smsc_client::{AckHandle, InboundEvent, SmscEvent};
 use crate::tls::Reader;
+
+/// Size from which queued PDUs are written without waiting for more, in bytes.
+const WRITE_BYTES: usize = 65_536;
 
 /// The background task that maintains the session.
 pub(super) struct Session<P: Protocol> {
     pub(super) protocol: Arc<P>,
     pub(super) shared: Arc<Shared<P::Pdu>>,
-    pub(super) options: LinkOptions,
+    /// Position among the binds of the link. Only the first connects while no session is open.
+    pub(super) index: usize,
+    pub(super) options: Arc<LinkOptions>,
     pub(super) env: Env,
     pub(super) inbound_sender: mpsc::UnboundedSender<InboundEvent>,
-    /// Segments of inbound SMS. They outlive a connection.
-    pub(super) segments: Mutex<Reassembler>,
 }
 
 /// Why a connection was closed.
@@ -50,42 +51,72 @@ enum Disconnect {
 }
 
 impl<P: Protocol> Session<P> {
+    fn bind(&self) -> &Bind<P::Pdu> {
+        &self.shared.binds[self.index]
+    }
+
     pub(super) async fn run(self) {
         let (mut failures, mut last_reason) = (0_u32, String::new());
+        let mut status = self.shared.connected_since.subscribe();
         loop {
+            let connection = async {
+                if self.index > 0 {
+                    self.shared.needs_all_binds.cancelled().await;
+                    drop(status.wait_for(Option::is_some).await);
+                }
+                self.run_connection(&mut failures).await
+            };
             let reason = tokio::select! {
                 biased;
                 () = self.close_deadline() => Ok(()),
-                reason = self.run_connection(&mut failures) => reason,
+                reason = connection => reason,
             };
-            self.shared.connected_since.send_replace(None);
+            let was_open = self.bind().is_open();
+            if was_open {
+                self.shared.set_open(self.bind(), None, self.env.clock.monotonic());
+            }
             if self.shared.closing.is_cancelled() {
                 return;
             }
-            metrics::gauge!("mpss_smsc_connected").set(0);
-            self.shared.out.send_replace(None);
             // Fail the requests in flight: their responses can no longer arrive.
-            self.shared.waiting.lock().clear();
+            self.bind().waiting.lock().clear();
+            let is_link_open = status.borrow().is_some();
+            // An SMSC may limit the sessions of an account, which is no fault.
+            let is_fault = was_open || !is_link_open;
             // Further attempts that fail in the same way are not logged.
             if let Err(reason) = reason
                 && (std::mem::replace(&mut last_reason, reason.to_string()) != last_reason || failures == 0)
             {
-                tracing::warn!(smsc = self.options.address, ended = %reason, "disconnected from the SMSC");
+                self.log(&reason, is_fault);
             }
-            metrics::counter!("mpss_smsc_disconnects_total").increment(1);
+            metrics::counter!("mpss_smsc_disconnects_total").increment(u64::from(is_fault));
             failures = failures.saturating_add(1);
             let backoff =
                 self.options.reconnect_min.saturating_mul(1 << (failures - 1).min(16)).min(self.options.reconnect_max);
             let jitter = self.env.random.below(u64::try_from(backoff.as_millis()).unwrap_or(1) / 2 + 1);
-            self.env.clock.sleep(backoff / 2 + Duration::from_millis(jitter)).await;
+            // A backoff that has grown while other sessions were open must not prolong an outage.
+            let link_lost = async { drop(status.wait_for(Option::is_none).await) };
+            tokio::select! {
+                biased;
+                () = link_lost, if is_link_open => failures = 0,
+                () = self.env.clock.sleep(backoff / 2 + Duration::from_millis(jitter)) => {}
+            }
+        }
+    }
+
+    fn log(&self, reason: &Disconnect, is_fault: bool) {
+        let (smsc, bind) = (self.options.address.as_str(), self.index);
+        if is_fault {
+            tracing::warn!(smsc, bind, ended = %reason, "disconnected from the SMSC");
+        } else {
+            tracing::info!(smsc, bind, ended = %reason, "the SMSC accepts no further session; see smpp.binds");
         }
     }
 
     /// Completes when the link has been dropped and an open session has had its time to log out.
     async fn close_deadline(&self) {
         self.shared.closing.cancelled().await;
-        let is_open = self.shared.connected_since.borrow().is_some();
-        if is_open {
+        if self.bind().is_open() {
             self.env.clock.sleep(LOGOUT_TIMEOUT).await;
         }
     }
@@ -97,54 +128,43 @@ impl<P: Protocol> Session<P> {
         let mut received = BytesMut::new();
 
         // Log in before accepting any other traffic.
-        let (sequence, sent_at) = (self.shared.next_sequence(), LogTime(clock.real_ms()));
+        let (sequence, sent_at) = (self.bind().next_sequence(), LogTime(clock.real_ms()));
         writer.write_all(&self.protocol.login(sequence, sent_at)).await?;
         let response = response_to::<P>(sequence, &mut reader, &mut received);
         let response = within(clock, timeout, response).await.ok_or(Disconnect::Timeout)??;
         let response = response.ok_or_else(|| Disconnect::Login("undecodable response".into()))?;
         self.protocol.check_login(&response, sent_at).map_err(Disconnect::Login)?;
         *failures = 0;
-        tracing::info!(smsc = self.options.address, "logged in to the SMSC");
-        metrics::gauge!("mpss_smsc_connected").set(1);
+        tracing::info!(smsc = self.options.address, bind = self.index, "logged in to the SMSC");
         let (out, mut outgoing) = mpsc::unbounded_channel::<QueuedPdu>();
-        self.shared.out.send_replace(Some(out.clone()));
-        self.shared.connected_since.send_replace(Some(clock.monotonic()));
+        self.shared.set_open(self.bind(), Some(out.clone()), clock.monotonic());
+        let mut output = Vec::new();
 
         // Only input postpones a keepalive, because writes to a dead connection also succeed.
         let (mut keepalive_at, mut keepalive_pending) = (clock.monotonic() + self.options.keepalive, false);
         loop {
+            output.clear();
             let is_drained = outgoing.is_empty();
             tokio::select! {
                 frame = next::<P>(&mut reader, &mut received) => {
                     keepalive_at = clock.monotonic() + self.options.keepalive;
                     keepalive_pending = false;
-                    let (reply, disconnect) = self.dispatch(frame?, &out);
-                    if let Some(reply) = reply {
-                        writer.write_all(&reply).await?;
+                    let disconnect = self.dispatch_all(frame?, &mut received, &out, &mut output);
+                    if !output.is_empty() {
+                        writer.write_all(&output).await?;
                     }
                     if let Some(disconnect) = disconnect {
                         return Err(disconnect);
                     }
                 }
                 queued = outgoing.recv() => {
-                    let bytes = match queued {
-                        None => return Ok(()),
-                        Some(QueuedPdu::Acknowledgement(bytes)) => bytes,
-                        Some(QueuedPdu::Request { bytes, sequence, state, until }) => {
-                            // An expired or abandoned request is dropped; its caller sees it as not sent. So is every
-                            // request after the link is dropped, because another node may already be the leader.
-                            if self.shared.closing.is_cancelled() || clock.monotonic() > until || !state.begin() {
-                                self.shared.waiting.lock().remove(&sequence);
-                                continue;
-                            }
-                            bytes
-                        }
-                    };
-                    writer.write_all(&bytes).await?;
+                    let Some(first) = queued else { return Ok(()) };
+                    self.gather(first, &mut outgoing, &mut output);
+                    writer.write_all(&output).await?;
                 }
                 () = self.shared.closing.cancelled(), if is_drained => {
                     // An SMSC that limits an account's sessions may otherwise refuse the next leader's login.
-                    let sequence = self.shared.next_sequence();
+                    let sequence = self.bind().next_sequence();
                     writer.write_all(&P::logout(sequence)).await?;
                     return response_to::<P>(sequence, &mut reader, &mut received).await.map(drop);
                 }
@@ -153,9 +173,49 @@ impl<P: Protocol> Session<P> {
                         return Err(Disconnect::KeepaliveTimeout);
                     }
                     keepalive_at = clock.monotonic() + self.options.keepalive;
-                    writer.write_all(&P::keepalive(self.shared.next_sequence())).await?;
+                    writer.write_all(&P::keepalive(self.bind().next_sequence())).await?;
                 }
             }
+        }
+    }
+
+    /// Appends `first` and the PDUs that are queued behind it to `output`, for a single write.
+    fn gather(&self, first: QueuedPdu, outgoing: &mut mpsc::UnboundedReceiver<QueuedPdu>, output: &mut Vec<u8>) {
+        let (now, is_closing) = (self.env.clock.monotonic(), self.shared.closing.is_cancelled());
+        for queued in std::iter::once(first).chain(std::iter::from_fn(|| outgoing.try_recv().ok())) {
+            match queued {
+                // An expired or abandoned request is dropped; its caller sees it as not sent. So is every request after
+                // the link is dropped, because another node may already be the leader.
+                QueuedPdu::Request { sequence, state, until, .. } if is_closing || now > until || !state.begin() => {
+                    self.bind().waiting.lock().remove(&sequence);
+                }
+                QueuedPdu::Request { bytes, .. } | QueuedPdu::Acknowledgement(bytes) => output.extend(bytes),
+            }
+            if output.len() >= WRITE_BYTES {
+                return;
+            }
+        }
+    }
+
+    /// Dispatches `frame` and the complete PDUs in `received`, and appends the immediate replies to `output`. Returns
+    /// any reason to disconnect after those.
+    fn dispatch_all(
+        &self,
+        mut frame: Frame<P::Pdu>,
+        received: &mut BytesMut,
+        out: &PduSender,
+        output: &mut Vec<u8>,
+    ) -> Option<Disconnect> {
+        loop {
+            let (reply, disconnect) = self.dispatch(frame, out);
+            output.extend(reply.unwrap_or_default());
+            if disconnect.is_some() {
+                return disconnect;
+            }
+            frame = match P::parse_frame(received) {
+                Ok(next) => next?,
+                Err(length) => return Some(length.into()),
+            };
         }
     }
 
@@ -164,7 +224,7 @@ impl<P: Protocol> Session<P> {
     fn dispatch(&self, frame: Frame<P::Pdu>, out: &PduSender) -> (Option<Vec<u8>>, Option<Disconnect>) {
         let Frame { command, sequence, pdu } = frame;
         if command & RESPONSE_BIT != 0 {
-            let waiter = self.shared.waiting.lock().remove(&sequence);
+            let waiter = self.bind().waiting.lock().remove(&sequence);
             let session_lost = pdu.as_ref().is_some_and(P::is_session_error);
             // Undecodable and unexpected responses are dropped; the delivery receipt carries the same information.
             if let (Some(waiting), Some(pdu)) = (waiter, pdu) {
@@ -177,7 +237,7 @@ impl<P: Protocol> Session<P> {
             Request::Keepalive(reply) => Some(reply),
             Request::Delivery(id, Some(event)) => self.deliver(sequence, id, event, out),
             Request::Segment(id, segment) => {
-                let complete = self.segments.lock().add(segment, self.env.clock.monotonic());
+                let complete = self.shared.segments.lock().add(segment, self.env.clock.monotonic());
                 match complete {
                     Some(event) => self.deliver(sequence, id, event, out),
                     // An SMSC may wait for this acknowledgement before it sends the next segment.

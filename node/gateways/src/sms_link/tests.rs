@@ -235,6 +235,10 @@ struct Fixture {
 }
 
 async fn fixture(dialect: &'static Dialect) -> Fixture {
+    fixture_with(dialect, 1).await
+}
+
+async fn fixture_with(dialect: &'static Dialect, binds: usize) -> Fixture {
     mpss_runtime::testing::advance_in_steps();
     let dir = tempfile::tempdir().unwrap();
     let transport = Arc::new(TcpTransport::bind("127.0.0.1:0").await.unwrap());
@@ -243,6 +247,7 @@ async fn fixture(dialect: &'static Dialect) -> Fixture {
     let options = LinkOptions {
         address: listener.local_addr().unwrap().to_string(),
         tls: Default::default(),
+        binds,
         window: 1,
         response_timeout: Duration::from_millis(400),
         connect_timeout: Duration::from_secs(5),
@@ -483,4 +488,61 @@ async fn smgp_gateway_without_the_secret_gets_no_session() {
     let mut gateway = fixture.open().await;
     gateway.deliver(1, 0, b"YE", &[]).await;
     assert_eq!(fixture.inbound_text(true).await, "YE");
+}
+
+/// Returns a link with two binds, its open session, and the unanswered login with which a full window opens the other.
+async fn second_login(dialect: &'static Dialect) -> (Fixture, Smsc, Smsc, Packet) {
+    let fixture = fixture_with(dialect, 2).await;
+    let mut first = fixture.open().await;
+    let request = fixture.submit();
+    first.reply_to_submit(0).await;
+    assert!(request.await.unwrap().is_ok());
+    let mut second = Smsc { dialect, stream: fixture.listener.accept().await.unwrap().0 };
+    let login = second.expect(dialect.login).await;
+    (fixture, first, second, login)
+}
+
+async fn two_binds(dialect: &'static Dialect) -> (Fixture, Smsc, Smsc) {
+    let (fixture, first, mut second, login) = second_login(dialect).await;
+    second.reply_to_login(&login, 0, SECRET).await;
+    fixture.link.connected_since().wait_for(|_| fixture.link.window() == Some(2)).await.unwrap();
+    (fixture, first, second)
+}
+
+#[tokio::test(start_paused = true)]
+async fn lost_bind_affects_only_its_own_requests() {
+    let (fixture, mut first, mut second) = two_binds(&SMPP).await;
+    let since = *fixture.link.connected_since().borrow();
+    let [one, other] = [fixture.submit(), fixture.submit()];
+    first.expect(SMPP.submit).await;
+    tokio::time::sleep(Duration::from_millis(1)).await;
+    drop(first);
+    second.reply_to_submit(0).await;
+    let results = [one.await.unwrap(), other.await.unwrap()];
+    assert!(results.contains(&Err(ExchangeError::Unknown)), "{results:?}");
+    assert!(results.contains(&Ok(SubmitResult::Accepted(MESSAGE_ID.into()))), "{results:?}");
+    assert_eq!(fixture.link.window(), Some(1));
+    assert!(*fixture.link.connected_since().borrow() > since, "the wait for receipts starts again");
+}
+
+#[tokio::test(start_paused = true)]
+async fn refused_bind_leaves_the_link_connected() {
+    let (fixture, mut first, mut second, login) = second_login(&SMGP).await;
+    let status = fixture.link.connected_since();
+    second.reply_to_login(&login, 2, SECRET).await;
+    second.until_closed().await;
+    let request = fixture.submit();
+    first.reply_to_submit(0).await;
+    assert_eq!(request.await.unwrap(), Ok(SubmitResult::Accepted(MESSAGE_ID.into())));
+    assert_eq!((fixture.link.window(), status.has_changed().unwrap()), (Some(1), false));
+}
+
+#[tokio::test(start_paused = true)]
+async fn segments_on_different_binds_are_reassembled_and_acknowledged_where_they_arrived() {
+    let (fixture, mut first, mut second) = two_binds(&SMPP).await;
+    first.deliver(1, 0x40, b"\x05\x00\x03\x09\x02\x01DJ 739", &[]).await;
+    assert_eq!(first.acknowledgement().await, (1, 0));
+    second.deliver(2, 0x40, b"\x05\x00\x03\x09\x02\x02164", &[]).await;
+    assert_eq!(fixture.inbound_text(true).await, "DJ 739164");
+    assert_eq!(second.acknowledgement().await, (2, 0));
 }

@@ -155,6 +155,7 @@ async fn long_sms_reaches_the_handset_with_receipts_over_smpp_and_smgp() {
         let options = LinkOptions {
             address: listener.local_addr().expect("an address").to_string(),
             tls: Default::default(),
+            binds: 1,
             window: 1,
             response_timeout: NEVER,
             connect_timeout: NEVER,
