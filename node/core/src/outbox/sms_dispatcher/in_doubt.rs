@@ -12,15 +12,18 @@
 
 use std::time::Duration;
 
-use mpss_domain::sms::{PartStatus, PartUpdate, SmsUpdate};
+use mpss_domain::sms::{PartStatus, PartUpdate};
 use mpss_domain::{EffectId, LogTime, Msisdn, State};
 use mpss_gateways::rail::ExchangeError;
 use mpss_gateways::smsc_client::{CancelResult, SubmissionFormat};
 use ractor::ActorRef;
 
-use super::job::{Doubt, Phase};
+use super::job::{Doubt, Job, Phase};
 use super::{DispatcherMessage, DispatcherState};
 use crate::actors::tasks::{CompletionGuard, Task};
+
+/// Minimum interval between two comparisons of all jobs in doubt with the state.
+const SYNC_INTERVAL: Duration = Duration::from_secs(1);
 
 impl DispatcherState {
     /// Resolves the submissions that have been in doubt for `smpp.receipt_wait_ms`.
@@ -28,23 +31,17 @@ impl DispatcherState {
         let smpp = &self.context.settings.smpp;
         let wait = Duration::from_millis(smpp.receipt_wait_ms);
         let (now, open_since) = (self.now(), self.open_since.unwrap_or_default());
-        let mut next: Option<Duration> = None;
-        let mut expired = Vec::new();
-        for (to, job) in &self.jobs {
-            let Phase::InDoubt(doubt) = &job.phase else { continue };
+        while let Some(&(since, to)) = self.doubts.first() {
             // No receipt can arrive while disconnected, so that time does not count.
-            let due = doubt.since.max(open_since) + wait;
-            if due <= now {
-                expired.push((*to, job.sms, job.part, *doubt));
-            } else if next.is_none_or(|next| due < next) {
-                next = Some(due);
+            let due = since.max(open_since) + wait;
+            if due > now {
+                self.timer.set(&self.context.env, due, myself, DispatcherMessage::Timer);
+                return;
             }
-        }
-        for (to, sms, part, doubt) in expired {
-            self.resolve_doubt(to, (sms, part), doubt, myself);
-        }
-        if let Some(next) = next {
-            self.timer.set(&self.context.env, next, myself, DispatcherMessage::Timer);
+            self.doubts.pop_first();
+            if let Some(&Job { sms, part, phase: Phase::InDoubt(doubt), .. }) = self.jobs.get(&to) {
+                self.resolve_doubt(to, (sms, part), doubt, myself);
+            }
         }
     }
 
@@ -74,7 +71,6 @@ impl DispatcherState {
         let Some(sent_at) = sent_at else {
             // Its receipt arrived through another channel, so the recipient's next SMS can be sent.
             self.set_doubt(to, renewed);
-            let _ = myself.send_message(DispatcherMessage::Timer);
             return;
         };
         let wall = LogTime(self.context.env.clock.wall_ms());
@@ -84,15 +80,13 @@ impl DispatcherState {
             return;
         }
         if self.format == (SubmissionFormat::WholeSms { deduplicates: true }) {
-            self.set_doubt(to, renewed);
-            self.submit(to, true, myself);
-            self.schedule_doubt_check(myself);
+            self.set_phase(to, Phase::InDoubt(renewed));
+            self.with_state(|dispatcher, state| dispatcher.submit(state, to, true));
             return;
         }
         if !alone || doubt.unsupported || self.format != SubmissionFormat::Segments {
             // Cancelling is unsupported, or would also cancel another message from the same sender number.
             self.set_doubt(to, renewed);
-            self.schedule_doubt_check(myself);
             return;
         }
         let report = CompletionGuard::new(
@@ -105,9 +99,7 @@ impl DispatcherState {
             report.send(DispatcherMessage::Cancelled(to, sms, part, result));
         };
         let task = Task::start(&self.context.env, "cancel_sm", Box::pin(work));
-        if let Some(job) = self.jobs.get_mut(&to) {
-            job.phase = Phase::Cancelling(task, renewed);
-        }
+        self.set_phase(to, Phase::Cancelling(task, renewed));
     }
 
     /// Returns `true` if no other message from `source` to `to` is in flight.
@@ -141,24 +133,19 @@ impl DispatcherState {
         }
     }
 
-    fn settle(&mut self, to: Msisdn, (sms, part): (EffectId, u8), update: PartUpdate) {
-        if let Some(job) = self.jobs.get_mut(&to) {
-            job.phase = Phase::Recording;
-            self.updates.push(SmsUpdate { sms, part, update });
-        }
-    }
-
-    fn set_doubt(&mut self, to: Msisdn, doubt: Doubt) {
-        if let Some(job) = self.jobs.get_mut(&to) {
-            job.doubt(doubt);
-        }
+    pub(super) fn set_doubt(&mut self, to: Msisdn, doubt: Doubt) {
+        self.set_phase(to, Phase::InDoubt(doubt));
         // A receipt may have come meanwhile.
-        self.sync_job(to);
+        self.with_state(|dispatcher, state| dispatcher.sync_job(state, to));
     }
 
-    fn schedule_doubt_check(&mut self, myself: &ActorRef<DispatcherMessage>) {
-        let wait = Duration::from_millis(self.context.settings.smpp.receipt_wait_ms);
-        let at = self.now() + wait;
-        self.timer.set(&self.context.env, at, myself, DispatcherMessage::Timer);
+    /// Looks for receipts that have reached the state through another channel, at most once in [`SYNC_INTERVAL`].
+    pub(super) fn sync_doubts(&mut self, state: &State, now: Duration) {
+        if now >= self.sync_from {
+            self.sync_from = now + SYNC_INTERVAL;
+            for (_, to) in self.doubts.clone() {
+                self.sync_job(state, to);
+            }
+        }
     }
 }

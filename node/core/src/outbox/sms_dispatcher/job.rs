@@ -1,7 +1,6 @@
 //! Per-recipient SMS jobs. A job sends the parts of one SMS in order, and logs each part as sent before it is
 //! submitted.
 
-use std::ops::Bound;
 use std::time::Duration;
 
 use mpss_domain::sms::{PartStatus, PartUpdate, SmsStatus, SmsUpdate, reference_of};
@@ -9,26 +8,25 @@ use mpss_domain::{Effect, EffectId, EffectRow, Msisdn, ProvinceId, State};
 use mpss_gateways::rail::ExchangeError;
 use mpss_gateways::sms_link::segmentation::{Alphabet, Segments, segment};
 use mpss_gateways::smsc_client::{ShortMessage, Submission, SubmissionFormat, SubmitResult, WholeSms, message_name};
-use ractor::ActorRef;
 
-use super::{DispatcherMessage, DispatcherState, JOBS_MAX};
-use crate::actors::keyed_queues::ROWS_PER_READ_MAX;
-use crate::actors::tasks::{CompletionGuard, Task};
+use super::submitter::Response;
+use super::{DOUBTS_MAX, DispatcherState, PendingReceipt};
+use crate::actors::tasks::Task;
 
-/// Maximum number of recipients examined in one pass.
-const SCAN_MAX: usize = 4_096;
+/// Maximum number of turns in one read of the state. A read blocks `apply`.
+const TURNS_PER_READ_MAX: usize = 256;
 
 /// Phase of a job.
 #[derive(Debug)]
 pub(super) enum Phase {
-    /// Waiting until the SMSC is connected and not busy.
+    /// Waiting for the recipient's turn.
     Waiting,
     /// The part is being logged as sent.
     Marking,
+    /// The part is logged as sent, and waits for room in the window.
+    Marked,
     /// Submitted to the SMSC and awaiting its response.
     Submitting {
-        #[expect(dead_code, reason = "the task ends with its job")]
-        task: Task,
         /// `true` for a resubmission after an attempt with an unknown outcome.
         is_retry: bool,
     },
@@ -66,12 +64,16 @@ pub(super) struct Job {
     pub(super) phase: Phase,
     /// `true` if the response for any of its parts was lost at least once.
     pub(super) was_in_doubt: bool,
+    /// Receipts with an unknown id, which are examined again when the phase changes.
+    pub(super) receipts: Vec<PendingReceipt>,
 }
 
 impl Job {
-    pub(super) fn doubt(&mut self, doubt: Doubt) {
-        self.phase = Phase::InDoubt(doubt);
-        self.was_in_doubt = true;
+    /// Returns `true` while the SMSC's first response is not recorded. After a lost response, a receipt may be the only
+    /// information that ever arrives.
+    pub(super) const fn is_response_pending(&self) -> bool {
+        !self.was_in_doubt
+            && matches!(self.phase, Phase::Marking | Phase::Marked | Phase::Submitting { .. } | Phase::Recording)
     }
 }
 
@@ -145,141 +147,144 @@ impl DispatcherState {
         format!("{}{extension:0digits$}", smpp.source)
     }
 
-    /// Starts jobs for recipients with pending messages, as far as the SMPP window allows.
-    pub(super) fn begin(&mut self) {
-        while self.context.replica.read(|state| {
-            let rows = state.effects_from(self.queues.cursor()).take(ROWS_PER_READ_MAX);
-            let rows = rows.map(|row| match row.effect {
-                Effect::Sms { to, .. } => (row.id, Some(to)),
-                _ => (row.id, None),
-            });
-            let ready = &mut self.ready;
-            self.queues.read(rows.inspect(|(_, to)| ready.extend(*to)))
-        }) {}
-        let window = self.context.settings.smpp.window;
-        let active =
-            self.jobs.values().filter(|job| !matches!(job.phase, Phase::InDoubt(_) | Phase::Cancelling(..))).count();
-        let mut capacity =
-            window.saturating_mul(2).saturating_sub(active).min(JOBS_MAX.saturating_sub(self.jobs.len()));
-        for _ in 0..SCAN_MAX {
-            if capacity == 0 {
-                break;
-            }
-            // Round robin, so that low numbers cannot starve the others.
-            let after = self.ready.range((Bound::Excluded(self.cursor), Bound::Unbounded)).next();
-            let Some(to) = after.or_else(|| self.ready.first()).copied() else { break };
-            self.ready.remove(&to);
-            self.cursor = to;
-            // A recipient with an active job becomes ready again when that job finishes.
-            if !self.jobs.contains_key(&to) && self.create_job(to) {
-                capacity -= 1;
-                self.mark_next_part(to);
-            }
+    /// Changes the phase of a job.
+    pub(super) fn set_phase(&mut self, to: Msisdn, phase: Phase) {
+        let Some(job) = self.jobs.get_mut(&to) else { return };
+        if let Phase::InDoubt(doubt) = &job.phase {
+            self.doubts.remove(&(doubt.since, to));
         }
+        if let Phase::InDoubt(doubt) = &phase {
+            self.doubts.insert((doubt.since, to));
+            job.was_in_doubt = true;
+        }
+        job.phase = phase;
+        self.receipts.extend(job.receipts.drain(..));
     }
 
-    /// Creates a job for a recipient's oldest SMS. Returns `false` if there is none.
-    fn create_job(&mut self, to: Msisdn) -> bool {
-        loop {
-            if let Some(from) = self.queues.behind(to) {
-                let queues = &mut self.queues;
-                self.context.replica.read(|state| {
-                    queues.catch_up(
-                        to,
-                        state.effects_from(from).map(|row| match row.effect {
-                            Effect::Sms { to, .. } => (row.id, Some(to)),
-                            _ => (row.id, None),
-                        }),
-                    );
-                });
+    /// Logs parts as sent until a second `window` is ready behind the one in flight, so that the SMSC never waits for
+    /// the log. Marking more would gain nothing, and a crash leaves every marked part in doubt. Returns `true` if it
+    /// stopped early.
+    pub(super) fn mark_ahead(&mut self, state: &State, window: usize) -> bool {
+        for _ in 0..TURNS_PER_READ_MAX {
+            let in_hand = self.marking + self.marked.len() + self.submitter.in_flight();
+            if in_hand >= 2 * window || self.doubts.len() >= DOUBTS_MAX {
+                return false;
             }
-            let Some(id) = self.queues.take_batch(to, 1).pop() else {
-                if self.queues.behind(to).is_none() {
-                    self.queues.remove_if_empty(to);
-                    return false;
-                }
-                continue;
+            let Some(to) = self.backlog.next_recipient() else { return false };
+            // A recipient with an active job is queued again when that job waits or finishes.
+            let has_part = match self.jobs.get(&to) {
+                Some(job) => matches!(job.phase, Phase::Waiting),
+                None => self.create_job(state, to),
             };
-            let found = self.context.replica.read(|state| state.effect(id).cloned());
-            let parts = found.and_then(|row| MessageParts::of(&row, self.format, self.alphabet, self.context.province));
-            let Some(parts) = parts else {
-                self.queues.done(to, [id]);
-                continue;
-            };
-            self.jobs.insert(to, Job { sms: id, part: 0, parts, phase: Phase::Waiting, was_in_doubt: false });
-            return true;
+            if has_part {
+                self.mark_next_part(state, to);
+            }
         }
+        true
     }
 
-    /// Resumes held jobs, and submits the parts that have been logged as sent.
-    pub(super) fn resume(&mut self, myself: &ActorRef<DispatcherMessage>) {
-        let held = self.jobs.iter().filter(|(_, job)| matches!(job.phase, Phase::Waiting)).map(|(to, _)| *to);
-        for to in held.collect::<Vec<_>>() {
-            self.mark_next_part(to);
-        }
-        let marking = self.jobs.iter().filter(|(_, job)| matches!(job.phase, Phase::Marking)).map(|(to, _)| *to);
-        for to in marking.collect::<Vec<_>>() {
-            self.submit_if_marked(to, myself);
-        }
+    /// Creates a job for a recipient's next SMS. Returns `false` if there is none, or if it has left the outbox.
+    fn create_job(&mut self, state: &State, to: Msisdn) -> bool {
+        // A part that a previous leader has marked blocks all other SMS to the number.
+        let marked = state.submitted_part(to).map(|(id, _)| id).filter(|id| state.effect(*id).is_some());
+        let Some(sms) = marked.or_else(|| self.backlog.oldest(to)) else { return false };
+        let row = state.effect(sms);
+        let Some(parts) = row.and_then(|row| MessageParts::of(row, self.format, self.alphabet, self.context.province))
+        else {
+            self.backlog.remove(to, sms);
+            if self.backlog.oldest(to).is_some() {
+                self.backlog.queue_first(to);
+            }
+            return false;
+        };
+        let job = Job { sms, part: 0, parts, phase: Phase::Waiting, was_in_doubt: false, receipts: Vec::new() };
+        self.jobs.insert(to, job);
+        true
     }
 
     /// Queues the log record that marks a job's next part as sent, unless that part is already in doubt.
-    fn mark_next_part(&mut self, to: Msisdn) {
-        let now = self.now();
+    fn mark_next_part(&mut self, state: &State, to: Msisdn) {
         let Some(job) = self.jobs.get_mut(&to) else { return };
-        match self.context.replica.read(|state| job_status(state, job.sms)) {
+        match job_status(state, job.sms) {
             JobStatus::Finished => self.finish(to),
             // A previous leader logged it as sent. Whether it was submitted is unknown.
             JobStatus::Marked(part) => {
                 job.part = part;
-                job.doubt(Doubt::new(now));
+                self.set_phase(to, Phase::InDoubt(Doubt::new(self.now())));
             }
             JobStatus::Next(part) => {
-                job.part = part;
-                job.phase = Phase::Marking;
-                let parts = job.parts.count();
-                self.updates.push(SmsUpdate { sms: job.sms, part, update: PartUpdate::Submitting { parts } });
+                (job.part, job.phase) = (part, Phase::Marking);
+                let update = PartUpdate::Submitting { parts: job.parts.count() };
+                self.updates.push_back((to, SmsUpdate { sms: job.sms, part, update }));
+                self.marking += 1;
             }
         }
     }
 
-    /// Synchronizes a job with the state after a log write.
-    pub(super) fn sync_job(&mut self, to: Msisdn) {
-        let Some(job) = self.jobs.get_mut(&to) else { return };
-        // Wait until the job's queued updates are recorded.
-        if self.updates.iter().any(|update| update.sms == job.sms) {
-            return;
-        }
-        let status = self.context.replica.read(|state| job_status(state, job.sms));
-        match (&job.phase, status) {
-            (Phase::Waiting, _) => {}
-            (_, JobStatus::Finished) => self.finish(to),
-            // Unchanged until a receipt arrives, which may precede or replace the response.
-            (
-                Phase::Marking | Phase::Submitting { .. } | Phase::InDoubt(_) | Phase::Cancelling(..),
-                JobStatus::Marked(part),
-            ) if part == job.part => {}
-            _ => job.phase = Phase::Waiting,
+    /// Synchronizes a job with the state, unless it has an update that is not yet recorded.
+    pub(super) fn sync_job(&mut self, state: &State, to: Msisdn) {
+        if self
+            .jobs
+            .get(&to)
+            .is_some_and(|job| !matches!(job.phase, Phase::Waiting | Phase::Marking | Phase::Recording))
+        {
+            self.advance(state, to, self.now());
         }
     }
 
-    /// Submits a part once its log record is written.
-    fn submit_if_marked(&mut self, to: Msisdn, myself: &ActorRef<DispatcherMessage>) {
+    /// Moves a job without unrecorded updates to the phase that the state implies.
+    pub(super) fn advance(&mut self, state: &State, to: Msisdn, now: Duration) {
         let Some(job) = self.jobs.get(&to) else { return };
-        if !self.is_being_recorded(job.sms) {
-            self.submit(to, false, myself);
+        match (&job.phase, job_status(state, job.sms)) {
+            (_, JobStatus::Finished) => self.finish(to),
+            (Phase::Marking, JobStatus::Marked(part)) if part == job.part => {
+                self.set_phase(to, Phase::Marked);
+                self.marked.push_back((to, now));
+            }
+            // Unchanged until a receipt arrives, which may precede or replace the response.
+            (
+                Phase::Marked | Phase::Submitting { .. } | Phase::InDoubt(_) | Phase::Cancelling(..),
+                JobStatus::Marked(part),
+            ) if part == job.part => {}
+            // The SMSC may be unable to take messages for this recipient only, so the others go first.
+            (_, JobStatus::Next(0)) if !job.was_in_doubt => {
+                self.remove_job(to);
+                self.backlog.queue_last(to);
+            }
+            _ => {
+                self.set_phase(to, Phase::Waiting);
+                self.backlog.queue_first(to);
+            }
+        }
+    }
+
+    /// Submits marked parts as far as `window` allows. Takes back the marks of those that cannot be submitted soon, so
+    /// that a crash does not leave them in doubt.
+    pub(super) fn submit_marked(&mut self, state: &State, window: usize) {
+        // A successor resolves a mark after the whole wait, so a node that was suspended must not use an old one.
+        let (now, age_max) = (self.now(), Duration::from_millis(self.context.settings.smpp.receipt_wait_ms / 2));
+        while let Some(&(to, since)) = self.marked.front() {
+            let is_fresh = now < since + age_max;
+            let has_room = self.submitter.in_flight() < window;
+            if is_fresh && !has_room && self.marked.len() <= window {
+                return;
+            }
+            self.marked.pop_front();
+            let Some(job) = self.jobs.get(&to).filter(|job| matches!(job.phase, Phase::Marked)) else { continue };
+            if is_fresh && has_room {
+                self.submit(state, to, false);
+            } else {
+                self.settle(to, (job.sms, job.part), PartUpdate::NotAccepted);
+            }
         }
     }
 
     /// Submits a part that is logged as sent. `is_retry` is `true` if an earlier response was lost.
-    pub(super) fn submit(&mut self, to: Msisdn, is_retry: bool, myself: &ActorRef<DispatcherMessage>) {
+    pub(super) fn submit(&mut self, state: &State, to: Msisdn, is_retry: bool) {
         let Some(job) = self.jobs.get(&to) else { return };
         let (sms, part) = (job.sms, job.part);
-        let (marked, attempts) = self
-            .context
-            .replica
-            .read(|state| (state.submitted_part(to), state.sms_record(sms).map_or(0, |record| record.attempts)));
-        if marked != Some((sms, part)) || !self.leadership.is_current() {
+        if state.submitted_part(to) != Some((sms, part)) {
+            self.sync_job(state, to);
             return;
         }
         let submission = match &job.parts {
@@ -290,79 +295,70 @@ impl DispatcherState {
                 coding: segments.coding,
                 bytes: segments.messages.get(usize::from(part)).cloned().unwrap_or_default(),
                 is_part: segments.is_concatenated(),
-                reference: reference_of(sms, part, attempts),
+                reference: reference_of(sms, part, state.sms_record(sms).map_or(0, |record| record.attempts)),
             }),
         };
-        let report = CompletionGuard::new(
-            myself.clone(),
-            DispatcherMessage::Submitted(to, sms, part, Err(ExchangeError::Unknown)),
-        );
-        let smsc = self.smsc.clone();
-        let work = async move {
-            let result = smsc.submit(submission).await;
-            report.send(DispatcherMessage::Submitted(to, sms, part, result));
-        };
-        let task = Task::start(&self.context.env, "SMS submission", Box::pin(work));
-        if let Some(job) = self.jobs.get_mut(&to) {
-            job.phase = Phase::Submitting { task, is_retry };
-        }
+        self.submitter.submit((to, sms, part), submission);
+        self.set_phase(to, Phase::Submitting { is_retry });
     }
 
-    /// Returns `true` if an update of this SMS is queued or being written to the log, so that its status may change.
-    fn is_being_recorded(&self, sms: EffectId) -> bool {
-        self.updates.iter().chain(&self.in_record.0).any(|update| update.sms == sms)
-    }
-
-    /// Handles the result of a submission.
-    pub(super) fn submitted(
-        &mut self,
-        to: Msisdn,
-        (sms, part): (EffectId, u8),
-        result: Result<SubmitResult, ExchangeError>,
-    ) {
-        let now = self.now();
-        let label = match &result {
-            Ok(SubmitResult::Accepted(_)) => "accepted",
-            Ok(SubmitResult::Busy) => "busy",
-            Ok(SubmitResult::Refused(_)) => "refused",
-            Err(ExchangeError::NotSent) => "not_sent",
-            Err(ExchangeError::Unknown) => "no_response",
-        };
-        metrics::counter!("mpss_sms_total", "result" => label).increment(1);
-        let Some(job) = self.jobs.get_mut(&to).filter(|job| (job.sms, job.part) == (sms, part)) else { return };
-        let Phase::Submitting { is_retry, .. } = job.phase else { return };
-        // A rejected resubmission says nothing about the earlier attempt.
-        let is_open = is_retry && !matches!(result, Ok(SubmitResult::Accepted(_)));
-        if is_open || matches!(result, Err(ExchangeError::Unknown)) {
-            tracing::info!(?to, is_retry, result = label, "the status of an SMS is unknown");
-            job.doubt(Doubt::new(now));
-            self.sync_job(to);
-            return;
-        }
-        job.phase = Phase::Recording;
-        let update = match result {
-            Ok(SubmitResult::Accepted(message)) => {
-                self.busy = 0;
-                PartUpdate::Accepted { message }
+    /// Handles the results of submissions.
+    pub(super) fn submitted(&mut self, responses: Vec<Response>) {
+        const LABELS: [&str; 5] = ["accepted", "busy", "refused", "not_sent", "no_response"];
+        let (now, window, mut counts) = (self.now(), self.offered_window(), [0_u64; LABELS.len()]);
+        for ((to, sms, part), result) in responses {
+            let label = match &result {
+                Ok(SubmitResult::Accepted(_)) => 0,
+                Ok(SubmitResult::Busy) => 1,
+                Ok(SubmitResult::Refused(_)) => 2,
+                Err(ExchangeError::NotSent) => 3,
+                Err(ExchangeError::Unknown) => 4,
+            };
+            counts[label] += 1;
+            // Concurrent failures count as one for the backoff.
+            if self.submitter.complete(&result, window) && now >= self.paused_until {
+                self.busy = self.busy.saturating_add(1);
+                self.paused_until = now + self.backoff.delay(self.busy, &*self.context.env.random);
             }
-            Ok(SubmitResult::Refused(reason)) => PartUpdate::Refused { reason },
-            Ok(SubmitResult::Busy) | Err(_) => {
-                // Concurrent failures count as one for the backoff.
-                if now >= self.paused_until {
-                    self.busy = self.busy.saturating_add(1);
-                    self.paused_until = now + self.backoff.delay(self.busy, &*self.context.env.random);
+            let Some(job) = self.jobs.get(&to).filter(|job| (job.sms, job.part) == (sms, part)) else { continue };
+            let Phase::Submitting { is_retry } = job.phase else { continue };
+            let update = match result {
+                Ok(SubmitResult::Accepted(message)) => {
+                    self.busy = 0;
+                    PartUpdate::Accepted { message }
                 }
-                PartUpdate::NotAccepted
-            }
-        };
-        self.updates.push(SmsUpdate { sms, part, update });
+                // A rejected resubmission says nothing about the earlier attempt.
+                Ok(SubmitResult::Refused(reason)) if !is_retry => PartUpdate::Refused { reason },
+                Ok(SubmitResult::Busy) | Err(ExchangeError::NotSent) if !is_retry => PartUpdate::NotAccepted,
+                _ => {
+                    tracing::info!(?to, is_retry, result = LABELS[label], "the status of an SMS is unknown");
+                    self.set_doubt(to, Doubt::new(now));
+                    continue;
+                }
+            };
+            self.settle(to, (sms, part), update);
+        }
+        for (label, count) in LABELS.into_iter().zip(counts).filter(|(_, count)| *count > 0) {
+            metrics::counter!("mpss_sms_total", "result" => label).increment(count);
+        }
+    }
+
+    /// Queues the record of a part's result.
+    pub(super) fn settle(&mut self, to: Msisdn, (sms, part): (EffectId, u8), update: PartUpdate) {
+        self.set_phase(to, Phase::Recording);
+        self.updates.push_back((to, SmsUpdate { sms, part, update }));
+    }
+
+    fn remove_job(&mut self, to: Msisdn) -> Option<EffectId> {
+        self.set_phase(to, Phase::Waiting);
+        self.jobs.remove(&to).map(|job| job.sms)
     }
 
     /// Completes a job, so that the recipient's next SMS can be sent.
-    pub(super) fn finish(&mut self, to: Msisdn) {
-        if let Some(job) = self.jobs.remove(&to) {
-            self.queues.done(to, [job.sms]);
-            self.ready.insert(to);
+    fn finish(&mut self, to: Msisdn) {
+        if let Some(sms) = self.remove_job(to) {
+            self.backlog.remove(to, sms);
+            self.backlog.queue_last(to);
         }
     }
 }

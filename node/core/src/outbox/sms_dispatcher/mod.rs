@@ -1,33 +1,35 @@
 //! SMS dispatcher with delivery receipts: submits messages to an SMSC and records their delivery status.
 //!
 //! ```text
-//!  rows ─▶ one job per recipient ─▶ logged as sent ─▶ submit ─▶ accepted, busy, refused ─▶ recorded ─▶ next
+//!  turn ─▶ one job per recipient ─▶ logged as sent ─▶ submit ─▶ accepted, busy, refused ─▶ recorded ─▶ next
 //!                                                       └─ no response: in doubt ─▶ receipt │ cancelled │ unknown
 //!                                                                  └─ or resubmitted under the same name ─▶ accepted
 //!  SMSC ─▶ receipts ─▶ recorded ─▶ acknowledged        inbound SMS ─▶ sms ─▶ acknowledged
 //! ```
 //!
+//! Marks, responses and receipts of all jobs share one command at a time (`docs/decisions/1220-sms-at-a-peak.md`).
+//!
 //! In-doubt submissions are stored in the replicated state, so a new leader continues them by the same rules
 //! (`docs/decisions/0403-sms.md`, `docs/decisions/0411-isag-sms.md`). Only the leader connects to the SMSC: the
 //! connection opens and closes with this actor.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::{StreamExt, stream};
 use mpss_domain::command;
-use mpss_domain::sms::SmsUpdate;
 use mpss_domain::sms::receipt::Receipt;
-use mpss_domain::{Command, EffectId, Msisdn};
+use mpss_domain::sms::{PartUpdate, SmsUpdate};
+use mpss_domain::{Command, EffectId, Msisdn, State};
 use mpss_gateways::rail::ExchangeError;
 use mpss_gateways::sms_link::segmentation::Alphabet;
 use mpss_gateways::smsc_client::{
-    AckHandle, CancelResult, InboundEvent, SmscClient, SmscConnector, SmscEvent, SubmissionFormat, SubmitResult,
+    AckHandle, CancelResult, InboundEvent, SmscClient, SmscConnector, SmscEvent, SubmissionFormat,
 };
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 
 use crate::actors::backoff::Backoff;
-use crate::actors::keyed_queues::KeyedQueues;
 use crate::actors::leadership::LeadershipTerm;
 use crate::actors::tasks::{CompletionGuard, Task, Timer};
 use crate::actors::wakeup::Wakeup;
@@ -35,20 +37,39 @@ use crate::caller::{AuthMethod, Caller, CallerIdentity, CallerRequest};
 use crate::context::Context;
 use crate::sms::SmsCommands;
 
+mod backlog;
 mod in_doubt;
 mod job;
 mod overdue;
+mod submitter;
 
-use job::{Job, Phase};
+use backlog::Backlog;
+use job::Job;
+use submitter::{Response, Submitter};
 
-/// Maximum number of status updates, and of receipts, in one command.
-const RECORD_MAX: usize = 512;
+/// Maximum number of status updates in one command.
+const UPDATES_MAX: usize = 2_048;
 
-/// Maximum number of jobs, including those in doubt. No new job starts at the limit.
-const JOBS_MAX: usize = 8_192;
+/// Maximum number of receipts in one command.
+const RECEIPTS_MAX: usize = 1_024;
+
+/// After a command with this many updates and receipts, the next one waits for [`RECORD_INTERVAL`].
+const LARGE_RECORD: usize = 32;
+
+/// Minimum interval between two commands under load.
+const RECORD_INTERVAL: Duration = Duration::from_millis(5);
+
+/// Maximum number of responses, or of inbound events, in one message to the actor.
+const EVENTS_PER_MESSAGE_MAX: usize = 128;
+
+/// Number of jobs in doubt from which no further part is marked.
+const DOUBTS_MAX: usize = 8_192;
 
 /// Maximum number of inbound messages processed concurrently. The SMSC must redeliver any excess.
 const INBOUND_MAX: usize = 128;
+
+/// A receipt that is not yet recorded. The result of a status query needs no acknowledgement.
+type PendingReceipt = (Receipt, Option<AckHandle>);
 
 /// The actor that sends and receives SMS through an SMSC.
 pub(crate) struct SmsDispatcher;
@@ -63,14 +84,14 @@ pub(crate) enum DispatcherMessage {
     Connection(Option<Duration>),
     /// Result of writing to the log.
     Recorded(bool),
-    /// The SMSC's response to a submission.
-    Submitted(Msisdn, EffectId, u8, Result<SubmitResult, ExchangeError>),
+    /// The SMSC's responses to submissions.
+    Submitted(Vec<Response>),
     /// The SMSC's response to a cancellation.
     Cancelled(Msisdn, EffectId, u8, Result<CancelResult, ExchangeError>),
     /// Results of status queries for messages without a receipt.
     Queried(Vec<Receipt>),
-    /// The SMSC has delivered a receipt or an inbound SMS.
-    Received(InboundEvent),
+    /// The SMSC has delivered receipts or inbound SMS.
+    Received(Vec<InboundEvent>),
     /// An inbound SMS has been processed.
     InboundDone(u64),
 }
@@ -83,18 +104,23 @@ pub(crate) struct DispatcherState {
     inbound_handler: Arc<SmsCommands>,
     wakeup: Wakeup,
     timer: Timer,
-    queues: KeyedQueues<Msisdn>,
-    /// Recipients that may have a pending message.
-    ready: BTreeSet<Msisdn>,
-    /// The recipient that was served last.
-    cursor: Msisdn,
+    backlog: Backlog,
     jobs: BTreeMap<Msisdn, Job>,
-    updates: Vec<SmsUpdate>,
-    receipts: Vec<(Receipt, Option<AckHandle>)>,
-    /// Status updates and receipts being written to the log.
-    in_record: (Vec<SmsUpdate>, Vec<(Receipt, Option<AckHandle>)>),
+    /// Number of marks that are not yet recorded.
+    marking: usize,
+    /// Recipients with a marked part that is not yet submitted, and the time of the mark.
+    marked: VecDeque<(Msisdn, Duration)>,
+    submitter: Submitter,
+    /// Recipients with a job in doubt, by the start of the wait.
+    doubts: BTreeSet<(Duration, Msisdn)>,
+    sync_from: Duration,
+    /// Status updates that are not yet recorded; at most one for each job.
+    updates: VecDeque<(Msisdn, SmsUpdate)>,
+    receipts: VecDeque<PendingReceipt>,
+    /// The number of leading `updates`, and the receipts, that are being written to the log.
+    in_record: (usize, Vec<PendingReceipt>),
     recording: Option<Task>,
-    /// End of the backoff after a failed log write.
+    /// Earliest time of the next log write.
     record_from: Duration,
     record_failures: u32,
     /// Time at which the connection was bound. `None` while it is down.
@@ -143,17 +169,20 @@ impl Actor for SmsDispatcher {
         Ok(DispatcherState {
             inbound_handler: Arc::new(SmsCommands::new(context.clone())),
             format: smsc.format(),
+            submitter: Submitter::start(&context.env, smsc.clone(), myself),
             leadership,
             smsc,
             wakeup,
             timer: Timer::default(),
-            queues: KeyedQueues::new(),
-            ready: BTreeSet::new(),
-            cursor: Msisdn::new(10_000_000_000).expect("the lowest number"),
+            backlog: Backlog::new(),
             jobs: BTreeMap::new(),
-            updates: Vec::new(),
-            receipts: Vec::new(),
-            in_record: (Vec::new(), Vec::new()),
+            marking: 0,
+            marked: VecDeque::new(),
+            doubts: BTreeSet::new(),
+            sync_from: Duration::ZERO,
+            updates: VecDeque::new(),
+            receipts: VecDeque::new(),
+            in_record: (0, Vec::new()),
             recording: None,
             record_from: Duration::ZERO,
             record_failures: 0,
@@ -186,13 +215,17 @@ impl Actor for SmsDispatcher {
                 dispatcher.open_since = since;
             }
             DispatcherMessage::Recorded(recorded) => dispatcher.recorded(recorded),
-            DispatcherMessage::Submitted(to, sms, part, result) => dispatcher.submitted(to, (sms, part), result),
+            DispatcherMessage::Submitted(responses) => dispatcher.submitted(responses),
             DispatcherMessage::Cancelled(to, sms, part, result) => dispatcher.cancelled(to, (sms, part), result),
             DispatcherMessage::Queried(found) => {
                 dispatcher.querying = None;
                 dispatcher.receipts.extend(found.into_iter().map(|receipt| (receipt, None)));
             }
-            DispatcherMessage::Received(inbound) => dispatcher.on_inbound(inbound, &myself),
+            DispatcherMessage::Received(events) => {
+                for event in events {
+                    dispatcher.on_inbound(event, &myself);
+                }
+            }
             DispatcherMessage::InboundDone(number) => drop(dispatcher.inbound_tasks.remove(&number)),
         }
         dispatcher.pump(&myself);
@@ -200,10 +233,23 @@ impl Actor for SmsDispatcher {
     }
 }
 
+async fn next_event(smsc: Arc<dyn SmscClient>) -> Option<(InboundEvent, Arc<dyn SmscClient>)> {
+    let event = smsc.next().await;
+    Some((event, smsc))
+}
+
 /// Spawns tasks that forward inbound traffic and connection status changes to the actor.
 fn listen(context: &Context, smsc: &Arc<dyn SmscClient>, myself: &ActorRef<DispatcherMessage>) -> [Task; 2] {
-    let (inbound, to) = (smsc.clone(), myself.clone());
-    let inbound = async move { while to.send_message(DispatcherMessage::Received(inbound.next().await)).is_ok() {} };
+    let to = myself.clone();
+    let events = stream::unfold(smsc.clone(), next_event);
+    let mut events = events.ready_chunks(EVENTS_PER_MESSAGE_MAX).boxed();
+    let inbound = async move {
+        while let Some(events) = events.next().await {
+            if to.send_message(DispatcherMessage::Received(events)).is_err() {
+                return;
+            }
+        }
+    };
     let (mut open, to) = (smsc.connected_since(), myself.clone());
     let connection = async move {
         loop {
@@ -222,18 +268,43 @@ impl DispatcherState {
         self.context.env.clock.monotonic()
     }
 
+    /// Calls `work` with the replicated state. It must not read the replica again.
+    fn with_state<R>(&mut self, work: impl FnOnce(&mut Self, &State) -> R) -> R {
+        let replica = self.context.replica.clone();
+        replica.read(|state| work(self, state))
+    }
+
+    /// Returns the number of requests that the link can have in flight.
+    fn offered_window(&self) -> usize {
+        self.smsc.window().unwrap_or(self.context.settings.smpp.window)
+    }
+
     /// Performs all work that is currently possible.
     fn pump(&mut self, myself: &ActorRef<DispatcherMessage>) {
-        let now = self.now();
+        if !self.leadership.is_current() {
+            return;
+        }
+        let mut window = 0;
         if self.open_since.is_some() {
-            if now >= self.paused_until {
-                self.resume(myself);
-                self.begin();
+            if self.now() >= self.paused_until {
+                window = self.submitter.window(self.offered_window());
             } else {
                 self.timer.set(&self.context.env, self.paused_until, myself, DispatcherMessage::Timer);
             }
             self.query_in_doubt(myself);
             self.query_overdue(myself);
+        }
+        let has_more = self.with_state(|dispatcher, state| {
+            dispatcher.submit_marked(state, window);
+            dispatcher.backlog.read(state)
+        });
+        while self.with_state(|dispatcher, state| dispatcher.mark_ahead(state, window)) {}
+        if self.open_since.is_some() {
+            // Marking may have found parts that a previous leader left in doubt.
+            self.query_in_doubt(myself);
+        }
+        if has_more {
+            let _ = myself.send_message(DispatcherMessage::Wakeup);
         }
         self.record(myself);
     }
@@ -243,19 +314,22 @@ impl DispatcherState {
         if self.recording.is_some() || (self.updates.is_empty() && self.receipts.is_empty()) {
             return;
         }
-        if self.now() < self.record_from {
+        let now = self.now();
+        if now < self.record_from {
             self.timer.set(&self.context.env, self.record_from, myself, DispatcherMessage::Timer);
             return;
         }
-        let updates: Vec<_> = self.updates.drain(..self.updates.len().min(RECORD_MAX)).collect();
-        let receipts = self.receipts_to_record();
+        let updates: Vec<_> = self.updates.iter().take(UPDATES_MAX).map(|(_, update)| update.clone()).collect();
+        let receipts = self.with_state(Self::receipts_to_record);
         if updates.is_empty() && receipts.is_empty() {
             return;
         }
+        if updates.len() + receipts.len() >= LARGE_RECORD {
+            self.record_from = now + RECORD_INTERVAL;
+        }
         let to_record = receipts.iter().map(|(receipt, _)| receipt.clone()).collect();
-        let record =
-            Command::RecordSmsResults(command::RecordSmsResults { updates: updates.clone(), receipts: to_record });
-        self.in_record = (updates, receipts);
+        self.in_record = (updates.len(), receipts);
+        let record = Command::RecordSmsResults(command::RecordSmsResults { updates, receipts: to_record });
         let report = CompletionGuard::new(myself.clone(), DispatcherMessage::Recorded(false));
         let leadership = self.leadership.clone();
         let work = async move {
@@ -272,62 +346,59 @@ impl DispatcherState {
     ///
     /// The state attributes a receipt with an unknown id to the part whose response was lost. Such a receipt is held
     /// back while that response may still arrive, because the response is authoritative and may be a rejection.
-    fn receipts_to_record(&mut self) -> Vec<(Receipt, Option<AckHandle>)> {
-        let (mut to_record, mut later) = (Vec::new(), Vec::new());
-        let mut waiting = std::mem::take(&mut self.receipts).into_iter();
-        while to_record.len() < RECORD_MAX
-            && let Some((mut receipt, acknowledge)) = waiting.next()
+    fn receipts_to_record(&mut self, state: &State) -> Vec<PendingReceipt> {
+        let mut to_record = Vec::with_capacity(self.receipts.len().min(RECEIPTS_MAX));
+        while to_record.len() < RECEIPTS_MAX
+            && let Some((mut receipt, acknowledge)) = self.receipts.pop_front()
         {
-            let known = self.context.replica.read(|state| state.message_of_receipt(&receipt).map(str::to_owned));
-            if known.is_none() && self.is_response_pending(receipt.to) {
-                later.push((receipt, acknowledge));
-                continue;
+            match state.message_of_receipt(&receipt) {
+                Some(known) => known.clone_into(&mut receipt.message),
+                None => {
+                    if let Some(job) = self.jobs.get_mut(&receipt.to).filter(|job| job.is_response_pending()) {
+                        job.receipts.push((receipt, acknowledge));
+                        continue;
+                    }
+                }
             }
-            receipt.message = known.unwrap_or(receipt.message);
             to_record.push((receipt, acknowledge));
         }
-        self.receipts = later;
-        self.receipts.extend(waiting);
         to_record
-    }
-
-    /// Returns `true` while the SMSC's first response for the recipient's current message is not recorded. After a lost
-    /// response, a receipt may be the only information that ever arrives.
-    fn is_response_pending(&self, to: Msisdn) -> bool {
-        self.jobs.get(&to).is_some_and(|job| {
-            !job.was_in_doubt && matches!(job.phase, Phase::Marking | Phase::Submitting { .. } | Phase::Recording)
-        })
     }
 
     /// Handles the result of a log write: processes the recorded items, or queues them for a retry.
     fn recorded(&mut self, recorded: bool) {
         self.recording = None;
-        let (mut updates, mut receipts) = std::mem::take(&mut self.in_record);
+        let (now, (updates, receipts)) = (self.now(), std::mem::take(&mut self.in_record));
         if !recorded {
             self.record_failures = self.record_failures.saturating_add(1);
-            self.record_from = self.now() + self.backoff.delay(self.record_failures, &*self.context.env.random);
-            updates.append(&mut self.updates);
-            receipts.append(&mut self.receipts);
-            (self.updates, self.receipts) = (updates, receipts);
+            self.record_from = now + self.backoff.delay(self.record_failures, &*self.context.env.random);
+            for receipt in receipts.into_iter().rev() {
+                self.receipts.push_front(receipt);
+            }
             return;
         }
         self.record_failures = 0;
         metrics::counter!("mpss_sms_receipts_total").increment(receipts.len() as u64);
-        for (_, acknowledge) in receipts {
-            if let Some(acknowledge) = acknowledge {
-                acknowledge.done();
+        self.with_state(|dispatcher, state| {
+            for _ in 0..updates {
+                let Some((to, SmsUpdate { update, .. })) = dispatcher.updates.pop_front() else { break };
+                dispatcher.marking -= usize::from(matches!(update, PartUpdate::Submitting { .. }));
+                dispatcher.advance(state, to, now);
             }
-        }
-        let numbers: Vec<Msisdn> = self.jobs.keys().copied().collect();
-        for to in numbers {
-            self.sync_job(to);
+            for (receipt, _) in &receipts {
+                dispatcher.sync_job(state, receipt.to);
+            }
+            dispatcher.sync_doubts(state, now);
+        });
+        for acknowledge in receipts.into_iter().filter_map(|(_, acknowledge)| acknowledge) {
+            acknowledge.done();
         }
     }
 
     /// Handles a receipt or an inbound SMS.
     fn on_inbound(&mut self, InboundEvent { event, acknowledge }: InboundEvent, myself: &ActorRef<DispatcherMessage>) {
         match event {
-            SmscEvent::Receipt(receipt) => self.receipts.push((receipt, Some(acknowledge))),
+            SmscEvent::Receipt(receipt) => self.receipts.push_back((receipt, Some(acknowledge))),
             SmscEvent::InboundSms { .. } if self.inbound_tasks.len() >= INBOUND_MAX => acknowledge.later(),
             SmscEvent::InboundSms { from, text } => {
                 self.last_inbound_id += 1;
@@ -351,5 +422,7 @@ impl DispatcherState {
     }
 }
 
+#[cfg(test)]
+mod load_tests;
 #[cfg(test)]
 mod tests;
