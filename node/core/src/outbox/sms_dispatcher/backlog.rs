@@ -20,7 +20,7 @@ const URGENT_MAX: usize = 1 << 16;
 /// One of this many turns prefers notifications, so that a flood of codes or replies cannot stop them.
 const TURNS_PER_ROUND: u8 = 8;
 
-/// Returns `true` if a subscriber is waiting for the SMS, or must act on it at once.
+/// Returns `true` if a subscriber is waiting for the SMS, or must react to it at once.
 fn is_urgent(content: &SmsContent) -> bool {
     content.valid_until().is_some() || matches!(content.topic(), SmsTopic::Security | SmsTopic::Reply)
 }
