@@ -34,7 +34,7 @@ use crate::trace::{self, RequestSampler};
 use crate::{ErrorCode, Problem};
 
 /// Paths that are served even under overload.
-const EXEMPT_PATHS: [&str; 3] = ["/healthz", "/readyz", "/metrics"];
+const EXEMPT_PATHS: [&str; 4] = ["/healthz", "/readyz", "/health/weight", "/metrics"];
 
 /// Configuration and shared state of a [`Guard`].
 pub struct GuardConfig {

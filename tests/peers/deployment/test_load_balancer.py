@@ -22,6 +22,7 @@ from support.secure_demo import ListenerClient, cli
 pytestmark = pytest.mark.deployment
 
 CONFIG = Path(__file__).parents[3] / "deploy/haproxy/haproxy.cfg"
+BACKENDS = ("preferred", "ready", "running")
 PER_SECOND, SUBSCRIBERS, NEW_STATE_VERSION = 200, 200, 2
 # The number of purchases between two steps.
 STEP = 2 * PER_SECOND
@@ -52,16 +53,16 @@ class LoadBalancer:
             admin.sendall(line.encode() + b"\n")
             return admin.makefile().read()
 
-    def server(self, number):
+    def server(self, number, backend="ready"):
         rows = csv.DictReader(self.command("show stat").removeprefix("# ").splitlines())
-        return next(row for row in rows if (row["pxname"], row["svname"]) == ("ready", self.servers[number]))
+        return next(row for row in rows if (row["pxname"], row["svname"]) == (backend, self.servers[number]))
 
-    def wait_until(self, number, status):
-        until(f"HAProxy has node {number} {status}", TIMEOUT, lambda: self.server(number)["status"] == status)
+    def wait_until(self, number, status, backend="ready"):
+        until(f"HAProxy has node {number} {status} in {backend}", TIMEOUT, lambda: self.server(number, backend)["status"] == status)
 
     def replace(self, old, new, host):
         self.servers[new] = self.servers.pop(old)
-        for backend in ("ready", "running"):
+        for backend in BACKENDS:
             self.command(f"set server {backend}/{self.servers[new]} addr {host}")
 
 
@@ -85,6 +86,8 @@ def test_no_purchase_fails_while_nodes_are_replaced_upgraded_and_drained(mpss, c
 
             with step("kill and replace the leader"):
                 dead = province.leader()
+                for number in province.processes:
+                    balancer.wait_until(number, "DOWN" if number == dead else "UP", "preferred")
                 province.kill(dead)
                 load.wait_for(STEP)
                 new = province.replace(dead, old_binary)
@@ -110,7 +113,7 @@ def test_no_purchase_fails_while_nodes_are_replaced_upgraded_and_drained(mpss, c
                 leader = province.leader()
                 expect("the drained node still leads", province.drain(leader)["leader"] == leader, False)
                 balancer.wait_until(leader, "DOWN")
-                until("the drained node has no clients", TIMEOUT, lambda: balancer.server(leader)["scur"] == "0")
+                until("the drained node has no clients", TIMEOUT, lambda: all(balancer.server(leader, backend)["scur"] == "0" for backend in BACKENDS))
                 load.wait_for(STEP)
                 province.on_node(leader, "undrain")
                 balancer.wait_until(leader, "UP")

@@ -259,6 +259,13 @@ fn replica((status, contact): (&ReplicaStatus, &Contact), node: u64, member: &Me
     }
 }
 
+/// Returns `true` if a leader has at least two other voters, and all of them are reachable and up to date.
+pub(super) fn are_followers_healthy(status: &ReplicaStatus, contact: &Contact) -> bool {
+    let is_healthy =
+        |(node, member): (&u64, &Member)| replica((status, contact), *node, member, true).health == "up_to_date";
+    status.voters.len() > 2 && status.voters.iter().all(is_healthy)
+}
+
 pub(crate) const fn role_name(role: Role) -> &'static str {
     match role {
         Role::Leader => "leader",

@@ -1,10 +1,10 @@
-//! Health checks: liveness, readiness and detailed status of this node.
+//! Health checks: liveness, readiness, weight and metrics of this node.
 
 use axum::body::Body;
 use axum::extract::State;
 use axum::http::HeaderValue;
 use axum::http::header::CONTENT_TYPE;
-use axum::response::Response;
+use axum::response::{IntoResponse, Response};
 use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::HandlerResult;
 use mpss_api_base::api_state::ApiState;
@@ -13,10 +13,19 @@ use mpss_http::{ErrorCode, Problem, response};
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use super::cluster::role_name;
+use super::cluster::{are_followers_healthy, role_name};
+
+/// The weight of a leader whose followers can take the requests, in percent. Replication and the outbox cost a leader
+/// about as much as a follower spends on its replica and half of the requests.
+const LEADER_WEIGHT: u8 = 10;
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(live, HealthRead), route!(ready, HealthRead), route!(metrics, MetricsRead).unmasked()]
+    vec![
+        route!(live, HealthRead),
+        route!(ready, HealthRead),
+        route!(weight, HealthRead),
+        route!(metrics, MetricsRead).unmasked(),
+    ]
 }
 
 /// The result of a successful health check.
@@ -97,6 +106,28 @@ pub(crate) async fn ready(State(api): State<ApiState>) -> HandlerResult {
     Ok(response::found(&HealthResponse { status: "ready", role: role_name(role) }))
 }
 
+/// Weight for a load balancer.
+///
+/// Returns the share of requests that this node should get in relation to the others, as one line: `0%` if the
+/// readiness check fails, `10%` on the leader while it has at least two followers and all are reachable and up to date,
+/// and otherwise `100%`.
+#[utoipa::path(
+    get, path = "/health/weight", tag = "operation", operation_id = "weight",
+    responses((status = 200, description = "The weight", body = String, content_type = "text/plain")),
+)]
+pub(crate) async fn weight(State(api): State<ApiState>) -> Response {
+    let is_ready = ready(State(api.clone())).await.is_ok();
+    let status = api.context.replica.watch().borrow().clone();
+    let percent = if !is_ready {
+        0
+    } else if status.role == Role::Leader && are_followers_healthy(&status, &api.context.replica.contact()) {
+        LEADER_WEIGHT
+    } else {
+        100
+    };
+    format!("{percent}%\n").into_response()
+}
+
 /// Metrics in Prometheus' text format.
 #[utoipa::path(
     get, path = "/metrics", tag = "operation", operation_id = "metrics",
@@ -107,4 +138,40 @@ pub(crate) async fn metrics(State(api): State<ApiState>) -> Response {
     let media = HeaderValue::from_static("text/plain; version=0.0.4; charset=utf-8");
     response.headers_mut().insert(CONTENT_TYPE, media);
     response
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+    use std::time::Duration;
+
+    use mpss_cluster::{Contact, Member, ReplicaStatus};
+
+    use super::*;
+
+    #[test]
+    fn followers_are_healthy_only_if_two_are_reachable_and_up_to_date() {
+        for (voters, replicated, silent_s, expected) in
+            [(3, 5_000, 0, true), (3, 10, 0, false), (3, 5_000, 9, false), (2, 5_000, 0, false), (1, 5_000, 0, false)]
+        {
+            let member = Member { raft_address: String::new(), http_url: String::new() };
+            let status = ReplicaStatus {
+                node: 1,
+                role: Role::Leader,
+                term: 1,
+                leader: Some(1),
+                last_log: 5_000,
+                committed: 5_000,
+                applied: 5_000,
+                snapshot: 0,
+                first_log: 0,
+                voters: (1..=voters).map(|node| (node, member.clone())).collect(),
+                learners: BTreeMap::new(),
+                replicated: BTreeMap::from([(2, 5_000), (3, replicated)]),
+            };
+            let replicas = BTreeMap::from([(2, Duration::ZERO), (3, Duration::from_secs(silent_s))]);
+            let contact = Contact { has_leader: true, replicas, timeout: Duration::from_secs(1), clock_ahead_ms: 0 };
+            assert_eq!(are_followers_healthy(&status, &contact), expected, "{voters} {replicated} {silent_s}");
+        }
+    }
 }

@@ -116,6 +116,7 @@ fn published_operations_still_exist() {
         "get /v1/cluster",
         "get /healthz",
         "get /readyz",
+        "get /health/weight",
         "get /metrics",
         "get /openapi.json",
     ] {

@@ -15,6 +15,7 @@ async fn requests_over_the_limit_are_rejected_at_once_and_health_still_responds(
         assert_eq!((response.header("mpss-not-done"), response.header("retry-after")), (Some("1"), Some("1")));
         api.get("/healthz").await.is(200);
         api.get("/readyz").await.is(200);
+        assert_eq!(&*api.get("/health/weight").await.is(200).bytes, &b"100%\n"[..]);
         api.get("/metrics").await.is(200);
         api.get("/v1/cluster").await.problem(503, "busy");
     };
@@ -101,5 +102,6 @@ async fn stopped_replica_reports_that_it_is_stopped() {
         assert_eq!((response.status.as_u16(), response.header("mpss-not-done")), (503, Some("1")), "{path}");
         assert!(response.header("retry-after").is_some(), "{path}");
     }
+    assert_eq!(&*api.get("/health/weight").await.is(200).bytes, &b"0%\n"[..]);
     api.get("/").await.is(200);
 }
