@@ -91,6 +91,8 @@ pub(crate) struct Queue {
     disk_guard: Arc<DiskGuard>,
     /// Number of batches in flight.
     in_flight: AtomicUsize,
+    /// Number of commands that are in those batches.
+    commands_in_flight: AtomicUsize,
     refusing: AtomicBool,
     closed: AtomicBool,
 }
@@ -104,6 +106,7 @@ impl Queue {
             commands_max,
             disk_guard,
             in_flight: AtomicUsize::new(0),
+            commands_in_flight: AtomicUsize::new(0),
             refusing: AtomicBool::new(false),
             closed: AtomicBool::new(false),
         })
@@ -157,6 +160,7 @@ impl Queue {
         }
         if batch_len > 0 {
             self.in_flight.fetch_add(1, Ordering::AcqRel);
+            self.commands_in_flight.fetch_add(batch_len, Ordering::Relaxed);
         }
         waiting.drain(..batch_len).collect()
     }
@@ -168,8 +172,9 @@ impl Queue {
             && self.waiting.lock().len() < commands_max.min(GATHERED_COMMANDS_MAX)
     }
 
-    /// Records the completion of a batch.
-    fn batch_completed(&self) {
+    /// Records the completion of a batch of `commands` commands.
+    fn batch_completed(&self, commands: usize) {
+        self.commands_in_flight.fetch_sub(commands, Ordering::Relaxed);
         self.in_flight.fetch_sub(1, Ordering::AcqRel);
         self.batch_ready.notify_one();
     }
@@ -201,6 +206,11 @@ impl Queue {
     /// Rejects new commands; the queued ones are still proposed.
     pub(crate) fn refuse_more(&self) {
         self.refusing.store(true, Ordering::Release);
+    }
+
+    /// Returns the number of commands that are queued or in flight.
+    pub(crate) fn pending(&self) -> usize {
+        self.waiting.lock().len() + self.commands_in_flight.load(Ordering::Relaxed)
     }
 
     /// Returns `true` if all accepted commands have completed.
@@ -280,6 +290,7 @@ impl Proposer {
 
     /// Proposes or forwards a batch, and retries until all its commands have completed.
     async fn run_batch(&self, mut batch: Vec<QueuedCommand>, permit: OwnedSemaphorePermit) {
+        let commands = batch.len();
         let mut status = self.status.clone();
         loop {
             let now = self.clock.monotonic();
@@ -336,7 +347,7 @@ impl Proposer {
             }
         }
         drop(permit);
-        self.queue.batch_completed();
+        self.queue.batch_completed(commands);
     }
 
     /// Appends a batch to the local log. Returns the commands that had no effect and can be retried.

@@ -13,6 +13,8 @@ pub(crate) const KEYS: &[Key] = &[
     Key { path: "http.channel_certificate", kind: Kind::OneOf(&["off", "optional", "required"]) },
     number("http.handshakes_max", 1, 65_536, "handshakes"),
     number("http.requests_in_flight_max", 1, 1_000_000, "requests"),
+    number("http.requests_admitted_max", 1, 1_000_000, "requests"),
+    number("http.queue_delay_ms", 1, 60_000, "ms"),
     number("http.body_bytes_max", 1_024, 16_777_216, "bytes"),
     number("http.header_timeout_ms", 10, 60_000, "ms"),
     number("http.request_timeout_ms", 100, 600_000, "ms"),
@@ -41,8 +43,12 @@ pub struct HttpSettings {
     /// Maximum number of concurrent TLS handshakes per listener; a new one evicts the oldest of the busiest address.
     /// The header timeout applies to each.
     pub handshakes_max: usize,
-    /// Maximum number of concurrent requests; further requests get 503 immediately.
+    /// Maximum number of requests that run or wait; further requests get 503 immediately.
     pub requests_in_flight_max: usize,
+    /// Number of requests of clients and partners that run at once; further requests wait.
+    pub requests_admitted_max: usize,
+    /// Longest wait of a request, in ms, once requests have been waiting for ten times as long. It then gets 503.
+    pub queue_delay_ms: u64,
     /// Maximum size of a request body, in bytes.
     pub body_bytes_max: usize,
     /// Timeout for receiving the request headers, in ms.

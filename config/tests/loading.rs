@@ -49,7 +49,7 @@ fn defaults_have_the_documented_values() {
     let listener = &settings.http;
     assert_eq!(
         (listener.connections_max, listener.requests_in_flight_max, listener.body_bytes_max),
-        (4_096, 2_048, 65_536)
+        (4_096, 8_192, 65_536)
     );
     assert_eq!((listener.header_timeout_ms, listener.request_timeout_ms), (5_000, 15_000));
     assert_eq!(listener.subscriber_requests_per_second, 20);

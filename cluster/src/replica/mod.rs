@@ -296,6 +296,12 @@ impl Replica {
         self.inner.disk_guard.level() == SpaceLevel::Enough
     }
 
+    /// Returns the number of commands that were proposed at this replica, or forwarded to it, and have not completed.
+    #[must_use]
+    pub fn pending_commands(&self) -> usize {
+        self.inner.queue.pending()
+    }
+
     /// Returns the group clock, from which log time is taken.
     #[must_use]
     pub fn clock(&self) -> Arc<dyn Clock> {

@@ -17,6 +17,7 @@ use mpss_core::staff::StaffAuth;
 use mpss_domain::number_plan::NumberInfo;
 use mpss_domain::sps::admission::SettlementAccount;
 use mpss_domain::{Command, LogTime, Msisdn, Operator, ProvinceId, Reply};
+use mpss_http::admission::Admission;
 use mpss_http::in_flight::InFlight;
 use mpss_http::rate_limit::{RateLimiter, key_of};
 use mpss_http::{ErrorCode, Problem};
@@ -103,6 +104,8 @@ pub struct ApiParts {
     pub waits: InFlight,
     /// Counts requests in flight, except at the operator and metrics listeners.
     pub in_flight: InFlight,
+    /// The queue in which requests of clients and partners wait under load.
+    pub admission: Arc<Admission>,
     /// The serialized OpenAPI document.
     pub document: Bytes,
     /// The access rules of all endpoints.
@@ -158,6 +161,7 @@ impl ApiState {
             leader: LeaderLink::new(context.nodes.clone(), options.request_timeout),
             waits: InFlight::new(WAITS_MAX),
             in_flight: InFlight::new(options.requests_in_flight_max).counted_in(context.alarms.requests().clone()),
+            admission: Admission::of(&context),
             document,
             operations,
             nonces: Nonces::new(context.settings.sp.nonces_max),

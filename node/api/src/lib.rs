@@ -20,9 +20,9 @@ use mpss_api_base::{access, api_state, path_limits};
 use mpss_core::context::Context;
 use mpss_core::home::Home;
 use mpss_core::serving::Serving;
+use mpss_http::admission::Admission;
 use mpss_http::guard::{Guard, GuardConfig};
 use mpss_http::in_flight::InFlight;
-use mpss_http::pacer::Pacer;
 use mpss_http::route_metrics::RouteMetrics;
 use mpss_http::trace::RequestSampler;
 use mpss_http::{ErrorCode, Problem};
@@ -76,14 +76,16 @@ pub fn api(context: Context, home: Home, serving: Serving, options: HttpOptions)
 
 impl InProcessClient {
     /// Returns the router of one listener. Staff and monitoring have separate concurrency limits, so that a flood of
-    /// purchases does not lock them out.
+    /// purchases does not lock them out. Only clients and partners wait for admission.
     pub fn router_for(&self, listener: Listener) -> Router {
         let api = &self.state;
         let in_flight = match listener {
             Listener::Operator | Listener::Metrics => InFlight::new(api.options.requests_in_flight_max),
             Listener::Public | Listener::Sp | Listener::Forwarded | Listener::Development => api.in_flight.clone(),
         };
-        guarded(api, handlers().layer(from_fn_with_state((api.clone(), Some(listener)), access::admit)), in_flight)
+        let waits = matches!(listener, Listener::Public | Listener::Sp | Listener::Development);
+        let router = handlers().layer(from_fn_with_state((api.clone(), Some(listener)), access::admit));
+        guarded(api, router, in_flight, waits.then(|| Arc::clone(&api.admission)))
     }
 
     /// Returns the counter of requests in flight, excluding the operator and metrics listeners.
@@ -97,7 +99,7 @@ fn handlers() -> Router<ApiState> {
     ROUTES.router.clone().fallback(unknown_route).method_not_allowed_fallback(method_not_allowed)
 }
 
-fn guarded(api: &ApiState, router: Router<ApiState>, in_flight: InFlight) -> Router {
+fn guarded(api: &ApiState, router: Router<ApiState>, in_flight: InFlight, admission: Option<Arc<Admission>>) -> Router {
     let metrics = RouteMetrics::new(ROUTES.document.paths.paths.iter().flat_map(|(path, item)| {
         let methods = [
             (&item.get, Method::GET),
@@ -110,7 +112,7 @@ fn guarded(api: &ApiState, router: Router<ApiState>, in_flight: InFlight) -> Rou
     let guard = Guard(Arc::new(GuardConfig {
         clock: Arc::clone(&api.context.env.clock),
         in_flight,
-        pacer: Pacer::new(&api.context.env.spawner),
+        admission,
         timeout: api.options.request_timeout,
         body_timeout: api.options.body_timeout,
         metrics,

@@ -10,6 +10,8 @@ use mpss_runtime::Clock;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
 
+use crate::admission::PausedUntil;
+
 /// Minimum idle time before a connection may be evicted. Gives a new connection time to send its first request.
 const EVICTABLE_AFTER: Duration = Duration::from_millis(200);
 /// Minimum interval between scans for idle connections; evicted connections may still be closing.
@@ -156,6 +158,8 @@ pub(super) struct Progress {
     idle_from_ms: AtomicU64,
     eviction: Notify,
     is_authenticated: AtomicBool,
+    /// Set between a refusal and the next request.
+    pause: Mutex<Option<PausedUntil>>,
     bytes_since_response: AtomicU64,
     requests_started: AtomicU64,
     requests_finished: AtomicU64,
@@ -177,6 +181,7 @@ impl Progress {
             idle_from_ms,
             eviction: Notify::new(),
             is_authenticated: false.into(),
+            pause: Mutex::new(None),
             bytes_since_response,
             requests_started,
             requests_finished,
@@ -194,6 +199,11 @@ impl Progress {
     /// Records that `bytes` bytes were read from the client.
     pub(super) fn read(&self, bytes: u64) {
         self.bytes_since_response.fetch_add(bytes, Ordering::Relaxed);
+    }
+
+    /// Returns the pause that applies to the next request, if the previous one was refused.
+    pub(super) fn take_pause(&self) -> Option<PausedUntil> {
+        self.pause.lock().take()
     }
 
     /// Waits until the connection is chosen for eviction.
@@ -216,6 +226,11 @@ impl ActiveRequest {
     /// Marks the connection as authenticated.
     pub(super) fn mark_authenticated(&self) {
         self.0.is_authenticated.store(true, Ordering::Relaxed);
+    }
+
+    /// Makes `pause` apply to the connection's next request.
+    pub(super) fn pause_connection(&self, pause: PausedUntil) {
+        *self.0.pause.lock() = Some(pause);
     }
 
     pub(super) fn new(progress: &Arc<Progress>) -> Self {

@@ -1,8 +1,10 @@
-//! Middleware around every handler: limits requests in flight, enforces a timeout, and turns panics into responses.
+//! Middleware around every handler: limits and admits requests, enforces a timeout, and turns panics into responses.
 //!
 //! ```text
 //!  request ─▶ slot free? ─no─▶ 503 at once, not applied
 //!                 │yes
+//!                 ▼
+//!             admission ─waited too long─▶ 503, not applied
 //!                 ▼
 //!             handler ─▶ response                      counted, timed
 //!                 ├─ panic   ─▶ 500, logged
@@ -20,13 +22,13 @@ use axum::extract::{MatchedPath, Request};
 use axum::http::{HeaderMap, HeaderName, Method};
 use axum::response::{IntoResponse, Response};
 use futures::FutureExt;
-use mpss_runtime::Clock;
+use mpss_runtime::{Clock, NodeName};
 use mpss_traces::{Attribute, Span};
 use tower::{Layer, Service};
 use tracing::Instrument;
 
+use crate::admission::{Admission, PausedUntil};
 use crate::in_flight::InFlight;
-use crate::pacer::{PACING_THRESHOLD, Pacer};
 use crate::prefer::{WAIT_MAX, requested_wait};
 use crate::route_metrics::RouteMetrics;
 use crate::slow_body::Lease;
@@ -42,8 +44,8 @@ pub struct GuardConfig {
     pub clock: Arc<dyn Clock>,
     /// Counter and limit of requests in flight.
     pub in_flight: InFlight,
-    /// Queue that paces requests under load.
-    pub pacer: Pacer,
+    /// The queue in which requests wait under load; `None` if they never wait. Those of nodes bypass it.
+    pub admission: Option<Arc<Admission>>,
     /// Time for the handler. The request timeout is this plus `body_timeout`.
     pub timeout: Duration,
     /// Time for receiving the body.
@@ -96,7 +98,8 @@ where
         let route = request.extensions().get::<MatchedPath>().cloned();
         let slot = parts.in_flight.try_acquire();
         let exempt = EXEMPT_PATHS.contains(&request.uri().path());
-        let is_paced = !exempt && parts.in_flight.count() > PACING_THRESHOLD;
+        let may_wait = !exempt && request.extensions().get::<NodeName>().is_none();
+        let pause = request.extensions().get::<PausedUntil>().copied();
         if slot.is_none() && !exempt {
             let response = Problem::new(ErrorCode::Busy).into_response();
             parts.metrics.record(route.as_ref().map(MatchedPath::as_str), &method, 503, Duration::ZERO);
@@ -111,9 +114,27 @@ where
         // Unwind safe: a handler owns its data, and shared state is behind locks that do not poison.
         let handler = AssertUnwindSafe(self.inner.call(request)).catch_unwind();
         let work = async move {
-            let handler = std::pin::pin!(handler);
-            let mut handler =
-                std::pin::pin!(async { if is_paced { parts.pacer.run(handler).await } else { handler.await } });
+            let route = route.as_ref().map(MatchedPath::as_str);
+            let record = |status: u16| {
+                let elapsed = parts.clock.monotonic().saturating_sub(started);
+                parts.metrics.record(route, &method, status, elapsed);
+                if let Some(traced) = &traced {
+                    traced.set(Attribute::Status(status));
+                }
+                elapsed
+            };
+            let _place = match &parts.admission {
+                Some(admission) if may_wait => match admission.enter(started, pause).await {
+                    Ok(place) => Some(place),
+                    Err(refusal) => {
+                        parts.in_flight.count_shed();
+                        record(503);
+                        return Ok(refusal.into_response());
+                    }
+                },
+                _ => None,
+            };
+            let mut handler = std::pin::pin!(handler);
             // A handler that is ready at the first poll needs no timer.
             let result = match futures::poll!(&mut handler) {
                 Poll::Ready(result) => Some(result),
@@ -139,12 +160,7 @@ where
                 None => Problem::new(ErrorCode::DeadlinePassed).into_response(),
             };
             let status = response.status().as_u16();
-            let elapsed = parts.clock.monotonic().saturating_sub(started);
-            let route = route.as_ref().map(MatchedPath::as_str);
-            parts.metrics.record(route, &method, status, elapsed);
-            if let Some(traced) = traced {
-                traced.set(Attribute::Status(status));
-            }
+            let elapsed = record(status);
             // The span exists only at debug level, so the warning repeats method and route.
             // A 503 lasts as long as its cause, which is logged once; the metrics count the requests.
             if status >= 500 && status != 503 {
@@ -213,19 +229,22 @@ mod tests {
     use axum::body::Body;
     use axum::routing::{get, post};
     use mpss_runtime::real::{TokioClock, TokioSpawner};
-    use tokio::sync::watch;
     use tower::ServiceExt;
 
     fn guarded(deadline: Duration) -> (Router, InFlight) {
         guard(Router::new(), 1, deadline)
     }
 
+    /// With more than one slot, one request is admitted at a time.
     fn guard(router: Router, slots: usize, timeout: Duration) -> (Router, InFlight) {
         let in_flight = InFlight::new(slots);
+        let clock: Arc<dyn Clock> = Arc::new(TokioClock::new());
+        let (spawner, delay) = (Arc::new(TokioSpawner::new()), Duration::from_millis(50));
+        let admission = (slots > 1).then(|| Admission::new(clock.clone(), spawner, 1, delay, Box::new(|| 1)));
         let parts = GuardConfig {
-            clock: Arc::new(TokioClock::new()),
+            clock,
             in_flight: in_flight.clone(),
-            pacer: Pacer::new(&(Arc::new(TokioSpawner::new()) as _)),
+            admission,
             timeout,
             body_timeout: Duration::ZERO,
             metrics: RouteMetrics::new([("/panic", Method::GET)]),
@@ -291,27 +310,27 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn request_burst_does_not_delay_other_tasks() {
-        const MANY: usize = 2_000;
-        let (committed, waiting, finished) = (watch::Sender::new(false), watch::Sender::new(0), watch::Sender::new(0));
-        let counts = (committed.clone(), waiting.clone(), finished.clone());
-        let buy = post(async move || {
-            let (committed, waiting, finished) = counts;
-            waiting.send_modify(|count| *count += 1);
-            drop(committed.subscribe().wait_for(|is| *is).await);
-            finished.send_modify(|count| *count += 1);
-        });
-        let (router, _) = guard(Router::new().route("/buy", buy), MANY, Duration::from_secs(60));
-        let mut callers = tokio::task::JoinSet::new();
-        for router in std::iter::repeat_n(router, MANY) {
-            callers.spawn(async move { send(&router, "POST", "/buy", "60000").await.status() });
-        }
-        drop(waiting.subscribe().wait_for(|count| *count == MANY).await);
+    async fn overload_refuses_clients_without_effect_and_serves_nodes_and_health_checks() {
+        let (sender, mut received) = tokio::sync::mpsc::unbounded_channel();
+        let buy = post(async move |body: String| sender.send(body).expect("the test listens"));
+        let routes = Router::new().route("/buy", buy).route("/readyz", get(|| async { "ready" }));
+        let (router, in_flight) = guard(routes, 8, Duration::from_secs(60));
+        let mut stalled = Box::pin(send(&router, "POST", "/never", "60000"));
+        assert!(futures::poll!(&mut stalled).is_pending());
 
-        committed.send_replace(true);
-        let before_a_heartbeat: usize = tokio::spawn(async move { *finished.borrow() }).await.expect("it ends");
-        assert!(before_a_heartbeat <= MANY / 4, "{before_a_heartbeat} requests went first");
-        assert!(callers.join_all().await.iter().all(|status| *status == 200));
+        let refusal = send(&router, "POST", "/buy", "60000").await;
+        assert_eq!(refusal.status(), 503);
+        assert_eq!(refusal.headers()["retry-after"], "2");
+        assert_eq!(refusal.headers()["mpss-not-done"], "1");
+        assert!(refusal.extensions().get::<PausedUntil>().is_some());
+        assert!(received.try_recv().is_err(), "503 means not applied");
+
+        assert_eq!(send(&router, "GET", "/readyz", "60000").await.status(), 200);
+        let request = Request::post("/buy").extension(NodeName { province: 51, number: 1 }).body(Body::empty());
+        assert_eq!(router.clone().oneshot(request.expect("a request")).await.expect("never fails").status(), 200);
+        drop(stalled);
+        assert_eq!(send(&router, "POST", "/buy", "60000").await.status(), 200);
+        assert_eq!(in_flight.count(), 0);
     }
 
     #[tokio::test(start_paused = true)]

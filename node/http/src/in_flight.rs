@@ -1,4 +1,4 @@
-//! Load shedding: a limit on the number of requests in flight.
+//! A limit on the number of requests in flight, whether they run or wait. It bounds their memory.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -37,9 +37,14 @@ impl InFlight {
             Some(InFlightSlot(Arc::clone(&self.count)))
         } else {
             self.count.fetch_sub(1, Ordering::AcqRel);
-            self.totals.iter().for_each(|totals| totals.count_shed());
+            self.count_shed();
             None
         }
+    }
+
+    /// Counts a rejection because of overload.
+    pub(crate) fn count_shed(&self) {
+        self.totals.iter().for_each(|totals| totals.count_shed());
     }
 
     /// Returns the number of requests in flight.

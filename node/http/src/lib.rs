@@ -1,15 +1,16 @@
 //! The HTTP layer that all listeners share: server, limits, request validation and problem documents.
 //!
 //! ```text
-//!  socket ─▶ serve (connection limit, header timeout) ─▶ guard (in-flight limit, timeout, panics) ─▶ handler
+//!  socket ─▶ serve (connection limit, header timeout) ─▶ guard (admission, timeout, panics) ─▶ handler
 //! ```
 //!
-//! Under overload a request is rejected before it has any effect. Every error response says whether the request may
-//! have been applied.
+//! Under overload a request waits, or is rejected before it has any effect. Every error response says whether the
+//! request may have been applied.
 
 #![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests do not run in the simulator"))]
 
 pub mod accept;
+pub mod admission;
 pub mod approval;
 pub mod body;
 mod connection_limit;
@@ -20,7 +21,6 @@ mod framing;
 pub mod guard;
 pub mod in_flight;
 pub mod local_only;
-pub mod pacer;
 pub mod percent;
 pub mod prefer;
 pub mod problem;

@@ -23,6 +23,7 @@ use tokio::sync::watch;
 use tower::Service;
 
 use crate::accept::{Accept, Authenticated, RemoteEnd, address_key};
+use crate::admission::PausedUntil;
 use crate::connection_limit::{ActiveRequest, ConnectionLimit, Progress, Slot};
 use crate::framing::FramingScanner;
 use crate::local_only::is_local;
@@ -180,6 +181,9 @@ async fn connection<S: AsyncRead + AsyncWrite + Send + Unpin + 'static>(
             if let Some(from) = other_end.address {
                 request.extensions_mut().insert(from);
             }
+            if let Some(pause) = progress.take_pause() {
+                request.extensions_mut().insert(pause);
+            }
             let mut request = request.map(Body::new);
             let unread = SharedBody::if_large(request.body_mut());
             let response = if is_ambiguous.load(Ordering::Relaxed) && request.headers().contains_key(TRANSFER_ENCODING)
@@ -198,6 +202,9 @@ async fn connection<S: AsyncRead + AsyncWrite + Send + Unpin + 'static>(
                 };
                 if response.as_ref().is_ok_and(|response| response.extensions().get::<Authenticated>().is_some()) {
                     active.mark_authenticated();
+                }
+                if let Some(pause) = response.as_ref().ok().and_then(|sent| sent.extensions().get::<PausedUntil>()) {
+                    active.pause_connection(*pause);
                 }
                 if let Some(unread) = unread {
                     tokio::select! {

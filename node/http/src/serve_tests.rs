@@ -89,6 +89,22 @@ async fn closed(stream: &mut TcpStream) {
 const GET: &[u8] = b"GET / HTTP/1.1\r\nhost: n\r\n\r\n";
 
 #[tokio::test(start_paused = true)]
+async fn pause_of_a_refusal_applies_to_the_next_request_of_its_connection_only() {
+    let handler = get(async |request: Request| {
+        let text = if request.extensions().get::<PausedUntil>().is_some() { "paused." } else { "new." };
+        (axum::Extension(PausedUntil(Duration::MAX)), text)
+    });
+    let server = open(Router::new().route("/", handler), |_| {}).await;
+    for _ in 0..2 {
+        let mut stream = connect(&server).await;
+        for expected in ["new.", "paused."] {
+            stream.write_all(GET).await.unwrap();
+            assert!(read_until(&mut stream, ".").await.ends_with(expected));
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn keep_alive_connection_serves_several_requests() {
     let server = open(hello(), |_| {}).await;
     let mut stream = connect(&server).await;

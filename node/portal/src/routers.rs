@@ -15,7 +15,6 @@ use mpss_core::context::Context;
 use mpss_http::body::BodyLimits;
 use mpss_http::guard::{Guard, GuardConfig};
 use mpss_http::in_flight::InFlight;
-use mpss_http::pacer::Pacer;
 use mpss_http::rate_limit::RateLimiter;
 use mpss_http::route_metrics::RouteMetrics;
 use mpss_http::trace::RequestSampler;
@@ -92,7 +91,7 @@ fn router_of(site: Site, context: Context, api: InProcessClient, help: Knowledge
     let guard = Guard(Arc::new(GuardConfig {
         clock: Arc::clone(&context.env.clock),
         in_flight: in_flight.clone(),
-        pacer: Pacer::new(&context.env.spawner),
+        admission: None,
         timeout: Duration::from_millis(listener.request_timeout_ms),
         body_timeout,
         metrics: RouteMetrics::new(metrics),

@@ -32,10 +32,10 @@ use mpss_gateways::parlay_x::names::{Family, Interface, Namespaces};
 use mpss_gateways::parlay_x::{NOTIFY_HEADER, REQUEST_HEADER};
 use mpss_gateways::soap::{Envelope, in_envelope};
 use mpss_http::accept::{OverTls, RemoteAddress, address_key};
+use mpss_http::admission::Admission;
 use mpss_http::body::{BodyLimits, read_body};
 use mpss_http::guard::{Guard, GuardConfig};
 use mpss_http::in_flight::InFlight;
-use mpss_http::pacer::Pacer;
 use mpss_http::problem::PROBLEM_JSON;
 use mpss_http::rate_limit::{RateLimiter, key_of};
 use mpss_http::route_metrics::RouteMetrics;
@@ -111,7 +111,7 @@ fn router_with(
     let guard = Guard(Arc::new(GuardConfig {
         clock: Arc::clone(&context.env.clock),
         in_flight: in_flight.clone(),
-        pacer: Pacer::new(&context.env.spawner),
+        admission: Some(Admission::of(&context)),
         timeout: isag.confirm_timeout() + Duration::from_millis(http.request_timeout_ms),
         body_timeout,
         metrics: RouteMetrics::new([(PATH, Method::GET), (PATH, Method::POST)]),
@@ -143,7 +143,12 @@ async fn as_fault(response: Response) -> Response {
         StatusCode::GATEWAY_TIMEOUT => unknown(),
         _ => Code::Service.with(["internal"]),
     };
-    fault_response(&fault, Namespaces::served(Family::ParlayX))
+    let mut rendered = fault_response(&fault, Namespaces::served(Family::ParlayX));
+    // A refusal pauses its connection for as long as it states.
+    let (mut original, _) = response.into_parts();
+    rendered.headers_mut().extend(original.headers.remove(RETRY_AFTER).map(|seconds| (RETRY_AFTER, seconds)));
+    *rendered.extensions_mut() = original.extensions;
+    rendered
 }
 
 fn fault_response(fault: &Fault, names: Namespaces) -> Response {

@@ -62,7 +62,6 @@ use mpss_domain::{
 use mpss_http::body::{BodyLimits, read_body};
 use mpss_http::guard::{Guard, GuardConfig};
 use mpss_http::in_flight::InFlight;
-use mpss_http::pacer::Pacer;
 use mpss_http::rate_limit::RateLimiter;
 use mpss_http::route_metrics::RouteMetrics;
 use mpss_http::trace::RequestSampler;
@@ -155,7 +154,7 @@ pub fn router(context: Context, home: Home) -> (Router, InFlight) {
     let guard = Guard(Arc::new(GuardConfig {
         clock: Arc::clone(&context.env.clock),
         in_flight: in_flight.clone(),
-        pacer: Pacer::new(&context.env.spawner),
+        admission: None,
         timeout: Duration::from_millis(settings.request_timeout_ms),
         body_timeout,
         metrics: RouteMetrics::new(routes),
