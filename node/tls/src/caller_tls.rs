@@ -71,6 +71,10 @@ impl Handshake for CallerTls {
     fn limits(&self) -> HandshakeLimits {
         self.limits
     }
+
+    fn is_rationed(&self) -> bool {
+        true
+    }
 }
 
 /// Selects the node's certificate for the province's internal names, and the operator's for all others.

@@ -5,11 +5,13 @@ use std::collections::{BTreeMap, VecDeque};
 use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::{AbortHandle, JoinSet};
+use tokio::time::Instant;
 
 use crate::{BoxFuture, NodeName};
 
@@ -51,6 +53,11 @@ pub trait Handshake: Send + Sync + 'static {
     fn limits(&self) -> HandshakeLimits {
         HandshakeLimits { timeout: Duration::from_secs(5), pending_max: 256 }
     }
+
+    /// Returns `true` if incoming handshakes may use only a quarter of the worker threads' time.
+    fn is_rationed(&self) -> bool {
+        false
+    }
 }
 
 /// Limits on the handshakes of an [`Acceptor`].
@@ -89,6 +96,52 @@ pub(crate) fn close_when_silent(socket: &TcpStream) -> io::Result<()> {
     socket.set_tcp_user_timeout(Some(SILENCE_MAX))
 }
 
+/// The time that the handshakes of one listener may use. While it is spent, new clients wait in the kernel's queue.
+struct Ration {
+    /// Time that handshakes have used since the last call of `available`, in µs.
+    used_us: Arc<AtomicU64>,
+    /// The time at which the listener's share will have covered all handshakes so far.
+    covered_at: Instant,
+}
+
+impl Ration {
+    /// Handshakes get one in this many parts of the worker threads' time.
+    const PARTS: u64 = 4;
+    /// A burst may use the share of this much time in advance.
+    const ADVANCE: Duration = Duration::from_secs(2);
+    /// The most that one poll counts for. A longer one was probably preempted.
+    const POLL_US_MAX: u128 = 2_000;
+
+    fn new() -> Self {
+        Self { used_us: Arc::default(), covered_at: Instant::now() }
+    }
+
+    /// Waits until another handshake may start. Cancel-safe.
+    async fn available(&mut self) {
+        let workers = tokio::runtime::Handle::current().metrics().num_workers() as u64;
+        let used = Duration::from_micros(self.used_us.swap(0, Ordering::Relaxed) * Self::PARTS / workers);
+        let now = Instant::now();
+        self.covered_at = self.covered_at.max(now) + used;
+        let wait = self.covered_at.duration_since(now).saturating_sub(Self::ADVANCE);
+        if !wait.is_zero() {
+            tokio::time::sleep(wait).await;
+        }
+    }
+
+    /// Runs `work`, and adds the duration of its polls to `used_us`.
+    async fn measure<T>(used_us: Option<Arc<AtomicU64>>, mut work: BoxFuture<'_, T>) -> T {
+        std::future::poll_fn(|context| {
+            let start = Instant::now();
+            let polled = work.as_mut().poll(context);
+            if let Some(used_us) = &used_us {
+                used_us.fetch_add(start.elapsed().as_micros().min(Self::POLL_US_MAX) as u64, Ordering::Relaxed);
+            }
+            polled
+        })
+        .await
+    }
+}
+
 /// A listener that yields connections after their handshake. Each handshake runs in its own task, so a stalled peer
 /// neither delays others nor counts against the server's connection limit.
 pub struct Acceptor {
@@ -97,6 +150,7 @@ pub struct Acceptor {
     pending: JoinSet<Option<(AcceptedConnection, SocketAddr)>>,
     /// The pending handshakes, each with its [`address_key`].
     oldest_first: VecDeque<(u64, AbortHandle)>,
+    ration: Ration,
     /// Whether [`close_when_silent`] applies to its connections.
     pub(crate) closes_when_silent: bool,
 }
@@ -105,7 +159,14 @@ impl Acceptor {
     /// Wraps `listener`, running `handshake` on each connection.
     #[must_use]
     pub fn new(listener: TcpListener, handshake: Arc<dyn Handshake>) -> Self {
-        Self { listener, handshake, pending: JoinSet::new(), oldest_first: VecDeque::new(), closes_when_silent: false }
+        Self {
+            listener,
+            handshake,
+            pending: JoinSet::new(),
+            oldest_first: VecDeque::new(),
+            ration: Ration::new(),
+            closes_when_silent: false,
+        }
     }
 
     /// Returns the next connection that completes its handshake. Cancel-safe.
@@ -122,6 +183,11 @@ impl Acceptor {
     /// Returns the listener's errors.
     pub async fn accept_from(&mut self) -> io::Result<(AcceptedConnection, SocketAddr)> {
         loop {
+            let (ration, listener) = (&mut self.ration, &self.listener);
+            let next = async move {
+                ration.available().await;
+                listener.accept().await
+            };
             tokio::select! {
                 biased;
                 Some(finished) = self.pending.join_next() => {
@@ -129,7 +195,7 @@ impl Acceptor {
                         return Ok(connection);
                     }
                 }
-                accepted = self.listener.accept() => self.start_handshake(accepted?),
+                accepted = next => self.start_handshake(accepted?),
             }
         }
     }
@@ -137,13 +203,15 @@ impl Acceptor {
     fn start_handshake(&mut self, (socket, address): (TcpStream, SocketAddr)) {
         let handshake = self.handshake.clone();
         let (bounds, closes_when_silent) = (handshake.limits(), self.closes_when_silent);
+        let used_us = handshake.is_rationed().then(|| Arc::clone(&self.ration.used_us));
         let task = self.pending.spawn(async move {
             // Nagle's algorithm would delay small writes by up to 40 ms.
             socket.set_nodelay(true).ok()?;
             if closes_when_silent {
                 close_when_silent(&socket).ok()?;
             }
-            tokio::time::timeout(bounds.timeout, handshake.accept(socket)).await.ok()?.ok().zip(Some(address))
+            let accepted = Ration::measure(used_us, handshake.accept(socket));
+            tokio::time::timeout(bounds.timeout, accepted).await.ok()?.ok().zip(Some(address))
         });
         self.oldest_first.retain(|(_, task)| !task.is_finished());
         self.oldest_first.push_back((address_key(Some(address.ip())), task));
@@ -173,5 +241,22 @@ pub fn address_key(address: Option<IpAddr>) -> u64 {
         Some(IpAddr::V4(address)) => address.to_bits().into(),
         Some(IpAddr::V6(address)) => !(address.to_bits() >> 64) as u64,
         None => u64::MAX,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn handshakes_beyond_a_burst_get_a_quarter_of_the_time() {
+        let (mut ration, start) = (Ration::new(), Instant::now());
+        for (handshakes, seconds) in [(500, 0), (1_100, 4)] {
+            for _ in 0..handshakes {
+                ration.available().await;
+                ration.used_us.fetch_add(1_000, Ordering::Relaxed);
+            }
+            assert_eq!(start.elapsed().as_secs(), seconds);
+        }
     }
 }
