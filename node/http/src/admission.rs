@@ -10,7 +10,7 @@
 //! ```
 //!
 //! A request that is no longer recent may be waiting for anything: an event, its body, another province. Such requests
-//! occupy only as many places as the replica has pending commands, so they keep others out only if the log is congested.
+//! occupy only as many places as the replica has pending commands, so they keep others out only if the log is busy.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -247,7 +247,8 @@ mod tests {
                 Duration::from_millis(50),
                 Box::new(move || count.load(Relaxed)),
             );
-            Arc::new(Self { admission, pending, log: Semaphore::new(20), accepted: 0.into(), refused: 0.into() })
+            let (accepted, refused) = Default::default();
+            Arc::new(Self { admission, pending, log: Semaphore::new(20), accepted, refused })
         }
 
         fn now(&self) -> Duration {

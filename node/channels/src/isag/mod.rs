@@ -145,8 +145,10 @@ async fn as_fault(response: Response) -> Response {
     };
     let mut rendered = fault_response(&fault, Namespaces::served(Family::ParlayX));
     // A refusal pauses its connection for as long as it states.
-    let (mut original, _) = response.into_parts();
-    rendered.headers_mut().extend(original.headers.remove(RETRY_AFTER).map(|seconds| (RETRY_AFTER, seconds)));
+    let (original, _) = response.into_parts();
+    if let Some(seconds) = original.headers.get(RETRY_AFTER) {
+        rendered.headers_mut().insert(RETRY_AFTER, seconds.clone());
+    }
     *rendered.extensions_mut() = original.extensions;
     rendered
 }
