@@ -502,6 +502,7 @@ mod tests {
             encrypted_password: Some(EncryptedPasswordMessage {
                 key_version: 2,
                 encapsulated: "ab".into(),
+                number: 7,
                 ciphertext: "cd".into(),
             }),
             payment_code: None,
@@ -509,7 +510,7 @@ mod tests {
             confirmation: None,
             at_sign: false,
         };
-        let text = r#"{"payment_id":"P20260101120000000-44-00001","order_id":"O20260101120000000-44-00001","serving":"44","msisdn":"18912345678","epoch":3,"scope":"roaming","location":"44","account_kind":"virtual","amount_fen":1230,"title":"彩票","encrypted_password":{"key_version":2,"encapsulated":"ab","ciphertext":"cd"}}"#;
+        let text = r#"{"payment_id":"P20260101120000000-44-00001","order_id":"O20260101120000000-44-00001","serving":"44","msisdn":"18912345678","epoch":3,"scope":"roaming","location":"44","account_kind":"virtual","amount_fen":1230,"title":"彩票","encrypted_password":{"key_version":2,"encapsulated":"ab","number":7,"ciphertext":"cd"}}"#;
         assert_eq!(encode(&payment), text);
         assert_eq!(decode::<PaymentMessage>(text.as_bytes()).as_ref(), Ok(&payment));
         let by_code = PaymentMessage {
@@ -525,13 +526,15 @@ mod tests {
             ..payment
         };
         let of_bill = r#""bill":{"customer":"00112233445566778899aabbccddeeff"}"#;
-        let of_bill =
-            text.replace(r#""encrypted_password":{"key_version":2,"encapsulated":"ab","ciphertext":"cd"}"#, of_bill);
+        let of_bill = text.replace(
+            r#""encrypted_password":{"key_version":2,"encapsulated":"ab","number":7,"ciphertext":"cd"}"#,
+            of_bill,
+        );
         assert_eq!(encode(&bill), of_bill);
         assert_eq!(decode::<PaymentMessage>(of_bill.as_bytes()), Ok(bill));
         let text = text.replace(r#""account_kind":"virtual""#, r#""account_id":"A20260101120000000-51-00001""#);
         let text = text.replace(
-            r#""encrypted_password":{"key_version":2,"encapsulated":"ab","ciphertext":"cd"}"#,
+            r#""encrypted_password":{"key_version":2,"encapsulated":"ab","number":7,"ciphertext":"cd"}"#,
             r#""payment_code":"515101234567890124""#,
         );
         assert_eq!(encode(&by_code), text);
@@ -583,6 +586,7 @@ mod tests {
             encrypted_password: Some(EncryptedPasswordMessage {
                 key_version: 2,
                 encapsulated: "ab".into(),
+                number: 7,
                 ciphertext: "908172".into(),
             }),
             payment_code: Some("514401234567890124".into()),

@@ -2,8 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
-/// A payment password encrypted to the home province: HPKE (RFC 9180) in base mode with X25519, HKDF-SHA-256 and
-/// ChaCha20-Poly1305.
+/// A payment password encrypted to the home province, with ChaCha20-Poly1305 and a single-use key that is exported from
+/// an HPKE context (RFC 9180, base mode, X25519, HKDF-SHA-256).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct EncryptedPasswordMessage {
@@ -11,6 +11,8 @@ pub struct EncryptedPasswordMessage {
     pub key_version: u16,
     /// The encapsulated key: 64 hexadecimal digits.
     pub encapsulated: String,
+    /// Number of the key within the context; its byte is the exporter context.
+    pub number: u8,
     /// The six encrypted digits and the authentication tag: 44 hexadecimal digits.
     pub ciphertext: String,
 }
@@ -31,8 +33,9 @@ mod tests {
 
     #[test]
     fn encrypted_password_encoding_is_stable() {
-        let message = EncryptedPasswordMessage { key_version: 2, encapsulated: "ab".into(), ciphertext: "cd".into() };
-        let text = r#"{"key_version":2,"encapsulated":"ab","ciphertext":"cd"}"#;
+        let message =
+            EncryptedPasswordMessage { key_version: 2, encapsulated: "ab".into(), number: 7, ciphertext: "cd".into() };
+        let text = r#"{"key_version":2,"encapsulated":"ab","number":7,"ciphertext":"cd"}"#;
         assert_eq!(encode(&message), text);
         assert_eq!(decode::<EncryptedPasswordMessage>(text.as_bytes()), Ok(message));
         let key = PeerResult::EncryptionKey(EncryptionKeyMessage { version: 2, public_key: "ef".into() });

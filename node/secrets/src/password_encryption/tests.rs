@@ -58,10 +58,26 @@ fn ciphertexts_differ_and_hide_password() {
     let key = HomeKey::read(&keys(&[1], 0).active_public_key().unwrap()).unwrap();
     let encrypt = || key.encrypt(&password("838291"), &for_payment(1), &OsRandom).unwrap();
     let (one, other) = (encrypt(), encrypt());
-    assert_ne!(one.encapsulated, other.encapsulated);
+    assert_ne!(one.number, other.number);
     assert_ne!(one.ciphertext, other.ciphertext);
     assert_eq!((one.encapsulated.len(), one.ciphertext.len()), (64, 44));
     assert!(!format!("{one:?}").contains("838291"));
+}
+
+#[test]
+fn many_passwords_share_few_key_agreements_and_no_key() {
+    let home = keys(&[1], 0);
+    let key = HomeKey::read(&home.active_public_key().unwrap()).unwrap();
+    let encrypt = |serial| (serial, key.clone().encrypt(&password("838291"), &for_payment(serial), &OsRandom).unwrap());
+    let all: Vec<_> = (1..=300_u16).map(encrypt).collect();
+    let used: std::collections::BTreeSet<_> = all.iter().map(|(_, one)| (&one.encapsulated, one.number)).collect();
+    assert_eq!(used.len(), 300);
+    assert_eq!(key.series.lock().keys.len(), 3 * 128 - 300, "a used key is gone");
+    for (serial, encrypted) in all.iter().rev() {
+        assert_eq!(home.decrypt(encrypted, &for_payment(*serial)).unwrap().reveal(), "838291");
+        assert!(home.decrypt(encrypted, &for_payment(serial + 1)).is_err(), "moved to another payment of the series");
+    }
+    assert_eq!(home.keys[0].receivers.lock().len(), 3);
 }
 
 #[test]
@@ -82,6 +98,7 @@ fn corrupt_ciphertext_fails_without_panic() {
     for damaged in [
         with(flipped(&whole.encapsulated), whole.ciphertext.clone()),
         with(whole.encapsulated.clone(), flipped(&whole.ciphertext)),
+        EncryptedPasswordMessage { number: whole.number - 1, ..whole.clone() },
         with(String::new(), whole.ciphertext.clone()),
         with(whole.encapsulated.clone(), String::new()),
         with("0".repeat(64), whole.ciphertext.clone()),
@@ -95,22 +112,9 @@ fn corrupt_ciphertext_fails_without_panic() {
 #[test]
 fn plaintext_other_than_six_digits_is_rejected() {
     let home = keys(&[1], 0);
-    let public = hex::decode(home.active_public_key().unwrap().public_key).unwrap();
+    let key = HomeKey::read(&home.active_public_key().unwrap()).unwrap();
     for text in [&b"83829a"[..], b"", b"8382911", &[0xff; 6]] {
-        let (encapsulated, ciphertext) = hpke::single_shot_seal_with_rng::<ChaCha20Poly1305, HkdfSha256, Kem>(
-            &OpModeS::Base,
-            &PublicKey::from_bytes(&public).unwrap(),
-            INFO,
-            text,
-            &for_payment(1).bytes(),
-            &mut RngAdapter(&OsRandom),
-        )
-        .unwrap();
-        let encrypted = EncryptedPasswordMessage {
-            key_version: 1,
-            encapsulated: hex::encode(encapsulated.to_bytes()),
-            ciphertext: hex::encode(ciphertext),
-        };
+        let encrypted = key.encrypt_bytes(text, &for_payment(1), &OsRandom).unwrap();
         assert_eq!(home.decrypt(&encrypted, &for_payment(1)).unwrap_err(), PasswordDecryptError::WrongBinding);
     }
 }
