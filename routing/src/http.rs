@@ -9,11 +9,13 @@ use arc_swap::ArcSwap;
 use bytes::{Bytes, BytesMut};
 use mpss_domain::ProvinceId;
 use mpss_runtime::real::TokioClock;
-use mpss_runtime::{BoxFuture, Clock};
+use mpss_runtime::{BoxFuture, Clock, Spawner};
+use parking_lot::Mutex;
 
+use crate::batch::Queue;
 use crate::peer::{PeerApi, PeerCall, PeerError, PeerReply, PeerTransport};
 use crate::response::is_not_done;
-use crate::wire::{FORWARDED_PATH, FORWARDED_REQUEST_HEADER};
+use crate::wire::{FORWARDED_PATH, FORWARDED_REQUEST_HEADER, moves_money};
 
 /// Maximum size of a response body, in bytes. A forwarded request can return an attachment of 5 MiB.
 pub const REPLY_BYTES_MAX: usize = 6 * 1024 * 1024;
@@ -27,6 +29,16 @@ const IDLE_MAX: Duration = Duration::from_secs(3);
 
 /// Maximum number of idle connections per node.
 const IDLE_CONNECTIONS_MAX: usize = 64;
+
+/// Time for which batches go to one node of a province before it is the next one's turn, in ms. Turns by call would
+/// split every batch.
+const TURN_MS: u128 = 200;
+
+/// Time for which a node that has failed gets no turn.
+const AVOIDED_FOR: Duration = Duration::from_secs(30);
+
+/// Receives the chunks of a response body as they arrive.
+pub type BodySink = tokio::sync::mpsc::UnboundedSender<Bytes>;
 
 /// Base URLs of the inter-province API of each node of one province.
 pub type ProvinceUrls = Vec<String>;
@@ -51,6 +63,27 @@ pub trait NodeLink: Send + Sync + 'static {
     ) -> BoxFuture<'a, Result<PeerReply, NoReply>> {
         self.send(url, call, deadline)
     }
+
+    /// Like [`Self::send_to_province`], but the body of a 200 response goes to `sink` instead of into the reply. The
+    /// default implementation waits for the whole body.
+    fn stream_from_province<'a>(
+        &'a self,
+        province: ProvinceId,
+        url: &'a str,
+        call: &'a PeerCall,
+        deadline: Duration,
+        sink: BodySink,
+    ) -> BoxFuture<'a, Result<PeerReply, NoReply>> {
+        let sent = self.send_to_province(province, url, call, deadline);
+        Box::pin(async move {
+            let mut reply = sent.await?;
+            if reply.status == 200 {
+                // The receiver may be gone.
+                let _ = sink.send(std::mem::take(&mut reply.body));
+            }
+            Ok(reply)
+        })
+    }
 }
 
 /// HTTP links to all provinces. Cheap to clone; the clones share connections and addresses.
@@ -58,15 +91,54 @@ pub trait NodeLink: Send + Sync + 'static {
 pub struct HttpPeers {
     link: Arc<dyn NodeLink>,
     clock: Arc<dyn Clock>,
+    /// Runs the batches. Without it, each call is a request of its own.
+    spawner: Option<Arc<dyn Spawner>>,
     provinces: Arc<ArcSwap<BTreeMap<ProvinceId, Nodes>>>,
 }
 
 /// The nodes of a province, and which to try first.
-#[derive(Debug)]
 struct Nodes {
     urls: Vec<String>,
-    /// Index of the node that the next call tries first.
+    /// The queue of each node; empty if calls are not batched.
+    queues: Vec<Arc<Queue>>,
+    /// Index of the node that the next call outside a batch tries first.
     first: AtomicUsize,
+    /// For each node, the monotonic time until which it gets no turn.
+    avoided_until: Mutex<Vec<Duration>>,
+}
+
+impl Nodes {
+    /// Returns the node whose turn it is. If all have failed recently, returns the one that failed first.
+    fn turn(&self, now: Duration) -> usize {
+        let avoided_until = self.avoided_until.lock();
+        let count = avoided_until.len();
+        let start = usize::try_from(now.as_millis() / TURN_MS % count as u128).unwrap_or_default();
+        let nodes = (start..start + count).map(|node| node % count);
+        nodes.min_by_key(|node| avoided_until[*node].max(now)).unwrap_or_default()
+    }
+}
+
+/// Suspends a node's turns when dropped, unless the node has responded. A caller whose own timer fires first drops the
+/// call, and that must count too.
+struct Failure<'a> {
+    nodes: &'a Nodes,
+    node: usize,
+    clock: &'a dyn Clock,
+    has_failed: bool,
+}
+
+impl Failure<'_> {
+    const fn dismiss(&mut self) {
+        self.has_failed = false;
+    }
+}
+
+impl Drop for Failure<'_> {
+    fn drop(&mut self) {
+        if self.has_failed {
+            self.nodes.avoided_until.lock()[self.node] = self.clock.monotonic() + AVOIDED_FOR;
+        }
+    }
 }
 
 /// Why a node gave no response.
@@ -91,12 +163,43 @@ impl HttpPeers {
     /// Creates links to `provinces` over `link`.
     #[must_use]
     pub fn over(link: Arc<dyn NodeLink>, clock: Arc<dyn Clock>, provinces: BTreeMap<ProvinceId, ProvinceUrls>) -> Self {
-        Self { link, clock, provinces: Arc::new(ArcSwap::from_pointee(nodes(provinces))) }
+        let peers = Self { link, clock, spawner: None, provinces: Arc::default() };
+        peers.set_provinces(provinces);
+        peers
+    }
+
+    /// Gathers the calls that move money into batches, and spreads these over the nodes of a province. A province
+    /// that checks signatures accepts such calls in no other way.
+    #[must_use]
+    pub fn with_batches(self, spawner: Arc<dyn Spawner>) -> Self {
+        let peers = Self { spawner: Some(spawner), ..self };
+        peers.set_provinces(peers.provinces());
+        peers
     }
 
     /// Replaces all addresses. Calls in flight keep using the old ones.
     pub fn set_provinces(&self, provinces: BTreeMap<ProvinceId, ProvinceUrls>) {
-        self.provinces.store(Arc::new(nodes(provinces)));
+        let provinces = provinces.into_iter().map(|(province, urls)| (province, self.nodes(province, urls)));
+        self.provinces.store(Arc::new(provinces.collect()));
+    }
+
+    fn nodes(&self, province: ProvinceId, urls: ProvinceUrls) -> Nodes {
+        let queue = |url: &String| {
+            Some(Arc::new(Queue {
+                link: Arc::clone(&self.link),
+                clock: Arc::clone(&self.clock),
+                spawner: self.spawner.clone()?,
+                province,
+                url: url.clone(),
+                waiting: Mutex::default(),
+            }))
+        };
+        Nodes {
+            queues: urls.iter().filter_map(queue).collect(),
+            first: AtomicUsize::new(0),
+            avoided_until: Mutex::new(vec![Duration::ZERO; urls.len()]),
+            urls,
+        }
     }
 
     /// Returns the addresses of all provinces.
@@ -123,7 +226,8 @@ impl HttpPeers {
         if nodes.urls.is_empty() {
             return Err(PeerError::NotConnected(province));
         }
-        let first = nodes.first.load(Ordering::Relaxed);
+        let is_batched = !nodes.queues.is_empty() && moves_money(&call.method, &call.path);
+        let first = if is_batched { nodes.turn(self.clock.monotonic()) } else { nodes.first.load(Ordering::Relaxed) };
         let mut not_done = None;
         for turn in 0..nodes.urls.len() {
             let node = (first + turn) % nodes.urls.len();
@@ -131,11 +235,20 @@ impl HttpPeers {
             if left.is_zero() {
                 break;
             }
-            match self.link.send_to_province(province, &nodes.urls[node], &call, left).await {
+            let mut failure = Failure { nodes, node, clock: &*self.clock, has_failed: is_batched };
+            let sent = if is_batched {
+                nodes.queues[node].send(&call, left).await
+            } else {
+                self.link.send_to_province(province, &nodes.urls[node], &call, left).await
+            };
+            match sent {
                 // The node has no leader, is shutting down or is overloaded; another node may succeed.
                 Ok(reply) if reply.status == 503 && is_not_done(&reply) => not_done = Some(reply),
                 Ok(reply) => {
-                    nodes.first.store(node, Ordering::Relaxed);
+                    failure.dismiss();
+                    if !is_batched {
+                        nodes.first.store(node, Ordering::Relaxed);
+                    }
                     return Ok(reply);
                 }
                 Err(NoReply::NotSent) => {}
@@ -192,7 +305,13 @@ pub fn client_builder() -> reqwest::ClientBuilder {
 struct Sockets(reqwest::Client, FailureCallback);
 
 impl Sockets {
-    async fn send(&self, url: &str, call: &PeerCall, deadline: Duration) -> Result<PeerReply, NoReply> {
+    async fn request(
+        &self,
+        url: &str,
+        call: &PeerCall,
+        deadline: Duration,
+        sink: Option<BodySink>,
+    ) -> Result<PeerReply, NoReply> {
         // A path that does not begin with a slash could name another host.
         let method = reqwest::Method::from_bytes(call.method.as_bytes()).ok().filter(|_| call.path.starts_with('/'));
         let Some(method) = method else {
@@ -209,7 +328,8 @@ impl Sockets {
             (self.1)(&error);
             if error.is_connect() || error.is_builder() { NoReply::NotSent } else { NoReply::Unknown }
         })?;
-        let body = read_body(&mut response).await.map_err(|what| {
+        let sink = sink.filter(|_| response.status() == reqwest::StatusCode::OK);
+        let body = read_body(&mut response, sink).await.map_err(|what| {
             tracing::debug!(url, what, "a reply could not be read");
             NoReply::Unknown
         })?;
@@ -231,7 +351,18 @@ impl NodeLink for Sockets {
         call: &'a PeerCall,
         deadline: Duration,
     ) -> BoxFuture<'a, Result<PeerReply, NoReply>> {
-        Box::pin(self.send(url, call, deadline))
+        Box::pin(self.request(url, call, deadline, None))
+    }
+
+    fn stream_from_province<'a>(
+        &'a self,
+        _province: ProvinceId,
+        url: &'a str,
+        call: &'a PeerCall,
+        deadline: Duration,
+        sink: BodySink,
+    ) -> BoxFuture<'a, Result<PeerReply, NoReply>> {
+        Box::pin(self.request(url, call, deadline, Some(sink)))
     }
 }
 
@@ -241,24 +372,24 @@ impl std::fmt::Debug for HttpPeers {
     }
 }
 
-async fn read_body(response: &mut reqwest::Response) -> Result<Bytes, String> {
+/// Reads the body into `sink` if there is one, and otherwise returns it.
+async fn read_body(response: &mut reqwest::Response, sink: Option<BodySink>) -> Result<Bytes, String> {
     let too_large = || format!("more than {REPLY_BYTES_MAX} bytes");
     if response.content_length().is_some_and(|length| length > REPLY_BYTES_MAX as u64) {
         return Err(too_large());
     }
-    let mut body = BytesMut::new();
+    let (mut body, mut bytes) = (BytesMut::new(), 0);
     while let Some(chunk) = response.chunk().await.map_err(|error| error.to_string())? {
-        if body.len() + chunk.len() > REPLY_BYTES_MAX {
+        bytes += chunk.len();
+        if bytes > REPLY_BYTES_MAX {
             return Err(too_large());
         }
-        body.extend_from_slice(&chunk);
+        match &sink {
+            Some(sink) => sink.send(chunk).map_err(|error| error.to_string())?,
+            None => body.extend_from_slice(&chunk),
+        }
     }
     Ok(body.freeze())
-}
-
-fn nodes(provinces: BTreeMap<ProvinceId, ProvinceUrls>) -> BTreeMap<ProvinceId, Nodes> {
-    let nodes = |urls| Nodes { urls, first: AtomicUsize::new(0) };
-    provinces.into_iter().map(|(province, urls)| (province, nodes(urls))).collect()
 }
 
 impl PeerTransport for HttpPeers {

@@ -7,6 +7,7 @@
 //! Routing decisions are pure. Only [`dispatch`] and [`http`] use the network, and only through [`PeerTransport`], so
 //! that the simulator can replace it.
 
+mod batch;
 mod circuit;
 pub mod dispatch;
 mod forward;

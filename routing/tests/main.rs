@@ -4,6 +4,7 @@
 
 #![expect(clippy::disallowed_methods, reason = "tests do not run in the simulator")]
 
+mod batch;
 mod dispatch;
 mod http;
 mod national_plan;

@@ -183,20 +183,25 @@ def test_debits_between_provinces_need_a_signature_that_openssl_verifies(sale):
     openssl = lambda line: run("openssl", *line.split())
     openssl(f"verify -CAfile {demo.ca} -untrusted ca.pem -verify_hostname pay.51.mpss.internal pay.pem")
     openssl("pkeyutl -verify -certin -inkey pay.pem -rawin -in base -sigfile signature")
-    expect("the signed terms", f'"mpss-order": {payment} {order} {number} 6000\n' in stored["signature_base"], True)
+    expect("the signed terms", stored["leaf"].split()[2:], [payment, order, number, "6000"])
+    root = hashlib.sha256(b"\0" + stored["leaf"].encode()).digest()
+    for side, sibling in (step.split(":") for step in stored["path"]):
+        root = hashlib.sha256(b"\1" + (bytes.fromhex(sibling) + root if side == "left" else root + bytes.fromhex(sibling))).digest()
+    expect("the path leads to the signed root", f'"mpss-root": {root.hex()}\n' in stored["signature_base"], True)
 
     path, listener = f"/peer/v1/payments/{payment}/capture", demo.listener("peer", certificate=demo.stolen_certificate("51", "n1"))
     def capture(signer="pay.51", to="44", tail=""):
         body, file = '{"serving":"51"}', demo.stolen_certificate(signer[-2:], signer[:-3], "ed25519")
         blocks = re.findall("BEGIN CERTIFICATE-----(.*?)-----", Path(file).read_text().replace("\n", ""))
         key = base64.b64decode(openssl(f"pkey -in {file} -pubout").splitlines()[1])[-32:].hex()
-        terms = f'("@method" "@path" "content-digest" "mpss-to");created={int(time.time())};keyid="{key}";alg="ed25519"'
-        digest = base64.b64encode(hashlib.sha256(body.encode()).digest()).decode()
-        Path("base").write_text(f'"@method": POST\n"@path": {path}\n"content-digest": sha-256=:{digest}:\n"mpss-to": {to}\n"@signature-params": {terms}')
+        terms = f'("@method" "@path" "mpss-to" "mpss-root");created={int(time.time())};keyid="{key}";alg="ed25519"'
+        root = hashlib.sha256(f"\0{path} {hashlib.sha256(body.encode()).hexdigest()}".encode()).hexdigest()
+        Path("base").write_text(f'"@method": POST\n"@path": /peer/v1/batch\n"mpss-to": {to}\n"mpss-root": {root}\n"@signature-params": {terms}')
         openssl(f"pkeyutl -sign -inkey {file} -rawin -in base -out signature")
         signature = base64.b64encode(Path("signature").read_bytes()).decode()
         headers = {"signature-input": f"s={terms}", "signature": f"s=:{signature}:", "mpss-certificates": ",".join(blocks[:2])}
-        return listener.request(f"POST {path}", None, body + tail, headers).status
+        response = listener.request("POST /peer/v1/batch", None, json.dumps({"path": path, "headers": [], "body": body + tail}), headers)
+        return json.loads(response.body)["status"] if response.status == 200 else response.status
 
     invalid = [listener.request(f"POST {path}", None, {"serving": "51"}).status, capture("pay.11"), capture("n1.51"), capture(to="11"), capture(tail=" ")]
     expect("a valid openssl signature, and invalid ones", (capture(), invalid), (200, [401] * 5))

@@ -65,15 +65,17 @@ pub struct SignedDebit {
     pub signature: PeerSignature,
 }
 
-/// An HTTP Message Signature of a province.
+/// A province's HTTP Message Signature of a batch, with the proof that one call belongs to that batch.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PeerSignature {
     /// The signer's Unix time, in seconds.
     pub created_s: u64,
-    /// SHA-256 of the body. The body is not stored because it contains the encrypted password.
+    /// SHA-256 of the call's body. The body is not stored because it contains the encrypted password.
     pub content: [u8; 32],
     /// The Ed25519 public key.
     pub key: [u8; 32],
     /// The 64-byte signature.
     pub bytes: Vec<u8>,
+    /// The path from the call's leaf to the signed root.
+    pub path: Vec<tree::Sibling>,
 }

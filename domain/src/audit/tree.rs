@@ -23,6 +23,45 @@ fn node(left: &Hash, right: &Hash) -> Hash {
     Sha256::new().chain_update([1]).chain_update(left).chain_update(right).finalize().into()
 }
 
+/// One step of the path from a leaf to the root: the hash that is combined with the hash so far.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Sibling {
+    /// `true` if the sibling is the left child.
+    pub is_left: bool,
+    /// The sibling's hash.
+    pub hash: Hash,
+}
+
+/// Returns the root of the tree with these leaf hashes, and the path of each leaf (RFC 6962 §2.1.1).
+#[must_use]
+pub fn root_and_paths(leaves: &[Hash]) -> (Hash, Vec<Vec<Sibling>>) {
+    let mut paths = vec![Vec::new(); leaves.len()];
+    (subtree(leaves, &mut paths), paths)
+}
+
+/// Returns the root of `leaves`, and extends their `paths` up to it.
+fn subtree(leaves: &[Hash], paths: &mut [Vec<Sibling>]) -> Hash {
+    if leaves.len() < 2 {
+        return leaves.first().copied().unwrap_or_else(|| Tree::default().root());
+    }
+    let split = leaves.len().next_power_of_two() / 2;
+    let (left_paths, right_paths) = paths.split_at_mut(split);
+    let (left, right) = (subtree(&leaves[..split], left_paths), subtree(&leaves[split..], right_paths));
+    for path in left_paths {
+        path.push(Sibling { is_left: false, hash: right });
+    }
+    for path in right_paths {
+        path.push(Sibling { is_left: true, hash: left });
+    }
+    node(&left, &right)
+}
+
+/// Returns the root to which `path` leads from the hash of a leaf.
+#[must_use]
+pub fn root_of_path(leaf: Hash, path: &[Sibling]) -> Hash {
+    path.iter().fold(leaf, |own, other| if other.is_left { node(&other.hash, &own) } else { node(&own, &other.hash) })
+}
+
 impl Tree {
     /// Rebuilds a tree from its [`Self::size`] and [`Self::edge`]. Returns `None` if they are inconsistent.
     #[must_use]
@@ -61,6 +100,21 @@ impl Tree {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn path_of_every_leaf_leads_to_the_root() {
+        let (mut tree, mut leaves) = (Tree::default(), Vec::new());
+        for number in 0..20_u8 {
+            tree.push(leaf(&[number]));
+            leaves.push(leaf(&[number]));
+            let (root, paths) = root_and_paths(&leaves);
+            assert_eq!(root, tree.root());
+            for (own, path) in leaves.iter().zip(&paths) {
+                assert_eq!(root_of_path(*own, path), root);
+                assert_ne!(root_of_path(leaf(b"other"), path), root);
+            }
+        }
+    }
 
     #[test]
     fn roots_match_certificate_transparency_vectors() {

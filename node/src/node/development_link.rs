@@ -7,7 +7,7 @@ use std::time::Duration;
 use mpss_api::development::authorization;
 use mpss_core::staff::built_in::NODE_TOKEN_PREFIX;
 use mpss_domain::ProvinceId;
-use mpss_routing::http::{NoReply, NodeLink};
+use mpss_routing::http::{BodySink, NoReply, NodeLink};
 use mpss_routing::{PeerCall, PeerReply};
 use mpss_runtime::BoxFuture;
 
@@ -37,5 +37,16 @@ impl NodeLink for DevelopmentLink {
         timeout: Duration,
     ) -> BoxFuture<'a, Result<PeerReply, NoReply>> {
         self.link.send_to_province(province, url, call, timeout)
+    }
+
+    fn stream_from_province<'a>(
+        &'a self,
+        province: ProvinceId,
+        url: &'a str,
+        call: &'a PeerCall,
+        timeout: Duration,
+        sink: BodySink,
+    ) -> BoxFuture<'a, Result<PeerReply, NoReply>> {
+        self.link.stream_from_province(province, url, call, timeout, sink)
     }
 }

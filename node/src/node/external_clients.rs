@@ -135,7 +135,8 @@ pub(super) fn external_systems(
     let sps = HttpSpGateway::new(timeout, signing, WebhookPolicy::of(settings), &partner_tls.of(Partner::Sp));
     let sps = Arc::new(sps.map_err(StartupError::no_client)?);
     let nodes = tls.link();
-    let peers = Arc::new(HttpPeers::over(nodes.clone(), Arc::new(TokioClock::new()), provinces.collect()));
+    let peers = HttpPeers::over(nodes.clone(), Arc::new(TokioClock::new()), provinces.collect());
+    let peers = Arc::new(peers.with_batches(env.spawner.clone()));
     let rails = rails(settings, env, &partner_tls)?;
     let smsc = smsc_of(settings, &partner_tls).map_err(StartupError::no_client)?;
     Ok((

@@ -1,10 +1,11 @@
-//! Signs each message to another province that moves money.
+//! Signs each batch to another province.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use mpss_domain::ProvinceId;
-use mpss_routing::http::{NoReply, NodeLink};
+use mpss_routing::http::{BodySink, NoReply, NodeLink};
+use mpss_routing::wire::decode_batch;
 use mpss_routing::{PeerCall, PeerReply};
 use mpss_runtime::real::TokioClock;
 use mpss_runtime::{BoxFuture, Clock};
@@ -18,8 +19,8 @@ pub(super) struct SigningLink {
 
 impl SigningLink {
     fn signed(&self, to: ProvinceId, call: &PeerCall) -> Option<PeerCall> {
-        let (covered, key) =
-            (CoveredComponents::of(&call.method, &call.path, to, &call.body)?, self.credentials.payment_key()?);
+        let key = self.credentials.payment_key()?;
+        let covered = CoveredComponents::of(&decode_batch(&call.body).ok()?, to);
         let created_s = TokioClock::new().wall_ms() / 1_000;
         let signature = key.sign(&covered.base(created_s, key.public)).ok()?;
         let headers =
@@ -47,7 +48,20 @@ impl NodeLink for SigningLink {
         call: &'a PeerCall,
         timeout: Duration,
     ) -> BoxFuture<'a, Result<PeerReply, NoReply>> {
+        self.link.send_to_province(to, url, call, timeout)
+    }
+
+    fn stream_from_province<'a>(
+        &'a self,
+        to: ProvinceId,
+        url: &'a str,
+        call: &'a PeerCall,
+        timeout: Duration,
+        sink: BodySink,
+    ) -> BoxFuture<'a, Result<PeerReply, NoReply>> {
         let signed = self.signed(to, call);
-        Box::pin(async move { self.link.send_to_province(to, url, signed.as_ref().unwrap_or(call), timeout).await })
+        Box::pin(async move {
+            self.link.stream_from_province(to, url, signed.as_ref().unwrap_or(call), timeout, sink).await
+        })
     }
 }

@@ -7,7 +7,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use mpss_domain::ProvinceId;
-use mpss_routing::http::{CONNECT_TIMEOUT, NoReply, NodeLink, client_builder, sockets, sockets_of};
+use mpss_routing::http::{BodySink, CONNECT_TIMEOUT, NoReply, NodeLink, client_builder, sockets, sockets_of};
 use mpss_routing::{PeerCall, PeerReply};
 use mpss_runtime::BoxFuture;
 use parking_lot::Mutex;
@@ -45,6 +45,14 @@ impl ProvinceLink {
     #[must_use]
     pub fn with_tls_to_own_nodes(self) -> Self {
         Self { own: ProvinceId::new(self.credentials.name.province), ..self }
+    }
+
+    /// Returns the client and the URL with which to call the node of `province` at `url`.
+    fn route(&self, province: ProvinceId, url: &str) -> (Arc<dyn NodeLink>, String) {
+        match url.strip_prefix("https://").and_then(|rest| rest.rsplit_once(':')) {
+            Some((host, port)) => (self.client(host), format!("https://{}:{port}", domain_of(province))),
+            None => (self.plaintext.clone(), url.to_owned()),
+        }
     }
 
     fn client(&self, host: &str) -> Arc<dyn NodeLink> {
@@ -87,11 +95,20 @@ impl NodeLink for ProvinceLink {
         call: &'a PeerCall,
         deadline: Duration,
     ) -> BoxFuture<'a, Result<PeerReply, NoReply>> {
-        let Some((host, port)) = url.strip_prefix("https://").and_then(|rest| rest.rsplit_once(':')) else {
-            return self.plaintext.send(url, call, deadline);
-        };
-        let (client, named) = (self.client(host), format!("https://{}:{port}", domain_of(province)));
-        Box::pin(async move { client.send(&named, call, deadline).await })
+        let (client, url) = self.route(province, url);
+        Box::pin(async move { client.send(&url, call, deadline).await })
+    }
+
+    fn stream_from_province<'a>(
+        &'a self,
+        province: ProvinceId,
+        url: &'a str,
+        call: &'a PeerCall,
+        deadline: Duration,
+        sink: BodySink,
+    ) -> BoxFuture<'a, Result<PeerReply, NoReply>> {
+        let (client, url) = self.route(province, url);
+        Box::pin(async move { client.stream_from_province(province, &url, call, deadline, sink).await })
     }
 }
 

@@ -163,7 +163,7 @@ impl Machine {
         let external = ExternalSystems {
             certificates: None,
             partner_tls: Default::default(),
-            peers: Arc::new(HttpPeers::over(link.clone(), clock, urls)),
+            peers: Arc::new(HttpPeers::over(link.clone(), clock, urls).with_batches(env.spawner.clone())),
             nodes: link,
             sms: Some(smsc),
             smsc: None,

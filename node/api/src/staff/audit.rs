@@ -17,7 +17,7 @@ use mpss_domain::{Command, PaymentId, Refusal};
 use mpss_http::query::Query;
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
-use mpss_secrets::message_signature::between_provinces::CoveredComponents;
+use mpss_secrets::message_signature::between_provinces::{CoveredComponents, debit_leaf};
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -136,8 +136,12 @@ async fn restart_witnessing(State(api): State<ApiState>, call: ApiRequest) -> Ha
 /// it.
 #[derive(Serialize, ToSchema)]
 struct DebitEvidence {
-    /// The signature base (RFC 9421). Its `mpss-order` line contains the payment, the order, the payer and the amount
-    /// in fen.
+    /// The debit as a leaf of its batch's Merkle tree (RFC 6962): the endpoint, the SHA-256 of the request, the
+    /// payment, the order, the payer and the amount in fen.
+    leaf: String,
+    /// The siblings from the leaf to the root: each is `left:` or `right:`, followed by a hash in hex.
+    path: Vec<String>,
+    /// The signature base (RFC 9421). Its `mpss-root` line contains the root of the tree, in hex.
     signature_base: String,
     /// The Ed25519 signature, in hex.
     signature: String,
@@ -163,7 +167,10 @@ async fn signature(State(api): State<ApiState>, call: ApiRequest) -> HandlerResu
     let certificates = |state: &mpss_domain::State| {
         Some(state.signer(serving, signature.key)?.split(',').map(str::to_owned).collect())
     };
+    let side = |is_left: bool| if is_left { "left" } else { "right" };
     Ok(response::found(&DebitEvidence {
+        leaf: debit_leaf(&debit),
+        path: signature.path.iter().map(|step| format!("{}:{}", side(step.is_left), hex::encode(step.hash))).collect(),
         signature_base: CoveredComponents::of_stored(&debit, api.here()).base(signature.created_s, signature.key),
         signature: hex::encode(&signature.bytes),
         certificates: api.context.replica.read(certificates).unwrap_or_default(),

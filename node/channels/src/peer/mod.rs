@@ -2,6 +2,7 @@
 //!
 //! | request | purpose | result |
 //! |---|---|---|
+//! | `POST /peer/v1/batch` | carry the calls below that move money, under one signature | a reply for each |
 //! | `POST /peer/v1/payments` | debit in the home province | done, held, refused |
 //! | `GET /peer/v1/payments/{id}` | query the status | status |
 //! | `POST /peer/v1/payments/{id}/capture` | capture a hold | done, refused |
@@ -81,6 +82,7 @@ use serde::Deserialize;
 
 use self::days::{DatedResponse, Subject};
 
+mod batch;
 mod close;
 mod days;
 pub mod directory;
@@ -93,7 +95,7 @@ mod self_service;
 mod signature;
 mod witness;
 
-const PAYMENTS: &str = "/peer/v1/payments";
+const PAYMENTS: &str = wire::PAYMENTS_PATH;
 const PAYMENT: &str = "/peer/v1/payments/{id}";
 const CAPTURE: &str = "/peer/v1/payments/{id}/capture";
 const REVERSAL: &str = "/peer/v1/payments/{id}/reversal";
@@ -163,7 +165,8 @@ pub fn router(context: Context, home: Home) -> (Router, InFlight) {
         timeout_of_path: |_| None,
     }));
     let rates = Arc::new(RateLimiter::new(settings.province_requests_per_second, &*context.env.random));
-    let router = Router::new()
+    let peer = PeerState { context, home, body_timeout, rates, directory_changes: Arc::default() };
+    let router: Router = Router::new()
         .route(PAYMENTS, post(pay))
         .route(PAYMENT, get(payment_status))
         .route(CAPTURE, post(capture))
@@ -194,8 +197,11 @@ pub fn router(context: Context, home: Home) -> (Router, InFlight) {
         .fallback(|| async { Problem::new(ErrorCode::UnknownRoute) })
         .method_not_allowed_fallback(|| async { Problem::new(ErrorCode::MethodNotAllowed) })
         .layer(guard)
-        .with_state(PeerState { context, home, body_timeout, rates, directory_changes: Arc::default() });
-    (router, in_flight)
+        .with_state(peer.clone());
+    // Outside the guard, which each call of a batch passes by itself.
+    let batches = post(batch::receive).fallback(|| async { Problem::new(ErrorCode::MethodNotAllowed) });
+    let batches = batches.with_state((peer, router.clone()));
+    (router.route(wire::BATCH_PATH, batches), in_flight)
 }
 
 /// A request of another province, with its complete body.
@@ -205,7 +211,7 @@ struct Message {
     headers: HeaderMap,
     caller: Caller,
     /// The verified signature and the certificate chain of its key.
-    signature: Option<(mpss_domain::audit::PeerSignature, String)>,
+    signature: Option<signature::Verified>,
 }
 
 impl FromRequest<PeerState> for Message {
@@ -234,7 +240,7 @@ impl FromRequest<PeerState> for Message {
         let mut signature = None;
         if let Some(province) = caller.province() {
             peer.rates.admit(!u64::from(province.code()), peer.context.env.clock.monotonic())?;
-            signature = signature::verified(&peer.context, province, &parts, &body)?;
+            signature = signature::take(&peer.context, province, &mut parts)?;
         }
         caller.record();
         Ok(Self { body, id, headers: parts.headers, caller, signature })

@@ -14,6 +14,7 @@ use tower::ServiceExt;
 use super::*;
 
 mod accounting;
+mod batch;
 mod disputes;
 mod policies;
 mod self_service;

@@ -1,0 +1,77 @@
+//! Wire format of batches. Request and response are JSON objects, one per line, so that each reply can be sent as soon
+//! as it is ready.
+
+use serde::{Deserialize, Serialize};
+
+use super::{WireError, decode};
+
+/// Endpoint that receives the calls that move money.
+pub const BATCH_PATH: &str = "/peer/v1/batch";
+
+/// Endpoint of a debit.
+pub const PAYMENTS_PATH: &str = "/peer/v1/payments";
+
+/// Maximum number of calls in a batch.
+pub const BATCH_CALLS_MAX: usize = 64;
+
+/// Maximum size of a batch, in bytes.
+pub const BATCH_BYTES_MAX: usize = 256 * 1024;
+
+/// Returns `true` if a call moves money. Such a call travels in a batch, which is signed.
+#[must_use]
+pub fn moves_money(method: &str, path: &str) -> bool {
+    method == "POST" && (path.starts_with(PAYMENTS_PATH) || matches!(path, "/peer/v1/transfers" | "/peer/v1/awards"))
+}
+
+/// One `POST` in a batch.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct BatchCall {
+    /// The path, without a query.
+    pub path: String,
+    /// Header names in lower case, and values.
+    pub headers: Vec<(String, String)>,
+    /// The body.
+    pub body: String,
+}
+
+impl std::fmt::Debug for BatchCall {
+    /// Omits the body, because debug output ends up in logs.
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("BatchCall").field("path", &self.path).finish_non_exhaustive()
+    }
+}
+
+/// The response to one call of a batch. Replies come in any order.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BatchReply {
+    /// Zero-based position of the call in the batch.
+    pub call: usize,
+    /// HTTP status.
+    pub status: u16,
+    /// Header names in lower case, and values.
+    pub headers: Vec<(String, String)>,
+    /// The body.
+    pub body: String,
+}
+
+/// Encodes a call or a reply as one line.
+///
+/// # Panics
+/// Panics if `message` cannot be serialized as JSON, which never happens for the types of this module.
+#[must_use]
+pub fn encode_line<T: Serialize>(message: &T) -> Vec<u8> {
+    let mut line = serde_json::to_vec(message).expect("structs of strings and numbers serialize as JSON");
+    line.push(b'\n');
+    line
+}
+
+/// Decodes the calls of a batch.
+///
+/// # Errors
+/// A [`WireError`] if a line is malformed, or there are none or more than [`BATCH_CALLS_MAX`].
+pub fn decode_batch(body: &[u8]) -> Result<Vec<BatchCall>, WireError> {
+    let lines = body.strip_suffix(b"\n").unwrap_or(body).split(|byte| *byte == b'\n');
+    let calls: Vec<BatchCall> = lines.take(BATCH_CALLS_MAX + 1).map(decode).collect::<Result<_, _>>()?;
+    if calls.len() > BATCH_CALLS_MAX { Err(WireError::Malformed { line: calls.len(), column: 1 }) } else { Ok(calls) }
+}
