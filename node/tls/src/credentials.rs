@@ -244,7 +244,7 @@ impl Generation {
             anchors.add(response.root.der.clone()).map_err(TlsError::new)?;
             lists.push(response.revoked.der.clone());
         }
-        let (anchors, provider) = (Arc::new(anchors), Arc::new(rustls::crypto::aws_lc_rs::default_provider()));
+        let (anchors, provider) = (Arc::new(anchors), Arc::new(crate::provider()));
         let time = Arc::new(NodeTime(clock.clone()));
         // Only the root publishes a revocation list, so the status of a node certificate is always unknown.
         let chains = WebPkiClientVerifier::builder_with_provider(anchors.clone(), provider.clone())
@@ -318,7 +318,7 @@ fn seconds(clock: &dyn Clock) -> i64 {
 }
 
 /// The node's clock, for rustls.
-struct NodeTime(Arc<dyn Clock>);
+pub(crate) struct NodeTime(pub(crate) Arc<dyn Clock>);
 
 impl TimeProvider for NodeTime {
     fn current_time(&self) -> Option<UnixTime> {

@@ -45,6 +45,14 @@ pub use verifier::ClientKind;
 /// Seconds per day.
 pub const DAY: i64 = 86_400;
 
+/// Returns the algorithms of a node's own connections. P-384 is left out: a rustls server prefers it to X25519 in
+/// whatever order the groups are listed, and it costs several times as much (decision 1260).
+fn provider() -> rustls::crypto::CryptoProvider {
+    use rustls::crypto::aws_lc_rs::{default_provider, kx_group};
+    let kx_groups = vec![kx_group::X25519MLKEM768, kx_group::X25519, kx_group::SECP256R1];
+    rustls::crypto::CryptoProvider { kx_groups, ..default_provider() }
+}
+
 /// An error about a key, certificate or revocation list, as one sentence for an operator.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]

@@ -37,7 +37,10 @@ pub fn partner_config(credentials: Option<&Credentials>, partner: Partner) -> Re
         }
         None => Arc::clone(&*SYSTEM_CAS),
     };
-    let config = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::aws_lc_rs::default_provider()))
+    // A TLS 1.2 server with a P-384 certificate needs the client to list that group.
+    let mut provider = crate::provider();
+    provider.kx_groups.push(rustls::crypto::aws_lc_rs::kx_group::SECP384R1);
+    let config = ClientConfig::builder_with_provider(Arc::new(provider))
         .with_safe_default_protocol_versions()
         .map_err(TlsError::new)?
         .with_root_certificates(anchors);

@@ -14,6 +14,8 @@ use mpss_runtime::real::TcpTransport;
 use mpss_runtime::real::handshake::{Acceptor, Handshake, HandshakeLimits, Plaintext};
 use mpss_runtime::transport::ServeGuard;
 use mpss_runtime::{BoxFuture, CallError, Clock, Handler, NodeName, Transport};
+use rustls::crypto::aws_lc_rs::{default_provider, kx_group};
+use rustls::{ClientConfig, ClientConnection, NamedGroup, ServerConfig, ServerConnection};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream};
 
@@ -351,4 +353,43 @@ fn server_certificate_is_replaced_only_by_one_that_is_valid_now() {
         let (of, active) = node.external_certificates().remove(0);
         assert_eq!((of.as_str(), active.unwrap().not_after), ("server", START + last_day * DAY));
     }
+}
+
+/// Returns a caller of province 44 that trusts the CA of `node` and has no post-quantum key exchange.
+fn caller(node: &Credentials, version: &'static rustls::SupportedProtocolVersion) -> Arc<ClientConfig> {
+    let mut anchors = rustls::RootCertStore::empty();
+    anchors.add(node.current.load().key.anchor(START).unwrap().der).unwrap();
+    let kx_groups = vec![kx_group::SECP384R1, kx_group::X25519, kx_group::SECP256R1];
+    let provider = Arc::new(rustls::crypto::CryptoProvider { kx_groups, ..default_provider() });
+    let config = ClientConfig::builder_with_details(provider, Arc::new(credentials::NodeTime(node.clock.clone())));
+    Arc::new(config.with_protocol_versions(&[version]).unwrap().with_root_certificates(anchors).with_no_client_auth())
+}
+
+/// Completes a handshake in memory, including its session tickets, and returns the server's side.
+fn shake_hands(client: &Arc<ClientConfig>, server: &Arc<ServerConfig>) -> ServerConnection {
+    let mut client = ClientConnection::new(client.clone(), "44.mpss.internal".try_into().unwrap()).unwrap();
+    let mut server = ServerConnection::new(server.clone()).unwrap();
+    let mut wire = std::collections::VecDeque::<u8>::new();
+    while client.wants_write() || server.wants_write() {
+        client.write_tls(&mut wire).unwrap();
+        while !wire.is_empty() {
+            server.read_tls(&mut wire).unwrap();
+            server.process_new_packets().unwrap();
+        }
+        server.write_tls(&mut wire).unwrap();
+        while !wire.is_empty() {
+            client.read_tls(&mut wire).unwrap();
+            client.process_new_packets().unwrap();
+        }
+    }
+    assert!(!server.is_handshaking());
+    server
+}
+
+#[test]
+fn caller_that_prefers_p384_gets_x25519() {
+    let nation = Nation::new();
+    let node = nation.node(&nation.province(44), 1);
+    let server = shake_hands(&caller(&node, &rustls::version::TLS13), &node.current.load().for_callers[0]);
+    assert_eq!(server.negotiated_key_exchange_group().unwrap().name(), NamedGroup::X25519);
 }
