@@ -12,8 +12,8 @@ use mpss_runtime::{Clock, NodeName};
 use parking_lot::Mutex;
 use rustls::client::{Resumption, WebPkiServerVerifier};
 use rustls::pki_types::{CertificateDer, UnixTime};
-use rustls::server::WebPkiClientVerifier;
 use rustls::server::danger::ClientCertVerifier;
+use rustls::server::{NoServerSessionStorage, ProducesTickets, WebPkiClientVerifier};
 use rustls::time_provider::TimeProvider;
 use rustls::version::{TLS12, TLS13};
 use rustls::{ClientConfig, RootCertStore, ServerConfig};
@@ -23,6 +23,7 @@ use crate::caller_tls::SniResolver;
 use crate::certificate::{certified, domain_of};
 use crate::certificate_file::CertificateFile;
 use crate::directory::TlsDir;
+use crate::session_tickets::SessionTickets;
 use crate::verifier::NodeVerifier;
 use crate::{CaChain, Certificate, DAY, PaymentKey, ProvinceKey, RevocationList, TlsError};
 
@@ -273,14 +274,22 @@ impl Generation {
         let clients = WebPkiClientVerifier::builder_with_provider(Arc::new(own_anchors), provider.clone())
             .allow_unauthenticated();
         let clients = clients.build().map_err(TlsError::new)?;
+        let tickets: Arc<dyn ProducesTickets> = Arc::new(SessionTickets::new(&key, clock.clone()));
         let open = |versions: &[_]| -> Result<_, TlsError> {
             let config = ServerConfig::builder_with_details(provider.clone(), time.clone());
             let config = config.with_protocol_versions(versions).map_err(TlsError::new)?;
-            Ok([WebPkiClientVerifier::no_client_auth(), clients.clone()].map(|verifier| {
-                let mut config = config.clone().with_client_cert_verifier(verifier).with_cert_resolver(by_name.clone());
-                config.ignore_client_order = true;
-                Arc::new(config)
-            }))
+            let [mut anonymous, mut verifying] =
+                [WebPkiClientVerifier::no_client_auth(), clients.clone()].map(|verifier| {
+                    let mut config =
+                        config.clone().with_client_cert_verifier(verifier).with_cert_resolver(by_name.clone());
+                    config.ignore_client_order = true;
+                    config
+                });
+            (anonymous.ticketer, anonymous.send_tls13_tickets) = (tickets.clone(), 1);
+            // A resumed session would skip the verification of the client's certificate.
+            verifying.session_storage = Arc::new(NoServerSessionStorage {});
+            verifying.send_tls13_tickets = 0;
+            Ok([anonymous, verifying].map(Arc::new))
         };
         let (for_callers, for_staff) = (open(&[&TLS13, &TLS12])?, open(&[&TLS13])?);
         let mut client = ClientConfig::builder_with_details(provider, time)

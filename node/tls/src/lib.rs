@@ -27,6 +27,7 @@ mod rechecked;
 mod refusal;
 mod root;
 mod server_ca;
+mod session_tickets;
 mod verifier;
 
 pub use ca_chain::{CaChain, RevocationList};

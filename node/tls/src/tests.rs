@@ -15,7 +15,7 @@ use mpss_runtime::real::handshake::{Acceptor, Handshake, HandshakeLimits, Plaint
 use mpss_runtime::transport::ServeGuard;
 use mpss_runtime::{BoxFuture, CallError, Clock, Handler, NodeName, Transport};
 use rustls::crypto::aws_lc_rs::{default_provider, kx_group};
-use rustls::{ClientConfig, ClientConnection, NamedGroup, ServerConfig, ServerConnection};
+use rustls::{ClientConfig, ClientConnection, HandshakeKind, NamedGroup, ServerConfig, ServerConnection};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream};
 
@@ -392,4 +392,48 @@ fn caller_that_prefers_p384_gets_x25519() {
     let node = nation.node(&nation.province(44), 1);
     let server = shake_hands(&caller(&node, &rustls::version::TLS13), &node.current.load().for_callers[0]);
     assert_eq!(server.negotiated_key_exchange_group().unwrap().name(), NamedGroup::X25519);
+}
+
+/// Connects to the callers' listener of `node`, and returns `true` if the session is resumed.
+fn resumes(client: &Arc<ClientConfig>, node: &Credentials, asks_for_certificate: bool) -> bool {
+    let server = shake_hands(client, &node.current.load().for_callers[usize::from(asks_for_certificate)]);
+    server.handshake_kind() == Some(HandshakeKind::Resumed)
+}
+
+#[test]
+fn tls13_session_resumes_at_another_node_and_tls12_session_does_not() {
+    let nation = Nation::new();
+    let dir = nation.province(44);
+    let nodes = [1, 2].map(|number| nation.node(&dir, number));
+    for (version, expected) in [(&rustls::version::TLS13, true), (&rustls::version::TLS12, false)] {
+        let client = caller(&nodes[0], version);
+        assert_eq!(nodes.each_ref().map(|node| resumes(&client, node, false)), [false, expected]);
+    }
+}
+
+#[test]
+fn listener_that_asks_for_a_certificate_never_resumes() {
+    let nation = Nation::new();
+    let node = nation.node(&nation.province(44), 1);
+    for version in [&rustls::version::TLS13, &rustls::version::TLS12] {
+        let client = caller(&node, version);
+        assert_eq!([false, true, true].map(|asks| resumes(&client, &node, asks)), [false; 3]);
+    }
+}
+
+#[test]
+fn session_ticket_is_rejected_if_changed_foreign_or_old() {
+    let nation = Nation::new();
+    let [own, other] =
+        [44, 11].map(|code| nation.node(&nation.province(code), 1).current.load().for_callers[0].ticketer.clone());
+    let session = [0, 3, 4, 7];
+    let ticket = own.encrypt(&session).unwrap();
+    assert_eq!((own.decrypt(&ticket), other.decrypt(&ticket)), (Some(session.to_vec()), None));
+    for index in 0..ticket.len() {
+        let mut changed = ticket.clone();
+        changed[index] ^= 1;
+        assert_eq!((own.decrypt(&changed), own.decrypt(&ticket[..index])), (None, None));
+    }
+    nation.go_to_day(1);
+    assert_eq!(own.decrypt(&ticket), None);
 }
