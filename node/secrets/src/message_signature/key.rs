@@ -2,7 +2,8 @@
 
 use std::fmt;
 
-use ed25519_dalek::{Signer as _, VerifyingKey};
+use aws_lc_rs::signature::{Ed25519KeyPair, KeyPair as _};
+use ed25519_dalek::VerifyingKey;
 use hmac::{Hmac, KeyInit, Mac};
 use mpss_domain::sps::keys::SpKeyAlgorithm;
 use sha2::Sha256;
@@ -106,8 +107,8 @@ impl fmt::Debug for VerifyKey {
 pub enum SignKey {
     /// A shared HMAC-SHA256 secret.
     HmacSha256(Zeroizing<Vec<u8>>),
-    /// An Ed25519 private key.
-    Ed25519(Box<ed25519_dalek::SigningKey>),
+    /// An Ed25519 private key, in aws-lc, which signs with fewer instructions than `ed25519_dalek`.
+    Ed25519(Box<Ed25519KeyPair>),
     /// An SM2 private key.
     Sm2Sm3(Box<sm2::dsa::SigningKey>),
 }
@@ -123,8 +124,10 @@ impl SignKey {
                 Ok(Self::HmacSha256(Zeroizing::new(bytes.to_vec())))
             }
             SpKeyAlgorithm::Ed25519 => {
-                let seed = bytes.try_into().map_err(|_| InvalidKey)?;
-                Ok(Self::Ed25519(Box::new(ed25519_dalek::SigningKey::from_bytes(seed))))
+                let seed: &[u8; 32] = bytes.try_into().map_err(|_| InvalidKey)?;
+                Ed25519KeyPair::from_seed_unchecked(seed)
+                    .map(|key| Self::Ed25519(Box::new(key)))
+                    .map_err(|_| InvalidKey)
             }
             SpKeyAlgorithm::Sm2Sm3 => {
                 let key = sm2::dsa::SigningKey::from_slice(SM2_IDENTITY, bytes);
@@ -134,12 +137,28 @@ impl SignKey {
         }
     }
 
+    /// Returns the signature algorithm.
+    #[must_use]
+    pub fn algorithm(&self) -> SpKeyAlgorithm {
+        match self {
+            Self::HmacSha256(_) => SpKeyAlgorithm::HmacSha256,
+            Self::Ed25519(_) => SpKeyAlgorithm::Ed25519,
+            Self::Sm2Sm3(_) => SpKeyAlgorithm::Sm2Sm3,
+        }
+    }
+
     /// Returns the matching verification key.
+    ///
+    /// # Panics
+    /// Never: every private key has a valid public key.
     #[must_use]
     pub fn verify_key(&self) -> VerifyKey {
         match self {
             Self::HmacSha256(secret) => VerifyKey::HmacSha256(secret.clone()),
-            Self::Ed25519(key) => VerifyKey::Ed25519(Box::new(key.verifying_key())),
+            Self::Ed25519(key) => {
+                let bytes: &[u8] = key.public_key().as_ref();
+                VerifyKey::Ed25519(Box::new(VerifyingKey::try_from(bytes).expect("a derived public key is valid")))
+            }
             Self::Sm2Sm3(key) => VerifyKey::Sm2Sm3(Box::new(key.verifying_key().clone())),
         }
     }
@@ -152,7 +171,7 @@ impl SignKey {
     pub fn sign(&self, bytes: &[u8]) -> Vec<u8> {
         match self {
             Self::HmacSha256(secret) => hmac(secret, bytes).finalize().into_bytes().to_vec(),
-            Self::Ed25519(key) => key.sign(bytes).to_bytes().to_vec(),
+            Self::Ed25519(key) => key.sign(bytes).as_ref().to_vec(),
             Self::Sm2Sm3(key) => {
                 let signature: sm2::dsa::Signature = sm2::dsa::signature::Signer::sign(&**key, bytes);
                 signature.to_bytes().to_vec()
@@ -164,7 +183,7 @@ impl SignKey {
 impl fmt::Debug for SignKey {
     /// Omits the key.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "SignKey({})", self.verify_key().algorithm().name())
+        write!(f, "SignKey({})", self.algorithm().name())
     }
 }
 

@@ -57,7 +57,7 @@ impl Signer {
         let mut parameters = Parameters::new();
         parameters.insert(key("created"), BareItem::Integer(created));
         parameters.insert(key("keyid"), text(&self.key_id));
-        parameters.insert(key("alg"), text(self.key.verify_key().algorithm().name()));
+        parameters.insert(key("alg"), text(self.key.algorithm().name()));
         parameters.insert(key("nonce"), text(&signature.nonce));
         let items = components.iter().map(|name| component(name)).collect();
         let input = InnerList::with_params(items, parameters);
