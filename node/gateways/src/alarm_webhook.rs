@@ -28,7 +28,9 @@ impl AlarmWebhook {
     /// # Errors
     /// Returns [`NoResponse`] unless the response is 2xx.
     pub async fn send(&self, body: Vec<u8>) -> Result<(), NoResponse> {
-        let request = self.client.post(&self.url).headers(self.signer.headers(&self.url, &body)).body(body);
+        let url = crate::webhook_policy::parse_url(&self.url)?;
+        let headers = self.signer.headers(&url, &body);
+        let request = self.client.post(url).headers(headers).body(body);
         crate::retry_after::check_status(&request.send().await.map_err(NoResponse::Transport)?)
     }
 }

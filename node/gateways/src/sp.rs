@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 
 use super::NoResponse;
 use super::tls::ClientTls;
-use super::webhook_policy::{Destination, WebhookPolicy};
+use super::webhook_policy::{Destination, WebhookPolicy, parse_url};
 use super::webhook_signing::WebhookSigner;
 
 /// Maximum number of idle connections per host. One aggregator may serve hundreds of SPs that are notified at once.
@@ -194,13 +194,14 @@ impl HttpSpGateway {
     }
 
     async fn post<A: DeserializeOwned>(&self, url: &str, body: &impl Serialize) -> Result<A, NoResponse> {
-        let client = match self.policy.check(url)? {
+        let url = parse_url(url)?;
+        let client = match self.policy.check_parsed(&url)? {
             Destination::Restricted => &self.restricted,
             Destination::Exempt => &self.exempt,
         };
-        let Some(signing) = &self.signing else { return super::post(client, url, body).await };
+        let Some(signing) = &self.signing else { return super::read_json(client.post(url).json(body)).await };
         let body = serde_json::to_vec(body).expect("the request serialises to JSON");
-        let headers = signing.headers(url, &body);
+        let headers = signing.headers(&url, &body);
         super::read_json(client.post(url).headers(headers).body(body)).await
     }
 }

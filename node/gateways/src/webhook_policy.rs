@@ -75,11 +75,18 @@ impl WebhookPolicy {
     /// # Errors
     /// Returns the rule that it violates.
     pub fn check(&self, url: &str) -> Result<Destination, ForbiddenUrl> {
-        if self.exceptions.iter().any(|exception| exception == "*") {
+        if self.exempts_all() { Ok(Destination::Exempt) } else { self.check_parsed(&parse_url(url)?) }
+    }
+
+    fn exempts_all(&self) -> bool {
+        self.exceptions.iter().any(|exception| exception == "*")
+    }
+
+    /// Like [`Self::check`], for the result of [`parse_url`].
+    pub(crate) fn check_parsed(&self, url: &Url) -> Result<Destination, ForbiddenUrl> {
+        if self.exempts_all() {
             return Ok(Destination::Exempt);
         }
-        // The HTTP client's own parser, which reads hosts such as `0x7f.1` as addresses and never resolves them.
-        let url = Url::parse(url).map_err(|_| ForbiddenUrl::Malformed)?;
         let (host, port) = url.host_str().zip(url.port_or_known_default()).ok_or(ForbiddenUrl::Malformed)?;
         let authority = format!("{host}:{port}");
         if self.exceptions.iter().any(|exception| exception.eq_ignore_ascii_case(&authority)) {
@@ -108,6 +115,12 @@ impl WebhookPolicy {
         }
         Ok(Box::new(allowed.into_iter()))
     }
+}
+
+/// Parses `url` with the HTTP client's own parser, which reads hosts such as `0x7f.1` as addresses and never resolves
+/// them.
+pub(crate) fn parse_url(url: &str) -> Result<Url, ForbiddenUrl> {
+    Url::parse(url).map_err(|_| ForbiddenUrl::Malformed)
 }
 
 impl Resolve for WebhookPolicy {

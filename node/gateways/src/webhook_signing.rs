@@ -31,9 +31,8 @@ impl WebhookSigner {
         Self { signer: Arc::new(signer), env }
     }
 
-    /// Returns the headers of a signed JSON `POST` to `url`, or none if `url` is invalid.
-    pub(super) fn headers(&self, url: &str, body: &[u8]) -> HeaderMap {
-        let Ok(url) = Url::parse(url) else { return HeaderMap::new() };
+    /// Returns the headers of a signed JSON `POST` to `url`.
+    pub(super) fn headers(&self, url: &Url, body: &[u8]) -> HeaderMap {
         let mut headers = HeaderMap::new();
         headers.insert("content-type", HeaderValue::from_static("application/json"));
         let digest = HeaderValue::from_str(&content_digest(body)).expect("a digest is written in ASCII");
