@@ -10,8 +10,9 @@ use mpss_runtime::Random;
 const REQUESTS_PER_SECOND_MAX: u32 = 500;
 /// Maximum interval that the rate limit may impose.
 const INTERVAL_MAX: Duration = Duration::from_millis(200);
-/// Notifications per second at which the province is at peak load.
-const PEAK_PER_SECOND: usize = 1_000;
+/// Notifications per second at which the province is at peak load. From here on, many SPs would otherwise get a
+/// signed request for nearly every notification.
+const PEAK_PER_SECOND: usize = 250;
 /// At peak load the interval is stretched to a random percentage in this range. Without jitter, synchronized webhooks
 /// would cause latency spikes for buyers.
 const PEAK_PERCENT: Range<u32> = 200..400;
@@ -81,9 +82,9 @@ mod tests {
     }
 
     #[test]
-    fn peak_starts_at_1000_per_second_and_ends_after_a_quiet_second() {
+    fn peak_starts_at_250_per_second_and_ends_after_a_quiet_second() {
         let mut flow = RateMeter::default();
-        let counted = [(999, 100), (999, 1_100), (1, 1_900), (1, 2_500), (1, 3_000), (1_000, 3_100), (1, 5_000)];
+        let counted = [(249, 100), (249, 1_100), (1, 1_900), (1, 2_500), (1, 3_000), (250, 3_100), (1, 5_000)];
         let peaks = counted.map(|(webhooks, at)| flow.is_peak_with(webhooks, ms(at)));
         assert_eq!(peaks, [false, false, true, true, false, true, false]);
     }
