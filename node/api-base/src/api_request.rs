@@ -14,11 +14,11 @@ use mpss_domain::{Msisdn, ProvinceId, Request as RequestId, SpId};
 use mpss_http::body::{BodyLimits, read_body};
 use mpss_http::guard::is_write;
 use mpss_http::query::Query;
-use mpss_http::validation::request_id::RequestKey;
+use mpss_http::validation::request_id::{RequestContent, RequestKey};
 use mpss_http::validation::{field, json};
 use mpss_http::{ErrorCode, Problem};
 use mpss_secrets::message_signature::Fault;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 
 use crate::access::credential::Credential;
 use crate::access::guesses::Source;
@@ -117,18 +117,18 @@ impl ApiRequest {
     }
 
     /// Returns the caller together with the request id, for proposing a command.
-    pub fn request(&self, key: RequestKey, input: &impl Serialize) -> CallerRequest {
+    pub fn request(&self, key: RequestKey, input: &impl RequestContent) -> CallerRequest {
         CallerRequest::new(self.caller.clone(), self.request_id(key, input))
     }
 
     /// Returns the request id: the idempotency key with a digest of the parsed request.
-    pub fn request_id(&self, key: RequestKey, input: &impl Serialize) -> RequestId {
+    pub fn request_id(&self, key: RequestKey, input: &impl RequestContent) -> RequestId {
         self.request_id_at(self.target(), key, input)
     }
 
     /// Returns the id of a request to `target`, in the caller's namespace. Staff get theirs in
     /// [`CallerRequest::command`], anonymous callers in [`CallerRequest::about`] and SPs in [`RequestKey::of_sp`].
-    pub fn request_id_at(&self, target: &str, key: RequestKey, input: &impl Serialize) -> RequestId {
+    pub fn request_id_at(&self, target: &str, key: RequestKey, input: &impl RequestContent) -> RequestId {
         let id = |key: RequestKey| key.with_content(self.method().as_str(), target, input);
         match &self.caller.identity {
             CallerIdentity::Subscriber(msisdn) => in_namespace_of(msisdn.number(), id(key)),

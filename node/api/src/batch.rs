@@ -14,7 +14,7 @@ use mpss_core::caller::CallerRequest;
 use mpss_domain::{AwardId, Msisdn, OrderId, Reply, SpId};
 use mpss_http::validation::field::AsString;
 use mpss_http::validation::json::{self, Str};
-use mpss_http::validation::request_id::{IDEMPOTENCY_KEY, RequestKey};
+use mpss_http::validation::request_id::{IDEMPOTENCY_KEY, RequestContent, RequestKey};
 use mpss_http::{ErrorCode, Problem, response};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
@@ -94,7 +94,7 @@ impl<'a> Line<'a> {
     }
 
     /// Like [`ApiRequest::request`]. Each SP has its own namespace of idempotency keys.
-    pub(super) fn request(&self, input: &impl Serialize) -> CallerRequest {
+    pub(super) fn request(&self, input: &impl RequestContent) -> CallerRequest {
         let key = self.sp().map_or(self.key, |sp| self.key.of_sp(sp));
         CallerRequest::new(self.batch.caller.clone(), self.batch.request_id_at(self.path, key, input))
     }

@@ -16,6 +16,7 @@ use mpss_http::{ErrorCode, Problem};
 use mpss_routing::PeerReply;
 use serde::Deserialize;
 
+use super::content::PurchaseContent;
 use super::validate_order;
 use crate::batch::{self, AcceptedRequest, BatchKind, BatchResponse, Line, LineOutcome};
 use crate::orders::order_accepted;
@@ -66,7 +67,7 @@ impl BatchKind for Orders {
         }
         Ok(match api.remote_province(order.product.province()) {
             Some(province) => (order.msisdn, Order::Remote(Box::new(line.to_single_request()), province)),
-            None => (order.msisdn, Order::Local(line.request(&input), order)),
+            None => (order.msisdn, Order::Local(line.request(&PurchaseContent(&input)), order)),
         })
     }
 

@@ -28,12 +28,14 @@ use mpss_secrets::password::PaymentPassword;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use self::content::PurchaseContent;
 use self::order_response::{OrderSnapshot, RefundSummary};
 use crate::batch::AcceptedRequest;
 use crate::fulfilment::shipping;
 
 pub(crate) mod batches;
 pub(crate) mod confirmations;
+mod content;
 pub(crate) mod order_response;
 
 pub(super) fn routes() -> Vec<Route> {
@@ -159,7 +161,8 @@ pub(crate) async fn place(State(api): State<ApiState>, call: ApiRequest) -> Hand
     if let Some(owner) = api.remote_province(order.product.province()) {
         return api.forward(&call, owner).await;
     }
-    let reply = api.serving.place_order(call.request(key, &input), order).await?;
+    let request = call.request(key, &PurchaseContent(&input));
+    let reply = api.serving.place_order(request, order).await?;
     let Outcome::Order(id) = reply.outcome else { return Err(unexpected(&reply)) };
     if preferences(call.headers(), "return").any(|wanted| wanted.eq_ignore_ascii_case("minimal")) {
         let mut response = response::created(&order_accepted(&api, &reply).await?, &reply, &format!("/v1/orders/{id}"));

@@ -17,6 +17,18 @@ const KEY_CHARS_MAX: usize = 64;
 /// Error detail for an invalid key.
 const DETAIL: &str = "1 to 64 visible ASCII characters, once";
 
+/// A parsed request body, as its digest covers it.
+pub trait RequestContent {
+    /// Appends an encoding that differs for any two different requests. It must not contain a password.
+    fn write_content(&self, content: &mut Vec<u8>);
+}
+
+impl<T: Serialize> RequestContent for T {
+    fn write_content(&self, content: &mut Vec<u8>) {
+        serde_json::to_writer(content, self).expect("a request's struct can be written as JSON");
+    }
+}
+
 /// A validated idempotency key, as a 128-bit digest.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RequestKey(u128);
@@ -77,7 +89,7 @@ impl RequestKey {
 
     /// Combines the key with a digest of the request. `body` is the parsed request, so white space and field order do
     /// not matter. Passwords are never serialized, so no digest of a six-digit secret is stored.
-    pub fn with_content(self, method: &str, target: &str, body: &impl Serialize) -> Request {
+    pub fn with_content(self, method: &str, target: &str, body: &impl RequestContent) -> Request {
         // Buffered, because JSON is written in many small pieces.
         let mut content = Vec::with_capacity(256);
         // Length prefixes keep the parts unambiguous.
@@ -85,7 +97,7 @@ impl RequestKey {
             content.extend_from_slice(&(part.len() as u64).to_be_bytes());
             content.extend_from_slice(part.as_bytes());
         }
-        serde_json::to_writer(&mut content, body).expect("a request's struct can be written as JSON");
+        body.write_content(&mut content);
         let digest = Sha256::digest(content);
         Request { key: self.0, content: u64::from_be_bytes(digest[..8].try_into().expect("SHA-256 has 32 bytes")) }
     }
