@@ -12,6 +12,10 @@ pub async fn wait_for_state<R>(
     timeout: Duration,
     query: impl Fn(&State) -> Option<R> + Send,
 ) -> Option<R> {
+    // The condition usually holds already, and then needs neither a subscription nor a timer.
+    if let Some(found) = context.replica.read(&query) {
+        return Some(found);
+    }
     let mut changes = context.replica.watch();
     let expired = context.env.clock.sleep(timeout);
     tokio::pin!(expired);

@@ -170,8 +170,14 @@ impl Serving {
             }
             result => result,
         };
-        metrics::counter!("mpss_purchases_total", "route" => order_route.name, "result" => result_name(&result))
-            .increment(1);
+        let counter = match (order_route.name, result_name(&result)) {
+            // Literal labels need no allocation.
+            ("local", "accepted") => {
+                metrics::counter!("mpss_purchases_total", "route" => "local", "result" => "accepted")
+            }
+            (route, result) => metrics::counter!("mpss_purchases_total", "route" => route, "result" => result),
+        };
+        counter.increment(1);
         result
     }
 
@@ -189,7 +195,6 @@ impl Serving {
         // The order of a buyer who is away is placed like any other, and the home province refuses it after checking the
         // password. An earlier refusal would tell anyone where the subscriber is.
         let location = presence.province_or(if confirms_later { home } else { self.context.province });
-        let code = self.home.six_digits();
         let without_password = input.is_absent;
         let kind = match &params.kind {
             OrderKind::Plain => command::PurchaseKind::Plain,
@@ -199,7 +204,9 @@ impl Serving {
             OrderKind::Recipient(to) => {
                 command::PurchaseKind::Shipped(Box::new(recipients::encrypt(&self.context, msisdn, to)?))
             }
-            &OrderKind::Consent { reserve } => command::PurchaseKind::Confirmed(ConfirmationRequest { code, reserve }),
+            &OrderKind::Consent { reserve } => {
+                command::PurchaseKind::Confirmed(ConfirmationRequest { code: self.home.six_digits(), reserve })
+            }
         };
         let build = |check: Option<PasswordCheck>| {
             Command::PlaceOrder(Purchase {
