@@ -73,6 +73,8 @@ impl Process {
         let started = Command::new(words.next().unwrap_or(binary))
             .args(words)
             .args(&self.arguments)
+            // As in the systemd unit and the image.
+            .env("MIMALLOC_PURGE_DELAY", std::env::var_os("MIMALLOC_PURGE_DELAY").unwrap_or_else(|| "60000".into()))
             .envs(self.environment.iter().map(|(name, value)| (name, value)))
             .stdin(Stdio::null())
             .stdout(log.try_clone().expect("a second handle of the log"))
