@@ -150,6 +150,11 @@ impl ApiRequest {
         Some(format!("{}/{name}", self.forwarded_by()?))
     }
 
+    /// Returns `true` if the caller is a channel of this province or of the forwarding one.
+    pub fn is_from_channel(&self) -> bool {
+        self.caller.principal().map_or_else(|| self.channel_name().is_some(), |principal| principal.channel.is_some())
+    }
+
     /// Parses the body, which must be one JSON object.
     pub fn json<'a, T: Deserialize<'a>>(&'a self) -> Result<T, Problem> {
         self.media_type("application/json")?;

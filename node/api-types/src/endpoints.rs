@@ -175,9 +175,9 @@ pub fn issue_payment_code(account: &str, amount: &str, password: &str) -> Reques
     Request::at("POST", &["accounts", account, "payment-codes"]).json(body)
 }
 
-/// Places an order.
+/// Places an order, and asks for the whole order in the response.
 pub fn place_order(body: &PlaceOrderRequest<'_>) -> Request<OrderResponse> {
-    Request::at("POST", &["orders"]).json(body)
+    Request::at("POST", &["orders"]).json(body).header("prefer", "return=representation")
 }
 
 /// Places an order with a payment code. Only a channel may report a `location`.

@@ -142,7 +142,7 @@ fn order_of(key: &str, msisdn: &str, product: &str, password: &str, more: &Value
     });
     let more = more.as_object().expect("an object").clone();
     body.as_object_mut().expect("an object").extend(more);
-    Request::post("/v1/orders", body).with_key(key)
+    Request::post("/v1/orders", body).header("prefer", "return=representation").with_key(key)
 }
 
 /// Opens and funds an account with the given password.

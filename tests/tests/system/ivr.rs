@@ -146,7 +146,7 @@ fn call_survives_leader_failure_between_steps() {
             "msisdn": caller, "product_id": product, "quantity": 1, "account_kind": "virtual", "confirm_by_sms": true,
             "channel": "ivr",
         });
-        let request = Request::post("/v1/orders", body).with_key("order");
+        let request = Request::post("/v1/orders", body).header("prefer", "return=representation").with_key("order");
         let placed =
             harness.run("44", Job { request, kind: Kind::Purchase { sp_accepts: true } }).await.expect("a response");
         assert_eq!(

@@ -20,7 +20,10 @@ fn on_the_web(key: &str, visitor: &str, product: &str) -> Job {
         "msisdn": visitor, "product_id": product, "quantity": 1, "account_kind": "virtual", "confirm_by_sms": true,
         "channel": "web", "location": "44",
     });
-    Job { request: Request::post("/v1/orders", body).with_key(key), kind: Kind::Purchase { sp_accepts: true } }
+    Job {
+        request: Request::post("/v1/orders", body).header("prefer", "return=representation").with_key(key),
+        kind: Kind::Purchase { sp_accepts: true },
+    }
 }
 
 /// Delivers an inbound SMS as the home province's SMSC would.

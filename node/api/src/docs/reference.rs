@@ -159,7 +159,8 @@ fn fields(document: &Value, schema: &Value, depth: u8, found: &mut Vec<Field>) {
     if let Some(reference) = schema["$ref"].as_str() {
         return fields(document, sample::resolve(document, reference), depth, found);
     }
-    for part in schema["allOf"].as_array().into_iter().flatten() {
+    // The first of several forms is the fullest.
+    for part in schema["allOf"].as_array().into_iter().flatten().chain(schema["anyOf"].get(0)) {
         fields(document, part, depth, found);
     }
     let required = schema["required"].as_array();

@@ -26,7 +26,9 @@ use mpss_http::validation::text;
 use mpss_http::{ErrorCode, Problem, response};
 use mpss_secrets::password::PaymentPassword;
 use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
+use utoipa::openapi::schema::{AnyOfBuilder, Schema};
+use utoipa::openapi::{Ref, RefOr};
+use utoipa::{PartialSchema, ToSchema};
 
 use self::content::PurchaseContent;
 use self::order_response::{OrderSnapshot, RefundSummary};
@@ -138,15 +140,37 @@ const CHANNELS: [(&str, Channel); 5] = [
     (Channel::App.name(), Channel::App),
 ];
 
+/// The response to a purchase.
+#[derive(Serialize)]
+#[serde(untagged)]
+pub(crate) enum PlacedOrder {
+    Whole(Box<OrderResponse>),
+    Short(AcceptedRequest),
+}
+
+// A derived schema would be `oneOf`, but a whole order also matches the short form.
+impl PartialSchema for PlacedOrder {
+    fn schema() -> RefOr<Schema> {
+        let forms = AnyOfBuilder::new().description(Some("The whole order, or only its id and status."));
+        forms.item(Ref::from_schema_name("Order")).item(Ref::from_schema_name("AcceptedRequest")).into()
+    }
+}
+
+impl ToSchema for PlacedOrder {}
+
 /// Place an order (购买).
 ///
 /// The buyer's home province debits the account. The response may be sent before the payment or the delivery is final:
-/// 201 means that the order exists, and only its `status` says whether it is paid. With
-/// `Prefer: return=minimal` it is an `AcceptedRequest`, which has only the order's id and status and is cheaper for both sides.
+/// 201 means that the order exists, and only its `status` says whether it is paid. A channel gets an `AcceptedRequest`,
+/// which has only the order's id and status and is cheaper for both sides. Other callers get the whole `Order`. The
+/// header `Prefer` selects either.
 #[utoipa::path(
     post, path = "/v1/orders", tag = "orders", operation_id = "place_order",
+    params(
+        ("Prefer" = Option<String>, Header, description = "With return=representation the response is the whole order, and with return=minimal only its id and status", example = "return=representation"),
+    ),
     request_body = PlaceOrderRequest<'_>,
-    responses((status = 201, description = "Accepted", body = OrderResponse)),
+    responses((status = 201, description = "Accepted", body = PlacedOrder)),
 )]
 pub(crate) async fn place(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let key = call.key()?;
@@ -164,13 +188,21 @@ pub(crate) async fn place(State(api): State<ApiState>, call: ApiRequest) -> Hand
     let request = call.request(key, &PurchaseContent(&input));
     let reply = api.serving.place_order(request, order).await?;
     let Outcome::Order(id) = reply.outcome else { return Err(unexpected(&reply)) };
-    if preferences(call.headers(), "return").any(|wanted| wanted.eq_ignore_ascii_case("minimal")) {
-        let mut response = response::created(&order_accepted(&api, &reply).await?, &reply, &format!("/v1/orders/{id}"));
+    let is_short = match preferences(call.headers(), "return").next() {
+        Some(wanted) if wanted.eq_ignore_ascii_case("minimal") => true,
+        Some(wanted) if wanted.eq_ignore_ascii_case("representation") => false,
+        _ => call.is_from_channel(),
+    };
+    let body = if is_short {
+        PlacedOrder::Short(order_accepted(&api, &reply).await?)
+    } else {
+        PlacedOrder::Whole(Box::new(order_of(&api, &reply, id).await?.as_of(reply.index)))
+    };
+    let mut response = response::created(&body, &reply, &format!("/v1/orders/{id}"));
+    if is_short {
         response.headers_mut().insert(PREFERENCE_APPLIED, HeaderValue::from_static("return=minimal"));
-        return Ok(response);
     }
-    let found = order_of(&api, &reply, id).await?;
-    Ok(response::created(&found.as_of(reply.index), &reply, &format!("/v1/orders/{id}")))
+    Ok(response)
 }
 
 /// Get an order.

@@ -86,6 +86,23 @@ async fn line_is_the_same_request_alone_and_in_any_batch() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn channel_gets_the_short_response_unless_it_prefers_the_whole_order() {
+    let api = TestApi::open().await;
+    let product = api.product(Scope::Local).await;
+    api.account(1, 10).await;
+    let token = mpss_core::staff::built_in::CHANNEL.token;
+    let request = || TestRequest::post("/v1/orders", "one", &purchase(1, &product)).token(token);
+    let short = api.execute(request()).await.is(201).json();
+    let whole = api.execute(request().header("prefer", "return=representation")).await.is(201).json();
+    assert!(whole["amount"].is_string());
+    assert_eq!(
+        short,
+        json!({"order_id": whole["order_id"], "status": whole["status"], "log_index": whole["log_index"]})
+    );
+    assert_eq!(api.execute(request()).await.is(201).json(), short);
+}
+
+#[tokio::test(start_paused = true)]
 async fn batch_of_1000_is_accepted_and_larger_or_empty_one_is_rejected() {
     let api = TestApi::open().await;
     let product = api.product(Scope::Local).await;
