@@ -172,7 +172,7 @@ impl Machine {
             observer: Some(self.shared.clone()),
         };
         let settings = self.settings(&others);
-        let (node, services) = Node::start_without_sockets(settings, env.clone(), external).await?;
+        let (node, services) = Box::pin(Node::start_without_sockets(settings, env.clone(), external)).await?;
         env.spawner.spawn("built-in users", Box::pin(credentials::provision(node.context().clone())));
         let (_, for_staff) =
             services.restricted.iter().find(|(listener, _)| *listener == Operator).ok_or("no operator listener")?;

@@ -151,6 +151,7 @@ mod tests {
     #[test]
     fn route_that_masks_for_all_masks_for_the_console_but_not_for_the_subscriber_portal() {
         let operation = Operation {
+            is_confirmed_in_log: false,
             method: "GET",
             id: String::new(),
             permissions: &[Permission::OrderRead],
