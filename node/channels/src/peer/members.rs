@@ -12,7 +12,7 @@ use axum::routing::get;
 use axum::{Json, Router};
 use bytes::Bytes;
 use futures::StreamExt;
-use futures::lock::Mutex;
+use futures::lock::{Mutex, OwnedMutexGuard};
 use futures::stream::FuturesUnordered;
 use mpss_core::context::Context;
 use mpss_domain::ProvinceId;
@@ -21,11 +21,13 @@ use mpss_routing::PeerCall;
 use mpss_runtime::NodeName;
 
 const PATH: &str = "/peer/v1/members";
-/// Interval between queries while the callers are members.
-const REFRESH_INTERVAL: Duration = Duration::from_secs(5);
+/// Age at which a list expires, counted from the start of its query. Requests then wait for a new one.
+const LIFETIME: Duration = Duration::from_secs(5);
+/// Age from which a request starts a refresh in the background. It leaves time for two queries.
+const REFRESH_AGE: Duration = Duration::from_millis(3_500);
 /// Interval between queries while a caller is not listed. It may just have been added.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
-/// Timeout of a query. The province's requests wait for it.
+/// Timeout of a query.
 const QUERY_TIMEOUT: Duration = Duration::from_millis(500);
 /// Time for which a list is used after its province has stopped responding. It must end, because a restored group may
 /// have other numbers and addresses.
@@ -52,8 +54,12 @@ impl MemberList {
     }
 
     fn needs_query(&self, number: u64, now: Duration) -> bool {
-        let interval = if self.admits(number) { REFRESH_INTERVAL } else { RETRY_INTERVAL };
+        let interval = if self.admits(number) { LIFETIME } else { RETRY_INTERVAL };
         self.queried_at.is_none_or(|at| now >= at + interval)
+    }
+
+    fn expires_soon(&self, now: Duration) -> bool {
+        self.queried_at.is_some_and(|at| now >= at + REFRESH_AGE)
     }
 
     fn update(&mut self, response: Option<Vec<u64>>, now: Duration) {
@@ -65,9 +71,16 @@ impl MemberList {
     }
 }
 
+#[derive(Default)]
+struct Entry {
+    members: parking_lot::Mutex<MemberList>,
+    /// Held during a query, so that concurrent requests share its result.
+    querying: Arc<Mutex<()>>,
+}
+
 struct MemberCheck {
     context: Context,
-    lists: parking_lot::Mutex<BTreeMap<ProvinceId, Arc<Mutex<MemberList>>>>,
+    lists: parking_lot::Mutex<BTreeMap<ProvinceId, Arc<Entry>>>,
 }
 
 /// Restricts `router` to current members of the caller's group, and adds the endpoint that lists this group's members.
@@ -103,27 +116,55 @@ impl MemberCheck {
         is_current.then(|| status.voters.keys().chain(status.learners.keys()).copied().collect())
     }
 
-    async fn is_member(&self, province: ProvinceId, number: u64) -> bool {
+    async fn is_member(self: &Arc<Self>, province: ProvinceId, number: u64) -> bool {
         let entry = Arc::clone(self.lists.lock().entry(province).or_default());
-        let mut members = entry.lock().await;
         let clock = &self.context.env.clock;
-        if members.needs_query(number, clock.monotonic()) {
-            let response = self.query(province).await;
-            members.update(response, clock.monotonic());
+        let needs_query = || entry.members.lock().needs_query(number, clock.monotonic());
+        if needs_query() {
+            let _querying = entry.querying.lock().await;
+            if needs_query() {
+                let started = clock.monotonic();
+                let response = self.query(province, &self.urls_of(province)).await;
+                entry.members.lock().update(response, started);
+            }
         }
-        members.admits(number)
+        let members = entry.members.lock();
+        let (is_member, expires_soon) = (members.admits(number), members.expires_soon(clock.monotonic()));
+        drop(members);
+        if expires_soon && let Some(querying) = entry.querying.try_lock_owned() {
+            let refresh = Arc::clone(self).refresh(province, Arc::clone(&entry), querying);
+            self.context.env.spawner.spawn("member list", Box::pin(refresh));
+        }
+        is_member
     }
 
-    /// Asks all known nodes of `province` at once, so that a dead one causes no delay, and returns the first list.
-    async fn query(&self, province: ProvinceId) -> Option<Vec<u64>> {
+    /// Renews a list before it expires. No request waits, so one node is asked first, and the others only if it fails.
+    async fn refresh(self: Arc<Self>, province: ProvinceId, entry: Arc<Entry>, querying: OwnedMutexGuard<()>) {
+        let (started, mut urls) = (self.context.env.clock.monotonic(), self.urls_of(province));
+        let first = self.context.env.random.below(urls.len() as u64);
+        urls.rotate_left(usize::try_from(first).unwrap_or_default());
+        let (one, others) = urls.split_at(urls.len().min(1));
+        let mut response = self.query(province, one).await;
+        if response.is_none() {
+            response = self.query(province, others).await;
+        }
+        entry.members.lock().update(response, started);
+        drop(querying);
+    }
+
+    fn urls_of(&self, province: ProvinceId) -> Vec<String> {
+        self.context.peer_urls().remove(&province).unwrap_or_default()
+    }
+
+    /// Asks the nodes at `urls` at once, so that a dead one causes no delay, and returns the first list.
+    async fn query(&self, province: ProvinceId, urls: &[String]) -> Option<Vec<u64>> {
         if province == self.context.province {
             return self.own_members();
         }
-        let urls = self.context.peer_urls().remove(&province)?;
         let call =
             PeerCall { method: "GET".to_owned(), path: PATH.to_owned(), headers: Vec::new(), body: Bytes::new() };
         let mut replies = FuturesUnordered::new();
-        for url in &urls {
+        for url in urls {
             replies.push(self.context.nodes.send_to_province(province, url, &call, QUERY_TIMEOUT));
         }
         while let Some(reply) = replies.next().await {
@@ -139,7 +180,54 @@ impl MemberCheck {
 
 #[cfg(test)]
 mod tests {
+    use mpss_routing::PeerReply;
+    use mpss_routing::http::{NoReply, NodeLink};
+    use mpss_runtime::BoxFuture;
+    use mpss_test_province::{TestNode, sichuan};
+
     use super::*;
+
+    const STEP: Duration = Duration::from_millis(100);
+
+    /// The nodes of another province, which respond after one step.
+    #[derive(Default)]
+    struct Group {
+        members: parking_lot::Mutex<Vec<u64>>,
+        queries: parking_lot::Mutex<usize>,
+    }
+
+    impl NodeLink for Group {
+        fn send<'a>(&'a self, _: &'a str, _: &'a PeerCall, _: Duration) -> BoxFuture<'a, Result<PeerReply, NoReply>> {
+            *self.queries.lock() += 1;
+            let body = serde_json::to_vec(&*self.members.lock()).expect("numbers").into();
+            Box::pin(async move {
+                tokio::time::sleep(STEP).await;
+                Ok(PeerReply { status: 200, headers: Vec::new(), body })
+            })
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn steady_caller_never_waits_for_a_refresh_and_is_refused_in_time_after_its_removal() {
+        let node = TestNode::start_with(|settings| {
+            let other = settings.provinces.get_mut("51").expect("Sichuan");
+            other.peer_urls = (1..=3).map(|port| format!("http://127.0.0.1:{port}")).collect();
+        })
+        .await;
+        let group = Arc::new(Group::default());
+        *group.members.lock() = vec![1, 2];
+        let context = Context { nodes: group.clone(), ..node.context.clone() };
+        let check = Arc::new(MemberCheck { context, lists: parking_lot::Mutex::default() });
+        assert!(check.is_member(sichuan(), 2).await);
+        for _ in 0..120 {
+            tokio::time::sleep(STEP).await;
+            assert_eq!(futures::FutureExt::now_or_never(check.is_member(sichuan(), 2)), Some(true));
+        }
+        assert_eq!(*group.queries.lock(), 3 + 3, "each refresh asks one node");
+        *group.members.lock() = vec![1];
+        tokio::time::sleep(LIFETIME).await;
+        assert!(!check.is_member(sichuan(), 2).await);
+    }
 
     #[test]
     fn removed_node_is_refused_until_its_province_is_silent_for_too_long() {
