@@ -11,6 +11,7 @@
 use mpss_domain::compliance::tills::TillSale;
 use mpss_domain::{AccountSelector, Channel, Command, Outcome, ProductId, Purchase, Refusal, Reply, State};
 use mpss_routing::CodeOwner;
+use mpss_routing::dispatch::PaymentSlot;
 use mpss_secrets::code_digits::CodeDigits;
 
 use super::location::{Buyer, Location, Presence};
@@ -48,12 +49,13 @@ impl Serving {
     }
 
     async fn try_place_by_code(&self, request: CallerRequest, params: OrderByCode) -> Result<Reply, RequestError> {
+        let slot = self.payment_slot(params.code.home())?;
         let query =
             |state: &State| (request.id.and_then(|id| state.stored_reply(id)), state.product(params.product).is_some());
         self.context.replica.recall_response(request.id).await?;
         let (first, has_product) = self.context.replica.read(query);
         if let Some(first) = first {
-            return self.complete_payment(accepted(first)?, params.code).await;
+            return self.complete_payment(accepted(first)?, params.code, slot).await;
         }
         if !has_product {
             return Err(RequestError::refused(Refusal::ProductNotFound));
@@ -88,17 +90,22 @@ impl Serving {
         };
         let command = Command::PlaceOrder(purchase);
         let placed = self.context.propose(&request, command).await?;
-        self.complete_payment(accepted(placed)?, params.code).await
+        self.complete_payment(accepted(placed)?, params.code, slot).await
     }
 
     /// Completes the payment of a placed order.
-    async fn complete_payment(&self, placed: Reply, code: CodeDigits) -> Result<Reply, RequestError> {
+    async fn complete_payment(
+        &self,
+        placed: Reply,
+        code: CodeDigits,
+        slot: Option<PaymentSlot>,
+    ) -> Result<Reply, RequestError> {
         match placed.outcome {
             Outcome::Order(_) if code.home() == self.context.province => self.paid_here(placed).await,
             Outcome::Order(order) => {
                 // `apply` has accepted the buyer's location.
                 let presence = Presence::In(self.context.province);
-                self.request_payment(order, placed, PayerCredential::Code(code), presence).await
+                self.request_payment(order, placed, PayerCredential::Code(code), presence, slot).await
             }
             _ => Ok(placed),
         }

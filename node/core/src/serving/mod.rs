@@ -243,6 +243,7 @@ impl Serving {
             // Do not record an order that could never complete.
             return Err(RequestError::not_connected(home));
         }
+        let slot = self.payment_slot(home)?;
         // Fetch the key before recording anything: without it the payment could not be sent.
         let home_key = match input.is_absent {
             true => None,
@@ -254,7 +255,7 @@ impl Serving {
             _ => PayerCredential::Bill,
         };
         match placed.outcome {
-            Outcome::Order(order) => self.request_payment(order, placed, proof, presence).await,
+            Outcome::Order(order) => self.request_payment(order, placed, proof, presence, slot).await,
             _ => Ok(placed),
         }
     }

@@ -20,6 +20,7 @@ use mpss_domain::fulfilment::bills::BillCustomer;
 use mpss_domain::orders::OrderEvent;
 use mpss_domain::{AccountSelector, Command, Order, OrderId, OrderStatus, Outcome, ProvinceId, Refusal, Reply, State};
 use mpss_routing::AcceptedPayment;
+use mpss_routing::dispatch::PaymentSlot;
 use mpss_routing::wire::{BillMessage, ConfirmationMessage, PaymentMessage};
 use mpss_secrets::code_digits::CodeDigits;
 use mpss_secrets::password::PaymentPassword;
@@ -41,6 +42,9 @@ const RECORD_ATTEMPTS_MAX: u32 = 4;
 /// Delay between these attempts. Together they outlast a leader election.
 const RECORD_RETRY_DELAY: Duration = Duration::from_millis(250);
 
+/// Maximum number of purchases that wait for one home province, as a multiple of `http.requests_admitted_max`.
+const PAYMENTS_PER_PLACE: usize = 4;
+
 /// The payer's credential for a payment.
 #[derive(Debug)]
 pub(super) enum PayerCredential {
@@ -61,6 +65,17 @@ enum PaymentProgress {
 }
 
 impl Serving {
+    /// Takes a slot for a payment by `home`, unless that is this province. Admission hardly counts such a payment, and it
+    /// outlives a caller that disconnects. The slot comes before the order, so that a refusal leaves nothing to reverse.
+    pub(super) fn payment_slot(&self, home: ProvinceId) -> Result<Option<PaymentSlot>, RequestError> {
+        if home == self.context.province {
+            return Ok(None);
+        }
+        let max = self.context.settings.http.requests_admitted_max * PAYMENTS_PER_PLACE;
+        let slot = self.context.dispatch.payment_slot(home, max);
+        slot.map(Some).ok_or_else(|| mpss_routing::PeerError::Busy(home).into())
+    }
+
     /// Requests the payment of `order`, which was `placed` by this request or by an earlier one with the same id.
     pub(super) async fn request_payment(
         &self,
@@ -68,6 +83,7 @@ impl Serving {
         placed: Reply,
         proof: PayerCredential,
         presence: Presence,
+        slot: Option<PaymentSlot>,
     ) -> Result<Reply, RequestError> {
         let find = |state: &State| state.order(order).and_then(|order| progress(state, order));
         // If this replica is too far behind to see the order, the effect worker resolves it.
@@ -99,7 +115,7 @@ impl Serving {
                 };
                 drop(proof);
                 // A request that cannot be sent is left to the effect worker, as if the caller had died.
-                if can_send { self.pay_detached(order, open.home, *message).await } else { None }
+                if can_send { self.pay_detached(order, open.home, *message, slot).await } else { None }
             }
             None => None,
         };
@@ -134,12 +150,14 @@ impl Serving {
         order: OrderId,
         home: ProvinceId,
         message: PaymentMessage,
+        slot: Option<PaymentSlot>,
     ) -> Option<(u64, Option<Refusal>)> {
         let (done, result_receiver) = oneshot::channel();
         let span = tracing::info_span!("payment", order_id = %order, payment_id = %message.payment_id, %home);
         let context = self.context.clone();
         let task = async move {
             let decided = pay_and_record(&context, order, home, message).await;
+            drop(slot);
             // The caller may be gone.
             let _ = done.send(decided);
         };

@@ -65,6 +65,28 @@ async fn visitor_is_debited_once_by_the_home_province() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn purchase_is_refused_without_an_order_while_too_many_wait_for_its_home_province() {
+    let node = TestNode::start_with(|settings| settings.http.requests_admitted_max = 1).await;
+    let product = node.product(Scope::Roaming).await;
+    let buy = || Box::pin(node.serving.place_order(node.request(), purchase(visitor(1), product, TEST_PASSWORD)));
+    let mut others: Vec<_> = (0..3).map(|_| node.serving.payment_slot(sichuan()).unwrap()).collect();
+    node.peers.behave(HomeFaults::HoldsAfter);
+    // The caller disconnects, but its payment keeps the last slot.
+    tokio::select! {
+        biased;
+        () = node.peers.until("the debit", |records| records.movements == 1) => {}
+        result = buy() => panic!("{result:?}"),
+    }
+    let before = node.commands();
+    assert!(matches!(buy().await, Err(RequestError::Busy { .. })));
+    assert_eq!(node.commands(), before);
+    assert!(node.serving.payment_slot(ProvinceId::NATIONAL).is_ok(), "each province has its own slots");
+    node.peers.behave(HomeFaults::Responds);
+    others.clear();
+    buy().await.unwrap();
+}
+
+#[tokio::test(start_paused = true)]
 async fn wrong_password_neither_takes_a_request_id_nor_replays_it() {
     let node = TestNode::start().await;
     node.open(local(1), Money::yuan(10)).await;
