@@ -12,6 +12,7 @@ use axum::http::header::{CONTENT_LENGTH, CONTENT_TYPE};
 use axum::http::{Extensions, HeaderValue};
 use axum::response::{IntoResponse, Response};
 use futures::StreamExt;
+use futures::channel::mpsc;
 use futures::stream::FuturesUnordered;
 use mpss_domain::ProvinceId;
 use mpss_http::accept::RemoteAddress;
@@ -46,7 +47,16 @@ pub(super) async fn receive(State((peer, router)): State<(PeerState, Router)>, o
     for (position, call) in calls.into_iter().enumerate() {
         replies.push(reply(router.clone(), position, request(call, &outer.extensions, signatures.next())));
     }
-    let chunks = replies.ready_chunks(BATCH_CALLS_MAX).map(|lines| Ok::<_, Infallible>(lines.concat()));
+    // The body is not polled while the caller does not read. Calls that ran in it would keep their slots and never time out.
+    let (sender, chunks) = mpsc::unbounded();
+    let work = async move {
+        let mut ready = replies.ready_chunks(BATCH_CALLS_MAX);
+        while let Some(lines) = ready.next().await {
+            // The caller may be gone.
+            let _ = sender.unbounded_send(Ok::<_, Infallible>(lines.concat()));
+        }
+    };
+    peer.context.env.spawner.spawn("received batch", Box::pin(work));
     let mut response = Response::new(Body::from_stream(chunks));
     response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/x-ndjson"));
     Ok(response)

@@ -1,6 +1,11 @@
 //! Batches of calls that move money.
 
+use futures::future::join_all;
+use mpss_routing::http::{NoReply, NodeLink};
+use mpss_routing::peer::PeerApi;
 use mpss_routing::wire::{BATCH_CALLS_MAX, BATCH_PATH, BatchCall, BatchReply, encode_line};
+use mpss_routing::{HttpPeers, PeerCall, PeerReply, PeerTransport};
+use mpss_runtime::BoxFuture;
 
 use super::*;
 
@@ -57,4 +62,47 @@ async fn empty_malformed_or_oversized_batch_changes_nothing() {
         assert_eq!(peer.send("POST", BATCH_PATH, body).await.0, 400);
     }
     assert_eq!(peer.balance(), before);
+}
+
+#[tokio::test(start_paused = true)]
+async fn calls_of_a_batch_complete_although_the_response_is_not_read() {
+    let peer = TestPeer::open().await;
+    let (body, before) = (line(PAYMENTS, &[], &peer.payment(100)), peer.balance());
+    let request = Request::post(BATCH_PATH).body(Body::from(body)).unwrap();
+    let _unread = peer.router.clone().oneshot(request).await.unwrap();
+    mpss_test_province::eventually("the debit", || peer.balance() == before - 100).await;
+}
+
+/// A link from province 51 to a router. It counts the requests, each of which a node with TLS signs once.
+struct CountingLink(Router, parking_lot::Mutex<usize>);
+
+impl NodeLink for CountingLink {
+    fn send<'a>(&'a self, _: &'a str, call: &'a PeerCall, _: Duration) -> BoxFuture<'a, Result<PeerReply, NoReply>> {
+        *self.1.lock() += 1;
+        let request = Request::post(call.path.as_str()).extension(NodeName { province: 51, number: 1 });
+        let response = self.0.clone().oneshot(request.body(Body::from(call.body.clone())).unwrap());
+        Box::pin(async move {
+            let (parts, body) = response.await.unwrap().into_parts();
+            let body = body.collect().await.unwrap().to_bytes();
+            Ok(PeerReply { status: parts.status.as_u16(), headers: Vec::new(), body })
+        })
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn concurrent_debits_of_another_province_share_one_request() {
+    let peer = TestPeer::open().await;
+    let Context { env, province, .. } = &peer.node.context;
+    let link = Arc::new(CountingLink(peer.router.clone(), parking_lot::Mutex::default()));
+    let peers = HttpPeers::over(link.clone(), env.clock.clone(), [(*province, vec!["home".to_owned()])].into());
+    let (peers, before) = (peers.with_batches(env.spawner.clone()), peer.balance());
+    let debits = (0..10).map(|_| {
+        let (method, path, body) = ("POST".to_owned(), PAYMENTS.to_owned(), peer.payment(10).to_string().into());
+        let call = PeerCall { method, path, headers: Vec::new(), body };
+        peers.call(*province, PeerApi::Peer, call, Duration::from_secs(60))
+    });
+    for reply in join_all(debits).await {
+        assert_eq!(reply.unwrap().status, 200);
+    }
+    assert_eq!((peer.balance(), *link.1.lock()), (before - 100, 1));
 }
