@@ -25,7 +25,7 @@ use mpss_runtime::NodeName;
 use tower::ServiceExt;
 
 use super::signature::{self, Verified};
-use super::{HandlerResult, PeerState};
+use super::{HandlerResult, PAYMENTS, PeerState};
 
 /// Added to a province's code for the bucket of its batches, which is separate from that of its calls.
 const BATCH_BUCKETS: u64 = 256;
@@ -64,6 +64,10 @@ pub(super) async fn receive(State((peer, router)): State<(PeerState, Router)>, o
 
 /// Returns the request of a call, or `None` if it is malformed or does not belong in a batch.
 fn request(call: BatchCall, outer: &Extensions, signature: Option<Verified>) -> Option<Request> {
+    // The handler skips a byte order mark, but the leaf of such a debit lacks its terms, so it could not be proved.
+    if call.path == PAYMENTS && !call.body.starts_with('{') {
+        return None;
+    }
     let mut builder = Request::builder().method("POST").uri(call.path.as_str());
     for (name, value) in call.headers {
         builder = builder.header(name, value);
@@ -90,7 +94,9 @@ fn request(call: BatchCall, outer: &Extensions, signature: Option<Verified>) -> 
 async fn reply(router: Router, call: usize, request: Option<Request>) -> Vec<u8> {
     let response = match request {
         Some(request) => router.oneshot(request).await.into_response(),
-        None => Problem::field(ErrorCode::InvalidValue, "path", "not a call that moves money").into_response(),
+        None => {
+            Problem::field(ErrorCode::InvalidValue, "path", "not a well-formed call that moves money").into_response()
+        }
     };
     let (parts, body) = response.into_parts();
     // Without a line, the caller treats the outcome as unknown.

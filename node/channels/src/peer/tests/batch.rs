@@ -106,3 +106,12 @@ async fn concurrent_debits_of_another_province_share_one_request() {
     }
     assert_eq!((peer.balance(), *link.1.lock()), (before - 100, 1));
 }
+
+#[tokio::test(start_paused = true)]
+async fn debit_with_a_byte_order_mark_is_refused() {
+    let peer = TestPeer::open().await;
+    let (body, before) = (format!("\u{feff}{}", peer.payment(100)), peer.balance());
+    let call = BatchCall { path: PAYMENTS.to_owned(), headers: Vec::new(), body };
+    assert_eq!(send_batch(&peer, 51, &[encode_line(&call)]).await[0].status, 400);
+    assert_eq!(peer.balance(), before);
+}
