@@ -13,7 +13,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
-use mpss_domain::LogTime;
+use mpss_domain::{LogTime, Outcome, Reply};
 use mpss_runtime::{Clock, DiskCipher};
 use openraft::errors::{ClientWriteError, RaftError};
 use parking_lot::Mutex;
@@ -66,6 +66,12 @@ impl QueuedCommand {
         if !self.in_doubt {
             self.pending_reply.put_back();
         }
+    }
+
+    /// Delivers the reply. An ended credential gets no stored reply, so it says nothing about an earlier attempt.
+    fn finish(&self, reply: Reply) {
+        let is_unknown = self.in_doubt && matches!(reply.outcome, Outcome::CredentialEnded);
+        self.pending_reply.finish(if is_unknown { Err(ProposeError::Unknown) } else { Ok(reply) });
     }
 
     /// Fails a command that no leader accepted.
@@ -367,7 +373,7 @@ impl Proposer {
         match written {
             Ok(response) if response.data.0.len() == batch.len() => {
                 for (queued, reply) in batch.into_iter().zip(response.data.0) {
-                    queued.pending_reply.finish(Ok(reply));
+                    queued.finish(reply);
                 }
                 Vec::new()
             }
@@ -409,7 +415,7 @@ impl Proposer {
                 let mut again = Vec::new();
                 for (queued, result) in batch.into_iter().zip(results) {
                     match result {
-                        Ok(reply) => queued.pending_reply.finish(Ok(reply)),
+                        Ok(reply) => queued.finish(reply),
                         Err(ProposeRefusal::Busy(_) | ProposeRefusal::DiskSpaceLow) if queued.in_doubt => {
                             queued.expire()
                         }
@@ -461,5 +467,22 @@ fn put_back(batch: &[QueuedCommand]) {
 fn finish_all(batch: Vec<QueuedCommand>, error: &ProposeError) {
     for queued in batch {
         queued.pending_reply.finish(Err(error.clone()));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures::FutureExt;
+
+    use super::*;
+
+    #[test]
+    fn resent_command_whose_credential_has_ended_is_unknown() {
+        for in_doubt in [false, true] {
+            let ((pending_reply, reply), command) = (PendingReply::issue(), bytes::Bytes::new());
+            let queued = QueuedCommand { command, pending_reply, deadline: Duration::ZERO, forwarded: false, in_doubt };
+            queued.finish(Reply { outcome: Outcome::CredentialEnded, index: 1, replayed: false });
+            assert_eq!(matches!(reply.now_or_never().expect("a result"), Err(ProposeError::Unknown)), in_doubt);
+        }
     }
 }
