@@ -34,25 +34,30 @@ impl DispatcherState {
         while let Some(&(since, to)) = self.doubts.first() {
             // No receipt can arrive while disconnected, so that time does not count.
             let due = since.max(open_since) + wait;
-            if due > now {
-                self.timer.set(&self.context.env, due, myself, DispatcherMessage::Timer);
+            // One session that keeps failing must not block the recipient for ever.
+            let limit = since.max(self.connected_from) + wait + Duration::from_millis(self.give_up_ms);
+            if due.min(limit) > now {
+                self.timer.set(&self.context.env, due.min(limit), myself, DispatcherMessage::Timer);
                 return;
             }
             self.doubts.pop_first();
             if let Some(&Job { sms, part, phase: Phase::InDoubt(doubt), .. }) = self.jobs.get(&to) {
-                self.resolve_doubt(to, (sms, part), doubt, myself);
+                self.resolve_doubt(to, (sms, part), doubt, due <= now, myself);
             }
         }
     }
 
+    /// Takes the next step for a submission in doubt. Unless `has_waited` for a receipt without losing a session, that
+    /// step is to give up.
     fn resolve_doubt(
         &mut self,
         to: Msisdn,
         (sms, part): (EffectId, u8),
         doubt: Doubt,
+        has_waited: bool,
         myself: &ActorRef<DispatcherMessage>,
     ) {
-        if doubt.is_unknown_to_smsc {
+        if has_waited && doubt.is_unknown_to_smsc {
             self.settle(to, (sms, part), PartUpdate::NotAccepted);
             return;
         }
@@ -74,7 +79,7 @@ impl DispatcherState {
             return;
         };
         let wall = LogTime(self.context.env.clock.wall_ms());
-        if wall.ms_since(sent_at) >= self.give_up_ms {
+        if !has_waited || wall.ms_since(sent_at) >= self.give_up_ms {
             tracing::warn!(?to, "the status of an SMS cannot be determined");
             self.settle(to, (sms, part), PartUpdate::Unknown);
             return;

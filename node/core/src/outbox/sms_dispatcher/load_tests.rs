@@ -7,9 +7,9 @@ use std::sync::atomic::AtomicUsize;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
-use mpss_domain::sms::SmsStatus;
 use mpss_domain::sms::receipt::ReceiptStatus;
-use mpss_domain::{Command, Money, Msisdn, Outcome, State, command};
+use mpss_domain::sms::{PartUpdate, SmsStatus, SmsUpdate};
+use mpss_domain::{Command, Effect, EffectId, Money, Msisdn, Outcome, State, command};
 use mpss_gateways::rail::ExchangeError;
 use mpss_gateways::smsc_client::{
     CancelResult, InboundEvent, SmscClient, SmscEvent, Submission, SubmissionFormat, SubmitResult,
@@ -179,4 +179,26 @@ async fn disconnect_takes_back_the_marks_of_unsent_sms() {
     let _successors = fixture.actors().await;
     fixture.expect_delivered_once(3_000).await;
     assert_eq!(fixture.smsc.account.state.lock().cancellations, 0, "no SMS was left in doubt");
+}
+
+#[tokio::test(start_paused = true)]
+async fn sms_in_doubt_ends_as_unknown_although_one_session_keeps_failing() {
+    let mut fixture = Fixture::with(10, usize::MAX).await;
+    let mut settings = (*fixture.node.context.settings).clone();
+    (settings.smpp.receipt_wait_ms, settings.smpp.give_up_ms) = (1_000, 3_000);
+    fixture.node.context.settings = Arc::new(settings);
+    let first = |state: &State| {
+        state.effects_from(EffectId(0)).find(|row| matches!(row.effect, Effect::Sms { .. })).map(|row| row.id)
+    };
+    let sms = fixture.node.context.replica.read(first).unwrap();
+    let updates = vec![SmsUpdate { sms, part: 0, update: PartUpdate::Submitting { parts: 1 } }];
+    fixture.node.propose(Command::RecordSmsResults(command::RecordSmsResults { updates, receipts: Vec::new() })).await;
+    let _actors = fixture.actors().await;
+    for _ in 0..24 {
+        fixture.smsc.connected.send_replace(Some(fixture.smsc.clock.monotonic()));
+        fixture.smsc.clock.sleep(Duration::from_millis(250)).await;
+    }
+    assert_eq!(fixture.node.context.replica.read(State::sms_totals).of(SmsStatus::Unknown), 1);
+    assert_eq!(fixture.smsc.account.state.lock().cancellations, 0, "a receipt may have been lost with a session");
+    fixture.expect_delivered_once(9).await;
 }

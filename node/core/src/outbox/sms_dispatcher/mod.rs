@@ -123,8 +123,10 @@ pub(crate) struct DispatcherState {
     /// Earliest time of the next log write.
     record_from: Duration,
     record_failures: u32,
-    /// Time at which the connection was bound. `None` while it is down.
+    /// Time at which the connection was bound, or last lost one of its sessions. `None` while it is down.
     open_since: Option<Duration>,
+    /// Time since which at least one session has been open.
+    connected_from: Duration,
     backoff: Backoff,
     busy: u32,
     paused_until: Duration,
@@ -187,6 +189,7 @@ impl Actor for SmsDispatcher {
             record_from: Duration::ZERO,
             record_failures: 0,
             open_since: None,
+            connected_from: Duration::ZERO,
             backoff,
             busy: 0,
             paused_until: Duration::ZERO,
@@ -212,6 +215,9 @@ impl Actor for SmsDispatcher {
             DispatcherMessage::Timer => dispatcher.timer.clear(),
             DispatcherMessage::Connection(since) => {
                 dispatcher.context.alarms.set_link(crate::alarms::sampler::SMSC, since.is_some());
+                if dispatcher.open_since.is_none() {
+                    dispatcher.connected_from = since.unwrap_or_default();
+                }
                 dispatcher.open_since = since;
             }
             DispatcherMessage::Recorded(recorded) => dispatcher.recorded(recorded),
