@@ -441,7 +441,10 @@ fn add_sms(page: &mut PageBuilder<'_>, messages: &[SmsOverview]) {
     page.heading(lang.t("最近的短信", "Recent SMS"));
     page.table_or(
         table.with_rows(rows),
-        lang.t("最近三天没有短信回执。", "No delivery records in the last three days."),
+        lang.t(
+            "没有短信记录。已送达的普通短信可能只保留几分钟。",
+            "No records. Those of routine delivered SMS may be kept only for minutes.",
+        ),
     );
     page.hint(lang.t("短信可能含验证码，因此不显示内容。", "The text is not shown, because it may contain a code."));
 }

@@ -422,10 +422,24 @@ fn sms_state(state: &State, msisdn: Msisdn, at: LogTime, topic: SmsTopic) -> Sms
     if let Some(record) = state.sms_records_of(msisdn).find(|row| (row.at, row.topic) == (at, topic)) {
         return SmsState::Recorded(record.status);
     }
-    let mut rows = state.effects_from(EffectId(0)).take(SCAN_ROWS_MAX).take_while(|row| row.at <= at);
-    let is_queued = rows.any(|row| {
-        row.at == at
-            && matches!(&row.effect, Effect::Sms { to, content, .. } if (*to, content.topic()) == (msisdn, topic))
-    });
+    let first = first_effect_since(at, |id| state.effects_from(id).next().map(|row| row.at));
+    let mut rows = state.effects_from(first).take(SCAN_ROWS_MAX).take_while(|row| row.at == at);
+    let is_queued = rows
+        .any(|row| matches!(&row.effect, Effect::Sms { to, content, .. } if (*to, content.topic()) == (msisdn, topic)));
     if is_queued { SmsState::Queued } else { SmsState::Unrecorded }
+}
+
+/// Returns the lowest id from which the outbox has no row older than `at`. `time_from` returns the time of the first row
+/// from an id on. Times never fall as ids rise, so a backlog of any size takes 64 lookups.
+pub(super) fn first_effect_since(at: LogTime, time_from: impl Fn(EffectId) -> Option<LogTime>) -> EffectId {
+    let (mut low, mut high) = (0, u64::MAX);
+    while low < high {
+        let middle = u64::midpoint(low, high);
+        if time_from(EffectId(middle)).is_some_and(|time| time < at) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    EffectId(low)
 }

@@ -445,3 +445,12 @@ fn chargeback_that_finance_has_resolved_is_named_unless_the_bank_has_reversed_it
     story.payment.charged_back = Money::ZERO;
     assert_eq!(story.explained().0, "delivered");
 }
+
+#[test]
+fn queued_sms_is_found_behind_a_backlog_of_any_size() {
+    // Ten rows in each millisecond, of which the first thousand have left the outbox.
+    let time_from = |id: mpss_domain::EffectId| (id.0 < 5_000_000).then_some(LogTime(id.0.max(1_000) / 10));
+    for (at, first) in [(0, 0), (101, 1_010), (400_000, 4_000_000), (900_000, 5_000_000)] {
+        assert_eq!(super::records::first_effect_since(LogTime(at), time_from).0, first);
+    }
+}

@@ -183,7 +183,8 @@ pub(super) enum Decision {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum SmsState {
     Queued,
-    /// It has left the outbox, and there is no delivery record.
+    /// It is not in the outbox, and has no delivery record: the SMSC sends no receipts, the record is no longer kept, or
+    /// a summary reports the purchase instead.
     Unrecorded,
     Recorded(SmsStatus),
 }

@@ -132,6 +132,9 @@ impl Writer<'_> {
                 Line::new("payment", (Home, Home), self.values().with_figure("returned", Some(amount)).render(text))
             }
             Event::ConfirmationSms(state) => self.sms(("确认短信", "confirmation SMS"), *state),
+            Event::Sms { exchange: Exchange::Purchase, state: state @ SmsState::Unrecorded } => {
+                self.sms(("支付通知短信或汇总短信", "SMS or summary SMS about the payment"), *state)
+            }
             Event::Sms { exchange: Exchange::Purchase, state } => {
                 self.sms(("支付通知短信", "SMS about the payment"), *state)
             }
@@ -436,7 +439,7 @@ impl Writer<'_> {
     fn sms(&self, name: Template, state: SmsState) -> Line {
         let result = match state {
             SmsState::Queued => ("等待发送", "waiting to be sent"),
-            SmsState::Unrecorded => ("已交短信中心，没有回执记录", "passed to the SMS centre; no receipt is on record"),
+            SmsState::Unrecorded => ("没有记录，不代表未送达", "no record, which does not mean that it failed"),
             SmsState::Recorded(SmsStatus::Sending) => ("正在发送", "being sent"),
             SmsState::Recorded(SmsStatus::Sent) => ("已发送，尚无回执", "sent; no receipt yet"),
             SmsState::Recorded(SmsStatus::Delivered) => ("已送达", "delivered"),
