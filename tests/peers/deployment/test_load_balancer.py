@@ -13,10 +13,10 @@ from pathlib import Path
 
 import pytest
 
-from deployment.province import PUBLIC, SP, Load, Province, debited_orders
+from deployment.province import PUBLIC, Load, Province, debited_orders
 from support.checks import TIMEOUT, expect, until
 from support.processes import Process
-from support.production import CA
+from support.production import CA, METRICS
 from support.secure_demo import ListenerClient, cli
 
 pytestmark = pytest.mark.deployment
@@ -42,7 +42,7 @@ class LoadBalancer:
     def __init__(self, province):
         host, self.servers = f"{province.network}.100", {number: f"node{number}" for number in province.hosts}
         environment = {f"MPSS_NODE_{number}": address for number, address in province.hosts.items()}
-        environment |= {"MPSS_BIND": f"{host}:{PUBLIC}", "MPSS_CHECK_PORT": str(SP), "MPSS_CA": CA, "MPSS_SOCKET": os.path.abspath("haproxy.sock")}
+        environment |= {"MPSS_BIND": f"{host}:{PUBLIC}", "MPSS_CHECK_PORT": str(METRICS), "MPSS_CA": CA, "MPSS_SOCKET": os.path.abspath("haproxy.sock")}
         self.public = ListenerClient(f"https://{host}:{PUBLIC}", "44", CA)
         process = province.stack.enter_context(Process(["haproxy", "-db", "-f", CONFIG], "haproxy.log", environment))
         process.wait_for("HAProxy forwards requests", self.public.is_ready)
