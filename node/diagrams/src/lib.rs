@@ -4,5 +4,6 @@
 
 pub mod numbers;
 mod repeats;
+pub mod scale;
 pub mod sequence;
 pub mod svg;

@@ -10,7 +10,7 @@
 //! A report depends only on the record and never affects a run. Coordinates are whole pixels, so that drawings are
 //! identical on every machine.
 
-use mpss_diagrams::{numbers, svg};
+use mpss_diagrams::{numbers, scale, svg};
 
 pub mod coverage;
 pub mod explain;
@@ -27,7 +27,6 @@ mod labels;
 mod lanes;
 mod order_diagram;
 mod panels;
-mod scale;
 mod timeline;
 
 #[cfg(test)]

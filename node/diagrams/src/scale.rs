@@ -1,24 +1,24 @@
 //! Scales of a drawing: time, count and latency to pixels.
 
-/// Horizontal scale of virtual time.
+/// Horizontal scale of time.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct TimeScale {
+pub struct TimeScale {
     /// Width in pixels.
-    pub(crate) width: i64,
+    pub width: i64,
     /// Time at the right end, in ms.
-    pub(crate) until_ms: u64,
+    pub until_ms: u64,
 }
 
 impl TimeScale {
     /// Returns the x coordinate of a time, clamped to the right end.
-    pub(crate) fn x(&self, at_ms: u64) -> i64 {
+    pub fn x(&self, at_ms: u64) -> i64 {
         let until = u128::from(self.until_ms.max(1));
         let at = u128::from(at_ms).min(until);
         i64::try_from(at * u128::from(self.width.unsigned_abs()) / until).unwrap_or(self.width)
     }
 
     /// Returns at most 13 ticks at round times, and the step between them.
-    pub(crate) fn marks(&self) -> (Vec<u64>, u64) {
+    pub fn marks(&self) -> (Vec<u64>, u64) {
         let step = time_step(self.until_ms, 12);
         (std::iter::successors(Some(0), |at| Some(at + step)).take_while(|at| *at <= self.until_ms).collect(), step)
     }
@@ -44,12 +44,12 @@ fn time_step(whole_ms: u64, parts: u64) -> u64 {
 }
 
 /// Returns the bucket length in ms: one second, or longer to keep the number of buckets to about 360.
-pub(crate) fn bucket_ms(whole_ms: u64) -> u64 {
+pub fn bucket_ms(whole_ms: u64) -> u64 {
     time_step(whole_ms, 360).max(1_000)
 }
 
 /// Returns the smallest step of 1, 2 or 5 times a power of ten that reaches `most` within `parts` steps.
-pub(crate) fn count_step(most: u64, parts: u64) -> u64 {
+pub fn count_step(most: u64, parts: u64) -> u64 {
     let mut power = 1_u64;
     loop {
         for step in [1, 2, 5].map(|factor| power.saturating_mul(factor)) {
@@ -72,21 +72,21 @@ fn log2(value: u64) -> i64 {
 
 /// Vertical logarithmic scale for latency.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct LogScale {
+pub struct LogScale {
     /// Height in pixels.
-    pub(crate) height: i64,
+    pub height: i64,
     /// The value at the top.
-    pub(crate) most: u64,
+    pub most: u64,
 }
 
 impl LogScale {
     /// Returns the height of a value above the bottom, in pixels.
-    pub(crate) fn rise(&self, value: u64) -> i64 {
+    pub fn rise(&self, value: u64) -> i64 {
         log2(value.min(self.most)) * self.height / log2(self.most.max(2))
     }
 
     /// Returns the powers of ten on the scale.
-    pub(crate) fn marks(&self) -> Vec<u64> {
+    pub fn marks(&self) -> Vec<u64> {
         std::iter::successors(Some(1_u64), |at| at.checked_mul(10)).take_while(|at| *at <= self.most).collect()
     }
 }
