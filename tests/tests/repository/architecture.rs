@@ -67,7 +67,7 @@ const MAY_USE: &[(&str, &str)] = &[
     ("acceptance", "domain runtime routing secrets api-types gateways simulators core http diagrams"),
     (
         "devtools",
-        "domain runtime config routing cluster secrets api-types gateways simulators core http channels api portal tls node acceptance",
+        "domain runtime config routing cluster secrets api-types gateways simulators core http channels api portal tls node acceptance diagrams",
     ),
     ("mpss", "node devtools"),
     (

@@ -13,7 +13,9 @@ use super::processes::{Province, bench_url};
 use super::proposer::{Load, Purchases, Rows, RunResult, millis};
 use super::reconcile::AcknowledgedPurchases;
 use super::shop::Shop;
+use super::spikes::Spike;
 use super::usage::{Usage, UsageDelta};
+use super::watch::Watch;
 use crate::command_line::{BenchArguments, Failure, Printer};
 
 /// Opening balance of each account, in fen; enough for all purchases of the benchmark.
@@ -52,6 +54,8 @@ pub(super) struct Measurement {
     /// The start of the first of `seconds`, in ms since 1970.
     pub(super) counted_from_ms: i64,
     pub(super) seconds: Vec<Second>,
+    /// The seconds with unusually high latency; `None` unless the pace is [`Pace::Open`].
+    pub(super) spikes: Option<Vec<Spike>>,
 }
 
 /// The outbox after the last response of a measurement.
@@ -136,8 +140,12 @@ impl Bench<'_> {
     ) -> Result<Measurement, Failure> {
         let mut pool = self.connect(connections).await?;
         let start = self.start(Some(&pool)).await?;
-        let bought = http_load::buy(&mut pool, load).await;
-        self.finish(name, start, bought, proof).await
+        let measure = Box::pin(async {
+            let bought = http_load::buy(&mut pool, load).await;
+            self.finish(name, start, bought, proof).await
+        });
+        let (measured, watch) = tokio::try_join!(measure, Watch::during(self.province, load))?;
+        Ok(Measurement { spikes: watch.map(|watch| watch.spikes(&measured.seconds)), ..measured })
     }
 
     pub(super) async fn measure_proposer(
@@ -209,6 +217,7 @@ impl Bench<'_> {
             done,
             counted_from_ms: start.counted_from_ms,
             seconds,
+            spikes: None,
         })
     }
 

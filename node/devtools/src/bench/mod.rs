@@ -24,6 +24,7 @@ mod long_run;
 mod many_accounts;
 mod measure;
 mod midnight;
+mod page;
 mod postgres;
 mod processes;
 pub(crate) mod proposer;
@@ -32,7 +33,9 @@ mod report;
 mod scale;
 mod scrub;
 mod shop;
+mod spikes;
 mod usage;
+mod watch;
 
 use http_load::{Buyers, HttpLoad, Pace};
 use measure::Bench;
@@ -121,6 +124,7 @@ async fn bench(arguments: &BenchArguments, dir: &Path, printer: &mut Printer) ->
     if let Some(path) = &arguments.json {
         report::write(&report, path)?;
     }
+    report.page().write(arguments, printer)?;
     reconciled
 }
 
@@ -156,12 +160,17 @@ async fn measure_all(
     }
     if arguments.includes(Only::Sms) {
         let load = HttpLoad { pace: Pace::Open(peak / 2), run: Duration::from_secs(arguments.sms_seconds), ..usual() };
+        report.add(bench.measure_http("sms", connections, &load, proof).await?, printer);
+    }
+    if arguments.includes(Only::Spikes) {
+        let run = Duration::from_secs(arguments.spikes_seconds);
+        let load = HttpLoad { pace: Pace::Open(peak / 2), run, ..usual() };
         let snapshot = async {
-            let Some(after) = arguments.snapshot_at else { return Ok(()) };
-            tokio::time::sleep(load.warm_up + Duration::from_secs(after)).await;
-            bench.query_leader::<serde_json::Value>("/bench/snapshot", &()).await.map(drop)
+            tokio::time::sleep(load.warm_up + run / 2).await;
+            let reply: serde_json::Value = bench.query_leader("/bench/snapshot", &()).await?;
+            reply["error"].as_str().map_or(Ok(()), |error| Err(Failure::check(format!("no snapshot: {error}"))))
         };
-        let (measured, ()) = tokio::try_join!(bench.measure_http("sms", connections, &load, proof), snapshot)?;
+        let (measured, ()) = tokio::try_join!(bench.measure_http("spikes", connections, &load, proof), snapshot)?;
         report.add(measured, printer);
     }
     if arguments.includes(Only::Overload) {

@@ -1,4 +1,4 @@
-//! The benchmark report, as a table and as JSON.
+//! The benchmark report, as a table, as JSON and as HTML.
 
 use std::path::Path;
 
@@ -15,6 +15,8 @@ use super::scale::Scale;
 use super::scrub::ScrubCost;
 use super::usage::processor;
 use crate::command_line::{Align, BenchArguments, Failure, Paint, Printer, Table};
+
+mod html;
 
 /// An overload compared with the peak.
 #[derive(Debug, Serialize)]
@@ -121,6 +123,12 @@ impl Report {
             let errors: Vec<_> = done.errors.iter().map(|(name, count)| format!("{name} {count}")).collect();
             let errors = printer.paint(Paint::Warning, &errors.join(", "));
             printer.line(format!("    other responses, retried where safe: {errors}"));
+        }
+        if let Some(spikes) = &measured.spikes {
+            printer.line(format!("    seconds whose p99 is over five times the median: {}", spikes.len()));
+            for spike in spikes {
+                printer.line(format!("      {spike}"));
+            }
         }
         self.measured.push(measured);
     }

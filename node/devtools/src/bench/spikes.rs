@@ -7,6 +7,8 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
+use serde::{Serialize, Serializer};
+
 /// A second is a spike if its p99 is more than this multiple of the median.
 const SPIKE_FACTOR: u32 = 5;
 /// A delay is a cause if it is at least the spike's p99 divided by this.
@@ -193,11 +195,12 @@ impl Signal {
 }
 
 /// A second with unusually high latency.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub(super) struct Spike {
     /// Number of the second, from 0.
     pub(super) second: usize,
     /// The p99 of that second.
+    #[serde(rename = "p99_us", serialize_with = "serialize_micros")]
     pub(super) p99: Duration,
     /// The causes, the most likely first; only `no cause found` if there is none.
     pub(super) causes: Vec<String>,
@@ -242,6 +245,10 @@ pub(super) fn explain(p99s: &[Duration], nodes: &[NodeScrapes]) -> Vec<Spike> {
 fn median<T: Ord + Copy + Default>(mut values: Vec<T>) -> T {
     values.sort_unstable();
     values.get(values.len().saturating_sub(1) / 2).copied().unwrap_or_default()
+}
+
+fn serialize_micros<S: Serializer>(duration: &Duration, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.serialize_u64(micros(*duration))
 }
 
 fn parse_micros(seconds: &str) -> Option<u64> {

@@ -24,6 +24,7 @@ use super::usage::Usage;
 use crate::command_line::{Align, BenchArguments, BenchMeasurement as Only, Failure, Printer, Table};
 
 mod callgrind;
+mod html;
 mod limits;
 
 /// Default number of purchases whose instructions are counted. Each has its own account.
@@ -106,6 +107,7 @@ pub(super) async fn run(arguments: &BenchArguments, dir: &Path, printer: &mut Pr
     if let Some(path) = &arguments.json {
         report::write(&counts, path)?;
     }
+    counts.page(limits.as_ref()).write(arguments, printer)?;
     limits.map_or(Ok(()), |limits| limits.check(&named).map_err(Failure::check))
 }
 

@@ -8,8 +8,9 @@ use clap::{Args, ValueEnum};
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
-  mpss bench                                      everything that is timed, about six minutes
+  mpss bench                                      the usual timed measurements, about six minutes
   mpss bench --only peak --accounts 1000          a short run
+  mpss bench --only spikes                        ten minutes at half the peak, with the causes of spikes
   mpss bench --scale-accounts 1000000             also memory per account and start-up time
   mpss bench --scrub-orders 1000000               also the cost of the scrub and of reindexing
   mpss bench --count                              instructions and bytes of a purchase
@@ -32,9 +33,9 @@ pub(crate) struct BenchArguments {
     #[arg(long, value_name = "S", default_value_t = 60, value_parser = clap::value_parser!(u64).range(1..=3_600))]
     pub sms_seconds: u64,
 
-    /// Make the leader write a snapshot this many seconds into the measurement `sms`
-    #[arg(long, value_name = "S", value_parser = clap::value_parser!(u64).range(0..=3_600))]
-    pub snapshot_at: Option<u64>,
+    /// Length of the measurement `spikes`, in seconds
+    #[arg(long, value_name = "S", default_value_t = 600, value_parser = clap::value_parser!(u64).range(1..=3_600))]
+    pub spikes_seconds: u64,
 
     /// Share of the purchases that visitors from a second province make; 0 starts no second province
     #[arg(long, value_name = "N", default_value_t = 10, value_parser = clap::value_parser!(u64).range(0..=100))]
@@ -110,12 +111,17 @@ pub(crate) struct BenchArguments {
     /// Write the figures as JSON
     #[arg(long, value_name = "FILE")]
     pub json: Option<PathBuf>,
+
+    /// Write the report with its plots to this HTML file
+    #[arg(long, value_name = "FILE", default_value = "mpss-bench.html")]
+    pub html: PathBuf,
 }
 
 impl BenchArguments {
     /// Returns `true` if `measurement` is selected.
     pub(crate) fn includes(&self, measurement: BenchMeasurement) -> bool {
-        let is_default = !matches!(measurement, BenchMeasurement::Roaming | BenchMeasurement::Handshake);
+        let is_default =
+            !matches!(measurement, BenchMeasurement::Spikes | BenchMeasurement::Roaming | BenchMeasurement::Handshake);
         if self.only.is_empty() { is_default } else { self.only.contains(&measurement) }
     }
 }
@@ -133,6 +139,8 @@ pub(crate) enum BenchMeasurement {
     Proposer,
     /// An open loop at half the peak: the latency of each second, and the time until the outbox is empty
     Sms,
+    /// Only on request: the same for ten minutes, with a snapshot in the middle
+    Spikes,
     /// 3 500 connections at three times the peak that ignore Retry-After, and 64 that obey it
     Overload,
     /// The peak with one follower killed

@@ -23,6 +23,7 @@ fn every_subcommand_parses() {
         "mpss serve --config node.toml --ready-file r",
         "mpss serve --print-defaults",
         "mpss bench --connections 8 --seconds 1 --target even --only sms,overload --json out.json",
+        "mpss bench --only spikes --spikes-seconds 60 --html out.html",
         "mpss status --url http://127.0.0.1:1 --url http://127.0.0.1:2 --json --watch",
         "mpss status --wait --nation",
         "mpss drain 2 --json",
