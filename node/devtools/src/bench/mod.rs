@@ -33,6 +33,7 @@ mod report;
 mod scale;
 mod scrub;
 mod shop;
+pub(crate) mod slow_clock;
 mod spikes;
 mod usage;
 mod watch;

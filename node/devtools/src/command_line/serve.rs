@@ -42,7 +42,7 @@ pub(super) struct BenchNode {
 
 impl Extension for BenchNode {
     fn wrap_clock(&mut self, system: Arc<dyn Clock>) -> Arc<dyn Clock> {
-        let clock = MovableClock::new(with_test_offset(system), 0);
+        let clock = MovableClock::new(with_test_offset(crate::bench::slow_clock::as_requested(system)), 0);
         self.clock = Some(clock.clone());
         clock
     }

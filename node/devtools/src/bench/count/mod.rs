@@ -8,6 +8,8 @@ use std::path::Path;
 use std::time::Duration;
 
 use mpss_domain::LogTime;
+use mpss_runtime::Clock;
+use mpss_runtime::real::TokioClock;
 use serde::Serialize;
 
 use self::callgrind::Callgrind;
@@ -20,6 +22,7 @@ use super::midnight::set_clocks;
 use super::processes::Province;
 use super::report;
 use super::shop::{self, Shop};
+use super::slow_clock;
 use super::usage::Usage;
 use crate::command_line::{Align, BenchArguments, BenchMeasurement as Only, Failure, Printer, Table};
 
@@ -39,20 +42,20 @@ const HANDSHAKES: u64 = 64;
 const FINAL: Duration = Duration::from_secs(2 * 3_600);
 /// A node is quiet if it uses less than this share of a core, in percent, for this long.
 const QUIET: (u64, Duration) = (10, Duration::from_millis(400));
-/// Callgrind slows a node down fiftyfold, but not its timers. With these settings nothing times out and few timers
-/// fire.
-const LONG_TIMEOUTS: [&str; 10] = [
-    "replication.heartbeat_ms = 4000",
-    "replication.election_min_ms = 12000",
-    "replication.election_max_ms = 14000",
+/// Settings with which nothing times out or is refused under callgrind, however busy the machine is.
+const LONG_TIMEOUTS: [&str; 9] = [
     "replication.propose_timeout_ms = 120000",
     "http.header_timeout_ms = 60000",
     "http.request_timeout_ms = 240000",
+    "http.queue_delay_ms = 5000",
     "outbox.request_timeout_ms = 120000",
     "smpp.response_timeout_ms = 120000",
     "smpp.connect_timeout_ms = 60000",
-    "scrub.bytes_per_second = 65536",
+    "dispatch.attempt_timeout_ms = 10000",
+    "dispatch.payment_timeout_ms = 10000",
 ];
+/// The heartbeat interval and the election timeouts under callgrind, in ms of real time.
+const ELECTION_MS: [(&str, u32); 3] = [("heartbeat", 3_000), ("election_min", 10_000), ("election_max", 13_000)];
 
 /// The cost of one purchase to one node.
 #[derive(Debug, Serialize)]
@@ -212,7 +215,13 @@ impl<'a> Market<'a> {
         let mut market = Self { bench, buyers, shop, midnight };
         market.evict().await?;
         match callgrind {
-            Some(callgrind) => province.connect_smpp(&callgrind.command(), &LONG_TIMEOUTS).await?,
+            Some(callgrind) => {
+                let factor = arguments.count_slowdown;
+                let slowed = slow_clock::command(factor, TokioClock::new().real_ms());
+                let election = ELECTION_MS.map(|(name, ms)| format!("replication.{name}_ms = {}", ms / factor));
+                let settings = Vec::from_iter(election.iter().map(String::as_str).chain(LONG_TIMEOUTS));
+                province.connect_smpp(&[slowed.to_vec(), callgrind.command()].concat(), &settings).await?;
+            }
             None => province.connect_smpp(&[], &[]).await?,
         }
         // A restarted node is back at the system time.

@@ -96,6 +96,10 @@ pub(crate) struct BenchArguments {
     #[arg(long, value_name = "N", requires = "count", value_parser = clap::value_parser!(u64).range(64..=100_000))]
     pub count_purchases: Option<u64>,
 
+    /// With --count: factor by which the clocks of the nodes are slowed down, as callgrind slows down their work
+    #[arg(long, value_name = "N", default_value_t = 20, value_parser = clap::value_parser!(u32).range(1..=100))]
+    pub count_slowdown: u32,
+
     /// With --count: keep callgrind's profile of each node in this directory
     #[arg(long, value_name = "DIR", requires = "count")]
     pub profiles: Option<PathBuf>,
