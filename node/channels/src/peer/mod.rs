@@ -340,7 +340,9 @@ async fn pay(State(peer): State<PeerState>, mut message: Message) -> HandlerResu
         password_check: PasswordCheck { verifier_version: 0, matches: false },
         kind: if request.at_sign { command::PaymentKind::Sign } else { command::PaymentKind::Plain },
     };
-    message.keep_signature(&peer.context, &request, &pay)?;
+    if let Some(signature) = message.signature.take() {
+        message.caller = signature.into_caller(&peer.context, &request, &pay)?;
+    }
     message.caller.note =
         message.header(notes::PRODUCT_HEADER).and_then(|header| notes::product_note(header, &pay)).map(Box::new);
     let subject = Subject::Payment(pay.payment);

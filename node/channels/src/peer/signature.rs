@@ -15,8 +15,6 @@ use mpss_routing::wire::{BatchCall, PaymentMessage, moves_money};
 use mpss_secrets::message_signature::between_provinces::{CERTIFICATES, verify_batch};
 use mpss_secrets::message_signature::{SIGNATURE, SIGNATURE_INPUT};
 
-use super::Message;
-
 /// Tolerated clock skew, in seconds; the same as for certificates.
 const CLOCK_SKEW_MAX_S: u64 = 2 * 86_400;
 
@@ -58,17 +56,15 @@ fn unsigned(province: ProvinceId) -> Problem {
     Problem::field(ErrorCode::BadSignature, SIGNATURE, format!("must be by pay.{province}.mpss.internal"))
 }
 
-impl Message {
-    /// Attaches the signature of a debit to the caller, so that it is logged with the command.
-    pub(super) fn keep_signature(
-        &mut self,
+impl Verified {
+    /// Returns a caller that carries the signature of a debit, so that it is logged with the command.
+    pub(super) fn into_caller(
+        self,
         context: &Context,
         request: &PaymentMessage,
         pay: &PayRequest,
-    ) -> Result<(), Problem> {
-        let Some(Verified(signature, certificates)) = self.signature.take() else {
-            return Ok(());
-        };
+    ) -> Result<Caller, Problem> {
+        let Self(signature, certificates) = self;
         let PayRequest { payment, order, msisdn, amount, serving, .. } = *pay;
         // The log stores parsed values, so a signature over a non-canonical spelling could not be verified later.
         if [&request.payment_id, &request.order_id, &request.msisdn]
@@ -83,7 +79,6 @@ impl Message {
         let is_new = context.replica.read(|state| state.signer(serving, signature.key).is_none());
         let debit = SignedDebit { payment, order, msisdn, amount, signature };
         let evidence = DebitEvidence { debit, certificates: is_new.then(|| certificates.as_ref().to_owned()) };
-        self.caller = Caller::new(CallerIdentity::Signer(serving, Box::new(evidence)), AuthMethod::Signature);
-        Ok(())
+        Ok(Caller::new(CallerIdentity::Signer(serving, Box::new(evidence)), AuthMethod::Signature))
     }
 }
