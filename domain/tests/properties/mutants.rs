@@ -33,7 +33,7 @@ fn credential_that_apply_does_not_check_outlasts_a_sign_out() {
     let script = "mutant credential-outside-apply
         open alice msisdn=18900000001
         sign-out msisdn=18900000001
-        sign-in msisdn=18900000001 via=session:alice:old -> credential ended";
+        sign-in msisdn=18900000001 credential=session:alice:old -> credential ended";
     crate::script::run_script("inline", script);
 }
 

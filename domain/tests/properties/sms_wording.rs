@@ -544,7 +544,7 @@ fn every_sms_renders_expected_wording() {
 fn chinese_purchase_notification_fits_one_part() {
     let (order, amount) = (OrderId::issue(START, province(44), 7), Money::fen(99_999));
     let twelve = "一二三四五六七八九十百千";
-    for title in [twelve.to_owned(), twelve.repeat(5), "🎫".repeat(12)] {
+    for title in [twelve.to_owned(), twelve.repeat(5), "🎫".repeat(20)] {
         for content in [
             SmsContent::Debited { order, title: title.clone(), amount, balance: Money::fen(999_999) },
             SmsContent::PaidExternal { order, title: title.clone(), amount, kind: AccountKind::Bank },

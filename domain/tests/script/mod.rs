@@ -328,14 +328,14 @@ impl Runner {
 
     fn submit(&mut self, step: &ScriptStep<'_>, expected: &str) -> Result<(), String> {
         let command = self.command(step)?;
-        let origin = match step.get("via") {
+        let origin = match step.get("credential") {
             Some(credential) => self.credential_origin(credential)?,
             None => staff::origin(step, &command)?.map_or_else(|| accounting::origin(step, &command), Ok)?,
         };
         let mut content = String::new();
         write!(content, "{} {:?}", step.keyword, step.names).expect("writing to a string cannot fail");
         for (key, value) in &step.values {
-            if !matches!(*key, "key" | "password" | "via") {
+            if !matches!(*key, "key" | "password" | "credential") {
                 write!(content, " {key}={value}").expect("writing to a string cannot fail");
             }
         }

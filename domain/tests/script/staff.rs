@@ -1,6 +1,7 @@
 //! Script steps for staff users. `staff=mei` or `token=counter` sets the caller of any step; `request=` names its
-//! approval request. `by=lucy` names a caller without checking permissions. `via=channel:counter`,
-//! `via=session:alice` or `via=key:shop:a` names a credential for `apply` to check; `:old` is an earlier version.
+//! approval request. `by=lucy` names a caller without checking permissions. `credential=channel:counter`,
+//! `credential=session:alice` or `credential=key:shop:a` names a credential for `apply` to check; `:old` is an earlier
+//! version.
 //!
 //! ```text
 //! user mei roles=service_1,reviewer [phone=alice]     roles mei roles=finance     suspend-user mei
@@ -149,7 +150,7 @@ impl Runner {
         })
     }
 
-    /// Returns the origin of a step with `via=`.
+    /// Returns the origin of a step with `credential=`.
     pub(super) fn credential_origin(&self, text: &str) -> Result<Origin, String> {
         let parts: Vec<_> = text.split(':').collect();
         let is_old = parts.ends_with(&["old"]);
