@@ -42,6 +42,10 @@ const HANDSHAKES: u64 = 64;
 const FINAL: Duration = Duration::from_secs(2 * 3_600);
 /// A node is quiet if it uses less than this share of a core, in percent, for this long.
 const QUIET: (u64, Duration) = (10, Duration::from_millis(400));
+/// Maximum number of such periods in one wait, because an idle node may never be quiet on a slow machine.
+const QUIET_PERIODS_MAX: usize = 25;
+/// Time for which the journal may hold back records, on the clock of a node.
+const JOURNAL_DELAY: Duration = Duration::from_millis(200);
 /// Settings with which nothing times out or is refused under callgrind, however busy the machine is.
 const LONG_TIMEOUTS: [&str; 9] = [
     "replication.propose_timeout_ms = 120000",
@@ -54,8 +58,9 @@ const LONG_TIMEOUTS: [&str; 9] = [
     "dispatch.attempt_timeout_ms = 10000",
     "dispatch.payment_timeout_ms = 10000",
 ];
-/// The heartbeat interval and the election timeouts under callgrind, in ms of real time.
-const ELECTION_MS: [(&str, u32); 3] = [("heartbeat", 3_000), ("election_min", 10_000), ("election_max", 13_000)];
+/// The heartbeat interval and the election timeouts under callgrind, in ms of real time. A change of leader would
+/// spoil the count.
+const ELECTION_MS: [(&str, u32); 3] = [("heartbeat", 6_000), ("election_min", 20_000), ("election_max", 24_000)];
 
 /// The cost of one purchase to one node.
 #[derive(Debug, Serialize)]
@@ -148,7 +153,7 @@ async fn count_instructions(
         callgrind::begin(process)?;
         let connections = futures::future::try_join_all((0..HANDSHAKES).map(|_| Connection::open(&endpoint))).await;
         drop(connections.map_err(|error| Failure::check(format!("no TLS connection: {error}")))?);
-        wait_until_quiet(&province).await?;
+        wait_until_quiet(&province).await;
         let keep = arguments.profiles.as_ref().map(|dir| dir.join("handshake.callgrind"));
         let instructions = callgrind.end(process, keep)?.instructions / HANDSHAKES;
         printer.line(format!("  {} instructions each", figure(instructions)));
@@ -178,13 +183,14 @@ async fn count_bytes(
 }
 
 /// Waits until no node is busy. Unlike a request, this costs the nodes nothing, and it covers work in the background.
-async fn wait_until_quiet(province: &Province) -> Result<(), Failure> {
-    wait("a node stays busy", async || {
+async fn wait_until_quiet(province: &Province) {
+    for _ in 0..QUIET_PERIODS_MAX {
         let before = Usage::now(province);
         tokio::time::sleep(QUIET.1).await;
-        Ok(before.until_now(province, 1).into_iter().find(|used| used.is_node() && used.cpu_percent >= QUIET.0))
-    })
-    .await
+        if before.until_now(province, 1).iter().all(|used| !used.is_node() || used.cpu_percent < QUIET.0) {
+            break;
+        }
+    }
 }
 
 /// A province with buyers and products.
@@ -194,6 +200,8 @@ struct Market<'a> {
     shop: Shop,
     /// The next midnight, which business time approaches but never reaches, and the time that remains until then.
     midnight: (LogTime, Duration),
+    /// The factor by which the clocks of the nodes are slowed down.
+    slowdown: u32,
 }
 
 impl<'a> Market<'a> {
@@ -212,11 +220,12 @@ impl<'a> Market<'a> {
         set_clocks(province, midnight.0, midnight.1).await?;
         let (bench, shop) = (Bench { arguments, province }, shop::open(province, arguments.sps).await?);
         let buyers = Buyers { roaming_percent: 0, ..bench.open_accounts(accounts, 100, printer).await? };
-        let mut market = Self { bench, buyers, shop, midnight };
+        let mut market = Self { bench, buyers, shop, midnight, slowdown: 1 };
         market.evict().await?;
         match callgrind {
             Some(callgrind) => {
                 let factor = arguments.count_slowdown;
+                market.slowdown = factor;
                 let slowed = slow_clock::command(factor, TokioClock::new().real_ms());
                 let election = ELECTION_MS.map(|(name, ms)| format!("replication.{name}_ms = {}", ms / factor));
                 let settings = Vec::from_iter(election.iter().map(String::as_str).chain(LONG_TIMEOUTS));
@@ -295,14 +304,17 @@ impl<'a> Market<'a> {
     async fn evict(&mut self) -> Result<(), Failure> {
         let (bench, province) = (&self.bench, self.bench.province);
         let busy = async |counts_rows: bool| {
-            wait_until_quiet(province).await?;
+            wait_until_quiet(province).await;
             let hot = if counts_rows { rows(province).await.map(|rows| rows.orders + rows.requests)? } else { 0 };
             Ok(Some((bench.pending().await?, hot)).filter(|left| *left != ((0, 0), 0)))
         };
         wait("the province does not become idle", async || busy(false).await).await?;
         self.midnight.1 -= FINAL;
         set_clocks(province, self.midnight.0, self.midnight.1).await?;
-        wait("rows are not evicted", async || busy(true).await).await
+        wait("rows are not evicted", async || busy(true).await).await?;
+        tokio::time::sleep(JOURNAL_DELAY * self.slowdown).await;
+        wait_until_quiet(province).await;
+        Ok(())
     }
 }
 
