@@ -46,8 +46,12 @@ const QUIET: (u64, Duration) = (10, Duration::from_millis(400));
 const QUIET_PERIODS_MAX: usize = 25;
 /// Time for which the journal may hold back records, on the clock of a node.
 const JOURNAL_DELAY: Duration = Duration::from_millis(200);
-/// Settings with which nothing times out or is refused under callgrind, however busy the machine is.
-const LONG_TIMEOUTS: [&str; 9] = [
+/// Settings with which nothing times out or is refused under callgrind, however busy the machine is. A change of leader
+/// would spoil the count, and openraft's timers do not follow the slowed clock.
+const LONG_TIMEOUTS: [&str; 12] = [
+    "replication.heartbeat_ms = 4000",
+    "replication.election_min_ms = 14000",
+    "replication.election_max_ms = 17000",
     "replication.propose_timeout_ms = 120000",
     "http.header_timeout_ms = 60000",
     "http.request_timeout_ms = 240000",
@@ -58,9 +62,6 @@ const LONG_TIMEOUTS: [&str; 9] = [
     "dispatch.attempt_timeout_ms = 10000",
     "dispatch.payment_timeout_ms = 10000",
 ];
-/// The heartbeat interval and the election timeouts under callgrind, in ms of real time. A change of leader would
-/// spoil the count.
-const ELECTION_MS: [(&str, u32); 3] = [("heartbeat", 6_000), ("election_min", 20_000), ("election_max", 24_000)];
 
 /// The cost of one purchase to one node.
 #[derive(Debug, Serialize)]
@@ -227,9 +228,7 @@ impl<'a> Market<'a> {
                 let factor = arguments.count_slowdown;
                 market.slowdown = factor;
                 let slowed = slow_clock::command(factor, TokioClock::new().real_ms());
-                let election = ELECTION_MS.map(|(name, ms)| format!("replication.{name}_ms = {}", ms / factor));
-                let settings = Vec::from_iter(election.iter().map(String::as_str).chain(LONG_TIMEOUTS));
-                province.connect_smpp(&[slowed.to_vec(), callgrind.command()].concat(), &settings).await?;
+                province.connect_smpp(&[slowed.to_vec(), callgrind.command()].concat(), &LONG_TIMEOUTS).await?;
             }
             None => province.connect_smpp(&[], &[]).await?,
         }
