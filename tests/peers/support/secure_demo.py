@@ -46,10 +46,10 @@ class ListenerClient:
     def request_once(self, method, path, body=None, headers=None):
         request = method, path, json.dumps(body) if isinstance(body, dict) else body, headers or {}
         idle, self.idle = self.idle, None
-        if idle:
-            # The node may have closed it.
+        if idle or self.keep_alive:
+            # The node closes a connection that sends no request in time, even a new one if this thread is starved.
             with contextlib.suppress(OSError, http.client.HTTPException):
-                return self.exchange(idle, request)
+                return self.exchange(idle or self.connect(), request)
         return self.exchange(self.connect(), request)
 
     def connect(self):
