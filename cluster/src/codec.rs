@@ -150,16 +150,8 @@ pub(crate) fn decode_encrypted<T>(
     value: &[u8],
     decode: fn(&[u8]) -> Result<T, CodecError>,
 ) -> Result<T, CodecError> {
-    // Most journal records need no allocation.
-    let (mut small, mut large) = ([0_u8; 512], Vec::new());
-    let copy = if value.len() <= small.len() {
-        &mut small[..value.len()]
-    } else {
-        large.resize(value.len(), 0_u8);
-        large.as_mut_slice()
-    };
-    copy.copy_from_slice(value);
-    let length = cipher.decrypt(place, prefix_bytes, copy)?;
+    let mut copy = value.to_vec();
+    let length = cipher.decrypt(place, prefix_bytes, &mut copy)?;
     decode(&copy[..length])
 }
 

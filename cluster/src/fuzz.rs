@@ -34,7 +34,8 @@ pub fn metadata(bytes: &[u8]) -> bool {
 #[must_use]
 pub fn journal(province: ProvinceId, bytes: &[u8]) -> bool {
     let frames = Extent { offset: 0, bytes: bytes.to_vec() }.into_frames(province);
-    let records = frames.filter(|frame| frame.record(&DiskCipher::default()).is_ok()).count();
+    let records =
+        frames.filter(|frame| frame.decrypt(&DiskCipher::default()).is_ok_and(|records| records.all().is_ok())).count();
     codec::decode_body::<JournalRecord>(bytes).is_ok() || records > 0
 }
 

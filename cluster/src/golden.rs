@@ -102,9 +102,7 @@ fn commands() -> Vec<CommandEnvelope> {
 
 fn journal_frames() -> Extent {
     let mut encoder = FrameEncoder::at(province(), &NO_CIPHER, 300);
-    for record in records() {
-        encoder.push(&record);
-    }
+    encoder.push(&records());
     encoder.take().remove(0)
 }
 
@@ -329,7 +327,7 @@ fn golden_samples_round_trip() {
     let bytes = |name: &str| stored.iter().find(|(known, _)| *known == name).map(|(_, bytes)| bytes).expect("listed");
     assert_eq!(codec::decode_batch(bytes("command batch")), Ok(Batch { at: at(), commands: commands() }));
     let frames = Extent { bytes: bytes("journal frames").to_vec(), ..journal_frames() }.into_frames(province());
-    assert_eq!(frames.map(|frame| frame.record(&NO_CIPHER).expect("reads")).collect::<Vec<_>>(), records());
+    assert_eq!(frames.map(|frame| frame.decrypt(&NO_CIPHER)?.all()).collect::<Vec<_>>(), [Ok(records())]);
     assert_eq!(codec::decode(bytes("log membership")), Ok(membership().membership));
     assert_eq!(framed_file::unframe(bytes("file vote")), Ok(vote()));
     let wire_samples = wire_samples();

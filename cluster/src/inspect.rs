@@ -251,11 +251,14 @@ pub fn command_bytes(command: &CommandEnvelope) -> usize {
     codec::encode_command(command).len()
 }
 
-/// Returns the offsets and the bytes of the unencrypted frame of `record` at journal offset `offset`.
+/// Returns the offsets and the bytes of the unencrypted frame of each of `records`, which are those of one log entry
+/// and start at journal offset `offset`.
 #[must_use]
-pub fn journal_frame(province: ProvinceId, offset: u64, record: &JournalRecord) -> (Range<u64>, Vec<u8>) {
+pub fn journal_frames(province: ProvinceId, offset: u64, records: &[JournalRecord]) -> Vec<(Range<u64>, Bytes)> {
     let mut encoder = FrameEncoder::at(province, &NO_CIPHER, offset);
-    (encoder.push(record), encoder.take().pop().map(|extent| extent.bytes).unwrap_or_default())
+    let parts = encoder.push(records);
+    let frames = encoder.take().into_iter().flat_map(|extent| extent.into_frames(province));
+    frames.zip(parts).flat_map(|(frame, (offsets, records))| vec![(offsets, frame.bytes); records.len()]).collect()
 }
 
 #[cfg(test)]

@@ -45,7 +45,7 @@ async fn until_health(group: &MemoryGroup, node: u64, wanted: impl Fn(&JournalHe
 async fn records_intact_on_only_one_replica_are_repaired_on_all() {
     let (group, _) = group_with_records().await;
     let intact = edit(&group, 1, |bytes| bytes.clone());
-    for (offset, spared) in (0..intact.len()).step_by(200).zip((1..=3).cycle()) {
+    for (offset, spared) in (0..intact.len()).step_by(intact.len() / 12).zip((1..=3).cycle()) {
         (1..=3).filter(|node| *node != spared).for_each(|node| edit(&group, node, |bytes| bytes[offset] ^= 1));
     }
     for node in 1..=3 {
@@ -56,7 +56,7 @@ async fn records_intact_on_only_one_replica_are_repaired_on_all() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn record_damaged_everywhere_is_the_only_loss_and_returns_with_its_file() {
+async fn frame_damaged_everywhere_is_the_only_loss_and_returns_with_its_file() {
     let (group, records) = group_with_records().await;
     (1..=3).for_each(|node| edit(&group, node, |bytes| bytes[500] ^= 1));
     // The other replicas notice their damage when they are asked for the record.
@@ -66,9 +66,10 @@ async fn record_damaged_everywhere_is_the_only_loss_and_returns_with_its_file() 
         let ([loss], store) = (&health.losses[..], group.replica(node).journal_store()) else { panic!("{health:?}") };
         assert!(loss.range.offsets.contains(&500) && loss.unanswered.is_empty() && !loss.is_accepted, "{loss:?}");
         let unreadable: Vec<_> = (0..records.len()).filter(|at| store.get(records[*at].position).is_err()).collect();
-        let [lost] = unreadable[..] else { panic!("{unreadable:?}") };
+        let (lost, last) = (unreadable[0], unreadable[unreadable.len() - 1]);
+        assert_eq!(records[lost].position.index(), records[last].position.index(), "{unreadable:?}");
         assert!(matches!(store.get(records[lost].position), Err(JournalError::Lost)));
-        let neighbours = [lost - 1, lost + 1].map(|at| Some((records[at].position, records[at].at)));
+        let neighbours = [lost - 1, last + 1].map(|at| Some((records[at].position, records[at].at)));
         assert_eq!([loss.range.previous, loss.range.next], neighbours);
     }
     edit(&group, 2, |bytes| bytes[500] ^= 1);

@@ -29,7 +29,7 @@ pub trait DiskKey: Send + Sync + 'static {
 pub enum Place {
     /// The log entry with this log time, in ms.
     Entry(u64),
-    /// The journal record at this offset.
+    /// The frame of journal records at this offset.
     Record(u64),
     /// A snapshot chunk: the snapshot's last log index, and a chunk number below 2^24.
     Chunk(u64, u64),

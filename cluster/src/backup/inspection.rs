@@ -11,7 +11,7 @@ use super::journal_sum::{FOREIGN, JournalSum};
 use super::position::{OnProgress, Point};
 use super::replay::{self, Refill, Replay};
 use super::source::Source;
-use crate::journal::frame::{Extent, Frame};
+use crate::journal::frame::Frame;
 use crate::journal::{JournalRange, RECORDS_DIR, file_name, file_range};
 use crate::scrub::DataKind;
 
@@ -160,11 +160,14 @@ async fn is_garbled(source: &Source, frame: &Frame) -> io::Result<bool> {
         Err(error) if files::is_damage(&error) => return Ok(false),
         file => file?,
     };
-    let expected = Extent::join(std::slice::from_ref(frame)).remove(0).bytes;
     let at = frame.offset - file_range(frame.offset).start;
-    let mut found = vec![0; expected.len().min(file.len().await?.saturating_sub(at) as usize)];
+    let mut found = vec![0; frame.bytes.len().min(file.len().await?.saturating_sub(at) as usize)];
     if !found.is_empty() && file.read_at(at, &mut found).await.is_err() {
         return Ok(true);
     }
-    Ok(found.iter().zip(&expected).skip_while(|(found, expected)| found == expected).any(|(found, _)| *found != 0))
+    Ok(found
+        .iter()
+        .zip(frame.bytes.iter())
+        .skip_while(|(found, expected)| found == expected)
+        .any(|(found, _)| *found != 0))
 }

@@ -88,9 +88,7 @@ impl Replay {
                 return Err(corrupt_state(format!("the state differs from the group's at entry {index}")));
             }
             self.encoder.key_version = self.entries.key_version;
-            for record in &applied.journal {
-                self.encoder.push(record);
-            }
+            self.encoder.push(&applied.journal);
         }
         self.last = id;
         on_progress(&format!("replaying entry {index}"));

@@ -29,8 +29,8 @@ async fn replay_tail(
     let mut replay = Replay::before(source, Point::Entry(after)).await?;
     while let Some(frames) = replay.step(Point::Newest, on_progress).await? {
         if replay.last.index > after {
-            let records = frames.iter().filter_map(|frame| frame.record(source.disk.cipher()).ok()).collect();
-            rollback.add(replay.last.index, replay.state.now(), records);
+            let records = frames.iter().filter_map(|frame| frame.decrypt(source.disk.cipher()).ok()?.all().ok());
+            rollback.add(replay.last.index, replay.state.now(), records.flatten().collect());
         }
     }
     if replay.has_reached(source, Point::Newest) {

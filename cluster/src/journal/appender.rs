@@ -39,8 +39,8 @@ impl Appender {
 
     /// Encodes the records of the next log entry. They become readable with the next [`Self::write`].
     pub(crate) fn push(&mut self, entry: u64, records: &[JournalRecord]) {
-        for record in records {
-            self.entries.add(record, self.encoder.push(record));
+        for (frame, records) in self.encoder.push(records) {
+            self.entries.add(records, frame);
         }
         self.last_entry = entry;
     }

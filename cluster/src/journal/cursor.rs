@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use mpss_domain::{JournalRecord, RecordPosition};
 
-use super::frame::Frame;
+use super::frame::{Frame, Records};
 use super::index::{Index, StreamSlot};
 use super::reader::FrameReader;
 use super::store::{GapKind, JournalError, JournalStore, View};
@@ -17,6 +17,8 @@ pub(super) struct Cursor<'a> {
     pub(super) view: Arc<View>,
     reader: FrameReader,
     offset: u64,
+    /// The frame of the last slot that was read, with its offset. The next slot is often in it too.
+    decrypted: Option<(u64, Records)>,
 }
 
 /// The next intact frame, and the gap between it and the previous one.
@@ -28,7 +30,7 @@ pub(super) struct Step {
 
 impl<'a> Cursor<'a> {
     pub(super) fn new(store: &'a JournalStore) -> Self {
-        Self { store, view: store.view(), reader: FrameReader::new(0..0, None), offset: 0 }
+        Self { store, view: store.view(), reader: FrameReader::new(0..0, None), offset: 0, decrypted: None }
     }
 
     fn index<R>(&self, work: impl FnOnce(&Index) -> io::Result<R>) -> Result<R, JournalError> {
@@ -65,16 +67,17 @@ impl<'a> Cursor<'a> {
         Ok(Step { gap, frame: None })
     }
 
-    /// Steps to the first intact record at or after `position`. The step has a gap if an earlier such record may exist.
+    /// Steps to the frame of the first intact record at or after `position`. The step has a gap if an earlier such
+    /// record may exist.
     pub(super) fn seek(&mut self, position: RecordPosition) -> Result<Step, JournalError> {
         let end = self.view.progress.end;
         self.offset =
             if position.index() > end.entry { end.offset } else { self.index(|index| index.offset_before(position))? };
         loop {
             let step = self.step()?;
-            match step.frame.as_ref().map(Frame::position).transpose()? {
-                Some(found) if found < position => {}
-                Some(found) if found == position => return Ok(Step { gap: None, ..step }),
+            match step.frame.as_ref().map(Frame::positions).transpose()? {
+                Some(found) if found.end <= position.number() => {}
+                Some(found) if found.start <= position.number() => return Ok(Step { gap: None, ..step }),
                 _ => return Ok(step),
             }
         }
@@ -89,11 +92,16 @@ impl<'a> Cursor<'a> {
 
     /// Returns the record of `slot`, or the kind of the gap that it is in.
     pub(super) fn record_of(&mut self, slot: StreamSlot) -> Result<Result<JournalRecord, GapKind>, JournalError> {
-        let Ok(frame) = self.read(slot.offset)? else {
+        let records = if let Some((_, records)) = self.decrypted.take().filter(|(offset, _)| *offset == slot.offset) {
+            records
+        } else if let Ok(frame) = self.read(slot.offset)? {
+            frame.decrypt(self.store.files().cipher())?
+        } else {
             return Ok(Err(self.view.kind_of(&(slot.offset..slot.offset + 1))));
         };
-        let record = frame.record(self.store.files().cipher())?;
-        if record.body.stream() == Some((slot.stream, slot.number)) {
+        let record = (slot.ordinal < records.count).then(|| records.get(slot.ordinal)).transpose()?;
+        self.decrypted = Some((slot.offset, records));
+        if let Some(record) = record.filter(|record| record.body.stream() == Some((slot.stream, slot.number))) {
             return Ok(Ok(record));
         }
         self.index(|_| Err(io::Error::other(format!("{slot:?} refers to another record"))))

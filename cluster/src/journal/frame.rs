@@ -1,13 +1,15 @@
-//! On-disk format of the journal: one checksummed frame per record, at the same offset on every replica.
+//! On-disk format of the journal: checksummed frames, at the same offset on every replica. A frame holds consecutive
+//! records of one log entry (decision 1270).
 //!
 //! ```text
-//!  crc32c u32 │ header check u16 │ length u16 (0xffff: a u32 follows) │ record
+//!  frame:   crc32c u32 │ header check u16 │ length u16 (0xffff: a u32 follows) │ content
+//!  content: first position │ number of records │ log time │ for each record: length u16 │ previous │ body
 //! ```
 //!
 //! Both checks depend on the province and on the frame's offset, so a frame in the wrong place is invalid. The header
 //! check lets a reader search for the next frame after damage without computing a checksum at every byte.
 //!
-//! A record is encrypted, except for its position. The checksum covers the stored bytes, so a repair needs no key.
+//! The content is encrypted from the log time on. The checksum covers the stored bytes, so a repair needs no key.
 //!
 //! A file holds the frames that start in its range of offsets. Its last frame may be longer than the rest of that
 //! range; the next frame then starts the next file, so no record depends on two files.
@@ -15,7 +17,7 @@
 use std::ops::Range;
 
 use bytes::Bytes;
-use mpss_domain::{JournalRecord, ProvinceId, RecordPosition};
+use mpss_domain::{JournalRecord, LogTime, ProvinceId, RecordPosition};
 use mpss_runtime::disk_cipher::{DiskCipher, Place};
 
 use crate::codec::{self, CodecError};
@@ -28,6 +30,8 @@ const HEADER_BYTES: usize = 8;
 pub(super) const HEADER_BYTES_MAX: usize = 12;
 /// Size above which a length is taken for damage, in bytes. The codec does not decode more.
 pub(super) const RECORD_BYTES_MAX: usize = 64 << 20;
+/// Maximum size of the records that share a frame, in bytes. A read decrypts all of them, and damage hits all of them.
+const SHARED_BYTES_MAX: usize = 1 << 10;
 
 /// Returns the range of offsets of the file that contains `offset`.
 #[must_use]
@@ -51,8 +55,8 @@ fn checks(province: ProvinceId, offset: u64, length: u32) -> (u16, u32) {
 
 /// A frame header that has passed its check.
 pub(super) struct Header {
-    /// Place of the record in the frame. Its end is the size of the frame.
-    pub(super) record: Range<usize>,
+    /// Place of the content in the frame. Its end is the size of the frame.
+    pub(super) content: Range<usize>,
     seed: u32,
     checksum: u32,
 }
@@ -70,7 +74,7 @@ impl Header {
         };
         let (check, seed) = checks(province, offset, length);
         (check == u16::from_le_bytes(*stored_check) && length as usize <= RECORD_BYTES_MAX).then(|| Self {
-            record: start..start + length as usize,
+            content: start..start + length as usize,
             seed,
             checksum: u32::from_le_bytes(*checksum),
         })
@@ -81,21 +85,21 @@ impl Header {
 #[derive(Debug, Clone)]
 pub(crate) struct Frame {
     pub(crate) offset: u64,
-    bytes: Bytes,
+    pub(crate) bytes: Bytes,
     header_bytes: usize,
 }
 
 impl Frame {
     /// Verifies the frame with this `header` that starts at `buffer[at]`.
     pub(super) fn verify(offset: u64, header: &Header, buffer: &Bytes, at: usize) -> Option<Self> {
-        let record = buffer[at..].get(header.record.clone())?;
-        let is_intact = crc32c::crc32c_append(header.seed, record) == header.checksum;
+        let content = buffer[at..].get(header.content.clone())?;
+        let is_intact = crc32c::crc32c_append(header.seed, content) == header.checksum;
         #[cfg(feature = "mutants")]
         let is_intact = is_intact || crate::mutant::Mutant::JournalChecksumIgnored.is_planted();
         is_intact.then(|| Self {
             offset,
-            bytes: buffer.slice(at..at + header.record.end),
-            header_bytes: header.record.start,
+            bytes: buffer.slice(at..at + header.content.end),
+            header_bytes: header.content.start,
         })
     }
 
@@ -113,20 +117,51 @@ impl Frame {
         self.offset - file_range(self.offset).start + self.bytes.len() as u64
     }
 
-    /// Decodes only the position, which is the first field of a record.
-    pub(crate) fn position(&self) -> Result<RecordPosition, CodecError> {
-        Ok(codec::decode_part(&self.bytes[self.header_bytes..])?.0)
+    /// Returns the numbers of the records' positions. Needs no key.
+    pub(super) fn positions(&self) -> Result<Range<u64>, CodecError> {
+        let ((first, count), _) = codec::decode_part::<(RecordPosition, u16)>(&self.bytes[self.header_bytes..])?;
+        Ok(first.number()..first.number().saturating_add(count.into()))
     }
 
-    pub(crate) fn record(&self, cipher: &DiskCipher) -> Result<JournalRecord, CodecError> {
-        let stored = &self.bytes[self.header_bytes..];
-        codec::decode_encrypted(cipher, Place::Record(self.offset), position_bytes(stored)?, stored, codec::decode_body)
+    pub(crate) fn decrypt(&self, cipher: &DiskCipher) -> Result<Records, CodecError> {
+        let mut bytes = self.bytes[self.header_bytes..].to_vec();
+        let ((first, count), prefix_bytes) = codec::decode_part::<(RecordPosition, u16)>(&bytes)?;
+        let length = cipher.decrypt(Place::Record(self.offset), prefix_bytes, &mut bytes)?;
+        bytes.truncate(length);
+        let (at, time_bytes) = codec::decode_part(&bytes[prefix_bytes..])?;
+        Ok(Records { first, count, at, bytes, start: prefix_bytes + time_bytes })
     }
 }
 
-/// Returns the length of the position at the start of an encoded record.
-fn position_bytes(record: &[u8]) -> Result<usize, CodecError> {
-    Ok(codec::decode_part::<RecordPosition>(record)?.1)
+/// The decrypted content of a frame. Each record is decoded on demand.
+pub(crate) struct Records {
+    first: RecordPosition,
+    pub(super) count: u16,
+    pub(super) at: LogTime,
+    bytes: Vec<u8>,
+    /// Place of the first record in `bytes`.
+    start: usize,
+}
+
+impl Records {
+    /// Decodes the record that follows `ordinal` others.
+    pub(super) fn get(&self, ordinal: u16) -> Result<JournalRecord, CodecError> {
+        let absent = || CodecError::Malformed(format!("the frame has no record {ordinal}"));
+        let (mut record, mut rest) = (&self.bytes[..0], &self.bytes[self.start..]);
+        for _ in 0..=ordinal {
+            let (length, after) = rest.split_first_chunk::<2>().ok_or_else(absent)?;
+            // A record that is too long for its length field is alone in its frame.
+            let length = if self.count == 1 { after.len() } else { usize::from(u16::from_le_bytes(*length)) };
+            (record, rest) = after.split_at_checked(length).ok_or_else(absent)?;
+        }
+        let (previous, body) = codec::decode_body(record)?;
+        let position = RecordPosition::from_number(self.first.number().saturating_add(ordinal.into()));
+        Ok(JournalRecord { position, at: self.at, previous, body })
+    }
+
+    pub(crate) fn all(&self) -> Result<Vec<JournalRecord>, CodecError> {
+        (0..self.count).map(|ordinal| self.get(ordinal)).collect()
+    }
 }
 
 /// The bytes of consecutive frames of one file.
@@ -180,33 +215,59 @@ pub(crate) struct FrameEncoder {
     cipher: DiskCipher,
     end: u64,
     extents: Vec<Extent>,
-    record: Vec<u8>,
+    /// The encoded records that are in no frame yet.
+    pending: Vec<u8>,
+    content: Vec<u8>,
 }
 
 impl FrameEncoder {
     /// Creates an encoder whose first frame is at `offset`.
     pub(crate) fn at(province: ProvinceId, cipher: &DiskCipher, offset: u64) -> Self {
-        Self { province, key_version: 0, cipher: cipher.clone(), end: offset, extents: Vec::new(), record: Vec::new() }
+        let (extents, pending, content) = Default::default();
+        Self { province, key_version: 0, cipher: cipher.clone(), end: offset, extents, pending, content }
     }
 
-    /// Appends a record and returns the offsets of its frame.
-    pub(crate) fn push(&mut self, record: &JournalRecord) -> Range<u64> {
-        self.record.clear();
-        codec::encode_onto(record, &mut self.record);
-        let prefix_bytes = position_bytes(&self.record).expect("a record starts with its position");
-        self.cipher.encrypt(self.key_version, Place::Record(self.end), prefix_bytes, &mut self.record);
-        let (offset, length) = (self.end, self.record.len() as u32);
+    /// Appends all records of one log entry, and returns the offsets and the records of each frame.
+    pub(crate) fn push<'a>(&mut self, records: &'a [JournalRecord]) -> Vec<(Range<u64>, &'a [JournalRecord])> {
+        let (mut frames, mut first) = (Vec::new(), 0);
+        for (next, record) in records.iter().enumerate() {
+            let start = self.pending.len();
+            self.pending.extend_from_slice(&[0, 0]);
+            codec::encode_onto(&(&record.previous, &record.body), &mut self.pending);
+            let length = u16::try_from(self.pending.len() - start - 2).unwrap_or(u16::MAX);
+            self.pending[start..start + 2].copy_from_slice(&length.to_le_bytes());
+            if start > 0 && self.pending.len() > SHARED_BYTES_MAX {
+                frames.push((self.seal(&records[first..next], start), &records[first..next]));
+                first = next;
+            }
+        }
+        if !records.is_empty() {
+            frames.push((self.seal(&records[first..], self.pending.len()), &records[first..]));
+        }
+        frames
+    }
+
+    /// Moves `records`, which are the first `pending_bytes` of the pending ones, into a frame. Returns its offsets.
+    fn seal(&mut self, records: &[JournalRecord], pending_bytes: usize) -> Range<u64> {
+        self.content.clear();
+        codec::encode_onto(&(records[0].position, records.len() as u16), &mut self.content);
+        let prefix_bytes = self.content.len();
+        codec::encode_onto(&records[0].at, &mut self.content);
+        self.content.extend_from_slice(&self.pending[..pending_bytes]);
+        self.pending.drain(..pending_bytes);
+        self.cipher.encrypt(self.key_version, Place::Record(self.end), prefix_bytes, &mut self.content);
+        let (offset, length) = (self.end, self.content.len() as u32);
         let (check, seed) = checks(self.province, offset, length);
         let short_length = u16::try_from(length).unwrap_or(u16::MAX);
         let bytes = Extent::ending_at(&mut self.extents, offset);
         let start = bytes.len();
-        bytes.extend_from_slice(&crc32c::crc32c_append(seed, &self.record).to_le_bytes());
+        bytes.extend_from_slice(&crc32c::crc32c_append(seed, &self.content).to_le_bytes());
         bytes.extend_from_slice(&check.to_le_bytes());
         bytes.extend_from_slice(&short_length.to_le_bytes());
         if short_length == u16::MAX {
             bytes.extend_from_slice(&length.to_le_bytes());
         }
-        bytes.extend_from_slice(&self.record);
+        bytes.extend_from_slice(&self.content);
         self.end = advance(offset, bytes.len() - start);
         offset..self.end
     }

@@ -47,9 +47,12 @@ pub struct JournalRange {
 impl JournalRange {
     /// Reads the neighbours of `offsets`. Blocks.
     pub(crate) fn describe(files: &RecordFiles, offsets: Range<u64>) -> Self {
-        let place =
-            |frame: Option<Frame>| frame?.record(files.cipher()).ok().map(|record| (record.position, record.at));
-        let [previous, next] = files.neighbours(&offsets).unwrap_or_default().map(place);
+        let place = |frame: Option<Frame>, pick: fn(Range<u64>) -> Option<u64>| {
+            let frame = frame?;
+            Some((RecordPosition::from_number(pick(frame.positions().ok()?)?), frame.decrypt(files.cipher()).ok()?.at))
+        };
+        let [before, after] = files.neighbours(&offsets).unwrap_or_default();
+        let (previous, next) = (place(before, Iterator::max), place(after, Iterator::min));
         Self { offsets, previous, next }
     }
 }

@@ -6,7 +6,9 @@ use std::ops::Range;
 use std::sync::atomic::AtomicBool;
 
 use mpss_domain::{JournalRecord, RecordPosition};
+use mpss_runtime::disk_cipher::DiskCipher;
 
+use super::frame::Frame;
 use super::progress::Progress;
 use super::tree::{Key, Tree};
 use crate::codec;
@@ -19,6 +21,8 @@ const POSITION_INTERVAL: u64 = 16 << 10;
 /// Maximum number of offsets under one key. sled copies a whole node per insert, and every event of every SP has a
 /// stream number, so a run of consecutive numbers is stored under the first.
 const RUN_MAX: usize = 64;
+/// Number of low bits of a stored slot that hold the ordinal. A frame has at most 512 records.
+const ORDINAL_BITS: u32 = 10;
 
 pub(super) fn key(kind: u8, high: u64, low: u64) -> Key {
     let mut key = [kind; 17];
@@ -31,12 +35,15 @@ fn last_number(bytes: &[u8]) -> u64 {
     bytes.last_chunk().map_or(0, |number| u64::from_be_bytes(*number))
 }
 
-/// The offset of a numbered record of a stream.
+/// The place of a numbered record of a stream.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct StreamSlot {
     pub(super) stream: u64,
     pub(super) number: u64,
+    /// Offset of the record's frame.
     pub(super) offset: u64,
+    /// Number of records before it in that frame.
+    pub(super) ordinal: u16,
 }
 
 /// The index entries of some records.
@@ -47,14 +54,23 @@ pub(super) struct IndexEntries {
 }
 
 impl IndexEntries {
-    /// Adds the entries of `record`, whose frame has the offsets `frame`.
-    pub(super) fn add(&mut self, record: &JournalRecord, frame: Range<u64>) {
+    /// Adds the entries of the frame that has the offsets `frame` and holds `records`.
+    pub(super) fn add(&mut self, records: &[JournalRecord], frame: Range<u64>) {
         if frame.start.next_multiple_of(POSITION_INTERVAL) < frame.end {
-            self.positions.push((record.position, frame.start));
+            self.positions.extend(records.first().map(|first| (first.position, frame.start)));
         }
-        if let Some((stream, number)) = record.body.stream() {
-            self.slots.push(StreamSlot { stream, number, offset: frame.start });
+        for (ordinal, record) in (0..=u16::MAX).zip(records) {
+            if let Some((stream, number)) = record.body.stream() {
+                self.slots.push(StreamSlot { stream, number, offset: frame.start, ordinal });
+            }
         }
+    }
+
+    /// Adds the entries of a stored frame.
+    pub(super) fn add_frame(&mut self, frame: &Frame, cipher: &DiskCipher) -> io::Result<()> {
+        let records = frame.decrypt(cipher).and_then(|records| records.all()).map_err(io::Error::other)?;
+        self.add(&records, frame.offset..frame.end());
+        Ok(())
     }
 
     fn runs(&mut self) -> impl Iterator<Item = &[StreamSlot]> {
@@ -81,7 +97,10 @@ impl Index {
         };
         let mut pairs: Vec<_> = entries.positions.iter().map(position).collect();
         for run in entries.runs().flat_map(|run| run.chunks(RUN_MAX)) {
-            let offsets = run.iter().flat_map(|slot| slot.offset.to_be_bytes()).collect();
+            let offsets = run
+                .iter()
+                .flat_map(|slot| ((slot.offset << ORDINAL_BITS) | u64::from(slot.ordinal)).to_be_bytes())
+                .collect();
             pairs.push((key(STREAM, run[0].stream, run[0].number), offsets));
         }
         self.tree.insert(pairs)
@@ -115,10 +134,12 @@ impl Index {
         let first_run = from.saturating_sub(RUN_MAX as u64 - 1);
         let (mut slots, mut next) = (Vec::new(), from);
         self.tree.visit(key(STREAM, stream, first_run)..=key(STREAM, stream, u64::MAX), |key, offsets| {
-            for (number, offset) in (last_number(key)..=u64::MAX).zip(offsets.chunks(size_of::<u64>())) {
+            for (number, place) in (last_number(key)..=u64::MAX).zip(offsets.chunks(size_of::<u64>())) {
                 // Runs written again after a restart may overlap the earlier ones.
                 if number >= next && slots.len() < limit {
-                    slots.push(StreamSlot { stream, number, offset: last_number(offset) });
+                    let place = last_number(place);
+                    let (offset, ordinal) = (place >> ORDINAL_BITS, (place % (1 << ORDINAL_BITS)) as u16);
+                    slots.push(StreamSlot { stream, number, offset, ordinal });
                     next = number.saturating_add(1);
                 }
             }

@@ -24,8 +24,9 @@ impl JournalStore {
     /// [`JournalError`] if the record is missing, lost or unreadable.
     pub fn get(&self, position: RecordPosition) -> Result<JournalRecord, JournalError> {
         match Cursor::new(self).seek(position)? {
-            Step { frame: Some(frame), .. } if frame.position()? == position => {
-                Ok(frame.record(self.files().cipher())?)
+            Step { frame: Some(frame), .. } if frame.positions()?.contains(&position.number()) => {
+                let ordinal = position.number() - frame.positions()?.start;
+                Ok(frame.decrypt(self.files().cipher())?.get(ordinal as u16)?)
             }
             Step { gap, .. } => Err(gap.map_or(JournalError::Missing, GapKind::error)),
         }
@@ -62,17 +63,20 @@ impl JournalStore {
             return Err(gap.error());
         }
         let (mut records, follows_loss) = (Vec::new(), step.gap.is_some());
-        let next = loop {
+        let next = 'page: loop {
             let Some(frame) = step.frame else {
                 break from.max(RecordPosition::new(cursor.view.progress.end.entry + 1, 0));
             };
-            if records.len() == limit {
-                break frame.position()?;
+            let (positions, decrypted) = (frame.positions()?, frame.decrypt(self.files().cipher())?);
+            for number in positions.start.max(from.number())..positions.end {
+                if records.len() == limit {
+                    break 'page RecordPosition::from_number(number);
+                }
+                records.push(decrypted.get((number - positions.start) as u16)?);
             }
-            records.push(frame.record(self.files().cipher())?);
             step = cursor.step()?;
             if step.gap.is_some() {
-                break RecordPosition::from_number(frame.position()?.number() + 1);
+                break RecordPosition::from_number(positions.end);
             }
         };
         Ok(JournalPage { records, next, follows_loss })
@@ -92,10 +96,10 @@ impl JournalStore {
             match cursor
                 .seek(RecordPosition::from_number(middle))?
                 .frame
-                .map(|frame| frame.record(self.files().cipher()))
+                .map(|frame| frame.decrypt(self.files().cipher()))
                 .transpose()?
             {
-                Some(record) if record.at < at => before = middle,
+                Some(records) if records.at < at => before = middle,
                 _ => behind = middle,
             }
         }

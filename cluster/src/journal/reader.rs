@@ -67,7 +67,7 @@ impl FrameReader {
         let Some(province) = self.file.as_ref().map(|file| file.province) else { return Ok(None) };
         let at = self.load(offset, HEADER_BYTES_MAX)?;
         let Some(header) = Header::parse(province, offset, &self.buffer[at..]) else { return Ok(None) };
-        let at = self.load(offset, header.record.end)?;
+        let at = self.load(offset, header.content.end)?;
         Ok(Frame::verify(offset, &header, &self.buffer, at))
     }
 

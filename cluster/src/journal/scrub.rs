@@ -8,7 +8,7 @@ use std::time::Duration;
 use mpss_runtime::Clock;
 
 use super::filler::Peers;
-use super::frame::{Extent, Frame, file_range};
+use super::frame::file_range;
 use super::index::IndexEntries;
 use super::store::JournalStore;
 use crate::raft_runtime::NodeScope;
@@ -28,7 +28,7 @@ impl JournalStore {
         }
         let (scan, mut entries) = (self.scan(range.clone())?, IndexEntries::default());
         for frame in &scan.frames {
-            entries.add(&frame.record(self.files().cipher()).map_err(io::Error::other)?, frame.offset..frame.end());
+            entries.add_frame(frame, self.files().cipher())?;
         }
         self.with_index(&view, |index| index.verify(entries))?;
         if let Some(last) = scan.frames.last().filter(|last| last.end() == file_range(last.offset).end) {
@@ -97,10 +97,11 @@ impl JournalScrub {
         let read = self.scope.on_dedicated("journal scrub", async move { files.neighbours(&(end..end)) }).await;
         let Some(Ok([Some(ours), _])) = read else { return };
         let others = self.peers.status.borrow().others();
-        let bytes = |frame: &Frame| Extent::join(std::slice::from_ref(frame));
         for (node, member) in others {
             let fetched = self.peers.fetch(node, &member, ours.offset..end).await;
-            if fetched.is_some_and(|(theirs, _)| theirs.iter().any(|frame| bytes(frame) != bytes(&ours))) {
+            if fetched.is_some_and(|(theirs, _)| {
+                theirs.iter().any(|frame| (frame.offset, &frame.bytes) != (ours.offset, &ours.bytes))
+            }) {
                 pass.unrepaired(format!(
                     "the journal differs from that of replica {node}: replace the replica that differs from the others"
                 ));

@@ -301,7 +301,7 @@ impl JournalStore {
         let Some(first) = frames.first() else { return Ok(repaired) };
         for frame in &frames {
             if view.progress.unindexed.contains(&frame.offset) {
-                entries.add(&frame.record(self.files().cipher()).map_err(io::Error::other)?, frame.offset..frame.end());
+                entries.add_frame(frame, self.files().cipher())?;
             } else {
                 repaired.insert(frame.offset..frame.end());
             }

@@ -10,7 +10,7 @@ use mpss_domain::base::ids::IssuedId;
 use mpss_domain::cold::ColdRecord;
 use mpss_domain::fulfilment::lottery::awards::AwardStatus;
 use mpss_domain::sps::events::SpEvent;
-use mpss_domain::state::journal::{AccountChange, JournalBody};
+use mpss_domain::state::journal::JournalBody;
 use mpss_domain::{AccountId, AwardId, JournalRecord, LogTime, OrderId, ProvinceId, RecordPosition, SpId};
 use mpss_runtime::Disk;
 use mpss_runtime::disk_cipher::NO_CIPHER;
@@ -33,6 +33,7 @@ const START: RecordPosition = RecordPosition::from_number(0);
 /// Entries 1 and following, ten a day. All records form one chain, and every second one is an event of [`SP`].
 struct Sample {
     records: Vec<JournalRecord>,
+    /// The offsets of each record's frame.
     frames: Vec<Range<u64>>,
 }
 
@@ -47,7 +48,7 @@ impl Sample {
                 let event = SpEvent::Award { award, order, status: AwardStatus::Crediting };
                 JournalBody::SpEventPublished { sp: SpId::from_bits(SP), number: count / 2, event }
             } else {
-                JournalBody::AccountChanged { account: AccountId::from_bits(index), change: AccountChange::Opened }
+                JournalBody::PaidOutBy { account: AccountId::from_bits(index), agent: "a".repeat(32) }
             };
             let (position, previous) = (RecordPosition::new(index, offset), records.last().map(|last| last.position));
             records.push(JournalRecord { position, at: LogTime(index / 10 * DAY_MS), previous, body });
@@ -57,7 +58,10 @@ impl Sample {
 
     fn of(records: Vec<JournalRecord>) -> Self {
         let mut encoder = FrameEncoder::at(PROVINCE, &NO_CIPHER, 0);
-        Self { frames: records.iter().map(|record| encoder.push(record)).collect(), records }
+        let entries = records.chunk_by(|one, next| one.position.index() == next.position.index());
+        let frames = entries.flat_map(|entry| encoder.push(entry));
+        let frames = frames.flat_map(|(offsets, shared)| vec![offsets; shared.len()]).collect();
+        Self { records, frames }
     }
 
     fn count_up_to(&self, entry: u64) -> usize {
@@ -154,13 +158,39 @@ fn file_ranges_double_up_to_256_mib() {
 #[test]
 fn frame_of_another_offset_or_province_is_invalid() {
     let mut encoder = FrameEncoder::at(PROVINCE, &NO_CIPHER, 100);
-    encoder.push(&Sample::new(1, 1).records[0]);
+    encoder.push(&Sample::new(1, 1).records);
     let extent = encoder.take().remove(0);
     assert_eq!(
         [100, 101, u64::MAX].map(|offset| Extent { offset, ..extent.clone() }.into_frames(PROVINCE).count()),
         [1, 0, 0]
     );
     assert_eq!(extent.into_frames(ProvinceId::new(44).unwrap()).count(), 0);
+}
+
+#[test]
+fn frame_holds_a_bounded_run_of_one_entry_and_a_large_record_alone() {
+    let mut records = Sample::new(2, 100).records;
+    records[150].body = JournalBody::Cold(Box::new(ColdRecord::Late { key: 9, index: 4, bytes: vec![5; 2_000] }));
+    let frames = Sample::of(records).frames;
+    assert_eq!(frames[0], frames[9]);
+    assert_ne!(frames[99], frames[100]);
+    assert!(frames[149] != frames[150] && frames[150] != frames[151]);
+    assert!(frames.iter().all(|frame| *frame == frames[150] || frame.end - frame.start < 1_100));
+}
+
+#[tokio::test]
+async fn pages_of_any_size_continue_inside_a_frame() {
+    let sample = Sample::new(3, 50);
+    let store = sample.stored(&Device::default().open()).await;
+    for limit in [1, 7, 50] {
+        let mut next = START;
+        for expected in sample.records.chunks(limit) {
+            let page = store.page(next, limit).unwrap();
+            assert_eq!(page.records, expected);
+            next = page.next;
+        }
+        assert_eq!(next, RecordPosition::new(4, 0));
+    }
 }
 
 #[tokio::test]
@@ -185,15 +215,15 @@ async fn records_are_readable_by_position_chain_stream_and_day() {
 }
 
 #[tokio::test]
-async fn every_flipped_bit_costs_one_record_and_is_repaired_in_place() {
+async fn every_flipped_bit_costs_one_frame_and_is_repaired_in_place() {
     let (sample, device) = (Sample::new(2, 3), Device::default());
     let (store, peer) = (sample.stored(&device.open()).await, sample.stored(&Device::default().open()).await);
     let intact = files(&device);
-    for (damaged, frame) in sample.records.iter().zip(&sample.frames) {
+    for frame in sample.frames.iter().step_by(3) {
         for (offset, bit) in frame.clone().flat_map(|offset| (0..8).map(move |bit| (offset, bit))) {
             flip(&device, offset, bit);
-            for record in &sample.records {
-                assert_eq!(store.get(record.position).ok().as_ref(), (record != damaged).then_some(record));
+            for (record, own) in sample.records.iter().zip(&sample.frames) {
+                assert_eq!(store.get(record.position).ok().as_ref(), (own != frame).then_some(record));
             }
             assert_eq!(store.gaps(), std::slice::from_ref(frame));
             fill(&store, &peer).await;
@@ -294,7 +324,7 @@ async fn lost_records_are_skipped_only_after_acceptance() {
         store.update(|view| view.accepted = view.lost.clone());
         assert_eq!(events(&store, 1, 9), (vec![1, 3], end));
         let page = store.page(lost, 9).unwrap();
-        assert_eq!((&page.records[..], page.follows_loss), (&sample.records[4..7], true));
+        assert_eq!((&page.records[..], page.follows_loss), (&sample.records[4..6], true));
         assert!(matches!(store.get(lost), Err(JournalError::Lost)));
     }
 }
@@ -400,7 +430,7 @@ async fn archived_files_are_readable_and_repairable() {
 
     device.edit(ARCHIVE_DIR, &archived[2], |bytes| bytes[500] ^= 1);
     scrub(&store);
-    assert!((1..66_000).contains(&store.health().missing_bytes), "the damage stays in its block");
+    assert!((1..68_000).contains(&store.health().missing_bytes), "the damage stays in its block");
     fill(&store, &peer).await;
     assert!(files(&device) == intact[2..]);
     store.archive(before, 1).await.unwrap();

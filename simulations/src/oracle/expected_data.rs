@@ -4,7 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Range, RangeInclusive};
 
-use mpss_cluster::inspect::journal_frame;
+use bytes::Bytes;
+use mpss_cluster::inspect::journal_frames;
 use mpss_cluster::journal::{RECORDS_DIR, file_name, file_range};
 use mpss_cluster::scrub::DataKind;
 use mpss_domain::cold::{ColdJournal, ColdRecord, NotOnDisk};
@@ -12,11 +13,11 @@ use mpss_domain::state::journal::JournalBody;
 use mpss_domain::{JournalRecord, ProvinceId};
 use mpss_runtime::memory::Device;
 
-/// A record of the journal and its frame.
+/// A record of the journal and its frame, which its neighbours may share.
 pub(crate) struct ExpectedRecord {
     pub(crate) record: JournalRecord,
     pub(crate) offsets: Range<u64>,
-    frame: Vec<u8>,
+    frame: Bytes,
     /// `true` if injected damage has left no durable copy. A log replay may still restore the record.
     pub(super) is_excused: bool,
     /// `true` if the record is excused and the final check found it on no disk.
@@ -74,9 +75,8 @@ pub(crate) struct ExpectedData {
 impl ExpectedData {
     /// Appends the records of the next log entry.
     pub(super) fn append(&mut self, province: ProvinceId, records: &[JournalRecord]) {
-        for record in records {
-            let (offsets, frame) =
-                journal_frame(province, self.records.last().map_or(0, |last| last.offsets.end), record);
+        let start = self.records.last().map_or(0, |last| last.offsets.end);
+        for (record, (offsets, frame)) in records.iter().zip(journal_frames(province, start, records)) {
             if let Some(slot) = record.body.stream() {
                 self.streams.insert(slot, self.records.len());
             }
@@ -87,7 +87,7 @@ impl ExpectedData {
 
     /// Returns the records of each file.
     pub(crate) fn files(&self) -> impl Iterator<Item = &[ExpectedRecord]> {
-        self.records.chunk_by(|_, next| next.place().start > 0)
+        self.records.chunk_by(|one, next| one.offsets == next.offsets || next.place().start > 0)
     }
 
     /// Returns the condition of each record on `device`.
@@ -97,7 +97,7 @@ impl ExpectedData {
             let name = records[0].file();
             let (current, durable) = (device.contents(RECORDS_DIR, &name), device.durable_contents(RECORDS_DIR, &name));
             for record in records {
-                let is_in = |file: &[u8]| file.get(record.place()) == Some(record.frame.as_slice());
+                let is_in = |file: &[u8]| file.get(record.place()) == Some(&record.frame[..]);
                 found.push(match (is_in(&current), is_in(&durable)) {
                     (false, _) => Presence::Absent,
                     (true, false) => Presence::Unsynced,

@@ -22,8 +22,8 @@ use mpss_tests::{binary, number_table, reconcile};
 use crate::init::{printed, run};
 
 const PROVINCE: &str = "44";
-/// Number of damaged records on each replica.
-const FLIPS: usize = 100;
+/// Number of damaged frames on each replica.
+const FLIPS: usize = 15;
 /// Number of requests in flight.
 const CONCURRENCY: usize = 4;
 
@@ -35,7 +35,7 @@ fn journal_plan() -> Plan {
         .set("replication.snapshot_interval_ms = 1000")
 }
 
-/// An intact record of the journal.
+/// An intact frame of the journal.
 #[derive(PartialEq)]
 struct Frame {
     offsets: Range<u64>,
@@ -104,7 +104,7 @@ impl<'a> Province<'a> {
         province.buy(0..100).await;
         let frames = until("the purchases are in the journal", TIMEOUT, async || {
             let frames = frames_of(&province.nodes[0]);
-            if frames.len() >= 3 * FLIPS { Ok(frames) } else { Err(format!("{} records", frames.len())) }
+            if frames.len() >= 3 * FLIPS { Ok(frames) } else { Err(format!("{} frames", frames.len())) }
         })
         .await;
         province.wait_for_frames(&frames).await;
@@ -195,7 +195,7 @@ async fn damage_records(harness: Harness<'_>) {
     let range = OffsetRange { start: lost.offsets.start, end: lost.offsets.end };
     province.start_scrubs().await;
     for node in nodes {
-        until("only that record is reported as lost", TIMEOUT, async || {
+        until("only that frame is reported as lost", TIMEOUT, async || {
             match province.storage(node).await.journal.losses.as_slice() {
                 [loss] if loss.range == range && loss.unanswered.is_empty() => Ok(()),
                 losses => Err(format!("{losses:?}")),
