@@ -45,11 +45,6 @@ impl Appender {
         self.last_entry = entry;
     }
 
-    /// Returns the number of pushed records that belong to a stream and are not written yet.
-    pub(super) fn pending_slots(&self) -> usize {
-        self.entries.slots.len()
-    }
-
     /// Writes and indexes the pushed records.
     pub(crate) async fn write(&mut self) -> io::Result<()> {
         let end = JournalEnd { entry: self.last_entry, offset: self.encoder.end() };
@@ -77,8 +72,15 @@ impl Appender {
         Ok(())
     }
 
-    /// Makes the pushed records durable, and returns the offset after them.
+    /// Makes the pushed records and the index durable, and returns the offset after the records.
     pub(crate) async fn flush(&mut self) -> io::Result<u64> {
+        self.sync().await?;
+        self.store.save_index()?;
+        Ok(self.encoder.end())
+    }
+
+    /// Makes the pushed records durable. After a restart, the log replay indexes them again.
+    pub(super) async fn sync(&mut self) -> io::Result<()> {
         self.write().await?;
         let end = self.store.end();
         // Extra bytes do no harm until the next attempt.
@@ -90,7 +92,6 @@ impl Appender {
         self.writer.sync().await?;
         let entry = end.entry.max(self.store.applied_before_start());
         let _ = self.store.files().note_synced(JournalEnd { entry, ..end }).await;
-        self.store.save_index()?;
-        Ok(self.encoder.end())
+        Ok(())
     }
 }

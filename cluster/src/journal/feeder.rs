@@ -20,11 +20,10 @@ const BATCH_ENTRIES_MAX: usize = 512;
 /// Time for which entries are batched. The cost of a write hardly depends on its size, but readers of the newest
 /// records wait this long.
 const GATHER: Duration = Duration::from_millis(50);
-/// Number of stream records that marks a batch as busy, and the longer batching time that then applies: each SP's
-/// stream needs fewer index entries.
-const GATHER_BUSY: (usize, Duration) = (400, Duration::from_millis(200));
 /// Maximum time for which written records stay unsynced. A large sync would stall the log's.
 const FLUSH_INTERVAL: Duration = Duration::from_millis(500);
+/// Interval at which such a sync also saves the index. Saving takes a write for each stream that has grown.
+const INDEX_INTERVAL: Duration = Duration::from_secs(30);
 
 enum Item {
     Entry { index: u64, key_version: u16, records: Vec<JournalRecord> },
@@ -98,20 +97,22 @@ impl Feeder {
     }
 
     async fn feed(&mut self, clock: &dyn Clock) -> io::Result<()> {
-        let (mut items, mut gathered) = (Vec::new(), 0);
+        let (mut items, mut gathered, mut saved_at) = (Vec::new(), 0, clock.monotonic());
         // Arrival of the oldest entry that is not written, and of the oldest that is not flushed.
         let (mut unwritten_since, mut unflushed_since) = (None::<Duration>, None::<Duration>);
         loop {
-            let gather = if self.appender.pending_slots() < GATHER_BUSY.0 { GATHER } else { GATHER_BUSY.1 };
             let flush_at = unflushed_since.map(|since| since + FLUSH_INTERVAL);
-            let (due, now) = (unwritten_since.map(|since| since + gather).or(flush_at), clock.monotonic());
+            let (due, now) = (unwritten_since.map(|since| since + GATHER).or(flush_at), clock.monotonic());
             if gathered == BATCH_ENTRIES_MAX || due.is_some_and(|due| due <= now) {
                 (gathered, unwritten_since) = (0, None);
-                if flush_at.is_some_and(|at| at <= now) {
-                    unflushed_since = None;
-                    self.appender.flush().await?;
-                } else {
+                if flush_at.is_none_or(|at| now < at) {
                     self.appender.write().await?;
+                } else if now < saved_at + INDEX_INTERVAL {
+                    unflushed_since = None;
+                    self.appender.sync().await?;
+                } else {
+                    (unflushed_since, saved_at) = (None, now);
+                    self.appender.flush().await?;
                 }
                 // The queue is longest after a write.
                 self.queued.record(u32::try_from(self.queue.len()).unwrap_or(u32::MAX));

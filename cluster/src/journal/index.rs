@@ -1,12 +1,14 @@
 //! The index of the journal: offsets by record position and by stream number. It is derived from the record files, and
 //! is rebuilt from them after any sign of corruption.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::ops::Range;
 use std::sync::atomic::AtomicBool;
 
 use mpss_domain::{JournalRecord, RecordPosition};
 use mpss_runtime::disk_cipher::DiskCipher;
+use parking_lot::Mutex;
 
 use super::frame::Frame;
 use super::progress::Progress;
@@ -21,6 +23,8 @@ const POSITION_INTERVAL: u64 = 16 << 10;
 /// Maximum number of offsets under one key. sled copies a whole node per insert, and every event of every SP has a
 /// stream number, so a run of consecutive numbers is stored under the first.
 const RUN_MAX: usize = 64;
+/// Number of slots that are gathered in memory, so that the runs of each stream are long.
+pub(super) const RECENT_SLOTS_MAX: usize = 32_768;
 /// Number of low bits of a stored slot that hold the ordinal. A frame has at most 512 records.
 const ORDINAL_BITS: u32 = 10;
 
@@ -50,7 +54,7 @@ pub(super) struct StreamSlot {
 #[derive(Default)]
 pub(super) struct IndexEntries {
     positions: Vec<(RecordPosition, u64)>,
-    pub(super) slots: Vec<StreamSlot>,
+    slots: Vec<StreamSlot>,
 }
 
 impl IndexEntries {
@@ -72,38 +76,49 @@ impl IndexEntries {
         self.add(&records, frame.offset..frame.end());
         Ok(())
     }
+}
 
-    fn runs(&mut self) -> impl Iterator<Item = &[StreamSlot]> {
-        self.slots.sort_unstable();
-        self.slots.chunk_by(|one, next| (one.stream, one.number + 1) == (next.stream, next.number))
-    }
+/// Splits sorted slots into runs of consecutive numbers of one stream.
+fn runs(slots: &[StreamSlot]) -> impl Iterator<Item = &[StreamSlot]> {
+    slots.chunk_by(|one, next| (one.stream, one.number + 1) == (next.stream, next.number))
 }
 
 /// An open index.
 pub(super) struct Index {
     tree: Tree,
+    /// The slots that are not in `tree` yet, by stream and number. The saved progress covers none of them.
+    recent: Mutex<BTreeMap<(u64, u64), StreamSlot>>,
     /// Set when the index is found corrupt. The filler then replaces it.
     pub(super) is_corrupt: AtomicBool,
 }
 
 impl Index {
     pub(super) fn new(tree: Tree) -> Self {
-        Self { tree, is_corrupt: AtomicBool::new(false) }
+        Self { tree, recent: Mutex::default(), is_corrupt: AtomicBool::new(false) }
     }
 
-    pub(super) fn insert(&self, mut entries: IndexEntries) -> io::Result<()> {
+    pub(super) fn insert(&self, entries: IndexEntries) -> io::Result<()> {
         let position = |(position, offset): &(RecordPosition, u64)| {
             (key(POSITION, 0, position.number()), offset.to_be_bytes().to_vec())
         };
-        let mut pairs: Vec<_> = entries.positions.iter().map(position).collect();
-        for run in entries.runs().flat_map(|run| run.chunks(RUN_MAX)) {
-            let offsets = run
-                .iter()
-                .flat_map(|slot| ((slot.offset << ORDINAL_BITS) | u64::from(slot.ordinal)).to_be_bytes())
-                .collect();
-            pairs.push((key(STREAM, run[0].stream, run[0].number), offsets));
+        self.tree.insert(entries.positions.iter().map(position).collect())?;
+        self.recent.lock().extend(entries.slots.into_iter().map(|slot| ((slot.stream, slot.number), slot)));
+        self.store_recent(RECENT_SLOTS_MAX)
+    }
+
+    /// Moves the recent slots to the tree if there are at least `slots_min`.
+    fn store_recent(&self, slots_min: usize) -> io::Result<()> {
+        let mut recent = self.recent.lock();
+        if recent.len() >= slots_min {
+            let slots: Vec<StreamSlot> = recent.values().copied().collect();
+            let place = |slot: &StreamSlot| ((slot.offset << ORDINAL_BITS) | u64::from(slot.ordinal)).to_be_bytes();
+            let pair = |run: &[StreamSlot]| {
+                (key(STREAM, run[0].stream, run[0].number), run.iter().flat_map(place).collect::<Vec<u8>>())
+            };
+            self.tree.insert(runs(&slots).flat_map(|run| run.chunks(RUN_MAX)).map(pair).collect())?;
+            recent.clear();
         }
-        self.tree.insert(pairs)
+        Ok(())
     }
 
     /// Fails unless the index has all of `entries`.
@@ -114,7 +129,8 @@ impl Index {
                 return lacks(*offset);
             }
         }
-        for run in entries.runs() {
+        entries.slots.sort_unstable();
+        for run in runs(&entries.slots) {
             let stored = self.slots(run[0].stream, run[0].number, run.len())?;
             if !stored.iter().map(|slot| slot.number).eq(run.iter().map(|slot| slot.number)) {
                 return lacks(run[0].offset);
@@ -131,6 +147,9 @@ impl Index {
 
     /// Returns up to `limit` slots of a stream from number `from` on, in ascending order. Numbers may be missing.
     pub(super) fn slots(&self, stream: u64, from: u64, limit: usize) -> io::Result<Vec<StreamSlot>> {
+        // Slots only move from memory to the tree, so this order misses none.
+        let mut all: Vec<StreamSlot> =
+            self.recent.lock().range((stream, from)..=(stream, u64::MAX)).take(limit).map(|(_, slot)| *slot).collect();
         let first_run = from.saturating_sub(RUN_MAX as u64 - 1);
         let (mut slots, mut next) = (Vec::new(), from);
         self.tree.visit(key(STREAM, stream, first_run)..=key(STREAM, stream, u64::MAX), |key, offsets| {
@@ -145,7 +164,11 @@ impl Index {
             }
             slots.len() < limit
         })?;
-        Ok(slots)
+        all.append(&mut slots);
+        all.sort_by_key(|slot| slot.number);
+        all.dedup_by_key(|slot| slot.number);
+        all.truncate(limit);
+        Ok(all)
     }
 
     pub(super) fn progress(&self) -> io::Result<Progress> {
@@ -155,6 +178,7 @@ impl Index {
 
     /// Makes `progress` and all earlier entries durable.
     pub(super) fn save(&self, progress: &Progress) -> io::Result<()> {
+        self.store_recent(0)?;
         self.tree.insert(vec![(key(PROGRESS, 0, 0), codec::encode(progress))])?;
         self.tree.flush()
     }

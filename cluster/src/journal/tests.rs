@@ -21,6 +21,7 @@ use rangemap::RangeSet;
 
 use super::appender::Appender;
 use super::frame::{Extent, FrameEncoder};
+use super::index::RECENT_SLOTS_MAX;
 use super::progress::JournalEnd;
 use super::streams::StreamStop;
 use super::*;
@@ -346,6 +347,28 @@ async fn unsynced_records_are_written_again_after_power_failure() {
         sample.append(&store, 12..=20).await;
         sample.assert_readable(&store);
     }
+}
+
+#[tokio::test]
+async fn stream_is_read_across_stored_and_recent_slots() {
+    let last = RECENT_SLOTS_MAX as u64 / 150 + 9;
+    let (sample, store) = (Sample::new(last, 300), open(&Device::default().open(), JournalEnd::default()).await);
+    sample.append(&store, 1..=last).await;
+    sample.assert_readable(&store);
+}
+
+#[tokio::test]
+async fn slots_that_were_only_in_memory_are_a_gap_after_a_restart() {
+    let (sample, device) = (Sample::new(4, 2), Device::default());
+    device.set_store_substitute();
+    let store = open(&device.open(), JournalEnd::default()).await;
+    sample.append(&store, 1..=2).await.flush().await.unwrap();
+    sample.append(&store, 3..=4).await.sync().await.unwrap();
+    assert_eq!(events(&store, 2, 2), (vec![2, 3], StreamStop::Limit));
+    let store = open(&device.open(), sample.end(4)).await;
+    assert_eq!(events(&store, 1, 9), (vec![1, 2], StreamStop::Gap));
+    fill(&store, &store).await;
+    sample.assert_readable(&store);
 }
 
 /// Locks the index in `dir`, after sled's background threads have released it.
