@@ -3,12 +3,12 @@
 //! A fuzzer cannot guess a checksum, but a faulty replica computes one for any content. The functions here therefore
 //! also decode their input as content whose checksum has been verified.
 
-use mpss_domain::{JournalRecord, ProvinceId, State};
+use mpss_domain::{ProvinceId, State};
 
 pub use crate::backup::files::fuzz_log as backup_log;
 use crate::backup::manifest::Manifest;
 pub use crate::codec::{CodecError, decode_batch as batch};
-use crate::journal::frame::Extent;
+use crate::journal::frame::{Extent, Records};
 pub use crate::log::recovery::fuzz_segment as segment;
 pub use crate::network::wire::{fuzz_request as request, fuzz_response as response};
 pub use crate::snapshot::file::fuzz_chunks as snapshot_chunks;
@@ -30,13 +30,13 @@ pub fn metadata(bytes: &[u8]) -> bool {
         | snapshot_head(&framed_file::frame_bytes(body))
 }
 
-/// Returns `true` if `bytes` are a journal record, or the first frames of the journal of `province`.
+/// Returns `true` if `bytes` are the content of a frame, or the first frames of the journal of `province`.
 #[must_use]
 pub fn journal(province: ProvinceId, bytes: &[u8]) -> bool {
     let frames = Extent { offset: 0, bytes: bytes.to_vec() }.into_frames(province);
-    let records =
-        frames.filter(|frame| frame.decrypt(&DiskCipher::default()).is_ok_and(|records| records.all().is_ok())).count();
-    codec::decode_body::<JournalRecord>(bytes).is_ok() || records > 0
+    let cipher = DiskCipher::default();
+    let contents = frames.map(|frame| frame.decrypt(&cipher)).chain([Records::decrypt(&cipher, 0, bytes)]);
+    contents.filter_map(|records| records.ok()?.all().ok()).flatten().count() > 0
 }
 
 /// Returns `true` if `bytes` start with the state of a snapshot.

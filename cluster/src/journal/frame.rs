@@ -124,12 +124,7 @@ impl Frame {
     }
 
     pub(crate) fn decrypt(&self, cipher: &DiskCipher) -> Result<Records, CodecError> {
-        let mut bytes = self.bytes[self.header_bytes..].to_vec();
-        let ((first, count), prefix_bytes) = codec::decode_part::<(RecordPosition, u16)>(&bytes)?;
-        let length = cipher.decrypt(Place::Record(self.offset), prefix_bytes, &mut bytes)?;
-        bytes.truncate(length);
-        let (at, time_bytes) = codec::decode_part(&bytes[prefix_bytes..])?;
-        Ok(Records { first, count, at, bytes, start: prefix_bytes + time_bytes })
+        Records::decrypt(cipher, self.offset, &self.bytes[self.header_bytes..])
     }
 }
 
@@ -144,6 +139,16 @@ pub(crate) struct Records {
 }
 
 impl Records {
+    /// Decrypts the `content` of the frame at `offset`.
+    pub(crate) fn decrypt(cipher: &DiskCipher, offset: u64, content: &[u8]) -> Result<Self, CodecError> {
+        let ((first, count), prefix_bytes) = codec::decode_part::<(RecordPosition, u16)>(content)?;
+        let mut bytes = content.to_vec();
+        let length = cipher.decrypt(Place::Record(offset), prefix_bytes, &mut bytes)?;
+        bytes.truncate(length);
+        let (at, time_bytes) = codec::decode_part(&bytes[prefix_bytes..])?;
+        Ok(Self { first, count, at, bytes, start: prefix_bytes + time_bytes })
+    }
+
     /// Decodes the record that follows `ordinal` others.
     pub(super) fn get(&self, ordinal: u16) -> Result<JournalRecord, CodecError> {
         let absent = || CodecError::Malformed(format!("the frame has no record {ordinal}"));

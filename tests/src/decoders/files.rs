@@ -19,7 +19,7 @@ pub(super) const TABLES: [&str; 5] =
 /// Low enough for an input to exceed them.
 const LIMITS: FileLimits = FileLimits { file_bytes_max: 1 << 18, line_bytes_max: 1 << 13 };
 
-/// Size of the length and checksum in front of a replica's file, a snapshot chunk or a short journal record.
+/// Size of the length and checksum in front of a replica's file, a snapshot chunk or a short journal frame.
 const HEADER_BYTES: usize = 8;
 
 const CLUSTER_GOLDEN: &str = include_str!("../../../cluster/src/golden.txt");
