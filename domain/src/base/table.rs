@@ -15,6 +15,8 @@
 use std::fmt;
 use std::hint::select_unpredictable;
 use std::sync::Arc;
+use std::sync::atomic::AtomicU16;
+use std::sync::atomic::Ordering::Relaxed;
 
 use serde::de::{SeqAccess, Visitor};
 use serde::ser::SerializeSeq;
@@ -33,6 +35,9 @@ pub(crate) const LANES: usize = 16;
 pub struct Table<K, V, const LEAF: usize> {
     branches: Vec<Branch<K, V>>,
     rows: usize,
+    /// The branch, leaf and row at which the last search ended. A command looks the same row up several times, and a
+    /// batch looks up consecutive ids. It is checked before each use, so it may hold any value and affects only speed.
+    hint: [AtomicU16; 3],
 }
 
 struct Branch<K, V> {
@@ -150,6 +155,9 @@ impl<K: Ord + Copy, V: Clone, const LEAF: usize> Table<K, V, LEAF> {
     /// # Errors
     /// If there is no such row, the slot to pass to [`Table::insert_at`].
     pub(crate) fn find_slot(&self, key: &K) -> Result<Slot, Slot> {
+        if let Some(result) = self.find_at_hint(key) {
+            return result;
+        }
         if self.branches.is_empty() {
             return Err(Slot { branch: 0, leaf: 0, row: 0 });
         }
@@ -158,8 +166,30 @@ impl<K: Ord + Copy, V: Clone, const LEAF: usize> Table<K, V, LEAF> {
         let leaf = search(leaves, key, |leaf| &leaf.first);
         let keys = &leaves[leaf].rows.keys;
         let row = search_keys(keys, key);
+        self.hint[0].store(branch as u16, Relaxed);
+        self.hint[1].store(leaf as u16, Relaxed);
+        self.hint[2].store(row as u16, Relaxed);
         let slot = Slot { branch: branch as u32, leaf: leaf as u32, row: row as u32 + u32::from(keys[row] < *key) };
         if keys[row] == *key { Ok(slot) } else { Err(slot) }
+    }
+
+    /// Returns the result of [`Table::find_slot`] if `key` is that of the hinted row, that of the next row in its leaf,
+    /// or between the two.
+    #[inline]
+    fn find_at_hint(&self, key: &K) -> Option<Result<Slot, Slot>> {
+        let (branch, leaf, row) = (self.hint[0].load(Relaxed), self.hint[1].load(Relaxed), self.hint[2].load(Relaxed));
+        let keys = &self.branches.get(usize::from(branch))?.leaves.get(usize::from(leaf))?.rows.keys;
+        let slot = |row: u32| Slot { branch: branch.into(), leaf: leaf.into(), row };
+        let hinted = keys.get(usize::from(row))?;
+        if hinted == key {
+            return Some(Ok(slot(row.into())));
+        }
+        let (next, slot) = (keys.get(usize::from(row) + 1)?, slot(u32::from(row) + 1));
+        if next == key {
+            self.hint[2].store(slot.row as u16, Relaxed);
+            return Some(Ok(slot));
+        }
+        (hinted < key && key < next).then_some(Err(slot))
     }
 
     /// Inserts a new row at the vacant slot that [`Table::find_slot`] returned for its key.
@@ -322,11 +352,19 @@ fn search_each<K: Ord, T>(lists: [&[T]; LANES], keys: &[K], key_of: impl Fn(&T) 
 }
 
 /// Returns the contents of `shared` for writing, after replacing them with a `copy` if a clone of the table holds them too.
+#[inline]
 fn unshare<T>(shared: &mut Arc<T>, copy: fn(&T) -> T) -> &mut T {
     if Arc::strong_count(shared) > 1 {
-        *shared = Arc::new(copy(shared));
+        replace_with_copy(shared, copy);
     }
     Arc::get_mut(shared).expect("no other owner is left, and there are no weak references")
+}
+
+/// The rare half of [`unshare`], kept apart so that the rest is small enough to be inlined.
+#[cold]
+#[inline(never)]
+fn replace_with_copy<T>(shared: &mut Arc<T>, copy: fn(&T) -> T) {
+    *shared = Arc::new(copy(shared));
 }
 
 fn copy_of<T: Clone>(items: &[T], capacity: usize) -> Vec<T> {
@@ -338,6 +376,7 @@ fn copy_of<T: Clone>(items: &[T], capacity: usize) -> Vec<T> {
 }
 
 impl<K: Copy, V> Branch<K, V> {
+    #[inline]
     fn leaves_mut(&mut self) -> &mut Vec<Leaf<K, V>> {
         unshare(&mut self.leaves, |leaves| copy_of(leaves, leaves.len()))
     }
@@ -350,6 +389,7 @@ impl<K: Copy, V: Clone> Leaf<K, V> {
         Self { first: key, rows: Arc::new(rows) }
     }
 
+    #[inline]
     fn rows_mut(&mut self) -> &mut Rows<K, V> {
         // The copy is about to be written to, so it keeps the capacity.
         unshare(&mut self.rows, |old| Rows {
@@ -399,11 +439,10 @@ impl<K: Copy, V> Rows<K, V> {
 
     /// Moves the rows from index `from` on into new memory for `capacity` rows.
     fn take_from(&mut self, from: usize, capacity: usize) -> Self {
-        let mut upper = Self { keys: copy_of(&self.keys[from..], capacity), rows: Vec::with_capacity(capacity) };
-        for at in from..self.keys.len() {
-            upper.rows.insert(at - from, self.cell(at).take());
-        }
-        self.rows.truncate(self.front() + from);
+        let mut upper = Self { keys: Vec::with_capacity(capacity), rows: Vec::with_capacity(capacity) };
+        let first = self.front() + from;
+        upper.keys.extend_from_slice(&self.keys[from..]);
+        upper.rows.extend(self.rows.drain(first..));
         self.keys.truncate(from);
         upper
     }
@@ -412,13 +451,13 @@ impl<K: Copy, V> Rows<K, V> {
 impl<K, V, const LEAF: usize> Default for Table<K, V, LEAF> {
     fn default() -> Self {
         const { assert!(LEAF >= 4, "a split must leave rows in both leaves") };
-        Self { branches: Vec::new(), rows: 0 }
+        Self { branches: Vec::new(), rows: 0, hint: Default::default() }
     }
 }
 
 impl<K: Copy, V, const LEAF: usize> Clone for Table<K, V, LEAF> {
     fn clone(&self) -> Self {
-        Self { branches: copy_of(&self.branches, self.branches.len()), rows: self.rows }
+        Self { branches: copy_of(&self.branches, self.branches.len()), rows: self.rows, hint: Default::default() }
     }
 }
 
@@ -495,6 +534,31 @@ mod tests {
     fn table_matches_btree_map_and_clones_are_isolated() {
         compare_with_btree_map::<4>();
         compare_with_btree_map::<64>();
+    }
+
+    #[test]
+    fn search_has_the_same_result_with_any_hint() {
+        let mut table = Table::<u64, (), 4>::default();
+        for key in (2..1_200).step_by(2) {
+            table.insert(key, ());
+        }
+        // The first keys of a leaf and of a branch, so that their lower bounds are not keys.
+        for key in [10, 1_026] {
+            assert_eq!(table.remove(&key), Some(()));
+        }
+        let found = |key: u64, hint: [u16; 3]| {
+            for (cell, value) in table.hint.iter().zip(hint) {
+                cell.store(value, Relaxed);
+            }
+            let place = |slot: Slot| [slot.branch, slot.leaf, slot.row];
+            table.find_slot(&key).map(place).map_err(place)
+        };
+        let hints = (0..45).map(|number| [number / 15, number / 5 % 3, number % 5]);
+        for hint in hints.chain([[0, 127, 2], [0, 127, 3], [0, 128, 0]]) {
+            for key in (0..30).chain(1_010..1_060) {
+                assert_eq!(found(key, hint), found(key, [u16::MAX; 3]), "{key} with {hint:?}");
+            }
+        }
     }
 
     fn compare_with_btree_map<const LEAF: usize>() {
