@@ -4,7 +4,8 @@
 //! is one encoder type and one decoder type.
 
 use bincode::config::{Configuration, Limit, LittleEndian, Varint};
-use bincode::error::DecodeError;
+use bincode::enc::write::Writer;
+use bincode::error::{DecodeError, EncodeError};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -14,9 +15,20 @@ const DECODE_BYTES_MAX: usize = 64 << 20;
 const CONFIG: Configuration<LittleEndian, Varint, Limit<DECODE_BYTES_MAX>> =
     bincode::config::standard().with_limit::<DECODE_BYTES_MAX>();
 
+/// Appends to a vector. Unlike bincode's adapter for `std::io::Write`, it does not count the bytes of each field.
+struct Appender<'a>(&'a mut Vec<u8>);
+
+impl Writer for Appender<'_> {
+    #[inline]
+    fn write(&mut self, bytes: &[u8]) -> Result<(), EncodeError> {
+        self.0.extend_from_slice(bytes);
+        Ok(())
+    }
+}
+
 /// Appends the encoding of `value` to `bytes`.
 pub fn encode_onto<T: Serialize>(value: &T, bytes: &mut Vec<u8>) {
-    bincode::serde::encode_into_std_write(value, bytes, CONFIG)
+    bincode::serde::encode_into_writer(value, Appender(bytes), CONFIG)
         .expect("writing to memory cannot fail, and every value of ours can be encoded");
 }
 
