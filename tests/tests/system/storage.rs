@@ -239,6 +239,24 @@ async fn damage_records(harness: Harness<'_>) {
 }
 
 #[test]
+fn encrypted_cdr_file_is_kept_while_the_first_follower_is_down() {
+    with_cluster(plan(&[PROVINCE], 3), async |harness| {
+        let buyer = number_table::subscriber_of(PROVINCE, &mut SeededRng::from_environment());
+        harness.open_with(PROVINCE, &buyer, 10_000).await;
+        let leader = harness.cluster.leader(PROVINCE).await;
+        let nodes = harness.cluster.nodes_of(PROVINCE);
+        nodes.iter().find(|node| node.number != leader.number).expect("a follower").process.kill();
+
+        let file = harness.send_ok(PROVINCE, &Request::post("/v1/cdr-files/close", serde_json::json!({}))).await;
+        let name = format!("cdr/{}.enc", file.text("name"));
+        until("another node keeps the CDR file", TIMEOUT, async || {
+            if nodes.iter().any(|node| node.data_dir.join(&name).exists()) { Ok(()) } else { Err("no node has it") }
+        })
+        .await;
+    });
+}
+
+#[test]
 fn data_directory_and_backup_contain_no_personal_data() {
     let dir = TestDir::create();
     let backup = dir.path().join("backup");

@@ -125,7 +125,7 @@ pub(crate) fn close_manually(state: &mut State, _: &CloseCdrFile) -> Result<Outc
     Ok(Outcome::CdrFile(close_file(state, CloseReason::Manual)))
 }
 
-/// Command that records the leader's progress with CDR files.
+/// Command that records the digests of CDR files and the progress of their push.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct RecordCdrFiles {
     /// The rendered files, by number.

@@ -257,7 +257,7 @@ pub struct CdrFileRow {
     pub file: CdrFile,
     /// Log time at which the file was closed.
     pub closed_at: LogTime,
-    /// Digest and size; `None` until the leader has rendered the file.
+    /// Digest and size; `None` until a replica has rendered the file.
     pub rendered: Option<RenderedDigest>,
     /// Billing's receipt; `None` until it arrives.
     pub receipt: Option<Receipt>,

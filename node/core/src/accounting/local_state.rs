@@ -50,7 +50,7 @@ pub struct LocalAccountingState(Arc<Inner>);
 struct Inner {
     /// Expires when the matcher drops its handle.
     matching: Mutex<std::sync::Weak<Mutex<(RunId, Progress)>>>,
-    /// Cache of the last rendered file. The writer, the leader and request handlers all need a new file at the same
+    /// Cache of the last rendered file. The workers and request handlers all need a new file at the same
     /// time.
     rendered: tokio::sync::Mutex<Option<RenderedFile>>,
     phone_bills: tokio::sync::Mutex<Option<Arc<PhoneBillFile>>>,

@@ -2,7 +2,7 @@
 //! proposes the results of long-running jobs.
 //!
 //! ```text
-//!  every replica   cdr_files/writer   inbox ─▶ import   blobs
+//!  every replica   cdr_files/writer   cdr_files/recorder   inbox ─▶ import   blobs
 //!  the leader      cdr_files/leader   matcher   close
 //! ```
 
@@ -30,9 +30,14 @@ pub mod worker;
 
 /// Returns the workers that run on every replica.
 pub(crate) fn replica_workers(context: &Context) -> Vec<Child> {
-    let mut all = vec![worker("blob sync", context, blobs::run_blob_sync)];
+    let mut all = vec![
+        worker("blob sync", context, blobs::run_blob_sync),
+        worker("CDR digests", context, cdr_files::recorder::run_recorder),
+    ];
     if !context.province.is_national() {
-        all.push(worker("CDR writer", context, cdr_files::writer::run_writer));
+        if !cdr_files::dir::is_encrypted(context) {
+            all.push(worker("CDR writer", context, cdr_files::writer::run_writer));
+        }
         all.push(worker("CDR scrub", context, cdr_files::scrub::run_scrub));
     }
     if !context.settings.accounting.inbox.is_empty() {
@@ -43,10 +48,9 @@ pub(crate) fn replica_workers(context: &Context) -> Vec<Child> {
 
 /// Returns the workers that run only on the leader.
 pub(crate) fn leader_workers(context: &Context, term: &LeadershipTerm) -> Vec<Child> {
-    let [matching, recording, pushing, closing] = [term.clone(), term.clone(), term.clone(), term.clone()];
+    let [matching, pushing, closing] = [term.clone(), term.clone(), term.clone()];
     let mut all = vec![
         worker("matcher", context, move |context| matcher::run_matcher(context, matching.clone())),
-        worker("CDR digests", context, move |context| cdr_files::leader::run_recorder(context, recording.clone())),
         worker("closer", context, move |context| close::close_days(context, closing.clone())),
     ];
     if !context.settings.accounting.cdr_push_url.is_empty() {

@@ -13,6 +13,12 @@ use crate::context::Context;
 /// Keeps a collector from taking an encrypted file for an export.
 const ENCRYPTED_SUFFIX: &str = ".enc";
 
+/// Returns `true` if this node encrypts its CDR files, so that billing cannot collect them.
+pub(in crate::accounting) fn is_encrypted(context: &Context) -> bool {
+    context.env.disk.cipher().is_enabled()
+        && !context.settings.accounting.exports_cdr_files(&context.settings.node.data_dir)
+}
+
 /// The open CDR directory. Its methods take the names and contents that billing sees, and block.
 #[derive(Clone)]
 pub(super) struct CdrDir {
@@ -24,10 +30,8 @@ impl CdrDir {
     /// Opens the directory, creating it if necessary.
     pub(super) async fn open(context: &Context) -> io::Result<Self> {
         let (root, path) = (context.env.disk.clone(), context.settings.accounting.cdr_dir.clone());
-        let is_encrypted = root.cipher().is_enabled()
-            && !context.settings.accounting.exports_cdr_files(&context.settings.node.data_dir);
         let disk = on_disk(context, async move { root.dir_at(Path::new(&path)).await }).await?;
-        Ok(Self { disk, is_encrypted })
+        Ok(Self { disk, is_encrypted: is_encrypted(context) })
     }
 
     /// Returns the suffix of the names on disk.

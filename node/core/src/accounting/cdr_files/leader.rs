@@ -1,4 +1,4 @@
-//! The leader's CDR file workers: one records file digests, one pushes the files to billing in order (accounting 1.5).
+//! The leader's worker that pushes CDR files to billing, in order (accounting 1.5).
 
 use std::time::Duration;
 
@@ -9,65 +9,14 @@ use mpss_gateways::NoResponse;
 use mpss_gateways::cdr_push::CdrPush;
 use ractor::ActorProcessingErr;
 
-use crate::accounting::worker::{Changes, RETRY};
+use crate::accounting::worker::Changes;
 use crate::actors::backoff::Backoff;
 use crate::actors::leadership::LeadershipTerm;
 use crate::context::Context;
-use crate::request_error::RequestError;
 
-/// Maximum number of digests in one command.
-const BATCH_MAX: usize = 16;
 /// Timeout for pushing one file to billing.
 const PUSH_TIMEOUT: Duration = Duration::from_secs(60);
 const PUSH_BACKOFF: Backoff = Backoff { min: Duration::from_millis(200), max: Duration::from_secs(30) };
-
-pub(in crate::accounting) async fn run_recorder(context: Context, term: LeadershipTerm) {
-    let (mut changes, mut recorded) = (Changes::of(&context), 0);
-    let mut losses = Vec::new();
-    loop {
-        // Files with lost records are skipped until a loss is accepted or repaired.
-        let current = context.replica.journal_store().health().losses;
-        if current != losses {
-            (losses, recorded) = (current, 0);
-        }
-        let (numbers, last) = context.replica.read(|state| {
-            let missing = state.cdr_files_after(recorded).filter(|row| row.rendered.is_none());
-            (missing.take(BATCH_MAX).map(|row| row.file.number).collect::<Vec<_>>(), state.last_cdr_file())
-        });
-        if numbers.is_empty() {
-            recorded = last;
-            if losses.is_empty() {
-                changes.next().await;
-            } else {
-                changes.next_within(RETRY).await;
-            }
-        } else if let Err(error) = record(&context, &term, &numbers).await {
-            tracing::info!(%error, "cannot record CDR file digests; retrying");
-            context.env.clock.sleep(RETRY).await;
-        } else {
-            recorded = numbers[numbers.len() - 1];
-        }
-    }
-}
-
-async fn record(context: &Context, term: &LeadershipTerm, numbers: &[u64]) -> Result<(), ActorProcessingErr> {
-    let mut rendered = Vec::new();
-    for &number in numbers {
-        match super::rendered_in_background(context, number).await {
-            Err(RequestError::RecordLost) => {}
-            file => rendered.push((number, file?.digest)),
-        }
-    }
-    if rendered.is_empty() {
-        return Ok(());
-    }
-    commit(term, RecordCdrFiles { rendered, pushed: 0 }).await
-}
-
-async fn commit(term: &LeadershipTerm, command: RecordCdrFiles) -> Result<(), ActorProcessingErr> {
-    let reply = crate::request_error::accepted(term.record(Command::RecordCdrFiles(command)).await?)?;
-    Ok(term.after(&reply, |_| ()).await?)
-}
 
 pub(in crate::accounting) async fn run_pusher(context: Context, term: LeadershipTerm) {
     let settings = &context.settings.accounting;
@@ -109,5 +58,7 @@ async fn push(
 ) -> Result<(), ActorProcessingErr> {
     let super::RenderedFile { file, bytes, lost, .. } = super::rendered_in_background(context, number).await?;
     billing.put(&super::name(&file, lost), bytes.into(), context.env.clock.real_ms()).await?;
-    commit(term, RecordCdrFiles { rendered: Vec::new(), pushed: number }).await
+    let command = Command::RecordCdrFiles(RecordCdrFiles { rendered: Vec::new(), pushed: number });
+    let reply = crate::request_error::accepted(term.record(command).await?)?;
+    Ok(term.after(&reply, |_| ()).await?)
 }

@@ -13,10 +13,11 @@ use super::journal::{self, JournalError};
 use crate::context::Context;
 use crate::request_error::RequestError;
 
-mod dir;
+pub(super) mod dir;
 pub(super) mod file_io;
 pub(super) mod leader;
 pub mod receipt;
+pub(super) mod recorder;
 pub(super) mod scrub;
 pub(super) mod writer;
 

@@ -59,7 +59,7 @@ pub async fn record(
         return Err(mismatch_at(fault));
     }
     if recorded.is_none() {
-        // The receipt arrived before the leader recorded the digest. The node proposes the digest as itself, not as the
+        // The receipt arrived before the digest was recorded. The node proposes the digest as itself, not as the
         // caller.
         let digest = Command::RecordCdrFiles(RecordCdrFiles { rendered: vec![(number, rendered)], pushed: 0 });
         context.propose(&CallerRequest::without_id(Caller::ANONYMOUS), digest).await?;

@@ -1,4 +1,4 @@
-//! Writes every CDR file, in order, to the replica's output directory (accounting 1.5).
+//! Writes every CDR file, in order, to the replica's output directory, if billing can read it (accounting 1.5).
 //!
 //! Progress is stored in the directory itself, in `.written`. A file that a collector removes is therefore not written
 //! again, and a new or deleted directory receives all files from the first.
