@@ -215,7 +215,14 @@ pub(crate) fn relative_time(seconds: u64) -> String {
         return String::new();
     }
     let (days, rest) = (seconds / 86_400, seconds % 86_400);
-    format!("0000{:02}{:02}{:02}{:02}000R", days.min(30), rest / 3_600, rest / 60 % 60, rest % 60)
+    let digit = |number: u64| char::from(b'0' + (number % 10) as u8);
+    let mut text = String::with_capacity(16);
+    for number in [0, 0, days.min(30), rest / 3_600, rest / 60 % 60, rest % 60] {
+        text.push(digit(number / 10));
+        text.push(digit(number));
+    }
+    text.push_str("000R");
+    text
 }
 
 fn validity(seconds: u64) -> EmptyOrFullCOctetString<17> {
@@ -239,4 +246,15 @@ pub(super) fn message_of(deliver: &DeliverSm) -> (Option<Position>, Vec<u8>) {
     }
     let (position, text) = split_header(&bytes);
     (position, text.to_vec())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn relative_time_has_two_digits_per_unit_and_at_most_30_days() {
+        let times = [0, 12 * 86_400 + 13 * 3_600 + 4 * 60 + 56, 99 * 86_400].map(relative_time);
+        assert_eq!(times, ["", "000012130456000R", "000030000000000R"]);
+    }
 }

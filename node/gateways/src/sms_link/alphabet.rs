@@ -46,8 +46,10 @@ pub mod coding {
 pub fn gsm(text: &str) -> Option<Vec<u8>> {
     let mut bytes = Vec::with_capacity(text.len());
     for character in text.chars() {
-        let basic = BASIC.iter().position(|known| *known == character && character != '\u{1b}');
-        match basic {
+        // Most ASCII characters keep their code, which saves the search.
+        let same = u8::try_from(character).ok().map(usize::from).filter(|code| BASIC.get(*code) == Some(&character));
+        let basic = same.or_else(|| BASIC.iter().position(|known| *known == character));
+        match basic.filter(|code| *code != usize::from(ESCAPE)) {
             Some(code) => bytes.push(u8::try_from(code).expect("128 letters")),
             None => {
                 let (_, code) = EXTENSION.iter().find(|(known, _)| *known == character)?;
@@ -61,7 +63,12 @@ pub fn gsm(text: &str) -> Option<Vec<u8>> {
 /// Encodes `text` as UCS2. Characters outside the BMP become surrogate pairs, which current handsets support.
 #[must_use]
 pub fn ucs2(text: &str) -> Vec<u8> {
-    text.encode_utf16().flat_map(u16::to_be_bytes).collect()
+    // `flat_map` and `collect` are several times slower.
+    let mut bytes = Vec::with_capacity(2 * text.len());
+    for unit in text.encode_utf16() {
+        bytes.extend_from_slice(&unit.to_be_bytes());
+    }
+    bytes
 }
 
 /// Maps a GSM 03.38 data coding scheme that includes a message class to the plain SMPP coding of its alphabet.
@@ -93,7 +100,7 @@ pub fn read(data_coding: u8, bytes: &[u8]) -> String {
         coding::LATIN_1 => bytes.iter().copied().map(char::from).collect(),
         coding::GBK => encoding_rs::GBK.decode_without_bom_handling(bytes).0.into_owned(),
         coding::GSM => {
-            let (mut text, mut escaped) = (String::new(), false);
+            let (mut text, mut escaped) = (String::with_capacity(bytes.len()), false);
             for byte in bytes {
                 match (escaped, *byte) {
                     (false, ESCAPE) => escaped = true,
