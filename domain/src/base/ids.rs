@@ -178,7 +178,9 @@ impl Msisdn {
     /// Returns the number with its middle digits masked, for logs: `189****1234`.
     #[must_use]
     pub fn masked(self) -> String {
-        format!("{}****{:04}", self.0 / 100_000_000, self.0 % 10_000)
+        let mut text = Digits::default();
+        text.number::<1>(self.0 / 100_000_000).letter(b'*').letter(b'*').letter(b'*').letter(b'*');
+        text.number::<4>(self.0 % 10_000).as_bytes().iter().copied().map(char::from).collect()
     }
 }
 

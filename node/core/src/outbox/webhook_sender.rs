@@ -582,6 +582,7 @@ fn results_for(
 fn batch(context: &Context, state: &State, sp: SpId, ids: &[EffectId]) -> Batch {
     let mut about = BTreeMap::new();
     let mut webhooks = Vec::with_capacity(ids.len());
+    let (sp_id, province) = (sp.to_string(), state.province().to_string());
     for id in ids {
         let Some(row) = state.effect(*id) else { continue };
         let (order, kind) = match row.effect {
@@ -589,7 +590,7 @@ fn batch(context: &Context, state: &State, sp: SpId, ids: &[EffectId]) -> Batch 
             Effect::CancelWebhook { order, .. } => (order, WebhookKind::Cancel),
             _ => continue,
         };
-        let Some(mut payload) = webhook(state, *id, order, kind) else { continue };
+        let Some(mut payload) = webhook(state, *id, order, kind, &sp_id, &province) else { continue };
         about.insert(*id, (order, kind));
         if kind == WebhookKind::Deliver
             && let Some(to) = state.shipment_of(order).and_then(|row| row.to.as_ref())
@@ -605,15 +606,22 @@ fn batch(context: &Context, state: &State, sp: SpId, ids: &[EffectId]) -> Batch 
     Batch { url, webhooks, about }
 }
 
-fn webhook(state: &State, id: EffectId, order: OrderId, kind: WebhookKind) -> Option<Webhook> {
+fn webhook(
+    state: &State,
+    id: EffectId,
+    order: OrderId,
+    kind: WebhookKind,
+    sp_id: &str,
+    province: &str,
+) -> Option<Webhook> {
     let order = state.order(order)?;
     let terms = state.terms_of(order)?;
     Some(Webhook {
-        webhook_id: format!("{}-{}", state.province(), id.0),
+        webhook_id: format!("{province}-{}", id.0),
         event_number: state.sp_event_of(id),
         kind,
         order_id: order.id.to_string(),
-        sp_id: order.sp.to_string(),
+        sp_id: sp_id.to_owned(),
         product_id: order.product.id.to_string(),
         title: terms.title.clone(),
         application: terms.application.name(),
@@ -622,7 +630,7 @@ fn webhook(state: &State, id: EffectId, order: OrderId, kind: WebhookKind) -> Op
         bill_number: state.bill_of(order.id).map(|bill| bill.number.to_string()),
         draw_id: state.draw_of(order.id).map(|draw| draw.id.to_string()),
         recipient: None,
-        serving_province: state.province().to_string(),
+        serving_province: province.to_owned(),
         msisdn_masked: order.msisdn.masked(),
         deliver_by: order.deliver_by.to_string(),
     })
