@@ -8,8 +8,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use mpss_api_types::{Client, endpoints};
-use mpss_cluster::Replica;
 use mpss_config::{Settings, VersionedKey};
+use mpss_core::context::Context;
 use mpss_secrets::fingerprints;
 use serde_json::Value;
 
@@ -101,8 +101,8 @@ pub(super) async fn check_at_start(client: &Client, settings: &Settings) -> Resu
 
 /// Compares periodically, which covers nodes that start together or join later, and stores confirmed fingerprints in
 /// the given directories. Returns only with a fatal error.
-pub(super) async fn watch(client: Client, replica: Replica, settings: Settings, dirs: Vec<PathBuf>) -> String {
-    let mut status = replica.watch();
+pub(super) async fn watch(client: Client, context: Context, settings: Settings, dirs: Vec<PathBuf>) -> String {
+    let mut status = context.replica.watch();
     let mut was_compared = false;
     let (settings, confirmed) = (Arc::new(settings), tokio::sync::watch::Sender::new(()));
     for dir in dirs {
@@ -129,7 +129,7 @@ pub(super) async fn watch(client: Client, replica: Replica, settings: Settings, 
         if is_compared && differences.is_empty() {
             confirmed.send_replace(());
         }
-        tokio::time::sleep(if was_compared { POLL_INTERVAL } else { FIRST_INTERVAL }).await;
+        context.env.clock.sleep(if was_compared { POLL_INTERVAL } else { FIRST_INTERVAL }).await;
     }
 }
 

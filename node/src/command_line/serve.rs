@@ -111,7 +111,7 @@ async fn serve(
     let mut dirs = vec![shared.node.data_dir.clone()];
     dirs.extend(backup::start_backup(&shared, &node.context().replica));
     let _explains = tokio::spawn(leader_wait::explain(others.clone(), node.context().replica.clone(), shared.clone()));
-    let other_secrets = secrets::watch(others, node.context().replica.clone(), shared, dirs);
+    let other_secrets = secrets::watch(others, node.context().clone(), shared, dirs);
     let _notes = tokio::spawn(audit_event(node.context().clone(), "start"));
     extension.on_start(node.context())?;
     if let Some(path) = &arguments.ready_file {
