@@ -23,8 +23,8 @@ pub const REPLY_BYTES_MAX: usize = 6 * 1024 * 1024;
 /// Connect timeout for one node. It is short so that the province's other nodes can be tried within one attempt.
 pub const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// Idle timeout of a pooled connection. It is shorter than a node's header read timeout, so that the server does not
-/// close a connection just as a request is written.
+/// Idle timeout of a pooled connection. It is short because a request on a connection to a failed machine has an unknown
+/// outcome, whereas a request that gets no connection can go to the next node.
 const IDLE_MAX: Duration = Duration::from_secs(3);
 
 /// Maximum number of idle connections per node.
