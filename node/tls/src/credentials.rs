@@ -276,7 +276,7 @@ impl Generation {
         let clients = clients.build().map_err(TlsError::new)?;
         let tickets: Arc<dyn ProducesTickets> = Arc::new(SessionTickets::new(&key, clock.clone()));
         let open = |versions: &[_]| -> Result<_, TlsError> {
-            let config = ServerConfig::builder_with_details(provider.clone(), time.clone());
+            let config = ServerConfig::builder_with_details(Arc::new(crate::provider_for_callers()), time.clone());
             let config = config.with_protocol_versions(versions).map_err(TlsError::new)?;
             let [mut anonymous, mut verifying] =
                 [WebPkiClientVerifier::no_client_auth(), clients.clone()].map(|verifier| {

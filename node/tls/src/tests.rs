@@ -15,7 +15,7 @@ use mpss_runtime::real::handshake::{Acceptor, Handshake, HandshakeLimits, Plaint
 use mpss_runtime::transport::ServeGuard;
 use mpss_runtime::{BoxFuture, CallError, Clock, Handler, NodeName, Transport};
 use rustls::crypto::aws_lc_rs::{default_provider, kx_group};
-use rustls::{ClientConfig, ClientConnection, HandshakeKind, NamedGroup, ServerConfig, ServerConnection};
+use rustls::{CipherSuite, ClientConfig, ClientConnection, HandshakeKind, NamedGroup, ServerConfig, ServerConnection};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream};
 
@@ -392,6 +392,20 @@ fn caller_that_prefers_p384_gets_x25519() {
     let node = nation.node(&nation.province(44), 1);
     let server = shake_hands(&caller(&node, &rustls::version::TLS13), &node.current.load().for_callers[0]);
     assert_eq!(server.negotiated_key_exchange_group().unwrap().name(), NamedGroup::X25519);
+}
+
+#[test]
+fn caller_gets_aes_128_and_node_gets_aes_256_and_both_get_post_quantum_keys() {
+    let nation = Nation::new();
+    let current = nation.node(&nation.province(44), 1).current.load_full();
+    for (config, suite) in [
+        (&current.for_callers[0], CipherSuite::TLS13_AES_128_GCM_SHA256),
+        (&current.for_replicas, CipherSuite::TLS13_AES_256_GCM_SHA384),
+    ] {
+        let server = shake_hands(&current.client, config);
+        assert_eq!(server.negotiated_cipher_suite().unwrap().suite(), suite);
+        assert_eq!(server.negotiated_key_exchange_group().unwrap().name(), NamedGroup::X25519MLKEM768);
+    }
 }
 
 /// Connects to the callers' listener of `node`, and returns `true` if the session is resumed.
