@@ -136,17 +136,14 @@ where
             };
             let mut handler = std::pin::pin!(handler);
             // A handler that is ready at the first poll needs no timer.
-            let result = match futures::poll!(&mut handler) {
-                Poll::Ready(result) => Some(result),
+            let mut timeout = None;
+            let result = std::future::poll_fn(|context| match handler.poll_unpin(context) {
+                Poll::Ready(result) => Poll::Ready(Some(result)),
                 Poll::Pending => {
-                    let timeout = parts.clock.sleep(deadline);
-                    tokio::select! {
-                        biased;
-                        result = &mut handler => Some(result),
-                        () = timeout => None,
-                    }
+                    timeout.get_or_insert_with(|| parts.clock.sleep(deadline)).poll_unpin(context).map(|()| None)
                 }
-            };
+            })
+            .await;
             let was_rejected = lease.is_some_and(|lease| lease.was_rejected());
             let changes = is_write(&method);
             let response = match result {
@@ -331,6 +328,21 @@ mod tests {
         drop(stalled);
         assert_eq!(send(&router, "POST", "/buy", "60000").await.status(), 200);
         assert_eq!(in_flight.count(), 0);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn waiting_handler_is_polled_once_for_each_poll_of_its_request() {
+        let (sender, mut polls) = tokio::sync::mpsc::unbounded_channel();
+        let wait = get(move || {
+            std::future::poll_fn(move |_| {
+                sender.send(()).expect("the test listens");
+                Poll::<()>::Pending
+            })
+        });
+        let (router, _) = guard(Router::new().route("/wait", wait), 1, Duration::from_secs(60));
+        let mut request = Box::pin(send(&router, "GET", "/wait", "60000"));
+        assert!(futures::poll!(&mut request).is_pending());
+        assert!(polls.try_recv().is_ok() && polls.try_recv().is_err());
     }
 
     #[tokio::test(start_paused = true)]

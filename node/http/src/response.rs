@@ -17,6 +17,8 @@ const TRUE: HeaderValue = HeaderValue::from_static("true");
 
 /// Initial buffer size in bytes; enough for most responses.
 const INITIAL_CAPACITY: usize = 1_536;
+/// Initial number of headers; enough for those that the middleware adds.
+const INITIAL_HEADERS: usize = 12;
 
 /// Returns the 200 response to a read.
 pub fn found(body: &impl Serialize) -> Response {
@@ -54,6 +56,7 @@ fn json(status: StatusCode, body: &impl Serialize) -> Response {
     serde_json::to_writer(&mut bytes, body).expect("responses consist of strings and numbers");
     let mut response = Response::new(Body::from(bytes));
     *response.status_mut() = status;
+    response.headers_mut().reserve(INITIAL_HEADERS);
     response.headers_mut().insert(CONTENT_TYPE, JSON);
     response
 }
