@@ -64,17 +64,21 @@ pub fn draw_token(province: ProvinceId, random: &dyn Random) -> String {
 /// Formats `secret` as a token of `province`, with its checksum.
 #[must_use]
 pub fn token_from(province: ProvinceId, secret: &str) -> String {
-    with_checksum(&format!("mpss_{province}_{secret}"))
+    let text = format!("mpss_{province}_{secret}");
+    format!("{text}{}", checksum(&text).escape_ascii())
 }
 
 /// Returns `true` if `text` ends with a valid token checksum.
 #[must_use]
 pub fn is_token(text: &str) -> bool {
-    text.get(..text.len().saturating_sub(CHECKSUM_CHARS)).is_some_and(|rest| with_checksum(rest) == text)
+    let parts = text.split_at_checked(text.len().saturating_sub(CHECKSUM_CHARS));
+    parts.is_some_and(|(rest, given)| given.as_bytes() == checksum(rest))
 }
 
-fn with_checksum(text: &str) -> String {
-    format!("{text}{}", hex::encode(&digest(text)[..CHECKSUM_CHARS / 2]))
+fn checksum(text: &str) -> [u8; CHECKSUM_CHARS] {
+    let mut digits = [0; CHECKSUM_CHARS];
+    hex::encode_to_slice(&digest(text)[..CHECKSUM_CHARS / 2], &mut digits).expect("each byte has two digits");
+    digits
 }
 
 /// Splits a token or session into the issuing province and the remainder.
@@ -96,6 +100,16 @@ mod tests {
     use mpss_runtime::real::OsRandom;
 
     use super::*;
+
+    #[test]
+    fn text_is_a_token_only_with_its_checksum() {
+        let token = token_from(ProvinceId::new(44).expect("a province"), "SECRET");
+        assert_eq!(token, "mpss_44_SECRETddf001d1");
+        assert!(is_token(&token));
+        for other in ["", "键键键", &token[1..], &token[..token.len() - 1]] {
+            assert!(!is_token(other), "{other}");
+        }
+    }
 
     #[test]
     fn totp_code_is_valid_within_one_step() {
