@@ -99,6 +99,12 @@ impl Clock for GroupClock {
 
     // Compares machine time, not business time, so that older readings do not outvote a test that moves business time.
     fn real_ms(&self) -> u64 {
+        let own = self.own.real_ms();
+        let origin = i64::try_from(own).unwrap_or(i64::MAX) - ms(self.own.monotonic());
+        // If all clocks are within the tolerance, so is their median.
+        if self.others.read().values().all(|other| other.abs_diff(origin) <= TOLERANCE_MS.unsigned_abs()) {
+            return own;
+        }
         let ahead = self.ahead_ms();
         let own = self.own.real_ms();
         if ahead.abs() <= TOLERANCE_MS { own } else { own.saturating_add_signed(-ahead) }
