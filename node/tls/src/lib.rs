@@ -47,7 +47,7 @@ pub use verifier::ClientKind;
 pub const DAY: i64 = 86_400;
 
 /// Returns the algorithms of a node's own connections. P-384 is left out: it costs several times as much as X25519, and a
-/// rustls server follows the client's order of groups (decision 1260).
+/// rustls server prefers it regardless of the order of this list (decision 1260).
 fn provider() -> rustls::crypto::CryptoProvider {
     use rustls::crypto::aws_lc_rs::{default_provider, kx_group};
     let kx_groups = vec![kx_group::X25519MLKEM768, kx_group::X25519, kx_group::SECP256R1];

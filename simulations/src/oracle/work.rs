@@ -1,6 +1,6 @@
 //! Counts the work of the provinces from the start of the workload, for `mpss-sim country`. It reports no violations.
 //!
-//! Whatever is not listed here as background work counts as the work of purchases.
+//! All work that is not listed here as background work counts as the work of purchases.
 
 use mpss_cluster::AppliedEntry;
 use mpss_cluster::inspect::command_bytes;
