@@ -18,9 +18,16 @@ use crate::Credentials;
 use crate::certificate::domain_of;
 use crate::refusal::Refusals;
 
-/// Idle timeout of a connection to a node of this province. It is longer than the intervals at which the nodes exchange
-/// alarms and compare secrets, and shorter than a listener's idle timeout.
-const OWN_IDLE_MAX: Duration = Duration::from_secs(30);
+/// Idle timeout of a connection. It is longer than the interval between two refreshes of the credentials, and shorter
+/// than a listener's idle timeout.
+const IDLE_MAX: Duration = Duration::from_secs(80);
+
+/// Silence after which a connection gets a TCP keepalive probe, and the interval between probes.
+const PROBE_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Number of unanswered probes after which a connection is closed. A request on a connection to a failed machine has an
+/// unknown outcome, so such a connection must leave the pool within three seconds.
+const PROBES_MAX: u32 = 2;
 
 /// Transport to nodes: mutual TLS for a province's `https` URLs, otherwise plaintext.
 pub struct ProvinceLink {
@@ -35,8 +42,7 @@ pub struct ProvinceLink {
 #[derive(Default)]
 struct Clients {
     created_at: u64,
-    /// The flag is `true` for the nodes of this province.
-    by_host: BTreeMap<(String, bool), Arc<dyn NodeLink>>,
+    by_host: BTreeMap<String, Arc<dyn NodeLink>>,
 }
 
 impl ProvinceLink {
@@ -55,24 +61,29 @@ impl ProvinceLink {
     /// Returns the client and the URL with which to call the node of `province` at `url`.
     fn route(&self, province: ProvinceId, url: &str) -> (Arc<dyn NodeLink>, String) {
         match url.strip_prefix("https://").and_then(|rest| rest.rsplit_once(':')) {
-            Some((host, port)) => {
-                (self.client(host, self.own == Some(province)), format!("https://{}:{port}", domain_of(province)))
-            }
+            Some((host, port)) => (self.client(host), format!("https://{}:{port}", domain_of(province))),
             None => (self.plaintext.clone(), url.to_owned()),
         }
     }
 
-    fn client(&self, host: &str, is_own: bool) -> Arc<dyn NodeLink> {
+    fn client(&self, host: &str) -> Arc<dyn NodeLink> {
         let mut clients = self.clients.lock();
         let refreshes = self.credentials.refreshes.load(Ordering::Acquire);
         if clients.created_at != refreshes {
             *clients = Clients { created_at: refreshes, by_host: BTreeMap::new() };
         }
-        let client = clients.by_host.entry((host.to_owned(), is_own)).or_insert_with(|| {
+        let client = clients.by_host.entry(host.to_owned()).or_insert_with(|| {
             let mut tls = ClientConfig::clone(&self.credentials.current.load().client);
             tls.alpn_protocols = vec![crate::caller_tls::NODE_PROTOCOL.to_vec(), b"http/1.1".to_vec()];
             let builder = client_builder().tls_backend_preconfigured(tls).dns_resolver(OneHost(host.to_owned()));
-            let builder = if is_own { builder.pool_idle_timeout(OWN_IDLE_MAX) } else { builder };
+            let builder = builder
+                .pool_idle_timeout(IDLE_MAX)
+                .tcp_keepalive(PROBE_INTERVAL)
+                .tcp_keepalive_interval(PROBE_INTERVAL)
+                .tcp_keepalive_retries(PROBES_MAX);
+            // On Linux, the default of this timeout would override the number of probes.
+            #[cfg(target_os = "linux")]
+            let builder = builder.tcp_user_timeout(None::<Duration>);
             let (refusals, host) = (Refusals::new(self.credentials.clock.clone()), host.to_owned());
             // The TLS handshake adds a second round trip.
             sockets_of(
