@@ -71,10 +71,13 @@ pub struct PeerSignature {
     /// The signer's Unix time, in seconds.
     pub created_s: u64,
     /// SHA-256 of the call's body. The body is not stored because it contains the encrypted password.
+    #[serde(with = "serde_bytes")]
     pub content: [u8; 32],
     /// The Ed25519 public key.
+    #[serde(with = "serde_bytes")]
     pub key: [u8; 32],
     /// The 64-byte signature.
+    #[serde(with = "serde_bytes")]
     pub bytes: Vec<u8>,
     /// The path from the call's leaf to the signed root.
     pub path: Vec<tree::Sibling>,

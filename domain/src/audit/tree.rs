@@ -29,6 +29,7 @@ pub struct Sibling {
     /// `true` if the sibling is the left child.
     pub is_left: bool,
     /// The sibling's hash.
+    #[serde(with = "serde_bytes")]
     pub hash: Hash,
 }
 

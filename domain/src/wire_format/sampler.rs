@@ -79,6 +79,12 @@ impl<'de> Deserializer<'de> for &mut Sampler<'_> {
         self.deserialize_string(visitor)
     }
 
+    /// Only hashes and keys of 32 bytes are read in this way.
+    fn deserialize_bytes<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
+        self.description.push('h');
+        visitor.visit_bytes(&[self.count(); 32])
+    }
+
     fn deserialize_byte_buf<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
         self.description.push('b');
         visitor.visit_byte_buf(vec![self.count()])
@@ -155,7 +161,7 @@ impl<'de> Deserializer<'de> for &mut Sampler<'_> {
         visitor.visit_unit()
     }
 
-    serde::forward_to_deserialize_any! { i8 f32 f64 char bytes identifier ignored_any }
+    serde::forward_to_deserialize_any! { i8 f32 f64 char identifier ignored_any }
 }
 
 impl Sampler<'_> {
