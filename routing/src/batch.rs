@@ -41,6 +41,8 @@ pub(crate) struct Waiting {
 }
 
 struct WaitingCall {
+    call: BatchCall,
+    /// The encoding of `call`.
     line: Vec<u8>,
     /// Monotonic.
     deadline: Duration,
@@ -49,6 +51,8 @@ struct WaitingCall {
 
 #[derive(Default)]
 struct Batch {
+    calls: Vec<BatchCall>,
+    /// The encoding of `calls`.
     body: Vec<u8>,
     /// The latest deadline of the calls.
     deadline: Duration,
@@ -63,12 +67,13 @@ impl Queue {
         let body = std::str::from_utf8(&call.body).map_err(|_| NoReply::NotSent)?.to_owned();
         // Every message is JSON, so these headers say nothing.
         let headers = call.headers.iter().filter(|(name, _)| name != "content-type" && name != "accept");
-        let line = encode_line(&BatchCall { path: call.path.clone(), headers: headers.cloned().collect(), body });
+        let call = BatchCall { path: call.path.clone(), headers: headers.cloned().collect(), body };
+        let line = encode_line(&call);
         let (reply, replied) = oneshot::channel();
         let deadline = self.clock.monotonic() + timeout;
         let had_task = {
             let mut waiting = self.waiting.lock();
-            waiting.calls.push_back(WaitingCall { line, deadline, reply });
+            waiting.calls.push_back(WaitingCall { call, line, deadline, reply });
             std::mem::replace(&mut waiting.has_task, true)
         };
         if !had_task {
@@ -107,6 +112,7 @@ impl Queue {
                 break;
             }
             batch.body.extend_from_slice(&call.line);
+            batch.calls.push(call.call);
             batch.deadline = batch.deadline.max(call.deadline);
             batch.callers.push(Some(call.reply));
         }
@@ -116,13 +122,10 @@ impl Queue {
 
     /// Sends `batch` and hands each reply to its caller. Drops `hold` when the first one arrives.
     async fn exchange(self: Arc<Self>, batch: Batch, hold: oneshot::Sender<()>) {
-        let Batch { body, deadline, mut callers, .. } = batch;
-        let call = PeerCall {
-            method: "POST".to_owned(),
-            path: BATCH_PATH.to_owned(),
-            headers: vec![("content-type".to_owned(), "application/x-ndjson".to_owned())],
-            body: body.into(),
-        };
+        let Batch { calls, body, deadline, mut callers, .. } = batch;
+        let mut headers = self.link.sign_batch(self.province, &calls);
+        headers.push(("content-type".to_owned(), "application/x-ndjson".to_owned()));
+        let call = PeerCall { method: "POST".to_owned(), path: BATCH_PATH.to_owned(), headers, body: body.into() };
         let timeout = deadline.saturating_sub(self.clock.monotonic());
         let (sink, chunks) = mpsc::unbounded_channel();
         let sent = self.link.stream_from_province(self.province, &self.url, &call, timeout, sink);

@@ -15,7 +15,7 @@ use parking_lot::Mutex;
 use crate::batch::Queue;
 use crate::peer::{PeerApi, PeerCall, PeerError, PeerReply, PeerTransport};
 use crate::response::is_not_done;
-use crate::wire::{FORWARDED_PATH, FORWARDED_REQUEST_HEADER, moves_money};
+use crate::wire::{BatchCall, FORWARDED_PATH, FORWARDED_REQUEST_HEADER, moves_money};
 
 /// Maximum size of a response body, in bytes. A forwarded request can return an attachment of 5 MiB.
 pub const REPLY_BYTES_MAX: usize = 6 * 1024 * 1024;
@@ -62,6 +62,11 @@ pub trait NodeLink: Send + Sync + 'static {
         deadline: Duration,
     ) -> BoxFuture<'a, Result<PeerReply, NoReply>> {
         self.send(url, call, deadline)
+    }
+
+    /// Returns the headers that sign a batch of `calls` to `province`. The default implementation returns none.
+    fn sign_batch(&self, _province: ProvinceId, _calls: &[BatchCall]) -> Vec<(String, String)> {
+        Vec::new()
     }
 
     /// Like [`Self::send_to_province`], but the body of a 200 response goes to `sink` instead of into the reply. The

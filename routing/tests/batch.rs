@@ -9,7 +9,9 @@ use futures::future::{join, join_all};
 use mpss_domain::ProvinceId;
 use mpss_routing::http::{BodySink, NoReply, NodeLink};
 use mpss_routing::peer::PeerApi;
-use mpss_routing::wire::{BATCH_PATH, BatchReply, NOT_DONE_HEADER, PAYMENTS_PATH, decode_batch, encode_line};
+use mpss_routing::wire::{
+    BATCH_PATH, BatchCall, BatchReply, NOT_DONE_HEADER, PAYMENTS_PATH, decode_batch, encode_line,
+};
 use mpss_routing::{HttpPeers, PeerCall, PeerError, PeerReply, PeerTransport};
 use mpss_runtime::BoxFuture;
 use mpss_runtime::real::{TokioClock, TokioSpawner};
@@ -32,6 +34,10 @@ impl NodeLink for Home {
         panic!("a payment was sent outside a batch")
     }
 
+    fn sign_batch(&self, _: ProvinceId, calls: &[BatchCall]) -> Vec<(String, String)> {
+        calls.iter().map(|call| ("signed".to_owned(), call.body.clone())).collect()
+    }
+
     fn stream_from_province<'a>(
         &'a self,
         _: ProvinceId,
@@ -43,6 +49,8 @@ impl NodeLink for Home {
         Box::pin(async move {
             assert_eq!(call.path, BATCH_PATH);
             let calls = decode_batch(&call.body).expect("a batch");
+            let signed = call.headers.iter().filter(|(name, _)| name == "signed").map(|(_, body)| body);
+            assert!(signed.eq(calls.iter().map(|call| &call.body)), "the signed calls are those that are sent");
             self.batches.lock().push((url.to_owned(), calls.len()));
             sleep(ROUND_TRIP).await;
             if url == "closed" {

@@ -8,6 +8,7 @@ use mpss_api::development::authorization;
 use mpss_core::staff::built_in::NODE_TOKEN_PREFIX;
 use mpss_domain::ProvinceId;
 use mpss_routing::http::{BodySink, NoReply, NodeLink};
+use mpss_routing::wire::BatchCall;
 use mpss_routing::{PeerCall, PeerReply};
 use mpss_runtime::BoxFuture;
 
@@ -37,6 +38,10 @@ impl NodeLink for DevelopmentLink {
         timeout: Duration,
     ) -> BoxFuture<'a, Result<PeerReply, NoReply>> {
         self.link.send_to_province(province, url, call, timeout)
+    }
+
+    fn sign_batch(&self, province: ProvinceId, calls: &[BatchCall]) -> Vec<(String, String)> {
+        self.link.sign_batch(province, calls)
     }
 
     fn stream_from_province<'a>(

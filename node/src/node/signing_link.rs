@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use mpss_domain::ProvinceId;
 use mpss_routing::http::{BodySink, NoReply, NodeLink};
-use mpss_routing::wire::decode_batch;
+use mpss_routing::wire::BatchCall;
 use mpss_routing::{PeerCall, PeerReply};
 use mpss_runtime::real::TokioClock;
 use mpss_runtime::{BoxFuture, Clock};
@@ -18,16 +18,14 @@ pub(super) struct SigningLink {
 }
 
 impl SigningLink {
-    fn signed(&self, to: ProvinceId, call: &PeerCall) -> Option<PeerCall> {
+    fn signature_headers(&self, to: ProvinceId, calls: &[BatchCall]) -> Option<Vec<(String, String)>> {
         let key = self.credentials.payment_key()?;
-        let covered = CoveredComponents::of(&decode_batch(&call.body).ok()?, to);
+        let covered = CoveredComponents::of(calls, to);
         let created_s = TokioClock::new().wall_ms() / 1_000;
         let signature = key.sign(&covered.base(created_s, key.public)).ok()?;
         let headers =
             covered.headers(created_s, key.public, &signature).chain([(CERTIFICATES, key.certificates.clone())]);
-        let mut signed = call.clone();
-        signed.headers.extend(headers.map(|(name, value)| (name.to_owned(), value)));
-        Some(signed)
+        Some(headers.map(|(name, value)| (name.to_owned(), value)).collect())
     }
 }
 
@@ -51,6 +49,10 @@ impl NodeLink for SigningLink {
         self.link.send_to_province(to, url, call, timeout)
     }
 
+    fn sign_batch(&self, to: ProvinceId, calls: &[BatchCall]) -> Vec<(String, String)> {
+        self.signature_headers(to, calls).unwrap_or_default()
+    }
+
     fn stream_from_province<'a>(
         &'a self,
         to: ProvinceId,
@@ -59,9 +61,6 @@ impl NodeLink for SigningLink {
         timeout: Duration,
         sink: BodySink,
     ) -> BoxFuture<'a, Result<PeerReply, NoReply>> {
-        let signed = self.signed(to, call);
-        Box::pin(async move {
-            self.link.stream_from_province(to, url, signed.as_ref().unwrap_or(call), timeout, sink).await
-        })
+        self.link.stream_from_province(to, url, call, timeout, sink)
     }
 }
