@@ -5,7 +5,7 @@
 //! journal. There is no nonce, because every call is idempotent.
 
 use aws_lc_rs::signature::{ED25519, UnparsedPublicKey};
-use data_encoding::BASE64;
+use data_encoding::{BASE64, HEXLOWER};
 use mpss_domain::ProvinceId;
 use mpss_domain::audit::tree::{self, Hash, Tree};
 use mpss_domain::audit::{PeerSignature, SignedDebit};
@@ -29,10 +29,15 @@ pub fn debit_leaf(debit: &SignedDebit) -> String {
 fn hashes(call: &BatchCall) -> (Hash, Hash) {
     let content: Hash = Sha256::digest(call.body.as_bytes()).into();
     let debit = (call.path == PAYMENTS_PATH).then(|| decode::<PaymentMessage>(call.body.as_bytes()).ok()).flatten();
-    let terms = debit.map_or_else(String::new, |debit| {
-        format!(" {} {} {} {}", debit.payment_id, debit.order_id, debit.msisdn, debit.amount_fen)
-    });
-    (content, tree::leaf(format!("{} {}{terms}", call.path, hex::encode(content)).as_bytes()))
+    let (path, content_hex) = (call.path.as_str(), HEXLOWER.encode(&content));
+    let leaf = match debit {
+        Some(debit) => {
+            let amount = debit.amount_fen.to_string();
+            [path, &content_hex, &debit.payment_id, &debit.order_id, &debit.msisdn, &amount].join(" ")
+        }
+        None => [path, &content_hex].join(" "),
+    };
+    (content, tree::leaf(leaf.as_bytes()))
 }
 
 /// Verifies the `Signature-Input` and `Signature` values of a batch to province `to` against `key`. If they are valid,
