@@ -122,7 +122,7 @@ async fn time_pass(
 }
 
 /// Has all replicas scrub at this rate, and returns the number of bytes that they have verified so far.
-async fn set_rates(province: &Province, bytes_per_second: u64) -> Result<u64, Failure> {
+pub(super) async fn set_rates(province: &Province, bytes_per_second: u64) -> Result<u64, Failure> {
     let mut bytes = 0;
     for node in &province.nodes {
         bytes += scrub(province, node, ScrubRequest { bytes_per_second, waits: false }).await?;

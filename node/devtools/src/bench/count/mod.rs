@@ -46,9 +46,12 @@ const QUIET: (u64, Duration) = (10, Duration::from_millis(400));
 const QUIET_PERIODS_MAX: usize = 25;
 /// Time for which the journal may hold back records, on the clock of a node.
 const JOURNAL_DELAY: Duration = Duration::from_millis(200);
+/// Time in which every node of the home province has had a whole turn to receive batches, on the clock of a node.
+const ALL_TURNS: Duration = Duration::from_millis(800);
 /// Settings with which nothing times out or is refused under callgrind, however busy the machine is. A change of leader
-/// would spoil the count, and openraft's timers do not follow the slowed clock.
-const LONG_TIMEOUTS: [&str; 12] = [
+/// would spoil the count, and openraft's timers do not follow the slowed clock. Alarms are evaluated as rarely as possible.
+const LONG_TIMEOUTS: [&str; 13] = [
+    "alarms.interval_ms = 60000",
     "replication.heartbeat_ms = 4000",
     "replication.election_min_ms = 14000",
     "replication.election_max_ms = 17000",
@@ -229,6 +232,10 @@ impl<'a> Market<'a> {
                 market.slowdown = factor;
                 let slowed = slow_clock::command(factor, TokioClock::new().real_ms());
                 province.connect_smpp(&[slowed.to_vec(), callgrind.command()].concat(), &LONG_TIMEOUTS).await?;
+                // A pass of the scrub would count as the work of the purchases that it happens to meet.
+                for province in province.with_home() {
+                    super::scrub::set_rates(province, 0).await?;
+                }
             }
             None => province.connect_smpp(&[], &[]).await?,
         }
@@ -238,11 +245,16 @@ impl<'a> Market<'a> {
     }
 
     /// Opens the connections for a run of `purchases`, and makes enough purchases for the node to connect to every SP
-    /// and to complete its lazy initialization.
+    /// and every node of the home province, and to complete its lazy initialization.
     async fn warm_up(&mut self, purchases: u64) -> Result<Pool, Failure> {
         let arguments = self.bench.arguments;
         let connections = arguments.connections.min(u32::try_from(purchases / PER_CONNECTION_MIN).unwrap_or(u32::MAX));
         let mut pool = self.bench.connect(connections).await?;
+        if self.buyers.roaming_percent > 0 {
+            let (usual, run) = (self.bench.workload(&self.buyers, &self.shop), ALL_TURNS * self.slowdown);
+            let load = HttpLoad { purchases_max: purchases, warm_up: Duration::ZERO, run, ..usual };
+            http_load::buy(&mut pool, &load).await;
+        }
         self.buy(&mut pool, connections.max(arguments.sps).into()).await?;
         Ok(pool)
     }
