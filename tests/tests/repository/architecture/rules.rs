@@ -108,6 +108,7 @@ pub(super) fn restricted_calls(packages: &[Package]) -> Vec<String> {
         "node/compliance/src/policy/publisher.rs",
         "node/compliance/src/reports/job.rs",
         "node/compliance/src/risk/jobs.rs",
+        "node/core/src/accounting/cdr_files/recorder.rs",
         "node/core/src/actors/leadership.rs",
         "node/core/src/context.rs",
         "node/core/src/serving/payment.rs",
