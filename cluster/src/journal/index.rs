@@ -112,10 +112,16 @@ impl Index {
         if recent.len() >= slots_min {
             let slots: Vec<StreamSlot> = recent.values().copied().collect();
             let place = |slot: &StreamSlot| ((slot.offset << ORDINAL_BITS) | u64::from(slot.ordinal)).to_be_bytes();
-            let pair = |run: &[StreamSlot]| {
-                (key(STREAM, run[0].stream, run[0].number), run.iter().flat_map(place).collect::<Vec<u8>>())
-            };
-            self.tree.insert(runs(&slots).flat_map(|run| run.chunks(RUN_MAX)).map(pair).collect())?;
+            let mut pairs = Vec::new();
+            for run in runs(&slots).flat_map(|run| run.chunks(RUN_MAX)) {
+                let first = key(STREAM, run[0].stream, run[0].number);
+                let places: Vec<u8> = run.iter().flat_map(place).collect();
+                // A gap that is filled again after a crash must not shorten a run that continues beyond the gap.
+                if self.tree.last(first..=first)?.is_none_or(|stored| !stored.starts_with(&places)) {
+                    pairs.push((first, places));
+                }
+            }
+            self.tree.insert(pairs)?;
             recent.clear();
         }
         Ok(())

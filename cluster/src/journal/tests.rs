@@ -371,6 +371,20 @@ async fn slots_that_were_only_in_memory_are_a_gap_after_a_restart() {
     sample.assert_readable(&store);
 }
 
+#[tokio::test]
+async fn gap_that_is_indexed_again_keeps_the_later_slots_of_its_run() {
+    let sample = Sample::new(4, 2);
+    let store = sample.stored(&Device::default().open()).await;
+    // The progress was saved just before the filler closed the gap.
+    store.update(|view| {
+        view.progress.gaps.insert(0..sample.end(2).offset);
+        view.progress.unindexed.insert(0..sample.end(2).offset);
+    });
+    fill(&store, &store).await;
+    store.save_index().unwrap();
+    sample.assert_readable(&store);
+}
+
 /// Locks the index in `dir`, after sled's background threads have released it.
 fn lock_index(dir: &tempfile::TempDir) -> File {
     let file = File::open(dir.path().join("journal/index/0/db")).unwrap();
