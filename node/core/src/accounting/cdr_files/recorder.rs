@@ -42,13 +42,17 @@ pub(in crate::accounting) async fn run_recorder(context: Context) {
             continue;
         };
         let Some(delay) = own_delay(&context) else {
+            report_copy(&context, None);
             changes.next_within(RETRY).await;
             continue;
         };
         if !delay.is_zero() && oldest > taken_over {
             context.env.clock.sleep(delay).await;
             let stalled = context.replica.read(|state| lacks_digest(state, oldest).then(|| state.last_cdr_file()));
-            taken_over = stalled.unwrap_or(taken_over);
+            match stalled {
+                Some(last) => taken_over = last,
+                None => report_copy(&context, None),
+            }
         } else if let Err(error) = record(&context, &numbers).await {
             tracing::info!(%error, "cannot record CDR file digests; retrying");
             context.env.clock.sleep(RETRY).await;
@@ -95,8 +99,7 @@ async fn record(context: &Context, numbers: &[u64]) -> Result<(), RequestError> 
         rendered.push((number, file.digest));
         if dir::is_encrypted(context) && file.lost == 0 {
             // The journal has the records, so a failure does not hold up the digest.
-            let failure = Box::pin(keep_copy(context, file)).await.err().map(|error| error.to_string());
-            context.alarms.report_part(AlarmCode::DiskFailed, "CDR directory", failure);
+            report_copy(context, Box::pin(keep_copy(context, file)).await.err().map(|error| error.to_string()));
         }
     }
     if !rendered.is_empty() {
@@ -104,6 +107,13 @@ async fn record(context: &Context, numbers: &[u64]) -> Result<(), RequestError> 
         accepted(context.replica.propose(command.into()).await?)?;
     }
     Ok(())
+}
+
+/// Raises or clears the alarm of an encrypted directory. A replica that leaves files to others must clear it too.
+fn report_copy(context: &Context, failure: Option<String>) {
+    if dir::is_encrypted(context) {
+        context.alarms.report_part(AlarmCode::DiskFailed, "CDR directory", failure);
+    }
 }
 
 /// Stores a file in the CDR directory, where it outlives a loss of its records.
