@@ -121,7 +121,7 @@ impl ReplicaTasks {
         let opening =
             StorageOpener { options: options.clone(), supported_versions, env: env.clone(), fatal: fatal.clone() };
         let opened = scope
-            .on_dedicated("replica open", Box::pin(async move { opening.open().await }))
+            .on_dedicated("replica open", async move { Box::pin(opening.open()).await })
             .await
             .ok_or_else(|| StartError::Raft("the replica was stopped during startup".to_owned()))??;
         let OpenedStorage {
