@@ -31,7 +31,7 @@ impl TestApi {
         self.node
             .propose(Command::ImportFile(Box::new(command::ImportFile { counterparty: Counterparty::Bank, day, file })))
             .await;
-        let state = self.state();
+        let state = Box::new(self.state());
         let run = state.run_of(&Counterparty::Bank, day).unwrap();
         let mut matching = Matcher::new(&state, run);
         for (number, &amount_fen) in (1..).zip(amounts) {
