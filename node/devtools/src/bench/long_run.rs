@@ -55,7 +55,7 @@ pub(super) struct LongRun {
 /// Runs the measurement in a new province.
 pub(super) async fn measure(arguments: &BenchArguments, dir: &Path, printer: &mut Printer) -> Result<LongRun, Failure> {
     printer.heading(format!("{} purchases in one run; replicas: {}", figure(arguments.purchases), arguments.replicas));
-    let province = Province::start(dir, arguments.replicas).await?;
+    let province = Province::start(arguments, dir, arguments.replicas).await?;
     wait_for_eviction_policy(&province).await?;
     let bench = Bench { arguments, province: &province };
     bench.load(arguments.accounts.into(), printer).await?;

@@ -42,7 +42,7 @@ pub(super) async fn measure(
     dir: &Path,
     printer: &mut Printer,
 ) -> Result<ManyAccounts, Failure> {
-    let small = Province::start(dir, arguments.replicas).await?;
+    let small = Province::start(arguments, dir, arguments.replicas).await?;
     let [many, few] = [province, &small].map(|province| Bench { arguments, province });
     province.connect_smpp(&[], &[]).await?;
     province.set_smsc_delay(arguments.smsc_delay_ms);

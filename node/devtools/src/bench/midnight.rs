@@ -51,7 +51,7 @@ pub(super) async fn measure(
     printer: &mut Printer,
 ) -> Result<Midnight, Failure> {
     printer.heading("Midnight under load");
-    let province = Province::start(dir, 3).await?;
+    let province = Province::start(arguments, dir, 3).await?;
     wait_for_eviction_policy(&province).await?;
     let day = LogTime(TokioClock::new().wall_ms()).plus_ms(2 * millis(PREPARATION)).business_day();
     let midnight = day.next().start();

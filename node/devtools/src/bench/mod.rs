@@ -90,7 +90,8 @@ async fn bench(arguments: &BenchArguments, dir: &Path, printer: &mut Printer) ->
     report.print_disk(printer);
 
     printer.heading("Starting three replicas of each province as processes, with the settings of production");
-    let province = Province::start_with(&dir.join("province"), 3, arguments.roaming_percent > 0, &[]).await?;
+    let province =
+        Province::start_with(arguments, &dir.join("province"), 3, arguments.roaming_percent > 0, &[]).await?;
     let bench = Bench { arguments, province: &province };
     let shop = shop::open(&province, arguments.sps).await?;
     let buyers = bench.load(arguments.accounts.into(), printer).await?;

@@ -82,6 +82,7 @@ impl Page {
             ("Version", format!("{}, {build}", env!("CARGO_PKG_VERSION"))),
             ("Time", numbers::wall_clock(jiff::Timestamp::now().as_millisecond())),
         ]);
+        self.settings.extend(arguments.set.iter().map(|line| ("Setting", line.clone())));
         let path: &Path = &arguments.html;
         let written = std::fs::write(path, self.to_string());
         written.map_err(|error| Failure::usage(format!("--html {}: {error}", path.display())))?;

@@ -16,7 +16,7 @@ use mpss_node::telemetry::ProcessUsage;
 use mpss_simulators::sms::{Behaviour, Mode as SmsMode};
 
 use super::http1::{Endpoint, client_tls};
-use crate::command_line::{BenchTarget, Failure};
+use crate::command_line::{BenchArguments, BenchTarget, Failure};
 use crate::launcher::{Cluster, Mode, Node, Plan, Runner, Simulator, smpp_system_id};
 
 /// Timeout for a clean shutdown.
@@ -56,12 +56,13 @@ pub(super) struct Province {
 
 impl Province {
     /// Starts this many replicas in `dir` and waits until they are ready.
-    pub(super) async fn start(dir: &Path, replicas: u64) -> Result<Self, Failure> {
-        Self::start_with(dir, replicas, false, &[]).await
+    pub(super) async fn start(arguments: &BenchArguments, dir: &Path, replicas: u64) -> Result<Self, Failure> {
+        Self::start_with(arguments, dir, replicas, false, &[]).await
     }
 
     /// Like [`Province::start`], optionally with a home province of visitors, and with additional settings.
     pub(super) async fn start_with(
+        arguments: &BenchArguments,
         dir: &Path,
         replicas: u64,
         has_visitors: bool,
@@ -73,7 +74,8 @@ impl Province {
         let plan = Plan { has_smpp: true, ..Plan::new(runner, &ids, replicas) };
         let webhook_key = mpss_node::command_line::secret_files::pepper();
         let plan = plan.mode(Mode::Production).set(format!("sp.webhook_key = {webhook_key:?}"));
-        let cluster = Arc::new(Cluster::create(dir, SETTINGS.iter().chain(settings).copied().fold(plan, Plan::set))?);
+        let settings = SETTINGS.iter().chain(settings).copied().chain(arguments.set.iter().map(String::as_str));
+        let cluster = Arc::new(Cluster::create(dir, settings.fold(plan, Plan::set))?);
         let (sp_url, tls) = (cluster.serve_sps_over_tls()?, client_tls(&cluster.root_certificate())?);
         for node in cluster.nodes() {
             let (smpp, gateway) = sms_settings(&cluster, &node);

@@ -47,9 +47,10 @@ pub(super) struct Scale {
 pub(super) async fn measure(arguments: &BenchArguments, dir: &Path, printer: &mut Printer) -> Result<Scale, Failure> {
     let accounts = u64::from(arguments.scale_accounts);
     printer.heading(format!("{} accounts; replicas: {}", figure(accounts), arguments.replicas));
-    let (open_orders, bytes_per_open_order) = open_orders(&dir.join("orders"), accounts.min(ORDERS_MAX)).await?;
+    let (open_orders, bytes_per_open_order) =
+        open_orders(arguments, &dir.join("orders"), accounts.min(ORDERS_MAX)).await?;
     printer.line(format!("  {} open orders: {} bytes each", figure(open_orders), figure(bytes_per_open_order)));
-    let province = Province::start(dir, arguments.replicas).await?;
+    let province = Province::start(arguments, dir, arguments.replicas).await?;
     let follower = follower(&province).await?;
     let mut scale = Scale { accounts, open_orders, bytes_per_open_order, ..Scale::default() };
     let (_, resident, start) = fresh_start(&province, follower).await?;
@@ -84,8 +85,8 @@ async fn load(province: &Province, accounts: u64) -> Result<(), Failure> {
 
 /// Returns the number of open orders and the memory of each in bytes, including its payment, webhook and response. It
 /// uses a small province, because next to gigabytes of accounts the allocator's slack would hide the difference.
-async fn open_orders(dir: &Path, orders: u64) -> Result<(u64, u64), Failure> {
-    let province = Province::start(dir, 1).await?;
+async fn open_orders(arguments: &BenchArguments, dir: &Path, orders: u64) -> Result<(u64, u64), Failure> {
+    let province = Province::start(arguments, dir, 1).await?;
     let number = follower(&province).await?;
     load(&province, orders).await?;
     let shop = shop::open(&province, 1).await?;

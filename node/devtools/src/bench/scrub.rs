@@ -43,7 +43,7 @@ pub(super) async fn measure(
 ) -> Result<ScrubCost, Failure> {
     printer.heading(format!("Scrub of {} orders; replicas: {}", figure(arguments.scrub_orders), arguments.replicas));
     // An order is written to the journal when it is evicted.
-    let province = Province::start_with(dir, arguments.replicas, false, &["journal.hot_ms = 1000"]).await?;
+    let province = Province::start_with(arguments, dir, arguments.replicas, false, &["journal.hot_ms = 1000"]).await?;
     wait_for_eviction_policy(&province).await?;
     let bench = Bench { arguments, province: &province };
     let (buyers, shop) =

@@ -132,7 +132,7 @@ async fn count_instructions(
     let (callgrind, purchases) = (Callgrind::new(dir)?, arguments.count_purchases.unwrap_or(COUNTED));
     let has_visitors = arguments.includes(Only::Roaming);
     printer.heading("Starting three replicas of each province under callgrind");
-    let province = Province::start_with(&dir.join("counted"), 3, has_visitors, &[]).await?;
+    let province = Province::start_with(arguments, &dir.join("counted"), 3, has_visitors, &[]).await?;
     let mut market = Market::open(arguments, &province, purchases, Some(&callgrind), printer).await?;
     let sum = |nodes: &[NodeCost]| nodes.iter().map(|node| node.instructions).sum::<u64>();
     if arguments.includes(Only::Instructions) || has_visitors {
@@ -174,7 +174,7 @@ async fn count_bytes(
     printer: &mut Printer,
 ) -> Result<(), Failure> {
     printer.heading(format!("{} purchases on the disk of one replica", figure(STORED)));
-    let province = Province::start(dir, 1).await?;
+    let province = Province::start(arguments, dir, 1).await?;
     let mut market = Market::open(arguments, &province, COUNTED, None, printer).await?;
     let (mut pool, data) = (market.warm_up(STORED).await?, &province.nodes[0].data_dir);
     let measure = || bytes_below(data).map_err(|error| Failure::check(format!("{}: {error}", data.display())));

@@ -61,6 +61,10 @@ pub(crate) struct BenchArguments {
     #[arg(long, value_enum, default_value_t = BenchTarget::Weight)]
     pub target: BenchTarget,
 
+    /// Additional setting of every node, in TOML, such as smpp.binds=2; may be repeated
+    #[arg(long, value_name = "KEY=VALUE")]
+    pub set: Vec<String>,
+
     /// Number of SPs
     #[arg(long, value_name = "N", default_value_t = 100, value_parser = clap::value_parser!(u32).range(2..=1_000))]
     pub sps: u32,
