@@ -9,7 +9,8 @@
 //!                                 └─────────────── no response ───────────────────┘
 //! ```
 //!
-//! Only reachability counts: a refusal is a response from a healthy province.
+//! Only reachability counts: a refusal is a response from a healthy province. A call's failure does not count if a
+//! later call has had a response, because a batch that times out at one node says nothing about the other nodes.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -41,6 +42,10 @@ struct Circuit {
     /// End of the open period, after which the circuit is half open. `None` while closed.
     open_until: Option<Duration>,
     probing: bool,
+    /// Number of calls so far.
+    calls: u64,
+    /// The highest number of a call that has had a response.
+    last_answered: u64,
 }
 
 /// Permit for one call. Dropping it without a result (the call was cancelled) counts as neither success nor failure.
@@ -49,6 +54,8 @@ pub(crate) struct Permit {
     circuits: Arc<Circuits>,
     province: ProvinceId,
     probe: bool,
+    /// Position among the calls to the province, from 1.
+    number: u64,
 }
 
 impl Circuits {
@@ -70,7 +77,8 @@ impl Circuits {
                 true
             }
         };
-        Some(Permit { circuits: Arc::clone(self), province, probe })
+        circuit.calls += 1;
+        Some(Permit { circuits: Arc::clone(self), province, probe, number: circuit.calls })
     }
 
     /// Returns the provinces whose circuits are open or half open.
@@ -87,12 +95,16 @@ impl Permit {
         let circuit = provinces.entry(self.province).or_default();
         circuit.failures = 0;
         circuit.open_until = None;
+        circuit.last_answered = circuit.last_answered.max(self.number);
     }
 
     /// Records that the province was unreachable or timed out.
     pub(crate) fn failed(self, now: Duration) {
         let mut provinces = self.circuits.provinces.lock();
         let circuit = provinces.entry(self.province).or_default();
+        if self.number < circuit.last_answered {
+            return;
+        }
         circuit.failures = circuit.failures.saturating_add(1);
         // A call that began before the circuit opened adds no information, so it does not extend the open period.
         let opens = circuit.open_until.is_none() && circuit.failures >= self.circuits.failures_max;
@@ -150,6 +162,21 @@ mod tests {
             if turn % 2 == 0 { permit.failed(seconds(turn)) } else { permit.succeeded() }
         }
         assert!(circuits.open().is_empty());
+    }
+
+    #[test]
+    fn timeouts_of_a_batch_count_only_if_no_later_call_has_a_response() {
+        for (answered, opens) in [(0, true), (3, false)] {
+            let circuits = Arc::new(Circuits::new(3, OPEN_FOR));
+            let province = ProvinceId::new(51).expect("Sichuan");
+            let admit = |_| circuits.admit(province, Urgency::Waiting, seconds(0)).expect("closed");
+            let mut permits: Vec<_> = (0..4).map(admit).collect();
+            permits.remove(answered).succeeded();
+            for permit in permits {
+                permit.failed(seconds(2));
+            }
+            assert_eq!(circuits.open().contains(&province), opens);
+        }
     }
 
     #[test]

@@ -14,7 +14,7 @@ use parking_lot::Mutex;
 
 use crate::batch::Queue;
 use crate::peer::{PeerApi, PeerCall, PeerError, PeerReply, PeerTransport};
-use crate::response::is_not_done;
+use crate::response::{is_not_done, was_reached};
 use crate::wire::{BatchCall, FORWARDED_PATH, FORWARDED_REQUEST_HEADER, moves_money};
 
 /// Maximum size of a response body, in bytes. A forwarded request can return an attachment of 5 MiB.
@@ -34,7 +34,7 @@ const IDLE_CONNECTIONS_MAX: usize = 64;
 /// split every batch.
 const TURN_MS: u128 = 200;
 
-/// Time for which a node that has failed gets no turn.
+/// Time for which a node that has failed gets no turn. A single call then probes it.
 const AVOIDED_FOR: Duration = Duration::from_secs(30);
 
 /// Receives the chunks of a response body as they arrive.
@@ -108,18 +108,24 @@ struct Nodes {
     queues: Vec<Arc<Queue>>,
     /// Index of the node that the next call outside a batch tries first.
     first: AtomicUsize,
-    /// For each node, the monotonic time until which it gets no turn.
+    /// For each node, the monotonic time until which it gets no turn; zero if it needs no probe.
     avoided_until: Mutex<Vec<Duration>>,
 }
 
 impl Nodes {
-    /// Returns the node whose turn it is. If all have failed recently, returns the one that failed first.
-    fn turn(&self, now: Duration) -> usize {
-        let avoided_until = self.avoided_until.lock();
+    /// Returns the node whose turn it is, and `true` if the call probes it. If all have failed recently, returns the one
+    /// that failed first.
+    fn turn(&self, now: Duration) -> (usize, bool) {
+        let mut avoided_until = self.avoided_until.lock();
         let count = avoided_until.len();
         let start = usize::try_from(now.as_millis() / TURN_MS % count as u128).unwrap_or_default();
         let nodes = (start..start + count).map(|node| node % count);
-        nodes.min_by_key(|node| avoided_until[*node].max(now)).unwrap_or_default()
+        let node = nodes.min_by_key(|node| avoided_until[*node].max(now)).unwrap_or_default();
+        let is_probe = !avoided_until[node].is_zero() && avoided_until[node] <= now;
+        if is_probe {
+            avoided_until[node] = now + AVOIDED_FOR;
+        }
+        (node, is_probe)
     }
 }
 
@@ -232,7 +238,8 @@ impl HttpPeers {
             return Err(PeerError::NotConnected(province));
         }
         let is_batched = !nodes.queues.is_empty() && moves_money(&call.method, &call.path);
-        let first = if is_batched { nodes.turn(self.clock.monotonic()) } else { nodes.first.load(Ordering::Relaxed) };
+        let (first, is_probe) =
+            if is_batched { nodes.turn(self.clock.monotonic()) } else { (nodes.first.load(Ordering::Relaxed), false) };
         let mut not_done = None;
         for turn in 0..nodes.urls.len() {
             let node = (first + turn) % nodes.urls.len();
@@ -249,18 +256,21 @@ impl HttpPeers {
             match sent {
                 // The node has no leader, is shutting down or is overloaded; another node may succeed.
                 Ok(reply) if reply.status == 503 && is_not_done(&reply) => not_done = Some(reply),
-                Ok(reply) => {
+                Ok(reply) if was_reached(&reply) => {
                     failure.dismiss();
+                    if is_probe && node == first {
+                        nodes.avoided_until.lock()[node] = Duration::ZERO;
+                    }
                     if !is_batched {
                         nodes.first.store(node, Ordering::Relaxed);
                     }
                     return Ok(reply);
                 }
                 Err(NoReply::NotSent) => {}
-                Err(NoReply::Unknown) => {
-                    // Do not send the next call to a node that may be hung.
+                Ok(_) | Err(NoReply::Unknown) => {
+                    // Do not send the next call to a node that may be hung, or cut off from its leader.
                     nodes.first.store((node + 1) % nodes.urls.len(), Ordering::Relaxed);
-                    return Err(PeerError::Unknown(province));
+                    return sent.map_err(|_| PeerError::Unknown(province));
                 }
             }
         }

@@ -22,7 +22,7 @@ const ROUND_TRIP: Duration = Duration::from_millis(5);
 const TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Nodes that echo each body, except `slow`, which gets no reply, and `keyless`, which node `a` does not execute.
-/// Node `hung` never responds, and node `closed` refuses every batch.
+/// Node `hung` never responds, node `cut off` responds with 504, and node `closed` refuses every batch.
 #[derive(Default)]
 struct Home {
     /// The node and the size of each batch.
@@ -66,6 +66,9 @@ impl NodeLink for Home {
                 if reply.body == "keyless" && url == "a" {
                     reply.status = 503;
                     reply.headers.push((NOT_DONE_HEADER.to_owned(), "1".to_owned()));
+                }
+                if url == "cut off" {
+                    reply.status = 504;
                 }
                 for chunk in encode_line(&reply).chunks(16) {
                     sink.send(Bytes::copy_from_slice(chunk)).expect("the client reads");
@@ -154,6 +157,30 @@ async fn hung_node_gets_no_further_turns_and_its_batch_is_not_sent_again() {
         timed(&peers, "later").await;
     }
     assert_eq!(home.batches.lock().len(), 201);
+}
+
+/// Sends six payments at a time for 100 seconds, and returns the size of each batch that `node` has received.
+async fn batches_after_bursts(peers: &HttpPeers, home: &Home, node: &str) -> Vec<usize> {
+    let started = Instant::now();
+    while started.elapsed() < Duration::from_secs(100) {
+        join(join_all((0..6).map(|_| pay(peers, "one"))), sleep(Duration::from_millis(150))).await;
+    }
+    home.batches.lock().iter().filter(|batch| batch.0 == node).map(|batch| batch.1).collect()
+}
+
+#[tokio::test(start_paused = true)]
+async fn node_that_keeps_failing_gets_one_call_every_30_seconds() {
+    for node in ["hung", "cut off"] {
+        let (peers, home) = connect(&[node, "b", "c"]);
+        assert_eq!(batches_after_bursts(&peers, &home, node).await, [6, 1, 1, 1], "{node}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn node_that_responds_to_its_probe_gets_whole_turns_again() {
+    let (peers, home) = connect(&["a", "b", "c"]);
+    assert!(pay(&peers, "slow").await.is_err());
+    assert_eq!(batches_after_bursts(&peers, &home, "a").await[..4], [1, 1, 6, 6]);
 }
 
 #[tokio::test(start_paused = true)]
