@@ -4,7 +4,8 @@
 //! recipient's SMS stay in order. Only ids are kept here, for a limited number of rows. Beyond that limit only
 //! time-critical SMS are noted, which may then overtake earlier SMS to the same recipient.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::time::Duration;
 
 use mpss_domain::sms::SmsTopic;
 use mpss_domain::{Effect, EffectId, Msisdn, SmsContent, State};
@@ -42,6 +43,11 @@ pub(super) struct Backlog {
     turns: VecDeque<Msisdn>,
     urgent_turns: VecDeque<Msisdn>,
     turn: u8,
+    /// Number of times that the SMSC has rejected a recipient's current SMS.
+    rejections: BTreeMap<Msisdn, u32>,
+    /// Recipients that get no turn after a rejection, and the same by the monotonic time at which that ends.
+    deferred: BTreeSet<Msisdn>,
+    deferred_until: BTreeSet<(Duration, Msisdn)>,
     rows_max: usize,
 }
 
@@ -55,6 +61,9 @@ impl Backlog {
             turns: VecDeque::new(),
             urgent_turns: VecDeque::new(),
             turn: 0,
+            rejections: BTreeMap::new(),
+            deferred: BTreeSet::new(),
+            deferred_until: BTreeSet::new(),
             rows_max: ROWS_MAX,
         }
     }
@@ -127,18 +136,45 @@ impl Backlog {
     pub(super) fn remove(&mut self, to: Msisdn, id: EffectId) {
         self.all.remove(&(to, id));
         self.urgent.remove(&(to, id));
+        self.rejections.remove(&to);
     }
 
-    /// Queues a recipient behind the others of its priority, if it has an SMS.
-    pub(super) fn queue_last(&mut self, to: Msisdn) {
-        if self.oldest(to).is_some() {
+    /// Counts a rejection of a recipient's SMS and returns their number. The recipient is not queued again before the
+    /// time that `until` computes from that number, except by its first time-critical SMS.
+    pub(super) fn defer(&mut self, to: Msisdn, until: impl FnOnce(u32) -> Duration) -> u32 {
+        let rejections = self.rejections.entry(to).or_default();
+        *rejections = rejections.saturating_add(1);
+        if self.deferred.insert(to) {
+            self.deferred_until.insert((until(*rejections), to));
+        }
+        *rejections
+    }
+
+    /// Queues the recipients whose deferral has ended, and returns the time at which the next one ends.
+    pub(super) fn resume(&mut self, now: Duration) -> Option<Duration> {
+        loop {
+            let &(until, to) = self.deferred_until.first()?;
+            if until > now {
+                return Some(until);
+            }
+            self.deferred_until.pop_first();
+            self.deferred.remove(&to);
             self.turns_of(to).push_back(to);
         }
     }
 
-    /// Queues a recipient before the others of its priority.
+    /// Queues a recipient behind the others of its priority, if it has an SMS and is not deferred.
+    pub(super) fn queue_last(&mut self, to: Msisdn) {
+        if self.oldest(to).is_some() && !self.deferred.contains(&to) {
+            self.turns_of(to).push_back(to);
+        }
+    }
+
+    /// Queues a recipient before the others of its priority, unless it is deferred.
     pub(super) fn queue_first(&mut self, to: Msisdn) {
-        self.turns_of(to).push_front(to);
+        if !self.deferred.contains(&to) {
+            self.turns_of(to).push_front(to);
+        }
     }
 }
 

@@ -305,7 +305,7 @@ impl DispatcherState {
     /// Handles the results of submissions.
     pub(super) fn submitted(&mut self, responses: Vec<Response>) {
         const LABELS: [&str; 5] = ["accepted", "busy", "refused", "not_sent", "no_response"];
-        let (now, window, mut counts) = (self.now(), self.offered_window(), [0_u64; LABELS.len()]);
+        let (now, mut counts) = (self.now(), [0_u64; LABELS.len()]);
         for ((to, sms, part), result) in responses {
             let label = match &result {
                 Ok(SubmitResult::Accepted(_)) => 0,
@@ -315,11 +315,7 @@ impl DispatcherState {
                 Err(ExchangeError::Unknown) => 4,
             };
             counts[label] += 1;
-            // Concurrent failures count as one for the backoff.
-            if self.submitter.complete(&result, window) && now >= self.paused_until {
-                self.busy = self.busy.saturating_add(1);
-                self.paused_until = now + self.backoff.delay(self.busy, &*self.context.env.random);
-            }
+            self.submitter.complete(&result);
             let Some(job) = self.jobs.get(&to).filter(|job| (job.sms, job.part) == (sms, part)) else { continue };
             let Phase::Submitting { is_retry } = job.phase else { continue };
             let update = match result {
@@ -329,7 +325,10 @@ impl DispatcherState {
                 }
                 // A rejected resubmission says nothing about the earlier attempt.
                 Ok(SubmitResult::Refused(reason)) if !is_retry => PartUpdate::Refused { reason },
-                Ok(SubmitResult::Busy) | Err(ExchangeError::NotSent) if !is_retry => PartUpdate::NotAccepted,
+                Ok(SubmitResult::Busy) | Err(ExchangeError::NotSent) if !is_retry => {
+                    self.back_off(to, now);
+                    PartUpdate::NotAccepted
+                }
                 _ => {
                     tracing::info!(?to, is_retry, result = LABELS[label], "the status of an SMS is unknown");
                     self.set_doubt(to, Doubt::new(now));
@@ -340,6 +339,19 @@ impl DispatcherState {
         }
         for (label, count) in LABELS.into_iter().zip(counts).filter(|(_, count)| *count > 0) {
             metrics::counter!("mpss_sms_total", "result" => label).increment(count);
+        }
+    }
+
+    /// Defers the recipient of a rejected SMS, and slows down the link if the SMSC may be throttling it.
+    fn back_off(&mut self, to: Msisdn, now: Duration) {
+        let random = &*self.context.env.random;
+        let rejections = self.backlog.defer(to, |rejections| now + self.backoff.delay(rejections, random));
+        // A repeated rejection concerns only its recipient, unless nothing has been accepted since the last pause.
+        let is_throttled = rejections == 1 || self.busy > 0;
+        // Concurrent failures count as one for the pause.
+        if is_throttled && !self.submitter.narrow(self.offered_window()) && now >= self.paused_until {
+            self.busy = self.busy.saturating_add(1);
+            self.paused_until = now + self.backoff.delay(self.busy, random);
         }
     }
 

@@ -16,6 +16,7 @@ use mpss_gateways::smsc_client::{
 };
 use mpss_runtime::{BoxFuture, Clock};
 use mpss_simulators::sms::SmscAccount;
+use parking_lot::Mutex;
 use tokio::sync::watch;
 use zeroize::Zeroizing;
 
@@ -29,6 +30,8 @@ struct DistantSmsc {
     window: usize,
     /// Number of open requests beyond which it throttles.
     capacity: usize,
+    /// Recipients whose own queue is full.
+    full: Mutex<Vec<Msisdn>>,
     open: AtomicUsize,
     open_max: AtomicUsize,
     throttled: AtomicUsize,
@@ -50,7 +53,8 @@ impl SmscClient for DistantSmsc {
             self.open_max.fetch_max(open, Relaxed);
             self.clock.sleep(Duration::from_millis(20)).await;
             self.open.fetch_sub(1, Relaxed);
-            if open > self.capacity {
+            let is_full = matches!(&submission, Submission::Message(message) if self.full.lock().contains(&message.to));
+            if is_full || open > self.capacity {
                 self.throttled.fetch_add(1, Relaxed);
                 return Ok(SubmitResult::Busy);
             }
@@ -98,6 +102,7 @@ impl Fixture {
             clock: node.context.env.clock.clone(),
             window: settings.binds * settings.window,
             capacity,
+            full: Mutex::default(),
             open: AtomicUsize::new(0),
             open_max: AtomicUsize::new(0),
             throttled: AtomicUsize::new(0),
@@ -141,6 +146,26 @@ async fn throttling_smsc_gets_a_smaller_window_and_every_sms_once() {
     fixture.expect_delivered_once(2_000).await;
     let throttled = fixture.smsc.throttled.load(Relaxed);
     assert!((1..2_000).contains(&throttled), "{throttled} rejections");
+}
+
+#[tokio::test(start_paused = true)]
+async fn recipients_with_a_full_queue_back_off_and_leave_the_window_to_the_others() {
+    let mut fixture = Fixture::with(4_000, usize::MAX).await;
+    Arc::make_mut(&mut fixture.node.context.settings).outbox.backoff_max_ms = 1_000;
+    let smsc = &fixture.smsc;
+    *smsc.full.lock() = (1..=4_000).step_by(200).map(local).collect();
+    let _actors = fixture.actors().await;
+    eventually("the first rejections have arrived", || fixture.accepted() >= 1_500).await;
+    smsc.open_max.store(0, Relaxed);
+    fixture.expect_delivered_once(3_980).await;
+    let (open_max, before) = (smsc.open_max.load(Relaxed), smsc.throttled.load(Relaxed));
+    assert!(open_max >= 400, "{open_max} in flight");
+
+    smsc.clock.sleep(Duration::from_secs(4)).await;
+    let retries = (smsc.throttled.load(Relaxed) - before) / 20;
+    assert!((1..=16).contains(&retries), "{retries} retries for each recipient");
+    smsc.full.lock().clear();
+    fixture.expect_delivered_once(4_000).await;
 }
 
 #[tokio::test(start_paused = true)]

@@ -290,6 +290,9 @@ impl DispatcherState {
         if !self.leadership.is_current() {
             return;
         }
+        if let Some(next) = self.backlog.resume(self.now()) {
+            self.timer.set(&self.context.env, next, myself, DispatcherMessage::Timer);
+        }
         let mut window = 0;
         if self.open_since.is_some() {
             if self.now() >= self.paused_until {

@@ -14,7 +14,7 @@ use tokio::sync::mpsc;
 use super::{DispatcherMessage, EVENTS_PER_MESSAGE_MAX};
 use crate::actors::tasks::Task;
 
-/// The number of submissions in flight below which throttling causes a pause instead of a smaller window.
+/// The window at which throttling causes a pause instead of a smaller window.
 const WINDOW_MIN: usize = 16;
 
 /// Number of accepted submissions after which a reduced window grows by one.
@@ -33,8 +33,6 @@ pub(super) struct Submitter {
     /// The window that throttling has left.
     limit: usize,
     accepted: u8,
-    /// Number of outstanding results from before the last reduction.
-    outdated: usize,
     _task: Task,
 }
 
@@ -51,7 +49,7 @@ impl Submitter {
                 std::future::ready(())
             });
         let task = Task::start(env, "SMS submissions", Box::pin(work));
-        Self { queue, in_flight: 0, limit: usize::MAX, accepted: 0, outdated: 0, _task: task }
+        Self { queue, in_flight: 0, limit: usize::MAX, accepted: 0, _task: task }
     }
 
     pub(super) const fn in_flight(&self) -> usize {
@@ -69,27 +67,22 @@ impl Submitter {
         let _ = self.queue.send((part, submission));
     }
 
-    /// Counts a result, and halves `window` once for all submissions that were throttled together. Returns `true` if
-    /// so few were in flight that only a pause can lower the rate.
-    pub(super) fn complete(&mut self, result: &Result<SubmitResult, ExchangeError>, window: usize) -> bool {
+    /// Counts a result.
+    pub(super) fn complete(&mut self, result: &Result<SubmitResult, ExchangeError>) {
         self.in_flight -= 1;
-        if self.outdated > 0 {
-            self.outdated -= 1;
-            return false;
+        if matches!(result, Ok(SubmitResult::Accepted(_))) {
+            self.accepted = (self.accepted + 1) % ACCEPTED_PER_INCREASE;
+            self.limit = self.limit.saturating_add(usize::from(self.accepted == 0));
         }
-        match result {
-            Ok(SubmitResult::Accepted(_)) => {
-                self.accepted = (self.accepted + 1) % ACCEPTED_PER_INCREASE;
-                self.limit = self.limit.saturating_add(usize::from(self.accepted == 0));
-                false
-            }
-            Ok(SubmitResult::Busy) | Err(ExchangeError::NotSent) => {
-                self.limit = (self.window(window) / 2).max(WINDOW_MIN);
-                self.outdated = self.in_flight;
-                self.in_flight < WINDOW_MIN
-            }
-            Ok(SubmitResult::Refused(_)) | Err(ExchangeError::Unknown) => false,
-        }
+    }
+
+    /// Narrows the window by one after a rejection. Returns `false` if only a pause can lower the rate further.
+    ///
+    /// A larger step would let the few recipients whose own queue at the SMSC is full slow down all others.
+    pub(super) fn narrow(&mut self, offered: usize) -> bool {
+        let window = self.window(offered);
+        self.limit = window.saturating_sub(1).max(WINDOW_MIN);
+        self.limit < window
     }
 }
 
