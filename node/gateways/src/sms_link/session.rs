@@ -18,6 +18,13 @@ use crate::tls::Reader;
 /// Size from which queued PDUs are written without waiting for more, in bytes.
 const WRITE_BYTES: usize = 65_536;
 
+/// A session that ends within this time, while another stays open, is taken for one more than the SMSC allows.
+const SHORT_SESSION: Duration = Duration::from_secs(120);
+
+/// Time for which the bind of a short session stays closed. It doubles with each further one. Every lost session leaves
+/// messages in doubt and restarts the wait for their receipts, so this is much longer than that wait.
+const SUSPENSION: Duration = Duration::from_secs(600);
+
 /// The background task that maintains the session.
 pub(super) struct Session<P: Protocol> {
     pub(super) protocol: Arc<P>,
@@ -56,15 +63,16 @@ impl<P: Protocol> Session<P> {
     }
 
     pub(super) async fn run(self) {
-        let (mut failures, mut last_reason) = (0_u32, String::new());
+        let (mut failures, mut suspension, mut last_reason) = (0_u32, SUSPENSION, String::new());
         let mut status = self.shared.connected_since.subscribe();
         loop {
+            let mut opened_at = None;
             let connection = async {
                 if self.index > 0 {
                     self.shared.needs_all_binds.cancelled().await;
                     drop(status.wait_for(Option::is_some).await);
                 }
-                self.run_connection(&mut failures).await
+                self.run_connection(&mut opened_at).await
             };
             let reason = tokio::select! {
                 biased;
@@ -73,6 +81,7 @@ impl<P: Protocol> Session<P> {
             };
             let was_open = self.bind().is_open();
             if was_open {
+                failures = 0;
                 self.shared.set_open(self.bind(), None, self.env.clock.monotonic());
             }
             if self.shared.closing.is_cancelled() {
@@ -94,12 +103,19 @@ impl<P: Protocol> Session<P> {
             let backoff =
                 self.options.reconnect_min.saturating_mul(1 << (failures - 1).min(16)).min(self.options.reconnect_max);
             let jitter = self.env.random.below(u64::try_from(backoff.as_millis()).unwrap_or(1) / 2 + 1);
+            let mut delay = backoff / 2 + Duration::from_millis(jitter);
+            if is_link_open && opened_at.is_some_and(|at| self.env.clock.monotonic() < at + SHORT_SESSION) {
+                (delay, suspension) = (suspension, suspension.saturating_mul(2));
+                tracing::info!(bind = self.index, ?delay, "a bind is suspended after a short session; see smpp.binds");
+            } else if was_open {
+                suspension = SUSPENSION;
+            }
             // A backoff that has grown while other sessions were open must not prolong an outage.
             let link_lost = async { drop(status.wait_for(Option::is_none).await) };
             tokio::select! {
                 biased;
-                () = link_lost, if is_link_open => failures = 0,
-                () = self.env.clock.sleep(backoff / 2 + Duration::from_millis(jitter)) => {}
+                () = link_lost, if is_link_open => (failures, suspension) = (0, SUSPENSION),
+                () = self.env.clock.sleep(delay) => {}
             }
         }
     }
@@ -121,7 +137,7 @@ impl<P: Protocol> Session<P> {
         }
     }
 
-    async fn run_connection(&self, failures: &mut u32) -> Result<(), Disconnect> {
+    async fn run_connection(&self, opened_at: &mut Option<Duration>) -> Result<(), Disconnect> {
         let (clock, timeout) = (&*self.env.clock, self.options.connect_timeout);
         let connecting = self.options.tls.connect(&self.options.address);
         let (mut reader, mut writer) = within(clock, timeout, connecting).await.ok_or(Disconnect::Timeout)??;
@@ -134,7 +150,7 @@ impl<P: Protocol> Session<P> {
         let response = within(clock, timeout, response).await.ok_or(Disconnect::Timeout)??;
         let response = response.ok_or_else(|| Disconnect::Login("undecodable response".into()))?;
         self.protocol.check_login(&response, sent_at).map_err(Disconnect::Login)?;
-        *failures = 0;
+        *opened_at = Some(clock.monotonic());
         tracing::info!(smsc = self.options.address, bind = self.index, "logged in to the SMSC");
         let (out, mut outgoing) = mpsc::unbounded_channel::<QueuedPdu>();
         self.shared.set_open(self.bind(), Some(out.clone()), clock.monotonic());

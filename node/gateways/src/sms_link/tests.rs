@@ -526,6 +526,19 @@ async fn lost_bind_affects_only_its_own_requests() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn bind_that_the_smsc_closes_at_once_stays_closed_until_the_link_is_lost() {
+    let (fixture, mut first, second) = two_binds(&SMPP).await;
+    drop(second);
+    tokio::select! {
+        packet = first.receive_other() => panic!("the first session is not idle: {packet:x?}"),
+        login = tokio::time::timeout(Duration::from_secs(3), fixture.listener.accept()) => assert!(login.is_err()),
+    }
+    drop(first);
+    let _first = fixture.open().await;
+    assert!(tokio::time::timeout(Duration::from_millis(400), fixture.listener.accept()).await.is_ok());
+}
+
+#[tokio::test(start_paused = true)]
 async fn refused_bind_leaves_the_link_connected() {
     let (fixture, mut first, mut second, login) = second_login(&SMGP).await;
     let status = fixture.link.connected_since();
