@@ -10,6 +10,7 @@
 #![allow(clippy::expect_used, reason = "a test")]
 
 mod bad_input;
+mod bench;
 mod catalogue_file;
 mod chaos;
 mod clock;

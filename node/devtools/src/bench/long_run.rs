@@ -20,6 +20,8 @@ use super::{PRICE, shop};
 use crate::command_line::{BenchArguments, Failure, Printer};
 
 const PARTS: u64 = 20;
+/// Number of purchases from which each part has enough orders for the refunds.
+pub(super) const PURCHASES_MIN: u64 = 100 * PARTS;
 /// Business time that passes after each part of the second half, in ms.
 const HALF_DAY_MS: i64 = 12 * 3_600_000;
 /// Number of purchases from which the recent orders to refund are sampled.

@@ -17,7 +17,7 @@ use super::reconcile::AcknowledgedPurchases;
 use super::shop::{self, Shop};
 use crate::command_line::{BenchArguments, Failure, Printer};
 
-const FEW_ACCOUNTS: u64 = 10_000;
+pub(super) const FEW_ACCOUNTS: u64 = 10_000;
 /// Each figure is the median of this many comparisons, so that one stall does not decide it.
 const ROUNDS: u64 = 7;
 const SNAPSHOTS: u64 = 3;

@@ -56,10 +56,9 @@ const BACKING_OFF: u32 = 64;
 
 /// Runs `mpss bench`.
 pub(crate) fn run(arguments: &BenchArguments, printer: &mut Printer) -> Result<(), Failure> {
-    if arguments.only.iter().any(|only| only.is_counted() != arguments.count) {
-        return Err(Failure::usage(
-            "--only: instructions, bytes, roaming and handshake need --count; the others exclude it",
-        ));
+    check(arguments)?;
+    if cfg!(debug_assertions) {
+        printer.line("This build is unoptimised, so its figures say nothing about a deployment. Build with --release.");
     }
     raise_file_limit();
     let mut dir = DataDir::open(arguments.data_dir.as_deref(), "bench")?;
@@ -74,6 +73,34 @@ pub(crate) fn run(arguments: &BenchArguments, printer: &mut Printer) -> Result<(
         runtime.block_on(Box::pin(bench(arguments, dir.path(), printer)))
     };
     ended.map_err(|failure| dir.keep_on_failure(failure))
+}
+
+/// Rejects arguments that would otherwise fail, or give wrong figures, only after a long run.
+fn check(arguments: &BenchArguments) -> Result<(), Failure> {
+    if arguments.only.iter().any(|only| only.is_counted() != arguments.count) {
+        return Err(Failure::usage(
+            "--only: instructions, bytes, roaming and handshake need --count; the others exclude it",
+        ));
+    }
+    for (option, count, least) in [
+        ("--scale-accounts", arguments.scale_accounts.into(), many_accounts::FEW_ACCOUNTS),
+        ("--purchases", arguments.purchases, long_run::PURCHASES_MIN),
+    ] {
+        if (1..least).contains(&count) {
+            return Err(Failure::usage(format!("{option}: use at least {least}")));
+        }
+    }
+    if let Some(dir) = &arguments.data_dir
+        && dir.read_dir().is_ok_and(|mut entries| entries.next().is_some())
+    {
+        return Err(Failure::usage(format!("--data-dir {}: not empty; name a new directory", dir.display())));
+    }
+    for (option, path) in [("--html", Some(&arguments.html)), ("--json", arguments.json.as_ref())] {
+        if let Some(path) = path.filter(|path| path.is_dir() || !path.with_file_name(".").is_dir()) {
+            return Err(Failure::usage(format!("{option} {}: name a file in an existing directory", path.display())));
+        }
+    }
+    Ok(())
 }
 
 /// Raises the limit on open files of this process and its children to the maximum.

@@ -1,7 +1,7 @@
 //! The province that is measured: one child process of this binary for each replica, with the settings of production.
 //!
-//! Only the rate limits are raised. While the accounts are opened, SMS go to an HTTP gateway in batches, which is much
-//! faster; [`Province::connect_smpp`] ends that.
+//! The rate limits are raised, there is no backup, and SMPP has no TLS. While the accounts are opened, SMS go to an HTTP
+//! gateway in batches, which is much faster; [`Province::connect_smpp`] ends that.
 
 use std::cell::Cell;
 use std::net::SocketAddr;
@@ -19,7 +19,7 @@ use super::http1::{Endpoint, client_tls};
 use crate::command_line::{BenchArguments, BenchTarget, Failure};
 use crate::launcher::{Cluster, Mode, Node, Plan, Runner, Simulator, smpp_system_id};
 
-/// Timeout for a clean shutdown.
+/// Timeout for a clean shutdown, and for the leader to notice a stopped node.
 const STOP_TIMEOUT: Duration = Duration::from_secs(30);
 /// Timeout of one request. Loading a million accounts is one request.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(3_600);
@@ -167,6 +167,16 @@ impl Province {
     /// Assigns each of `connections` to a running node, as a load balancer would.
     pub(super) async fn spread(&self, target: BenchTarget, connections: u32) -> Result<Vec<Endpoint>, Failure> {
         let (leader, mut weights) = (self.leader().await?.number, Vec::new());
+        if self.nodes.iter().any(|node| !node.is_running()) {
+            // The leader keeps its low weight for the seconds that it takes to miss a follower.
+            let started = Instant::now();
+            while self.weight(self.node(leader)).await? < 100 {
+                if started.elapsed() > STOP_TIMEOUT {
+                    return Err(Failure::check("the leader keeps its low weight although a node is down".to_owned()));
+                }
+                tokio::time::sleep(Duration::from_millis(100)).await;
+            }
+        }
         for node in &self.nodes {
             weights.push(match target {
                 _ if !node.is_running() => 0,

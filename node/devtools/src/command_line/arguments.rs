@@ -54,10 +54,10 @@ pub(super) enum Subcommand {
     Demo(DemoArguments),
     /// Benchmark one province on this machine: purchases per second
     ///
-    /// Starts three replicas of one province as child processes, with generated settings in a temporary directory.
-    /// Measures the disk's durable write rate, the HTTP API, the proposer, and one hot SP against many; then checks the
-    /// ledgers and that every acknowledged purchase exists. The load generator, the simulators and the replicas share
-    /// this machine's cores, so the figures are lower bounds.
+    /// Starts a province and its visitors' home province, each as three child processes with production settings.
+    /// Measures purchases at a peak, under overload and with a node down; then checks the ledgers and that every
+    /// acknowledged purchase exists, and writes an HTML report. All processes share this machine's cores, so the
+    /// figure for sizing is the busiest node's CPU time per purchase, not the rate.
     Bench(BenchArguments),
     /// Start a sandbox province for SP integration tests, with fault injection
     ///

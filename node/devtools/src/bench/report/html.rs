@@ -4,6 +4,7 @@ use super::Report;
 use crate::bench::latency::{Latency, figure, ms, ratio, thousandths};
 use crate::bench::measure::{DRAIN_LIMIT, Measurement};
 use crate::bench::page::{Bar, Goal, Page, Section, bars, time_series};
+use crate::bench::proposer::RunResult;
 
 /// Purchases per second of a province during a festival.
 const FESTIVAL_PEAK: u64 = 19_000;
@@ -30,11 +31,14 @@ impl Report {
             violation: self.violations.clone(),
             tiles: vec![
                 ("Purchases/s on this machine", figure(peak.purchases_per_second)),
-                ("p99 at that rate", milliseconds(peak.done.latency.p99_us)),
+                ("Latency at that rate, 99th percentile", milliseconds(peak.done.latency.p99_us)),
                 ("Busiest node, per purchase", microseconds(peak.busiest_ns)),
                 ("On 2 cores, extrapolated", figure(peak.on_two_cores)),
                 ("On 4 cores, extrapolated", figure(peak.on_four_cores)),
-                ("PostgreSQL's CPU ÷ the node's", self.postgres_cpu_percent.map_or_else(|| "·".to_owned(), times)),
+                (
+                    "PostgreSQL's CPU ÷ the node's",
+                    self.postgres_cpu_percent.map_or_else(|| "not run".to_owned(), times),
+                ),
             ],
             settings: vec![
                 ("Processor", self.processor.clone()),
@@ -88,7 +92,8 @@ impl Report {
             }]);
         }
         let title = "CPU time per purchase";
-        let lead = "Until all SMS, receipts, webhooks and closed CDR files are complete. The busiest node is coloured.";
+        let lead = "Until all SMS, receipts, webhooks and closed CDR files are complete. The busiest node is coloured. \
+                    Province 44 sells, and province 51 is the home of its visitors.";
         Section { plot: bars(title, &groups, Some(BUSIEST_NS_MAX), microseconds), ..Section::new(title, lead) }
     }
 
@@ -97,13 +102,15 @@ impl Report {
         let postgres = self.postgres.iter().map(|one| ("PostgreSQL", one.per_second, one.latency));
         let (mut rates, mut rows) = (Vec::new(), Vec::new());
         for (name, value, Latency { p50_us, p99_us, p999_us, max_us }) in ours.chain(postgres) {
+            let others =
+                self.measured.iter().find(|one| one.name == name).map_or_else(String::new, |one| errors(&one.done));
             rates.push(Bar { name: name.to_owned(), value, is_strong: true });
-            rows.push(vec![name.to_owned(), figure(value), ms(p50_us), ms(p99_us), ms(p999_us), ms(max_us)]);
+            rows.push(vec![name.to_owned(), figure(value), ms(p50_us), ms(p99_us), ms(p999_us), ms(max_us), others]);
         }
         let lead = "Purchases per second on this machine. The measurements sms and spikes run at half the peak.";
         Section {
             plot: bars("Purchases per second", &[rates], None, figure),
-            columns: vec!["Measurement", "Per second", "p50 ms", "p99 ms", "p99.9 ms", "Maximum ms"],
+            columns: vec!["Measurement", "Per second", "p50 ms", "p99 ms", "p99.9 ms", "Maximum ms", "Other responses"],
             rows,
             ..Section::new("Throughput and latency", lead)
         }
@@ -116,7 +123,13 @@ impl Report {
             vec![measured.name.clone(), figure(drain.waiting), after, figure(drain.backlog), sustained]
         };
         Section {
-            columns: vec!["Measurement", "Pending", "Empty after", "Backlog", "Purchases/s with all effects"],
+            columns: vec![
+                "Measurement",
+                "Pending at once",
+                "Empty after",
+                "Left at the time limit",
+                "Purchases/s with all effects",
+            ],
             rows: self.measured.iter().map(row).collect(),
             ..Section::new("SMS and webhooks", "The outbox after the last response of each measurement.")
         }
@@ -125,17 +138,19 @@ impl Report {
     fn overload_section(&self) -> Option<Section> {
         let all = &self.measured.iter().find(|measured| measured.name == "overload")?.done;
         let callers = [("All", all), ("Those that back off", &self.overload.as_ref()?.backing_off)];
-        let rows = callers.map(|(name, done)| {
-            let errors: Vec<_> =
-                done.errors.iter().map(|(error, count)| format!("{error}: {}", figure(*count))).collect();
-            vec![name.to_owned(), figure(done.acknowledged), errors.join(", ")]
-        });
+        let rows = callers.map(|(name, done)| vec![name.to_owned(), figure(done.acknowledged), errors(done)]);
         Some(Section {
             columns: vec!["Callers", "Accepted", "Other responses"],
             rows: rows.into(),
             ..Section::new("Overload", "Most callers send more than the peak and ignore Retry-After; a few obey it.")
         })
     }
+}
+
+/// Lists the responses that acknowledged no purchase.
+fn errors(done: &RunResult) -> String {
+    let counts: Vec<_> = done.errors.iter().map(|(error, count)| format!("{error}: {}", figure(*count))).collect();
+    counts.join(", ")
 }
 
 fn node_bars(measured: &Measurement) -> Vec<Bar> {
@@ -200,7 +215,6 @@ mod tests {
     use crate::bench::latency::Second;
     use crate::bench::measure::Drain;
     use crate::bench::page::texts;
-    use crate::bench::proposer::RunResult;
     use crate::bench::report::Overload;
     use crate::bench::spikes::Spike;
     use crate::bench::usage::UsageDelta;
@@ -281,6 +295,13 @@ mod tests {
         let json = serde_json::to_value(report()).expect("JSON");
         let spike = serde_json::json!({ "second": 1, "p99_us": 200_000, "causes": ["44-1: snapshot", MARKUP] });
         assert_eq!(json["measured"][1]["spikes"][0], spike);
+    }
+
+    #[test]
+    fn failed_requests_of_the_peak_are_listed() {
+        let mut report = report();
+        report.measured[0].done.errors.insert("http_422".into(), 103);
+        assert!(texts(&report.page(), "td").contains(&"http_422: 103".to_owned()));
     }
 
     #[test]

@@ -112,7 +112,7 @@ pub(crate) struct BenchArguments {
     #[arg(long, value_name = "FILE", requires = "count")]
     pub limits: Option<PathBuf>,
 
-    /// Put the replicas' data here instead of a temporary directory; must be on the disk to be measured
+    /// Put the replicas' data in this new or empty directory instead of a temporary one; must be on the disk to be measured
     #[arg(long, value_name = "DIR")]
     pub data_dir: Option<PathBuf>,
 
