@@ -92,7 +92,7 @@ async fn show(request: PageRequest) -> PageResult {
 
     let mut page = PageBuilder::named(&request, POLICY_FILE);
     page.button(lang.t("下载策略文件", "Download the file"), format!("{POLICY_FILE}/file"));
-    let since = found.history.first().map(|row| Cell::nowrap(china_time(&row.active_from, 16)));
+    let since = found.history.first().map(|row| Cell::text(china_time(&row.active_from, 16)));
     page.figures(vec![
         (lang.t("当前版本", "Active version"), Cell::count(found.version)),
         (lang.t("生效时间", "Active since"), since.unwrap_or_else(|| Cell::text(lang.t("默认策略", "Default policy")))),
