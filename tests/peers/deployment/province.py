@@ -15,7 +15,7 @@ from pathlib import Path
 
 from support.checks import TIMEOUT, CheckFailed, expect, until
 from support.processes import FIRST_PORT, Process, reserve_network
-from support.production import CA, Staff, cli_ok, configure
+from support.production import CA, METRICS, Staff, cli_ok, configure
 from support.secure_demo import PASSWORD, ListenerClient, cli
 from support.tls_nation import ROOT_OPTIONS
 
@@ -66,6 +66,8 @@ class Province:
         ready_file = Path(f"node-{number}.json")
         ready_file.unlink(missing_ok=True)
         command = [binary or self.mpss, "serve", "--config", self.config(number), "--ready-file", ready_file]
+        # The node takes this form of its loopback address for a remote one, so the listener has TLS as in a deployment.
+        environment["MPSS__LISTEN__METRICS"] = f"[::ffff:{self.hosts[number]}]:{METRICS}"
         self.processes[number] = self.stack.enter_context(Process(command, f"node-{number}.log", environment))
         self.processes[number].read_ready_file(ready_file)
 
