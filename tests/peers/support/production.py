@@ -56,20 +56,34 @@ class Staff:
     def __init__(self, mpss, code, operator, public):
         self.cli, self.code, self.operator, self.public = functools.partial(cli_ok, mpss), code, operator, public
         first = lambda name: self.cli(f"user first {name} --config {code}/node-1.toml")[0]
-        self.an, self.bao = (self.login(name, self.enrol(name, first(name))) for name in ("an", "bao"))
-        self.wei = self.add_user("wei", "operator")
+        self.totp_secrets, self.sessions = {}, {}
+        for name in ("an", "bao"):
+            self.login(name, self.enrol(name, first(name)))
+        self.add_user("wei", "operator")
+
+    an = property(lambda self: self.user("an"))
+    bao = property(lambda self: self.user("bao"))
+    wei = property(lambda self: self.user("wei"))
+
+    def user(self, name):
+        """Returns a user who has signed in before. A session lasts 15 minutes, so a long test gets a new one after ten."""
+        since, user = self.sessions[name]
+        return user if time.monotonic() < since + 600 else self.login(name, one_time_code(self.totp_secrets[name], 1))
 
     def enrol(self, name, link, approver_code=""):
         """Accepts an invitation, and returns a one-time code with which the user can sign in."""
         pages = PageClient(self.operator)
         pages.go(link[link.index("/operator") :])
-        code = one_time_code(pages.hidden["totp"], 1)
+        self.totp_secrets[name] = pages.hidden["totp"]
+        code = one_time_code(self.totp_secrets[name], 1)
         pages.go("/operator/enrol", name=name, password=STAFF_PASSWORD, password_again=STAFF_PASSWORD, code=code, approver_code=approver_code)
         return code
 
     def login(self, name, code):
         exports = self.cli(f"login {self.operator.url} --province {self.code} --name {name}", f"{STAFF_PASSWORD}\n{code}\n", MPSS_CA=CA)[0]
-        return dict(word.split("=", 1) for word in shlex.split(exports)[1:]) | {"MPSS_CA": CA}
+        user = dict(word.split("=", 1) for word in shlex.split(exports)[1:]) | {"MPSS_CA": CA}
+        self.sessions[name] = time.monotonic(), user
+        return user
 
     def invite(self, name, role):
         return self.enrol(name, *self.approved(f"user add {name} --role {role}", self.an))
