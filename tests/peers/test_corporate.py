@@ -480,6 +480,7 @@ def follow_progress(site, path, is_reached, history):
 
 
 @pytest.mark.full
+@pytest.mark.alone
 @pytest.mark.timeout(7_200)
 def test_large_bill_file_resumes_after_the_leader_is_killed_while_purchases_go_on(mpss, workdir):
     """MPSS_TEST_CORPORATE_MEMBERS sets the number of members, from 5 000 to 120 000."""
