@@ -307,7 +307,7 @@ const HISTOGRAMS: &[(&str, &str)] = &[
     ("mpss_state_lock_wait_seconds", "Waits for the lock of the state when it was taken, by waiter (apply, read)"),
     ("mpss_runtime_lag_seconds", "Delay of a timer on the threads that serve requests, sampled every 50 ms"),
     ("mpss_journal_queue_entries", "Applied log entries that wait for the journal after each of its writes"),
-    ("mpss_sms_lag_seconds", "Time from the commit of an SMS to its acceptance by the SMSC"),
+    ("mpss_sms_lag_seconds", "Time from the commit of an SMS to its acceptance by the gateway of outbox.sms_url"),
 ];
 
 /// HELP of the counter that is set on each scrape.
