@@ -360,7 +360,7 @@ impl Cluster {
     pub(crate) fn serve_sps_over_tls(&self) -> Result<String, Failure> {
         let handle = self.threads.handle();
         let _runtime = handle.enter();
-        super::sp_tls::serve(&self.dir, self.plan.provinces[0].0, self.simulators.sps.router())
+        super::partner_tls::serve(&self.dir, self.plan.provinces[0].0, self.simulators.sps.router())
     }
 
     /// Returns the base URL of the simulated SPs.

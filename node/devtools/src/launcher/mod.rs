@@ -18,6 +18,7 @@ pub mod credentials;
 mod data_dir;
 mod ledgers;
 mod node;
+mod partner_tls;
 mod peer_tap;
 mod plan;
 pub mod poll;
@@ -26,7 +27,6 @@ pub mod process;
 pub mod reaper;
 mod simulators;
 mod sp_events;
-mod sp_tls;
 mod threads;
 
 pub use cluster::Cluster;
