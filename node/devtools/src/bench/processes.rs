@@ -1,6 +1,6 @@
 //! The province that is measured: one child process of this binary for each replica, with the settings of production.
 //!
-//! The rate limits are raised, there is no backup, and SMPP has no TLS. While the accounts are opened, SMS go to an HTTP
+//! The rate limits are raised, and the backup is on the same disk. While the accounts are opened, SMS go to an HTTP
 //! gateway in batches, which is much faster; [`Province::connect_smpp`] ends that.
 
 use std::cell::Cell;
@@ -50,6 +50,8 @@ pub(super) struct Province {
     pub(super) home: Option<Box<Self>>,
     /// The base URL of the simulated SPs, over TLS.
     pub(super) sp_url: String,
+    /// The address of the simulated SMSC, over TLS.
+    smsc_address: String,
     tls: Arc<rustls::ClientConfig>,
     runs: Cell<u64>,
 }
@@ -74,11 +76,14 @@ impl Province {
         let plan = Plan { has_smpp: true, ..Plan::new(runner, &ids, replicas) };
         let webhook_key = mpss_node::command_line::secret_files::pepper();
         let plan = plan.mode(Mode::Production).set(format!("sp.webhook_key = {webhook_key:?}"));
+        let plan = plan.set(format!("backup.dir = {:?}", dir.join("backups").display().to_string()));
         let settings = SETTINGS.iter().chain(settings).copied().chain(arguments.set.iter().map(String::as_str));
         let cluster = Arc::new(Cluster::create(dir, settings.fold(plan, Plan::set))?);
-        let (sp_url, tls) = (cluster.serve_sps_over_tls()?, client_tls(&cluster.root_certificate())?);
+        let (sp_url, smsc_address) = cluster.serve_partners_over_tls()?;
+        let tls = client_tls(&cluster.root_certificate())?;
         for node in cluster.nodes() {
-            let (smpp, gateway) = sms_settings(&cluster, &node);
+            let (smpp, gateway) =
+                sms_settings(&cluster, &node, &cluster.simulator_address(Simulator::Smpp).to_string());
             smpp.iter().for_each(|line| node.remove_setting(line));
             node.add_setting(&gateway);
         }
@@ -91,6 +96,7 @@ impl Province {
             caller: caller.clone(),
             home,
             sp_url: sp_url.clone(),
+            smsc_address: smsc_address.clone(),
             tls: tls.clone(),
             runs: Cell::new(0),
         };
@@ -112,7 +118,7 @@ impl Province {
         futures::future::try_join_all(snapshots).await?;
         self.cluster.stop();
         for node in &nodes {
-            let (smpp, gateway) = sms_settings(&self.cluster, node);
+            let (smpp, gateway) = sms_settings(&self.cluster, node, &self.smsc_address);
             node.remove_setting(&gateway);
             smpp.iter().map(String::as_str).chain(settings.iter().copied()).for_each(|line| node.add_setting(line));
             node.process.start_inside(wrapper);
@@ -219,9 +225,9 @@ fn shares(weights: &[u64], connections: u32) -> Vec<usize> {
     weights.iter().map(share).collect()
 }
 
-/// Returns the lines of a node's configuration that select SMPP, and the line that selects the HTTP gateway.
-fn sms_settings(cluster: &Cluster, node: &Node) -> ([String; 2], String) {
-    let (address, system_id) = (cluster.simulator_address(Simulator::Smpp), smpp_system_id(node.province_id()));
+/// Returns the lines of a node's configuration that select SMPP at `address`, and the line that selects the HTTP gateway.
+fn sms_settings(cluster: &Cluster, node: &Node, address: &str) -> ([String; 2], String) {
+    let system_id = smpp_system_id(node.province_id());
     let smpp = [format!("smpp.address = \"{address}\""), format!("smpp.system_id = {system_id:?}")];
     (smpp, format!("outbox.sms_url = \"{}/messages\"", cluster.sms_url()))
 }

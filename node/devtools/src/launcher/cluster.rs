@@ -356,11 +356,15 @@ impl Cluster {
         self.layout.simulator(simulator)
     }
 
-    /// Serves the simulated SPs over TLS too, and returns that base URL. Call it before [`Cluster::start`].
-    pub(crate) fn serve_sps_over_tls(&self) -> Result<String, Failure> {
-        let handle = self.threads.handle();
+    /// Serves the simulated SPs and SMSC over TLS too, and returns the SPs' base URL and the SMSC's address. Call it
+    /// before [`Cluster::start`].
+    pub(crate) fn serve_partners_over_tls(&self) -> Result<(String, String), Failure> {
+        let (handle, province) = (self.threads.handle(), self.plan.provinces[0].0);
         let _runtime = handle.enter();
-        super::partner_tls::serve(&self.dir, self.plan.provinces[0].0, self.simulators.sps.router())
+        Ok((
+            super::partner_tls::serve_sps(&self.dir, province, self.simulators.sps.router())?,
+            super::partner_tls::serve_smsc(&self.dir, province, self.simulator_address(Simulator::Smpp))?,
+        ))
     }
 
     /// Returns the base URL of the simulated SPs.

@@ -1,10 +1,12 @@
-//! The simulated SPs behind TLS, as production requires of a webhook URL.
+//! The simulated SPs and SMSC behind TLS, as in production.
 
 use std::io;
 use std::net::{SocketAddr, TcpListener};
 use std::path::Path;
 use std::sync::Arc;
 
+use axum::serve::Listener as _;
+use mpss_config::Partner;
 use mpss_domain::ProvinceId;
 use mpss_node::command_line::Failure;
 use mpss_runtime::BoxFuture;
@@ -18,13 +20,39 @@ use tokio_rustls::TlsAcceptor;
 
 use super::{config, ports};
 
-/// Serves `router` on the current runtime, makes the nodes in `dir` trust its certificate, and returns its base URL.
-pub(super) fn serve(dir: &Path, province: ProvinceId, router: axum::Router) -> Result<String, Failure> {
+/// Serves the SPs' `router` on the current runtime and returns its base URL.
+pub(super) fn serve_sps(dir: &Path, province: ProvinceId, router: axum::Router) -> Result<String, Failure> {
+    let listener = listen(dir, province, Partner::Sp)?;
+    let url = format!("https://{}", listener.1);
+    tokio::spawn(axum::serve(listener, router).into_future());
+    Ok(url)
+}
+
+/// Terminates TLS for the SMSC at `plain` on the current runtime, and returns the value for `smpp.address`.
+pub(super) fn serve_smsc(dir: &Path, province: ProvinceId, plain: SocketAddr) -> Result<String, Failure> {
+    let mut listener = listen(dir, province, Partner::Smsc)?;
+    let address = format!("tls://{}", listener.1);
+    tokio::spawn(async move {
+        loop {
+            let (mut node, _) = listener.accept().await;
+            tokio::spawn(async move {
+                let mut smsc = TcpStream::connect(plain).await?;
+                smsc.set_nodelay(true)?;
+                tokio::io::copy_bidirectional(&mut node, &mut smsc).await
+            });
+        }
+    });
+    Ok(address)
+}
+
+/// Opens a listener whose certificate the nodes in `dir` trust for `partner`.
+fn listen(dir: &Path, province: ProvinceId, partner: Partner) -> Result<Listener, Failure> {
     let (address, tls_dir, now) = (ports::free(), config::tls_dir(dir), jiff::Timestamp::now().as_second());
     let ca = ServerCa::generate(province, now)?;
     let partners = tls_dir.join("partners");
     std::fs::create_dir_all(&partners).map_err(failed)?;
-    write_public(&partners.join("sp.ca.pem"), &ca.bundle(&TlsDir::new(&tls_dir, province).read_key()?, now)?)?;
+    let bundle = ca.bundle(&TlsDir::new(&tls_dir, province).read_key()?, now)?;
+    write_public(&partners.join(format!("{}.ca.pem", partner.name())), &bundle)?;
 
     let pem = ca.issue(&[address.ip().to_string()], now)?;
     let certificate = CertificateDer::from_pem_slice(pem.as_bytes()).map_err(failed)?;
@@ -37,12 +65,11 @@ pub(super) fn serve(dir: &Path, province: ProvinceId, router: axum::Router) -> R
     let listener = TcpListener::bind(address).map_err(failed)?;
     listener.set_nonblocking(true).map_err(failed)?;
     let acceptor = Acceptor::new(tokio::net::TcpListener::from_std(listener).map_err(failed)?, handshake);
-    tokio::spawn(axum::serve(Listener(acceptor, address), router).into_future());
-    Ok(format!("https://{address}"))
+    Ok(Listener(acceptor, address))
 }
 
 fn failed(error: impl std::fmt::Display) -> Failure {
-    Failure::start(format!("the simulated SPs cannot serve TLS: {error}"))
+    Failure::start(format!("a simulated partner cannot serve TLS: {error}"))
 }
 
 struct ServerTls(TlsAcceptor);
