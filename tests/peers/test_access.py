@@ -63,7 +63,7 @@ class Sale:
     def __init__(self, demo):
         self.demo, self.owner, self.other = demo, demo.subscriber(1), demo.subscriber(2)
         self.product = demo.product("card_sale")
-        cards = [{"number": f"8000000{number}", "pin": f"12345678901{number}", "expires": "2027-12-31"} for number in (1, 2)]
+        cards = [{"number": f"8000000{number}", "pin": f"12345678901{number}", "expires": "2070-12-31"} for number in (1, 2)]
         demo.request_as("zhu", f"POST /v1/products/{self.product}/cards", {"batch_id": "b", "cards": cards})
         self.order = demo.buy(self.owner, self.product)
 

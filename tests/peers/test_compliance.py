@@ -29,7 +29,7 @@ from stdnum.cn import ric, uscc
 
 from deployment import transcript
 from support.browser import Browser
-from support.checks import TIMEOUT, expect, fen, until, yuan
+from support.checks import TIMEOUT, day_of, expect, fen, until, yuan
 from support.cluster import MEMBERS
 from support.compliance import AWAY, FIRST_DAY, HOME, ID_PREFIX, MERCHANT, MONTH, NAME, PUBLIC_URL, SOURCES, Customer, Site, UnencryptedProvince
 from support.jws import decoded, signers
@@ -650,15 +650,14 @@ def send_documents(province):
     expect("the outcomes", [code_of(response)[1] for response in responses], [*refused, "identity_service_silent", None])
 
     (agent, supervisor), request, path = province.agents, province.operator.request_ok, f"/v1/subscribers/{in_person.msisdn}"
-    # An id begins with its date.
-    answers = {"opening_month": f"{online.account[1:5]}-{online.account[5:7]}", "outlet": OUTLET}
-    request(f"POST {path}/identity-checks", agent, answers)
+    answers = lambda line: {"opening_month": f"{day_of(line.account):%Y-%m}", "outlet": OUTLET}
+    request(f"POST {path}/identity-checks", agent, answers(in_person))
     approval = f"/v1/approvals/{request(f'POST {path}/in-person-verifications', agent, document)['approval_id']}"
     bodies = [*(response.body for response in responses), request(f"GET {approval}", supervisor)]
     request(f"POST {approval}/decision", supervisor, {"approved": True})
     expect("the tier after a check in person", in_person.identity()["tier"], "full")
     # Nothing uses up this check, so a snapshot has its outlet.
-    request(f"POST /v1/subscribers/{online.msisdn}/identity-checks", agent, answers)
+    request(f"POST /v1/subscribers/{online.msisdn}/identity-checks", agent, answers(online))
     return customer, [*bodies, in_person.identity(), request(f"GET {path}/identity", supervisor)]
 
 

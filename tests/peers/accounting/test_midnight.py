@@ -7,15 +7,9 @@ from accounting.demo import D1, D2, D
 from accounting.load import delivered, purchases
 from accounting.reconciling import our_entries, sums
 from accounting.steps import nets
-from support.checks import TIMEOUT, CheckFailed, expect, until
+from support.checks import CHINA, TIMEOUT, CheckFailed, day_of, expect, until
 
-CHINA = datetime.timezone(datetime.timedelta(hours=8))
 ONE_DAY = datetime.timedelta(1)
-
-
-def day_of(an_id):
-    """Returns the date in an id, by the clock of the province that issued it."""
-    return datetime.datetime.strptime(f"{an_id[1:15]}Z", "%Y%m%d%H%M%S%z").astimezone(CHINA).date()
 
 
 def test_day_cut_under_load_puts_each_purchase_in_one_day(demo):

@@ -1,5 +1,6 @@
-"""Assertions, waiting, amounts of money, and a small HTTP server."""
+"""Assertions, waiting, amounts of money, dates, and a small HTTP server."""
 
+import datetime
 import http.server
 import json
 import ssl
@@ -9,6 +10,7 @@ import time
 
 # Timeout in seconds for anything that takes only the machine's own time. It is generous because the machine may be busy.
 TIMEOUT = 120
+CHINA = datetime.timezone(datetime.timedelta(hours=8))
 
 
 class CheckFailed(AssertionError):
@@ -36,6 +38,11 @@ def until(what, seconds, poll):
 
 def yuan(fen):
     return f"{fen // 100}.{fen % 100:02}"
+
+
+def day_of(an_id):
+    """Returns the business day on which an id was issued. The id itself has the time in UTC."""
+    return datetime.datetime.strptime(f"{an_id[1:15]}Z", "%Y%m%d%H%M%S%z").astimezone(CHINA).date()
 
 
 def fen(text):
