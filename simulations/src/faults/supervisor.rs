@@ -124,7 +124,8 @@ impl Supervisor {
     }
 
     /// Returns `true` if the machine's disk can be lost without losing committed data. This requires a leader and at
-    /// least two other machines, all of them running, caught up and with a log that is not suspect.
+    /// least two other machines, all of them running, caught up and with a log that is not suspect. One of
+    /// them must have the whole journal, which a new replica copies only after it has caught up.
     #[must_use]
     pub fn may_lose(&self, province: ProvinceId, name: &str) -> bool {
         let others: Vec<_> = self.country.names_of(province).into_iter().filter(|other| other != name).collect();
@@ -135,9 +136,13 @@ impl Supervisor {
                 && !names.iter().any(|file| file == "suspect")
                 && !self.health.lock().damaged.contains(other)
         };
+        let has_journal = |other: &String| {
+            self.country.context(other).is_some_and(|node| node.replica.journal_store().health().missing_bytes == 0)
+        };
         others.len() >= 2
             && !self.has_lost(province)
             && others.iter().all(is_healthy)
+            && others.iter().any(has_journal)
             && self.country.leader(province).is_some()
             && self.is_caught_up(province, name)
     }
