@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use crate::support::memory_group::{MemoryGroup, address};
-use crate::support::{self, admit, member, propose, until};
+use crate::support::{self, admit, member, open_account, propose, until, within};
+use mpss_cluster::journal::{RECORDS_DIR, file_name};
 use mpss_cluster::{MembershipError, Role, StartError};
 use mpss_runtime::memory::{Crash, Device};
 
@@ -70,6 +71,27 @@ async fn group_shrinks_to_two_voters_only_after_the_third_has_stopped() {
     assert!(matches!(&early, Err(MembershipError::Refused(reason)) if reason.contains("two voters")), "{early:?}");
     group.crash(leaves, Crash::Kept);
     group.replica(leader).change_voters(vec![leader, stays]).await.expect("it already depends on both");
+}
+
+#[tokio::test(start_paused = true)]
+async fn last_complete_journals_cannot_leave_a_group_without_evicted_rows() {
+    let mut group = MemoryGroup::start(3).await;
+    let leader = group.leader().await;
+    let other = leader % 3 + 1;
+    let index = propose(group.replica(leader), open_account(1)).await.index;
+    assert_eq!(group.replica(other).read_at(index, |state| state.cold_until()).await, Ok(None));
+    group.replica(other).snapshot_now().await.expect("taken");
+    group.crash(other, Crash::Kept);
+    group.devices[&other].edit(RECORDS_DIR, &file_name(0), Vec::clear);
+    // The replica follows the log, but cannot fetch records.
+    (1..=3).for_each(|node| group.network.set_deaf(&address(other), &address(node), true));
+    group.start_node(other).await.expect("starts again");
+    let index = propose(group.replica(leader), support::tick()).await.index;
+    within("the log", async { while group.replica(other).read_at(index, |_| ()).await.is_err() {} }).await;
+    assert!(group.replica(other).journal_store().health().missing_bytes > 0);
+
+    let alone = group.replica(leader).change_voters(vec![other]).await;
+    assert!(matches!(&alone, Err(MembershipError::Refused(reason)) if reason.contains("still copying")), "{alone:?}");
 }
 
 #[tokio::test(start_paused = true)]

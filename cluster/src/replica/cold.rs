@@ -102,11 +102,11 @@ impl Replica {
     }
 
     /// Refuses to remove a voter whose journal is more complete than that of at least half of the new `voters`.
-    /// Snapshots contain no cold rows, so a new replica keeps copying them long after it has caught up with the log. An
-    /// unresponsive voter can always be removed.
+    /// Snapshots contain no journal records, so a new replica keeps copying them long after it has caught up with the
+    /// log. An unresponsive voter can always be removed.
     pub(crate) async fn check_journal_retained(&self, voters: &BTreeSet<u64>) -> Result<(), MembershipError> {
         let (inner, status) = (&self.inner, self.watch().borrow().clone());
-        if status.role != Role::Leader || self.read(State::cold_until).is_none() {
+        if status.role != Role::Leader {
             return Ok(());
         }
         let mut missing = BTreeMap::from([(status.node, inner.journal_store.health().missing_bytes)]);
