@@ -134,6 +134,8 @@ async fn interrupted_membership_change_is_completed_before_next() {
     group.network.set_round_trip(Duration::ZERO);
     until(group.replica(leader), "the delayed responses", |status| status.committed == status.last_log).await;
     let leader = group.leader_among(&[leader, stays]).await;
+    // Adding a learner needs such a read, which times out while a delayed heartbeat is still in flight.
+    within("a read", async { while group.replica(leader).read_linearizable(|_| ()).await.is_err() {} }).await;
     let both = until(group.replica(leader), "both groups", |status| status.voters.len() == 4).await;
     assert!(both.learners.is_empty());
     group.start_node(5).await.expect("starts and waits");
