@@ -110,13 +110,16 @@ pub(super) fn scenario_of(mutant: &str) -> &'static str {
 pub(super) fn likely_seed(mutant: &str) -> Option<u64> {
     match mutant {
         "replacement-card-used" => Some(24),
-        "stale-row-recalled" => Some(13),
+        "torn-tail-truncated" => Some(16),
         "limit-outside-apply" => Some(11),
-        "lease-read-by-deposed-leader" => Some(7),
-        "recharge-credited-before-use" | "late-debit-revives" => Some(5),
+        "late-debit-revives" => Some(8),
+        "stale-row-recalled" => Some(7),
+        "recharge-credited-before-use" => Some(5),
         "bank-top-up-credited-early" | "isolated-leader-stays" => Some(4),
-        "leader-restored" | "timeout-treated-as-decline" => Some(3),
-        "late-upp-payment-revives" => Some(2),
+        "leader-restored" | "timeout-treated-as-decline" | "code-pays-twice" => Some(3),
+        "late-upp-payment-revives" | "lease-read-by-deposed-leader" | "proof-of-any-page" | "disk-reserve-ignored" => {
+            Some(2)
+        }
         _ => None,
     }
 }
