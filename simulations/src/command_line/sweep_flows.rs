@@ -35,17 +35,22 @@ pub(super) fn run(args: &SweepArguments) -> Result<u8, String> {
     }
     println!("{} flows, seeds {}", FLOWS.len(), args.seeds);
     let mut progress = Progress::new(args.seeds.count().saturating_mul(FLOWS.len() as u64), "runs");
-    let summaries: Vec<SweepSummary> =
-        flows.iter().map(|(flow, arguments)| sweep(flow, arguments, args, &mut progress)).collect();
+    let mut summaries = Vec::new();
+    for (flow, arguments) in &flows {
+        let summary = sweep(flow, arguments, args, &mut progress);
+        // Printed at once, because the remaining flows can take half an hour.
+        if let Some(violation) = summary.violations.first() {
+            progress.end_line();
+            print!("{}", text_output::row("FAILED", &format!("{}: {}", violation.property, violation.what)));
+            print!("{}", text_output::row("rerun", &violation.command));
+        }
+        summaries.push(summary);
+    }
     progress.end_line();
     outputs::write("--junit", args.junit.as_deref(), || junit::of_sweeps(&summaries))?;
     Printer::stdout().table(&table(&summaries));
 
     let runs = || summaries.iter().flat_map(|summary| &summary.seeds);
-    for violation in summaries.iter().filter_map(|summary| summary.violations.first()) {
-        print!("{}", text_output::row("FAILED", &format!("{}: {}", violation.property, violation.what)));
-        print!("{}", text_output::row("rerun", &violation.command));
-    }
     let failed = runs().filter(|run| run.result != RunResult::Passed).count();
     let all_hits: u64 = summaries.iter().map(hits).sum();
     println!("{} runs, {failed} failed, {all_hits} faults hit, {} s", runs().count(), progress.elapsed().as_secs());
