@@ -10,6 +10,7 @@ import collections
 import pytest
 
 from support.checks import TIMEOUT, CheckFailed, expect, until
+from support.cluster import MEMBERS
 from support.sms_day import PASSWORD, SOURCE, SmsGateway, SmsCluster, Subscriber, expect_handsets, create_products, run_day, drain
 
 SYSTEM_ID, SECRET = "mpss44", "secret08"
@@ -137,6 +138,16 @@ def test_only_the_leader_is_connected(cluster, gateway_state):
     if gateway_state["counts"]["boundAtOnceMax"] > 2:
         raise CheckFailed(f"{gateway_state['counts']['boundAtOnceMax']} connections at once")
     until("one connection is bound", TIMEOUT, lambda: cluster.gateway.state()["bound"] == 1)
+
+
+@pytest.mark.usefixtures("gateway_state")
+def test_metrics_count_one_session_on_the_leader_and_none_elsewhere(cluster):
+    def sessions(number):
+        lines = cluster.request_once(cluster.address(number), "GET", "/metrics")[1].splitlines()
+        return sum(float(line.split()[-1]) for line in lines if line.startswith("mpss_smsc_binds"))
+
+    running = [number for number in MEMBERS if number in cluster.processes]
+    until("only the leader counts a session", TIMEOUT, lambda: {number: count for number in running if (count := sessions(number))} == {cluster.leader(): 1})
 
 
 def test_every_delivered_sms_in_the_audit_arrives_exactly_once(cluster, subscribers, failing, gateway_state):
