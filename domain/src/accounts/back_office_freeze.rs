@@ -2,7 +2,7 @@
 //! and the password cannot lift it, because the thief of a phone may know the password.
 
 use crate::accounts::{AccountStatus, freeze_account, open_account};
-use crate::base::ids::{AccountId, Msisdn};
+use crate::base::ids::AccountId;
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
@@ -52,68 +52,18 @@ pub struct UnfreezeByBackOffice {
 /// Lifts a back-office freeze.
 ///
 /// # Errors
-/// In this order: [`Refusal::AccountNotFound`]; [`Refusal::AccountNotFrozen`], also if the subscriber froze it;
-/// [`Refusal::FrozenByBackOffice`] if a compliance officer froze it.
+/// In this order: [`Refusal::AccountNotFound`]; [`Refusal::AccountNotFrozen`], also if the subscriber froze it.
 pub(crate) fn unfreeze_by_back_office(
     state: &mut State,
     &UnfreezeByBackOffice { account: id }: &UnfreezeByBackOffice,
 ) -> Result<Outcome, Refusal> {
     state.account(id).ok_or(Refusal::AccountNotFound)?;
     state.accounts.back_office_freezes.get(&id).ok_or(Refusal::AccountNotFrozen)?;
-    if is_frozen_for_compliance(state, id) {
-        return Err(Refusal::FrozenByBackOffice);
-    }
 
     // All checks have passed; nothing below may fail.
     freeze_account::unfreeze(state, id);
     state.entry.record_initiator(ManualChange::Unfrozen(id), &state.entry.actor_name(), "");
     Ok(open_account::view_of(state, id, Money::ZERO))
-}
-
-/// The party that is shown for a compliance officer's freeze. No actor has this name, because it contains a space. If
-/// the back office had already frozen the account, a comma and the name of that actor follow.
-pub const COMPLIANCE_OFFICE: &str = "compliance office";
-
-/// Returns `true` if a compliance officer has frozen the account.
-pub(crate) fn is_frozen_for_compliance(state: &State, id: AccountId) -> bool {
-    state.accounts.back_office_freezes.get(&id).is_some_and(|by| by.starts_with(COMPLIANCE_OFFICE))
-}
-
-/// Returns `true` if a compliance officer has frozen an account of the subscriber, or of another number of that person.
-pub(crate) fn is_customer_frozen_for_compliance(state: &State, msisdn: Msisdn) -> bool {
-    let numbers = state.person_of(msisdn).map_or_else(|| vec![msisdn], |person| state.numbers_of(person));
-    let subscribers = numbers.into_iter().filter_map(|number| state.subscriber(number));
-    subscribers.flat_map(|row| row.accounts).flatten().any(|id| is_frozen_for_compliance(state, id))
-}
-
-/// Returns `true` if the account is active, or frozen by another party than a compliance officer.
-pub(crate) fn can_freeze_for_compliance(state: &State, id: AccountId) -> bool {
-    let status = state.account(id).map(|row| row.status);
-    matches!(status, Some(AccountStatus::Active | AccountStatus::Frozen { .. })) && !is_frozen_for_compliance(state, id)
-}
-
-/// Freezes an account for which [`can_freeze_for_compliance`] holds, until [`unfreeze_for_compliance`]. The subscriber
-/// gets the same SMS as for any other freeze.
-pub(crate) fn freeze_for_compliance(state: &mut State, id: AccountId) {
-    let earlier = state.accounts.back_office_freezes.get(&id);
-    let by = earlier.map_or_else(|| COMPLIANCE_OFFICE.to_owned(), |earlier| format!("{COMPLIANCE_OFFICE}, {earlier}"));
-    freeze_account::clear_freeze(state, id);
-    freeze_account::freeze(state, id, None).expect("the account is active");
-    state.entry.digest.feed(&(id, &by));
-    state.accounts.back_office_freezes.insert(id, by);
-    state.entry.record_initiator(ManualChange::Frozen(id), COMPLIANCE_OFFICE, "");
-}
-
-/// Lifts a compliance officer's freeze. An earlier freeze by the back office remains, without its end date.
-pub(crate) fn unfreeze_for_compliance(state: &mut State, id: AccountId) {
-    let by = state.accounts.back_office_freezes.get(&id);
-    if let Some(earlier) = by.and_then(|by| by.split_once(", ")).map(|(_, earlier)| earlier.to_owned()) {
-        state.entry.digest.feed(&(id, &earlier));
-        state.accounts.back_office_freezes.insert(id, earlier);
-    } else {
-        freeze_account::unfreeze(state, id);
-        state.entry.record_initiator(ManualChange::Unfrozen(id), COMPLIANCE_OFFICE, "");
-    }
 }
 
 /// Checks that every account with a back-office freeze is frozen.

@@ -11,7 +11,7 @@ use crate::accounting::events as accounting;
 use crate::accounts::movement::{Movement, OpenOrders, Step};
 use crate::accounts::password::PasswordCheck;
 use crate::accounts::{AccountKind, AccountSelector, AccountStatus};
-use crate::accounts::{back_office_freeze, closing_refund, default_account, movement, open_account, password_check};
+use crate::accounts::{closing_refund, default_account, movement, open_account, password_check};
 use crate::base::billed_number::BilledNumber;
 use crate::base::ids::{AccountId, Msisdn};
 use crate::base::money::Money;
@@ -40,8 +40,7 @@ pub struct CloseAccount {
 /// Closes an account, and pays out its balance.
 ///
 /// # Errors
-/// Checks in this order: account, password, status (a closed account is accepted if money was returned to it, unless
-/// a compliance officer has frozen the customer's accounts), loss report or recent reset, a company's coverage if this
+/// Checks in this order: account, password, status (a closed account is accepted if money was returned to it), loss report or recent reset, a company's coverage if this
 /// is the last account, open orders; for a balance, the blocklist;
 /// for one that needs a closing refund, [`Refusal::BalanceRemains`]
 /// or, at an agent, [`Refusal::BalanceNotCash`] if it has no destination,
@@ -58,10 +57,6 @@ pub(crate) fn close_account(
     let closed_before = account.status == AccountStatus::Closed;
     if !(closed_before && balance.is_positive()) {
         account.check_active()?;
-    }
-    // A closed account cannot be frozen, so its balance waits while the customer's other accounts are.
-    if closed_before && back_office_freeze::is_customer_frozen_for_compliance(state, msisdn) {
-        return Err(Refusal::AccountFrozen);
     }
     guards::check_unrestricted(state, msisdn)?;
     if !closed_before && is_last_open(state, id, msisdn) {

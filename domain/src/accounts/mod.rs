@@ -22,7 +22,6 @@ pub(crate) mod sign_out;
 pub mod transfer;
 pub(crate) mod transfer_money;
 
-pub use back_office_freeze::COMPLIANCE_OFFICE;
 use serde::{Deserialize, Serialize};
 
 use crate::accounts::closing_refund::ClosingRefunds;

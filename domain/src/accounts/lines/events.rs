@@ -7,8 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::accounts::lines::{FormerOwner, Line};
 use crate::accounts::{
-    Account, AccountKind, AccountStatus, Subscriber, attempts, back_office_freeze, freeze_account, movement,
-    opening_code,
+    Account, AccountKind, AccountStatus, Subscriber, attempts, freeze_account, movement, opening_code,
 };
 use crate::base::ids::{AccountId, Msisdn};
 use crate::base::money::Money;
@@ -125,9 +124,6 @@ fn terminate(state: &mut State, msisdn: Msisdn, sequence: u64) {
     if let Some((former, wallet)) = end_ownership(state, msisdn, sequence) {
         automatic_limits::hooks::leave_number(state, msisdn, None);
         blocklist::hooks::follow_wallet(state, &former, wallet);
-        if back_office_freeze::is_frozen_for_compliance(state, wallet) {
-            blocklist::change::hold_wallet(state, msisdn, wallet);
-        }
         close(state, wallet);
         step_up::hooks::leave_number(state, msisdn, None);
         persons::rows::on_owner_left(state, &former);
@@ -189,7 +185,7 @@ fn end_ownership(state: &mut State, msisdn: Msisdn, sequence: u64) -> Option<(Su
         close(state, account);
         last_account = last_account.max(account);
     }
-    let owner = FormerOwner { until: state.now, wallet, last_account };
+    let owner = FormerOwner { until: state.now, customer: subscriber.customer_code, wallet, last_account };
     let line = line_mut(state, msisdn);
     line.former_owners.push(owner);
     (line.password_version, line.moved_password) = (subscriber.credential.session_version(), None);

@@ -9,7 +9,7 @@ mod queries;
 
 use serde::{Deserialize, Serialize};
 
-use crate::base::ids::{AccountId, Msisdn};
+use crate::base::ids::{AccountId, CustomerCode, Msisdn};
 use crate::base::time::LogTime;
 
 /// The history of a number. Only a number that has had a line event has one.
@@ -40,6 +40,8 @@ pub(crate) struct Line {
 pub struct FormerOwner {
     /// Log time at which the ownership ended.
     pub until: LogTime,
+    /// The owner's customer code at that time.
+    pub customer: CustomerCode,
     /// The stored-value account that holds the balance and receives late prizes and corrections.
     pub wallet: AccountId,
     /// The owner's newest account.

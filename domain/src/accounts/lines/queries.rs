@@ -1,7 +1,7 @@
 //! Queries that distinguish the current owner of a number from its former owners.
 
 use crate::accounts::lines::FormerOwner;
-use crate::base::ids::{AccountId, IssuedId, Msisdn};
+use crate::base::ids::{AccountId, CustomerCode, IssuedId, Msisdn};
 use crate::base::time::LogTime;
 use crate::state::State;
 
@@ -26,6 +26,17 @@ impl State {
         let arrival = line.moved_wallets.iter().rfind(|(wallet, _)| *wallet == account);
         let earlier = arrival.map_or(0, |(_, owners)| *owners as usize);
         line.former_owners.iter().skip(earlier).find(|owner| account <= owner.last_account)
+    }
+
+    /// Returns the customer code of an account's owner, who may have left the account's number.
+    #[must_use]
+    pub fn customer_of(&self, account: AccountId) -> Option<CustomerCode> {
+        match self.former_owner_of(account) {
+            // The wallet follows its owner to a new number, where the code may change.
+            Some(owner) if owner.wallet != account => self.customer_of(owner.wallet),
+            Some(owner) => Some(owner.customer),
+            None => Some(self.subscriber(self.account(account)?.msisdn)?.customer_code),
+        }
     }
 
     /// Returns the former owner who had the number when `id` was issued, or `None` if the current owner had it.

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::base::ids::{AccountId, Msisdn, WorkOrderId};
+use crate::base::ids::WorkOrderId;
 use crate::base::refusal::Refusal;
 use crate::compliance::blocklist::{
     BlocklistDecision, BlocklistEntry, BlocklistMode, BlocklistStatus, BlocklistTarget, DAYS_MAX, PER_PARTY_MAX, Party,
@@ -117,16 +117,8 @@ pub(crate) fn add_entry(state: &mut State, command: &AddBlocklistEntry) -> Resul
     Ok(Outcome::Done)
 }
 
-/// Replaces a compliance officer's freeze of a wallet whose line has ended. Customer service could otherwise pay out
-/// the frozen balance as a claim. The entry does not apply to the number's next owner.
-pub(crate) fn hold_wallet(state: &mut State, msisdn: Msisdn, wallet: AccountId) {
-    let reason = format!("销号时账户 {wallet} 处于冻结状态 / The account was frozen when its line ended");
-    let (target, mode) = (BlocklistTarget::Number(msisdn), BlocklistMode::Debit);
-    insert(state, &AddBlocklistEntry { target, mode, days: DAYS_MAX, reason, case: None }, Party::Wallet(wallet), None);
-}
-
 /// Stores an entry that applies to `party`, and returns its number.
-fn insert(state: &mut State, command: &AddBlocklistEntry, party: Party, last_four: Option<String>) -> u64 {
+pub(super) fn insert(state: &mut State, command: &AddBlocklistEntry, party: Party, last_four: Option<String>) -> u64 {
     let &AddBlocklistEntry { target, mode, days, ref reason, case } = command;
     let (number, until) = (state.compliance.blocklist.last + 1, state.now.plus_ms(u64::from(days) * DAY_MS));
     let added = decision(state, reason);
@@ -137,6 +129,7 @@ fn insert(state: &mut State, command: &AddBlocklistEntry, party: Party, last_fou
         mode,
         until,
         case,
+        is_freeze: matches!(party, Party::Customer(_)),
         added,
         removed: None,
         parties: Vec::new(),

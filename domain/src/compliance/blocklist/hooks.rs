@@ -1,7 +1,7 @@
 //! The checks and alerts of the blocklist, for the rules that move money.
 
 use crate::accounts::Subscriber;
-use crate::base::ids::{AccountId, Msisdn, SpId};
+use crate::base::ids::{AccountId, CustomerCode, Msisdn, SpId};
 use crate::base::refusal::Refusal;
 use crate::compliance::blocklist::{BlocklistMode, Flow, Party, queries};
 use crate::compliance::debit_facts::DebitFacts;
@@ -76,6 +76,11 @@ pub(crate) fn follow_wallet(state: &mut State, former: &Subscriber, wallet: Acco
     let mut parties = vec![Party::Number(former.msisdn)];
     parties.extend(state.person_by_code(former.customer_code).map(Party::Person));
     follow(state, &parties, Party::Wallet(wallet));
+}
+
+/// Extends the entries of a customer to the code that a verification or an erasure gives one of the numbers.
+pub(crate) fn follow_code(state: &mut State, old: CustomerCode, new: CustomerCode) {
+    follow(state, &[Party::Customer(old)], Party::Customer(new));
 }
 
 fn follow(state: &mut State, from: &[Party], to: Party) {

@@ -12,6 +12,7 @@
 
 pub(crate) mod change;
 pub(crate) mod check;
+pub(crate) mod freeze;
 pub(crate) mod hooks;
 mod queries;
 
@@ -116,6 +117,8 @@ enum Party {
     Sp(SpId),
     /// The wallet that a listed subscriber has left behind at the end of the line.
     Wallet(AccountId),
+    /// A frozen customer, verified or not. The code follows a change of number, and the next owner gets another.
+    Customer(CustomerCode),
 }
 
 impl Party {
@@ -135,7 +138,7 @@ pub struct BlocklistDecision {
     pub reason: String,
     /// The maker's name.
     pub maker: String,
-    /// The checker's name; `None` if the node itself has issued the command.
+    /// The checker's name; `None` for a freeze, or if the node itself has issued the command.
     pub checker: Option<String>,
 }
 
@@ -154,6 +157,8 @@ pub struct BlocklistEntry {
     pub until: LogTime,
     /// The risk case that has led to the entry.
     pub case: Option<WorkOrderId>,
+    /// Whether the entry is a compliance officer's freeze (冻结) of the subject of that case.
+    pub is_freeze: bool,
     /// The addition.
     pub added: BlocklistDecision,
     /// The removal before `until`.

@@ -1,7 +1,7 @@
 //! Queries about the blocklist.
 
 use crate::accounting::counterparty::Counterparty;
-use crate::base::ids::{AccountId, Msisdn, SpId};
+use crate::base::ids::{AccountId, CustomerCode, Msisdn, SpId};
 use crate::compliance::blocklist::{BlocklistEntry, BlocklistMode, BlocklistTarget, Flow, Party};
 use crate::rails::funding::FundingSource;
 use crate::staff::{Permission, Principal};
@@ -101,10 +101,13 @@ pub(super) fn party_of(state: &State, target: BlocklistTarget) -> Option<Party> 
 
 /// Returns the keys of the entries that apply to an account. The entries of a number do not apply to its former owners.
 pub(super) fn parties_of(state: &State, account: AccountId) -> Vec<Party> {
-    if let Some(owner) = state.former_owner_of(account) {
-        return vec![Party::Wallet(owner.wallet)];
-    }
-    let Some(msisdn) = state.account(account).map(|account| account.msisdn) else { return Vec::new() };
-    let others = [state.person_of(msisdn).map(Party::Person), party_of(state, BlocklistTarget::Card(account))];
-    std::iter::once(Party::Number(msisdn)).chain(others.into_iter().flatten()).collect()
+    let Some((row, code)) = state.account(account).zip(state.customer_of(account)) else { return Vec::new() };
+    let line = state.former_owner_of(account).map_or(Party::Number(row.msisdn), |owner| Party::Wallet(owner.wallet));
+    let card = party_of(state, BlocklistTarget::Card(account));
+    std::iter::once(line).chain(parties_of_customer(state, code)).chain(card).collect()
+}
+
+/// Returns the keys of the entries that apply to all accounts of a customer.
+pub(super) fn parties_of_customer(state: &State, code: CustomerCode) -> impl Iterator<Item = Party> + use<> {
+    std::iter::once(Party::Customer(code)).chain(state.person_by_code(code).map(Party::Person))
 }

@@ -7,6 +7,7 @@ use crate::accounts::{AccountStatus, Subscriber, Tier, movement};
 use crate::base::ids::{AccountId, ClosingRefundId, CustomerCode, Msisdn};
 use crate::base::money::Money;
 use crate::base::time::BusinessDay;
+use crate::compliance::blocklist;
 use crate::compliance::persons::{Person, PersonPolicy};
 use crate::fulfilment::lottery::awards::credit;
 use crate::sms::identity::IdentitySms;
@@ -128,6 +129,7 @@ pub(super) fn set_code(state: &mut State, msisdn: Msisdn, code: CustomerCode) {
     let own: Vec<ClosingRefundId> = own.map(|row| row.id).collect();
     let subscriber = state.accounts.subscribers.get_mut(&msisdn).expect("the caller has found the subscriber");
     let old = std::mem::replace(&mut subscriber.customer_code, code);
+    blocklist::hooks::follow_code(state, old, code);
     for id in own {
         state.accounts.closing_refunds.reassign(id, old, code);
     }

@@ -3,9 +3,9 @@
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use crate::accounts::back_office_freeze;
-use crate::base::ids::{AccountId, WorkOrderId};
+use crate::base::ids::WorkOrderId;
 use crate::base::refusal::Refusal;
+use crate::compliance::blocklist::freeze;
 use crate::compliance::merchants::grade;
 use crate::compliance::risk::{CaseAction, CaseStatus, RiskCase, RiskSubject, open};
 use crate::sps::admit::{self, SetSpSuspended};
@@ -25,7 +25,7 @@ pub enum CaseChange {
     Confirm,
     /// Ends an open or confirmed case as reported, with the regulator's receipt number. Needs a checker.
     Report(String),
-    /// Freezes all accounts of the subject.
+    /// Freezes the subject with a blocklist entry.
     Freeze,
     /// Lifts that freeze. Needs a checker.
     Unfreeze,
@@ -84,15 +84,11 @@ pub(crate) fn change_risk_case(state: &mut State, command: &ChangeRiskCase) -> R
             return Ok(decide(state, case, CaseStatus::Reported, text));
         }
         CaseChange::Freeze => {
-            for account in accounts(state, &case, back_office_freeze::can_freeze_for_compliance) {
-                back_office_freeze::freeze_for_compliance(state, account);
-            }
+            freeze::freeze(state, &case);
             CaseAction::Frozen
         }
         CaseChange::Unfreeze => {
-            for account in accounts(state, &case, back_office_freeze::is_frozen_for_compliance) {
-                back_office_freeze::unfreeze_for_compliance(state, account);
-            }
+            freeze::unfreeze(state, &case);
             CaseAction::Unfrozen
         }
         CaseChange::Suspend => {
@@ -109,12 +105,6 @@ pub(crate) fn change_risk_case(state: &mut State, command: &ChangeRiskCase) -> R
     open::note_action(state, id, action);
     automatic::add_reason(state, id, text);
     Ok(Outcome::Done)
-}
-
-/// Returns the accounts of a case's subject for which `is_wanted` holds.
-fn accounts(state: &State, case: &RiskCase, is_wanted: fn(&State, AccountId) -> bool) -> Vec<AccountId> {
-    let subscribers = state.risk_numbers(case).into_iter().filter_map(|msisdn| state.subscriber(msisdn));
-    subscribers.flat_map(|row| row.accounts).flatten().filter(|id| is_wanted(state, *id)).collect()
 }
 
 /// Replaces the periods in which a case's subject is ignored from now on.
@@ -179,8 +169,8 @@ impl State {
             return Err(Refusal::RiskCaseDecided);
         }
         let is_applicable = match *change {
-            CaseChange::Freeze => !accounts(self, case, back_office_freeze::can_freeze_for_compliance).is_empty(),
-            CaseChange::Unfreeze => !accounts(self, case, back_office_freeze::is_frozen_for_compliance).is_empty(),
+            CaseChange::Freeze => freeze::active(self, case).is_some_and(|entries| entries.is_empty()),
+            CaseChange::Unfreeze => freeze::active(self, case).is_some_and(|entries| !entries.is_empty()),
             CaseChange::Suspend => {
                 matches!(case.subject, RiskSubject::Sp(sp) if self.sp(sp).is_some_and(|sp| !sp.suspended))
             }

@@ -9,7 +9,6 @@ use mpss_api_types::support::subscriber_view::{
     SubscriberPurchases,
 };
 use mpss_api_types::support::why::{Explanation, explain_order};
-use mpss_domain::accounts::COMPLIANCE_OFFICE;
 use mpss_domain::staff::Permission;
 use mpss_domain::{LogTime, Msisdn};
 use mpss_portal_compliance::{decision_facts, subscriber_sections};
@@ -261,13 +260,6 @@ fn add_explanation(
 
 /// Says which party has frozen an account, and until when.
 fn freeze(lang: Lang, account: &AccountOverview) -> Option<String> {
-    if account.frozen_by_name.as_deref().is_some_and(|name| name.starts_with(COMPLIANCE_OFFICE)) {
-        let text = lang.t(
-            "合规冻结，只能由合规专员解冻；请勿向用户透露",
-            "Frozen by the compliance office, and only it can undo this. Do not tell the subscriber",
-        );
-        return Some(text.to_owned());
-    }
     let name = account.frozen_by_name.as_deref().map_or_else(String::new, |name| format!(" ({name})"));
     let by = match account.frozen_by.as_deref()? {
         "subscriber" => {
