@@ -50,10 +50,10 @@ pub use accounts::{Account, AccountKind, AccountSelector, AccountStatus, Subscri
 pub use base::bank_name::BankName;
 pub use base::hidden_reason::HiddenReason;
 pub use base::ids::{
-    AccountId, AdjustmentId, AnyId, ApprovalId, AwardId, BindingId, BindingRequestId, CallId, ClosingRefundId,
-    CorporateId, CustomerCode, DifferenceId, DisputeId, EffectId, LayoutName, Msisdn, OrderId, PayerId, PaymentId,
-    PayoutFileId, ProductId, ProductReference, ProvinceId, RailName, RecordPosition, RefundId, ReversalId, RunId,
-    SettlementId, SpApplicationId, SpId, TopUpId, TransferId, UppNumber, WorkOrderId, half_width, without_grouping,
+    AccountId, AdjustmentId, AnyId, ApprovalId, AwardId, BindingId, BindingRequestId, CallId, CorporateId,
+    CustomerCode, DifferenceId, DisputeId, EffectId, LayoutName, Msisdn, OrderId, PayerId, PaymentId, PayoutFileId,
+    ProductId, ProductReference, ProvinceId, RailName, RecordPosition, RefundId, ReversalId, RunId, SettlementId,
+    SpApplicationId, SpId, TopUpId, TransferId, UppNumber, WithdrawalId, WorkOrderId, half_width, without_grouping,
 };
 pub use base::money::Money;
 pub use base::month::Month;

@@ -10,8 +10,8 @@ use crate::accounting::notes::Note;
 use crate::accounting::settlement::expected;
 use crate::accounts::transfer::Transfer;
 use crate::base::ids::{
-    AccountId, AnyId, AwardId, CallId, ClosingRefundId, IssuedId, Msisdn, PaymentId, ProvinceId, RailName, SpId,
-    TopUpId, TransferId,
+    AccountId, AnyId, AwardId, CallId, IssuedId, Msisdn, PaymentId, ProvinceId, RailName, SpId, TopUpId, TransferId,
+    WithdrawalId,
 };
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
@@ -376,15 +376,15 @@ pub(crate) fn cash_paid(state: &mut State, account: AccountId, msisdn: Msisdn, a
 }
 
 /// Records the debit of a closed wallet whose balance `call` credits to a bank card or a phone bill.
-pub(crate) fn closing_refund_started(state: &mut State, id: ClosingRefundId, call: CallId) {
+pub(crate) fn withdrawal_started(state: &mut State, id: WithdrawalId, call: CallId) {
     cdrs::charge(state, |state| {
         let call = state.call(call).expect("the call has just been added");
         cdrs::plain(state, CdrKind::PayOut, call.msisdn, call.amount).about(id).via_call(call)
     });
 }
 
-/// Records that a closing refund was not credited, and is in the closed wallet again.
-pub(crate) fn closing_refund_returned(state: &mut State, id: ClosingRefundId, wallet: AccountId, amount: Money) {
+/// Records that a withdrawal was not credited, and is in the closed wallet again.
+pub(crate) fn withdrawal_returned(state: &mut State, id: WithdrawalId, wallet: AccountId, amount: Money) {
     cdrs::charge(state, |state| {
         let msisdn = state.account(wallet).expect("an account is never removed").msisdn;
         let record = cdrs::plain(state, CdrKind::CorrectionCredit, msisdn, amount).about(id);

@@ -5,13 +5,13 @@
 //! account again pays it out. So no refund is lost, and an account need not stay open for one.
 //!
 //! An agent pays out only the cash share (`cash.rs`), and moves the rest of a closed account to the wallet that the
-//! subscriber has opened since. Any other balance goes to the bank card or the phone bill (`closing_refund/`).
+//! subscriber has opened since. Any other balance goes to the bank card or the phone bill (`withdrawal/`).
 
 use crate::accounting::events as accounting;
 use crate::accounts::movement::{Movement, OpenOrders, Step};
 use crate::accounts::password::PasswordCheck;
 use crate::accounts::{AccountKind, AccountSelector, AccountStatus};
-use crate::accounts::{closing_refund, default_account, movement, open_account, password_check};
+use crate::accounts::{default_account, movement, open_account, password_check, withdrawal};
 use crate::base::billed_number::BilledNumber;
 use crate::base::ids::{AccountId, Msisdn};
 use crate::base::money::Money;
@@ -74,7 +74,7 @@ pub(crate) fn close_account(
     let destination = if rest.is_positive() && successor.is_none() {
         let refusal = if pay_out_agent.is_some() { Refusal::BalanceNotCash } else { Refusal::BalanceRemains };
         let destination = state.closing_refund_destination(msisdn).ok_or(refusal)?;
-        closing_refund::credit::check_limit(state, msisdn, rest)?;
+        withdrawal::credit::check_limit(state, msisdn, rest)?;
         Some(destination)
     } else {
         None
@@ -107,7 +107,7 @@ pub(crate) fn close_account(
     sms::notify::notify(state, msisdn, SmsContent::AccountClosed { kind, paid_out: cash });
     default_account::replace_if_closed(state, msisdn);
     if let Some(destination) = destination {
-        closing_refund::credit::start(state, id, destination, rest);
+        withdrawal::credit::start(state, id, destination, rest);
     }
     Ok(open_account::view_of(state, id, cash))
 }

@@ -6,7 +6,6 @@ pub(crate) mod cash;
 pub(crate) mod cash_top_up;
 pub(crate) mod change_account;
 pub(crate) mod close_account;
-pub mod closing_refund;
 pub(crate) mod default_account;
 pub(crate) mod freeze_account;
 pub mod lines;
@@ -21,14 +20,15 @@ pub(crate) mod real_name;
 pub(crate) mod sign_out;
 pub mod transfer;
 pub(crate) mod transfer_money;
+pub mod withdrawal;
 
 use serde::{Deserialize, Serialize};
 
-use crate::accounts::closing_refund::ClosingRefunds;
 use crate::accounts::lines::Line;
 use crate::accounts::password::Credential;
 use crate::accounts::transfer::IncomingTransfer;
 use crate::accounts::transfer::Transfer;
+use crate::accounts::withdrawal::Withdrawals;
 use crate::base::ids::TransferId;
 use crate::base::ids::{AccountId, CustomerCode, Msisdn, RecordPosition};
 use crate::base::money::Money;
@@ -57,7 +57,7 @@ pub(crate) struct AccountRows {
     pub(crate) cash_spent: Table<AccountId, Money, 64>,
     /// Accounts frozen by the bank or customer service, with the name of the party that froze each.
     pub(crate) back_office_freezes: Table<AccountId, String, 32>,
-    pub(crate) closing_refunds: ClosingRefunds,
+    pub(crate) withdrawals: Withdrawals,
 }
 
 /// A kind of attempt that is limited per phone number and business day.

@@ -553,8 +553,8 @@ issued_ids! {
     SettlementId 'N' "a settlement id looks like N20260101120000000-44-00001";
     /// A payout instruction file for the bank.
     PayoutFileId 'I' "a payout file id looks like I20260101120000000-44-00001";
-    /// A closing refund; issued by the home province.
-    ClosingRefundId 'Z' "a closing refund id looks like Z20260101120000000-44-00001";
+    /// A withdrawal; issued by the home province.
+    WithdrawalId 'Z' "a withdrawal id looks like Z20260101120000000-44-00001";
     /// A work order (工单); issued by the province that stores it.
     WorkOrderId 'K' "a work order id looks like K20260101120000000-44-00001";
     /// A dispute (争议) about an order; issued by the serving province.

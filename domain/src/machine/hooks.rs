@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::accounting;
-use crate::accounts::{back_office_freeze, cash, closing_refund, default_account, freeze_account};
+use crate::accounts::{back_office_freeze, cash, default_account, freeze_account, withdrawal};
 use crate::base::ids::AccountId;
 use crate::base::time::LogTime;
 use crate::cold;
@@ -115,8 +115,8 @@ pub(crate) const MODULE_HOOKS: &[ModuleHooks] = &[
     ModuleHooks { check: |state, _| default_account::check_defaults(state), ..NO_HOOKS },
     ModuleHooks { check: |state, _| crate::corporate::customer_check::check_customers(state), ..NO_HOOKS },
     ModuleHooks {
-        check: |state, _| closing_refund::check::check_closing_refunds(state),
-        prune: closing_refund::credit::prune_closing_refunds,
+        check: |state, _| withdrawal::check::check_withdrawals(state),
+        prune: withdrawal::credit::prune_withdrawals,
         ..NO_HOOKS
     },
     ModuleHooks { check: |state, _| crate::support::recovery::check::check_recovery(state), ..NO_HOOKS },

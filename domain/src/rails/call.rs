@@ -15,8 +15,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::base::billed_number::BilledNumber;
 use crate::base::ids::{
-    AccountId, AwardId, CallId, ClosingRefundId, CorporateId, DifferenceId, EffectId, IssuedId, Msisdn, PayerId,
-    PaymentId, RailName, RefundId, SettlementId, TopUpId, TransferId,
+    AccountId, AwardId, CallId, CorporateId, DifferenceId, EffectId, IssuedId, Msisdn, PayerId, PaymentId, RailName,
+    RefundId, SettlementId, TopUpId, TransferId, WithdrawalId,
 };
 use crate::base::money::Money;
 use crate::base::month::Month;
@@ -107,7 +107,7 @@ pub enum Subject {
     /// The payout of a settlement.
     Payout(SettlementId),
     /// The balance of a closed wallet.
-    ClosingRefund(ClosingRefundId),
+    Withdrawal(WithdrawalId),
     /// A sweep of a wallet's balance to the UPP, or the sweep from the UPP that funds this transfer.
     Sweep(TransferId),
     /// The direct-debit mandate of a corporate customer.

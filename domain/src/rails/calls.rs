@@ -43,7 +43,7 @@ subject_rows! {
     Subject::BankTopUp(id) => rails.bank_top_ups.rows[id], |state, id| state.bank_top_up(id).map(|row| (row.msisdn, row.bank));
     Subject::AdjustmentRefund(id) => accounting.balancing.differences[id], |state, id| state.difference(id)?.case.as_ref().map(|case| (case.call.msisdn, case.call.account));
     Subject::Payout(id) => accounting.settlements.rows[id], |_, _| Some(without_account(None));
-    Subject::ClosingRefund(id) => accounts.closing_refunds.rows[id], |state, id| state.closing_refund(id).map(|row| (row.msisdn, row.destination));
+    Subject::Withdrawal(id) => accounts.withdrawals.rows[id], |state, id| state.withdrawal(id).map(|row| (row.msisdn, row.destination));
     Subject::Sweep(id) => rails.sweeps.rows[id], |state, id| state.account(state.rails.sweeps.rows.get(&id)?.account).map(|row| (row.msisdn, row.id));
     Subject::Mandate(id) => corporate.customers.rows[id], |_, _| Some(without_account(None));
     Subject::Collection(id) => corporate.payers.collections[id], |_, _| Some(without_account(None));

@@ -4,7 +4,7 @@
 //! variant of [`Subject`], an entry here, and an entry in `calls.rs` that names its table.
 
 use crate::accounting::balancing::refunds;
-use crate::accounts::closing_refund;
+use crate::accounts::withdrawal;
 use crate::base::ids::CallId;
 use crate::corporate::{bill_credit, collect, mandate_calls, prepay};
 use crate::fulfilment::lottery::awards::credit;
@@ -47,7 +47,7 @@ subjects! {
     Subject::BankTopUp(id) => id: bank_top_up::request::approved, bank_top_up::request::failed, bank_top_up::request::abandoned;
     Subject::AdjustmentRefund(id) => id: refunds::approved, refunds::failed, never_abandoned;
     Subject::Payout(id) => id: already_handled, already_handled, never_abandoned;
-    Subject::ClosingRefund(id) => id: closing_refund::credit::credited, closing_refund::credit::not_credited, never_abandoned;
+    Subject::Withdrawal(id) => id: withdrawal::credit::credited, withdrawal::credit::not_credited, never_abandoned;
     Subject::Sweep(id) => id: upp_wallet::outcomes::approved, upp_wallet::outcomes::failed, upp_wallet::outcomes::abandoned;
     Subject::Mandate(id) => id: mandate_calls::approved, mandate_calls::failed, never_abandoned;
     Subject::Collection(id) => id: collect::approved, collect::failed, collect::abandoned;

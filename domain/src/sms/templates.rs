@@ -3,7 +3,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::accounts::closing_refund::ClosingRefundStatus;
+use crate::accounts::withdrawal::WithdrawalStatus;
 use crate::accounts::{AccountKind, Language, Tier};
 use crate::base::ids::{Msisdn, OrderId, TrackingNumber, TransferId};
 use crate::base::money::Money;
@@ -180,15 +180,15 @@ impl SmsContent {
             Self::DefaultAccountChanged { kind } => {
                 format!("您的默认付款账户已设为{}，未指定账户的支付将从该账户扣款。", kind_zh(*kind))
             }
-            Self::ClosingRefund { amount, kind, status } => {
+            Self::Withdrawal { amount, kind, status } => {
                 let kind = kind_zh(*kind);
                 match status {
-                    ClosingRefundStatus::Paying => format!("销户余额{amount}元正在退往您的{kind}，到账后另行通知。"),
-                    ClosingRefundStatus::Paid => format!("销户余额{amount}元已退至您的{kind}。"),
-                    ClosingRefundStatus::InDoubt => {
+                    WithdrawalStatus::Paying => format!("销户余额{amount}元正在退往您的{kind}，到账后另行通知。"),
+                    WithdrawalStatus::Paid => format!("销户余额{amount}元已退至您的{kind}。"),
+                    WithdrawalStatus::InDoubt => {
                         format!("销户余额{amount}元退往您的{kind}的结果尚未确认，对账后另行通知，无需重复办理。")
                     }
-                    ClosingRefundStatus::Returned => {
+                    WithdrawalStatus::Returned => {
                         format!(
                             "销户余额{amount}元未能退至您的{kind}，仍保留在已注销的钱包中。请再次办理销户以重新退款。"
                         )
@@ -396,15 +396,15 @@ impl SmsContent {
             Self::DefaultAccountChanged { kind } => {
                 format!("Your {} is now your default account: it pays unless you choose another.", kind_en(*kind))
             }
-            Self::ClosingRefund { amount, kind, status } => {
+            Self::Withdrawal { amount, kind, status } => {
                 let (balance, kind) = (format!("The {amount} yuan left in your closed wallet"), kind_en(*kind));
                 match status {
-                    ClosingRefundStatus::Paying => format!("{balance} is being paid to your {kind}."),
-                    ClosingRefundStatus::Paid => format!("{balance} was paid to your {kind}."),
-                    ClosingRefundStatus::InDoubt => {
+                    WithdrawalStatus::Paying => format!("{balance} is being paid to your {kind}."),
+                    WithdrawalStatus::Paid => format!("{balance} was paid to your {kind}."),
+                    WithdrawalStatus::InDoubt => {
                         format!("{balance} may not have reached your {kind}. We will check and let you know.")
                     }
-                    ClosingRefundStatus::Returned => {
+                    WithdrawalStatus::Returned => {
                         format!("{balance} could not be paid to your {kind}. Close the wallet again to retry.")
                     }
                 }
@@ -758,14 +758,14 @@ pub enum SmsContent {
         /// Kind of the new default account.
         kind: AccountKind,
     },
-    /// A closing refund has started or has a new status.
-    ClosingRefund {
+    /// A withdrawal has started or has a new status.
+    Withdrawal {
         /// Amount in fen.
         amount: Money,
         /// Kind of the account to credit.
         kind: AccountKind,
         /// The new status.
-        status: ClosingRefundStatus,
+        status: WithdrawalStatus,
     },
     /// An identity check has changed the real-name tier.
     TierChanged {

@@ -22,7 +22,7 @@ impl SmsContent {
             | Self::FreeOrderReversed { .. }
             | Self::Approved(..)
             | Self::AdjustmentRefunded { .. }
-            | Self::ClosingRefund { .. } => SmsTopic::Refund,
+            | Self::Withdrawal { .. } => SmsTopic::Refund,
             Self::ToppedUp { .. }
             | Self::RechargedByCard { .. }
             | Self::RechargeRefused { .. }

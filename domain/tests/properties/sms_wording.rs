@@ -1,6 +1,6 @@
 //! The exact wording of every outbound SMS, in both languages (source §5.4).
 
-use mpss_domain::accounts::closing_refund::ClosingRefundStatus;
+use mpss_domain::accounts::withdrawal::WithdrawalStatus;
 use mpss_domain::accounts::{Language, Tier};
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::compliance::merchants::MerchantNotice;
@@ -45,7 +45,7 @@ fn samples() -> Vec<(SmsContent, &'static str, &'static str)> {
     ];
     let customer = |event| SmsContent::Customer(Box::new(CustomerSms { name: "珠江物流".into(), event }));
     let merchant = |notice| SmsContent::Merchant(Box::new(MerchantSms { name: "珠江便利".into(), notice }));
-    let refund = |status| SmsContent::ClosingRefund { amount, kind: AccountKind::Bank, status };
+    let refund = |status| SmsContent::Withdrawal { amount, kind: AccountKind::Bank, status };
     vec![
         (
             SmsContent::DefaultAccountChanged { kind: AccountKind::Communication },
@@ -73,12 +73,12 @@ fn samples() -> Vec<(SmsContent, &'static str, &'static str)> {
             "After an assessment, 珠江便利 has grade C. The merchant portal shows its limits.",
         ),
         (
-            refund(ClosingRefundStatus::Paying),
+            refund(WithdrawalStatus::Paying),
             "销户余额12.30元正在退往您的银行账户，到账后另行通知。",
             "The 12.30 yuan left in your closed wallet is being paid to your bank account.",
         ),
         (
-            refund(ClosingRefundStatus::Paid),
+            refund(WithdrawalStatus::Paid),
             "销户余额12.30元已退至您的银行账户。",
             "The 12.30 yuan left in your closed wallet was paid to your bank account.",
         ),
@@ -97,12 +97,12 @@ fn samples() -> Vec<(SmsContent, &'static str, &'static str)> {
             "Your payment password was reset. Until 2026-11-24 00:00: no bank cards, at most 12.30 yuan a payment. If this was not you, call customer service at once.",
         ),
         (
-            refund(ClosingRefundStatus::InDoubt),
+            refund(WithdrawalStatus::InDoubt),
             "销户余额12.30元退往您的银行账户的结果尚未确认，对账后另行通知，无需重复办理。",
             "The 12.30 yuan left in your closed wallet may not have reached your bank account. We will check and let you know.",
         ),
         (
-            refund(ClosingRefundStatus::Returned),
+            refund(WithdrawalStatus::Returned),
             "销户余额12.30元未能退至您的银行账户，仍保留在已注销的钱包中。请再次办理销户以重新退款。",
             "The 12.30 yuan left in your closed wallet could not be paid to your bank account. Close the wallet again to retry.",
         ),

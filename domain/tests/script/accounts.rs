@@ -141,7 +141,7 @@ impl Runner {
                     same(key, if default == Some(account) { "yes" } else { "no" }, value)?;
                 }
                 "refund" => {
-                    let newest = self.state.closing_refunds().filter(|row| row.wallet == account.id).last();
+                    let newest = self.state.withdrawals().filter(|row| row.wallet == account.id).last();
                     same(key, newest.map_or("none", |row| row.status.name()), value)?;
                 }
                 "unfreezes_in" => {

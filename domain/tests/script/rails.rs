@@ -177,8 +177,8 @@ impl Runner {
             return self.corporate_subject(name);
         }
         let wallet = self.accounts.get(name);
-        if let Some(refund) = self.state.closing_refunds().filter(|row| Some(&row.wallet) == wallet).last() {
-            return Ok(Subject::ClosingRefund(refund.id));
+        if let Some(refund) = self.state.withdrawals().filter(|row| Some(&row.wallet) == wallet).last() {
+            return Ok(Subject::Withdrawal(refund.id));
         }
         if let Some(sweep) = self.sweep(name) {
             return Ok(sweep);

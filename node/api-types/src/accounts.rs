@@ -266,20 +266,20 @@ pub struct AccountResponse {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "12.30")]
     pub paid_out: Option<String>,
-    /// The newest closing refund of a closed wallet.
+    /// The newest withdrawal of a closed wallet.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub closing_refund: Option<ClosingRefundInfo>,
+    pub withdrawal: Option<WithdrawalInfo>,
     /// Position in the home province's log at which this was read.
     pub log_index: u64,
 }
 
 /// The payment of a closed wallet's balance to the subscriber's bank card or phone bill (销户退款).
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
-#[schema(as = ClosingRefund)]
-pub struct ClosingRefundInfo {
+#[schema(as = Withdrawal)]
+pub struct WithdrawalInfo {
     /// Id of the refund, as in its charging record.
     #[schema(example = "Z20260101120000000-44-00001")]
-    pub closing_refund_id: String,
+    pub withdrawal_id: String,
     /// Amount in yuan.
     #[schema(example = "0.37")]
     pub amount: String,

@@ -382,7 +382,7 @@ impl Oracles {
                 Some(Subject::Sweep(sweep)) => sweep.to_string(),
                 Some(Subject::Recharge(top_up) | Subject::BankTopUp(top_up)) => top_up.to_string(),
                 Some(Subject::AdjustmentRefund(difference)) => difference.to_string(),
-                Some(Subject::ClosingRefund(refund)) => refund.to_string(),
+                Some(Subject::Withdrawal(refund)) => refund.to_string(),
                 Some(Subject::Payout(settlement)) => settlement.to_string(),
                 Some(Subject::Mandate(customer)) => customer.to_string(),
                 Some(Subject::Collection((payer, cycle))) => format!("{payer} in {cycle}"),

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use mpss_domain::accounts::closing_refund::ClosingRefundStatus;
+use mpss_domain::accounts::withdrawal::WithdrawalStatus;
 use mpss_domain::fulfilment::lottery::awards::PrizeStatus;
 use mpss_domain::rails::bank_top_up::BankTopUpStatus;
 use mpss_domain::rails::call::{Call, CallStep, Phase, Subject};
@@ -69,7 +69,7 @@ fn debits(state: &State) -> BTreeMap<AccountId, ProviderDebits> {
             BankTopUpStatus::Pending | BankTopUpStatus::Refused(_) => {}
         }
     }
-    for refund in state.closing_refunds().filter(|refund| refund.status == ClosingRefundStatus::Paid) {
+    for refund in state.withdrawals().filter(|refund| refund.status == WithdrawalStatus::Paid) {
         all.entry(refund.destination).or_default().gone -= refund.amount;
     }
     for call in state.calls().filter(|call| matches!(call.subject, Subject::Sweep(_)) && call.phase == Phase::Approved)

@@ -57,7 +57,7 @@ impl Property for SmsDelivery {
                 {
                     line.account
                 }
-                // The SMS about the closing includes the payout, and a closing refund has one for each status.
+                // The SMS about the closing includes the payout, and a withdrawal has one for each status.
                 JournalBody::Posted { reason: PostingReason::PayOut(account), .. } => {
                     paid_out.extend(entry.state.account(*account).map(|account| account.msisdn));
                     continue;
@@ -135,13 +135,13 @@ impl Property for SmsDelivery {
                         | SmsContent::Identity(_)
                         | SmsContent::AutomaticLimit(_)
                         | SmsContent::AgreementAnnounced { .. }
-                        | SmsContent::ClosingRefund { .. }
+                        | SmsContent::Withdrawal { .. }
                         | SmsContent::NumberChanged { .. }
                         | SmsContent::BindingRequestRefused { .. }
                         | SmsContent::BindingRequestExpired { .. }
                 );
-                // One SMS covers the lines of the adjustment that decides a closing refund.
-                if matches!(content, SmsContent::ClosingRefund { .. }) {
+                // One SMS covers the lines of the adjustment that decides a withdrawal.
+                if matches!(content, SmsContent::Withdrawal { .. }) {
                     for number in adjusted.iter().filter(|number| *number == to) {
                         *owed.entry(*number).or_default() -= 1;
                     }

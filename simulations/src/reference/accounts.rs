@@ -129,7 +129,7 @@ impl Reference {
     }
 
     /// Checks, in order: account, password, status (a closed account only if money has returned to it), open orders,
-    /// balance, non-cash balance. The model has no external accounts, so a closing refund has no destination.
+    /// balance, non-cash balance. The model has no external accounts, so a withdrawal has no destination.
     pub(super) fn close_account(
         &mut self,
         id: AccountId,

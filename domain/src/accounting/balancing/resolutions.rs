@@ -11,10 +11,10 @@ use crate::accounting::counterparty::Counterparty;
 use crate::accounting::days::value_dates;
 use crate::accounting::reconciliation::Class;
 use crate::accounting::{events, posting};
-use crate::accounts::closing_refund::{self, ClosingRefundStatus};
 use crate::accounts::movement::{Movement, OpenOrders, Step};
+use crate::accounts::withdrawal::{self, WithdrawalStatus};
 use crate::accounts::{Account, AccountKind, AccountSelector, movement};
-use crate::base::ids::{AccountId, AdjustmentId, ClosingRefundId, IssuedId, SpId};
+use crate::base::ids::{AccountId, AdjustmentId, IssuedId, SpId, WithdrawalId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::BusinessDay;
@@ -36,8 +36,8 @@ enum Move {
     Book,
     /// A prize was not paid.
     PayAgain,
-    /// A closing refund was not paid.
-    ReturnToWallet(ClosingRefundId),
+    /// A withdrawal was not paid.
+    ReturnToWallet(WithdrawalId),
     /// A fee is accepted as charged.
     ToChannelFees,
     Refund,
@@ -89,8 +89,8 @@ fn move_of(state: &State, row: &Difference, resolution: Resolution, sp: Option<S
     let prize =
         case.and_then(|case| if let Subject::Award(award) = case.subject { Some(state.prize(award)) } else { None });
     let (is_prize, is_doubt) = (prize.flatten().is_some(), is_doubt && prize != Some(None));
-    let is_doubt = is_doubt && !is_returned_closing_refund(state, row);
-    let unpaid_refund = unpaid_closing_refund(state, row, is_undone).map(Move::ReturnToWallet);
+    let is_doubt = is_doubt && !is_returned_withdrawal(state, row);
+    let unpaid_refund = unpaid_withdrawal(state, row, is_undone).map(Move::ReturnToWallet);
     // The money of a sweep that did not reach the UPP returns to its wallet, and is swept again.
     let swept_from = case
         .filter(|case| matches!((case.subject, case.call.step), (Subject::Sweep(_), CallStep::Credit)))
@@ -131,19 +131,19 @@ fn is_unpaid_prize(state: &State, row: &Difference) -> bool {
         && is_last_credit_unexecuted(state, row, call)
 }
 
-/// Returns `true` if `row` concerns a closing refund whose money is in the wallet again, so that it cannot be booked.
-fn is_returned_closing_refund(state: &State, row: &Difference) -> bool {
-    let Some(CallCase { subject: Subject::ClosingRefund(id), .. }) = row.case.as_deref() else { return false };
-    state.closing_refund(*id).is_none_or(|refund| refund.status == ClosingRefundStatus::Returned)
+/// Returns `true` if `row` concerns a withdrawal whose money is in the wallet again, so that it cannot be booked.
+fn is_returned_withdrawal(state: &State, row: &Difference) -> bool {
+    let Some(CallCase { subject: Subject::Withdrawal(id), .. }) = row.case.as_deref() else { return false };
+    state.withdrawal(*id).is_none_or(|refund| refund.status == WithdrawalStatus::Returned)
 }
 
-/// Returns the closing refund that `row` shows to be unpaid. `is_undone` says that no file lists a call in doubt.
-fn unpaid_closing_refund(state: &State, row: &Difference, is_undone: bool) -> Option<ClosingRefundId> {
-    let Some(CallCase { call, subject: Subject::ClosingRefund(id), .. }) = row.case.as_deref() else { return None };
-    let is_unpaid = match state.closing_refund(*id)?.status {
-        ClosingRefundStatus::InDoubt => is_undone && row.item == call.amount,
-        ClosingRefundStatus::Paid => is_last_credit_unexecuted(state, row, call),
-        ClosingRefundStatus::Paying | ClosingRefundStatus::Returned => false,
+/// Returns the withdrawal that `row` shows to be unpaid. `is_undone` says that no file lists a call in doubt.
+fn unpaid_withdrawal(state: &State, row: &Difference, is_undone: bool) -> Option<WithdrawalId> {
+    let Some(CallCase { call, subject: Subject::Withdrawal(id), .. }) = row.case.as_deref() else { return None };
+    let is_unpaid = match state.withdrawal(*id)?.status {
+        WithdrawalStatus::InDoubt => is_undone && row.item == call.amount,
+        WithdrawalStatus::Paid => is_last_credit_unexecuted(state, row, call),
+        WithdrawalStatus::Paying | WithdrawalStatus::Returned => false,
     };
     is_unpaid.then_some(*id)
 }
@@ -237,10 +237,10 @@ pub(super) fn post(state: &mut State, id: AdjustmentId, decision: &Decision, amo
             );
             credit::prize_is_paid(state, award, call);
         }
-        (Move::Book, Subject::ClosingRefund(refund)) => {
+        (Move::Book, Subject::Withdrawal(refund)) => {
             let reason = PostingReason::Adjustment(id);
             payment_calls::journal_with_statement(state, call.account, reason, Vec::new(), call.amount);
-            closing_refund::credit::set_status(state, refund, ClosingRefundStatus::Paid);
+            withdrawal::credit::set_status(state, refund, WithdrawalStatus::Paid);
         }
         // The approval added a line to the statement of the bank or communication account.
         (Move::ReturnToWallet(_), _) if call.phase == Phase::Approved => {
@@ -286,7 +286,7 @@ fn move_item(state: &mut State, id: AdjustmentId, row: &Difference, effect: Move
         Move::WriteOff => (LedgerAccount::WrittenOff, None),
         Move::ReturnToWallet(refund) => {
             let reason = PostingReason::Adjustment(id);
-            return closing_refund::credit::return_to_wallet(state, refund, reason, LedgerAccount::Suspense, item);
+            return withdrawal::credit::return_to_wallet(state, refund, reason, LedgerAccount::Suspense, item);
         }
         Move::CreditWallet(account) => return move_wallet(state, id, row, account, item),
         Move::ChargeWallet(account) => {
@@ -436,10 +436,10 @@ fn unbook(state: &mut State, id: AdjustmentId, row: &Difference, case: &CallCase
         (true, Subject::Payment(_)) => CdrKind::CorrectionCredit,
         (true, _) | (_, Subject::Sweep(_)) => return,
         // Its only CDR is the wallet's, which stays valid.
-        (false, Subject::ClosingRefund(refund)) => {
+        (false, Subject::Withdrawal(refund)) => {
             let (reason, call) = (PostingReason::Adjustment(id), &case.call);
             payment_calls::journal_with_statement(state, call.account, reason, Vec::new(), -call.amount);
-            return closing_refund::credit::set_status(state, refund, ClosingRefundStatus::InDoubt);
+            return withdrawal::credit::set_status(state, refund, WithdrawalStatus::InDoubt);
         }
         (false, _) => CdrKind::CorrectionDebit,
     };

@@ -4,7 +4,7 @@
 //! ```text
 //!               debit: money leaves the party                   credit: money reaches the party
 //!  subscriber   purchase, transfer, closing payout, claim       top-up, transfer, prize, claim
-//!  card         purchase, top-up of the wallet                  prize, closing refund
+//!  card         purchase, top-up of the wallet                  prize, withdrawal
 //!  SP           prize                                           sale, payout, withdrawal from the prize pool
 //! ```
 //!

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use crate::accounts::{AccountStatus, Subscriber, Tier, movement};
-use crate::base::ids::{AccountId, ClosingRefundId, CustomerCode, Msisdn};
+use crate::base::ids::{AccountId, CustomerCode, Msisdn, WithdrawalId};
 use crate::base::money::Money;
 use crate::base::time::BusinessDay;
 use crate::compliance::blocklist;
@@ -122,16 +122,16 @@ pub(crate) fn issue_code(state: &mut State) -> CustomerCode {
     CustomerCode::issue(state.province, state.accounts.customers)
 }
 
-/// Gives a subscriber another customer code. The closing refunds follow, because their limit is summed by that code.
+/// Gives a subscriber another customer code. The withdrawals follow, because their limit is summed by that code.
 pub(super) fn set_code(state: &mut State, msisdn: Msisdn, code: CustomerCode) {
-    let refunds = state.closing_refunds_of(msisdn).into_iter();
+    let refunds = state.withdrawals_of(msisdn).into_iter();
     let own = refunds.filter(|row| state.account(row.wallet).is_some_and(|wallet| wallet.msisdn == msisdn));
-    let own: Vec<ClosingRefundId> = own.map(|row| row.id).collect();
+    let own: Vec<WithdrawalId> = own.map(|row| row.id).collect();
     let subscriber = state.accounts.subscribers.get_mut(&msisdn).expect("the caller has found the subscriber");
     let old = std::mem::replace(&mut subscriber.customer_code, code);
     blocklist::hooks::follow_code(state, old, code);
     for id in own {
-        state.accounts.closing_refunds.reassign(id, old, code);
+        state.accounts.withdrawals.reassign(id, old, code);
     }
 }
 

@@ -17,7 +17,7 @@ const FIELDS: [(&str, &str); 4] = [
     ("used", "used_today"),
     ("daily", "daily_limit"),
     ("per_payment", "per_payment_limit"),
-    ("refund", "closing_refund/status"),
+    ("refund", "withdrawal/status"),
 ];
 
 fn verdict(holds: bool, actual: String) -> Verdict {

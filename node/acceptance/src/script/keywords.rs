@@ -1,7 +1,7 @@
 //! The keywords of the step language, with their arguments. `docs/reference/steps.md` describes them.
 
 use mpss_core::staff::built_in::{SP_USER, USERS};
-use mpss_domain::accounts::closing_refund::ClosingRefundStatus;
+use mpss_domain::accounts::withdrawal::WithdrawalStatus;
 use mpss_domain::fulfilment::lottery::awards::AwardStatus;
 use mpss_domain::products::{Application, ProductStatus};
 use mpss_domain::{AccountKind, AccountStatus, OrderStatus, PaymentStatus, Refusal, Scope, TransferStatus};
@@ -215,7 +215,7 @@ keywords! {
     Assertion "account" [SUBSCRIBER] [] [
         KIND, ("status", Type::AnyOf(account_statuses)), ("balance", Type::Amount), ("held", Type::Amount),
         ("used", Type::Amount), DAILY, PER_PAYMENT, ("in_transit", Type::Amount),
-        ("refund", Type::AnyOf(closing_refund_statuses))
+        ("refund", Type::AnyOf(withdrawal_statuses))
     ];
     Assertion "see-card" [SUBSCRIBER] [("change", Type::SignedAmount)] [];
     Assertion "see-line" [SUBSCRIBER] [("change", Type::SignedAmount)] [];
@@ -266,8 +266,8 @@ fn card_states() -> Vec<&'static str> {
     vec!["blocked", "usable"]
 }
 
-fn closing_refund_statuses() -> Vec<&'static str> {
-    use ClosingRefundStatus as S;
+fn withdrawal_statuses() -> Vec<&'static str> {
+    use WithdrawalStatus as S;
     [S::Paying, S::Paid, S::InDoubt, S::Returned].map(S::name).to_vec()
 }
 

@@ -6,7 +6,7 @@ use mpss_core::context::Context;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::{Account, AccountId, AccountStatus, BusinessDay, Money, ProvinceId, State};
 
-use super::closing_refund::closing_refund_info;
+use super::withdrawals::withdrawal_info;
 
 /// Describes `account` on `today` at `log_index`, with the per-payment and daily limit that apply. The balance is
 /// included only if the platform holds the funds (`is_held_here`).
@@ -40,16 +40,16 @@ pub(crate) fn account_response(
         open_orders: account.open_orders,
         opened_at: account.opened_at.to_string(),
         paid_out: None,
-        closing_refund: None,
+        withdrawal: None,
         log_index,
     }
 }
 
 /// Describes `account` as it is in `state`.
 pub(crate) fn current_account(state: &State, account: &Account, today: BusinessDay) -> AccountResponse {
-    let refund = state.closing_refunds_of(account.msisdn).into_iter().rfind(|refund| refund.wallet == account.id);
+    let refund = state.withdrawals_of(account.msisdn).into_iter().rfind(|refund| refund.wallet == account.id);
     AccountResponse {
-        closing_refund: refund.map(|refund| closing_refund_info(state, refund, refund.status)),
+        withdrawal: refund.map(|refund| withdrawal_info(state, refund, refund.status)),
         ..account_response(account, state.limits_of(account), state.link(account.id).is_none(), today, state.index())
     }
 }

@@ -21,10 +21,9 @@ use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
 
 use self::account_response::{account_response, add_upp_balance, current_account};
-use self::closing_refund::started_refund;
+use self::withdrawals::started_refund;
 
 pub(crate) mod account_response;
-mod closing_refund;
 pub(crate) mod lines;
 pub(crate) mod policy;
 pub(crate) mod statement;
@@ -32,6 +31,7 @@ pub(crate) mod subscribers;
 pub(crate) mod top_ups;
 pub(crate) mod transfers;
 pub(crate) mod upp_wallet;
+mod withdrawals;
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
@@ -208,7 +208,7 @@ pub(crate) async fn make_default(State(api): State<ApiState>, call: ApiRequest) 
 /// Close an account (销户).
 ///
 /// Refused while orders are open. A balance up to the policy's `closing_refund_max` is paid to the subscriber's bank
-/// account or, without one, to the phone bill; `closing_refund` reports the progress. Money that returns to a closed
+/// account or, without one, to the phone bill; `withdrawal` reports the progress. Money that returns to a closed
 /// account is paid out by closing it again.
 #[utoipa::path(
     post, path = "/v1/accounts/{id}/close", tag = "accounts", operation_id = "close_account",
@@ -237,7 +237,7 @@ pub(crate) async fn close(State(api): State<ApiState>, call: ApiRequest) -> Hand
 /// to the UPP since.
 pub(crate) async fn account_changed(api: &ApiState, status: StatusCode, reply: &Reply) -> HandlerResult {
     let Outcome::Account(view) = &reply.outcome else { return Err(unexpected(reply)) };
-    let (is_held_here, closing_refund) = match view.account.kind {
+    let (is_held_here, withdrawal) = match view.account.kind {
         AccountKind::StoredValue => {
             let read = |state: &mpss_domain::State| {
                 (state.link(view.account.id).is_none(), started_refund(state, &view.account, reply.index))
@@ -250,7 +250,7 @@ pub(crate) async fn account_changed(api: &ApiState, status: StatusCode, reply: &
     };
     // Use the day of the change, not today, so that a replay gets the same response.
     let mut body = account_response(&view.account, view.limits, is_held_here, view.account.used_day, reply.index);
-    body.closing_refund = closing_refund;
+    body.withdrawal = withdrawal;
     if view.paid_out.is_positive() {
         body.paid_out = Some(view.paid_out.to_string());
     }

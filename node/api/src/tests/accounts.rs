@@ -1,7 +1,7 @@
 //! The default account, the closing refund and the monthly statement.
 
 use mpss_core::supervision::Tree;
-use mpss_domain::accounts::closing_refund::ClosingRefundStatus;
+use mpss_domain::accounts::withdrawal::WithdrawalStatus;
 use mpss_gateways::bank::rail::BankRail;
 use mpss_simulators::bank::{BankSimulator, CardState};
 
@@ -59,17 +59,17 @@ async fn remainder_of_a_closed_wallet_reaches_the_card_once() {
 
     bound(&api, 1, false).await;
     let closed = api.post(&close, "close", password()).await.is(200).json();
-    let refund = &closed["closing_refund"];
+    let refund = &closed["withdrawal"];
     assert_eq!(
         [&refund["amount"], &refund["kind"], &refund["status"]],
         [&json!("0.37"), &json!("bank"), &json!("paying")]
     );
     let paid = |state: &mpss_domain::State| {
-        state.closing_refunds().any(|refund| refund.status == ClosingRefundStatus::Paid).then_some(())
+        state.withdrawals().any(|refund| refund.status == WithdrawalStatus::Paid).then_some(())
     };
     api.node.until("the credit", paid).await;
     assert_eq!(api.post(&close, "close", password()).await.is(200).json(), closed, "a replay");
-    assert_eq!(api.get(&wallet).await.json()["closing_refund"]["status"], "paid");
+    assert_eq!(api.get(&wallet).await.json()["withdrawal"]["status"], "paid");
     assert_eq!(bank.host.lock().card(TOKEN).balance, Money::fen(10_037));
 }
 

@@ -229,8 +229,8 @@ async fn add_call(page: &mut PageBuilder<'_>, text: &str) -> Result<(), ApiProbl
         Subject::Sweep(transfer) => transfer.to_string(),
         Subject::Recharge(top_up) | Subject::BankTopUp(top_up) => top_up.to_string(),
         Subject::AdjustmentRefund(difference) => difference.to_string(),
-        Subject::ClosingRefund(refund) => {
-            let wallet = request.portal.context.replica.read(|state| Some(state.closing_refund(refund)?.wallet));
+        Subject::Withdrawal(refund) => {
+            let wallet = request.portal.context.replica.read(|state| Some(state.withdrawal(refund)?.wallet));
             wallet.map_or_else(|| refund.to_string(), |wallet| wallet.to_string())
         }
         Subject::Payout(settlement) => settlement.to_string(),

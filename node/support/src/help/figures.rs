@@ -1,7 +1,7 @@
 //! The placeholders of articles, such as `{{refund_period}}`, and their values.
 
 use mpss_domain::accounts::policy::Policy;
-use mpss_domain::accounts::{AccountKind, Language, Tier, closing_refund};
+use mpss_domain::accounts::{AccountKind, Language, Tier, withdrawal};
 use mpss_domain::fulfilment::bills::{BillLimits, BillPolicy};
 use mpss_domain::fulfilment::lottery::awards::AwardPolicy;
 use mpss_domain::fulfilment::{payment_codes, shipping};
@@ -82,7 +82,7 @@ impl Figures {
             "prize_tax_free" => Amount(awards.tax_free_up_to),
             "prize_tax_rate" => Rate(awards.tax_ppm),
             "prize_approval_from" => Amount(awards.approval_from),
-            "closing_refund_period" => Time(closing_refund::LIMIT_PERIOD_MS),
+            "closing_refund_period" => Time(withdrawal::LIMIT_PERIOD_MS),
             "confirmation_time" => Time(confirmation::CONFIRM_WITHIN_MS),
             "payment_code_validity" => Time(payment_codes::VALIDITY_MS),
             "receipt_time" => Time(shipping::RECEIPT_MS),

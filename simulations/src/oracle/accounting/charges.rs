@@ -39,7 +39,7 @@ fn kind_of_posting(reason: &PostingReason, debit: Money) -> Option<CdrKind> {
         (PostingReason::TransferReturned(_), false) => CdrKind::TransferReturned,
         (PostingReason::TopUp(_), false) => CdrKind::TopUp,
         (PostingReason::PayOut(_), true) => CdrKind::PayOut,
-        // A closing refund that was declined.
+        // A withdrawal that was declined.
         (PostingReason::PayOut(_), false) => CdrKind::CorrectionCredit,
         (PostingReason::Settled(_), true) => CdrKind::SweptToUpp,
         (PostingReason::Settled(_), false) => CdrKind::SweptFromUpp,
@@ -65,7 +65,7 @@ fn kind_of_call(entry: &AppliedEntry<'_>, id: CallId) -> Option<Charge> {
             (
                 Subject::Recharge(_)
                 | Subject::BankTopUp(_)
-                | Subject::ClosingRefund(_)
+                | Subject::Withdrawal(_)
                 | Subject::AdjustmentRefund(_)
                 | Subject::Payout(_)
                 | Subject::Mandate(_)

@@ -1,16 +1,16 @@
-//! Invariants of closing refunds.
+//! Invariants of withdrawals.
 
 use crate::accounts::AccountStatus;
-use crate::accounts::closing_refund::ClosingRefundStatus;
+use crate::accounts::withdrawal::WithdrawalStatus;
 use crate::rails::call::Subject;
 use crate::state::State;
 
 /// Checks that each refund is indexed, is of a closed wallet, and has one call, which is open exactly while it is paying.
-pub(crate) fn check_closing_refunds(state: &State) -> Result<(), String> {
-    let tables = &state.accounts.closing_refunds;
-    for row in state.closing_refunds() {
-        let is_open = state.calls_about(Subject::ClosingRefund(row.id)).any(|call| !call.phase.is_final());
-        if row.calls.len() != 1 || is_open != (row.status == ClosingRefundStatus::Paying) {
+pub(crate) fn check_withdrawals(state: &State) -> Result<(), String> {
+    let tables = &state.accounts.withdrawals;
+    for row in state.withdrawals() {
+        let is_open = state.calls_about(Subject::Withdrawal(row.id)).any(|call| !call.phase.is_final());
+        if row.calls.len() != 1 || is_open != (row.status == WithdrawalStatus::Paying) {
             return Err(format!("{} is {:?} and has the calls {:?}", row.id, row.status, row.calls));
         }
         let is_closed = state.account(row.wallet).is_some_and(|wallet| wallet.status == AccountStatus::Closed);
@@ -21,6 +21,6 @@ pub(crate) fn check_closing_refunds(state: &State) -> Result<(), String> {
     if tables.by_customer.len() == tables.rows.len() {
         Ok(())
     } else {
-        Err("the index lists a closing refund that does not exist".into())
+        Err("the index lists a withdrawal that does not exist".into())
     }
 }

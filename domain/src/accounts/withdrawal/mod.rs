@@ -1,4 +1,4 @@
-//! 销户退款, the closing refund: the balance of a closed wallet is paid to the subscriber's bank card or phone bill
+//! 销户退款, the withdrawal: the balance of a closed wallet is paid to the subscriber's bank card or phone bill
 //! (source §5.2). Like a prize, it is one credit call, which the rail engine resends until it has a result.
 //!
 //! | step | debit | credit | CDR |
@@ -19,16 +19,16 @@ mod queries;
 
 use serde::{Deserialize, Serialize};
 
-use crate::base::ids::{AccountId, CallId, ClosingRefundId, CustomerCode, Msisdn};
+use crate::base::ids::{AccountId, CallId, CustomerCode, Msisdn, WithdrawalId};
 use crate::base::money::Money;
 use crate::base::table::Table;
 
 /// The period to which [`crate::accounts::policy::Policy::closing_refund_max`] applies, in ms.
 pub const LIMIT_PERIOD_MS: u64 = 30 * 86_400_000;
 
-/// Life cycle of a closing refund.
+/// Life cycle of a withdrawal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum ClosingRefundStatus {
+pub enum WithdrawalStatus {
     /// The credit is in flight at the bank or the ISMP.
     Paying,
     /// Credited.
@@ -39,7 +39,7 @@ pub enum ClosingRefundStatus {
     Returned,
 }
 
-impl ClosingRefundStatus {
+impl WithdrawalStatus {
     /// Returns the name used in the API.
     #[must_use]
     pub const fn name(self) -> &'static str {
@@ -54,9 +54,9 @@ impl ClosingRefundStatus {
 
 /// One attempt to pay the balance of a closed wallet to another account of its subscriber.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ClosingRefund {
-    /// Closing refund id; issued by the home province.
-    pub id: ClosingRefundId,
+pub struct Withdrawal {
+    /// Withdrawal id; issued by the home province.
+    pub id: WithdrawalId,
     /// The subscriber, who keeps this code when the number changes.
     pub customer: CustomerCode,
     /// The subscriber's number at the time of closing.
@@ -68,23 +68,23 @@ pub struct ClosingRefund {
     /// Amount in fen.
     pub amount: Money,
     /// Current status.
-    pub status: ClosingRefundStatus,
+    pub status: WithdrawalStatus,
     /// Index of the log entry that started it.
     pub index: u64,
     /// The credit call, which is the only one.
     pub calls: Vec<CallId>,
 }
 
-/// Tables of closing refunds.
+/// Tables of withdrawals.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub(crate) struct ClosingRefunds {
-    pub(crate) rows: Table<ClosingRefundId, ClosingRefund, 32>,
-    by_customer: Table<(CustomerCode, ClosingRefundId), (), 64>,
+pub(crate) struct Withdrawals {
+    pub(crate) rows: Table<WithdrawalId, Withdrawal, 32>,
+    by_customer: Table<(CustomerCode, WithdrawalId), (), 64>,
 }
 
-impl ClosingRefunds {
+impl Withdrawals {
     /// Moves a refund from the customer code `old` to `new`.
-    pub(crate) fn reassign(&mut self, id: ClosingRefundId, old: CustomerCode, new: CustomerCode) {
+    pub(crate) fn reassign(&mut self, id: WithdrawalId, old: CustomerCode, new: CustomerCode) {
         self.rows.get_mut(&id).expect("the caller has found the refund").customer = new;
         self.by_customer.remove(&(old, id));
         self.by_customer.insert((new, id), ());
