@@ -24,6 +24,7 @@ pub mod audit;
 pub mod base;
 pub mod cold;
 pub mod compliance;
+pub mod controls;
 pub mod corporate;
 pub mod directory;
 pub mod fulfilment;

@@ -6,6 +6,7 @@ use crate::accounting::counterparty::Counterparty;
 use crate::accounts::movement;
 use crate::base::ids::RailName;
 use crate::base::money::Money;
+use crate::controls::Permit;
 use crate::ledger::LedgerAccount;
 use crate::state::State;
 use crate::state::journal::PostingReason;
@@ -38,8 +39,8 @@ pub(crate) fn post(
         state.accounting.clearing.settled.get_or_insert_with(key, Default::default).their_fees += amount;
     }
     if amount != Money::ZERO {
-        movement::post(state, reason, debit, credit, amount);
-        state.accounting.moved.post(&[(debit, amount), (credit, -amount)]);
+        movement::post(state, Permit::BOOKKEEPING, reason, debit, credit, amount);
+        state.accounting.moved.post(Permit::BOOKKEEPING, &[(debit, amount), (credit, -amount)]);
     }
 }
 

@@ -7,7 +7,8 @@ use crate::accounts::movement::{Movement, OpenOrders, Step};
 use crate::base::ids::{AccountId, TopUpId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
-use crate::compliance::blocklist::{self, Flow};
+use crate::controls::MovementKind;
+use crate::controls::step::{MovementRequest, Party};
 use crate::ledger::LedgerAccount;
 use crate::number_plan::home_check;
 use crate::sms;
@@ -51,10 +52,9 @@ pub(crate) fn top_up_cash(
     }
     let msisdn = account.msisdn;
     home_check::check_home_is_here(state, msisdn)?;
-    blocklist::hooks::check_account(state, id, Flow::Credit)?;
-    if !movement::fits_balance_limit(state, id, amount) {
-        return Err(Refusal::BalanceLimitExceeded);
-    }
+    let permit =
+        MovementRequest { kind: MovementKind::TopUp, payer: Party::Other, payee: Party::Account(account), amount }
+            .check(state)?;
 
     // All checks have passed; nothing below may fail.
     let top_up: TopUpId = state.ids.issue(state.now, state.province);
@@ -62,6 +62,7 @@ pub(crate) fn top_up_cash(
         state,
         id,
         Movement {
+            permit,
             step: Step::Credit,
             amount,
             reason: PostingReason::TopUp(top_up),

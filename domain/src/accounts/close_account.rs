@@ -16,7 +16,8 @@ use crate::base::billed_number::BilledNumber;
 use crate::base::ids::{AccountId, Msisdn};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
-use crate::compliance::blocklist::{self, Flow};
+use crate::controls::step::{MovementRequest, Party};
+use crate::controls::{MovementKind, Permit};
 use crate::ledger::LedgerAccount;
 use crate::sms;
 use crate::sms::templates::SmsContent;
@@ -66,22 +67,40 @@ pub(crate) fn close_account(
     if account.open_orders > 0 || waits {
         return Err(Refusal::OpenOrdersRemain);
     }
-    if balance.is_positive() {
-        blocklist::hooks::check_account(state, id, Flow::Debit)?;
-    }
+    let permit = if balance.is_positive() {
+        MovementRequest {
+            kind: MovementKind::CounterPayout,
+            payer: Party::Account(account),
+            payee: Party::Other,
+            amount: balance,
+        }
+        .check(state)?
+    } else {
+        Permit::INQUIRY
+    };
     let rest = balance - cash;
     let successor = successor_of(state, id, msisdn).filter(|_| closed_before && pay_out_agent.is_some());
     let destination = if rest.is_positive() && successor.is_none() {
         let refusal = if pay_out_agent.is_some() { Refusal::BalanceNotCash } else { Refusal::BalanceRemains };
         let destination = state.closing_refund_destination(msisdn).ok_or(refusal)?;
         withdrawal::credit::check_limit(state, msisdn, rest)?;
-        Some(destination)
+        Some((
+            destination,
+            MovementRequest {
+                kind: MovementKind::Withdrawal,
+                payer: Party::Account(account),
+                payee: Party::of_account(state, destination),
+                amount: rest,
+            }
+            .check(state)?,
+        ))
     } else {
         None
     };
 
     // All checks have passed; nothing below may fail.
     let pay_out = |amount, against, counterparty| Movement {
+        permit,
         step: Step::PayOut,
         amount,
         reason: PostingReason::PayOut(id),
@@ -106,8 +125,8 @@ pub(crate) fn close_account(
     }
     sms::notify::notify(state, msisdn, SmsContent::AccountClosed { kind, paid_out: cash });
     default_account::replace_if_closed(state, msisdn);
-    if let Some(destination) = destination {
-        withdrawal::credit::start(state, id, destination, rest);
+    if let Some((destination, permit)) = destination {
+        withdrawal::credit::start(state, permit, id, destination, rest);
     }
     Ok(open_account::view_of(state, id, cash))
 }

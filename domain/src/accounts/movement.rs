@@ -10,6 +10,7 @@ use crate::base::mutant::Mutant;
 use crate::base::table::Slot;
 use crate::base::time::{BusinessDay, LogTime};
 use crate::compliance::blocklist;
+use crate::controls::Permit;
 use crate::ledger::LedgerAccount;
 use crate::rails::funding::FundingSource;
 use crate::rails::stored_value::{Rail, StoredValue};
@@ -30,9 +31,9 @@ pub(crate) enum LimitScope {
 /// The kind of movement.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Step {
-    /// Debit. The caller has checked status, limits and funds.
+    /// Debit.
     Debit(LimitScope),
-    /// Pre-authorisation hold. The caller has made the same checks as for a debit.
+    /// Pre-authorisation hold.
     Hold(LimitScope),
     /// Capture of held money.
     CaptureHeld,
@@ -57,6 +58,7 @@ pub(crate) enum OpenOrders {
 /// One movement of a subscriber's money.
 #[derive(Debug)]
 pub(crate) struct Movement {
+    pub(crate) permit: Permit,
     pub(crate) step: Step,
     pub(crate) amount: Money,
     pub(crate) reason: PostingReason,
@@ -97,7 +99,10 @@ fn step(account: &mut Account, movement: &Movement, today: BusinessDay) -> Money
             rail.reserve(amount).expect("the rule has checked the funds");
             rail.capture(amount);
         }
-        Step::Hold(_) => rail.reserve(amount).expect("the rule has checked the funds"),
+        Step::Hold(_) => {
+            movement.permit.assert_may_debit(rail.0.id);
+            rail.reserve(amount).expect("the rule has checked the funds");
+        }
         Step::CaptureHeld => rail.capture(amount),
         Step::ReleaseHeld(_) => rail.release(amount),
         Step::Reverse(_) => rail.reverse(amount),
@@ -160,7 +165,7 @@ pub(crate) fn move_money_at(state: &mut State, account: Slot, movement: Movement
     postings.retain(|(_, amount)| *amount != Money::ZERO);
     #[cfg(feature = "mutants")]
     let postings = state.mutant.map_or(postings.clone(), |mutant| mutant.post(movement.step, postings));
-    state.books.post(&postings);
+    state.books.post(movement.permit, &postings);
 
     let statement = StatementLine {
         account: id,
@@ -205,7 +210,14 @@ pub(crate) fn schedule_sweep(state: &mut State, id: AccountId, at: LogTime) {
 }
 
 /// Changes a wallet's row by `change` for a sweep. The subscriber's statement does not show it.
-pub(crate) fn sweep(state: &mut State, id: AccountId, reason: PostingReason, against: LedgerAccount, change: Money) {
+pub(crate) fn sweep(
+    state: &mut State,
+    permit: Permit,
+    id: AccountId,
+    reason: PostingReason,
+    against: LedgerAccount,
+    change: Money,
+) {
     let account = state.accounts.by_id.get_mut(&id).expect("an account is never removed");
     let before = account.available + account.held;
     account.available += change;
@@ -213,7 +225,7 @@ pub(crate) fn sweep(state: &mut State, id: AccountId, reason: PostingReason, aga
     state.books.wallet_changed(change);
     let wallet = LedgerAccount::Wallet(id);
     let (debit, credit) = if change.is_negative() { (wallet, against) } else { (against, wallet) };
-    post(state, reason, debit, credit, change.abs());
+    post(state, permit, reason, debit, credit, change.abs());
     // Only a declined credit restores the cash share; money from the UPP has an unknown source.
     let is_return = matches!(against, LedgerAccount::RailReturning(_));
     let cash = if is_return || change.is_negative() { CashFlow::Unchanged } else { CashFlow::OtherMoney };
@@ -246,13 +258,14 @@ pub(crate) fn credit_from_wallet(
 /// Posts `amount` between two non-wallet ledger accounts.
 pub(crate) fn post(
     state: &mut State,
+    permit: Permit,
     reason: PostingReason,
     debit: LedgerAccount,
     credit: LedgerAccount,
     amount: Money,
 ) {
     let postings = vec![(debit, amount), (credit, -amount)];
-    state.books.post(&postings);
+    state.books.post(permit, &postings);
     state.entry.record(None, JournalBody::Posted { reason, postings, statement: None });
 }
 

@@ -1,21 +1,18 @@
-//! The pre-debit step: the home province's checks of a payer (source §6.3).
-//!
-//! A debit needs a [`Payer`], and only [`check_payer`] creates one. A rule added here therefore applies to every kind of
-//! purchase, whichever province serves it, and to transfers and UPP orders.
-//!
-//! The per-payment and daily limits are enforced by `Account::check_debit`, or for a bill by
-//! `allowance::check_bill_limits`. The compliance rules are in the `hooks` of their directories.
+//! The authentication of a payer in the home province (source §6.3), which precedes the control step for every kind of
+//! purchase, for transfers and for UPP orders.
 
 use crate::accounts::movement::OpenOrders;
 use crate::accounts::password::PasswordCheck;
 use crate::accounts::{AccountKind, AccountSelector, Attempt, attempts, password_check};
-use crate::base::ids::{AccountId, Msisdn, OrderId, PaymentId, ProvinceId, RailName, SpId};
+use crate::base::ids::{AccountId, Msisdn, OrderId, PaymentId, ProvinceId, RailName};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::table::Slot;
+use crate::compliance::blocklist;
 use crate::compliance::debit_facts::{DebitFacts, Purpose};
 use crate::compliance::step_up::hooks::Factors;
-use crate::compliance::{automatic_limits, blocklist, persons, step_up};
+use crate::controls::step::{AuthenticatedPayer, MovementRequest, Party};
+use crate::controls::{MovementKind, Permit};
 use crate::fulfilment::bills::{BillCustomer, BillPayer, allowance};
 use crate::fulfilment::payment_codes::{PaymentCode, present};
 use crate::ledger::LedgerAccount;
@@ -35,19 +32,19 @@ pub(crate) enum Authorization {
 }
 
 /// The circumstances of a debit that the compliance rules need.
-#[derive(Debug, Clone, Copy)]
+#[derive(Clone, Copy)]
 pub(crate) struct DebitContext {
     pub(crate) purpose: Purpose,
-    /// The SP of an order that this province serves.
-    pub(crate) sp: Option<SpId>,
+    /// The SP of an order that this province serves, or the province that receives the money.
+    pub(crate) payee: Party<'static>,
     /// Whether the payer has sent back an SMS code for this debit.
     pub(crate) is_confirmed: bool,
 }
 
 impl DebitContext {
     /// Returns the context of a debit that no SMS code has confirmed.
-    pub(crate) const fn new(purpose: Purpose, sp: Option<SpId>) -> Self {
-        Self { purpose, sp, is_confirmed: false }
+    pub(crate) const fn new(purpose: Purpose, payee: Party<'static>) -> Self {
+        Self { purpose, payee, is_confirmed: false }
     }
 }
 
@@ -63,8 +60,7 @@ pub(crate) struct Payer {
     pub(crate) bill: Option<BillPayer>,
     /// The debit that was checked, which `debit_count::count` must count.
     pub(crate) facts: DebitFacts,
-    /// Prevents construction outside this module.
-    _checked: (),
+    pub(crate) permit: Permit,
 }
 
 /// A payment that has passed all checks.
@@ -141,38 +137,30 @@ pub(crate) fn check_payer(
         _ if context.is_confirmed => Factors::PasswordAndSms,
         _ => Factors::Password,
     };
-    let DebitContext { purpose, sp, .. } = context;
+    let DebitContext { purpose, payee, .. } = context;
     let (from_balance, is_bill) = (kind == AccountKind::StoredValue, bill.is_some());
-    let facts = DebitFacts { msisdn, account: id, amount, purpose, sp, from_balance, is_bill };
-    let payer = Payer { id, account, subscriber, rail, bill, facts, _checked: () };
+    let facts = DebitFacts { msisdn, account: id, amount, purpose, from_balance, is_bill };
+    let authenticated = AuthenticatedPayer {
+        account: state.accounts.by_id.at(account),
+        owner: state.accounts.subscribers.at(subscriber),
+        facts: &facts,
+        factors,
+        is_local: rail.is_none(),
+    };
+    let kind = if purpose == Purpose::Transfer { MovementKind::TransferOut } else { MovementKind::Purchase };
+    let checked = MovementRequest { kind, payer: Party::Authenticated(&authenticated), payee, amount }.check(state);
+    if !matches!(checked, Err(Refusal::TransactionNotAllowed)) {
+        blocklist::hooks::alert_account(state, id);
+    }
     // Without the password, the refusal must not reveal the account's status, its balance or any rule.
     let is_unproved = matches!(authorization, Authorization::Bill(_, None));
-    check_rules(state, &payer, factors)
-        .map_err(|refusal| if is_unproved { Refusal::PasswordNeeded } else { refusal })?;
+    let permit = checked.map_err(|refusal| if is_unproved { Refusal::PasswordNeeded } else { refusal })?;
+    let payer = Payer { id, account, subscriber, rail, bill, facts, permit };
     if amount == Money::ZERO {
         attempts::check(state, msisdn, Attempt::FreeOrder, 1)?;
         return Ok(Payer { rail: None, ..payer });
     }
     Ok(payer)
-}
-
-/// Runs the checks that follow the payer's proof. Step-up is last, so that no code is sent for a debit that would fail.
-fn check_rules(state: &mut State, payer: &Payer, factors: Factors) -> Result<(), Refusal> {
-    let facts = &payer.facts;
-    blocklist::hooks::check_debit(state, facts)?;
-    let (row, owner) = (state.accounts.by_id.at(payer.account), state.accounts.subscribers.at(payer.subscriber));
-    if facts.is_bill {
-        row.check_active()?;
-        allowance::check_bill_limits(state, owner, row.kind, facts.amount)?;
-    } else {
-        // The funds are checked after all limits.
-        row.check_debit(facts.amount, state.now.business_day(), state.policy.limits(row.kind, owner.tier), false)?;
-    }
-    automatic_limits::hooks::check_debit(state, facts)?;
-    persons::hooks::check_debit(state, facts)?;
-    row.check_funds(facts.amount, payer.rail.is_none())?;
-    state.restriction_of(&owner.credential, row.kind, facts.amount, state.now).map_or(Ok(()), Err)?;
-    step_up::hooks::check_debit(state, facts, factors)
 }
 
 /// Returns the subscriber's slot, and the id and slot of the selected account if it is the subscriber's.

@@ -19,9 +19,10 @@ use crate::accounts::{Account, AccountKind, AccountSelector, AccountStatus, paye
 use crate::base::ids::{AccountId, EffectId, IssuedId, Msisdn, ProvinceId, TransferId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
-use crate::compliance::blocklist::{self, Flow};
 use crate::compliance::debit_count;
 use crate::compliance::debit_facts::Purpose;
+use crate::controls::step::{MovementRequest, Party};
+use crate::controls::{MovementKind, Permit};
 use crate::ledger::LedgerAccount;
 use crate::number_plan::home_check;
 use crate::orders::confirmation::request::{self, PendingDebit, Reason};
@@ -102,8 +103,10 @@ fn place_transfer(state: &mut State, command: &TransferOrder) -> Result<Outcome,
     }
     home_check::check_home(state, command.payee, command.payee_home, command.epoch)?;
     state.check_connected(command.payee_home)?;
-    let (authorization, context) =
-        (Authorization::Password(command.password_check), DebitContext::new(Purpose::Transfer, None));
+    let (authorization, context) = (
+        Authorization::Password(command.password_check),
+        DebitContext::new(Purpose::Transfer, Party::Province(command.payee_home)),
+    );
     let payer = match payer::check_payer(state, command.payer, WALLET, authorization, command.amount, context) {
         Err(Refusal::SmsCodeNeeded) => return request_step_up(state, command),
         checked => checked?,
@@ -145,9 +148,9 @@ fn begin_transfer(state: &mut State, transfer: Transfer, payer: &Payer, local_pa
     if account.available < amount {
         account.open_orders += 1;
         state.accounts.transfers.insert(id, Transfer { status: TransferStatus::Debiting, ..transfer });
-        sweep::begin(state, id, payer.id, CallStep::Hold, amount);
+        sweep::begin(state, payer.permit, id, payer.id, CallStep::Hold, amount);
     } else {
-        debit_payer(state, transfer, local_payee);
+        debit_payer(state, payer.permit, transfer, local_payee);
     }
 }
 
@@ -218,18 +221,18 @@ fn check_local_payee(
     payee: Msisdn,
     amount: Money,
 ) -> Result<Option<AccountId>, Refusal> {
-    (home == state.province).then(|| check_payee(state, payee, amount)).transpose()
+    (home == state.province).then(|| check_payee(state, home, payee, amount).map(|(account, _)| account)).transpose()
 }
 
 /// Debits a transfer that already counts against the daily limit, and stores it.
-fn debit_payer(state: &mut State, mut transfer: Transfer, local_payee: Option<AccountId>) {
+fn debit_payer(state: &mut State, permit: Permit, mut transfer: Transfer, local_payee: Option<AccountId>) {
     match local_payee {
         Some(payee) => {
-            transfer_locally(state, &transfer, payee);
+            transfer_locally(state, permit, &transfer, payee);
             transfer.status = TransferStatus::Completed;
             transfer.final_at = Some((state.now, state.index));
         }
-        None => transfer.pending_effect = send_transfer(state, &transfer),
+        None => transfer.pending_effect = send_transfer(state, permit, &transfer),
     }
     state.accounts.transfers.insert(transfer.id, transfer);
 }
@@ -240,9 +243,16 @@ fn debit_payer(state: &mut State, mut transfer: Transfer, local_payee: Option<Ac
 /// Those of [`check_payee_again`]; nothing has changed.
 pub(crate) fn resume_transfer(state: &mut State, id: TransferId) -> Result<(), Refusal> {
     let transfer = state.transfer(id).expect("an open transfer is retained").clone();
+    let permit = MovementRequest {
+        kind: MovementKind::FundedTransfer,
+        payer: Party::of_account(state, transfer.payer_account),
+        payee: Party::Province(transfer.payee_home),
+        amount: transfer.amount,
+    }
+    .check(state)?;
     let local_payee = check_payee_again(state, &transfer)?;
     payment_calls::decrement_open_orders(state, transfer.payer_account);
-    debit_payer(state, Transfer { status: TransferStatus::Crediting, ..transfer }, local_payee);
+    debit_payer(state, permit, Transfer { status: TransferStatus::Crediting, ..transfer }, local_payee);
     Ok(())
 }
 
@@ -259,12 +269,13 @@ pub(crate) fn fail_transfer(state: &mut State, id: TransferId, reason: Refusal) 
 }
 
 /// Debits the payer of a transfer to another province and returns the effect that forwards the credit.
-fn send_transfer(state: &mut State, transfer: &Transfer) -> EffectId {
+fn send_transfer(state: &mut State, permit: Permit, transfer: &Transfer) -> EffectId {
     let &Transfer { id, payee, payee_home, amount, .. } = transfer;
     let balance = movement::move_money(
         state,
         transfer.payer_account,
         Movement {
+            permit,
             step: Step::Debit(LimitScope::Separate),
             amount,
             reason: PostingReason::Transfer(id),
@@ -283,12 +294,13 @@ fn send_transfer(state: &mut State, transfer: &Transfer) -> EffectId {
 }
 
 /// Moves money between two wallets of this province.
-fn transfer_locally(state: &mut State, transfer: &Transfer, payee_account: AccountId) {
+fn transfer_locally(state: &mut State, permit: Permit, transfer: &Transfer, payee_account: AccountId) {
     let &Transfer { id, payer, payee, amount, .. } = transfer;
     let sent = movement::move_money(
         state,
         transfer.payer_account,
         Movement {
+            permit,
             step: Step::Debit(LimitScope::Separate),
             amount,
             reason: PostingReason::Transfer(id),
@@ -313,18 +325,24 @@ fn transfer_locally(state: &mut State, transfer: &Transfer, payee_account: Accou
 /// # Errors
 /// In this order: [`Refusal::PayeeNotFound`] (also if the account is closed), [`Refusal::PayeeNotActive`],
 /// [`Refusal::PayeeLimitExceeded`].
-fn check_payee(state: &State, payee: Msisdn, amount: Money) -> Result<AccountId, Refusal> {
+fn check_payee(
+    state: &State,
+    payer_home: ProvinceId,
+    payee: Msisdn,
+    amount: Money,
+) -> Result<(AccountId, Permit), Refusal> {
     let account = state
         .select_account(payee, AccountSelector::Kind(AccountKind::StoredValue))
         .filter(|account| account.status != AccountStatus::Closed)
         .ok_or(Refusal::PayeeNotFound)?;
-    account.check_active().map_err(|_| Refusal::PayeeNotActive)?;
-    // The payer must not learn that the payee is listed.
-    blocklist::hooks::check_account(state, account.id, Flow::Credit).map_err(|_| Refusal::PayeeNotActive)?;
-    if !movement::fits_balance_limit(state, account.id, amount) {
-        return Err(Refusal::PayeeLimitExceeded);
+    let permit = MovementRequest {
+        kind: MovementKind::TransferIn,
+        payer: Party::Province(payer_home),
+        payee: Party::Account(account),
+        amount,
     }
-    Ok(account.id)
+    .check(state)?;
+    Ok((account.id, permit))
 }
 
 /// Credits a transfer from another province. The first decision is stored under the transfer id and is final, even a
@@ -349,12 +367,13 @@ pub(crate) fn credit_transfer(state: &mut State, command: &CreditTransfer) -> Re
         return Err(Refusal::RequestTooOld);
     }
     let result = check_credit(state, payer_home, command);
-    if let Ok(account) = result {
+    if let Ok((account, permit)) = result {
         let &CreditTransfer { transfer, payer, payee, amount, .. } = command;
         let balance = movement::move_money(
             state,
             account,
             Movement {
+                permit,
                 step: Step::Credit,
                 amount,
                 reason: PostingReason::Transfer(transfer),
@@ -366,6 +385,7 @@ pub(crate) fn credit_transfer(state: &mut State, command: &CreditTransfer) -> Re
         accounting::transfer_credited(state, transfer, (payer, payee), amount);
         sms::notify::notify(state, payee, SmsContent::TransferReceived { transfer, payer, amount, balance });
     }
+    let result = result.map(|(account, _)| account);
     let row = IncomingTransfer {
         id: command.transfer,
         payee: command.payee,
@@ -378,19 +398,24 @@ pub(crate) fn credit_transfer(state: &mut State, command: &CreditTransfer) -> Re
     result.map(Outcome::Credited)
 }
 
-fn check_credit(state: &State, payer_home: ProvinceId, command: &CreditTransfer) -> Result<AccountId, Refusal> {
+fn check_credit(
+    state: &State,
+    payer_home: ProvinceId,
+    command: &CreditTransfer,
+) -> Result<(AccountId, Permit), Refusal> {
     if state.is_too_old(command.transfer.issued_at()) {
         // The transfer is past retention but provably was never credited. This refusal is stored like any other
         // decision, and the payer's province returns the money.
         return Err(Refusal::Unresolved);
     }
     command.amount.check_request()?;
+    // A disconnected province must not learn which numbers have a wallet.
     state.check_connected(payer_home)?;
     if state.province.is_national() {
         return Err(Refusal::NotHome);
     }
     home_check::check_home(state, command.payee, state.province, command.epoch)?;
-    check_payee(state, command.payee, command.amount)
+    check_payee(state, payer_home, command.payee, command.amount)
 }
 
 /// Records the response of the payee's home province to a transfer. Runs in the payer's home province.
@@ -440,6 +465,7 @@ fn return_transfer(state: &mut State, transfer: &Transfer) {
         state,
         transfer.payer_account,
         Movement {
+            permit: Permit::COMPENSATION,
             step: Step::Reverse(Some(transfer.at.business_day())),
             amount,
             reason: PostingReason::TransferReturned(id),

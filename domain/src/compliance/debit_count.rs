@@ -3,10 +3,12 @@
 //! A debit counts in the log entry that accepts it, even if it is only held or still awaits its rail. Concurrent
 //! requests therefore cannot exceed a limit.
 
+use crate::accounts::AccountKind;
 use crate::base::ids::{AccountId, PaymentId};
 use crate::base::money::Money;
 use crate::base::time::LogTime;
 use crate::compliance::debit_facts::DebitFacts;
+use crate::compliance::persons::hooks::Route;
 use crate::compliance::{persons, step_up};
 use crate::state::State;
 
@@ -27,7 +29,10 @@ pub(crate) fn uncount(state: &mut State, account: AccountId, amount: Money, at: 
     let row = state.account(account).expect("an account is never removed");
     let (msisdn, kind) = (row.msisdn, row.kind);
     step_up::hooks::uncount_debit(state, msisdn, amount, at);
-    persons::hooks::uncount_debit(state, msisdn, kind, amount, at);
+    if kind == AccountKind::StoredValue {
+        let route = if state.is_kept_by_upp(account) { Route::FromUpp } else { Route::Direct };
+        persons::hooks::uncount_debit(state, msisdn, route, amount, at);
+    }
 }
 
 /// Like [`uncount`], for a payment that has an account.

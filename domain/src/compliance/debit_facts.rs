@@ -1,6 +1,7 @@
 //! The facts about a debit that the compliance rules check and count.
 
-use crate::base::ids::{AccountId, Msisdn, SpId};
+use crate::accounts::Account;
+use crate::base::ids::{AccountId, Msisdn};
 use crate::base::money::Money;
 
 /// The purpose of a debit.
@@ -12,6 +13,8 @@ pub(crate) enum Purpose {
     Transfer,
     /// An order of the UPP.
     Upp,
+    /// A sweep to the subscriber's account at the UPP.
+    Sweep,
 }
 
 /// A debit of one of this province's subscribers.
@@ -22,10 +25,23 @@ pub(crate) struct DebitFacts {
     /// Amount in fen; zero for a free order.
     pub(crate) amount: Money,
     pub(crate) purpose: Purpose,
-    /// The SP of an order that this province serves.
-    pub(crate) sp: Option<SpId>,
+
     /// Whether the wallet pays, here or at the UPP.
     pub(crate) from_balance: bool,
     /// Whether the debit pays a bill, which has its own limits.
     pub(crate) is_bill: bool,
+}
+
+impl DebitFacts {
+    /// Returns the facts of a sweep of `amount` fen.
+    pub(crate) const fn of_sweep(wallet: &Account, amount: Money) -> Self {
+        Self {
+            msisdn: wallet.msisdn,
+            account: wallet.id,
+            amount,
+            purpose: Purpose::Sweep,
+            from_balance: true,
+            is_bill: false,
+        }
+    }
 }

@@ -14,6 +14,8 @@ use crate::base::ids::RailName;
 use crate::base::money::Money;
 use crate::base::month::Month;
 use crate::base::refusal::Refusal;
+use crate::controls::MovementKind;
+use crate::controls::step::{MovementRequest, Party};
 use crate::corporate::bills::{
     BillDecision, BillFile, BillFileSummary, BillLimit, BillStatus, FEE_MAX, OPEN_CREDITS_MAX, PhoneBill,
     is_period_open,
@@ -177,11 +179,21 @@ fn decide(state: &mut State, file: u32, bill: &PhoneBill) -> BillStatus {
         is_line_lost: false,
         calls: Vec::new(),
     };
+    let mut permit = None;
     if let Some(coverage) = state.coverage_in(bill.number, bill.period) {
         let payer = coverage.payer;
         let by_rule = split::covered_by_rule(&coverage.rule, bill, state.uncoverable_charges(bill.period, bill.number));
         let wanted: Money = by_rule.into_iter().sum();
-        let limit = if state.is_covering(payer) { BillLimit::Funds } else { BillLimit::Paused };
+        let company = state.payer(payer).expect("a coverage has a payer account").customer;
+        permit = MovementRequest {
+            kind: MovementKind::BillCoverage,
+            payer: Party::Company(company),
+            payee: Party::Other,
+            amount: wanted,
+        }
+        .check(state)
+        .ok();
+        let limit = if permit.is_some() && state.is_covering(payer) { BillLimit::Funds } else { BillLimit::Paused };
         if wanted.is_positive() && limit != BillLimit::Paused {
             decision.funding = funds::reserve(state, payer, bill.period, wanted);
         }
@@ -195,9 +207,17 @@ fn decide(state: &mut State, file: u32, bill: &PhoneBill) -> BillStatus {
     let (status, payer, amount) = (decision.status, decision.payer, decision.funding.total());
     state.entry.digest.feed(&(key, &decision));
     state.corporate.bills.decisions.insert(key, decision);
-    if let Some(payer) = payer.filter(|_| status == BillStatus::Crediting) {
+    if let Some((payer, permit)) = payer.zip(permit).filter(|_| status == BillStatus::Crediting) {
         state.corporate.bills.open_credits.push((key, payer));
-        calls::add_call(state, RailName::Communication, CallStep::Credit, Subject::BillCredit(key), amount, None);
+        calls::add_call(
+            state,
+            permit,
+            RailName::Communication,
+            CallStep::Credit,
+            Subject::BillCredit(key),
+            amount,
+            None,
+        );
     }
     status
 }

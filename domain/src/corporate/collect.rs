@@ -20,6 +20,8 @@ use crate::base::money::Money;
 use crate::base::month::Month;
 use crate::base::refusal::Refusal;
 use crate::base::time::{BusinessDay, LogTime};
+use crate::controls::MovementKind;
+use crate::controls::step::{MovementRequest, Party};
 use crate::corporate::customers::CustomerStatus;
 use crate::corporate::member_notices::{self, PayerNotice};
 use crate::corporate::payers::{Collection, CollectionStatus, PayerStatus, collection_time};
@@ -91,7 +93,16 @@ fn attempt_if_due(state: &mut State, key: (PayerId, Month)) {
 /// [`Refusal::MandateMissing`]; nothing has changed.
 fn attempt(state: &mut State, key: (PayerId, Month)) -> Result<(), Refusal> {
     let customer = state.payer(key.0).and_then(|payer| state.corporate_customer(payer.customer));
-    let rail = customer.filter(|customer| customer.can_debit()).ok_or(Refusal::MandateMissing)?.mandate.rail();
+    let customer = customer.expect("a collection has a customer");
+    let due = state.corporate.payers.collections.get(&key).expect("the caller has found the collection").amount;
+    let permit = MovementRequest {
+        kind: MovementKind::Collection,
+        payer: Party::Company(customer.id),
+        payee: Party::Other,
+        amount: due,
+    }
+    .check(state)?;
+    let rail = customer.mandate.rail();
     let now = state.now;
     let amount = change(state, key, |row| {
         (row.status, row.next_attempt_at) = (CollectionStatus::Open, None);
@@ -99,7 +110,7 @@ fn attempt(state: &mut State, key: (PayerId, Month)) -> Result<(), Refusal> {
         row.attempted_at = Some((row.attempted_at.map_or(now, |(first, _)| first), now));
         row.amount
     });
-    calls::add_call(state, rail, CallStep::Debit, Subject::Collection(key), amount, None);
+    calls::add_call(state, permit, rail, CallStep::Debit, Subject::Collection(key), amount, None);
     Ok(())
 }
 

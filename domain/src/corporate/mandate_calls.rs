@@ -12,6 +12,7 @@
 use crate::base::ids::CorporateId;
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
+use crate::controls::Permit;
 use crate::corporate::customers::{Customer, CustomerStatus, MandateStatus};
 use crate::rails::call::{Call, CallStep, Phase, Subject};
 use crate::rails::calls;
@@ -31,7 +32,7 @@ pub(crate) fn store_and_call(state: &mut State, row: Customer) {
     let step = if row.mandate.status == MandateStatus::Pending { CallStep::Mandate } else { CallStep::EndMandate };
     let (rail, subject) = (row.mandate.rail(), Subject::Mandate(row.id));
     store(state, row);
-    calls::add_call(state, rail, step, subject, Money::ZERO, None);
+    calls::add_call(state, Permit::INQUIRY, rail, step, subject, Money::ZERO, None);
 }
 
 /// Sends an SMS to a customer's contact.

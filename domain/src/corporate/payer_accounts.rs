@@ -8,6 +8,8 @@ use crate::base::ids::{CorporateId, PayerId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
+use crate::controls::step::{MovementRequest, Party};
+use crate::controls::{MovementKind, Permit};
 use crate::corporate::payers::{Funding, Payer, PayerStatus, cycle_of};
 use crate::corporate::{admission, cycles, funds, lost_transfers, prepay};
 use crate::staff::Permission;
@@ -194,15 +196,13 @@ pub(crate) fn close_payer(state: &mut State, command: &ClosePayer) -> Result<Out
     if state.has_open_prepayment(id) {
         return Err(Refusal::PrepaymentInProgress);
     }
-    if prepaid.is_positive() {
-        check_return(state, command.customer)?;
-    }
+    let permit = prepaid.is_positive().then(|| check_return(state, command.customer, prepaid)).transpose()?;
 
     // All checks have passed; nothing below may fail.
     funds::change_payer(state, id, |row| row.status = PayerStatus::Closed);
     funds::expire_bonuses(state, id, LogTime(u64::MAX));
-    if prepaid.is_positive() {
-        prepay::start_return(state, id, prepaid);
+    if let Some(permit) = permit {
+        prepay::start_return(state, permit, id, prepaid);
     }
     Ok(Outcome::Payer(id))
 }
@@ -212,9 +212,15 @@ pub(crate) fn close_payer(state: &mut State, command: &ClosePayer) -> Result<Out
 /// # Errors
 /// In this order: [`Refusal::PayoutsHeld`], because a lost log may have returned it already;
 /// [`Refusal::MandateMissing`]; [`Refusal::ReturnHeld`]; [`Refusal::BankAccountTooNew`].
-fn check_return(state: &State, customer: CorporateId) -> Result<(), Refusal> {
-    state.check_payouts_released()?;
-    let customer = state.corporate_customer(customer).filter(|row| row.can_debit()).ok_or(Refusal::MandateMissing)?;
+fn check_return(state: &State, customer: CorporateId, amount: Money) -> Result<Permit, Refusal> {
+    let permit = MovementRequest {
+        kind: MovementKind::PrepaymentReturn,
+        payer: Party::Other,
+        payee: Party::Company(customer),
+        amount,
+    }
+    .check(state)?;
+    let customer = state.corporate_customer(customer).expect("a customer is never removed");
     lost_transfers::check_no_lost_return(state, &Counterparty::of_rail(customer.mandate.rail()))?;
-    if customer.can_return_money(state.now) { Ok(()) } else { Err(Refusal::BankAccountTooNew) }
+    if customer.can_return_money(state.now) { Ok(permit) } else { Err(Refusal::BankAccountTooNew) }
 }

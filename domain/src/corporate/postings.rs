@@ -12,6 +12,7 @@ use crate::base::billed_number::BilledNumber;
 use crate::base::ids::{AnyId, CallId, DifferenceId, PayerId, SettlementId};
 use crate::base::money::Money;
 use crate::base::month::Month;
+use crate::controls::Permit;
 use crate::corporate::coverages::{FeeItem, ItemAmounts};
 use crate::corporate::payers::Funding;
 use crate::corporate::statements::{CYCLES_KEPT, CycleDays, PayerStatement};
@@ -39,7 +40,7 @@ pub(crate) fn bill_credited(
         (account, -call.amount),
     ];
     postings.retain(|(_, amount)| *amount != Money::ZERO);
-    state.books.post(&postings);
+    state.books.post(Permit::COMPLETION, &postings);
     state
         .entry
         .record(None, JournalBody::Posted { reason: PostingReason::BillCredit(call.id), postings, statement: None });
@@ -111,7 +112,7 @@ pub(crate) fn draw_cycle(state: &mut State, payer: PayerId, cycle: Month) -> Opt
 /// Posts a collection that the bank has approved, and marks its settlement as paid.
 pub(crate) fn collected(state: &mut State, payer: PayerId, settlement: SettlementId, call: &Call) {
     let (bank, receivable) = (LedgerAccount::clearing(call.rail), LedgerAccount::CorporateReceivable(payer));
-    movement::post(state, PostingReason::Collection(call.id), bank, receivable, call.amount);
+    movement::post(state, Permit::COMPLETION, PostingReason::Collection(call.id), bank, receivable, call.amount);
     let today = state.open_day();
     receipts::pay_settlement(state, settlement, today, call.amount);
 }
@@ -143,7 +144,7 @@ pub(crate) fn debit_in_doubt(state: &mut State, _: PayerId, undo: &Call) {
 /// Posts a prepayment that the bank has approved.
 pub(crate) fn prepaid(state: &mut State, payer: PayerId, call: &Call) {
     let (bank, prepaid) = (LedgerAccount::clearing(call.rail), LedgerAccount::CorporatePrepaid(payer));
-    movement::post(state, PostingReason::Prepayment(call.id), bank, prepaid, call.amount);
+    movement::post(state, Permit::COMPLETION, PostingReason::Prepayment(call.id), bank, prepaid, call.amount);
 }
 
 /// Moves `amount` fen of a difference's item to the prepaid money. It is negative for a return.
@@ -170,30 +171,37 @@ pub(crate) fn bonus_lapsed(state: &mut State, payer: PayerId, amount: Money) {
 
 fn post_bonus(state: &mut State, payer: PayerId, debit: LedgerAccount, credit: LedgerAccount, amount: Money) {
     if amount.is_positive() {
-        movement::post(state, PostingReason::Bonus(payer), debit, credit, amount);
+        movement::post(state, Permit::BOOKKEEPING, PostingReason::Bonus(payer), debit, credit, amount);
     }
 }
 
 /// Posts the start of a return of prepaid money, whose call has just been added.
-pub(crate) fn return_started(state: &mut State, payer: PayerId, call: CallId) {
+pub(crate) fn return_started(state: &mut State, permit: Permit, payer: PayerId, call: CallId) {
     let &Call { rail, amount, .. } = state.call(call).expect("the call has just been added");
     let (prepaid, returning) = (LedgerAccount::CorporatePrepaid(payer), LedgerAccount::RailReturning(rail));
-    movement::post(state, PostingReason::Prepayment(call), prepaid, returning, amount);
+    movement::post(state, permit, PostingReason::Prepayment(call), prepaid, returning, amount);
 }
 
 /// Posts a return of prepaid money that the bank has approved.
 pub(crate) fn returned(state: &mut State, _: PayerId, call: &Call) {
     let (returning, bank) = (LedgerAccount::RailReturning(call.rail), LedgerAccount::clearing(call.rail));
-    movement::post(state, PostingReason::Prepayment(call.id), returning, bank, call.amount);
+    movement::post(state, Permit::COMPLETION, PostingReason::Prepayment(call.id), returning, bank, call.amount);
 }
 
 /// Posts a return that has failed. A declined one is prepaid money again, and an abandoned one waits in suspense.
 pub(crate) fn return_failed(state: &mut State, payer: PayerId, call: &Call) {
     let (reason, returning) = (PostingReason::Prepayment(call.id), LedgerAccount::RailReturning(call.rail));
     if call.phase == Phase::Abandoned {
-        movement::post(state, reason, returning, LedgerAccount::Suspense, call.amount);
+        movement::post(state, Permit::COMPENSATION, reason, returning, LedgerAccount::Suspense, call.amount);
         suspense::open_doubt(state, call, call.amount);
     } else {
-        movement::post(state, reason, returning, LedgerAccount::CorporatePrepaid(payer), call.amount);
+        movement::post(
+            state,
+            Permit::COMPENSATION,
+            reason,
+            returning,
+            LedgerAccount::CorporatePrepaid(payer),
+            call.amount,
+        );
     }
 }

@@ -5,8 +5,10 @@ use serde::{Deserialize, Serialize};
 use crate::base::ids::{CallId, CorporateId, PayerId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
+use crate::controls::step::{MovementRequest, Party};
+use crate::controls::{MovementKind, Permit};
 use crate::corporate::payers::{PayerStatus, Prepayment, PrepaymentKind, PrepaymentStatus, bonus_for};
-use crate::corporate::{admission, funds, postings};
+use crate::corporate::{funds, postings};
 use crate::rails::call::{Call, CallStep, Phase, Subject};
 use crate::rails::calls;
 use crate::sms::payers::PayerEvent;
@@ -42,7 +44,7 @@ impl StaffCommand for Prepay {
 ///
 /// # Errors
 /// In this order: [`Refusal::AmountOutOfRange`]; [`Refusal::PayerNotFound`]; [`Refusal::PayerClosed`];
-/// [`Refusal::FeesUnsettled`] while the account is overdue; those of [`admission::check_active`];
+/// [`Refusal::FeesUnsettled`] while the account is overdue; the controls of a prepayment;
 /// [`Refusal::PrepaymentInProgress`]; [`Refusal::TooManyDebits`].
 pub(crate) fn prepay(state: &mut State, &Prepay { customer, payer, amount }: &Prepay) -> Result<Outcome, Refusal> {
     amount.check_request()?;
@@ -52,7 +54,13 @@ pub(crate) fn prepay(state: &mut State, &Prepay { customer, payer, amount }: &Pr
         PayerStatus::Overdue => return Err(Refusal::FeesUnsettled),
         PayerStatus::Closed => return Err(Refusal::PayerClosed),
     }
-    admission::check_active(state, customer)?;
+    let permit = MovementRequest {
+        kind: MovementKind::Prepayment,
+        payer: Party::Company(customer),
+        payee: Party::Other,
+        amount,
+    }
+    .check(state)?;
     if state.has_open_prepayment(payer) {
         return Err(Refusal::PrepaymentInProgress);
     }
@@ -60,15 +68,15 @@ pub(crate) fn prepay(state: &mut State, &Prepay { customer, payer, amount }: &Pr
     if earlier.is_some_and(|row| row.at.business_day() == state.now.business_day()) {
         return Err(Refusal::TooManyDebits);
     }
-    let (number, _) = start(state, payer, PrepaymentKind::Deposit, amount);
+    let (number, _) = start(state, permit, payer, PrepaymentKind::Deposit, amount);
     Ok(Outcome::Prepayment(payer, number))
 }
 
 /// Takes `amount` from the prepaid money and queues its credit to the bank account. The caller has made all checks.
-pub(crate) fn start_return(state: &mut State, payer: PayerId, amount: Money) {
+pub(crate) fn start_return(state: &mut State, permit: Permit, payer: PayerId, amount: Money) {
     funds::change_payer(state, payer, |row| row.prepaid -= amount);
-    let (_, call) = start(state, payer, PrepaymentKind::Return, amount);
-    postings::return_started(state, payer, call);
+    let (_, call) = start(state, permit, payer, PrepaymentKind::Return, amount);
+    postings::return_started(state, permit, payer, call);
 }
 
 /// Completes a prepayment that a lost log has made, or a return if `amount` is negative. Its money is already posted.
@@ -95,11 +103,11 @@ fn add_row(state: &mut State, payer: PayerId, kind: PrepaymentKind, amount: Mone
     (customer, number)
 }
 
-fn start(state: &mut State, payer: PayerId, kind: PrepaymentKind, amount: Money) -> (u32, CallId) {
+fn start(state: &mut State, permit: Permit, payer: PayerId, kind: PrepaymentKind, amount: Money) -> (u32, CallId) {
     let (customer, number) = add_row(state, payer, kind, amount);
     let rail = state.corporate_customer(customer).expect("a customer is never removed").mandate.rail();
     let step = if kind == PrepaymentKind::Deposit { CallStep::Debit } else { CallStep::Credit };
-    (number, calls::add_call(state, rail, step, Subject::Prepayment((payer, number)), amount, None))
+    (number, calls::add_call(state, permit, rail, step, Subject::Prepayment((payer, number)), amount, None))
 }
 
 /// Handles a debit, a reversal or a credit that the bank approved.

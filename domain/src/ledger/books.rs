@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::base::money::Money;
 use crate::base::table::Table;
+use crate::controls::Permit;
 use crate::ledger::{LedgerAccount, TrialBalanceLine};
 
 /// Cumulative debit and credit turnover, in fen.
@@ -40,14 +41,19 @@ impl Books {
     /// Posts one balanced set of amounts: debits are positive, credits negative.
     ///
     /// # Panics
-    /// If the set does not sum to zero.
-    pub(crate) fn post(&mut self, postings: &[(LedgerAccount, Money)]) {
+    /// If the set does not sum to zero, or debits a wallet that the permit does not cover.
+    pub(crate) fn post(&mut self, permit: Permit, postings: &[(LedgerAccount, Money)]) {
         let mut sum = 0_i128;
         for &(account, amount) in postings {
             sum += i128::from(amount.as_fen());
             self.all.add(amount);
             match account {
-                LedgerAccount::Wallet(_) => self.wallets.add(amount),
+                LedgerAccount::Wallet(wallet) => {
+                    if amount.is_positive() {
+                        permit.assert_may_debit(wallet);
+                    }
+                    self.wallets.add(amount);
+                }
                 other => match self.others.get_mut(&other) {
                     Some(turnover) => turnover.add(amount),
                     None => {

@@ -76,6 +76,7 @@ pub(crate) fn debit(state: &mut State, debit: Debit) {
         state,
         debit.payer.account,
         Movement {
+            permit: debit.payer.permit,
             step: if hold { Step::Hold(counts) } else { Step::Debit(counts) },
             amount,
             reason: PostingReason::Purchase(order),

@@ -4,6 +4,7 @@ use crate::accounting::events as accounting;
 use crate::accounts::movement;
 use crate::base::ids::EffectId;
 use crate::base::time::LogTime;
+use crate::controls::Permit;
 use crate::fulfilment::lottery::draws;
 use crate::fulfilment::pin_cards;
 use crate::ledger::LedgerAccount;
@@ -85,7 +86,7 @@ pub(crate) fn book_payment(state: &mut State, order: &mut Order) {
     if both_sides {
         let (home, sp) = (LedgerAccount::DueFrom(order.home), LedgerAccount::SpPayable(order.sp));
         if order.amount.is_positive() {
-            movement::post(state, PostingReason::Clearing(order.id), home, sp, order.amount);
+            movement::post(state, Permit::COMPLETION, PostingReason::Clearing(order.id), home, sp, order.amount);
         }
         order.booked = true;
     }

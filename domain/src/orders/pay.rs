@@ -12,6 +12,7 @@ use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::compliance::debit_facts::Purpose;
 use crate::compliance::tills::{Allowance, allowances};
+use crate::controls::step::Party;
 use crate::fulfilment::payment_codes;
 use crate::ledger::LedgerAccount;
 use crate::number_plan::home_check;
@@ -161,7 +162,7 @@ fn try_pay(state: &mut State, request: &PayRequest) -> Result<Outcome, Refusal> 
             return Ok(Outcome::ConfirmationRequested(payment));
         }
     };
-    let context = DebitContext::new(Purpose::Purchase, None);
+    let context = DebitContext::new(Purpose::Purchase, Party::Province(serving));
     let payer = match payer::check_payer(state, msisdn, account, authorization, amount, context) {
         Err(Refusal::SmsCodeNeeded) => return visibility.and_then(|()| request_step_up(state, request)),
         checked => checked?,

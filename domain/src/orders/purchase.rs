@@ -49,9 +49,11 @@ use crate::base::ids::{EffectId, SpId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
-use crate::compliance::blocklist::{self, Flow};
+use crate::compliance::blocklist;
 use crate::compliance::debit_facts::Purpose;
 use crate::compliance::tills::{Allowance, allowances, sales};
+use crate::controls::MovementKind;
+use crate::controls::step::{MovementRequest, Party};
 use crate::fulfilment::lottery::{Draw, draws};
 use crate::fulfilment::pin_cards::reservation::CARDS_PER_ORDER_MAX;
 use crate::fulfilment::{bills, payment_codes, pin_cards, shipping};
@@ -131,10 +133,8 @@ fn check_purchase(state: &State, purchase: &Purchase) -> Result<Quote, Refusal> 
         return Err(Refusal::ProductNotPublished);
     }
     let terms = product.terms();
-    if state.sp(terms.sp).is_none_or(|sp| sp.suspended) {
-        return Err(Refusal::SpSuspended);
-    }
-    blocklist::hooks::check_sp(state, terms.sp, Flow::Credit)?;
+    MovementRequest { kind: MovementKind::Sale, payer: Party::Other, payee: Party::Merchant(terms.sp), amount }
+        .check(state)?;
     visible(terms.scope, state.province, purchase.home, purchase.location).map_err(Refusal::NotVisible)?;
     if matches!(purchase.kind, PurchaseKind::Quoted(quoted) if quoted != amount) {
         return Err(Refusal::PriceChanged);
@@ -184,7 +184,7 @@ fn place_local(state: &mut State, purchase: &Purchase, quote: &Quote) -> Result<
             return Ok(place_local_for_confirmation(state, purchase, quote, Reason::Consent(&merchant, terms)));
         }
     };
-    let context = DebitContext::new(Purpose::Purchase, Some(quote.sp));
+    let context = DebitContext::new(Purpose::Purchase, Party::Merchant(quote.sp));
     let payer = match payer::check_payer(state, purchase.msisdn, purchase.account, authorization, quote.amount, context)
     {
         Err(Refusal::SmsCodeNeeded) => {
@@ -246,7 +246,13 @@ fn place_local_for_confirmation(state: &mut State, purchase: &Purchase, quote: &
 }
 
 fn place_remote(state: &mut State, purchase: &Purchase, quote: &Quote) -> Result<Outcome, Refusal> {
-    state.check_connected(purchase.home)?;
+    MovementRequest {
+        kind: MovementKind::RoamingSale,
+        payer: Party::Province(purchase.home),
+        payee: Party::Merchant(quote.sp),
+        amount: quote.amount,
+    }
+    .check(state)?;
 
     // All checks have passed; nothing below may fail.
     let mut order = new_order(state, purchase, quote);

@@ -12,6 +12,7 @@ use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
 use crate::cold::keys;
+use crate::controls::Permit;
 use crate::fulfilment::lottery::{awards, draws};
 use crate::fulfilment::tickets::Ticket;
 use crate::fulfilment::{bills, pin_cards, tickets};
@@ -188,7 +189,7 @@ pub(crate) fn record_refund(
         orders::progress::change_order(state, id, |state, order| match result {
             Ok(()) => {
                 let (sp, home) = (LedgerAccount::SpPayable(order.sp), LedgerAccount::DueFrom(order.home));
-                movement::post(state, PostingReason::Refund(id, refund), sp, home, amount);
+                movement::post(state, Permit::COMPENSATION, PostingReason::Refund(id, refund), sp, home, amount);
                 accounting::on_refund_response(state, order, AnyId::of(refund), amount);
                 orders::progress::order_event(state, order, OrderEvent::Refunded(refund, amount));
             }
@@ -223,6 +224,7 @@ pub(crate) fn refund_to_account(
         state,
         account,
         Movement {
+            permit: Permit::COMPENSATION,
             step: Step::Credit,
             amount,
             reason: PostingReason::Refund(order, refund),

@@ -12,6 +12,8 @@ use crate::accounting::events as accounting;
 use crate::base::ids::{EffectId, OrderId};
 use crate::base::refusal::Refusal;
 use crate::compliance::merchants::limits;
+use crate::controls::MovementKind;
+use crate::controls::step::{MovementRequest, Party};
 use crate::fulfilment::pin_cards;
 use crate::orders;
 use crate::orders::{OrderEvent, OrderStatus, ReversalReason, reversal};
@@ -41,7 +43,7 @@ pub struct ChargeReservation {
 ///
 /// # Errors
 /// In this order: [`Refusal::OrderNotFound`]; [`Refusal::AlreadyReversed`]; [`Refusal::WrongOrderStatus`];
-/// [`Refusal::SpSuspended`]; [`Refusal::AmountOutOfRange`] for zero units or more than are reserved;
+/// the controls of a sale; [`Refusal::AmountOutOfRange`] for zero units or more than are reserved;
 /// [`Refusal::WholeUnitsOnly`] for a partial charge of vault cards.
 pub(crate) fn charge_reservation(
     state: &mut State,
@@ -53,9 +55,13 @@ pub(crate) fn charge_reservation(
         OrderStatus::Reversing | OrderStatus::Reversed => return Err(Refusal::AlreadyReversed),
         _ => return Err(Refusal::WrongOrderStatus),
     }
-    if state.sp(order.sp).is_none_or(|sp| sp.suspended) {
-        return Err(Refusal::SpSuspended);
+    MovementRequest {
+        kind: MovementKind::Sale,
+        payer: Party::Other,
+        payee: Party::Merchant(order.sp),
+        amount: order.amount,
     }
+    .check(state)?;
     if quantity == 0 || quantity > order.quantity {
         return Err(Refusal::AmountOutOfRange);
     }

@@ -18,6 +18,7 @@ use crate::base::time::LogTime;
 use crate::cold::{Pin, keys, pins};
 use crate::compliance::debit_count;
 use crate::compliance::tills::allowances;
+use crate::controls::Permit;
 use crate::fulfilment::lottery::{awards, draws};
 use crate::fulfilment::{bills, pin_cards, shipping, tickets};
 use crate::ledger::LedgerAccount;
@@ -205,7 +206,7 @@ fn finish_reversal(state: &mut State, order: &mut Order) {
     }
     if std::mem::take(&mut order.booked) && order.amount.is_positive() {
         let (sp, home) = (LedgerAccount::SpPayable(order.sp), LedgerAccount::DueFrom(order.home));
-        movement::post(state, PostingReason::Reversal(order.id), sp, home, order.amount);
+        movement::post(state, Permit::COMPENSATION, PostingReason::Reversal(order.id), sp, home, order.amount);
     }
     orders::progress::order_event(state, order, OrderEvent::Reversed);
 }
@@ -242,6 +243,7 @@ pub(crate) fn undo_payment(
         state,
         account,
         Movement {
+            permit: Permit::COMPENSATION,
             step: Step::Reverse(day),
             amount,
             reason: PostingReason::Reversal(order),

@@ -5,6 +5,7 @@ use crate::accounting::events::PayableChange;
 use crate::accounts::movement;
 use crate::accounts::movement::OpenOrders;
 use crate::base::ids::{AnyId, CallId, PaymentId, ReversalId};
+use crate::controls::Permit;
 use crate::ledger::LedgerAccount;
 use crate::orders::payment::PaymentStatus;
 use crate::rails;
@@ -40,7 +41,7 @@ pub(crate) fn supersede(state: &mut State, id: CallId) {
         subjects::on_call_final(state, id, CallOutcome::Failed);
         return;
     }
-    rails::calls::add_call(state, rail, CallStep::Undo, subject, amount, Some(original));
+    rails::calls::add_call(state, Permit::COMPENSATION, rail, CallStep::Undo, subject, amount, Some(original));
     subjects::on_call_final(state, id, CallOutcome::Abandoned);
 }
 
@@ -81,22 +82,45 @@ pub(crate) fn reverse_external(state: &mut State, id: PaymentId, reversal: Rever
         _ if is_paused => {
             payment_calls::post_with_statement(
                 state,
+                Permit::COMPENSATION,
                 account,
                 reason,
-                row.against,
-                LedgerAccount::RailHeld(row.rail),
+                (row.against, LedgerAccount::RailHeld(row.rail)),
                 amount,
                 amount,
             );
             let hold = payment_calls::call_of(state, id, CallStep::Hold).map(crate::rails::call::Call::as_original);
-            rails::calls::add_call(state, row.rail, CallStep::Release, Subject::Payment(id), amount, hold);
+            rails::calls::add_call(
+                state,
+                Permit::COMPENSATION,
+                row.rail,
+                CallStep::Release,
+                Subject::Payment(id),
+                amount,
+                hold,
+            );
             payment_calls::notify_payer(state, id, |kind| SmsContent::HoldReleased { order, amount, kind });
         }
         _ => {
-            movement::post(state, reason, row.against, LedgerAccount::RailReturning(row.rail), amount);
+            movement::post(
+                state,
+                Permit::COMPENSATION,
+                reason,
+                row.against,
+                LedgerAccount::RailReturning(row.rail),
+                amount,
+            );
             let step = if row.rail.profile().voids { CallStep::Void } else { CallStep::Refund };
             let original_debit = payment_calls::debit_call(state, id).map(crate::rails::call::Call::as_original);
-            rails::calls::add_call(state, row.rail, step, Subject::Payment(id), amount, original_debit);
+            rails::calls::add_call(
+                state,
+                Permit::COMPENSATION,
+                row.rail,
+                step,
+                Subject::Payment(id),
+                amount,
+                original_debit,
+            );
         }
     }
 }

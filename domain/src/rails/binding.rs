@@ -19,7 +19,8 @@ use crate::base::bank_name::BankName;
 use crate::base::ids::{BindingId, EffectId, Msisdn, RailName, TopUpId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
-use crate::compliance::blocklist::{self, Flow};
+use crate::controls::MovementKind;
+use crate::controls::step::{MovementRequest, Party};
 use crate::ledger::LedgerAccount;
 use crate::number_plan::home_check;
 use crate::rails::funding::{Binding, BindingStatus, Card, FundingSource};
@@ -262,12 +263,10 @@ pub(crate) fn push_top_up(
     let account = state
         .select_account(msisdn, crate::AccountSelector::Kind(AccountKind::StoredValue))
         .ok_or(Refusal::AccountNotFound)?;
-    account.check_active()?;
     let id = account.id;
-    blocklist::hooks::check_account(state, id, Flow::Credit)?;
-    if !movement::fits_balance_limit(state, id, amount) {
-        return Err(Refusal::BalanceLimitExceeded);
-    }
+    let permit =
+        MovementRequest { kind: MovementKind::TopUp, payer: Party::Other, payee: Party::Account(account), amount }
+            .check(state)?;
 
     // All checks have passed; nothing below may fail.
     let top_up: TopUpId = state.ids.issue(state.now, state.province);
@@ -276,6 +275,7 @@ pub(crate) fn push_top_up(
         state,
         id,
         Movement {
+            permit,
             step: Step::Credit,
             amount,
             reason: PostingReason::TopUp(top_up),

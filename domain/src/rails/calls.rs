@@ -5,6 +5,7 @@ use crate::base::ids::{AccountId, CallId, EffectId, IssuedId, Msisdn, PaymentId,
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
+use crate::controls::Permit;
 use crate::rails::QueryMode;
 use crate::rails::call::{Call, CallKeys, CallStep, OriginalCall, Phase, Subject};
 use crate::rails::corporate_calls;
@@ -136,9 +137,11 @@ pub(crate) fn card_of(state: &State, account: AccountId, call: &Call) -> Option<
 /// never receives a reversal or refund before the debit.
 ///
 /// # Panics
-/// If the subject has no row, or the call needs a link and its account has none.
+/// If the subject has no row, the call needs a link and its account has none, or it debits an account that the permit
+/// does not cover.
 pub(crate) fn add_call(
     state: &mut State,
+    permit: Permit,
     rail: RailName,
     step: CallStep,
     subject: Subject,
@@ -175,6 +178,9 @@ pub(crate) fn add_call(
     }
     record_call(state, &call);
     if call.has_link() {
+        if step.is_authorization() {
+            permit.assert_may_debit(account);
+        }
         state.rails.links.get_mut(&account).expect("an externally funded account has a link").open_calls += 1;
     }
     state.rails.calls.insert(id, call);

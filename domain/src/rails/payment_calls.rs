@@ -9,6 +9,7 @@ use crate::accounts::payer::Debit;
 use crate::base::ids::{AccountId, AnyId, OrderId, PaymentId, RailName, RefundId, ReversalId};
 use crate::base::money::Money;
 use crate::compliance::debit_count;
+use crate::controls::Permit;
 use crate::fulfilment::bills;
 use crate::ledger::LedgerAccount;
 use crate::orders::payment::{Payment, PaymentStatus};
@@ -57,7 +58,7 @@ pub(crate) fn authorize_on_rail(state: &mut State, rail: RailName, debit: Debit)
         RailPayment { rail, requested: amount, against: debit.against, hold, title: debit.title, calls: Vec::new() };
     state.rails.payments.insert(id, row);
     let step = if rail.profile().holds { CallStep::Hold } else { CallStep::Debit };
-    rails::calls::add_call(state, rail, step, Subject::Payment(id), amount, None);
+    rails::calls::add_call(state, debit.payer.permit, rail, step, Subject::Payment(id), amount, None);
 }
 
 /// Captures `amount` of a payment's hold and releases the rest. Does nothing unless the payment is reserved.
@@ -80,6 +81,7 @@ pub(crate) fn capture_held(state: &mut State, id: PaymentId, amount: Money) {
             _ => LedgerAccount::DueTo(serving),
         };
         let step = |step, amount, reason| Movement {
+            permit: Permit::CAPTURE,
             step,
             amount,
             reason,
@@ -105,16 +107,32 @@ pub(crate) fn capture_held(state: &mut State, id: PaymentId, amount: Money) {
     }
     if row.rail.profile().holds {
         if rest.is_positive() {
-            post_with_statement(state, account, reason, row.against, LedgerAccount::RailHeld(row.rail), rest, rest);
+            post_with_statement(
+                state,
+                Permit::COMPENSATION,
+                account,
+                reason,
+                (row.against, LedgerAccount::RailHeld(row.rail)),
+                rest,
+                rest,
+            );
             notify_payer(state, id, |kind| SmsContent::PartlyCharged { order, charged: amount, released: rest, kind });
         }
         let hold = call_of(state, id, CallStep::Hold).map(crate::rails::call::Call::as_original);
-        rails::calls::add_call(state, row.rail, CallStep::Capture, Subject::Payment(id), amount, hold);
+        rails::calls::add_call(state, Permit::CAPTURE, row.rail, CallStep::Capture, Subject::Payment(id), amount, hold);
     } else if rest.is_positive() {
         // This rail debited the full amount, so refund the uncaptured part.
-        movement::post(state, reason, row.against, LedgerAccount::RailReturning(row.rail), rest);
+        movement::post(state, Permit::COMPENSATION, reason, row.against, LedgerAccount::RailReturning(row.rail), rest);
         let original_debit = debit_call(state, id).map(crate::rails::call::Call::as_original);
-        rails::calls::add_call(state, row.rail, CallStep::Refund, Subject::Remainder(id), rest, original_debit);
+        rails::calls::add_call(
+            state,
+            Permit::COMPENSATION,
+            row.rail,
+            CallStep::Refund,
+            Subject::Remainder(id),
+            rest,
+            original_debit,
+        );
     }
 }
 
@@ -145,6 +163,7 @@ pub(crate) fn release_held(
         state,
         account,
         Movement {
+            permit: Permit::COMPENSATION,
             step: Step::ReleaseHeld(day),
             amount,
             reason: PostingReason::Reversal(order),
@@ -168,6 +187,7 @@ pub(crate) fn refund_external(state: &mut State, id: PaymentId, refund: RefundId
     let order = order_of(state.payment(id).expect("the caller has found it"));
     movement::post(
         state,
+        Permit::COMPENSATION,
         PostingReason::Refund(order, refund),
         row.against,
         LedgerAccount::RailReturning(row.rail),
@@ -175,7 +195,15 @@ pub(crate) fn refund_external(state: &mut State, id: PaymentId, refund: RefundId
     );
     accounting::payment_moved(state, id, row.against, PayableChange::Refunded(AnyId::of(refund)), amount);
     let original_debit = debit_call(state, id).map(crate::rails::call::Call::as_original);
-    rails::calls::add_call(state, row.rail, CallStep::Refund, Subject::Refund(id, refund), amount, original_debit);
+    rails::calls::add_call(
+        state,
+        Permit::COMPENSATION,
+        row.rail,
+        CallStep::Refund,
+        Subject::Refund(id, refund),
+        amount,
+        original_debit,
+    );
 }
 
 /// Returns `true` if the payment's order is stored in this province.
@@ -236,15 +264,15 @@ pub(crate) fn notify_payer(
 /// Posts `amount` and adds a statement line of `change` to an externally funded account.
 pub(crate) fn post_with_statement(
     state: &mut State,
+    permit: Permit,
     account: AccountId,
     reason: PostingReason,
-    debit: LedgerAccount,
-    credit: LedgerAccount,
+    (debit, credit): (LedgerAccount, LedgerAccount),
     amount: Money,
     change: Money,
 ) {
     let postings = vec![(debit, amount), (credit, -amount)];
-    state.books.post(&postings);
+    state.books.post(permit, &postings);
     journal_with_statement(state, account, reason, postings, change);
 }
 

@@ -6,6 +6,7 @@ use crate::accounting::events::PayableChange;
 use crate::accounts::{AccountSelector, movement};
 use crate::base::ids::{PaymentId, ReversalId};
 use crate::base::refusal::Refusal;
+use crate::controls::Permit;
 use crate::ledger::LedgerAccount;
 use crate::orders::payment::PaymentStatus;
 use crate::orders::{Order, OrderEvent, OrderStatus, ReversalReason};
@@ -32,7 +33,7 @@ pub(crate) fn approved(state: &mut State, payment: PaymentId, call: &Call) {
         }
         CallStep::Capture => {
             let (held, clearing) = (LedgerAccount::RailHeld(rail), LedgerAccount::clearing(rail));
-            movement::post(state, PostingReason::Settled(id), clearing, held, call.amount);
+            movement::post(state, Permit::COMPLETION, PostingReason::Settled(id), clearing, held, call.amount);
             accounting::call_charged(state, call);
         }
         CallStep::Release | CallStep::Undo | CallStep::Credit | CallStep::Mandate | CallStep::EndMandate => {}
@@ -47,10 +48,10 @@ pub(crate) fn approved(state: &mut State, payment: PaymentId, call: &Call) {
             };
             payment_calls::post_with_statement(
                 state,
+                Permit::COMPENSATION,
                 call.account,
                 reason,
-                returning,
-                clearing,
+                (returning, clearing),
                 call.amount,
                 call.amount,
             );
@@ -84,6 +85,7 @@ pub(crate) fn failed(state: &mut State, payment: PaymentId, call: &Call) {
         (CallStep::Capture, _) => {
             movement::post(
                 state,
+                Permit::COMPLETION,
                 PostingReason::Settled(id),
                 LedgerAccount::Suspense,
                 LedgerAccount::RailHeld(rail),
@@ -95,11 +97,20 @@ pub(crate) fn failed(state: &mut State, payment: PaymentId, call: &Call) {
         (CallStep::Release | CallStep::Undo | CallStep::Credit | CallStep::Mandate | CallStep::EndMandate, _) => {}
         // A bank declines voids after its day cut, so refund instead.
         (CallStep::Void, Phase::Declined(_)) => {
-            rails::calls::add_call(state, rail, CallStep::Refund, call.subject, call.amount, call.original.clone());
+            rails::calls::add_call(
+                state,
+                Permit::COMPENSATION,
+                rail,
+                CallStep::Refund,
+                call.subject,
+                call.amount,
+                call.original.clone(),
+            );
         }
         (CallStep::Void | CallStep::Refund, _) => {
             movement::post(
                 state,
+                Permit::COMPENSATION,
                 PostingReason::Settled(id),
                 LedgerAccount::RailReturning(rail),
                 LedgerAccount::Suspense,
@@ -149,10 +160,10 @@ fn payment_made(state: &mut State, id: PaymentId, status: PaymentStatus, debit: 
     let (order, account, amount) = (order_of(payment), account_of(payment), payment.amount);
     payment_calls::post_with_statement(
         state,
+        Permit::COMPLETION,
         account,
         PostingReason::Purchase(order),
-        debit,
-        row.against,
+        (debit, row.against),
         amount,
         -amount,
     );

@@ -12,6 +12,7 @@ use crate::accounts::{AccountKind, AccountSelector, movement};
 use crate::base::ids::{AccountId, DifferenceId, Msisdn, RailName};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
+use crate::controls::Permit;
 use crate::ledger::LedgerAccount;
 use crate::state::State;
 use crate::state::journal::PostingReason;
@@ -64,7 +65,14 @@ pub(super) fn deduct(state: &mut State, lost: &LostSweep, wallet: AccountId) {
         }
     });
     if amount.is_positive() {
-        movement::sweep(state, wallet, PostingReason::Parked(lost.difference), LedgerAccount::Suspense, -amount);
+        movement::sweep(
+            state,
+            Permit::CORRECTION,
+            wallet,
+            PostingReason::Parked(lost.difference),
+            LedgerAccount::Suspense,
+            -amount,
+        );
         cdrs::charge(state, |state| {
             let record = cdrs::plain(state, CdrKind::SweptToUpp, lost.msisdn, amount).about(lost.difference);
             Cdr { source: Source::Rail(RailName::Upp), ..record }

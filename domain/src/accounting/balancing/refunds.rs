@@ -7,6 +7,7 @@ use crate::accounting::events;
 use crate::accounts::movement;
 use crate::base::ids::{AdjustmentId, AnyId, DifferenceId, OrderId};
 use crate::base::money::Money;
+use crate::controls::Permit;
 use crate::ledger::LedgerAccount;
 use crate::orders::payment::PaymentStatus;
 use crate::rails::call::{Call, Subject};
@@ -24,10 +25,10 @@ pub(crate) fn approved(state: &mut State, id: DifferenceId, call: &Call) {
     let (returning, clearing) = (LedgerAccount::RailReturning(call.rail), LedgerAccount::clearing(call.rail));
     payment_calls::post_with_statement(
         state,
+        Permit::CORRECTION,
         call.account,
         PostingReason::Adjustment(adjustment),
-        returning,
-        clearing,
+        (returning, clearing),
         call.amount,
         call.amount,
     );
@@ -37,7 +38,14 @@ pub(crate) fn approved(state: &mut State, id: DifferenceId, call: &Call) {
 /// Handles a declined or abandoned refund: the money returns to suspense.
 pub(crate) fn failed(state: &mut State, _: DifferenceId, call: &Call) {
     let returning = LedgerAccount::RailReturning(call.rail);
-    movement::post(state, PostingReason::Settled(call.id), returning, LedgerAccount::Suspense, call.amount);
+    movement::post(
+        state,
+        Permit::CORRECTION,
+        PostingReason::Settled(call.id),
+        returning,
+        LedgerAccount::Suspense,
+        call.amount,
+    );
     suspense::open_doubt(state, call, call.amount);
     if let Some(item) = state.doubt_of(call.id).map(|row| row.id) {
         related::offset(state, item);

@@ -18,6 +18,7 @@ use crate::base::ids::{AccountId, AdjustmentId, IssuedId, SpId, WithdrawalId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::BusinessDay;
+use crate::controls::Permit;
 use crate::corporate::differences::{self, CorporateMove};
 use crate::fulfilment::lottery::awards::{PrizeStatus, credit};
 use crate::ledger::LedgerAccount;
@@ -267,7 +268,15 @@ pub(super) fn post(state: &mut State, id: AdjustmentId, decision: &Decision, amo
             {
                 original.reference.clone_from(&theirs.their_id);
             }
-            calls::add_call(state, call.rail, CallStep::Refund, Subject::AdjustmentRefund(row.id), row.item, original);
+            calls::add_call(
+                state,
+                Permit::CORRECTION,
+                call.rail,
+                CallStep::Refund,
+                Subject::AdjustmentRefund(row.id),
+                row.item,
+                original,
+            );
         }
         (Move::CreditWallet(_), _) => refunds::end_reversal(state, case),
         _ => {}
@@ -338,7 +347,15 @@ fn move_wallet(state: &mut State, id: AdjustmentId, row: &Difference, account: A
     let balance = movement::move_money(
         state,
         account,
-        Movement { step, amount, reason, against, counterparty: None, open_orders: OpenOrders::Same },
+        Movement {
+            permit: Permit::CORRECTION,
+            step,
+            amount,
+            reason,
+            against,
+            counterparty: None,
+            open_orders: OpenOrders::Same,
+        },
     );
     cdrs::charge(state, |state| {
         let record = Cdr { amount, ..refunds::correction(state, kind, case, row.order, id) };

@@ -6,6 +6,7 @@ use crate::accounting::counterparty::Counterparty;
 use crate::accounts::movement;
 use crate::base::ids::AnyId;
 use crate::base::money::Money;
+use crate::controls::Permit;
 use crate::ledger::LedgerAccount;
 use crate::state::State;
 use crate::state::journal::{JournalBody, PostingReason};
@@ -71,8 +72,8 @@ fn accrue_fee(state: &mut State, entry: &mut ClearingEntry) {
     let (debit, credit) =
         if is_channel { (LedgerAccount::ChannelFees, account) } else { (account, LedgerAccount::FeeIncome) };
     let fee = entry.kind.signed_fee(entry.fee);
-    movement::post(state, PostingReason::Fee(id), debit, credit, fee);
-    state.accounting.moved.post(&[(debit, fee), (credit, -fee)]);
+    movement::post(state, Permit::BOOKKEEPING, PostingReason::Fee(id), debit, credit, fee);
+    state.accounting.moved.post(Permit::BOOKKEEPING, &[(debit, fee), (credit, -fee)]);
 }
 
 /// Numbers and journals an entry, posts its fee, adds it to its day's totals, and returns its number.

@@ -8,6 +8,7 @@ use crate::base::ids::ApprovalId;
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::BusinessDay;
+use crate::controls::Permit;
 use crate::ledger::LedgerAccount;
 use crate::ledger::books::{Books, Turnover};
 use crate::staff::Permission;
@@ -102,8 +103,8 @@ fn post(state: &mut State, memo: &str, lines: Vec<(LedgerAccount, Money)>, rever
 }
 
 pub(super) fn post_lines(state: &mut State, reason: PostingReason, lines: &[(LedgerAccount, Money)]) {
-    state.books.post(lines);
-    state.accounting.moved.post(lines);
+    state.books.post(Permit::BOOKKEEPING, lines);
+    state.accounting.moved.post(Permit::BOOKKEEPING, lines);
     state.entry.record(None, JournalBody::Posted { reason, postings: lines.to_vec(), statement: None });
 }
 

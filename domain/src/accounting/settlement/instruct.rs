@@ -19,6 +19,8 @@ use crate::alarms::AlarmCode;
 use crate::base::ids::{AnyId, PayoutFileId, RailName, SettlementId};
 use crate::base::refusal::Refusal;
 use crate::compliance::blocklist;
+use crate::controls::step::{MovementRequest, Party};
+use crate::controls::{MovementKind, Permit};
 use crate::ledger::LedgerAccount;
 use crate::rails::call::{CallStep, Subject};
 use crate::rails::calls;
@@ -78,9 +80,7 @@ pub(crate) fn instruct_payouts(state: &mut State, command: &InstructPayouts) -> 
         }
         if row.payout.is_positive() {
             debits.check(row)?;
-            if state.is_payout_blocked(&row.counterparty) {
-                return Err(Refusal::PayoutBlocked);
-            }
+            let permit = check_payout(state, row)?;
             let version = state.payout_account_version(&row.counterparty);
             if state.payout_account(&row.counterparty, version).is_none() {
                 return Err(Refusal::SettlementAccountMissing);
@@ -94,7 +94,7 @@ pub(crate) fn instruct_payouts(state: &mut State, command: &InstructPayouts) -> 
             if row.kind == SettlementKind::ReceiptReturn {
                 check_returns_backed(state)?;
             }
-            paying.push((row.clone(), version));
+            paying.push((permit, row.clone(), version));
         }
     }
     if paying.is_empty() {
@@ -108,7 +108,7 @@ pub(crate) fn instruct_payouts(state: &mut State, command: &InstructPayouts) -> 
     if state.is_mutant(crate::base::mutant::Mutant::PayoutInstructedTwice) {
         paying.extend_from_within(..1);
     }
-    let payouts = paying.into_iter().map(|(row, account)| instruct(state, row, account, id)).collect();
+    let payouts = paying.into_iter().map(|(permit, row, account)| instruct(state, permit, row, account, id)).collect();
     let file = PayoutFile {
         id,
         format: command.format,
@@ -124,6 +124,24 @@ pub(crate) fn instruct_payouts(state: &mut State, command: &InstructPayouts) -> 
     Ok(Outcome::PayoutFile(id))
 }
 
+fn check_payout(state: &State, row: &Settlement) -> Result<Permit, Refusal> {
+    MovementRequest {
+        kind: MovementKind::Payout,
+        payer: Party::Other,
+        payee: Party::of_counterparty(&row.counterparty),
+        amount: row.payout,
+    }
+    .check(state)
+}
+
+impl State {
+    /// Returns `true` if a compliance measure stops the payout of a settlement.
+    #[must_use]
+    pub fn is_payout_blocked(&self, row: &Settlement) -> bool {
+        matches!(check_payout(self, row), Err(Refusal::PayoutBlocked))
+    }
+}
+
 /// Moves the amount of a returned settlement back to `payouts_in_flight`.
 pub(super) fn reinstate(state: &mut State, row: &Settlement) {
     posting::post(state, PostingReason::Settlement(row.id), row.account(), LedgerAccount::PayoutsInFlight, row.payout);
@@ -131,7 +149,7 @@ pub(super) fn reinstate(state: &mut State, row: &Settlement) {
     state.accounting.settlements.in_flight += row.payout;
 }
 
-fn instruct(state: &mut State, mut row: Settlement, account: u32, file: PayoutFileId) -> u64 {
+fn instruct(state: &mut State, permit: Permit, mut row: Settlement, account: u32, file: PayoutFileId) -> u64 {
     let (settlement, amount, day) = (row.id, row.payout, state.open_day());
     if row.status == SettlementStatus::Returned {
         reinstate(state, &row);
@@ -143,7 +161,8 @@ fn instruct(state: &mut State, mut row: Settlement, account: u32, file: PayoutFi
     *serial += 1;
     let date = day.start().digits_in_china() / 1_000_000 % 1_000_000;
     let reference = (u64::from(state.province.code()) * 1_000_000 + date) * 100_000_000 + *serial % 100_000_000;
-    let call = calls::add_call(state, RailName::Custody, CallStep::Credit, Subject::Payout(settlement), amount, None);
+    let call =
+        calls::add_call(state, permit, RailName::Custody, CallStep::Credit, Subject::Payout(settlement), amount, None);
     let payout = Payout {
         reference,
         settlement,

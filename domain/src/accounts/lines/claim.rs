@@ -10,7 +10,8 @@ use crate::accounts::{AccountKind, movement};
 use crate::base::ids::AccountId;
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
-use crate::compliance::blocklist::{self, Flow};
+use crate::controls::MovementKind;
+use crate::controls::step::{MovementRequest, Party};
 use crate::ledger::LedgerAccount;
 use crate::sms::notify;
 use crate::sms::templates::SmsContent;
@@ -64,10 +65,16 @@ pub(crate) fn claim_balance(
     amount.check_request()?;
     let account = state.account(id).ok_or(Refusal::AccountNotFound)?;
     state.former_owner_of(id).ok_or(Refusal::AccountNotClaimable)?;
-    account.check_funds(amount, true)?;
-    blocklist::hooks::check_account(state, id, Flow::Debit)?;
+    let permit = MovementRequest {
+        kind: MovementKind::CounterPayout,
+        payer: Party::Account(account),
+        payee: Party::Other,
+        amount,
+    }
+    .check(state)?;
     let (msisdn, cash) = (account.msisdn, state.payable_in_cash(account));
     let pay_out = |against, counterparty| Movement {
+        permit,
         step: Step::PayOut,
         amount,
         reason: PostingReason::PayOut(id),
@@ -83,10 +90,13 @@ pub(crate) fn claim_balance(
             if row.kind != AccountKind::StoredValue {
                 return Err(Refusal::AccountKindUnsupported);
             }
-            blocklist::hooks::check_account(state, wallet, Flow::Credit)?;
-            if !movement::fits_balance_limit(state, wallet, amount) {
-                return Err(Refusal::BalanceLimitExceeded);
+            MovementRequest {
+                kind: MovementKind::Claim,
+                payer: Party::Account(account),
+                payee: Party::Account(row),
+                amount,
             }
+            .check(state)?;
             movement::move_money(state, id, pay_out(LedgerAccount::Wallet(wallet), Some(claimant)));
             let balance = movement::credit_from_wallet(state, wallet, amount, PostingReason::PayOut(id), msisdn);
             notify::notify(state, claimant, SmsContent::ToppedUp { amount, balance });

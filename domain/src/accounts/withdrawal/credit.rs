@@ -10,6 +10,7 @@ use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
 use crate::compliance::blocklist;
+use crate::controls::Permit;
 use crate::ledger::LedgerAccount;
 use crate::rails::call::{Call, CallStep, Phase, Subject};
 use crate::rails::{calls, payment_calls};
@@ -31,7 +32,7 @@ pub(crate) fn check_limit(state: &State, msisdn: Msisdn, amount: Money) -> Resul
 }
 
 /// Debits `amount` from `wallet` and queues its credit to `destination`. The caller has made all checks.
-pub(crate) fn start(state: &mut State, wallet: AccountId, destination: AccountId, amount: Money) {
+pub(crate) fn start(state: &mut State, permit: Permit, wallet: AccountId, destination: AccountId, amount: Money) {
     let msisdn = state.account(wallet).expect("the rule has looked up the account").msisdn;
     let customer = state.subscriber(msisdn).expect("the rule has checked the password").customer_code;
     let rail = state.link(destination).expect("a destination has a funding source").source.rail();
@@ -40,8 +41,16 @@ pub(crate) fn start(state: &mut State, wallet: AccountId, destination: AccountId
     let row = Withdrawal { id, customer, msisdn, wallet, destination, amount, status, index, calls: Vec::new() };
     state.accounts.withdrawals.rows.insert(id, row);
     state.accounts.withdrawals.by_customer.insert((customer, id), ());
-    move_wallet(state, wallet, Step::PayOut, amount, PostingReason::PayOut(wallet), LedgerAccount::RailReturning(rail));
-    let call = calls::add_call(state, rail, CallStep::Credit, Subject::Withdrawal(id), amount, None);
+    move_wallet(
+        state,
+        permit,
+        wallet,
+        Step::PayOut,
+        amount,
+        PostingReason::PayOut(wallet),
+        LedgerAccount::RailReturning(rail),
+    );
+    let call = calls::add_call(state, permit, rail, CallStep::Credit, Subject::Withdrawal(id), amount, None);
     accounting::withdrawal_started(state, id, call);
     blocklist::hooks::alert_account(state, destination);
     set_status(state, id, status);
@@ -52,7 +61,15 @@ pub(crate) fn credited(state: &mut State, id: WithdrawalId, call: &Call) {
     let wallet = state.withdrawal(id).expect("a refund is retained while its call is open").wallet;
     let (returning, clearing) = (LedgerAccount::RailReturning(call.rail), LedgerAccount::clearing(call.rail));
     let (reason, amount) = (PostingReason::PayOut(wallet), call.amount);
-    payment_calls::post_with_statement(state, call.account, reason, returning, clearing, amount, amount);
+    payment_calls::post_with_statement(
+        state,
+        Permit::COMPLETION,
+        call.account,
+        reason,
+        (returning, clearing),
+        amount,
+        amount,
+    );
     set_status(state, id, WithdrawalStatus::Paid);
 }
 
@@ -61,7 +78,7 @@ pub(crate) fn not_credited(state: &mut State, id: WithdrawalId, call: &Call) {
     let wallet = state.withdrawal(id).expect("a refund is retained while its call is open").wallet;
     let (reason, returning) = (PostingReason::PayOut(wallet), LedgerAccount::RailReturning(call.rail));
     if call.phase == Phase::Abandoned {
-        movement::post(state, reason, returning, LedgerAccount::Suspense, call.amount);
+        movement::post(state, Permit::COMPLETION, reason, returning, LedgerAccount::Suspense, call.amount);
         set_status(state, id, WithdrawalStatus::InDoubt);
         suspense::open_doubt(state, call, call.amount);
     } else {
@@ -78,20 +95,21 @@ pub(crate) fn return_to_wallet(
     amount: Money,
 ) {
     let wallet = state.withdrawal(id).expect("the caller has found the refund").wallet;
-    move_wallet(state, wallet, Step::Credit, amount, reason, from);
+    move_wallet(state, Permit::COMPENSATION, wallet, Step::Credit, amount, reason, from);
     accounting::withdrawal_returned(state, id, wallet, amount);
     set_status(state, id, WithdrawalStatus::Returned);
 }
 
 fn move_wallet(
     state: &mut State,
+    permit: Permit,
     wallet: AccountId,
     step: Step,
     amount: Money,
     reason: PostingReason,
     against: LedgerAccount,
 ) {
-    let change = Movement { step, amount, reason, against, counterparty: None, open_orders: OpenOrders::Same };
+    let change = Movement { permit, step, amount, reason, against, counterparty: None, open_orders: OpenOrders::Same };
     movement::move_money(state, wallet, change);
 }
 

@@ -5,20 +5,8 @@ use crate::base::ids::{Msisdn, PaymentId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::compliance::automatic_limits::History;
-use crate::compliance::debit_facts::DebitFacts;
 use crate::orders::payment::PaymentStatus;
 use crate::state::State;
-
-/// Checks a debit against the automatic limit. Bills have their own limits and are exempt.
-///
-/// # Errors
-/// [`Refusal::AutomaticLimitExceeded`].
-pub(crate) fn check_debit(state: &State, facts: &DebitFacts) -> Result<(), Refusal> {
-    if !state.compliance.policy.automatic_limits.enabled || facts.is_bill {
-        return Ok(());
-    }
-    check_amount(state, state.account(facts.account).expect("the payer's account exists"), facts.amount)
-}
 
 /// Checks that `amount` fits into what is left of the account's automatic limit today.
 ///

@@ -1,43 +1,10 @@
-//! The checks and alerts of the blocklist, for the rules that move money.
+//! The alerts of the blocklist, and the changes of a subscriber that its entries follow.
 
 use crate::accounts::Subscriber;
 use crate::base::ids::{AccountId, CustomerCode, Msisdn, SpId};
-use crate::base::refusal::Refusal;
-use crate::compliance::blocklist::{BlocklistMode, Flow, Party, queries};
-use crate::compliance::debit_facts::DebitFacts;
+use crate::compliance::blocklist::{BlocklistMode, Party, queries};
 use crate::compliance::risk::{RiskSubject, open};
 use crate::state::State;
-
-/// Checks the SP and the payer of a debit, and raises the payer's alerts.
-///
-/// # Errors
-/// [`Refusal::TransactionNotAllowed`].
-pub(crate) fn check_debit(state: &mut State, facts: &DebitFacts) -> Result<(), Refusal> {
-    if state.compliance.blocklist.active.is_empty() {
-        return Ok(());
-    }
-    // The SP may have been listed while the order awaited its confirmation.
-    facts.sp.map_or(Ok(()), |sp| check_sp(state, sp, Flow::Credit))?;
-    check_account(state, facts.account, Flow::Debit)?;
-    alert_account(state, facts.account);
-    Ok(())
-}
-
-/// Checks that money may leave or reach an account.
-///
-/// # Errors
-/// [`Refusal::TransactionNotAllowed`].
-pub(crate) fn check_account(state: &State, account: AccountId, flow: Flow) -> Result<(), Refusal> {
-    state.account_block(account, flow).map_or(Ok(()), |_| Err(Refusal::TransactionNotAllowed))
-}
-
-/// Checks that money may leave or reach an SP.
-///
-/// # Errors
-/// [`Refusal::TransactionNotAllowed`].
-pub(crate) fn check_sp(state: &State, sp: SpId, flow: Flow) -> Result<(), Refusal> {
-    state.sp_block(sp, flow).map_or(Ok(()), |_| Err(Refusal::TransactionNotAllowed))
-}
 
 /// Opens or updates a risk case if an entry asks for alerts about an account.
 pub(crate) fn alert_account(state: &mut State, account: AccountId) {

@@ -1,14 +1,7 @@
 //! The blocklist (黑名单): numbers, persons, cards and SPs whose money must not move, or must be watched
 //! (`docs/decisions/1120-automatic-limits-and-blocklist.md`).
 //!
-//! ```text
-//!               debit: money leaves the party                   credit: money reaches the party
-//!  subscriber   purchase, transfer, closing payout, claim       top-up, transfer, prize, claim
-//!  card         purchase, top-up of the wallet                  prize, withdrawal
-//!  SP           prize                                           sale, payout, withdrawal from the prize pool
-//! ```
-//!
-//! Refunds, reversals and corrections are never blocked, and a payment that was accepted before the entry completes.
+//! The table in [`crate::controls`] says which movements an entry stops.
 
 pub(crate) mod change;
 pub(crate) mod check;

@@ -1,6 +1,5 @@
 //! Queries about the blocklist.
 
-use crate::accounting::counterparty::Counterparty;
 use crate::base::ids::{AccountId, CustomerCode, Msisdn, SpId};
 use crate::compliance::blocklist::{BlocklistEntry, BlocklistMode, BlocklistTarget, Flow, Party};
 use crate::rails::funding::FundingSource;
@@ -52,12 +51,6 @@ impl State {
             return None;
         }
         rows.active_of(&[Party::Sp(sp)], self.now).into_iter().find(|entry| entry.mode.blocks(flow))
-    }
-
-    /// Returns `true` if the blocklist stops the payouts to a counterparty.
-    #[must_use]
-    pub fn is_payout_blocked(&self, counterparty: &Counterparty) -> bool {
-        matches!(counterparty, Counterparty::Sp(sp) if self.sp_block(*sp, Flow::Credit).is_some())
     }
 
     /// Returns the numbers that a target belongs to; none for an SP.

@@ -1,7 +1,7 @@
-//! The spending limits of the pre-debit step, and the other calls that movements of an account make.
+//! The spending limits of the control step, and the other calls that movements of an account make.
 
-use crate::accounts::{AccountKind, Tier};
-use crate::base::ids::Msisdn;
+use crate::accounts::Tier;
+use crate::base::ids::{CustomerCode, Msisdn};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
@@ -12,6 +12,41 @@ use crate::state::timer::{Timer, TimerKind};
 
 fn is_counted(state: &State, from_balance: bool, amount: Money) -> bool {
     state.compliance.policy.persons.spending.enabled && from_balance && amount.is_positive()
+}
+
+/// The way that a debit leaves a wallet.
+#[derive(Clone, Copy)]
+pub(crate) enum Route {
+    /// From the balance in this province to a payee.
+    Direct,
+    /// From that balance to the subscriber's account at the UPP.
+    ToUpp,
+    /// From that account to a payee.
+    FromUpp,
+}
+
+impl Route {
+    fn of(state: &State, debit: &DebitFacts) -> Self {
+        let is_here = || state.account(debit.account).is_some_and(|row| debit.amount <= row.available);
+        match debit.purpose {
+            Purpose::Sweep => Self::ToUpp,
+            _ if !state.is_kept_by_upp(debit.account) => Self::Direct,
+            Purpose::Transfer if is_here() => Self::Direct,
+            _ => Self::FromUpp,
+        }
+    }
+
+    /// Returns the changes of the customer's spending and of [`Spending::at_upp`] by `amount`, which is negative for a
+    /// debit that is taken back. Money that is swept and then paid from the UPP counts once.
+    fn changes(self, state: &State, code: CustomerCode, amount: Money) -> (Money, Money) {
+        let (paid, moved) = match self {
+            Self::Direct => return (amount, Money::ZERO),
+            Self::ToUpp => (Money::ZERO, amount),
+            Self::FromUpp => (amount, -amount),
+        };
+        let before = state.compliance.persons.spending.get(&code).map_or(Money::ZERO, |row| row.at_upp);
+        (paid + (before + moved).max(Money::ZERO) - before.max(Money::ZERO), moved)
+    }
 }
 
 /// Checks a debit of stored value against the spending limit of the payer's tier.
@@ -27,14 +62,15 @@ pub(crate) fn check_debit(state: &State, debit: &DebitFacts) -> Result<(), Refus
     if matches!(debit.purpose, Purpose::Transfer) && !may_send {
         return Err(Refusal::IdentityRequired);
     }
+    let (amount, _) = Route::of(state, debit).changes(state, payer.customer_code, debit.amount);
     let exceeds = |tier: Tier| {
         let spending = state.spending_limit(payer.customer_code, tier, state.now.business_day());
         #[cfg(feature = "mutants")]
         if state.is_mutant(crate::base::mutant::Mutant::SpendingLimitPerNumber) {
             let numbers = state.person_with_code(payer.customer_code).map_or(1, |person| person.numbers.len() as i64);
-            return spending.is_some_and(|row| (row.used + debit.amount).as_fen() > numbers * row.limit.as_fen());
+            return spending.is_some_and(|row| (row.used + amount).as_fen() > numbers * row.limit.as_fen());
         }
-        spending.is_some_and(|spending| spending.used + debit.amount > spending.limit)
+        spending.is_some_and(|spending| spending.used + amount > spending.limit)
     };
     // An expired document must not allow more than a valid one.
     let lapsed = state.person_with_code(payer.customer_code).filter(|person| person.is_lapsed);
@@ -50,23 +86,27 @@ pub(crate) fn count_debit(state: &mut State, debit: &DebitFacts) {
         return;
     }
     let Some(code) = state.subscriber(debit.msisdn).map(|payer| payer.customer_code) else { return };
+    let (amount, at_upp) = Route::of(state, debit).changes(state, code, debit.amount);
     let nothing = Spending::starting(state.now.business_day());
     let row = state.compliance.persons.spending.get_or_insert_with(code, || nothing);
-    *row = row.plus(Spending { total: debit.amount, in_year: debit.amount, ..nothing });
+    *row = row.plus(Spending { total: amount, in_year: amount, at_upp, ..nothing });
     state.entry.digest.feed(&(code, *row));
 }
 
 /// Takes back a debit that was accepted at `at`, and was reversed, was released or has failed.
-pub(crate) fn uncount_debit(state: &mut State, msisdn: Msisdn, kind: AccountKind, amount: Money, at: LogTime) {
-    if kind != AccountKind::StoredValue || !state.compliance.persons.was_counting_at(at) {
+pub(crate) fn uncount_debit(state: &mut State, msisdn: Msisdn, route: Route, amount: Money, at: LogTime) {
+    if !state.compliance.persons.was_counting_at(at) {
         return;
     }
     let counted_on = at.business_day();
     let Some(code) = state.subscriber(msisdn).map(|payer| payer.customer_code) else { return };
+    let (change, at_upp) = route.changes(state, code, -amount);
+    let amount = -change;
     // An earlier debit belongs to a person for whom the number is no longer verified.
     let Some(row) = state.compliance.persons.spending.get_mut(&code).filter(|row| row.since <= counted_on) else {
         return;
     };
+    row.at_upp += at_upp;
     row.total -= amount.min(row.total);
     if row.year == Spending::year_of(counted_on) {
         row.in_year -= amount.min(row.in_year);

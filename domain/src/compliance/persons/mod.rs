@@ -255,6 +255,8 @@ pub(crate) struct Spending {
     pub(crate) in_year: Money,
     /// While an expired document lowers the tier: the log time since which it does, and the spending since then in fen.
     pub(crate) lapse: Option<(LogTime, Money)>,
+    /// The sweeps to the UPP less the payments from there, in fen. Only the larger of the two sums is spending.
+    pub(crate) at_upp: Money,
 }
 
 impl Spending {
@@ -263,7 +265,14 @@ impl Spending {
     }
 
     pub(crate) fn starting(today: BusinessDay) -> Self {
-        Self { since: today, total: Money::ZERO, year: Self::year_of(today), in_year: Money::ZERO, lapse: None }
+        Self {
+            since: today,
+            total: Money::ZERO,
+            year: Self::year_of(today),
+            in_year: Money::ZERO,
+            lapse: None,
+            at_upp: Money::ZERO,
+        }
     }
 
     /// Returns the spending of `year`, in fen.
@@ -281,7 +290,14 @@ impl Spending {
         let year = self.year.max(other.year);
         let in_year = self.of_year(year) + other.of_year(year);
         let lapse = self.lapse.map(|(from, spent)| (from, spent + other.total));
-        Self { since: self.since.min(other.since), total: self.total + other.total, year, in_year, lapse }
+        Self {
+            since: self.since.min(other.since),
+            total: self.total + other.total,
+            year,
+            in_year,
+            lapse,
+            at_upp: self.at_upp + other.at_upp,
+        }
     }
 }
 

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use crate::accounts::{AccountStatus, Subscriber, Tier, movement};
+use crate::accounts::{AccountKind, AccountStatus, Subscriber, Tier, movement};
 use crate::base::ids::{AccountId, CustomerCode, Msisdn, WithdrawalId};
 use crate::base::money::Money;
 use crate::base::time::BusinessDay;
@@ -135,7 +135,7 @@ pub(super) fn set_code(state: &mut State, msisdn: Msisdn, code: CustomerCode) {
     }
 }
 
-/// Sets and records one subscriber's tier, and retries prizes that were waiting for a higher maximum balance. The
+/// Sets and records one subscriber's tier, and retries the prizes and the sweep that awaited a higher one. The
 /// caller updates the counts by tier.
 pub(crate) fn set_tier(state: &mut State, msisdn: Msisdn, tier: Tier) {
     let subscriber = state.accounts.subscribers.get_mut(&msisdn).expect("the caller has found the subscriber");
@@ -147,6 +147,9 @@ pub(crate) fn set_tier(state: &mut State, msisdn: Msisdn, tier: Tier) {
         notify(state, msisdn, SmsContent::TierChanged { tier });
     }
     credit::wake_prizes(state, msisdn);
+    if let Some(wallet) = state.subscriber(msisdn).and_then(|row| row.accounts[AccountKind::StoredValue as usize]) {
+        movement::schedule_sweep(state, wallet, state.now);
+    }
 }
 
 /// Records which of an account's limits the subscriber has just chosen, so that they no longer follow the tier.

@@ -72,7 +72,7 @@ fn of_cdr(state: &State, thresholds: &Thresholds, record: &JournalRecord, cdr: &
         CdrKind::Charge => TransactionKind::Purchase,
         CdrKind::TransferOut => TransactionKind::TransferOut,
         CdrKind::TransferIn => TransactionKind::TransferIn,
-        CdrKind::PayOut => TransactionKind::PayOut,
+        CdrKind::PayOut | CdrKind::SweptToUpp => TransactionKind::PayOut,
         CdrKind::Reversal | CdrKind::TransferReturned => {
             return Some(Observation::Reversal(Reversal { at, id: id?, amount, sale: None }));
         }

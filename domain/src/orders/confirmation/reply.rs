@@ -7,6 +7,7 @@ use crate::accounts::{Attempt, attempts, payer, transfer_money};
 use crate::base::ids::{Msisdn, OrderId, PaymentId, ReversalId};
 use crate::base::refusal::Refusal;
 use crate::compliance::debit_facts::Purpose;
+use crate::controls::step::Party;
 use crate::ledger::LedgerAccount;
 use crate::number_plan::home_check;
 use crate::orders;
@@ -125,7 +126,6 @@ pub(crate) fn confirm(
 
 /// Checks the payer of a confirmed debit. Nothing was counted or held for it, so every rule applies as of now.
 fn check_again(state: &mut State, row: &Confirmation) -> Result<Payer, Refusal> {
-    state.check_connected(row.serving)?;
     let (authorization, purpose) = match row.step_up {
         None => (Authorization::Consent, Purpose::Purchase),
         Some(StepUp { password_version, subject }) => {
@@ -137,7 +137,8 @@ fn check_again(state: &mut State, row: &Confirmation) -> Result<Payer, Refusal> 
             }
         }
     };
-    let context = DebitContext { purpose, sp: state.order(row.order).map(|order| order.sp), is_confirmed: true };
+    let payee = state.order(row.order).map_or(Party::Province(row.serving), |order| Party::Merchant(order.sp));
+    let context = DebitContext { purpose, payee, is_confirmed: true };
     payer::check_payer(state, row.msisdn, row.account, authorization, row.amount, context)
 }
 

@@ -9,8 +9,9 @@ use crate::base::ids::{AccountId, TopUpId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
-use crate::compliance::automatic_limits;
-use crate::compliance::blocklist::{self, Flow};
+use crate::compliance::blocklist;
+use crate::controls::step::{MovementRequest, Party};
+use crate::controls::{MovementKind, Permit};
 use crate::ledger::LedgerAccount;
 use crate::number_plan::home_check;
 use crate::rails::bank_top_up::{BankTopUp, BankTopUpStatus, TopUpByBank};
@@ -20,7 +21,6 @@ use crate::sms::templates::SmsContent;
 use crate::state::State;
 use crate::state::journal::PostingReason;
 use crate::state::outcome::Outcome;
-use crate::support::recovery::guards;
 use crate::{rails, sms};
 
 /// Accepts a top-up and queues the call to the bank. The amount counts towards the bank account's limits and the
@@ -46,16 +46,15 @@ pub(crate) fn top_up_by_bank(state: &mut State, command: &TopUpByBank) -> Result
     let bank = state.select_account(msisdn, AccountSelector::Kind(AccountKind::Bank));
     let bank = bank.filter(|row| row.status != AccountStatus::Closed).ok_or(Refusal::NoBankAccount)?;
     let rail = state.link(bank.id).ok_or(Refusal::AccountKindUnsupported)?.source.rail();
-    let (today, tier) = (state.now.business_day(), state.subscriber(msisdn).expect("it has an account").tier);
-    blocklist::hooks::check_account(state, bank.id, Flow::Debit)?;
-    blocklist::hooks::check_account(state, id, Flow::Credit)?;
-    bank.check_debit(amount, today, state.policy.limits(bank.kind, tier), false)?;
-    automatic_limits::hooks::check_amount(state, bank, amount)?;
-    guards::check_unrestricted(state, msisdn)?;
-    let bank = bank.id;
-    if !movement::fits_balance_limit(state, id, amount) {
-        return Err(Refusal::BalanceLimitExceeded);
+    let permit = MovementRequest {
+        kind: MovementKind::CardTopUp,
+        payer: Party::Account(bank),
+        payee: Party::Account(account),
+        amount,
     }
+    .check(state)?;
+    let today = state.now.business_day();
+    let bank = bank.id;
 
     // All checks have passed; nothing below may fail.
     let top_up: TopUpId = state.ids.issue(state.now, state.province);
@@ -83,7 +82,7 @@ pub(crate) fn top_up_by_bank(state: &mut State, command: &TopUpByBank) -> Result
     }
     blocklist::hooks::alert_account(state, bank);
     let step = if rail.profile().holds { CallStep::Hold } else { CallStep::Debit };
-    rails::calls::add_call(state, rail, step, Subject::BankTopUp(top_up), amount, None);
+    rails::calls::add_call(state, permit, rail, step, Subject::BankTopUp(top_up), amount, None);
     #[cfg(feature = "mutants")]
     if step == CallStep::Debit && state.is_mutant(crate::base::mutant::Mutant::BankTopUpCreditedEarly) {
         credit_bank_top_up(state, top_up, LedgerAccount::clearing(rail));
@@ -97,7 +96,15 @@ pub(crate) fn approved(state: &mut State, id: TopUpId, call: &Call) {
     match step {
         CallStep::Hold => {
             change_bank_top_up(state, id, |row| row.status = BankTopUpStatus::Capturing);
-            rails::calls::add_call(state, rail, CallStep::Capture, Subject::BankTopUp(id), amount, Some(original));
+            rails::calls::add_call(
+                state,
+                Permit::COMPLETION,
+                rail,
+                CallStep::Capture,
+                Subject::BankTopUp(id),
+                amount,
+                Some(original),
+            );
         }
         CallStep::Debit | CallStep::Capture => {
             credit_bank_top_up(state, id, LedgerAccount::clearing(rail));
@@ -115,7 +122,15 @@ pub(crate) fn failed(state: &mut State, id: TopUpId, call: &Call) {
         (CallStep::Hold | CallStep::Debit, _) => refuse_bank_top_up(state, id, Refusal::RailUnavailable),
         // The bank still holds the amount: release it now instead of waiting for the hold to expire.
         (CallStep::Capture, Phase::Declined(refusal)) => {
-            rails::calls::add_call(state, rail, CallStep::Release, Subject::BankTopUp(id), amount, original);
+            rails::calls::add_call(
+                state,
+                Permit::COMPENSATION,
+                rail,
+                CallStep::Release,
+                Subject::BankTopUp(id),
+                amount,
+                original,
+            );
             refuse_bank_top_up(state, id, refusal);
         }
         // The amount is held for us and may have been captured. Credit the subscriber; reconciliation recovers the
@@ -147,6 +162,7 @@ fn credit_bank_top_up(state: &mut State, id: TopUpId, against: LedgerAccount) {
         state,
         account,
         Movement {
+            permit: Permit::COMPLETION,
             step: Step::Credit,
             amount,
             reason: reason.clone(),

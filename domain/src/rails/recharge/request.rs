@@ -10,7 +10,8 @@ use crate::base::ids::{AccountId, Msisdn, RailName, TopUpId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
-use crate::compliance::blocklist::{self, Flow};
+use crate::controls::step::{MovementRequest, Party};
+use crate::controls::{MovementKind, Permit};
 use crate::ledger::LedgerAccount;
 use crate::number_plan::home_check;
 use crate::rails::call::{Call, CallStep, Phase, Subject};
@@ -111,7 +112,7 @@ pub(crate) fn top_up_by_card(
     rows.rows.insert(top_up, row);
     // Count the top-up as an open order, so that the account cannot be closed before the credit.
     state.accounts.by_id.get_mut(&id).expect("just found").open_orders += 1;
-    rails::calls::add_call(state, RAIL, CallStep::Hold, Subject::Recharge(top_up), Money::ZERO, None);
+    rails::calls::add_call(state, Permit::INQUIRY, RAIL, CallStep::Hold, Subject::Recharge(top_up), Money::ZERO, None);
     Ok(Outcome::TopUpAccepted(top_up))
 }
 
@@ -125,10 +126,11 @@ pub(crate) fn approved(state: &mut State, id: TopUpId, call: &Call) {
                 row.pin.wipe();
             });
             match check_creditable(state, id) {
-                Ok(()) => {
+                Ok(permit) => {
                     change_recharge(state, id, |row| row.status = RechargeStatus::Using);
                     rails::calls::add_call(
                         state,
+                        permit,
                         RAIL,
                         CallStep::Capture,
                         Subject::Recharge(id),
@@ -143,6 +145,7 @@ pub(crate) fn approved(state: &mut State, id: TopUpId, call: &Call) {
                 Err(refusal) => {
                     rails::calls::add_call(
                         state,
+                        Permit::COMPENSATION,
                         RAIL,
                         CallStep::Release,
                         Subject::Recharge(id),
@@ -168,7 +171,15 @@ pub(crate) fn failed(state: &mut State, id: TopUpId, call: &Call) {
         // The platform's hold on the card never expires, so release it.
         (CallStep::Capture, Phase::Declined(refusal)) => {
             let (amount, original) = (call.amount, call.original.clone());
-            rails::calls::add_call(state, RAIL, CallStep::Release, Subject::Recharge(id), amount, original);
+            rails::calls::add_call(
+                state,
+                Permit::COMPENSATION,
+                RAIL,
+                CallStep::Release,
+                Subject::Recharge(id),
+                amount,
+                original,
+            );
             refuse_recharge(state, id, refusal);
         }
         (CallStep::Hold, _) => refuse_recharge(state, id, Refusal::RailUnavailable),
@@ -194,16 +205,16 @@ pub(crate) fn abandoned(state: &mut State, id: TopUpId, _: &Call) {
 }
 
 /// Checks that the card's value can be credited. The account is not checked again after this.
-fn check_creditable(state: &State, id: TopUpId) -> Result<(), Refusal> {
+fn check_creditable(state: &State, id: TopUpId) -> Result<Permit, Refusal> {
     let row = state.recharge(id).expect("the caller has found it");
     row.amount.check_request()?;
-    state.account(row.account).expect("an account is never removed").check_active()?;
-    blocklist::hooks::check_account(state, row.account, Flow::Credit)?;
-    if movement::fits_balance_limit(state, row.account, row.amount) {
-        Ok(())
-    } else {
-        Err(Refusal::BalanceLimitExceeded)
+    MovementRequest {
+        kind: MovementKind::TopUp,
+        payer: Party::Other,
+        payee: Party::of_account(state, row.account),
+        amount: row.amount,
     }
+    .check(state)
 }
 
 fn credit_recharge(state: &mut State, id: TopUpId, against: LedgerAccount) {
@@ -217,6 +228,7 @@ fn credit_recharge(state: &mut State, id: TopUpId, against: LedgerAccount) {
         state,
         account,
         Movement {
+            permit: Permit::COMPLETION,
             step: Step::Credit,
             amount,
             reason: PostingReason::TopUp(id),

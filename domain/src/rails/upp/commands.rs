@@ -8,6 +8,7 @@ use crate::base::ids::{Msisdn, RefundId, ReversalId, UppNumber};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::compliance::debit_facts::Purpose;
+use crate::controls::step::Party;
 use crate::ledger::LedgerAccount;
 use crate::number_plan::home_check;
 use crate::orders::payment::{Payment, PaymentStatus};
@@ -44,7 +45,7 @@ pub(crate) fn pay_upp(state: &mut State, command: &PayUpp) -> Result<Outcome, Re
     check_upp_number(state, command.msisdn)?;
     let kind = command.kind.map_or(AccountSelector::Default, AccountSelector::Kind);
     let authorization = Authorization::Password(command.password_check);
-    let context = DebitContext::new(Purpose::Upp, None);
+    let context = DebitContext::new(Purpose::Upp, Party::Other);
     let payer = payer::check_payer(state, command.msisdn, kind, authorization, command.amount, context);
     if let Err(refusal) = payer
         && refusal.is_transient()

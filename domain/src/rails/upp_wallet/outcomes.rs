@@ -7,6 +7,8 @@ use crate::accounts::{movement, transfer_money};
 use crate::base::ids::TransferId;
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
+use crate::compliance::persons::hooks::{self, Route};
+use crate::controls::Permit;
 use crate::ledger::LedgerAccount;
 use crate::rails::call::{Call, CallStep, Phase};
 use crate::rails::calls;
@@ -24,10 +26,25 @@ pub(crate) fn approved(state: &mut State, id: TransferId, call: &Call) {
             end_flight(state, call);
             state.rails.sweeps.declined.remove(&call.account);
             let returning = LedgerAccount::RailReturning(call.rail);
-            movement::post(state, PostingReason::Settled(call.id), returning, clearing, call.amount);
+            movement::post(
+                state,
+                Permit::COMPLETION,
+                PostingReason::Settled(call.id),
+                returning,
+                clearing,
+                call.amount,
+            );
         }
         CallStep::Hold => {
-            calls::add_call(state, call.rail, CallStep::Capture, call.subject, call.amount, Some(call.as_original()));
+            calls::add_call(
+                state,
+                Permit::COMPLETION,
+                call.rail,
+                CallStep::Capture,
+                call.subject,
+                call.amount,
+                Some(call.as_original()),
+            );
         }
         CallStep::Capture => fund_transfer(state, id, call, clearing),
         _ => {}
@@ -40,8 +57,18 @@ pub(crate) fn failed(state: &mut State, id: TransferId, call: &Call) {
     match (call.step, call.phase) {
         (CallStep::Credit, Phase::Declined(_)) => {
             end_flight(state, call);
-            movement::sweep(state, call.account, PostingReason::Settled(call.id), returning, call.amount);
+            movement::sweep(
+                state,
+                Permit::COMPENSATION,
+                call.account,
+                PostingReason::Settled(call.id),
+                returning,
+                call.amount,
+            );
             accounting::swept(state, CdrKind::SweptFromUpp, id, call.id);
+            if state.former_owner_of(call.account).is_none() {
+                hooks::uncount_debit(state, call.msisdn, Route::ToUpp, call.amount, call.keys.at);
+            }
             // All retries of a day share one timer.
             movement::schedule_sweep(state, call.account, state.now.business_day().next().start());
             if state.rails.sweeps.declined.get(&call.account).is_none() {
@@ -53,13 +80,28 @@ pub(crate) fn failed(state: &mut State, id: TransferId, call: &Call) {
         // The UPP may have credited the account, so only its file can release the money.
         (CallStep::Credit, _) => {
             end_flight(state, call);
-            movement::post(state, PostingReason::Settled(call.id), returning, LedgerAccount::Suspense, call.amount);
+            movement::post(
+                state,
+                Permit::COMPLETION,
+                PostingReason::Settled(call.id),
+                returning,
+                LedgerAccount::Suspense,
+                call.amount,
+            );
             suspense::open_doubt(state, call, call.amount);
         }
         (CallStep::Hold, Phase::Declined(refusal)) => transfer_money::fail_transfer(state, id, refusal),
         (CallStep::Hold, _) => transfer_money::fail_transfer(state, id, Refusal::RailUnavailable),
         (CallStep::Capture, Phase::Declined(refusal)) => {
-            calls::add_call(state, call.rail, CallStep::Release, call.subject, call.amount, call.original.clone());
+            calls::add_call(
+                state,
+                Permit::COMPENSATION,
+                call.rail,
+                CallStep::Release,
+                call.subject,
+                call.amount,
+                call.original.clone(),
+            );
             transfer_money::fail_transfer(state, id, refusal);
         }
         // The amount is held for us and may have been captured. Reconciliation recovers it from the UPP.
@@ -78,7 +120,14 @@ pub(crate) fn abandoned(state: &mut State, id: TransferId, _: &Call) {
 }
 
 fn fund_transfer(state: &mut State, id: TransferId, capture: &Call, against: LedgerAccount) {
-    movement::sweep(state, capture.account, PostingReason::Settled(capture.id), against, capture.amount);
+    movement::sweep(
+        state,
+        Permit::COMPLETION,
+        capture.account,
+        PostingReason::Settled(capture.id),
+        against,
+        capture.amount,
+    );
     accounting::swept(state, CdrKind::SweptFromUpp, id, capture.id);
     if let Err(refusal) = transfer_money::resume_transfer(state, id) {
         transfer_money::fail_transfer(state, id, refusal);

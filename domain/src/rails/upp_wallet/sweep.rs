@@ -8,8 +8,12 @@ use crate::accounts::movement::{Movement, OpenOrders, Step};
 use crate::accounts::{Account, AccountStatus, movement};
 use crate::base::ids::{AccountId, CallId, IssuedId, RailName, TransferId};
 use crate::base::money::Money;
+use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
-use crate::compliance::blocklist::Flow;
+use crate::compliance::debit_facts::DebitFacts;
+use crate::compliance::persons;
+use crate::controls::step::{MovementRequest, Party};
+use crate::controls::{MovementKind, Permit};
 use crate::ledger::LedgerAccount;
 use crate::rails::call::{CallStep, Subject};
 use crate::rails::calls;
@@ -41,18 +45,19 @@ pub(crate) fn on_timer(state: &mut State, timer: Timer, account: AccountId) {
     state.timers.remove(&timer);
     let row = state.account(account).expect("an account is never removed");
     let (msisdn, amount) = (row.msisdn, row.available.min(Money::REQUEST_MAX));
-    // The UPP does not know of a freeze. Its end schedules another sweep.
-    if !amount.is_positive() || is_frozen(row) {
+    if !amount.is_positive() {
         return;
     }
-    // The lost group may have swept this money already (`restore/sweeps.rs`). The wallets that wait share a due time.
-    // The UPP does not know the blocklist either.
-    let waits = state.restore.hold.is_some() || state.account_block(account, Flow::Debit).is_some();
-    if waits && state.former_owner_of(account).is_none() {
-        let again = LogTime((state.now.0 + 1).next_multiple_of(HELD_RETRY_MS));
-        movement::schedule_sweep(state, account, again);
-        return;
-    }
+    let checked = match state.former_owner_of(account) {
+        Some(_) => Ok(Permit::CONSOLIDATION),
+        None => MovementRequest { kind: MovementKind::Sweep, payer: Party::Account(row), payee: Party::Other, amount }
+            .check(state),
+    };
+    let permit = match checked {
+        Ok(permit) => permit,
+        Err(refusal) => return wait(state, account, refusal),
+    };
+    let facts = DebitFacts::of_sweep(row, amount);
     if row.available > amount {
         movement::schedule_sweep(state, account, state.now);
     }
@@ -60,6 +65,7 @@ pub(crate) fn on_timer(state: &mut State, timer: Timer, account: AccountId) {
     if let Some(wallet) = state.former_owner_of(account).map(|owner| owner.wallet) {
         let reason = PostingReason::PayOut(account);
         let pay_out = Movement {
+            permit,
             step: Step::PayOut,
             amount,
             reason: reason.clone(),
@@ -72,10 +78,29 @@ pub(crate) fn on_timer(state: &mut State, timer: Timer, account: AccountId) {
         return;
     }
     let id: TransferId = state.ids.issue(state.now, state.province);
-    let call = begin(state, id, account, CallStep::Credit, amount);
+    persons::hooks::count_debit(state, &facts);
+    let call = begin(state, permit, id, account, CallStep::Credit, amount);
     *state.rails.sweeps.in_flight.get_or_insert_with(account, Money::default) += amount;
-    movement::sweep(state, account, PostingReason::Settled(call), LedgerAccount::RailReturning(RailName::Upp), -amount);
+    movement::sweep(
+        state,
+        permit,
+        account,
+        PostingReason::Settled(call),
+        LedgerAccount::RailReturning(RailName::Upp),
+        -amount,
+    );
     accounting::swept(state, CdrKind::SweptToUpp, id, call);
+}
+
+/// Schedules the next attempt of a refused sweep. The wallets that wait share a due time.
+fn wait(state: &mut State, account: AccountId, refusal: Refusal) {
+    let again = match refusal {
+        // The end of the freeze schedules another sweep.
+        Refusal::AccountFrozen => return,
+        Refusal::IdentityRequired | Refusal::YearlyLimitExceeded => state.now.business_day().next().start(),
+        _ => LogTime((state.now.0 + 1).next_multiple_of(HELD_RETRY_MS)),
+    };
+    movement::schedule_sweep(state, account, again);
 }
 
 fn is_frozen(account: &Account) -> bool {
@@ -83,9 +108,16 @@ fn is_frozen(account: &Account) -> bool {
 }
 
 /// Creates the sweep `id` and queues its first call: a credit, or the hold that funds a transfer.
-pub(crate) fn begin(state: &mut State, id: TransferId, account: AccountId, step: CallStep, amount: Money) -> CallId {
+pub(crate) fn begin(
+    state: &mut State,
+    permit: Permit,
+    id: TransferId,
+    account: AccountId,
+    step: CallStep,
+    amount: Money,
+) -> CallId {
     state.rails.sweeps.rows.insert(id, Sweep { account, calls: Vec::new() });
-    calls::add_call(state, RailName::Upp, step, Subject::Sweep(id), amount, None)
+    calls::add_call(state, permit, RailName::Upp, step, Subject::Sweep(id), amount, None)
 }
 
 /// Checks that the amounts in flight equal the open credits, and that every unfrozen balance awaits a sweep.

@@ -49,7 +49,7 @@ pub(super) fn add_payable(console: &Console<'_>, page: &mut PageBuilder<'_>) {
     let state = &console.state;
     let account = |row: &Settlement| {
         let known = agreements::account(console, &row.counterparty, state.payout_account_version(&row.counterparty));
-        known.filter(|_| !state.payout_account_failed(&row.counterparty) && !state.is_payout_blocked(&row.counterparty))
+        known.filter(|_| !state.payout_account_failed(&row.counterparty) && !state.is_payout_blocked(row))
     };
     let mut rows: Vec<_> = payable(state).map(|row| (row, account(row))).collect();
     rows.sort_by_key(|(row, account)| (account.is_none(), row.due_on));

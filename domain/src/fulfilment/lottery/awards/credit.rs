@@ -4,12 +4,14 @@ use crate::accounting::balancing::suspense;
 use crate::accounting::events as accounting;
 use crate::accounts::movement;
 use crate::accounts::movement::{Movement, OpenOrders, Step};
-use crate::accounts::{AccountKind, AccountSelector, AccountStatus};
+use crate::accounts::{AccountKind, AccountSelector};
 use crate::base::ids::{AccountId, AwardId, IssuedId, Msisdn, OrderId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
-use crate::compliance::blocklist::{self, Flow};
+use crate::compliance::blocklist;
+use crate::controls::step::{MovementRequest, Party};
+use crate::controls::{MovementKind, Permit};
 use crate::fulfilment::lottery::awards::{Award, Prize, PrizeStatus, PrizeWaitReason};
 use crate::ledger::LedgerAccount;
 use crate::number_plan::home_check;
@@ -67,7 +69,7 @@ impl State {
         let prize = self.prize(id).filter(|prize| prize.status == PrizeStatus::Waiting)?;
         match select_destination(self, prize) {
             Destination::Wait(waits) => Some(waits),
-            Destination::To(_) => None,
+            Destination::To(..) => None,
         }
     }
 }
@@ -75,7 +77,7 @@ impl State {
 /// Result of selecting the account for a prize.
 enum Destination {
     /// Credit this account.
-    To(AccountId),
+    To(AccountId, Permit),
     /// No account can be credited yet.
     Wait(PrizeWaitReason),
 }
@@ -138,11 +140,24 @@ pub(crate) fn accept_prize(state: &mut State, command: &CreditAward) -> Result<(
     }
     home_check::check_home(state, command.msisdn, state.province, command.epoch)?;
     let serving = command.award.province().expect("an issued id names its province");
-    state.check_connected(serving)?;
+    let permit = MovementRequest {
+        kind: MovementKind::PrizeIn,
+        payer: Party::Province(serving),
+        payee: Party::Other,
+        amount: command.amount,
+    }
+    .check(state)?;
 
     // All checks have passed; nothing below may fail.
     let from = if serving == state.province { LedgerAccount::AwardsPending } else { LedgerAccount::DueFrom(serving) };
-    movement::post(state, PostingReason::Award(command.award), from, LedgerAccount::AwardsWaiting, command.amount);
+    movement::post(
+        state,
+        permit,
+        PostingReason::Award(command.award),
+        from,
+        LedgerAccount::AwardsWaiting,
+        command.amount,
+    );
     accounting::prize_accepted(state, command.award, serving, command.amount);
     let prize = new_prize(state, command);
     state.lottery.awards.waiting.insert((command.msisdn, command.award), ());
@@ -174,18 +189,26 @@ fn pay_prize(state: &mut State, id: AwardId) {
             let again = state.now.plus_ms(if at_cap { RETRY_AT_CAP_MS } else { RETRY_MS });
             schedule_retry(state, id, again);
         }
-        Destination::To(account) => {
+        Destination::To(account, permit) => {
             schedule_retry(state, id, LogTime(0));
             state.lottery.awards.waiting.remove(&(prize.msisdn, id));
             // A call would name the number of the bet. If the winner has left it, the wallet's sweep names the new one.
             let has_number = state.former_owner_at(prize.msisdn, prize.order).is_none();
             match state.link(account).filter(|_| has_number).map(|link| link.source.rail()) {
-                None => pay_into_wallet(state, &prize, account),
+                None => pay_into_wallet(state, permit, &prize, account),
                 Some(rail) => {
                     change_prize(state, id, |prize| prize.status = PrizeStatus::Paying(account));
                     let (waiting, returning) = (LedgerAccount::AwardsWaiting, LedgerAccount::RailReturning(rail));
-                    movement::post(state, PostingReason::Award(id), waiting, returning, prize.amount);
-                    rails::calls::add_call(state, rail, CallStep::Credit, Subject::Award(id), prize.amount, None);
+                    movement::post(state, permit, PostingReason::Award(id), waiting, returning, prize.amount);
+                    rails::calls::add_call(
+                        state,
+                        permit,
+                        rail,
+                        CallStep::Credit,
+                        Subject::Award(id),
+                        prize.amount,
+                        None,
+                    );
                     blocklist::hooks::alert_account(state, account);
                 }
             }
@@ -198,49 +221,46 @@ fn pay_prize(state: &mut State, id: AwardId) {
 /// has the number is paid into the wallet, even if it is closed.
 fn select_destination(state: &State, prize: &Prize) -> Destination {
     if let Some(winner) = state.former_owner_at(prize.msisdn, prize.order) {
-        return Destination::To(winner.wallet);
+        return Destination::To(winner.wallet, Permit::COMPLETION);
     }
     let of_kind = |kind: AccountKind| {
-        state
+        let account = state
             .select_account(prize.msisdn, AccountSelector::Kind(kind))
-            .filter(|account| account.status != AccountStatus::Closed && !prize.declined[kind as usize])
-            .filter(|account| state.account_block(account.id, Flow::Credit).is_none())
-    };
-    let accepting_account = |kind: AccountKind| {
-        let account = of_kind(kind)?;
-        // An external provider enforces its own cap.
-        let fits = state.link(account.id).is_some() || movement::fits_balance_limit(state, account.id, prize.amount);
-        (account.status == AccountStatus::Active && fits).then_some(account.id)
-    };
-    if let Some(account) = accepting_account(prize.requested_kind) {
-        return Destination::To(account);
-    }
-    match of_kind(prize.requested_kind) {
-        Some(account) if account.status != AccountStatus::Active => {
-            return Destination::Wait(PrizeWaitReason::ForAccount);
+            .filter(|_| !prize.declined[kind as usize])?;
+        let checked = MovementRequest {
+            kind: MovementKind::Prize,
+            payer: Party::Other,
+            payee: Party::Account(account),
+            amount: prize.amount,
         }
-        Some(_) => return Destination::Wait(PrizeWaitReason::ForBalanceLimit),
-        None => {}
+        .check(state);
+        match checked {
+            Ok(permit) => Some(Destination::To(account.id, permit)),
+            Err(Refusal::AccountClosed | Refusal::TransactionNotAllowed) => None,
+            Err(Refusal::BalanceLimitExceeded) => Some(Destination::Wait(PrizeWaitReason::ForBalanceLimit)),
+            Err(_) => Some(Destination::Wait(PrizeWaitReason::ForAccount)),
+        }
+    };
+    if let Some(destination) = of_kind(prize.requested_kind) {
+        return destination;
     }
-    let mut kinds: Vec<AccountKind> = state.award_policy().fallback.clone();
-    kinds.retain(|kind| *kind != prize.requested_kind);
-    if let Some(account) = kinds.iter().copied().find_map(accepting_account) {
-        return Destination::To(account);
+    let mut reason = PrizeWaitReason::ForAccount;
+    for destination in state.award_policy().fallback.iter().copied().filter_map(of_kind) {
+        match destination {
+            Destination::To(..) => return destination,
+            Destination::Wait(PrizeWaitReason::ForBalanceLimit) => reason = PrizeWaitReason::ForBalanceLimit,
+            Destination::Wait(_) => {}
+        }
     }
-    kinds.push(prize.requested_kind);
-    let is_full = |kind: AccountKind| of_kind(kind).is_some_and(|account| account.status == AccountStatus::Active);
-    Destination::Wait(if kinds.into_iter().any(is_full) {
-        PrizeWaitReason::ForBalanceLimit
-    } else {
-        PrizeWaitReason::ForAccount
-    })
+    Destination::Wait(reason)
 }
 
-fn pay_into_wallet(state: &mut State, prize: &Prize, account: AccountId) {
+fn pay_into_wallet(state: &mut State, permit: Permit, prize: &Prize, account: AccountId) {
     let balance = movement::move_money(
         state,
         account,
         Movement {
+            permit,
             step: Step::Credit,
             amount: prize.amount,
             reason: PostingReason::Award(prize.id),
@@ -263,10 +283,10 @@ pub(crate) fn prize_credited(state: &mut State, id: AwardId, call: &Call) {
     let (returning, clearing) = (LedgerAccount::RailReturning(call.rail), LedgerAccount::clearing(call.rail));
     payment_calls::post_with_statement(
         state,
+        Permit::COMPLETION,
         call.account,
         PostingReason::Award(id),
-        returning,
-        clearing,
+        (returning, clearing),
         call.amount,
         call.amount,
     );
@@ -304,12 +324,12 @@ pub(crate) fn prize_not_credited(state: &mut State, id: AwardId, call: &Call) {
     let returning = LedgerAccount::RailReturning(rail);
     let reason = PostingReason::Award(id);
     if phase == Phase::Abandoned {
-        movement::post(state, reason, returning, LedgerAccount::Suspense, amount);
+        movement::post(state, Permit::COMPENSATION, reason, returning, LedgerAccount::Suspense, amount);
         prize_is_in_doubt(state, id, call);
         suspense::open_doubt(state, call, amount);
         return;
     }
-    movement::post(state, reason, returning, LedgerAccount::AwardsWaiting, amount);
+    movement::post(state, Permit::COMPENSATION, reason, returning, LedgerAccount::AwardsWaiting, amount);
     let kind = state.account(account).expect("an account is never removed").kind;
     state.lottery.awards.prizes.get_mut(&id).expect("a prize is retained until it is paid").declined[kind as usize] =
         true;

@@ -7,14 +7,15 @@ use crate::accounts::movement;
 use crate::base::ids::{AwardId, EffectId, IssuedId, Msisdn, OrderId, SpId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
-use crate::compliance::blocklist::{self, Flow};
+use crate::compliance::blocklist;
+use crate::controls::step::{MovementRequest, Party};
+use crate::controls::{MovementKind, Permit};
 use crate::fulfilment::lottery::awards;
 use crate::fulfilment::lottery::awards::{Award, AwardStatus};
 use crate::fulfilment::lottery::draws;
 use crate::ledger::LedgerAccount;
 use crate::orders::OrderStatus;
 use crate::products::Application;
-use crate::restore::hold;
 use crate::sps::events;
 use crate::sps::events::SpEvent;
 use crate::staff::case::{Case, StaffCommand};
@@ -80,16 +81,20 @@ pub(crate) fn fund_pool(state: &mut State, &FundPool { sp, amount, out }: &FundP
     state.sp(sp).ok_or(Refusal::SpNotFound)?;
     let pool = LedgerAccount::PrizePool(sp);
     let (debit, credit) = if out { (pool, LedgerAccount::CashInTransit) } else { (LedgerAccount::CashInTransit, pool) };
-    if out && state.prize_pool(sp) < amount {
-        return Err(Refusal::PoolTooSmall);
-    }
-    if out {
-        hold::check_withdrawal_released(state, amount)?;
-        state.sp_block(sp, Flow::Credit).map_or(Ok(()), |_| Err(Refusal::PayoutBlocked))?;
-    }
+    let permit = if out {
+        MovementRequest {
+            kind: MovementKind::PoolWithdrawal,
+            payer: Party::PrizePool(sp),
+            payee: Party::Merchant(sp),
+            amount,
+        }
+        .check(state)?
+    } else {
+        Permit::BOOKKEEPING
+    };
 
     // All checks have passed; nothing below may fail.
-    movement::post(state, PostingReason::PoolFunded(sp), debit, credit, amount);
+    movement::post(state, permit, PostingReason::PoolFunded(sp), debit, credit, amount);
     state.entry.record_initiator(ManualChange::PoolFunded(sp), &state.entry.actor_name(), "");
     accounting::pool_funded(state, sp, if out { -amount } else { amount });
     blocklist::hooks::alert_sp(state, sp);
@@ -100,22 +105,18 @@ pub(crate) fn fund_pool(state: &mut State, &FundPool { sp, amount, out }: &FundP
 ///
 /// # Errors
 /// In this order: [`Refusal::AmountOutOfRange`], [`Refusal::SpNotFound`], [`Refusal::AwardMismatch`] for a known
-/// reference with different content, [`Refusal::SpSuspended`], [`Refusal::TransactionNotAllowed`],
-/// [`Refusal::OrderNotFound`], [`Refusal::NotABet`],
-/// [`Refusal::AlreadyAwarded`], [`Refusal::PoolTooSmall`], [`Refusal::ProvinceDisconnected`].
+/// reference with different content, [`Refusal::OrderNotFound`], [`Refusal::NotABet`],
+/// [`Refusal::AlreadyAwarded`], the controls of [`MovementKind::Award`].
 pub(crate) fn request_award(state: &mut State, command: &RequestAward) -> Result<Outcome, Refusal> {
     command.prize.check_request()?;
-    let suspended = state.sp(command.sp).ok_or(Refusal::SpNotFound)?.suspended;
+    state.sp(command.sp).ok_or(Refusal::SpNotFound)?;
     if let Some(known) = state.lottery.awards.references.get(&command.key).and_then(|id| state.award(*id)) {
         let same = known.reference == command.reference
             && (known.sp, known.order, known.msisdn, known.prize, known.requested_kind)
                 == (command.sp, command.order, command.msisdn, command.prize, command.requested_kind);
         return if same { Ok(Outcome::Award(known.id)) } else { Err(Refusal::AwardMismatch) };
     }
-    if suspended {
-        return Err(Refusal::SpSuspended);
-    }
-    blocklist::hooks::check_sp(state, command.sp, Flow::Debit)?;
+
     let order = state.retained_order(command.order).ok_or(Refusal::OrderNotFound)?;
     let terms = state.terms_of(order).expect("a product that was sold is retained");
     let is_bet = terms.application == Application::Lottery && order.sp == command.sp && order.msisdn == command.msisdn;
@@ -129,10 +130,13 @@ pub(crate) fn request_award(state: &mut State, command: &RequestAward) -> Result
     if once && state.award_of(command.order).is_some() {
         return Err(Refusal::AlreadyAwarded);
     }
-    if state.prize_pool(command.sp) < command.prize {
-        return Err(Refusal::PoolTooSmall);
+    let permit = MovementRequest {
+        kind: MovementKind::Award,
+        payer: Party::PrizePool(command.sp),
+        payee: Party::Province(order.home),
+        amount: command.prize,
     }
-    state.check_connected(order.home)?;
+    .check(state)?;
 
     // All checks have passed; nothing below may fail.
     let (home, epoch) = (order.home, order.epoch);
@@ -165,7 +169,7 @@ pub(crate) fn request_award(state: &mut State, command: &RequestAward) -> Result
     };
     award.approval = needs_checker.then(|| requests::open(state, ApprovalSubject::Award(id), &approval_case(&award)));
     let (pool, pending) = (LedgerAccount::PrizePool(command.sp), LedgerAccount::AwardsPending);
-    movement::post(state, PostingReason::Award(id), pool, pending, command.prize);
+    movement::post(state, permit, PostingReason::Award(id), pool, pending, command.prize);
     state.entry.digest.feed(&award);
     state.lottery.awards.awards.insert(id, award);
     state.lottery.awards.references.insert(command.key, id);
@@ -205,6 +209,17 @@ pub(crate) fn decide_award(state: &mut State, id: AwardId, checker: Name, approv
 /// Hands an award to the winner's home province: directly if that is this one, otherwise through the outbox.
 fn send_award(state: &mut State, id: AwardId) {
     let award = state.award(id).expect("the caller has found the award").clone();
+    // The SP may have been suspended, or the province disconnected, while the award awaited approval.
+    let checked = MovementRequest {
+        kind: MovementKind::Award,
+        payer: Party::Merchant(award.sp),
+        payee: Party::Province(award.home),
+        amount: award.prize,
+    }
+    .check(state);
+    if let Err(refusal) = checked {
+        return return_award_to_pool(state, id, AwardStatus::Returned(refusal));
+    }
     if award.home == state.province {
         let result =
             awards::credit::accept_prize(state, &crate::fulfilment::lottery::awards::credit::CreditAward::of(&award));
@@ -214,11 +229,7 @@ fn send_award(state: &mut State, id: AwardId) {
         }
         return;
     }
-    // The province may have been disconnected while the award awaited approval.
-    if let Err(refusal) = state.check_connected(award.home) {
-        return_award_to_pool(state, id, AwardStatus::Returned(refusal));
-        return;
-    }
+
     let effect = state.add_effect(Effect::CreditAward { award: id, home: award.home });
     let index = state.index;
     change_award(state, id, |award| {
@@ -268,10 +279,10 @@ fn award_accepted(state: &mut State, id: AwardId) {
     let pending = LedgerAccount::AwardsPending;
     // For a local winner, `accept_prize` has already posted the net amount.
     if home != state.province {
-        movement::post(state, PostingReason::Award(id), pending, LedgerAccount::DueTo(home), net);
+        movement::post(state, Permit::COMPLETION, PostingReason::Award(id), pending, LedgerAccount::DueTo(home), net);
     }
     if tax.is_positive() {
-        movement::post(state, PostingReason::Award(id), pending, LedgerAccount::TaxPayable, tax);
+        movement::post(state, Permit::COMPLETION, PostingReason::Award(id), pending, LedgerAccount::TaxPayable, tax);
     }
     accounting::award_accepted(state, id);
     finish_award(state, id, AwardStatus::Accepted);
@@ -281,7 +292,14 @@ fn award_accepted(state: &mut State, id: AwardId) {
 fn return_award_to_pool(state: &mut State, id: AwardId, status: AwardStatus) {
     let award = state.award(id).expect("the caller has found it");
     let (sp, prize, order) = (award.sp, award.prize, award.order);
-    movement::post(state, PostingReason::Award(id), LedgerAccount::AwardsPending, LedgerAccount::PrizePool(sp), prize);
+    movement::post(
+        state,
+        Permit::COMPENSATION,
+        PostingReason::Award(id),
+        LedgerAccount::AwardsPending,
+        LedgerAccount::PrizePool(sp),
+        prize,
+    );
     state.lottery.awards.bets.remove(&order);
     finish_award(state, id, status);
     draws::award_undone(state, order);
