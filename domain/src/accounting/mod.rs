@@ -21,6 +21,7 @@ pub mod clearing;
 pub mod counterparty;
 pub mod days;
 pub(crate) mod events;
+pub mod exposure;
 pub mod fees;
 pub mod general_ledger;
 pub(crate) mod named_enum;

@@ -39,7 +39,8 @@ impl StaffCommand for TopUpCash {
 /// Credits a cash top-up to a stored-value account.
 ///
 /// # Errors
-/// Checks in this order: amount, account, account status, account kind, number, blocklist, maximum balance.
+/// Checks in this order: amount, account, account status, account kind, number, blocklist, maximum balance, the
+/// agent's exposure limit.
 pub(crate) fn top_up_cash(
     state: &mut State,
     &TopUpCash { account: id, amount }: &TopUpCash,
@@ -52,9 +53,14 @@ pub(crate) fn top_up_cash(
     }
     let msisdn = account.msisdn;
     home_check::check_home_is_here(state, msisdn)?;
-    let permit =
-        MovementRequest { kind: MovementKind::TopUp, payer: Party::Other, payee: Party::Account(account), amount }
-            .check(state)?;
+    let agent = state.entry.actor_name();
+    let permit = MovementRequest {
+        kind: MovementKind::TopUp,
+        payer: Party::Agent(&agent),
+        payee: Party::Account(account),
+        amount,
+    }
+    .check(state)?;
 
     // All checks have passed; nothing below may fail.
     let top_up: TopUpId = state.ids.issue(state.now, state.province);
@@ -71,7 +77,7 @@ pub(crate) fn top_up_cash(
             open_orders: OpenOrders::Same,
         },
     );
-    let agent = state.entry.actor_name();
+
     movement::record_source(state, top_up, TopUpSource::Agent(agent.clone()));
     accounting::cash_received(state, top_up, msisdn, amount, &agent);
     sms::notify::notify(state, msisdn, SmsContent::ToppedUp { amount, balance });

@@ -84,7 +84,8 @@ alarms! {
     CloseFailed "close_failed" Major 10 any "轧账核对未通过" "Day-end check failed";
     ClearingDiffers "clearing_differs" Major 10 any "省际清算不一致" "Inter-province clearing mismatch";
     ClearingWithoutEvent "clearing_without_event" Major 10 any "对方省无此交易" "Transaction missing in peer province";
-    ProvinceExposed "province_exposed" Major 10 any "省际净应付超过限额" "Net debit cap exceeded";
+    ExposureHigh "exposure_high" Major 10 any "对方欠款接近敞口限额" "Debt near its exposure limit";
+    RefundHeld "refund_held" Minor 10 any "商户退款暂缓" "Merchant refund held";
     CustodyShort "custody_short" Critical 10 any "备付金不足" "Client funds shortfall";
     CustodyDebitUnexplained "custody_debit_unexplained" Critical 10 any "存管账户有不明支出" "Unexplained debit on a custody account";
     CustodyStatementGap "custody_statement_gap" Major 10 any "存管对账单余额不连续" "Custody statements are not continuous";

@@ -879,7 +879,7 @@ refusals! {
     /// The blocklist stops the transaction. The messages name neither the list nor the party.
     TransactionNotAllowed = 14202 "transaction_not_allowed" never "该交易暂时无法办理，请联系客服"
         "The transaction cannot be made at present. Contact customer service.";
-    /// The blocklist stops the payouts to an SP.
+    /// The blocklist or a suspension for risk stops the payouts to an SP.
     PayoutBlocked = 14203 "payout_blocked" retry "所选结算单中有商户被限制收款，请取消勾选或联系合规人员"
         "An SP of these settlements must not be paid at present. Leave its settlements out, or ask a compliance officer.";
     /// The party of a blocklist entry is not one of this province.
@@ -1005,6 +1005,18 @@ refusals! {
     /// The policy allows no admission without an application.
     SpApplicationRequired = 14801 "sp_application_required" never "商户须提交入网申请，不能直接添加"
         "The policy allows no direct admission. Submit an application with POST /v1/sp-applications.";
+
+    /// The debt of an agent or another province would exceed its exposure limit.
+    ExposureLimitExceeded = 14811 "exposure_limit_exceeded" retry "代理点或对方省的未结算款项已达限额，请稍后再试"
+        "The agent or the other province has reached its exposure limit. It must pay its debt, or finance must raise the limit.";
+    /// An SP may not return the amount without a checker.
+    SpFundsInsufficient = 14812 "sp_funds_insufficient" retry "商户可用资金不足，请改为申请退款，或待资金补足后再试"
+        "The merchant's available funds do not cover the amount. Request a refund, which waits for funds, or try again later.";
+    /// A till's reversal has become a held refund.
+    ReversalHeld = 14813 "reversal_held" never "商户可用资金不足，冲正已转为全额退款，待资金补足或财务复核后退回；请勿交付商品"
+        "The merchant's funds do not cover the reversal. A full refund now waits for funds or approval. Do not hand over the goods.";
+    /// Finance has rejected a held refund.
+    RefundRejected = 14814 "refund_rejected" never "退款未通过财务复核" "Finance has rejected the refund.";
 }
 
 impl Refusal {

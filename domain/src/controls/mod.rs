@@ -40,6 +40,10 @@ named_enum! {
         Mandate "mandate",
         /// Payouts are not held after a restore.
         RestoreHold "restore_hold",
+        /// No risk case has suspended the merchant.
+        RiskHold "risk_hold",
+        /// The debt of the merchant, agent or province stays within its exposure limit.
+        Exposure "exposure",
     }
 }
 
@@ -81,14 +85,14 @@ macro_rules! movements {
 // Step-up is last in its rows, so that no code is sent for a debit that would fail.
 movements! {
     Sale "Sale, or charge of a reservation" [Payee: Status, Blocklist];
-    RoamingSale "Sale to another province's subscriber" [Payer: Connection];
+    RoamingSale "Sale to another province's subscriber" [Payer: Connection, Exposure];
     Purchase "Payment of an order, in the home province"
         [Payee: Connection, Blocklist; Payer: Blocklist, Status, Limits, Spending, Funds, Recovery, StepUp];
     TransferOut "Debit of a transfer"
         [Payee: Connection; Payer: Blocklist, Status, Limits, Spending, Funds, Recovery, StepUp];
     FundedTransfer "Debit of a transfer whose amount has arrived from the UPP" [Payee: Connection; Payer: Blocklist];
-    TransferIn "Credit of a transfer" [Payer: Connection; Payee: Status, Blocklist, BalanceLimit];
-    TopUp "Top-up in cash, by recharge card or by the bank" [Payee: Status, Blocklist, BalanceLimit];
+    TransferIn "Credit of a transfer" [Payer: Connection, Exposure; Payee: Status, Blocklist, BalanceLimit];
+    TopUp "Top-up in cash, by recharge card or by the bank" [Payee: Status, Blocklist, BalanceLimit; Payer: Exposure];
     CardTopUp "Top-up from a bound card"
         [Payee: Status, Blocklist; Payer: Blocklist, Status, Limits, Recovery; Payee: BalanceLimit];
     Sweep "Sweep of a wallet to the UPP" [Payer: AccountFreeze, Blocklist, RestoreHold, Spending];
@@ -98,11 +102,13 @@ movements! {
         [Payer: AccountFreeze, Recovery, Funds, Blocklist];
     Claim "Claim to a balance, paid into another wallet"
         [Payer: AccountFreeze, Recovery, Funds, Blocklist; Payee: Status, Blocklist, BalanceLimit];
+    MerchantReturn "A merchant's own refund or reversal, or its concession in a dispute"
+        [Payer: RiskHold, Blocklist, Exposure];
     Award "Award from a prize pool" [Payer: Status, Blocklist, Funds; Payee: Connection];
-    PrizeIn "Acceptance of a prize, in the home province" [Payer: Connection];
+    PrizeIn "Acceptance of a prize, in the home province" [Payer: Connection, Exposure];
     Prize "Payment of a prize to the winner" [Payee: Blocklist, Status, BalanceLimit];
-    PoolWithdrawal "Withdrawal from a prize pool" [Payer: Funds, RestoreHold; Payee: Blocklist];
-    Payout "Payout of a settlement" [Payee: RestoreHold, Blocklist];
+    PoolWithdrawal "Withdrawal from a prize pool" [Payer: Funds, RestoreHold; Payee: Blocklist, RiskHold];
+    Payout "Payout of a settlement" [Payee: RestoreHold, Blocklist, RiskHold];
     BillCoverage "A company's payment of a phone bill" [Payer: Status];
     Prepayment "A company's prepayment" [Payer: Status, Mandate];
     Collection "Collection of a company's debt" [Payer: Mandate];
@@ -110,7 +116,8 @@ movements! {
 
     Capture "Capture of an amount that a payment holds" [];
     Completion "Later step of an accepted movement, such as a provider's response" [];
-    Compensation "Reversal of a failed movement, or an accepted refund or reversal" [];
+    Compensation "Reversal of a failed movement, or a return that another province or the UPP has accepted" [];
+    GrantedRefund "Refund that a checker, a dispute or the cancellation of a draw grants" [];
     Consolidation "Move of a former owner's balance from a UPP wallet to the wallet that the owner can claim" [];
     Correction "Correction after a reconciliation or a restore" [];
     Bookkeeping "Fee, share, bonus, reserve, netting, receipt or journal entry" [];
@@ -129,6 +136,7 @@ impl Permit {
     pub(crate) const CAPTURE: Self = Self::unconditional(MovementKind::Capture);
     pub(crate) const COMPLETION: Self = Self::unconditional(MovementKind::Completion);
     pub(crate) const COMPENSATION: Self = Self::unconditional(MovementKind::Compensation);
+    pub(crate) const GRANTED_REFUND: Self = Self::unconditional(MovementKind::GrantedRefund);
     pub(crate) const CONSOLIDATION: Self = Self::unconditional(MovementKind::Consolidation);
     pub(crate) const CORRECTION: Self = Self::unconditional(MovementKind::Correction);
     pub(crate) const BOOKKEEPING: Self = Self::unconditional(MovementKind::Bookkeeping);

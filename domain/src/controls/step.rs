@@ -12,6 +12,7 @@ use crate::compliance::{automatic_limits, persons, step_up};
 use crate::controls::{Control, MovementKind, Permit, Side};
 use crate::corporate::customers::CustomerStatus;
 use crate::fulfilment::bills::allowance;
+use crate::orders::Order;
 use crate::restore::hold;
 use crate::state::State;
 use crate::support::recovery::guards;
@@ -36,6 +37,8 @@ pub(crate) enum Party<'a> {
     Merchant(SpId),
     PrizePool(SpId),
     Company(CorporateId),
+    /// A cash agent, by its name.
+    Agent(&'a str),
     /// Another province, or this one.
     Province(ProvinceId),
     /// A provider, or a party that another movement has checked.
@@ -97,6 +100,8 @@ impl MovementRequest<'_> {
                 Control::Recovery => check_recovery(state, party, self.amount),
                 Control::StepUp => check_step_up(state, party),
                 Control::BalanceLimit => self.check_balance_limit(state, party),
+                Control::RiskHold => check_risk_hold(state, party),
+                Control::Exposure => check_exposure(state, party, self.amount),
                 Control::Mandate => check_mandate(state, party),
                 Control::RestoreHold => check_restore_hold(state, party, self.amount),
             }
@@ -112,6 +117,8 @@ impl MovementRequest<'_> {
             (MovementKind::TransferIn, Control::Status | Control::Blocklist) => Refusal::PayeeNotActive,
             (MovementKind::TransferIn, Control::BalanceLimit) => Refusal::PayeeLimitExceeded,
             (MovementKind::Payout | MovementKind::PoolWithdrawal, Control::Blocklist) => Refusal::PayoutBlocked,
+            // The merchant must not learn that it is listed.
+            (MovementKind::MerchantReturn, _) => Refusal::SpFundsInsufficient,
             _ => refusal,
         }
     }
@@ -221,4 +228,41 @@ fn check_restore_hold(state: &State, party: Party<'_>, amount: Money) -> Result<
         Party::PrizePool(_) => hold::check_withdrawal_released(state, amount),
         _ => state.check_payouts_released(),
     }
+}
+
+fn check_risk_hold(state: &State, party: Party<'_>) -> Result<(), Refusal> {
+    ensure(!matches!(party, Party::Merchant(sp) if state.is_suspended_for_risk(sp)), Refusal::PayoutBlocked)
+}
+
+fn check_exposure(state: &State, party: Party<'_>, amount: Money) -> Result<(), Refusal> {
+    let debtor = match party {
+        Party::Merchant(sp) => Counterparty::Sp(sp),
+        Party::Agent(name) => Counterparty::agent(name),
+        Party::Province(province) if province != state.province && amount.is_positive() => {
+            Counterparty::Province(province)
+        }
+        _ => return Ok(()),
+    };
+    ensure(state.is_within_exposure_limit(&debtor, amount), Refusal::ExposureLimitExceeded)
+}
+
+/// Checks that an order's SP may return `amount` of it without a checker.
+///
+/// # Errors
+/// [`Refusal::SpFundsInsufficient`].
+pub(crate) fn check_merchant_return(state: &State, order: &Order, amount: Money) -> Result<Permit, Refusal> {
+    // An undelivered order is not settled, so its own payment covers it.
+    if !order.was_delivered() || !amount.is_positive() {
+        return Ok(Permit::COMPENSATION);
+    }
+    // The exposure already includes what is disputed of this order.
+    let disputed: Money = state.disputes_of_order(order.id).map(|row| state.amount_at_stake(row)).sum();
+    let amount = (amount - disputed).max(Money::ZERO);
+    MovementRequest {
+        kind: MovementKind::MerchantReturn,
+        payer: Party::Merchant(order.sp),
+        payee: Party::Other,
+        amount,
+    }
+    .check(state)
 }

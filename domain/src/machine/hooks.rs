@@ -10,7 +10,7 @@ use crate::cold;
 use crate::corporate::{coverage_check, coverage_ends, member_notices};
 use crate::fulfilment::lottery::{awards, cancellation, draws};
 use crate::fulfilment::{bills, payment_codes, pin_cards, shipping, tickets};
-use crate::orders::{confirmation, reservation, reversal};
+use crate::orders::{confirmation, held_refund, reservation, reversal};
 use crate::products::{codes, national_products, reference};
 use crate::rails::{bank_top_up, binding, binding_request, corporate_calls, payment_calls, recharge, upp, upp_wallet};
 use crate::sms;
@@ -107,6 +107,7 @@ pub(crate) const MODULE_HOOKS: &[ModuleHooks] = &[
     ModuleHooks { check: |state, _| work_orders::check::check_work_orders(state), ..NO_HOOKS },
     ModuleHooks { check: |state, _| crate::compliance::risk::check::check_risk_cases(state), ..NO_HOOKS },
     ModuleHooks { check: |state, _| cash::check_cash(state), ..NO_HOOKS },
+    ModuleHooks { check: |state, _| held_refund::check_returns(state), ..NO_HOOKS },
     ModuleHooks {
         check: |state, _| crate::compliance::automatic_limits::check::check_automatic_limits(state),
         ..NO_HOOKS
@@ -179,6 +180,7 @@ pub(crate) fn fire(state: &mut State, timer: Timer) {
         }
         TimerKind::ConfirmationExpiry(payment) => confirmation::reply::expire_confirmation(state, payment),
         TimerKind::ReservationExpiry(order) => reservation::expire_reservation(state, order),
+        TimerKind::HeldRefunds(sp) => held_refund::on_timer(state, timer, sp),
         TimerKind::PrizeDue(award) => awards::credit::prize_due(state, award),
         TimerKind::ReceiptDue(order) => shipping::steps::receipt_due(state, order),
         TimerKind::CardExpiry(card) => pin_cards::reservation::on_card_timer(state, timer, card),

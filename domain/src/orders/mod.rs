@@ -3,6 +3,7 @@
 pub mod confirmation;
 pub(crate) mod debit;
 pub(crate) mod delivery;
+pub(crate) mod held_refund;
 pub(crate) mod incident;
 pub mod paid;
 pub(crate) mod pay;
@@ -21,7 +22,7 @@ use crate::accounts::AccountSelector;
 use crate::accounts::password::PasswordCheck;
 use crate::base::encrypted::EncryptedRecipient;
 use crate::base::ids::{
-    EffectId, Msisdn, OrderId, PaymentId, ProductId, ProvinceId, RefundId, ReversalId, SpId, TerminalId,
+    ApprovalId, EffectId, Msisdn, OrderId, PaymentId, ProductId, ProvinceId, RefundId, ReversalId, SpId, TerminalId,
 };
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
@@ -41,11 +42,26 @@ pub(crate) struct OrderRows {
     pub(crate) payments: Table<PaymentId, payment::Payment, 64>,
     /// The effect that forwards each refund in flight.
     pub(crate) refund_effects: Table<RefundId, EffectId, 64>,
+    /// The refunds that wait, each with its approval request.
+    pub(crate) held_refunds: Table<(SpId, RefundId), (HeldRefund, ApprovalId), 32>,
+    /// Each SP's refunds, and reversals of delivered orders, that other provinces have not acknowledged, in fen.
+    pub(crate) returning: Table<SpId, Money, 64>,
     /// Orders whose home province holds the funds, with the effect that captures them after delivery.
     pub(crate) holds: Table<OrderId, EffectId, 64>,
     /// Orders that only reserve funds in the home province, until they are charged or released.
     pub(crate) reservations: Table<OrderId, (), 64>,
     pub(crate) confirmations: confirmation::Confirmations,
+}
+
+/// An SP's refund that waits for the SP's funds or for a checker.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+pub(crate) struct HeldRefund {
+    pub(crate) sp: SpId,
+    pub(crate) refund: RefundId,
+    pub(crate) order: OrderId,
+    pub(crate) buyer: Msisdn,
+    /// In fen.
+    pub(crate) amount: Money,
 }
 
 /// The sales channel of an order.
@@ -177,6 +193,7 @@ impl OrderStatus {
             (
                 Self::Delivered | Self::PartlyRefunded,
                 E::RefundRequested(..)
+                | E::RefundHeld(_)
                 | E::RefundDeclined(..)
                 | E::CardsRevealed
                 | E::TicketChecked(_)
@@ -258,7 +275,7 @@ pub enum OrderEvent {
     RefundRequested(RefundId, Money),
     /// A refund of this amount, in fen, was completed.
     Refunded(RefundId, Money),
-    /// The home province refused a refund.
+    /// The home province or a checker refused a refund.
     RefundDeclined(RefundId, Refusal),
     /// The SP accepted after the reversal had begun. Changes nothing.
     LateAcceptance,
@@ -278,6 +295,8 @@ pub enum OrderEvent {
     Reserved,
     /// This many units of the reservation were charged.
     Charged(u32),
+    /// A requested refund waits for the SP's funds or for a checker.
+    RefundHeld(RefundId),
 }
 
 impl OrderEvent {
@@ -305,6 +324,7 @@ impl OrderEvent {
             Self::ConfirmationRequested => "confirmation_requested",
             Self::Reserved => "reserved",
             Self::Charged(_) => "charged",
+            Self::RefundHeld(_) => "refund_held",
         }
     }
 }

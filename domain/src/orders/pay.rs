@@ -12,6 +12,7 @@ use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::compliance::debit_facts::Purpose;
 use crate::compliance::tills::{Allowance, allowances};
+use crate::controls::Permit;
 use crate::controls::step::Party;
 use crate::fulfilment::payment_codes;
 use crate::ledger::LedgerAccount;
@@ -357,7 +358,7 @@ pub(crate) fn refund_payment(
         return Err(Refusal::RefundExceedsPaid);
     }
     let serving = payment.serving;
-    refund::refund_to_account(state, id, refund, amount, LedgerAccount::DueTo(serving));
+    refund::refund_to_account(state, Permit::COMPENSATION, id, refund, amount, LedgerAccount::DueTo(serving));
     Ok(Outcome::Refunded)
 }
 

@@ -3,33 +3,44 @@
 //! Refunds never total more than the payment.
 
 use crate::accounting::balancing::chargebacks;
+use crate::accounting::counterparty::Counterparty;
 use crate::accounting::events as accounting;
 use crate::accounting::events::PayableChange;
+use crate::accounting::exposure;
+use crate::accounting::settlement::withhold::withhold;
 use crate::accounts::movement;
 use crate::accounts::movement::{Movement, OpenOrders, Step};
-use crate::base::ids::{AnyId, OrderId, PaymentId, RefundId};
+use crate::base::ids::{AnyId, OrderId, PaymentId, RefundId, SpId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
 use crate::cold::keys;
 use crate::controls::Permit;
+use crate::controls::step;
 use crate::fulfilment::lottery::{awards, draws};
 use crate::fulfilment::tickets::Ticket;
 use crate::fulfilment::{bills, pin_cards, tickets};
 use crate::ledger::LedgerAccount;
 use crate::orders::payment::PaymentStatus;
 use crate::orders::reversal::{ReverseOrder, reverse_order};
-use crate::orders::{OrderEvent, OrderStatus, ReversalReason};
+use crate::orders::{HeldRefund, OrderEvent, OrderStatus, ReversalReason};
 use crate::rails::payment_calls;
 use crate::sms::templates::SmsContent;
-use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
+use crate::staff::{ApprovalSubject, Permission, requests};
 use crate::state::State;
 use crate::state::effect::Effect;
 use crate::state::journal::{ManualChange, PostingReason};
 use crate::state::outcome::Outcome;
+use crate::state::timer::{Timer, TimerKind};
 use crate::{orders, sms};
 use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+/// Maximum number of one SP's held refunds.
+const HELD_MAX: usize = 200;
+/// Interval at which held refunds are compared with their SP's funds, in ms. A timer keeps that work out of purchases.
+const HELD_RETRY_MS: u64 = 60_000;
 
 /// 退款, refund of all or part of an order. Runs in the serving province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -49,16 +60,29 @@ impl StaffCommand for RefundOrder {
 }
 
 /// Refunds `amount` (fen) of a delivered order. For a local subscriber the refund posts in this log entry; otherwise
-/// the amount is reserved against other refunds and a request to the home province is queued.
+/// the amount is reserved against other refunds and a request to the home province is queued. An SP's own refund
+/// that fails its controls is held.
 ///
 /// # Errors
-/// Those of [`State::check_refund`].
+/// Those of [`State::check_refund`]; [`Refusal::SpFundsInsufficient`] if the SP has too many held refunds.
 pub(crate) fn refund_order(
     state: &mut State,
     &RefundOrder { order: id, amount, ref note }: &RefundOrder,
 ) -> Result<Outcome, Refusal> {
     state.check_refund(id, amount, state.now)?;
-    let refund = begin_refund(state, id, amount);
+    let order = state.order(id).expect("just checked");
+    let sp = order.sp;
+    let checked = if state.entry.has_checker() {
+        Ok(Permit::GRANTED_REFUND)
+    } else {
+        step::check_merchant_return(state, order, amount)
+    };
+    let refund = match checked {
+        Ok(permit) => begin_refund(state, permit, id, amount),
+        Err(refusal) if state.held_refunds_of(sp).count() >= HELD_MAX => return Err(refusal),
+        Err(_) => hold_refund(state, id, amount, note),
+    };
+    withhold(state, sp);
     state.entry.record_initiator(ManualChange::Refund(id, refund), "", note);
     Ok(Outcome::Refund(id, refund))
 }
@@ -142,20 +166,67 @@ pub(crate) fn reverse_or_refund(state: &mut State, command: &RefundOrder) -> Res
 }
 
 /// Starts a refund that has passed all checks and returns its id.
-pub(crate) fn begin_refund(state: &mut State, id: OrderId, amount: Money) -> RefundId {
+pub(crate) fn begin_refund(state: &mut State, permit: Permit, id: OrderId, amount: Money) -> RefundId {
+    let refund = request_refund(state, id, amount);
+    send_refund(state, permit, id, refund, amount);
+    refund
+}
+
+/// Reserves the amount of a new refund against other refunds.
+fn request_refund(state: &mut State, id: OrderId, amount: Money) -> RefundId {
     let refund: RefundId = state.ids.issue(state.now, state.province);
     orders::progress::change_order(state, id, |state, order| {
         orders::progress::order_event(state, order, OrderEvent::RefundRequested(refund, amount));
+    });
+    refund
+}
+
+/// Requests a refund, and leaves it to `held_refund.rs`.
+fn hold_refund(state: &mut State, id: OrderId, amount: Money, note: &str) -> RefundId {
+    let refund = request_refund(state, id, amount);
+    let held = orders::progress::change_order(state, id, |state, order| {
+        orders::progress::order_event(state, order, OrderEvent::RefundHeld(refund));
+        HeldRefund { sp: order.sp, refund, order: id, buyer: order.msisdn, amount }
+    });
+    let case = Case { reason: Some(note.to_owned()), ..approval_case(state, &held) };
+    // The refund is promised to the buyer, so the SP's user cannot withdraw the request.
+    let approval = requests::open_as_node(state, ApprovalSubject::Refund(held), &case);
+    state.orders.held_refunds.insert((held.sp, refund), (held, approval));
+    schedule_release(state, held.sp);
+    refund
+}
+
+/// Describes a held refund to its checker and to the audit log.
+pub(crate) fn approval_case(state: &State, held: &HeldRefund) -> Case {
+    let merchant = Counterparty::Sp(held.sp);
+    let about = vec![held.order.to_string(), held.sp.to_string()];
+    Case { about, ..Case::of_sp(Permission::RefundAdvance, held.sp) }.customer(Some(held.buyer)).after(json!({
+        "amount": held.amount.to_string(),
+        "exposure": state.exposure(&merchant).to_string(),
+        "exposure_limit": state.exposure_limit(&merchant).map(|limit| limit.to_string()),
+        "suspended": state.sp(held.sp).is_some_and(|sp| sp.suspended),
+    }))
+}
+
+/// Sets the timer that all held refunds of an SP share.
+pub(super) fn schedule_release(state: &mut State, sp: SpId) {
+    let due = LogTime((state.now.0 + 1).next_multiple_of(HELD_RETRY_MS));
+    state.timers.insert(Timer::new(due, TimerKind::HeldRefunds(sp)), ());
+}
+
+/// Pays a requested refund to a local buyer, or queues it for the home province.
+pub(super) fn send_refund(state: &mut State, permit: Permit, id: OrderId, refund: RefundId, amount: Money) {
+    orders::progress::change_order(state, id, |state, order| {
         if order.home == state.province {
-            refund_to_account(state, order.payment, refund, amount, LedgerAccount::SpPayable(order.sp));
+            refund_to_account(state, permit, order.payment, refund, amount, LedgerAccount::SpPayable(order.sp));
             orders::progress::order_event(state, order, OrderEvent::Refunded(refund, amount));
         } else {
             let request = Effect::RefundPayment { order: order.id, refund, amount, home: order.home };
             let effect = state.add_effect(request);
             state.orders.refund_effects.insert(refund, effect);
+            exposure::add_returning(state, order.sp, amount);
         }
     });
-    refund
 }
 
 /// Records the home province's response to a refund. Runs in the serving province.
@@ -183,13 +254,15 @@ pub(crate) fn record_refund(
         _ => None,
     });
     let amount = requested.ok_or(Refusal::WrongOrderStatus)?;
+    let sp = order.sp;
     // The effect exists only while the response is pending, so a duplicate changes nothing.
     if let Some(effect) = state.orders.refund_effects.remove(&refund) {
         state.remove_effect(effect);
+        exposure::add_returning(state, sp, -amount);
         orders::progress::change_order(state, id, |state, order| match result {
             Ok(()) => {
                 let (sp, home) = (LedgerAccount::SpPayable(order.sp), LedgerAccount::DueFrom(order.home));
-                movement::post(state, Permit::COMPENSATION, PostingReason::Refund(id, refund), sp, home, amount);
+                movement::post(state, Permit::COMPLETION, PostingReason::Refund(id, refund), sp, home, amount);
                 accounting::on_refund_response(state, order, AnyId::of(refund), amount);
                 orders::progress::order_event(state, order, OrderEvent::Refunded(refund, amount));
             }
@@ -203,6 +276,7 @@ pub(crate) fn record_refund(
 /// its status. The daily limit is not restored, because a refund is a new transaction.
 pub(crate) fn refund_to_account(
     state: &mut State,
+    permit: Permit,
     id: PaymentId,
     refund: RefundId,
     amount: Money,
@@ -217,14 +291,14 @@ pub(crate) fn refund_to_account(
     let order = payment.order.expect("a captured payment has an order");
     let account = payment.account.expect("a captured payment has an account");
     if state.rail_payment(id).is_some() {
-        payment_calls::refund_external(state, id, refund, amount);
+        payment_calls::refund_external(state, permit, id, refund, amount);
         return;
     }
     let balance = movement::move_money(
         state,
         account,
         Movement {
-            permit: Permit::COMPENSATION,
+            permit,
             step: Step::Credit,
             amount,
             reason: PostingReason::Refund(order, refund),

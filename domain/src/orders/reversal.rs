@@ -9,6 +9,8 @@
 
 use crate::accounting::events as accounting;
 use crate::accounting::events::PayableChange;
+use crate::accounting::exposure;
+use crate::accounting::settlement::withhold::withhold;
 use crate::accounts::movement;
 use crate::accounts::movement::{Movement, OpenOrders, Step};
 use crate::base::ids::{AnyId, OrderId, PaymentId, ReversalId};
@@ -19,6 +21,7 @@ use crate::cold::{Pin, keys, pins};
 use crate::compliance::debit_count;
 use crate::compliance::tills::allowances;
 use crate::controls::Permit;
+use crate::controls::step;
 use crate::fulfilment::lottery::{awards, draws};
 use crate::fulfilment::{bills, pin_cards, shipping, tickets};
 use crate::ledger::LedgerAccount;
@@ -57,13 +60,19 @@ impl StaffCommand for ReverseOrder {
 /// Reverses an order on request.
 ///
 /// # Errors
-/// Those of [`State::check_reversal`].
+/// Those of [`State::check_reversal`]; without a checker, [`Refusal::SpFundsInsufficient`].
 pub(crate) fn reverse_order(
     state: &mut State,
     &ReverseOrder { order: id, reason, ref note }: &ReverseOrder,
 ) -> Result<Outcome, Refusal> {
     state.check_reversal(id, state.now)?;
+    let order = state.order(id).expect("just checked");
+    let sp = order.sp;
+    if !state.entry.has_checker() {
+        step::check_merchant_return(state, order, order.amount)?;
+    }
     begin_reversal(state, id, reason);
+    withhold(state, sp);
     state.entry.record_initiator(ManualChange::Reversal(id), "", note);
     Ok(Outcome::Order(id))
 }
@@ -178,6 +187,9 @@ pub(crate) fn begin_reversal(state: &mut State, id: OrderId, reason: ReversalRea
             order.booked = false;
             finish_reversal(state, order);
         } else {
+            if order.was_delivered() {
+                exposure::add_returning(state, order.sp, order.amount);
+            }
             order.pending_effect = state.add_effect(Effect::ReversePayment { order: order.id, home: order.home });
         }
     });
@@ -203,6 +215,9 @@ fn finish_reversal(state: &mut State, order: &mut Order) {
     orders::progress::end_wait(state, order);
     if order.home != state.province {
         accounting::on_reversal_response(state, order);
+        if order.was_delivered() {
+            exposure::add_returning(state, order.sp, -order.amount);
+        }
     }
     if std::mem::take(&mut order.booked) && order.amount.is_positive() {
         let (sp, home) = (LedgerAccount::SpPayable(order.sp), LedgerAccount::DueFrom(order.home));

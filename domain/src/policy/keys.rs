@@ -403,8 +403,12 @@ policy_keys!(AccountingPolicy {
     holidays,
     /// The Saturdays and Sundays on which banks work (调休).
     working_days,
-    /// The unsettled net debt to other provinces above which an alarm is raised.
-    net_debit_cap,
+    /// The most that a merchant may owe through its own refunds and reversals.
+    sp_exposure_limit,
+    /// The most that an agent may owe, in days of its daily cash limit.
+    agent_exposure_days => 1..=366,
+    /// The most that another province may owe before it gets no new credit.
+    province_exposure_limit,
     /// The minute of the next day after which the national platform nets without the provinces that have not reported.
     positions_due => 0..=1_439,
     /// The custody accounts of the counterparties `custody:NAME`.

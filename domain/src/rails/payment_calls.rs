@@ -182,12 +182,12 @@ pub(crate) fn set_hold_timeout(state: &mut State, id: PaymentId) {
 }
 
 /// Refunds all or part of a payment on an external rail. The caller has recorded the refund in the payment's row.
-pub(crate) fn refund_external(state: &mut State, id: PaymentId, refund: RefundId, amount: Money) {
+pub(crate) fn refund_external(state: &mut State, permit: Permit, id: PaymentId, refund: RefundId, amount: Money) {
     let row = state.rails.payments.get(&id).expect("the caller has found it").clone();
     let order = order_of(state.payment(id).expect("the caller has found it"));
     movement::post(
         state,
-        Permit::COMPENSATION,
+        permit,
         PostingReason::Refund(order, refund),
         row.against,
         LedgerAccount::RailReturning(row.rail),
@@ -197,7 +197,7 @@ pub(crate) fn refund_external(state: &mut State, id: PaymentId, refund: RefundId
     let original_debit = debit_call(state, id).map(crate::rails::call::Call::as_original);
     rails::calls::add_call(
         state,
-        Permit::COMPENSATION,
+        permit,
         row.rail,
         CallStep::Refund,
         Subject::Refund(id, refund),

@@ -80,9 +80,27 @@ pub(crate) fn set_sp_suspended(
         return Err(Refusal::SpLicenceExpired);
     }
     licence::hand_over(state, id);
+    if !suspended {
+        state.sps.suspended_for_risk.remove(&id);
+    }
     state.sps.by_id.get_mut(&id).expect("just found").suspended = suspended;
     national_products::changes::sp_changed(state, id);
     Ok(Outcome::Sp(id))
+}
+
+/// Suspends an SP for a risk case, and holds its payouts and refunds. It may be suspended for another reason already.
+pub(crate) fn suspend_for_risk(state: &mut State, sp: SpId) {
+    let suspended = set_sp_suspended(state, &SetSpSuspended { sp, suspended: true });
+    assert!(matches!(suspended, Ok(_) | Err(Refusal::WrongSpStatus)), "the rule has found the SP");
+    state.sps.suspended_for_risk.insert(sp, ());
+}
+
+impl State {
+    /// Returns `true` if a risk case has suspended the SP, and it has not been resumed since.
+    #[must_use]
+    pub fn is_suspended_for_risk(&self, sp: SpId) -> bool {
+        self.sps.suspended_for_risk.get(&sp).is_some()
+    }
 }
 
 /// Command to change an SP's webhook URL. It requires maker-checker approval, because the receiver confirms deliveries

@@ -17,6 +17,8 @@ use crate::base::time::LogTime;
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct SpRows {
     pub(crate) by_id: Table<SpId, Sp, 32>,
+    /// The SPs that a risk case has suspended, until they are resumed.
+    pub(crate) suspended_for_risk: Table<SpId, (), 64>,
     pub(crate) keys: keys::SpKeys,
     pub(crate) events: events::SpEvents,
     pub(crate) admissions: admission::Admissions,

@@ -10,11 +10,13 @@ use crate::base::refusal::Refusal;
 use crate::cold::{Pin, pins};
 use crate::fulfilment::lottery::awards::request as awards;
 use crate::machine::command::{Command, DecideApproval};
+use crate::orders::{held_refund, refund};
 use crate::staff::case::{Case, check_not_maker};
 use crate::staff::{
     Actor, Approval, ApprovalRequest, ApprovalStatus, ApprovalSubject, DAY_MS, Delegate, Name, Permission, Principal,
     Role, delegation, requests, tokens,
 };
+use crate::staff::{UncheckedKind, thresholds};
 use crate::state::State;
 use crate::state::effect::Effect;
 use crate::state::journal::JournalRecord;
@@ -75,10 +77,21 @@ pub(crate) fn execute(state: &mut State, actor: Actor, reason: &str, command: &C
                 command.decide(state)
             }
             _ if case.permission.always_needs_approval() || case.needs_checker => defer(state, maker, command, &case),
-            _ => command.decide(state),
+            _ => run_or_defer(state, maker, command, &case),
         }
     });
     record::record(state, record, result)
+}
+
+/// Runs a command and counts what it grants, or stores it if that would take its maker to the threshold.
+fn run_or_defer(state: &mut State, maker: Name, command: &Command, case: &Case) -> Result<Outcome, Refusal> {
+    let Some(granted) = case.granted else { return command.decide(state) };
+    if thresholds::spent(state, maker, UncheckedKind::Grants) + granted.amount >= granted.threshold {
+        return defer(state, maker, command, case);
+    }
+    let outcome = command.decide(state)?;
+    thresholds::try_spend_as(state, maker, UncheckedKind::Grants, granted.amount, granted.threshold);
+    Ok(outcome)
 }
 
 fn audit_record(case: &Case, caller: impl ToString, reason: &str) -> AuditRecord {
@@ -231,6 +244,7 @@ fn apply_decision(state: &mut State, row: &ApprovalRequest, checker: Name, appro
     match row.pending {
         ApprovalSubject::Command(ref command) if approved => return run_stored_command(state, row.id, command),
         ApprovalSubject::Command(_) => {}
+        ApprovalSubject::Refund(ref held) => held_refund::decide(state, held, approved),
         ApprovalSubject::Award(id) => awards::decide_award(state, id, checker, approved)?,
         ApprovalSubject::Adjustment(id) => adjust::decide_adjustment(state, id, checker, approved)?,
         ApprovalSubject::Settlement(id) => settle::decide_settlement(state, id, checker, approved)?,
@@ -264,6 +278,7 @@ fn dry_run(
     change: impl FnOnce(&mut State) -> Result<Outcome, Refusal>,
 ) -> Result<Preview, Refusal> {
     let mut copy = state.clone();
+    copy.entry.is_dry_run = true;
     (copy.entry.index, copy.entry.at, copy.entry.actor) = (state.index, state.now, Some(maker));
     if let Outcome::Refused(refusal) = change(&mut copy)? {
         return Err(refusal);
@@ -281,6 +296,7 @@ impl ApprovalRequest {
             ApprovalSubject::Award(id) => state.award(id).map(awards::approval_case),
             ApprovalSubject::Adjustment(id) => state.adjustment(id).map(|row| adjust::approval_case(state, row)),
             ApprovalSubject::Settlement(id) => state.settlement(id).map(settle::approval_case),
+            ApprovalSubject::Refund(ref held) => Some(refund::approval_case(state, held)),
         };
         // The award, adjustment or settlement of a decided request may have been pruned.
         case.unwrap_or_else(|| {

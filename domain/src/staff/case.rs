@@ -47,6 +47,17 @@ pub struct Case {
     pub(crate) reason: Option<String>,
     /// Whether this command awaits approval, although its permission does not always require that.
     pub(crate) needs_checker: bool,
+    /// The money that the command grants, if it needs a checker only from a daily total on.
+    pub(crate) granted: Option<GrantedAmount>,
+}
+
+/// An amount that counts towards its maker's daily total.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct GrantedAmount {
+    /// In fen.
+    pub(crate) amount: Money,
+    /// The total from which the command needs a checker, in fen.
+    pub(crate) threshold: Money,
 }
 
 impl Case {
@@ -65,6 +76,7 @@ impl Case {
             returned: Money::ZERO,
             reason: None,
             needs_checker: false,
+            granted: None,
         }
     }
 

@@ -23,6 +23,7 @@ use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
+use crate::orders::HeldRefund;
 
 pub mod approval;
 pub mod case;
@@ -70,10 +71,8 @@ pub(crate) struct StaffRows {
 /// The operations that share a running total.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum UncheckedKind {
-    Awards,
-    Adjustments,
-    /// Automatic payments to subscribers that rest on a file that the user uploaded.
-    AutomaticPayments,
+    /// Awards, adjustments, decisions on disputes, and automatic payments that rest on a file that the user uploaded.
+    Grants,
     /// Settlements with the counterparty that has this key.
     Settlements(u64),
 }
@@ -357,6 +356,8 @@ pub(crate) enum ApprovalSubject {
     Adjustment(AdjustmentId),
     /// A settlement that blocks further ones with its counterparty.
     Settlement(SettlementId),
+    /// An SP's refund whose amount is reserved in its order.
+    Refund(HeldRefund),
 }
 
 /// Status of an approval request.

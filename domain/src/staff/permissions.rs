@@ -113,6 +113,7 @@ permissions! {
     IncidentRefund "order.refund_incident" [Service1, Service2] => [Service2] [] [] "批量退款" "Refund the orders of an incident";
     OrderSettleDelivery "order.settle_delivery" [Service2] => [Operator] [] [] "代商户确认发货" "Record delivery for an unresponsive SP";
     OwnOrder "order.serve" [Sp] => [] [] [] "商户处理订单" "Deliver, ship, reverse or refund an SP's own order";
+    RefundAdvance "order.refund_advance" [Sp] => [Finance] [] [FromThreshold] "垫付商户退款" "Refund beyond an SP's funds and exposure limit";
 
     ProductRead "product.read" [Operator, National, Security, Reviewer, Service1, Service2, Finance, Auditor, Compliance] => [] [] [] "查看商户与商品" "List SPs and products";
     SpRead "sp.read" STAFF_AND_SPS => [] [] [] "查看商户详情" "Read an SP, its keys, a product, its stock";

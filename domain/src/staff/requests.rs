@@ -65,6 +65,19 @@ pub(crate) fn open(state: &mut State, pending: ApprovalSubject, case: &Case) -> 
     open_for(state, pending, case, case.permission.rule().checkers)
 }
 
+/// Like [`open`], with the node as the maker.
+pub(crate) fn open_as_node(state: &mut State, pending: ApprovalSubject, case: &Case) -> ApprovalId {
+    let caller = (state.entry.actor.take(), state.entry.staff.take());
+    let id = open(state, pending, case);
+    (state.entry.actor, state.entry.staff) = caller;
+    id
+}
+
+/// Removes a request whose subject no longer needs a decision.
+pub(crate) fn remove(state: &mut State, id: ApprovalId) {
+    state.staff.requests.remove(&id);
+}
+
 pub(super) fn open_for(state: &mut State, pending: ApprovalSubject, case: &Case, approvers: &[Role]) -> ApprovalId {
     let (id, at) = (state.ids.issue(state.now, state.province), state.now);
     let expires_at =

@@ -30,16 +30,22 @@ pub(crate) fn try_spend_as(
         return amount < threshold;
     }
     let at = state.now;
-    let rows = state.staff.unchecked.get_or_insert_with(user, Vec::new);
-    rows.retain(|row| at.ms_since(row.at) < DAY_MS);
-    let total = rows.iter().filter(|row| row.kind == kind).fold(amount, |sum, row| sum + row.amount);
+    let total = spent(state, user, kind) + amount;
     if total >= threshold {
         return false;
     }
+    let rows = state.staff.unchecked.get_or_insert_with(user, Vec::new);
+    rows.retain(|row| at.ms_since(row.at) < DAY_MS);
     match rows.iter_mut().find(|row| row.kind == kind && row.at.0 / PERIOD_MS == at.0 / PERIOD_MS) {
         Some(row) => *row = UncheckedAmount { kind, at, amount: row.amount + amount },
         None => rows.push(UncheckedAmount { kind, at, amount }),
     }
     state.entry.digest.feed(&(user, kind, total));
     true
+}
+
+/// Returns the user's total of the last day, in fen.
+pub(crate) fn spent(state: &State, user: Name, kind: UncheckedKind) -> Money {
+    let rows = state.staff.unchecked.get(&user).into_iter().flatten();
+    rows.filter(|row| row.kind == kind && state.now.ms_since(row.at) < DAY_MS).map(|row| row.amount).sum()
 }

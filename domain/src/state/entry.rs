@@ -39,6 +39,8 @@ pub(crate) struct Entry {
     pub(crate) corporate: Option<CorporateId>,
     /// The request and its checker, while a decision is applied.
     pub(crate) approval: Option<(ApprovalId, StaffName)>,
+    /// Whether the command runs on a copy of the state, as if a checker had approved it.
+    pub(crate) is_dry_run: bool,
     /// The work order that the current staff command is for.
     pub(crate) work_order: Option<WorkOrderId>,
 }
@@ -59,6 +61,11 @@ impl Entry {
     /// token.
     pub(crate) const fn is_by_administrator(&self) -> bool {
         self.corporate.is_some()
+    }
+
+    /// Returns `true` if a checker has approved the current command, or must do so before it takes effect.
+    pub(crate) const fn has_checker(&self) -> bool {
+        self.approval.is_some() || self.is_dry_run
     }
 
     /// Returns the province of the current command's actor, if that is a delegate.

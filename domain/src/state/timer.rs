@@ -90,6 +90,8 @@ pub(crate) enum TimerKind {
     BlocklistEntry(u64),
     /// The next page of subscribers is told of a new service agreement.
     AgreementNotices,
+    /// An SP's held refunds are compared with its funds.
+    HeldRefunds(crate::base::ids::SpId),
 }
 
 /// All timers, ordered by due time.

@@ -110,10 +110,12 @@ pub struct AccountingPolicyDocument {
     pub holidays: Option<Vec<String>>,
     /// Saturdays and Sundays on which banks work (调休).
     pub working_days: Option<Vec<String>>,
-    /// Unsettled net debt to other provinces above which an alarm is raised; null for none.
-    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<i64>)]
-    pub net_debit_cap_fen: Option<Option<i64>>,
+    /// The most that a merchant may owe through its own refunds and reversals, in fen.
+    pub sp_exposure_limit_fen: Option<i64>,
+    /// The most that an agent may owe, in days of its daily cash limit; 1 to 366.
+    pub agent_exposure_days: Option<u16>,
+    /// The most that another province may owe before it gets no new credit, in fen.
+    pub province_exposure_limit_fen: Option<i64>,
     /// Time on the next day after which the national platform nets without the provinces that have not reported.
     #[schema(pattern = "^([01][0-9]|2[0-3]):[0-5][0-9]$", example = "06:00")]
     pub positions_due: Option<String>,

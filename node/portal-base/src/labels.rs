@@ -106,6 +106,7 @@ const LABELS: &[(&str, &str, &str)] = &[
     ("reversed", "交易已撤销", "Reversed"),
     ("partly_refunded", "部分退款", "Partially refunded"),
     ("refund_requested", "已申请退款", "Refund requested"),
+    ("refund_held", "退款暂缓", "Refund held"),
     ("refund_declined", "退款失败", "Refund failed"),
     ("refunded", "已退款", "Refunded"),
     ("late_acceptance", "商户超时确认", "Merchant confirmed too late"),

@@ -9,6 +9,7 @@ use crate::accounting::days::custody::Custody;
 use crate::accounting::reconciliation::bank_statements::BalanceStatus;
 use crate::accounting::reconciliation::coverage;
 use crate::alarms::{Alarm, AlarmCode};
+use crate::base::ids::IssuedId;
 use crate::base::money::Money;
 use crate::base::time::{BusinessDay, LogTime};
 use crate::corporate::payers::Collection;
@@ -27,7 +28,7 @@ fn describe_shortfall(day: BusinessDay, custody: &Custody) -> String {
 /// Returns the object of an alarm: the leading words of its description, which name it and do not change.
 fn object_of(state: &State, code: AlarmCode, about: &str) -> String {
     let words = match code {
-        AlarmCode::ProvinceExposed | AlarmCode::CustodyShort | AlarmCode::PayoutsHeld => {
+        AlarmCode::CustodyShort | AlarmCode::PayoutsHeld => {
             return format!("province:{}", state.province);
         }
         AlarmCode::CdrReceiptMissing => return format!("cdr_file:{about}"),
@@ -116,9 +117,13 @@ impl State {
             })
         });
         add(AlarmCode::ClearingDiffers, &mut ours.chain(netted));
-        let debt: Money = self.pair_days().map(|(.., sums)| sums.due_to - sums.due_from).sum();
-        let cap = self.accounting_policy().net_debit_cap.filter(|cap| debt > *cap);
-        add(AlarmCode::ProvinceExposed, &mut cap.into_iter().map(|cap| (format!("{debt} > {cap}"), self.now.min(now))));
+        let describe = |(debtor, debt, limit)| (format!("{debtor}: {debt} / {limit}"), self.now.min(now));
+        add(AlarmCode::ExposureHigh, &mut self.high_exposures().map(describe));
+        let mut held = BTreeMap::new();
+        for (_, (row, _)) in self.orders.held_refunds.iter() {
+            held.entry(row.sp).or_insert((Money::ZERO, row.refund.issued_at())).0 += row.amount;
+        }
+        add(AlarmCode::RefundHeld, &mut held.into_iter().map(|(sp, (sum, since))| (format!("sp:{sp}: {sum}"), since)));
         // Only the latest statement matters: an earlier shortfall either persists in it or is resolved.
         let short = self.custody_shortfall();
         add(

@@ -120,7 +120,7 @@ pub(crate) fn adjust(state: &mut State, command: &Adjust) -> Result<Outcome, Ref
     let needs_checker = command.decisions.iter().any(|decision| decision.resolution.always_needs_approval())
         // Otherwise one user could take money from custody and clear the alarm.
         || command.decisions.iter().filter(moves_money).any(|decision| state.statement_entry(decision.difference).is_some())
-        || threshold.is_some_and(|from| !thresholds::try_spend(state, UncheckedKind::Adjustments, row.fen(), from));
+        || threshold.is_some_and(|from| !thresholds::try_spend(state, UncheckedKind::Grants, row.fen(), from));
     if !needs_checker {
         return Ok(post(state, row));
     }
@@ -298,7 +298,7 @@ pub(crate) fn auto_resolve(state: &mut State, id: DifferenceId, day: BusinessDay
         let uploader = pays.then(|| uploader_of(state, row, day)).flatten();
         let (amount, limit) = (row.item.abs(), terms.auto_max);
         if let Some(user) = uploader
-            && !thresholds::try_spend_as(state, user, UncheckedKind::AutomaticPayments, amount, limit)
+            && !thresholds::try_spend_as(state, user, UncheckedKind::Grants, amount, limit)
         {
             return;
         }

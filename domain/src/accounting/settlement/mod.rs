@@ -23,6 +23,7 @@ pub(crate) mod receipts;
 pub mod settle;
 pub mod statement;
 pub mod sweep;
+pub(crate) mod withhold;
 
 use serde::{Deserialize, Serialize};
 
@@ -95,8 +96,8 @@ pub struct Settlement {
     pub carried_in: Money,
     /// Added to the reserve; negative if withdrawn from it.
     pub reserve: Money,
-    /// Carried to the next settlement: negative for a debt, positive for an amount below the payout minimum. For a
-    /// channel it includes the entries that belong to the file of another period.
+    /// Carried to the next settlement: negative for a debt, positive for an amount that is withheld or below the payout
+    /// minimum. For a channel it includes the entries that belong to the file of another period.
     pub carried: Money,
     /// The amount that we must pay.
     pub payout: Money,

@@ -10,6 +10,7 @@ use crate::accounting::clearing::{Party, Sums, write};
 use crate::accounting::counterparty::{Counterparty, PartyKey};
 use crate::accounting::fees::part_of;
 use crate::accounting::posting;
+use crate::accounting::settlement::withhold::withhold;
 use crate::accounting::settlement::{Settlement, SettlementKind, SettlementStatus, cut_off, expected};
 use crate::accounting::terms::{Period, SettleTerms};
 use crate::base::ids::{IssuedId, ProvinceId, RailName, SettlementId};
@@ -262,7 +263,11 @@ pub(crate) fn approve(state: &mut State, row: Settlement) {
     }
     state.entry.digest.feed(state.accounting.clearing.parties.get(&counterparty.key()).expect("just changed"));
     expected::expect(state, counterparty.clone(), row.expected, Some(row.id));
+    let payee = counterparty.clone();
     expected::store(state, Settlement { status: SettlementStatus::Approved, ..row });
+    if let Counterparty::Sp(sp) = payee {
+        withhold(state, sp);
+    }
 }
 
 /// Creates and posts a settlement that a checker has just approved, due on the first working day from today.

@@ -51,6 +51,7 @@ impl Agreement {
             "channel_fees": self.channel_fees.as_ref().map(channel_fees),
             "differences_max_ppm": self.differences_max_ppm, "park": self.park, "auto": auto, "auto_max_fen": self.auto_max.as_fen(),
             "approval_from_fen": self.approval_from.as_fen(), "write_off_auto_fen": self.write_off_auto.as_fen(),
+            "exposure_limit_fen": self.exposure_limit.map(Money::as_fen),
             "suspense_days": self.suspense_days, "pays_late_acceptance": self.pays_late_acceptance, "payer": self.payer, "settle": settle,
         })
     }
@@ -67,7 +68,8 @@ impl AccountingPolicy {
         json!({
             "version": self.version, "records_max": self.records_max, "bytes_max": self.bytes_max, "open_ms_max": self.open_ms_max,
             "empty_every_open_ms": self.empty_every_open_ms, "holidays": days(&self.holidays), "working_days": days(&self.working_days),
-            "net_debit_cap_fen": self.net_debit_cap.map(Money::as_fen), "positions_due": time_of_day(self.positions_due),
+            "sp_exposure_limit_fen": self.sp_exposure_limit.as_fen(), "agent_exposure_days": self.agent_exposure_days,
+            "province_exposure_limit_fen": self.province_exposure_limit.as_fen(), "positions_due": time_of_day(self.positions_due),
             "custody_account": account(&self.custody_account), "additional_custody_accounts": additional,
             "accrue_vat": self.accrue_vat, "close_year": self.close_year,
             "vat_ppm": self.vat_ppm, "invoice_name": self.invoice_name, "tax_id": self.tax_id,

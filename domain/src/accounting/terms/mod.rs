@@ -12,6 +12,7 @@ use crate::accounting::counterparty::{Counterparty, PartyKey};
 use crate::accounting::fees::channel::ChannelFees;
 use crate::accounting::named_enum::named_enum;
 use crate::accounting::reconciliation::Class;
+use crate::accounts::policy::AMOUNT_SUM_MAX;
 use crate::base::bank_name::BankName;
 use crate::base::ids::LayoutName;
 use crate::base::money::Money;
@@ -99,6 +100,8 @@ pub struct Agreement {
     pub auto_max: Money,
     /// The amount from which an adjustment or settlement needs a checker, in fen.
     pub approval_from: Money,
+    /// The exposure limit of a merchant, an agent or a province, in fen; `None` for that of the accounting policy.
+    pub exposure_limit: Option<Money>,
     /// Largest item that is written off automatically, in fen.
     pub write_off_auto: Money,
     /// Days after which an item in suspense raises an alarm.
@@ -152,6 +155,7 @@ impl Agreement {
             auto: vec![(Class::UndoneHere, Resolution::Refund), (Class::InDoubt, Resolution::AcceptCounterparty)],
             auto_max: Money::yuan(1_000),
             approval_from: Money::yuan(1_000),
+            exposure_limit: None,
             write_off_auto: Money::ZERO,
             suspense_days: 7,
             pays_late_acceptance: false,
@@ -195,6 +199,7 @@ impl Agreement {
             ("auto", self.auto.iter().all(|(_, resolution)| !resolution.always_needs_approval())),
             ("auto_max_fen", !self.auto_max.is_negative()),
             ("approval_from_fen", !self.approval_from.is_negative()),
+            ("exposure_limit_fen", self.exposure_limit.is_none_or(is_valid_limit)),
             ("write_off_auto_fen", !self.write_off_auto.is_negative()),
             ("invoice_name", !is_class || self.invoice_name.is_empty()),
             ("tax_id", !is_class || self.tax_id.is_empty()),
@@ -261,6 +266,10 @@ pub struct CustodyAccount {
     pub number: String,
 }
 
+fn is_valid_limit(limit: Money) -> bool {
+    (Money::ZERO..=AMOUNT_SUM_MAX).contains(&limit)
+}
+
 /// Maximum number of additional custody accounts.
 const CUSTODY_ACCOUNTS_MAX: usize = 16;
 
@@ -288,8 +297,12 @@ pub struct AccountingPolicy {
     pub holidays: Vec<BusinessDay>,
     /// Saturdays and Sundays on which banks work (调休).
     pub working_days: Vec<BusinessDay>,
-    /// Unsettled net debt to other provinces above which an alarm is raised, in fen.
-    pub net_debit_cap: Option<Money>,
+    /// The most that a merchant may owe through its own refunds and reversals, in fen.
+    pub sp_exposure_limit: Money,
+    /// The most that an agent may owe, in days of its daily cash limit.
+    pub agent_exposure_days: u16,
+    /// The most that another province may owe before it gets no new credit, in fen.
+    pub province_exposure_limit: Money,
     /// Minute of the next day, China time, after which the national platform nets without the provinces that have not
     /// reported.
     pub positions_due: u16,
@@ -319,7 +332,10 @@ impl Default for AccountingPolicy {
             empty_every_open_ms: None,
             holidays: Vec::new(),
             working_days: Vec::new(),
-            net_debit_cap: None,
+            sp_exposure_limit: Money::yuan(500),
+            // Banks close for up to nine days at the Spring Festival, and a statement shows a payment a day later.
+            agent_exposure_days: 14,
+            province_exposure_limit: Money::yuan(50_000_000),
             positions_due: 6 * 60,
             custody_account: CustodyAccount::default(),
             additional_custody_accounts: Vec::new(),
@@ -344,7 +360,9 @@ impl AccountingPolicy {
             ("empty_every_open_ms", self.empty_every_open_ms.is_none_or(|ms| ms >= 1_000)),
             ("holidays", self.holidays.len() <= 1_000),
             ("working_days", self.working_days.len() <= 1_000),
-            ("net_debit_cap_fen", self.net_debit_cap.is_none_or(|cap| !cap.is_negative())),
+            ("sp_exposure_limit_fen", is_valid_limit(self.sp_exposure_limit)),
+            ("agent_exposure_days", (1..=366).contains(&self.agent_exposure_days)),
+            ("province_exposure_limit_fen", is_valid_limit(self.province_exposure_limit)),
             ("positions_due", self.positions_due < DAY_MINUTES),
             ("additional_custody_accounts", self.has_valid_custody_accounts()),
             ("vat_ppm", self.vat_ppm <= 1_000_000),

@@ -8,7 +8,7 @@ use crate::base::refusal::Refusal;
 use crate::compliance::blocklist::freeze;
 use crate::compliance::merchants::grade;
 use crate::compliance::risk::{CaseAction, CaseStatus, RiskCase, RiskSubject, open};
-use crate::sps::admit::{self, SetSpSuspended};
+use crate::sps::admit;
 use crate::staff::case::{Case, StaffCommand};
 use crate::staff::{DAY_MS, Permission};
 use crate::state::State;
@@ -29,7 +29,7 @@ pub enum CaseChange {
     Freeze,
     /// Lifts that freeze. Needs a checker.
     Unfreeze,
-    /// Suspends the SP.
+    /// Suspends the SP, and holds its payouts and refunds.
     Suspend,
     /// Opens no case about the subject for this number of days; zero ends that. Needs a checker.
     Ignore(u8),
@@ -93,7 +93,7 @@ pub(crate) fn change_risk_case(state: &mut State, command: &ChangeRiskCase) -> R
         }
         CaseChange::Suspend => {
             if let RiskSubject::Sp(sp) = case.subject {
-                admit::set_sp_suspended(state, &SetSpSuspended { sp, suspended: true }).expect("the SP is active");
+                admit::suspend_for_risk(state, sp);
             }
             CaseAction::Suspended
         }
@@ -172,7 +172,7 @@ impl State {
             CaseChange::Freeze => freeze::active(self, case).is_some_and(|entries| entries.is_empty()),
             CaseChange::Unfreeze => freeze::active(self, case).is_some_and(|entries| !entries.is_empty()),
             CaseChange::Suspend => {
-                matches!(case.subject, RiskSubject::Sp(sp) if self.sp(sp).is_some_and(|sp| !sp.suspended))
+                matches!(case.subject, RiskSubject::Sp(sp) if self.sp(sp).is_some() && !self.is_suspended_for_risk(sp))
             }
             CaseChange::Ignore(days) if days > self.compliance.policy.risk.ignore_days_max => {
                 return Err(Refusal::RiskIgnoreTooLong);

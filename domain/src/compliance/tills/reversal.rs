@@ -5,9 +5,10 @@ use serde::{Deserialize, Serialize};
 use crate::base::ids::{OrderId, SaleReference, TerminalId};
 use crate::base::refusal::Refusal;
 use crate::compliance::tills::{SaleRecord, sales};
-use crate::orders::{OrderStatus, ReversalReason, reversal};
+use crate::orders::refund::{self, RefundOrder};
+use crate::orders::reversal::ReverseOrder;
+use crate::orders::{Order, OrderStatus, ReversalReason, reversal};
 use crate::state::State;
-use crate::state::journal::ManualChange;
 use crate::state::outcome::Outcome;
 
 /// Command to reverse a sale at a till. Runs in the serving province.
@@ -28,7 +29,7 @@ pub struct ReverseSale {
 ///
 /// # Errors
 /// Those of [`sales::usable`], so that a stolen till cannot undo its sales once it is blocked; then those of
-/// [`State::check_reversal`].
+/// [`State::check_reversal`]; [`Refusal::ReversalHeld`].
 pub(crate) fn reverse_sale(state: &mut State, command: &ReverseSale) -> Result<Outcome, Refusal> {
     let &ReverseSale { terminal, reference, unless_paid, .. } = command;
     sales::usable(state, terminal, false)?;
@@ -44,11 +45,19 @@ pub(crate) fn reverse_sale(state: &mut State, command: &ReverseSale) -> Result<O
         Some(OrderStatus::Paying) if unless_paid => reversal::begin_reversal(state, id, ReversalReason::PaymentUnknown),
         Some(OrderStatus::Declined | OrderStatus::Reversing | OrderStatus::Reversed) => {}
         _ if unless_paid => {}
-        _ => {
-            state.check_reversal(id, state.now)?;
-            reversal::begin_reversal(state, id, ReversalReason::SpRequested);
-            state.entry.record_initiator(ManualChange::Reversal(id), "", &format!("terminal {terminal}"));
-        }
+        _ => reverse_or_hold(state, id, format!("terminal {terminal}"))?,
     }
     Ok(Outcome::Order(id))
+}
+
+/// Reverses an order or, if the SP's funds do not cover that, holds a refund of it. A till cannot request one itself.
+fn reverse_or_hold(state: &mut State, id: OrderId, note: String) -> Result<(), Refusal> {
+    let command = ReverseOrder { order: id, reason: ReversalReason::SpRequested, note };
+    let Err(refusal) = reversal::reverse_order(state, &command) else { return Ok(()) };
+    let &Order { sp, amount, .. } = state.order(id).ok_or(refusal)?;
+    if refusal == Refusal::SpFundsInsufficient {
+        refund::refund_order(state, &RefundOrder { order: id, amount, note: command.note })?;
+    }
+    let is_held = state.held_refunds_of(sp).any(|(held, _)| held.order == id && held.amount == amount);
+    Err(if is_held { Refusal::ReversalHeld } else { refusal })
 }

@@ -9,11 +9,13 @@
 //!                       awarded: unchanged
 //! ```
 
+use crate::accounting::settlement::withhold::withhold;
 use crate::base::ids::{DrawId, IssuedId, OrderId, ProductId, ReversalId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
 use crate::cold::keys;
+use crate::controls::Permit;
 use crate::fulfilment::lottery::{CancellationRetry, DrawCancellation, DrawRecord};
 use crate::orders::{OrderStatus, ReversalReason, refund, reversal};
 use crate::staff::Permission;
@@ -152,7 +154,9 @@ fn return_stake(state: &mut State, id: OrderId) {
         OrderStatus::Delivered | OrderStatus::PartlyRefunded => {
             let left = order.refundable();
             if left.is_positive() && state.award_of(id).is_none() {
-                refund::begin_refund(state, id, left);
+                let sp = order.sp;
+                refund::begin_refund(state, Permit::GRANTED_REFUND, id, left);
+                withhold(state, sp);
             }
         }
         _ => {}

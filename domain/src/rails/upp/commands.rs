@@ -8,6 +8,7 @@ use crate::base::ids::{Msisdn, RefundId, ReversalId, UppNumber};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::compliance::debit_facts::Purpose;
+use crate::controls::Permit;
 use crate::controls::step::Party;
 use crate::ledger::LedgerAccount;
 use crate::number_plan::home_check;
@@ -243,7 +244,7 @@ pub(crate) fn refund_upp(
     state.entry.notes.upp_event = Some(refund);
     let refund_id: RefundId = state.ids.issue(state.now, state.province);
     payment_calls::capture_held(state, id, held);
-    refund::refund_to_account(state, id, refund_id, amount, LedgerAccount::DueToUpp);
+    refund::refund_to_account(state, Permit::COMPENSATION, id, refund_id, amount, LedgerAccount::DueToUpp);
     upp::notify::change_upp(state, number, |row| row.refunds.push((refund, refund_id)));
     Ok(upp_outcome(state, number))
 }

@@ -89,7 +89,7 @@ pub(crate) fn concerns_sp(order: &Order, event: &OrderEvent, from_vault: bool) -
     match event {
         // Numbered by the code that queues the delivery webhook, since not every order has one.
         E::DeliveryRequested => false,
-        E::Delivered | E::Refunded(..) | E::RefundDeclined(..) => true,
+        E::Delivered | E::Refunded(..) | E::RefundHeld(_) | E::RefundDeclined(..) => true,
         E::CardsRevealed | E::TicketChecked(_) | E::Received => true,
         // An order that ended before the SP saw it is irrelevant, unless it awaited confirmation: then the SP may have
         // created it and be waiting for the result.

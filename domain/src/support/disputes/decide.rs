@@ -7,7 +7,7 @@ use crate::base::ids::DisputeId;
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::staff::Permission;
-use crate::staff::case::{Case, StaffCommand, check_not_maker};
+use crate::staff::case::{Case, GrantedAmount, StaffCommand, check_not_maker};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 use crate::support::disputes::{DisputeEvent, DisputeOutcome, DisputeParty, DisputeStatus, amounts, parties, progress};
@@ -32,7 +32,10 @@ impl StaffCommand for DecideDispute {
         let needs_checker = row
             .is_some_and(|row| row.amount >= state.service_policy().dispute_checker_from || self.amount < row.refunded);
         let case = parties::case_of(state, Permission::DisputeDecide, self.dispute);
-        Case { needs_checker, reason: Some(self.reason.clone()), ..case }
+        let amount = self.amount.clamp(Money::ZERO, Money::REQUEST_MAX);
+        let threshold = state.service_policy().dispute_checker_from;
+        let granted = amount.is_positive().then_some(GrantedAmount { amount, threshold });
+        Case { needs_checker, granted, reason: Some(self.reason.clone()), ..case }
             .before(row.map(|row| json!({ "claimed": row.amount.to_string(), "refunded": row.refunded.to_string() })))
             .amount(self.amount)
     }

@@ -358,6 +358,7 @@ pub(crate) struct DisputeRows {
     pub(crate) by_order: Table<(OrderId, DisputeId), (), 64>,
     pub(crate) by_subscriber: Table<(Msisdn, u64), (), 64>,
     pub(crate) by_sp: Table<(SpId, u64), (), 64>,
+    pub(crate) open_by_sp: Table<(SpId, u64), (), 64>,
     /// The disputes for which [`Dispute::is_open`] holds.
     pub(crate) open: Table<u64, (), 64>,
     /// The disputes of this province's subscribers, wherever they are stored.

@@ -16,6 +16,10 @@ use crate::support::disputes::{
 use crate::support::notes::Attachment;
 use crate::support::recovery::identity;
 
+/// The answer that is recorded for an SP which accepts a claim that it cannot refund on its own.
+const ACCEPTED_WITHOUT_FUNDS: &str =
+    "商户同意退款，须经平台审核 / The merchant accepts the claim; the refund needs a review";
+
 /// An action of a party.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum DisputeAction {
@@ -110,8 +114,14 @@ pub(crate) fn change_dispute(state: &mut State, command: &ChangeDispute) -> Resu
             ensure(row.may_be_decided(), Refusal::DisputeInvalidStatus)?;
             // A declined refund reopens the dispute, so this could otherwise repeat without end.
             ensure(row.version() < VERSION_MAX / 2, Refusal::DisputeLimitReached)?;
-            progress::award_all(state, &mut row);
-            progress::close(state, &mut row, DisputeOutcome::Accepted, Some(party));
+            if progress::may_concede(state, &row) {
+                progress::award_all(state, &mut row);
+                progress::close(state, &mut row, DisputeOutcome::Accepted, Some(party));
+            } else {
+                ensure(row.may_be_answered(), Refusal::SpFundsInsufficient)?;
+                progress::begin_review(state, &mut row);
+                progress::record(state, &mut row, DisputeEvent::Answered, Some(party), ACCEPTED_WITHOUT_FUNDS);
+            }
         }
         DisputeAction::Comment(text) => {
             ensure(row.status != DisputeStatus::Closed, Refusal::DisputeInvalidStatus)?;

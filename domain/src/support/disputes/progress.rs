@@ -3,10 +3,12 @@
 use crate::accounting::balancing::{Difference, Resolution, Side, adjust, suspense};
 use crate::accounting::counterparty::Counterparty;
 use crate::accounting::reconciliation::Class;
+use crate::accounting::settlement::withhold::withhold;
 use crate::base::ids::{DisputeId, IssuedId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
+use crate::controls::{Permit, step};
 use crate::orders::OrderEvent;
 use crate::orders::refund::begin_refund;
 use crate::products::Application;
@@ -84,10 +86,14 @@ pub(super) fn store(state: &mut State, row: Dispute) -> Outcome {
     rows.by_sp.insert((row.sp, key), ());
     if row.is_open() {
         rows.open.insert(key, ());
+        rows.open_by_sp.insert((row.sp, key), ());
     } else {
         rows.open.remove(&key);
+        rows.open_by_sp.remove(&(row.sp, key));
     }
+    let sp = row.sp;
     rows.by_id.insert(key, row);
+    withhold(state, sp);
     Outcome::Dispute(id)
 }
 
@@ -108,7 +114,7 @@ pub(super) fn award(state: &mut State, row: &mut Dispute, amount: Money) {
 fn refund(state: &mut State, row: &mut Dispute) {
     let amount = amounts::payable(state, row, row.awarded);
     if amount.is_positive() {
-        row.refunds.push(begin_refund(state, row.order, amount));
+        row.refunds.push(begin_refund(state, Permit::GRANTED_REFUND, row.order, amount));
         row.is_refunding = true;
         track_refund(state, row);
     }
@@ -222,6 +228,13 @@ fn moot_outcome(state: &State, row: &Dispute) -> Option<DisputeOutcome> {
     Some(if is_unpaid { DisputeOutcome::NotRefundable } else { DisputeOutcome::Returned })
 }
 
+/// Returns `true` if the SP could refund the claim on its own. Otherwise it could pay its friends with client money by
+/// accepting or ignoring their disputes.
+pub(super) fn may_concede(state: &State, row: &Dispute) -> bool {
+    let amount = amounts::payable(state, row, row.amount);
+    row.chargeback.is_some() || step::check_merchant_return(state, amounts::order_of(state, row), amount).is_ok()
+}
+
 /// Returns `true` if the SP's silence is not enough for a refund, which could never be taken back.
 fn needs_decision(state: &State, row: &Dispute) -> bool {
     let order = amounts::order_of(state, row);
@@ -231,7 +244,9 @@ fn needs_decision(state: &State, row: &Dispute) -> bool {
     // The buyer has withdrawn a contested claim and made it again.
     let was_contested = state.disputes_of_order(row.order).any(|other| other.last(DisputeEvent::Answered).is_some());
     // The lost group may have received the answer, or made the refund.
-    state.precedes_restore(row.id.issued_at()) || row.chargeback.is_none() && (may_be_used || was_contested)
+    state.precedes_restore(row.id.issued_at())
+        || row.chargeback.is_none() && (may_be_used || was_contested)
+        || !may_concede(state, row)
 }
 
 /// Brings an open dispute up to date with its order, its chargeback and the time. Idempotent.

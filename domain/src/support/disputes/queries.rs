@@ -1,11 +1,13 @@
 //! Queries about disputes, and the hooks that the rules of orders call.
 
 use crate::base::ids::{DisputeId, IssuedId, Msisdn, OrderId, SpId, WorkOrderId};
+use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::orders::payment::Payment;
 use crate::state::State;
 use crate::state::timer::{Timer, TimerKind};
 use crate::support::disputes::Dispute;
+use crate::support::disputes::DisputeStatus;
 use crate::support::notes::Attachment;
 
 /// Returns the first key of the disputes that are older than `before`.
@@ -49,6 +51,25 @@ impl State {
         let rows = &self.support.disputes;
         let keys = rows.by_sp.iter_from((sp, first_key(before)));
         keys.take_while(move |((of, _), ())| *of == sp).filter_map(move |((_, key), ())| rows.by_id.get(key))
+    }
+
+    /// Returns the amount that an SP's open disputes may still take from it, in fen.
+    #[must_use]
+    pub fn disputed_amount(&self, sp: SpId) -> Money {
+        let rows = &self.support.disputes;
+        let keys = rows.open_by_sp.iter_from((sp, 0)).take_while(|((of, _), ())| *of == sp);
+        keys.filter_map(|((_, key), ())| rows.by_id.get(key)).map(|row| self.amount_at_stake(row)).sum()
+    }
+
+    /// Returns the amount that a dispute may still take from its SP, in fen.
+    pub(crate) fn amount_at_stake(&self, row: &Dispute) -> Money {
+        let Some(order) =
+            self.order(row.order).filter(|order| row.status != DisputeStatus::Closed && order.reversal().is_none())
+        else {
+            return Money::ZERO;
+        };
+        let taken = if row.is_refunding { row.awarded } else { row.refunded };
+        (row.amount - taken).clamp(Money::ZERO, order.refundable())
     }
 
     /// Returns the files of all disputes.

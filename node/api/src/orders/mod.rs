@@ -280,7 +280,7 @@ pub(crate) struct RefundResponse {
     post, path = "/v1/orders/{id}/refunds", tag = "orders", operation_id = "refund_order",
     params(("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001")),
     request_body = RefundOrderRequest<'_>,
-    responses((status = 201, description = "Refunded, or in progress (`pending`)", body = RefundResponse)),
+    responses((status = 201, description = "Refunded, in progress (`pending`) or `held`", body = RefundResponse)),
 )]
 pub(crate) async fn refund(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, id): (_, OrderId) = (call.key()?, call.id()?);

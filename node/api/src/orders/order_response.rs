@@ -100,6 +100,7 @@ impl OrderSnapshot {
                 OrderEvent::RefundRequested(id, amount) if id == refund => {
                     part = Some(RefundSummary { refund_id: AsString(id), amount: Yuan(amount), status: "pending" });
                 }
+                OrderEvent::RefundHeld(id) if id == refund => part = part.map(|part| part.with("held")),
                 OrderEvent::Refunded(id, _) if id == refund => part = part.map(|part| part.with("refunded")),
                 OrderEvent::RefundDeclined(id, _) if id == refund => part = part.map(|part| part.with("declined")),
                 _ => {}
@@ -225,6 +226,7 @@ impl fmt::Display for Detail {
             OrderEvent::ReversalRequested(id, reason) => write!(f, "{} ({id})", reason.name()),
             OrderEvent::Reversed => f.write_str("the money was returned, or never debited"),
             OrderEvent::RefundRequested(id, amount) => write!(f, "{amount} yuan ({id})"),
+            OrderEvent::RefundHeld(id) => write!(f, "the refund waits for the SP's funds or for approval ({id})"),
             OrderEvent::Refunded(id, amount) => write!(f, "{amount} yuan refunded ({id})"),
             OrderEvent::RefundDeclined(id, refusal) => {
                 refused(f, refusal)?;
@@ -250,7 +252,7 @@ pub(crate) struct RefundSummary {
     /// Amount in yuan.
     #[schema(value_type = String, example = "2.00")]
     amount: Yuan,
-    /// `pending`, `refunded` or `declined`.
+    /// `pending`, `held`, `refunded` or `declined`. A held refund waits for the SP's funds or for approval.
     #[schema(example = "refunded")]
     status: &'static str,
 }

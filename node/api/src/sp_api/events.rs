@@ -66,7 +66,7 @@ pub(crate) struct SpEventInfo {
     at: AsString<LogTime>,
     /// For an order that needs confirmation: `reserved`, `declined` or `expired`. For any order: `deliver`,
     /// `delivered`, `cancelled` (do not deliver, or revoke the delivery), `reversed` (the money has been returned),
-    /// `refunded`, `refund_declined`, `cards_revealed`, `ticket_checked` or `received`. For an award:
+    /// `refunded`, `refund_held`, `refund_declined`, `cards_revealed`, `ticket_checked` or `received`. For an award:
     /// `award_awaiting_approval`, `award_crediting`, `award_accepted`, `award_rejected` or `award_returned`.
     /// For a dispute: `dispute_opened`, `dispute_unanswered`, `dispute_decided`, `dispute_appealed` or `dispute_closed`.
     /// For a work order: `work_order_question` if it waits for an answer, otherwise `work_order_message`.
@@ -90,7 +90,7 @@ pub(crate) struct SpEventInfo {
     /// With `cancelled`: true if the order had been delivered.
     #[serde(skip_serializing_if = "Option::is_none")]
     was_delivered: Option<bool>,
-    /// With `refunded` and `refund_declined`: the refund.
+    /// With `refunded`, `refund_held` and `refund_declined`: the refund.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "R20260101120000000-44-00001")]
     refund_id: Option<AsString<RefundId>>,
@@ -174,7 +174,7 @@ impl SpEventInfo {
                     (body.refund_id, body.amount) = (Some(AsString(refund)), Some(Yuan(amount)));
                     event.name().to_owned()
                 }
-                OrderEvent::RefundDeclined(refund, _) => {
+                OrderEvent::RefundHeld(refund) | OrderEvent::RefundDeclined(refund, _) => {
                     body.refund_id = Some(AsString(refund));
                     event.name().to_owned()
                 }

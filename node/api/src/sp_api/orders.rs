@@ -112,7 +112,7 @@ pub(crate) struct SpRefundResponse {
     post, path = "/v1/sp/orders/{id}/refunds", tag = "sp", operation_id = "sp_refund_order",
     params(("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001")),
     request_body = RefundOrderRequest<'_>,
-    responses((status = 201, description = "Refunded, or in progress (`pending`)", body = SpRefundResponse)),
+    responses((status = 201, description = "Refunded, in progress (`pending`) or `held`", body = SpRefundResponse)),
 )]
 pub(crate) async fn refund(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let sp = call.sp()?;

@@ -251,7 +251,7 @@ mod tests {
     #[test]
     fn written_file_is_read_as_the_same_policies() {
         let words = "accounting.holidays=[2026-10-01,2026-10-02] accounting.additional_custody_accounts=[] \
-                     accounting.net_debit_cap=5.00 admission.price_max=[none,20.00,10.00] awards.fallback=[bank] \
+                     accounting.sp_exposure_limit=5.00 admission.price_max=[none,20.00,10.00] awards.fallback=[bank] \
                      service.second_line=province accounts.limits.bank.full.daily=300000.00";
         let mut changed = Policies::default().with(&ApplyPolicy::of(words).settings).unwrap();
         changed.accounting.invoice_name = "天翼 \"支付\" \\ #1".to_owned();

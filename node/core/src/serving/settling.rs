@@ -21,7 +21,7 @@ impl Serving {
         }
     }
 
-    /// Returns `reply` with the log index that completed the refund, or unchanged on timeout.
+    /// Returns `reply` with the log index that completed or held the refund, or unchanged on timeout.
     ///
     /// # Errors
     /// [`RequestError::Refused`] if the home province refused the refund.
@@ -33,7 +33,7 @@ impl Serving {
     ) -> Result<Reply, RequestError> {
         let ended = |state: &State| {
             state.order(order)?.timeline.iter().find_map(|entry| match entry.event {
-                OrderEvent::Refunded(id, _) if id == refund => Some(Ok(entry.index)),
+                OrderEvent::Refunded(id, _) | OrderEvent::RefundHeld(id) if id == refund => Some(Ok(entry.index)),
                 OrderEvent::RefundDeclined(id, refusal) if id == refund => Some(Err(refusal)),
                 _ => None,
             })

@@ -50,6 +50,7 @@ pub(super) const fn is_public(refusal: Refusal) -> bool {
             | PaymentCodeUsed
             | PaymentCodeExpired
             | ProvinceDisconnected
+            | ExposureLimitExceeded
     )
 }
 
@@ -167,6 +168,7 @@ refusal_causes! {
     "unresolved" TRY_LATER "扣款结果没有及时返回" "the result of the debit did not arrive in time";
     "upgrade_in_progress" TRY_LATER "系统正在升级" "the system {was} being upgraded";
     "province_disconnected" PROVINCE_DOWN "{serving}与{home}之间的业务已暂停" "business between {serving} and {home} {was} suspended";
+    "exposure_limit_exceeded" PROVINCE_DOWN "{home}对{serving}的未结算款项已达限额" "the unsettled debt of {home} to {serving} {was} at its limit";
 }
 
 causes! {
@@ -200,6 +202,10 @@ causes! {
 
     // Refunds
     SP_REFUND "refunded_by_merchant" REFUNDED "商户办理了退款" "the merchant granted a refund";
+    REFUND_HELD "refund_held" REFUND_WAITS "商户[ {returned} 元]的退款正在等待资金补足或财务复核"
+        "the merchant's refund[ of {returned} yuan] waits for its funds or for approval by finance";
+    REFUND_REJECTED "refund_rejected_by_finance" REFUND_AGAIN "财务未批准商户[ {returned} 元]的退款"
+        "finance rejected the merchant's refund[ of {returned} yuan]";
     STAFF_REFUND "refunded_by_staff" REFUNDED "客服办理了退款" "customer service granted a refund";
     DISPUTE_REFUND "refunded_after_dispute" REFUNDED "平台因订单争议办理了退款" "a dispute led to a refund";
     PARTLY_CHARGED "partly_charged" COMPLETED "商户只扣取了预留款项的一部分" "the merchant charged only a part of the reservation";

@@ -375,9 +375,15 @@ impl Reader<'_> {
             _ => None,
         });
         if let Some(refusal) = declined {
-            let finding = self.finding(causes::REFUND_DECLINED, Ending::Plain, self.paid());
+            let cause =
+                if refusal == Refusal::RefundRejected { causes::REFUND_REJECTED } else { causes::REFUND_DECLINED };
+            let finding = self.finding(cause, Ending::Plain, self.paid());
             let values = finding.values.with_figure("returned", Some(amount));
             return Finding { values: values.with_text("reason", Some(message_of(refusal))), ..finding };
+        }
+        if timeline.has(OrderEvent::RefundHeld(refund)) && !timeline.has(OrderEvent::Refunded(refund, amount)) {
+            let finding = self.finding(causes::REFUND_HELD, Ending::Plain, self.paid());
+            return Finding { values: finding.values.with_figure("returned", Some(amount)), ..finding };
         }
         let is_its_dispute = |event: &Event| matches!(event, Event::Dispute(row) if row.refunds.contains(&refund));
         // Only a merchant refunds without a checker.

@@ -361,7 +361,7 @@ impl Event {
             OrderEvent::Delivered => (Purchase, 12),
             OrderEvent::ReversalRequested(..) => (Reversal, 1),
             OrderEvent::Reversed => (Reversal, 3),
-            OrderEvent::RefundRequested(refund, _) => (Refund(refund), 1),
+            OrderEvent::RefundRequested(refund, _) | OrderEvent::RefundHeld(refund) => (Refund(refund), 1),
             OrderEvent::Refunded(refund, _) | OrderEvent::RefundDeclined(refund, _) => (Refund(refund), 3),
             OrderEvent::CardsRevealed | OrderEvent::TicketChecked(_) | OrderEvent::Shipped | OrderEvent::Received => {
                 (Unrelated, 0)

@@ -143,7 +143,7 @@ pub(crate) fn request_award(state: &mut State, command: &RequestAward) -> Result
     draws::bet_awarded(state, command.order);
     let policy = state.award_policy();
     let (tax, threshold) = (policy.tax_on(command.prize), policy.approval_from);
-    let needs_checker = !thresholds::try_spend(state, UncheckedKind::Awards, command.prize, threshold);
+    let needs_checker = !thresholds::try_spend(state, UncheckedKind::Grants, command.prize, threshold);
     let id: AwardId = state.ids.issue(state.now, state.province);
     let mut award = Award {
         id,

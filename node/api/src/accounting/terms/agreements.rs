@@ -92,6 +92,8 @@ struct AgreementJson {
     auto_max_fen: Option<i64>,
     /// Amount at or above which an adjustment or a settlement needs approval, in fen.
     approval_from_fen: Option<i64>,
+    /// The exposure limit of a merchant, an agent or a province, in fen; null for that of the accounting policy.
+    exposure_limit_fen: Option<i64>,
     /// Largest item that is written off automatically, in fen.
     write_off_auto_fen: Option<i64>,
     /// Days after which an item in suspense raises an alarm, 0 to 65535.
@@ -182,6 +184,7 @@ impl AgreementJson {
             auto_max: self.auto_max_fen.map_or(new.auto_max, Money::fen),
             approval_from: self.approval_from_fen.map_or(new.approval_from, Money::fen),
             write_off_auto: self.write_off_auto_fen.map_or(new.write_off_auto, Money::fen),
+            exposure_limit: self.exposure_limit_fen.map(Money::fen),
             suspense_days: self.suspense_days.unwrap_or(new.suspense_days),
             pays_late_acceptance: self.pays_late_acceptance.unwrap_or(new.pays_late_acceptance),
             merchant_number: values::registration_number(

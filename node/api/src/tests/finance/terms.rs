@@ -67,11 +67,11 @@ async fn invalid_terms_name_the_field() {
 async fn policy_keeps_omitted_fields_and_layout_is_accepted_as_toml() {
     let api = TestApi::open_for_finance().await;
     let path = "/v1/accounting-policy";
-    api.agree(path, json!({"records_max": 500, "net_debit_cap_fen": 7})).await;
+    api.agree(path, json!({"records_max": 500, "empty_every_open_ms": 7_000})).await;
     api.agree(path, api.get(path).await.of_schema("AccountingPolicy")).await;
-    let policy = api.agree(path, json!({"net_debit_cap_fen": null})).await;
+    let policy = api.agree(path, json!({"empty_every_open_ms": null})).await;
     assert_eq!(
-        [&policy["version"], &policy["records_max"], &policy["net_debit_cap_fen"]],
+        [&policy["version"], &policy["records_max"], &policy["empty_every_open_ms"]],
         [&json!(3), &json!(500), &json!(null)]
     );
 

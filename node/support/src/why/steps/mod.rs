@@ -288,6 +288,10 @@ impl Writer<'_> {
                 values = values.with_figure("returned", Some(amount));
                 ((Serving, Home), ("发起退款 {returned} 元", "Refund of {returned} yuan requested"))
             }
+            OrderEvent::RefundHeld(_) => (
+                (Serving, Merchant),
+                ("退款暂缓，待商户资金补足或财务复核", "Refund held for the merchant's funds or for approval"),
+            ),
             OrderEvent::Refunded(_, amount) => {
                 values = values.with_figure("returned", Some(amount));
                 ((Home, Serving), ("退款 {returned} 元已受理", "Refund of {returned} yuan accepted"))

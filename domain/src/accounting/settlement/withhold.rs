@@ -1,0 +1,35 @@
+//! Withholding (暂扣) from a merchant's payouts. A settlement covers past days, so without it a merchant could refund
+//! yesterday's sales this morning and still be paid for them.
+
+use crate::accounting::clearing::write;
+use crate::accounting::counterparty::Counterparty;
+use crate::accounting::settlement::{Settlement, expected};
+use crate::accounting::{exposure, posting};
+use crate::base::ids::SpId;
+use crate::base::money::Money;
+use crate::ledger::LedgerAccount;
+use crate::state::State;
+use crate::state::journal::PostingReason;
+
+/// Reduces a merchant's unsent payouts until its funds cover its open disputes and held refunds or, without those,
+/// until its debt is within its exposure limit. The next settlement carries the amount in. Idempotent.
+pub(crate) fn withhold(state: &mut State, sp: SpId) {
+    let merchant = Counterparty::Sp(sp);
+    let claims = state.disputed_amount(sp) + state.held_refunds_of(sp).map(|(row, _)| row.amount).sum::<Money>();
+    let needed = if claims.is_positive() { claims } else { -state.exposure_limit(&merchant).unwrap_or_default() };
+    let mut shortfall = needed - exposure::funds(state, sp);
+    while shortfall.is_positive()
+        && let Some(row) = newest_unsent(state, sp)
+    {
+        let amount = shortfall.min(row.payout);
+        shortfall -= amount;
+        write::add_carried(state, &merchant, amount);
+        state.accounting.settlements.in_flight -= amount;
+        posting::post(state, PostingReason::Settlement(row.id), LedgerAccount::PayoutsInFlight, row.account(), amount);
+        expected::store(state, Settlement { payout: row.payout - amount, carried: row.carried + amount, ..row });
+    }
+}
+
+fn newest_unsent(state: &State, sp: SpId) -> Option<Settlement> {
+    exposure::unsent_payouts(state, sp).last().cloned()
+}

@@ -1,0 +1,86 @@
+//! Held refunds (暂缓退款): an SP's own refunds that its funds and its exposure limit do not cover.
+//!
+//! ```text
+//!  held ─┬─ the SP has funds again, or finance approves ─▶ refunded, like any other
+//!        └─ finance rejects ─▶ declined
+//! ```
+//!
+//! A held refund does not expire, so an SP cannot use one to outlast its buyer's time for a dispute.
+
+use std::collections::BTreeMap;
+
+use crate::accounting::balancing::chargebacks;
+use crate::accounting::settlement::withhold::withhold;
+use crate::base::ids::{ApprovalId, RefundId, SpId};
+use crate::base::money::Money;
+use crate::base::refusal::Refusal;
+use crate::controls::{Permit, step};
+use crate::orders::{HeldRefund, OrderEvent, OrderStatus, progress, refund};
+use crate::staff::{ApprovalStatus, requests};
+use crate::state::State;
+use crate::state::timer::Timer;
+
+impl State {
+    /// Returns an SP's held refunds with their approval requests, oldest first.
+    pub(crate) fn held_refunds_of(&self, sp: SpId) -> impl Iterator<Item = (HeldRefund, ApprovalId)> {
+        let rows = self.orders.held_refunds.iter_from((sp, RefundId::from_bits(0)));
+        rows.take_while(move |((of, _), _)| *of == sp).map(|(_, row)| *row)
+    }
+}
+
+/// Pays the held refunds that an SP's funds cover, smallest first.
+pub(crate) fn on_timer(state: &mut State, timer: Timer, sp: SpId) {
+    state.timers.remove(&timer);
+    let mut waiting: Vec<_> = state.held_refunds_of(sp).collect();
+    waiting.sort_by_key(|(held, _)| held.amount);
+    for (held, approval) in waiting {
+        let order = state.order(held.order).expect("a pending refund keeps its order in memory");
+        let permit = step::check_merchant_return(state, order, held.amount).ok();
+        let Some(permit) = permit.filter(|_| state.entry.has_capacity()) else {
+            return refund::schedule_release(state, sp);
+        };
+        requests::remove(state, approval);
+        end_hold(state, &held, Ok(permit));
+    }
+}
+
+/// Applies the decision on a held refund's approval request.
+pub(crate) fn decide(state: &mut State, held: &HeldRefund, approved: bool) {
+    end_hold(state, held, if approved { Ok(Permit::GRANTED_REFUND) } else { Err(Refusal::RefundRejected) });
+}
+
+fn end_hold(state: &mut State, held: &HeldRefund, decision: Result<Permit, Refusal>) {
+    if state.orders.held_refunds.remove(&(held.sp, held.refund)).is_none() {
+        return;
+    }
+    let payment = state.order(held.order).expect("a pending refund keeps its order in memory").payment;
+    // The buyer's bank may have returned the money while the refund waited.
+    match chargebacks::check_refundable(state, payment, held.amount).and(decision) {
+        Ok(permit) => refund::send_refund(state, permit, held.order, held.refund, held.amount),
+        Err(refusal) => progress::change_order(state, held.order, |state, order| {
+            progress::order_event(state, order, OrderEvent::RefundDeclined(held.refund, refusal));
+        }),
+    }
+    withhold(state, held.sp);
+}
+
+/// Checks that each SP's held refunds and returns in flight agree with its orders, and that a checker can decide each
+/// held refund.
+pub(crate) fn check_returns(state: &State) -> Result<(), String> {
+    let mut open = BTreeMap::<SpId, Money>::new();
+    for order in state.orders() {
+        let is_reversing = order.status == OrderStatus::Reversing && order.was_delivered();
+        *open.entry(order.sp).or_default() += if is_reversing { order.amount } else { order.refund_pending };
+    }
+    for (sp, amount) in state.orders.returning.iter() {
+        *open.entry(*sp).or_default() -= *amount;
+    }
+    for (_, (held, approval)) in state.orders.held_refunds.iter() {
+        *open.entry(held.sp).or_default() -= held.amount;
+        if state.approval_request(*approval).is_none_or(|row| row.status != ApprovalStatus::Pending) {
+            return Err(format!("{} is held without a pending approval request", held.refund));
+        }
+    }
+    let wrong = open.into_iter().find(|(_, rest)| *rest != Money::ZERO);
+    wrong.map_or(Ok(()), |(sp, rest)| Err(format!("the open returns of {sp} differ from its orders by {rest}")))
+}
