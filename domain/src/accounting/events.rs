@@ -375,15 +375,15 @@ pub(crate) fn cash_paid(state: &mut State, account: AccountId, msisdn: Msisdn, a
     cash(state, cdrs::plain(state, CdrKind::PayOut, msisdn, amount), ClearingKind::CashOut, AnyId::of(account), agent);
 }
 
-/// Records the debit of a closed wallet whose balance `call` credits to a bank card or a phone bill.
-pub(crate) fn withdrawal_started(state: &mut State, id: WithdrawalId, call: CallId) {
+/// Records the debit of a wallet whose balance `call` credits to a bank card or a phone bill.
+pub(crate) fn withdrawal_started(state: &mut State, id: WithdrawalId, msisdn: Msisdn, call: CallId) {
     cdrs::charge(state, |state| {
         let call = state.call(call).expect("the call has just been added");
-        cdrs::plain(state, CdrKind::PayOut, call.msisdn, call.amount).about(id).via_call(call)
+        cdrs::plain(state, CdrKind::PayOut, msisdn, call.amount).about(id).via_call(call)
     });
 }
 
-/// Records that a withdrawal was not credited, and is in the closed wallet again.
+/// Records that a withdrawal was not credited, and is in the wallet again.
 pub(crate) fn withdrawal_returned(state: &mut State, id: WithdrawalId, wallet: AccountId, amount: Money) {
     cdrs::charge(state, |state| {
         let msisdn = state.account(wallet).expect("an account is never removed").msisdn;

@@ -7,22 +7,19 @@
 //! An agent pays out only the cash share (`cash.rs`), and moves the rest of a closed account to the wallet that the
 //! subscriber has opened since. Any other balance goes to the bank card or the phone bill (`withdrawal/`).
 
-use crate::accounting::events as accounting;
-use crate::accounts::movement::{Movement, OpenOrders, Step};
 use crate::accounts::password::PasswordCheck;
+use crate::accounts::withdrawal::WithdrawalProof;
+use crate::accounts::withdrawal::payout::{self, Destination};
 use crate::accounts::{AccountKind, AccountSelector, AccountStatus};
-use crate::accounts::{default_account, movement, open_account, password_check, withdrawal};
+use crate::accounts::{default_account, movement, open_account, password_check};
 use crate::base::billed_number::BilledNumber;
 use crate::base::ids::{AccountId, Msisdn};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
-use crate::controls::step::{MovementRequest, Party};
-use crate::controls::{MovementKind, Permit};
-use crate::ledger::LedgerAccount;
 use crate::sms;
 use crate::sms::templates::SmsContent;
 use crate::state::State;
-use crate::state::journal::{AccountChange, PostingReason};
+use crate::state::journal::AccountChange;
 use crate::state::outcome::Outcome;
 use crate::support::recovery::guards;
 use serde::{Deserialize, Serialize};
@@ -41,11 +38,9 @@ pub struct CloseAccount {
 /// Closes an account, and pays out its balance.
 ///
 /// # Errors
-/// Checks in this order: account, password, status (a closed account is accepted if money was returned to it), loss report or recent reset, a company's coverage if this
-/// is the last account, open orders; for a balance, the blocklist;
-/// for one that needs a closing refund, [`Refusal::BalanceRemains`]
-/// or, at an agent, [`Refusal::BalanceNotCash`] if it has no destination,
-/// then [`Refusal::ClosingRefundTooLarge`].
+/// Checks in this order: account, password, status (a closed account is accepted if money was returned to it), loss
+/// report or recent reset, a company's coverage if this is the last account, open orders; [`Refusal::BalanceRemains`]
+/// or, at an agent, [`Refusal::BalanceNotCash`] if a balance has no destination; those of [`payout::check`].
 pub(crate) fn close_account(
     state: &mut State,
     &CloseAccount { account: id, password_check, ref pay_out_agent }: &CloseAccount,
@@ -67,57 +62,26 @@ pub(crate) fn close_account(
     if account.open_orders > 0 || waits {
         return Err(Refusal::OpenOrdersRemain);
     }
-    let permit = if balance.is_positive() {
-        MovementRequest {
-            kind: MovementKind::CounterPayout,
-            payer: Party::Account(account),
-            payee: Party::Other,
-            amount: balance,
-        }
-        .check(state)?
-    } else {
-        Permit::INQUIRY
-    };
+    let check = |destination, amount| payout::check(state, account, destination, amount, WithdrawalProof::Password);
+    let mut at_counter = Vec::new();
+    if let Some(agent) = pay_out_agent.filter(|_| cash.is_positive()) {
+        at_counter.push(check(Destination::Agent(agent.to_owned()), cash)?);
+    }
     let rest = balance - cash;
-    let successor = successor_of(state, id, msisdn).filter(|_| closed_before && pay_out_agent.is_some());
-    let destination = if rest.is_positive() && successor.is_none() {
-        let refusal = if pay_out_agent.is_some() { Refusal::BalanceNotCash } else { Refusal::BalanceRemains };
-        let destination = state.closing_refund_destination(msisdn).ok_or(refusal)?;
-        withdrawal::credit::check_limit(state, msisdn, rest)?;
-        Some((
-            destination,
-            MovementRequest {
-                kind: MovementKind::Withdrawal,
-                payer: Party::Account(account),
-                payee: Party::of_account(state, destination),
-                amount: rest,
-            }
-            .check(state)?,
-        ))
-    } else {
-        None
-    };
+    let mut external = None;
+    match successor_of(state, id, msisdn).filter(|_| closed_before && pay_out_agent.is_some()) {
+        _ if !rest.is_positive() => {}
+        Some(successor) => at_counter.push(check(Destination::Wallet(successor), rest)?),
+        None => {
+            let refusal = if pay_out_agent.is_some() { Refusal::BalanceNotCash } else { Refusal::BalanceRemains };
+            let destination = state.closing_refund_destination(msisdn).ok_or(refusal)?;
+            external = Some(check(Destination::External(destination), rest)?);
+        }
+    }
 
     // All checks have passed; nothing below may fail.
-    let pay_out = |amount, against, counterparty| Movement {
-        permit,
-        step: Step::PayOut,
-        amount,
-        reason: PostingReason::PayOut(id),
-        against,
-        counterparty,
-        open_orders: OpenOrders::Same,
-    };
-    if cash.is_positive() {
-        movement::move_money(state, id, pay_out(cash, LedgerAccount::AgentCash, None));
-        let agent = pay_out_agent.expect("only an agent pays out cash");
-        movement::record_payout_agent(state, id, agent);
-        accounting::cash_paid(state, id, msisdn, cash, agent);
-    }
-    if let Some(successor) = successor.filter(|_| rest.is_positive()) {
-        movement::move_money(state, id, pay_out(rest, LedgerAccount::Wallet(successor), Some(msisdn)));
-        let balance = movement::credit_from_wallet(state, successor, rest, PostingReason::PayOut(id), msisdn);
-        sms::notify::notify(state, msisdn, SmsContent::ToppedUp { amount: rest, balance });
+    for payout in at_counter {
+        payout.execute(state);
     }
     if !closed_before {
         state.accounts.by_id.get_mut(&id).expect("the account was looked up above").status = AccountStatus::Closed;
@@ -125,8 +89,8 @@ pub(crate) fn close_account(
     }
     sms::notify::notify(state, msisdn, SmsContent::AccountClosed { kind, paid_out: cash });
     default_account::replace_if_closed(state, msisdn);
-    if let Some((destination, permit)) = destination {
-        withdrawal::credit::start(state, permit, id, destination, rest);
+    if let Some(payout) = external {
+        payout.execute(state);
     }
     Ok(open_account::view_of(state, id, cash))
 }

@@ -18,8 +18,10 @@ pub(crate) mod payer;
 pub mod policy;
 pub(crate) mod real_name;
 pub(crate) mod sign_out;
+pub(crate) mod sms_code;
 pub mod transfer;
 pub(crate) mod transfer_money;
+pub(crate) mod untraced;
 pub mod withdrawal;
 
 use serde::{Deserialize, Serialize};
@@ -44,8 +46,8 @@ pub(crate) struct AccountRows {
     pub(crate) subscribers: Table<Msisdn, Subscriber, 64>,
     /// Number of attempts by day, phone number and kind.
     pub(crate) attempts: Table<(BusinessDay, (Msisdn, Attempt)), u8, 64>,
-    /// Account opening codes and their expiry, by day of expiry and phone number.
-    pub(crate) opening_codes: Table<(BusinessDay, Msisdn), (u32, LogTime), 64>,
+    /// The codes of `sms_code.rs`, by day of expiry, phone number and the attempt that a wrong one counts as.
+    pub(crate) sms_codes: Table<(BusinessDay, (Msisdn, Attempt)), SentCode, 64>,
     pub(crate) lines: Table<Msisdn, Line, 64>,
     pub(crate) by_id: Table<AccountId, Account, 32>,
     pub(crate) transfers: Table<TransferId, Transfer, 64>,
@@ -55,9 +57,41 @@ pub(crate) struct AccountRows {
     pub(crate) cash: Table<AccountId, Money, 64>,
     /// Cash that was spent from a stored-value account and not refunded, in fen.
     pub(crate) cash_spent: Table<AccountId, Money, 64>,
+    /// Each wallet's money from recharge cards and transfers. A wallet without a row has had none.
+    pub(crate) untraced: Table<AccountId, UntracedShare, 64>,
     /// Accounts frozen by the bank or customer service, with the name of the party that froze each.
     pub(crate) back_office_freezes: Table<AccountId, String, 32>,
     pub(crate) withdrawals: Withdrawals,
+}
+
+/// The request that an SMS code confirms.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum CodePurpose {
+    Opening,
+    /// A change of any field invalidates the code.
+    Withdrawal {
+        wallet: AccountId,
+        card: AccountId,
+        amount: Money,
+        password_version: u32,
+    },
+}
+
+/// An SMS code that was sent and not used.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+pub(crate) struct SentCode {
+    code: u32,
+    until: LogTime,
+    purpose: CodePurpose,
+}
+
+/// A wallet's money from recharge cards and transfers, in fen.
+#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
+pub(crate) struct UntracedShare {
+    /// The part of the balance.
+    present: Money,
+    /// The amount that has left the wallet, and may return.
+    spent: Money,
 }
 
 /// A kind of attempt that is limited per phone number and business day.

@@ -3,6 +3,7 @@
 
 use crate::accounts::Account;
 use crate::accounts::cash::CashFlow;
+use crate::accounts::untraced::UntracedFlow;
 use crate::base::ids::{AccountId, Msisdn, TopUpId};
 use crate::base::money::Money;
 #[cfg(feature = "mutants")]
@@ -39,7 +40,7 @@ pub(crate) enum Step {
     CaptureHeld,
     /// Release of a hold, with the day whose limit it counted against; `None` for a separate limit.
     ReleaseHeld(Option<BusinessDay>),
-    /// Payout on closure; counts against no limit.
+    /// Withdrawal; counts against no limit.
     PayOut,
     /// Reversal of a debit, with the day whose limit it counted against; `None` for a separate limit.
     Reverse(Option<BusinessDay>),
@@ -69,6 +70,18 @@ pub(crate) struct Movement {
 }
 
 impl Movement {
+    /// Returns the movement's effect on the account's untraced share.
+    fn untraced_flow(&self, state: &State) -> UntracedFlow {
+        match (self.step, &self.reason) {
+            (Step::Credit, PostingReason::Transfer(_)) => UntracedFlow::Received,
+            (Step::Credit, PostingReason::TopUp(id)) if state.recharge(*id).is_some() => UntracedFlow::Received,
+            (Step::Credit, PostingReason::TopUp(_) | PostingReason::Award(_)) | (Step::PayOut, _) => {
+                UntracedFlow::Traced
+            }
+            _ => UntracedFlow::SpentOrReturned,
+        }
+    }
+
     /// Returns the movement's effect on the account's cash share.
     fn cash_flow(&self) -> CashFlow {
         let in_cash = self.against == LedgerAccount::AgentCash;
@@ -155,6 +168,7 @@ pub(crate) fn move_money(state: &mut State, id: AccountId, movement: Movement) -
 pub(crate) fn move_money_at(state: &mut State, account: Slot, movement: Movement) -> Money {
     let today = state.now.business_day();
     let cash = movement.cash_flow();
+    let untraced = movement.untraced_flow(state);
     let account = state.accounts.by_id.at_mut(account);
     let id = account.id;
     let change = step(account, &movement, today);
@@ -192,6 +206,7 @@ pub(crate) fn move_money_at(state: &mut State, account: Slot, movement: Movement
     let balance = account.available;
     let after = balance + account.held;
     cash.apply(state, id, after - change, after);
+    untraced.apply(state, id, after - change, after);
     if matches!(movement.step, Step::Credit | Step::Reverse(_) | Step::ReleaseHeld(_)) {
         schedule_sweep(state, id, state.now);
     }
@@ -230,6 +245,8 @@ pub(crate) fn sweep(
     let is_return = matches!(against, LedgerAccount::RailReturning(_));
     let cash = if is_return || change.is_negative() { CashFlow::Unchanged } else { CashFlow::OtherMoney };
     cash.apply(state, id, before, before + change);
+    let untraced = if cash == CashFlow::OtherMoney { UntracedFlow::Received } else { UntracedFlow::SpentOrReturned };
+    untraced.apply(state, id, before, before + change);
 }
 
 /// Credits an account from another wallet and returns the new available balance. The payer's movement has already
@@ -250,6 +267,7 @@ pub(crate) fn credit_from_wallet(
     let body = JournalBody::Posted { reason, postings: Vec::new(), statement: Some(statement) };
     account.last_record = Some(state.entry.record(account.last_record, body));
     CashFlow::OtherMoney.apply(state, id, before, before + amount);
+    UntracedFlow::Received.apply(state, id, before, before + amount);
     blocklist::hooks::alert_account(state, id);
     schedule_sweep(state, id, state.now);
     balance

@@ -527,9 +527,9 @@ refusals! {
     /// This line event or a later one was already recorded.
     LineEventOutdated = 11370 "line_event_outdated" never "该号码已有相同或更新的变更记录"
         "This event or a later one of the line is already recorded. A new event needs a higher sequence number.";
-    /// The account belongs to the current owner of its number.
-    AccountNotClaimable = 11371 "account_not_claimable" never "账户仍属于当前机主，请凭支付密码办理"
-        "The account belongs to the current owner of its number, who can use or close it with the payment password.";
+    /// A claim names another customer's card, or a wallet or an agent although the owner still has the number.
+    AccountNotClaimable = 11371 "account_not_claimable" never "余额只能付至本人的银行卡；已销号或转网的，也可转入其他钱包或领取现金"
+        "A claim is paid to the owner's own bank account. A wallet or cash is possible only after the owner has left the number.";
     /// No active channel with this name handles cash.
     AgentUnknown = 11372 "agent_unknown" never "代理点不存在"
         "There is no such cash agent. Name an active channel that has a daily cash limit.";
@@ -618,8 +618,8 @@ refusals! {
     ProvinceNotDisconnected = 11802 "province_not_disconnected" never "本省未断开该省；全国平台或对方省的断开须由其自行恢复"
         "The province was not disconnected here. Only the platform that made a disconnection can undo it.";
     /// The balance exceeds what may still be paid to the subscriber's bank card or phone bill on closing.
-    ClosingRefundTooLarge = 11803 "closing_refund_too_large" never "余额超过销户退款限额，请先消费或转出；以现金充值的部分可到代理点退还"
-        "The balance exceeds the limit for closing refunds. Spend or transfer it first; an agent can pay out what was paid in as cash.";
+    ClosingRefundTooLarge = 11803 "closing_refund_too_large" never "余额超过销户退款限额，请先提现或转出；以现金充值的部分可到代理点退还"
+        "The balance exceeds the limit for closing refunds. Withdraw or transfer it first; an agent can pay out what was paid in as cash.";
 
     /// The work order does not exist, was removed, or belongs to another customer.
     WorkOrderNotFound = 12001 "work_order_not_found" missing "工单不存在" "There is no such work order.";
@@ -1017,6 +1017,9 @@ refusals! {
         "The merchant's funds do not cover the reversal. A full refund now waits for funds or approval. Do not hand over the goods.";
     /// Finance has rejected a held refund.
     RefundRejected = 14814 "refund_rejected" never "退款未通过财务复核" "Finance has rejected the refund.";
+    /// Too much of a withdrawal came from recharge cards and transfers.
+    WithdrawalLimitExceeded = 14815 "withdrawal_limit_exceeded" never "充值卡及转账所得的款项已超过30天自助提现限额，请减少金额或联系客服办理"
+        "The 30-day limit for money from recharge cards and transfers would be exceeded. Withdraw less, or ask customer service.";
 }
 
 impl Refusal {

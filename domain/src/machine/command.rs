@@ -41,15 +41,17 @@ pub use crate::accounts::change_account::ChangeAccount;
 pub use crate::accounts::close_account::CloseAccount;
 pub use crate::accounts::default_account::SetDefaultAccount;
 pub use crate::accounts::freeze_account::{FreezeAccount, UnfreezeAccount};
-pub use crate::accounts::lines::claim::{ClaimBalance, ClaimPayee};
 pub use crate::accounts::lines::events::{LineEvent, RecordLineEvent};
 pub use crate::accounts::open_account::OpenAccount;
-pub use crate::accounts::opening_code::{OpenAccountByCode, OpeningCode};
+pub use crate::accounts::opening_code::OpenAccountByCode;
 pub use crate::accounts::password_check::{CheckPassword, CountReplay};
 pub use crate::accounts::policy::Policy;
 pub use crate::accounts::real_name::RecordTier;
 pub use crate::accounts::sign_out::RevokeSessions;
+pub use crate::accounts::sms_code::SmsCode;
 pub use crate::accounts::transfer_money::{CreditTransfer, RecordTransferCredit, TransferOrder};
+pub use crate::accounts::withdrawal::claim::{ClaimBalance, ClaimPayee};
+pub use crate::accounts::withdrawal::request::Withdraw;
 pub use crate::alarms::acknowledge::AcknowledgeAlarm;
 pub use crate::audit::Checkpoint;
 pub use crate::audit::events::RecordAuditEvents;
@@ -367,7 +369,7 @@ commands! {
     plain OpenAccountByCode(Box<OpenAccountByCode>) => accounts::opening_code::open_account_by_code;
     plain RevokeSessions(RevokeSessions) => accounts::sign_out::revoke_sessions;
     plain RecordLineEvent(RecordLineEvent) => accounts::lines::events::record_line_event;
-    staff ClaimBalance(ClaimBalance) => accounts::lines::claim::claim_balance;
+    staff ClaimBalance(ClaimBalance) => accounts::withdrawal::claim::claim_balance;
     plain CountReplay(CountReplay) => accounts::password_check::count_replay;
     staff ReturnReceipt(Box<ReturnReceipt>) => accounting::cash::returns::return_receipt;
     staff AcknowledgeAlarm(Box<AcknowledgeAlarm>) => crate::alarms::acknowledge::acknowledge_alarm;
@@ -436,6 +438,7 @@ commands! {
     plain AcceptServiceAgreement(Box<AcceptServiceAgreement>) => crate::compliance::disclosures::accept::accept;
     staff RequestRegulatorReport(RequestRegulatorReport) => crate::compliance::reports::issue::request;
     plain IssueRegulatorReport(Box<IssueRegulatorReport>) => crate::compliance::reports::issue::issue;
+    plain Withdraw(Withdraw) => accounts::withdrawal::request::withdraw;
     plain NoOp since TEST => machine::raise_version::no_op;
 }
 

@@ -15,7 +15,7 @@ pub(super) fn invalidate(state: &mut State) {
         reservation::withdraw_card(state, serial);
     }
 
-    state.accounts.opening_codes = Table::default();
+    state.accounts.sms_codes = Table::default();
     line_changes::withdraw_all(state);
 
     let now = state.now;

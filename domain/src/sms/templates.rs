@@ -169,6 +169,10 @@ impl SmsContent {
                 title_zh(title),
                 time_zh(*until)
             ),
+            Self::ConfirmWithdrawal { amount, last_four, code, until } => format!(
+                "您正在提现{amount}元至尾号{last_four}的银行卡，验证码{code:06}，{}前有效。请勿告知他人；如非本人操作，请立即修改支付密码。",
+                time_zh(*until)
+            ),
             Self::ConfirmTransfer { payee, amount, code, until } => format!(
                 "您正在向{}转账{amount}元。确认请输入验证码或回复Y{code:06}，取消请回复N{code:06}，{}前有效。请勿将验证码告知他人；如非本人操作，请立即修改支付密码。",
                 payee.masked(),
@@ -183,15 +187,13 @@ impl SmsContent {
             Self::Withdrawal { amount, kind, status } => {
                 let kind = kind_zh(*kind);
                 match status {
-                    WithdrawalStatus::Paying => format!("销户余额{amount}元正在退往您的{kind}，到账后另行通知。"),
-                    WithdrawalStatus::Paid => format!("销户余额{amount}元已退至您的{kind}。"),
+                    WithdrawalStatus::Paying => format!("钱包余额{amount}元正在退往您的{kind}，到账后另行通知。"),
+                    WithdrawalStatus::Paid => format!("钱包余额{amount}元已退至您的{kind}。"),
                     WithdrawalStatus::InDoubt => {
-                        format!("销户余额{amount}元退往您的{kind}的结果尚未确认，对账后另行通知，无需重复办理。")
+                        format!("钱包余额{amount}元退往您的{kind}的结果尚未确认，对账后另行通知，无需重复办理。")
                     }
                     WithdrawalStatus::Returned => {
-                        format!(
-                            "销户余额{amount}元未能退至您的{kind}，仍保留在已注销的钱包中。请再次办理销户以重新退款。"
-                        )
+                        format!("钱包余额{amount}元未能退至您的{kind}，已退回钱包。请核对收款账户后重新办理。")
                     }
                 }
             }
@@ -381,6 +383,10 @@ impl SmsContent {
                 kind_en(*kind),
                 time_en(*until)
             ),
+            Self::ConfirmWithdrawal { amount, last_four, code, until } => format!(
+                "Code {code:06} withdraws {amount} yuan to the card ending in {last_four}, until {}. Never share it. Not you? Change your payment password now.",
+                time_en(*until)
+            ),
             Self::ConfirmTransfer { payee, amount, code, until } => format!(
                 "To send {amount} yuan to {}, enter the code or reply Y{code:06} by {}. Reply N{code:06} to cancel. \
                  Never share the code. Not you? Change your payment password now.",
@@ -397,7 +403,7 @@ impl SmsContent {
                 format!("Your {} is now your default account: it pays unless you choose another.", kind_en(*kind))
             }
             Self::Withdrawal { amount, kind, status } => {
-                let (balance, kind) = (format!("The {amount} yuan left in your closed wallet"), kind_en(*kind));
+                let (balance, kind) = (format!("The {amount} yuan from your wallet"), kind_en(*kind));
                 match status {
                     WithdrawalStatus::Paying => format!("{balance} is being paid to your {kind}."),
                     WithdrawalStatus::Paid => format!("{balance} was paid to your {kind}."),
@@ -405,7 +411,7 @@ impl SmsContent {
                         format!("{balance} may not have reached your {kind}. We will check and let you know.")
                     }
                     WithdrawalStatus::Returned => {
-                        format!("{balance} could not be paid to your {kind}. Close the wallet again to retry.")
+                        format!("{balance} could not be paid to your {kind}. It is back in the wallet.")
                     }
                 }
             }
@@ -847,6 +853,17 @@ pub enum SmsContent {
         /// Their total amount, in fen.
         total: Money,
     },
+    /// The code that confirms a withdrawal.
+    ConfirmWithdrawal {
+        /// Amount in fen.
+        amount: Money,
+        /// The last four digits of the card.
+        last_four: String,
+        /// The six-digit code.
+        code: u32,
+        /// Log time at which the code expires.
+        until: LogTime,
+    },
 }
 
 impl SmsContent {
@@ -858,6 +875,7 @@ impl SmsContent {
             | Self::ConfirmOpening { until, .. }
             | Self::ConfirmStepUp { until, .. }
             | Self::ConfirmTransfer { until, .. }
+            | Self::ConfirmWithdrawal { until, .. }
             | Self::Recovery(RecoverySms::ResetCode { until, .. })
             | Self::ConfirmPurchase { until, .. } => Some(*until),
             _ => None,

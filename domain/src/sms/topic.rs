@@ -47,7 +47,9 @@ impl SmsContent {
             Self::ConfirmPurchase { .. } | Self::ConfirmStepUp { .. } | Self::ConfirmTransfer { .. } => {
                 SmsTopic::Confirmation
             }
-            Self::ConfirmOpening { .. } | Self::ConfirmBinding { .. } => SmsTopic::Code,
+            Self::ConfirmOpening { .. } | Self::ConfirmWithdrawal { .. } | Self::ConfirmBinding { .. } => {
+                SmsTopic::Code
+            }
             Self::PasswordLocked { .. } | Self::Recovery(_) => SmsTopic::Security,
             Self::WorkOrder(_) | Self::Dispute(_) => SmsTopic::Service,
             Self::Reply(_) => SmsTopic::Reply,

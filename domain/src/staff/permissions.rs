@@ -106,7 +106,7 @@ permissions! {
     SubscriberRead "subscriber.read" [Service1, Service2, Finance, Auditor, Compliance] => [] [Subscriber] [AuditedRead] "查询用户" "Read a subscriber";
     SubscriberTier "subscriber.tier" [Service1, Service2] => [] [] [] "登记实名等级" "Record a real-name tier";
     FormerOwnerRead "former_owner.read" [Service1, Service2, Finance, Auditor, Compliance] => [] [] [AuditedRead] "查询原机主账户" "List the former owners of a number";
-    BalanceClaim "former_owner.claim" [Service1, Service2] => [Finance] [] [] "原机主余额认领" "Pay out a former owner's balance";
+    BalanceClaim "former_owner.claim" [Service1, Service2] => [Finance] [] [] "余额认领" "Pay out a balance for its owner";
     OrderRead "order.read" [Service1, Service2, Finance, Auditor, Sp, Compliance] => [] [Subscriber] [AuditedRead] "查询订单" "Read an order";
     OrderReverse "order.reverse" [Service1, Service2] => [Service2] [] [] "冲正" "Reverse an order";
     OrderRefund "order.refund" [Service1, Service2] => [Service2] [] [] "退款" "Refund an order";

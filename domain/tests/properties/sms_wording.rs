@@ -74,13 +74,13 @@ fn samples() -> Vec<(SmsContent, &'static str, &'static str)> {
         ),
         (
             refund(WithdrawalStatus::Paying),
-            "销户余额12.30元正在退往您的银行账户，到账后另行通知。",
-            "The 12.30 yuan left in your closed wallet is being paid to your bank account.",
+            "钱包余额12.30元正在退往您的银行账户，到账后另行通知。",
+            "The 12.30 yuan from your wallet is being paid to your bank account.",
         ),
         (
             refund(WithdrawalStatus::Paid),
-            "销户余额12.30元已退至您的银行账户。",
-            "The 12.30 yuan left in your closed wallet was paid to your bank account.",
+            "钱包余额12.30元已退至您的银行账户。",
+            "The 12.30 yuan from your wallet was paid to your bank account.",
         ),
         (
             SmsContent::Recovery(RecoverySms::ResetCode {
@@ -98,13 +98,13 @@ fn samples() -> Vec<(SmsContent, &'static str, &'static str)> {
         ),
         (
             refund(WithdrawalStatus::InDoubt),
-            "销户余额12.30元退往您的银行账户的结果尚未确认，对账后另行通知，无需重复办理。",
-            "The 12.30 yuan left in your closed wallet may not have reached your bank account. We will check and let you know.",
+            "钱包余额12.30元退往您的银行账户的结果尚未确认，对账后另行通知，无需重复办理。",
+            "The 12.30 yuan from your wallet may not have reached your bank account. We will check and let you know.",
         ),
         (
             refund(WithdrawalStatus::Returned),
-            "销户余额12.30元未能退至您的银行账户，仍保留在已注销的钱包中。请再次办理销户以重新退款。",
-            "The 12.30 yuan left in your closed wallet could not be paid to your bank account. Close the wallet again to retry.",
+            "钱包余额12.30元未能退至您的银行账户，已退回钱包。请核对收款账户后重新办理。",
+            "The 12.30 yuan from your wallet could not be paid to your bank account. It is back in the wallet.",
         ),
         (
             SmsContent::TierChanged { tier: Tier::Basic },
@@ -353,6 +353,11 @@ fn samples() -> Vec<(SmsContent, &'static str, &'static str)> {
             SmsContent::ConfirmStepUp { title: "一首歌".into(), amount, code: 42, until: midnight, kind: KIND },
             "您正在用钱包为“一首歌”支付12.30元。确认请输入验证码或回复Y000042，取消请回复N000042，2026年11月24日00:00前有效。请勿将验证码告知他人；如非本人操作，请立即修改支付密码。",
             "To pay 12.30 yuan for \"一首歌\" from your wallet account, enter the code or reply Y000042 by 2026-11-24 00:00. Reply N000042 to cancel. Never share the code. Not you? Change your payment password now.",
+        ),
+        (
+            SmsContent::ConfirmWithdrawal { amount, last_four: "1234".to_owned(), code: 42, until: midnight },
+            "您正在提现12.30元至尾号1234的银行卡，验证码000042，2026年11月24日00:00前有效。请勿告知他人；如非本人操作，请立即修改支付密码。",
+            "Code 000042 withdraws 12.30 yuan to the card ending in 1234, until 2026-11-24 00:00. Never share it. Not you? Change your payment password now.",
         ),
         (
             SmsContent::ConfirmTransfer {

@@ -211,7 +211,7 @@ fn account_opened_without_the_code_is_detected() {
         let Command::OpenAccount(opening) = crate::properties::world::opening(msisdn(44, 0), None) else {
             unreachable!("an opening")
         };
-        let code = command::OpeningCode::Entered(0);
+        let code = command::SmsCode::Entered(0);
         world.submit(Command::OpenAccountByCode(Box::new(command::OpenAccountByCode { opening, code })));
         assert_eq!(world.state.subscriber(msisdn(44, 0)).is_some(), mutant.is_some());
     }

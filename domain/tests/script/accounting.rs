@@ -292,6 +292,7 @@ impl Runner {
                     plan.kinds.push((mpss_domain::accounting::clearing::ClearingKind::Chargeback, tariff));
                 }
                 step.get("payer").unwrap_or_default().clone_into(&mut terms.payer);
+                terms.exposure_limit = step.maybe_money("exposure_limit")?;
                 terms.auto_max = step.maybe_money("auto_max")?.unwrap_or(terms.auto_max);
                 terms.approval_from = step.maybe_money("approval_from")?.unwrap_or(terms.approval_from);
                 terms.authority = step.get("authority").and_then(Authority::from_name).unwrap_or(terms.authority);

@@ -53,8 +53,8 @@ impl Runner {
             };
             let number = |text: &str| text.parse::<u32>().map_err(|_| "a code is a number");
             let code = match (step.get("send"), step.get("code")) {
-                (Some(code), _) => command::OpeningCode::New(number(code)?),
-                (None, Some(code)) => command::OpeningCode::Entered(number(code)?),
+                (Some(code), _) => command::SmsCode::New(number(code)?),
+                (None, Some(code)) => command::SmsCode::Entered(number(code)?),
                 (None, None) => return Ok(Command::OpenAccount(opening)),
             };
             return Ok(Command::OpenAccountByCode(Box::new(command::OpenAccountByCode { opening, code })));

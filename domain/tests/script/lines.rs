@@ -1,22 +1,33 @@
-//! Script steps for line events and claims.
+//! Script steps for line events and withdrawals.
 //!
 //! ```text
 //! line alice terminated sequence=1          also new_owner, new_sim, and new_number with to=18900000002
 //! claim alice amount=10.00 to=bob           or agent=counter
+//! withdraw-balance alice amount=10.00       has the code 111111 sent; `code=111111` enters it
 //! ```
 
 use mpss_domain::Command;
-use mpss_domain::command::{ClaimBalance, ClaimPayee, LineEvent, RecordLineEvent};
+use mpss_domain::command::{ClaimBalance, ClaimPayee, LineEvent, RecordLineEvent, SmsCode, Withdraw};
 
 use super::Runner;
 use super::step::ScriptStep;
 
 impl Runner {
     pub(super) fn line_command(&self, step: &ScriptStep<'_>) -> Result<Command, String> {
+        if step.keyword == "withdraw-balance" {
+            let account = self.account(step.name(0)?)?;
+            let msisdn = self.state.account(account).ok_or("there is no such account")?.msisdn;
+            let code = match step.get("code") {
+                Some(code) => SmsCode::Entered(code.parse().map_err(|_| "code is a number")?),
+                None => SmsCode::New(111_111),
+            };
+            let password_check = self.password_check(step, msisdn);
+            return Ok(Command::Withdraw(Withdraw { account, amount: step.money("amount")?, password_check, code }));
+        }
         if step.keyword == "claim" {
             let payee = match step.get("agent") {
                 Some(agent) => ClaimPayee::Agent(agent.parse().map_err(|_| "agent is a name")?),
-                None => ClaimPayee::Wallet(self.account(step.need("to")?)?),
+                None => ClaimPayee::Account(self.account(step.need("to")?)?),
             };
             let named = self.account(step.name(0)?)?;
             let account = self.state.former_owner_of(named).map_or(named, |owner| owner.wallet);

@@ -379,7 +379,7 @@ impl Runner {
             "migrate" | "migrate-batch" => self.migration_command(step)?,
             "reverse-or-refund" => self.order_command(step)?,
             "refund-incident" => self.incident_command(step)?,
-            "line" | "claim" => self.line_command(step)?,
+            "line" | "claim" | "withdraw-balance" => self.line_command(step)?,
             "verify" | "verify-in-person" => self.person_command(step)?,
             "block" | "unblock" => self.blocklist_command(step)?,
             "pay-next" => self.next_payment_command(step)?,
@@ -444,7 +444,9 @@ impl Runner {
             "join-nation" | "second-line" => self.delegation_command(step),
             "initial-staff" => staff::initial_staff(step)?,
             "accept-loss" => staff::accept_loss(step)?,
-            "checker" | "approval-policy" | "witness" | "reset-witness" => self.approval_command(step)?,
+            "checker" | "check-refund" | "approval-policy" | "witness" | "reset-witness" => {
+                self.approval_command(step)?
+            }
             "plan" => self.plan_command(step)?,
             "port" => Command::PortNumber(command::PortNumber {
                 msisdn: self.msisdn(step.name(0)?)?,

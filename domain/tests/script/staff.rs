@@ -11,6 +11,7 @@
 //! see-staff users=2 tokens=1 audited=3 salted=yes     see-token prometheus roles=monitor|none
 //! agent counter limit=100.00     script-token nightly user=mei roles=finance     revoke-token counter
 //! checker r1 by=chen [no]     approval-policy version=1 finance=10.00 ttl=1h
+//! check-refund o1 by=cai [no]     decides the order's newest held refund
 //! witness 51 lines=abc     reset-witness 51
 //! accept-loss 0..100 250..300     see-losses 0..100 250..300
 //! ```
@@ -170,6 +171,12 @@ impl Runner {
     pub(super) fn approval_command(&self, step: &ScriptStep<'_>) -> Result<Command, String> {
         Ok(match step.keyword {
             "checker" => decision(self.approvals.get(step.name(0)?).copied(), !step.names.contains(&"no")),
+            "check-refund" => {
+                let order = self.order(step.name(0)?).to_string();
+                let requests =
+                    self.state.approval_requests().filter(|row| row.case(&self.state).about.contains(&order));
+                decision(requests.last().map(|row| row.id), !step.names.contains(&"no"))
+            }
             "approval-policy" => Command::SetApprovalPolicy(ApprovalPolicy {
                 version: number(step, "version")?,
                 finance_from: step.money("finance")?,

@@ -171,6 +171,24 @@ pub struct MigrateWalletRequest<'a> {
     pub payment_password: Secret<'a>,
 }
 
+/// A request to withdraw money from a wallet (提现).
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = Withdraw)]
+pub struct WithdrawRequest<'a> {
+    /// Amount in yuan.
+    #[serde(borrow)]
+    #[schema(value_type = String, required = true, example = "50.00")]
+    pub amount: Str<'a>,
+    /// The payment password.
+    #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{6}$")]
+    pub payment_password: Secret<'a>,
+    /// The six-digit code that was sent to the number when an earlier request got `sms_code_needed`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, format = Password, pattern = "^([0-9][ -]?){6}$")]
+    pub sms_code: Option<Secret<'a>>,
+}
+
 /// A request to close an account.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -266,18 +284,18 @@ pub struct AccountResponse {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "12.30")]
     pub paid_out: Option<String>,
-    /// The newest withdrawal of a closed wallet.
+    /// The newest withdrawal from a wallet.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub withdrawal: Option<WithdrawalInfo>,
     /// Position in the home province's log at which this was read.
     pub log_index: u64,
 }
 
-/// The payment of a closed wallet's balance to the subscriber's bank card or phone bill (销户退款).
+/// The payment of a wallet's balance to the subscriber's bank card or phone bill (提现).
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[schema(as = Withdrawal)]
 pub struct WithdrawalInfo {
-    /// Id of the refund, as in its charging record.
+    /// Id of the withdrawal, as in its charging record.
     #[schema(example = "Z20260101120000000-44-00001")]
     pub withdrawal_id: String,
     /// Amount in yuan.
@@ -286,8 +304,7 @@ pub struct WithdrawalInfo {
     /// Kind of the account that is credited: `bank` or `communication`.
     #[schema(example = "bank")]
     pub kind: String,
-    /// `paying`; `paid`; `in_doubt` until reconciliation decides; or `returned` to the closed wallet, which must then be
-    /// closed again.
+    /// `paying`; `paid`; `in_doubt` until reconciliation decides; or `returned` to the wallet.
     #[schema(example = "paid")]
     pub status: String,
 }

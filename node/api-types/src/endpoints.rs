@@ -47,6 +47,11 @@ pub fn close_account(id: &str, password: &str) -> Request<AccountResponse> {
     Request::at("POST", &["accounts", id, "close"]).json(body)
 }
 
+/// Withdraws from a wallet to the bound card or, without an SMS code, has one sent.
+pub fn withdraw_balance(id: &str, body: &crate::WithdrawRequest<'_>) -> Request<AccountResponse> {
+    Request::at("POST", &["accounts", id, "withdrawals"]).json(body)
+}
+
 /// Reads a page of an account's statement.
 pub fn statement(account: &str) -> Request<StatementResponse> {
     Request::at("GET", &["accounts", account, "statement"])

@@ -146,7 +146,7 @@ const LABELS: &[(&str, &str, &str)] = &[
     ("reversal", "冲正", "Reversal"),
     ("refund", "退款", "Refund"),
     ("top_up", "充值", "Top-up"),
-    ("pay_out", "销户退款", "Account closure payout"),
+    ("pay_out", "提现", "Withdrawal"),
     ("transfer", "转账", "Transfer"),
     ("transfer_returned", "转账退回", "Transfer returned"),
     ("returned", "退回", "Returned"),

@@ -113,6 +113,7 @@ impl Property for SmsDelivery {
                         | SmsContent::ConfirmPurchase { .. }
                         | SmsContent::ConfirmStepUp { .. }
                         | SmsContent::ConfirmTransfer { .. }
+                        | SmsContent::ConfirmWithdrawal { .. }
                         | SmsContent::Reply(_)
                         | SmsContent::FromSp { .. }
                         | SmsContent::Approved(..)

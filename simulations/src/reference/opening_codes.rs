@@ -1,6 +1,6 @@
 //! Account opening with an SMS code (`docs/decisions/0902-subscriber-proof.md`).
 
-use mpss_domain::command::{OpenAccountByCode, OpeningCode};
+use mpss_domain::command::{OpenAccountByCode, SmsCode};
 use mpss_domain::{Command, Effect, LogTime, Outcome, Refusal, SmsContent};
 
 use super::Reference;
@@ -20,8 +20,8 @@ impl Reference {
         codes.unanswered.retain(|at| day_of(*at) == day_of(now));
         codes.wrong.retain(|at| day_of(*at) == day_of(now));
         match command.code {
-            OpeningCode::New(_) if codes.unanswered.len() >= DAILY_MAX => Err(Refusal::SmsLimitReached),
-            OpeningCode::New(code) => {
+            SmsCode::New(_) if codes.unanswered.len() >= DAILY_MAX => Err(Refusal::SmsLimitReached),
+            SmsCode::New(code) => {
                 let (code, until) = (code % 1_000_000, LogTime(now.0 + VALID_MS));
                 codes.unanswered.push(now);
                 codes.current = Some((code, until));
@@ -29,12 +29,12 @@ impl Reference {
                 self.effect(Effect::Sms { to: msisdn, language: command.opening.language, content });
                 Err(Refusal::SmsCodeNeeded)
             }
-            OpeningCode::Entered(_) if codes.wrong.len() >= DAILY_MAX => Err(Refusal::SmsCodesLocked),
-            OpeningCode::Entered(code) if codes.current.is_none_or(|(sent, until)| sent != code || until <= now) => {
+            SmsCode::Entered(_) if codes.wrong.len() >= DAILY_MAX => Err(Refusal::SmsCodesLocked),
+            SmsCode::Entered(code) if codes.current.is_none_or(|(sent, until)| sent != code || until <= now) => {
                 codes.wrong.push(now);
                 Err(Refusal::WrongCode)
             }
-            OpeningCode::Entered(_) => {
+            SmsCode::Entered(_) => {
                 let opened = self.open_account(&Command::OpenAccount(command.opening.clone()))?;
                 let codes = self.opening_codes.entry(msisdn).or_default();
                 codes.current = None;

@@ -145,6 +145,7 @@ impl Reference {
             | Command::SetDefaultAccount(_)
             | Command::RecordLineEvent(_)
             | Command::ClaimBalance(_)
+            | Command::Withdraw(_)
             | Command::ReportLoss(_)
             | Command::LiftLossReport(_)
             | Command::CheckIdentity(_)

@@ -6,9 +6,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::accounts::lines::{FormerOwner, Line};
-use crate::accounts::{
-    Account, AccountKind, AccountStatus, Subscriber, attempts, freeze_account, movement, opening_code,
-};
+use crate::accounts::{Account, AccountKind, AccountStatus, Subscriber, attempts, freeze_account, movement, sms_code};
 use crate::base::ids::{AccountId, Msisdn};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
@@ -185,7 +183,13 @@ fn end_ownership(state: &mut State, msisdn: Msisdn, sequence: u64) -> Option<(Su
         close(state, account);
         last_account = last_account.max(account);
     }
-    let owner = FormerOwner { until: state.now, customer: subscriber.customer_code, wallet, last_account };
+    let owner = FormerOwner {
+        until: state.now,
+        customer: subscriber.customer_code,
+        wallet,
+        card: subscriber.accounts[AccountKind::Bank as usize],
+        last_account,
+    };
     let line = line_mut(state, msisdn);
     line.former_owners.push(owner);
     (line.password_version, line.moved_password) = (subscriber.credential.session_version(), None);
@@ -193,9 +197,9 @@ fn end_ownership(state: &mut State, msisdn: Msisdn, sequence: u64) -> Option<(Su
     Some((subscriber, wallet))
 }
 
-/// Ends the opening code, the purchase confirmations and the waiting card binding of a number.
+/// Ends the SMS codes, the purchase confirmations and the waiting card binding of a number.
 pub(crate) fn expire_sms_codes(state: &mut State, msisdn: Msisdn) {
-    opening_code::remove_code(state, msisdn);
+    sms_code::revoke(state, msisdn);
     for payment in state.confirmations_of(msisdn).map(|row| row.payment).collect::<Vec<_>>() {
         reply::expire_confirmation(state, payment);
     }

@@ -3,7 +3,6 @@
 //! A number is reassigned after its line ends, so it identifies a person only for a time. Accounts and orders from
 //! before the last change of owner belong to a [`FormerOwner`].
 
-pub(crate) mod claim;
 pub(crate) mod events;
 mod queries;
 
@@ -44,6 +43,8 @@ pub struct FormerOwner {
     pub customer: CustomerCode,
     /// The stored-value account that holds the balance and receives late prizes and corrections.
     pub wallet: AccountId,
+    /// The owner's last bank account, to which the balance can be paid.
+    pub card: Option<AccountId>,
     /// The owner's newest account.
     last_account: AccountId,
 }

@@ -1,11 +1,10 @@
 //! Invariants of withdrawals.
 
-use crate::accounts::AccountStatus;
 use crate::accounts::withdrawal::WithdrawalStatus;
 use crate::rails::call::Subject;
 use crate::state::State;
 
-/// Checks that each refund is indexed, is of a closed wallet, and has one call, which is open exactly while it is paying.
+/// Checks that each withdrawal is indexed and has one call, which is open exactly while it is paying.
 pub(crate) fn check_withdrawals(state: &State) -> Result<(), String> {
     let tables = &state.accounts.withdrawals;
     for row in state.withdrawals() {
@@ -13,9 +12,8 @@ pub(crate) fn check_withdrawals(state: &State) -> Result<(), String> {
         if row.calls.len() != 1 || is_open != (row.status == WithdrawalStatus::Paying) {
             return Err(format!("{} is {:?} and has the calls {:?}", row.id, row.status, row.calls));
         }
-        let is_closed = state.account(row.wallet).is_some_and(|wallet| wallet.status == AccountStatus::Closed);
-        if !is_closed || tables.by_customer.get(&(row.customer, row.id)).is_none() {
-            return Err(format!("{} is not indexed, or its wallet is open", row.id));
+        if tables.by_customer.get(&(row.customer, row.id)).is_none() {
+            return Err(format!("{} is not indexed", row.id));
         }
     }
     if tables.by_customer.len() == tables.rows.len() {

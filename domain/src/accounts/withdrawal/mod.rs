@@ -1,21 +1,24 @@
-//! 销户退款, the withdrawal: the balance of a closed wallet is paid to the subscriber's bank card or phone bill
-//! (source §5.2). Like a prize, it is one credit call, which the rail engine resends until it has a result.
+//! 提现, withdrawal: a wallet's balance is paid to its owner (source §5.2). The subscriber's request, the closing of a
+//! wallet and a claim all use the rule in `payout.rs`, and differ in their [`WithdrawalProof`].
+//!
+//! Like a prize, a withdrawal to a bank card or phone bill is one credit call, which the rail engine resends until it
+//! has a result.
 //!
 //! | step | debit | credit | CDR |
 //! |---|---|---|---|
-//! | wallet closed | the wallet | `rail_returning` | 70 |
+//! | accepted | the wallet | `rail_returning` | 70 |
 //! | credit approved | `rail_returning` | `rail_clearing` | |
-//! | credit declined | `rail_returning` | the closed wallet | 91 |
+//! | credit declined | `rail_returning` | the wallet | 91 |
 //! | no result by the deadline | `rail_returning` | `suspense` | |
 //! | the provider's file lists the credit | `suspense` | `rail_clearing` | |
-//! | the provider's files do not list it | `suspense` | the closed wallet | 91 |
-//!
-//! Closing the wallet again starts another refund of returned money. Recharge cards and transfers must not become a
-//! way to bank money, so the policy limits a subscriber's refunds within [`LIMIT_PERIOD_MS`].
+//! | the provider's files do not list it | `suspense` | the wallet | 91 |
 
 pub(crate) mod check;
+pub(crate) mod claim;
 pub(crate) mod credit;
+pub(crate) mod payout;
 mod queries;
+pub(crate) mod request;
 
 use serde::{Deserialize, Serialize};
 
@@ -23,8 +26,20 @@ use crate::base::ids::{AccountId, CallId, CustomerCode, Msisdn, WithdrawalId};
 use crate::base::money::Money;
 use crate::base::table::Table;
 
-/// The period to which [`crate::accounts::policy::Policy::closing_refund_max`] applies, in ms.
+/// The period over which the limits on withdrawals are summed, in ms.
 pub const LIMIT_PERIOD_MS: u64 = 30 * 86_400_000;
+
+/// The evidence that the owner wants a withdrawal, which determines its limit.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum WithdrawalProof {
+    /// The payment password, when a wallet is closed. The policy's `closing_refund_max` limits the amount.
+    Password,
+    /// A verified person's password and an SMS code. The policy's `untraced_withdrawal_max` limits the part that came
+    /// from recharge cards and transfers.
+    StepUp,
+    /// Staff have identified the owner, and a checker has approved. There is no limit.
+    Checker,
+}
 
 /// Life cycle of a withdrawal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -35,7 +50,7 @@ pub enum WithdrawalStatus {
     Paid,
     /// The result was still unknown at the deadline; the provider's file decides.
     InDoubt,
-    /// Not credited; the money is in the closed wallet again. Final.
+    /// Not credited; the money is in the wallet again. Final.
     Returned,
 }
 
@@ -52,21 +67,25 @@ impl WithdrawalStatus {
     }
 }
 
-/// One attempt to pay the balance of a closed wallet to another account of its subscriber.
+/// One attempt to pay the balance of a wallet to another account of its subscriber.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Withdrawal {
     /// Withdrawal id; issued by the home province.
     pub id: WithdrawalId,
     /// The subscriber, who keeps this code when the number changes.
     pub customer: CustomerCode,
-    /// The subscriber's number at the time of closing.
+    /// The subscriber's number at the provider.
     pub msisdn: Msisdn,
-    /// The closed wallet.
+    /// The wallet.
     pub wallet: AccountId,
     /// The bank or communication account to credit.
     pub destination: AccountId,
     /// Amount in fen.
     pub amount: Money,
+    /// The evidence that the owner wants it.
+    pub proof: WithdrawalProof,
+    /// The part of the amount that counts against the limit of that proof, in fen.
+    pub counted: Money,
     /// Current status.
     pub status: WithdrawalStatus,
     /// Index of the log entry that started it.
@@ -83,9 +102,9 @@ pub(crate) struct Withdrawals {
 }
 
 impl Withdrawals {
-    /// Moves a refund from the customer code `old` to `new`.
+    /// Moves a withdrawal from the customer code `old` to `new`.
     pub(crate) fn reassign(&mut self, id: WithdrawalId, old: CustomerCode, new: CustomerCode) {
-        self.rows.get_mut(&id).expect("the caller has found the refund").customer = new;
+        self.rows.get_mut(&id).expect("the caller has found the withdrawal").customer = new;
         self.by_customer.remove(&(old, id));
         self.by_customer.insert((new, id), ());
     }

@@ -18,22 +18,22 @@ impl State {
         self.accounts.withdrawals.rows.iter().map(|(_, row)| row)
     }
 
-    /// Returns the retained withdrawals of a number's current subscriber, oldest first.
+    /// Returns the retained withdrawals of an account's owner, oldest first.
     #[must_use]
-    pub fn withdrawals_of(&self, msisdn: Msisdn) -> Vec<&Withdrawal> {
-        let Some(customer) = self.subscriber(msisdn).map(|row| row.customer_code) else { return Vec::new() };
+    pub fn withdrawals_of(&self, account: AccountId) -> Vec<&Withdrawal> {
+        let Some(customer) = self.customer_of(account) else { return Vec::new() };
         let keys = self.accounts.withdrawals.by_customer.iter_from((customer, WithdrawalId::from_bits(0)));
         let keys = keys.take_while(|((owner, _), ())| *owner == customer);
         keys.filter_map(|((_, id), ())| self.withdrawal(*id)).collect()
     }
 
-    /// Returns the account that a withdrawal of this subscriber would go to: an active bank account, else an active
-    /// communication account. An account that has returned a refund comes after one that has not, or did so earlier.
+    /// Returns the account that a closed wallet's balance would go to: an active bank account, else an active
+    /// communication account. An account that has returned a withdrawal comes after one that has not, or did so earlier.
     #[must_use]
     pub fn closing_refund_destination(&self, msisdn: Msisdn) -> Option<AccountId> {
-        let refunds = self.withdrawals_of(msisdn);
+        let withdrawals = self.withdrawals_of(self.select_account(msisdn, AccountSelector::Default)?.id);
         let last_return = |account: &AccountId| {
-            refunds.iter().rposition(|row| row.destination == *account && row.status == WithdrawalStatus::Returned)
+            withdrawals.iter().rposition(|row| row.destination == *account && row.status == WithdrawalStatus::Returned)
         };
         [AccountKind::Bank, AccountKind::Communication]
             .into_iter()

@@ -43,6 +43,8 @@ policy_section! {
         numbers_max: u8 = 10 => 1..=20,
         /// The days from the closing of a person's last account to the erasure of the name and the document number.
         retention_days: u16 = 1_827 => 1..=36_500,
+        /// The most money from recharge cards and transfers that a person withdraws within 30 days without a checker.
+        untraced_withdrawal_max: Money = Money::yuan(2_000),
         /// Limits on spending from the balance, summed over a person's numbers in the province.
         spending: SpendingPolicy = SpendingPolicy::default(),
         /// The expiry of ID documents.

@@ -124,8 +124,9 @@ pub(crate) fn issue_code(state: &mut State) -> CustomerCode {
 
 /// Gives a subscriber another customer code. The withdrawals follow, because their limit is summed by that code.
 pub(super) fn set_code(state: &mut State, msisdn: Msisdn, code: CustomerCode) {
-    let refunds = state.withdrawals_of(msisdn).into_iter();
-    let own = refunds.filter(|row| state.account(row.wallet).is_some_and(|wallet| wallet.msisdn == msisdn));
+    let any_account = state.subscriber(msisdn).and_then(|row| row.accounts.into_iter().flatten().next());
+    let withdrawals = any_account.into_iter().flat_map(|account| state.withdrawals_of(account));
+    let own = withdrawals.filter(|row| state.account(row.wallet).is_some_and(|wallet| wallet.msisdn == msisdn));
     let own: Vec<WithdrawalId> = own.map(|row| row.id).collect();
     let subscriber = state.accounts.subscribers.get_mut(&msisdn).expect("the caller has found the subscriber");
     let old = std::mem::replace(&mut subscriber.customer_code, code);

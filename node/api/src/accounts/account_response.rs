@@ -47,9 +47,9 @@ pub(crate) fn account_response(
 
 /// Describes `account` as it is in `state`.
 pub(crate) fn current_account(state: &State, account: &Account, today: BusinessDay) -> AccountResponse {
-    let refund = state.withdrawals_of(account.msisdn).into_iter().rfind(|refund| refund.wallet == account.id);
+    let row = state.withdrawals_of(account.id).into_iter().rfind(|row| row.wallet == account.id);
     AccountResponse {
-        withdrawal: refund.map(|refund| withdrawal_info(state, refund, refund.status)),
+        withdrawal: row.map(|row| withdrawal_info(state, row, row.status)),
         ..account_response(account, state.limits_of(account), state.link(account.id).is_none(), today, state.index())
     }
 }

@@ -98,6 +98,10 @@ struct FormerOwnerInfo {
     /// The stored-value account that holds the owner's balance.
     #[schema(value_type = String, example = "A20260101120000000-44-00001")]
     account_id: AsString<AccountId>,
+    /// The owner's last bank account, to which a claim can be paid.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, example = "A20260101120000000-44-00002")]
+    bank_account_id: Option<AsString<AccountId>>,
 }
 
 /// The former owners of a number.
@@ -120,8 +124,11 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.query(&[])?;
     let msisdn = call.msisdn()?;
     let read = |state: &mpss_domain::State| {
-        let info =
-            |owner: &FormerOwner| FormerOwnerInfo { until: AsString(owner.until), account_id: AsString(owner.wallet) };
+        let info = |owner: &FormerOwner| FormerOwnerInfo {
+            until: AsString(owner.until),
+            account_id: AsString(owner.wallet),
+            bank_account_id: owner.card.map(AsString),
+        };
         FormerOwnersResponse {
             former_owners: state.former_owners(msisdn).iter().map(info).collect(),
             log_index: state.index(),
@@ -131,7 +138,7 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     Ok(response::found(&body))
 }
 
-/// A claim to a former owner's balance.
+/// A claim to a balance.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = ClaimBalance)]
@@ -139,26 +146,27 @@ struct ClaimRequest {
     /// Amount in yuan.
     #[schema(example = "20.00")]
     amount: String,
-    /// The id of a stored-value account of this province or, for a payout in cash, `agent:` and the agent's name.
+    /// The id of one of the owner's bank accounts. If the owner has left the number, also the id of a wallet of this
+    /// province or, for a payout in cash, `agent:` and the agent's name.
     #[schema(example = "agent:counter")]
     to: String,
 }
 
-/// Pay out the balance of a number's former owner (余额认领).
+/// Pay out a balance for its owner (余额认领).
 ///
 /// Check the claimant's identity against the operator's customer records first.
 #[utoipa::path(
     post, path = "/v1/accounts/{id}/claims", tag = "accounts", operation_id = "claim_balance",
-    params(("id" = String, Path, description = "The former owner's account", example = "A20260101120000000-44-00001")),
+    params(("id" = String, Path, description = "The wallet", example = "A20260101120000000-44-00001")),
     request_body = ClaimRequest,
-    responses((status = 200, description = "Approved and paid", body = OperationResult)),
+    responses((status = 200, description = "Approved, and paid or sent to the bank", body = OperationResult)),
 )]
 async fn claim(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, account): (_, AccountId) = (call.key()?, call.id()?);
     let input: ClaimRequest = call.json()?;
     let payee = match input.to.strip_prefix("agent:") {
         Some(agent) => ClaimPayee::Agent(staff::name("to", agent)?),
-        None => ClaimPayee::Wallet(field::id("to", &input.to)?),
+        None => ClaimPayee::Account(field::id("to", &input.to)?),
     };
     let command = Command::ClaimBalance(ClaimBalance { account, amount: amount("amount", &input.amount)?, payee });
     staff::submit(&api, call.request(key, &input), command, None).await

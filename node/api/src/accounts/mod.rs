@@ -8,7 +8,7 @@ use mpss_api_base::api_state::ApiState;
 use mpss_api_base::errors::{of_path, unexpected};
 use mpss_api_types::{
     AccountResponse, ChangeAccountRequest, CloseAccountRequest, FreezeAccountRequest, OpenAccountRequest,
-    SetDefaultAccountRequest, UnfreezeAccountRequest,
+    SetDefaultAccountRequest, UnfreezeAccountRequest, WithdrawRequest,
 };
 use mpss_core::home::{ChangeAccount, OpenAccount};
 use mpss_core::request_error::RequestError;
@@ -21,7 +21,7 @@ use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
 
 use self::account_response::{account_response, add_upp_balance, current_account};
-use self::withdrawals::started_refund;
+use self::withdrawals::started_withdrawal;
 
 pub(crate) mod account_response;
 pub(crate) mod lines;
@@ -42,6 +42,7 @@ pub(super) fn routes() -> Vec<Route> {
         route!(unfreeze, AccountUse).forward_by_id::<AccountId>(),
         route!(make_default, AccountUse).forward_by_id::<AccountId>(),
         route!(close, AccountUse),
+        route!(withdraw, AccountUse).forward_by_id::<AccountId>(),
     ]
 }
 
@@ -205,11 +206,34 @@ pub(crate) async fn make_default(State(api): State<ApiState>, call: ApiRequest) 
     account_changed(&api, StatusCode::OK, &reply.map_err(of_path)?).await
 }
 
+/// Withdraw from a wallet (提现).
+///
+/// Pays a verified subscriber's money to the bound card, also from a closed wallet and after the number is ported out.
+/// The first request sends a code to the number and gets `sms_code_needed`. Send it again within ten minutes, with
+/// `sms_code` and a new idempotency key. The account's `withdrawal` reports the progress.
+#[utoipa::path(
+    post, path = "/v1/accounts/{id}/withdrawals", tag = "accounts", operation_id = "withdraw_balance",
+    params(("id" = String, Path, description = "The wallet", example = "A20260101120000000-44-00001")),
+    request_body = WithdrawRequest<'_>,
+    responses((status = 200, description = "Debited; the bank's credit is in progress", body = AccountResponse)),
+)]
+async fn withdraw(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let key = call.key()?;
+    let account: AccountId = call.id()?;
+    let input: WithdrawRequest<'_> = call.json()?;
+    let money = amount("amount", input.amount.as_str())?;
+    let password = field::password("payment_password", input.payment_password.reveal())?;
+    let code = input.sms_code.as_ref().map(|code| field::sms_code("sms_code", code.reveal())).transpose()?;
+    api.admit(call.source(), account.bits())?;
+    let reply = api.home.withdraw(call.request(key, &(&input, code)), account, money, password, code).await;
+    account_changed(&api, StatusCode::OK, &reply.map_err(of_path)?).await
+}
+
 /// Close an account (销户).
 ///
 /// Refused while orders are open. A balance up to the policy's `closing_refund_max` is paid to the subscriber's bank
 /// account or, without one, to the phone bill; `withdrawal` reports the progress. Money that returns to a closed
-/// account is paid out by closing it again.
+/// account is paid out by closing it again. Withdraw a larger balance first.
 #[utoipa::path(
     post, path = "/v1/accounts/{id}/close", tag = "accounts", operation_id = "close_account",
     params(("id" = String, Path, description = "The account", example = "A20260101120000000-44-00001")),
@@ -240,7 +264,7 @@ pub(crate) async fn account_changed(api: &ApiState, status: StatusCode, reply: &
     let (is_held_here, withdrawal) = match view.account.kind {
         AccountKind::StoredValue => {
             let read = |state: &mpss_domain::State| {
-                (state.link(view.account.id).is_none(), started_refund(state, &view.account, reply.index))
+                (state.link(view.account.id).is_none(), started_withdrawal(state, &view.account, reply.index))
             };
             let cached = api.context.replica.read_at(reply.index, read).await;
             // The change is applied. If this replica cannot read it in time, the caller must retry.

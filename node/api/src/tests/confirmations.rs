@@ -11,6 +11,7 @@ fn code_in(state: &State) -> Option<String> {
             content:
                 SmsContent::ConfirmPurchase { code, .. }
                 | SmsContent::ConfirmOpening { code, .. }
+                | SmsContent::ConfirmWithdrawal { code, .. }
                 | SmsContent::ConfirmStepUp { code, .. }
                 | SmsContent::ConfirmTransfer { code, .. },
             ..

@@ -128,7 +128,7 @@ impl Home {
         params: OpenAccount,
         code: Option<u32>,
     ) -> Result<Reply, RequestError> {
-        let code = code.map_or_else(|| command::OpeningCode::New(self.six_digits()), command::OpeningCode::Entered);
+        let code = code.map_or_else(|| command::SmsCode::New(self.six_digits()), command::SmsCode::Entered);
         Box::pin(self.open(request, params, Some(code))).await
     }
 
@@ -154,7 +154,7 @@ impl Home {
             daily_limit: None,
             funding: None,
         };
-        let code = command::OpeningCode::New(self.six_digits());
+        let code = command::SmsCode::New(self.six_digits());
         let command = Command::OpenAccountByCode(Box::new(command::OpenAccountByCode { opening, code }));
         match self.propose(request, command).await {
             Ok(_) | Err(RequestError::Refused { refusal: Refusal::SmsCodeNeeded, .. }) => Ok(()),
@@ -166,7 +166,7 @@ impl Home {
         &self,
         request: CallerRequest,
         params: OpenAccount,
-        code: Option<command::OpeningCode>,
+        code: Option<command::SmsCode>,
     ) -> Result<Reply, RequestError> {
         let OpenAccount { msisdn, kind, tier, language, password, per_payment_limit, daily_limit } = params;
         self.home_of(msisdn)?;
@@ -175,7 +175,7 @@ impl Home {
             return Err(RequestError::weak_password("payment_password"));
         }
         let verifier = self.context.password_verifier.verifier(msisdn, &password, &*self.context.env.random);
-        let is_guess = matches!(code, Some(command::OpeningCode::Entered(_)));
+        let is_guess = matches!(code, Some(command::SmsCode::Entered(_)));
         let (kind, funding, withheld) = match self.funding_of(msisdn, kind).await {
             Ok(funding) => (kind, funding, None),
             // Only the phone's holder may learn what the ISMP or the UPP knows about the number. The state machine
@@ -290,6 +290,23 @@ impl Home {
         password: PaymentPassword,
     ) -> Result<Reply, RequestError> {
         let build = |check| Command::SetDefaultAccount(command::SetDefaultAccount { account, password_check: check });
+        propose_verified(&self.context, &request, Owner::Account(account), password, build).await
+    }
+
+    /// Withdraws `amount` fen from a wallet to its owner's bound card. Without `code`, sends one to the owner.
+    ///
+    /// # Errors
+    /// [`Refusal::SmsCodeNeeded`] once a code is sent; [`RequestError`] if the request is refused or cannot be committed.
+    pub async fn withdraw(
+        &self,
+        request: CallerRequest,
+        account: AccountId,
+        amount: Money,
+        password: PaymentPassword,
+        code: Option<u32>,
+    ) -> Result<Reply, RequestError> {
+        let code = code.map_or_else(|| command::SmsCode::New(self.six_digits()), command::SmsCode::Entered);
+        let build = |password_check| Command::Withdraw(command::Withdraw { account, amount, password_check, code });
         propose_verified(&self.context, &request, Owner::Account(account), password, build).await
     }
 

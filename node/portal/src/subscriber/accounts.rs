@@ -3,7 +3,7 @@
 use askama::Template;
 use mpss_api::ApiProblem;
 use mpss_api_types::compliance::automatic_limits::{self, AutomaticLimitResponse};
-use mpss_api_types::{AccountResponse, ChangeAccountRequest, SubscriberResponse, endpoints};
+use mpss_api_types::{AccountResponse, ChangeAccountRequest, SubscriberResponse, WithdrawRequest, endpoints};
 use mpss_domain::Msisdn;
 
 use crate::corporate::staff::coverage;
@@ -19,6 +19,10 @@ struct Accounts {
     /// The account whose form was submitted. That form is shown expanded, with its error.
     about: String,
     form: &'static str,
+    /// The amount of the submitted withdrawal.
+    amount: String,
+    /// Whether the code for that withdrawal has been sent.
+    is_code_sent: bool,
     /// Whether wallets can move to the UPP.
     has_upp: bool,
     /// The notice that a company pays the phone bill, if one does.
@@ -35,6 +39,7 @@ enum Change {
     Unfreeze,
     MakeDefault,
     Migrate,
+    Withdraw,
     Close,
 }
 
@@ -46,6 +51,7 @@ impl Change {
             Self::Unfreeze => "unfreeze",
             Self::MakeDefault => "make-default",
             Self::Migrate => "migration",
+            Self::Withdraw => "withdraw",
             Self::Close => "close",
         }
     }
@@ -74,8 +80,10 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
 async fn render(request: &PageRequest, msisdn: Msisdn, problem: Option<(&ApiProblem, Change)>) -> PageResult {
     let SubscriberResponse { accounts, default_kind, .. } =
         request.or_error_page(subscriber_of(request, msisdn).await)?;
-    let (mut p, status) =
-        request.layout_with_error(request.t("账户", "Accounts"), "/accounts", problem.map(|(problem, _)| problem));
+    let failure = problem.map(|(problem, _)| problem).filter(|problem| problem.code != "sms_code_needed");
+    let is_code_sent = problem.is_some() && (failure.is_none() || request.form.non_empty("sms_code").is_some());
+    let amount = request.form.get("amount").to_owned();
+    let (mut p, status) = request.layout_with_error(request.t("账户", "Accounts"), "/accounts", failure);
     if let Some(error) = p.error.as_mut().filter(|error| error.code == "closing_refund_too_large") {
         let limit = request.portal.context.replica.read(|state| state.policy().closing_refund_max);
         let limit = yuan(&limit.to_string());
@@ -91,7 +99,10 @@ async fn render(request: &PageRequest, msisdn: Msisdn, problem: Option<(&ApiProb
         // The accounts show the limit that applies, so they remain useful without its explanation.
         automatic = request.api().call(automatic_limits::of_subscriber(&msisdn.to_string())).await.ok();
     }
-    Ok(request.render(status, &Accounts { p, accounts, default_kind, about, form, has_upp, coverage, automatic }))
+    Ok(request.render(
+        status,
+        &Accounts { p, accounts, default_kind, about, form, amount, is_code_sent, has_upp, coverage, automatic },
+    ))
 }
 
 pub(super) async fn set_limits(request: PageRequest) -> PageResult {
@@ -112,6 +123,10 @@ pub(super) async fn make_default(request: PageRequest) -> PageResult {
 
 pub(super) async fn migrate(request: PageRequest) -> PageResult {
     change(request, Change::Migrate).await
+}
+
+pub(super) async fn withdraw(request: PageRequest) -> PageResult {
+    change(request, Change::Withdraw).await
 }
 
 pub(super) async fn close(request: PageRequest) -> PageResult {
@@ -148,6 +163,14 @@ async fn call_api(request: &PageRequest, msisdn: Msisdn, change: Change) -> Resu
         Change::Unfreeze => endpoints::unfreeze_account(account, password),
         Change::MakeDefault => endpoints::set_default_account(account, password),
         Change::Migrate => endpoints::migrate_wallet(account, password),
+        Change::Withdraw => {
+            let body = WithdrawRequest {
+                amount: form.get("amount").into(),
+                payment_password: password.into(),
+                sms_code: form.non_empty("sms_code").map(Into::into),
+            };
+            endpoints::withdraw_balance(account, &body)
+        }
         Change::Close => endpoints::close_account(account, password),
     };
     request.api().call(call.with_key(request.idempotency_key(&msisdn.to_string())?)).await

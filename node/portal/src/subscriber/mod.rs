@@ -61,6 +61,7 @@ pub(crate) fn pages() -> Pages {
         ("/accounts/{id}/unfreeze", post(accounts::unfreeze), POST),
         ("/accounts/{id}/make-default", post(accounts::make_default), POST),
         ("/accounts/{id}/migration", post(accounts::migrate), POST),
+        ("/accounts/{id}/withdraw", post(accounts::withdraw), POST),
         ("/accounts/{id}/close", post(accounts::close), POST),
         ("/monthly-bill", get(monthly_bill::show), GET),
         ("/password", get(password::show).post(password::change), BOTH),

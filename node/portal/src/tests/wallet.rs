@@ -202,7 +202,7 @@ async fn default_account_is_chosen_and_the_monthly_bill_shows_the_closing_refund
     assert_eq!(closed.location, "/accounts", "{}", closed.text);
     assert!(browser.get("/accounts").await.text.contains("Being paid"));
     let bill = browser.get("/monthly-bill").await.text;
-    for part in ["Opening balance", "+¥0.37", "Account closure payout", "No transactions in this month."] {
+    for part in ["Opening balance", "+¥0.37", "Withdrawal", "No transactions in this month."] {
         assert!(bill.contains(part), "{part}: {bill}");
     }
     browser.get("/monthly-bill?month=soon").await.assert_error(400, "invalid_time");

@@ -248,6 +248,10 @@ advice! {
         "Check the refund on your statement, and contact customer service if the amount is wrong."
         "与客户核对退款金额和到账账户；订单页列出了还能退多少。"
         "Confirm the amount and the account with the customer. The order page shows what can still be refunded.";
+    REFUND_WAITS "refunds" ("有新的销售款或补足资金后，退款将自动完成。", "The refund is paid as soon as new sales or a payment cover it."),
+        "退款已登记，到账后会有短信通知。" "The refund is recorded. An SMS tells you when it is paid."
+        "如用户急需退款，请联系财务复核。"
+        "If the customer cannot wait, ask finance to decide the request.";
     REFUND_AGAIN "refunds" ("请联系平台客服核查这笔退款。", "Ask customer service to look into the refund."),
         "请联系客服核查这笔退款。" "Ask customer service to look into the refund."
         "两省的记录可能不一致：创建退款工单并升级到二线。"

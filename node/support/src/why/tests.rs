@@ -49,7 +49,7 @@ const OF_OTHER_OPERATIONS: &[&str] = &[
      ticket_used not_shipped already_shipped upp_order_mismatch upp_order_not_found upp_order_not_paid
      upp_refund_mismatch award_mismatch not_a_bet already_awarded pool_too_small award_not_found wrong_award_status
      order_awarded",
-    "sp_funds_insufficient reversal_held refund_rejected",
+    "sp_funds_insufficient reversal_held refund_rejected withdrawal_limit_exceeded",
     // The accounting of payer accounts.
     "settled_by_collection payer_statement_not_found",
     // SPs and their products.

@@ -297,7 +297,7 @@ fn chinese(reason: &str) -> &str {
         "reversal" => "冲正",
         "refund" => "退款",
         "top_up" => "充值",
-        "pay_out" => "销户退余额",
+        "pay_out" => "余额提现",
         "transfer" => "转账",
         "transfer_returned" => "转账退回",
         "call" => "通道确认",

@@ -1,0 +1,42 @@
+//! Tracks the share of a wallet that came from recharge cards, transfers and the UPP. A recharge card is anonymous, and
+//! a transfer can pass its value on, so a subscriber withdraws only a limited amount of this share without a checker.
+
+use crate::accounts::{Account, UntracedShare};
+use crate::base::ids::AccountId;
+use crate::base::money::Money;
+use crate::state::State;
+
+/// The effect of a movement on the untraced share.
+#[derive(Clone, Copy)]
+pub(super) enum UntracedFlow {
+    /// Untraced money arrives.
+    Received,
+    /// Untraced money leaves first and returns first, so that a purchase and its refund launder nothing.
+    SpentOrReturned,
+    /// Other money arrives, or leaves first.
+    Traced,
+}
+
+impl UntracedFlow {
+    /// Updates the share of a wallet whose balance, including holds, went from `before` to `after`.
+    pub(super) fn apply(self, state: &mut State, wallet: AccountId, before: Money, after: Money) {
+        let rows = &mut state.accounts.untraced;
+        if matches!(self, Self::Received) {
+            rows.get_or_insert_with(wallet, UntracedShare::default).present += after - before;
+        }
+        let Some(row) = rows.get_mut(&wallet) else { return };
+        let leaving = match self {
+            Self::SpentOrReturned => (before - after).clamp(-row.spent, row.present),
+            Self::Received | Self::Traced => (row.present - after).max(Money::ZERO),
+        };
+        row.present -= leaving;
+        row.spent += leaving;
+        state.entry.digest.feed(&(wallet, *row));
+    }
+}
+
+/// Returns the untraced part of a withdrawal of `amount`, in fen.
+pub(super) fn part_of(state: &State, wallet: &Account, amount: Money) -> Money {
+    let present = state.accounts.untraced.get(&wallet.id).map_or(Money::ZERO, |row| row.present);
+    (amount - (wallet.available - present)).clamp(Money::ZERO, amount)
+}

@@ -1,0 +1,94 @@
+//! Claims (余额认领): withdrawals for an owner who has left the number or exceeds a limit. Staff check the identity,
+//! under maker-checker approval.
+
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+use crate::accounting::events as accounting;
+use crate::accounts::Account;
+use crate::accounts::movement::{Movement, OpenOrders, Step};
+use crate::accounts::withdrawal::WithdrawalProof;
+use crate::accounts::withdrawal::payout::{self, Destination};
+use crate::accounts::{AccountKind, movement};
+use crate::base::ids::AccountId;
+use crate::base::money::Money;
+use crate::base::refusal::Refusal;
+use crate::controls::MovementKind;
+use crate::controls::step::{MovementRequest, Party};
+use crate::ledger::LedgerAccount;
+use crate::number_plan::home_check;
+use crate::sms::notify;
+use crate::sms::templates::SmsContent;
+use crate::staff::case::{Case, StaffCommand};
+use crate::staff::{Actor, CallerType, Name, Permission};
+use crate::state::State;
+use crate::state::journal::PostingReason;
+use crate::state::outcome::Outcome;
+
+/// The destination of a claimed balance.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ClaimPayee {
+    /// A bank account of the same customer or, if the owner has left the number, a wallet of this province.
+    Account(AccountId),
+    /// The agent who pays the claimant in cash.
+    Agent(Name),
+}
+
+/// Pays out money from a wallet for its owner. Runs in the wallet's province.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct ClaimBalance {
+    /// The wallet.
+    pub account: AccountId,
+    /// Amount in fen.
+    pub amount: Money,
+    /// The destination.
+    pub payee: ClaimPayee,
+}
+
+impl StaffCommand for ClaimBalance {
+    fn case(&self, state: &State) -> Case {
+        let (affected, to) = match self.payee {
+            ClaimPayee::Account(payee) => (payee, payee.to_string()),
+            ClaimPayee::Agent(agent) => (self.account, format!("agent:{agent}")),
+        };
+        Case::new(Permission::BalanceClaim, self.account)
+            .customer(state.account(affected).map(|account| account.msisdn))
+            .after(json!({ "amount": self.amount.to_string(), "to": to }))
+    }
+}
+
+/// Pays a claim to a bank card, into a wallet or, up to the cash share, in cash.
+///
+/// # Errors
+/// In this order: amount; the accounts; [`Refusal::AccountNotClaimable`]; [`Refusal::AccountKindUnsupported`] or
+/// [`Refusal::AgentUnknown`]; those of [`payout::check`].
+pub(crate) fn claim_balance(state: &mut State, command: &ClaimBalance) -> Result<Outcome, Refusal> {
+    command.amount.check_request()?;
+    let wallet = state.account(command.account).ok_or(Refusal::AccountNotFound)?;
+    let destination = destination_of(state, wallet, command.payee)?;
+    payout::check(state, wallet, destination, command.amount, WithdrawalProof::Checker)?.execute(state);
+    Ok(Outcome::Done)
+}
+
+fn destination_of(state: &State, wallet: &Account, payee: ClaimPayee) -> Result<Destination, Refusal> {
+    // Two employees must not be able to send a subscriber's money anywhere but to that subscriber's own card.
+    let has_left =
+        state.former_owner_of(wallet.id).is_some() || home_check::check_home_is_here(state, wallet.msisdn).is_err();
+    match payee {
+        ClaimPayee::Account(id) => match state.account(id).ok_or(Refusal::AccountNotFound)?.kind {
+            AccountKind::Bank if state.customer_of(id) == state.customer_of(wallet.id) => {
+                state.link(id).map(|_| Destination::External(id)).ok_or(Refusal::NoBankAccount)
+            }
+            AccountKind::StoredValue if has_left && id != wallet.id => Ok(Destination::Wallet(id)),
+            AccountKind::Communication => Err(Refusal::AccountKindUnsupported),
+            AccountKind::Bank | AccountKind::StoredValue => Err(Refusal::AccountNotClaimable),
+        },
+        ClaimPayee::Agent(_) if !has_left => Err(Refusal::AccountNotClaimable),
+        ClaimPayee::Agent(agent) => {
+            let channel = state.principal_of(Actor::Token(agent), state.now).and_then(|principal| principal.channel);
+            (channel == Some(CallerType::Agent))
+                .then(|| Destination::Agent(agent.to_string()))
+                .ok_or(Refusal::AgentUnknown)
+        }
+    }
+}

@@ -1,0 +1,155 @@
+//! The one rule by which a balance leaves a wallet for its owner.
+
+use crate::accounting::events as accounting;
+use crate::accounts::movement::{self, Movement, OpenOrders, Step};
+use crate::accounts::withdrawal::{LIMIT_PERIOD_MS, Withdrawal, WithdrawalProof, WithdrawalStatus, credit};
+use crate::accounts::{Account, untraced};
+use crate::base::ids::{AccountId, IssuedId, Msisdn, WithdrawalId};
+use crate::base::money::Money;
+use crate::base::refusal::Refusal;
+use crate::compliance::blocklist;
+use crate::controls::step::{MovementRequest, Party};
+use crate::controls::{MovementKind, Permit};
+use crate::ledger::LedgerAccount;
+use crate::rails::call::{CallStep, Subject};
+use crate::rails::calls;
+use crate::sms::notify;
+use crate::sms::templates::SmsContent;
+use crate::state::State;
+use crate::state::journal::PostingReason;
+
+/// The destination of a balance. The caller has established that it is the owner's.
+#[derive(Clone)]
+pub(crate) enum Destination {
+    /// A bank card or a phone bill.
+    External(AccountId),
+    /// Another wallet of this province.
+    Wallet(AccountId),
+    /// Cash from the agent with this name.
+    Agent(String),
+}
+
+/// A payout that has passed all checks.
+pub(crate) struct Payout {
+    permit: Permit,
+    wallet: AccountId,
+    msisdn: Msisdn,
+    destination: Destination,
+    amount: Money,
+    proof: WithdrawalProof,
+    counted: Money,
+}
+
+/// Checks a payout of `amount` fen, which is positive.
+///
+/// # Errors
+/// The controls of its kind; then [`Refusal::BalanceNotCash`] at an agent, or [`Refusal::ClosingRefundTooLarge`] or
+/// [`Refusal::WithdrawalLimitExceeded`] for an external account.
+pub(crate) fn check(
+    state: &State,
+    wallet: &Account,
+    destination: Destination,
+    amount: Money,
+    proof: WithdrawalProof,
+) -> Result<Payout, Refusal> {
+    let (kind, payee) = match destination {
+        Destination::External(id) => (MovementKind::Withdrawal, Party::of_account(state, id)),
+        Destination::Wallet(id) if proof == WithdrawalProof::Checker => {
+            (MovementKind::Claim, Party::of_account(state, id))
+        }
+        Destination::Wallet(_) | Destination::Agent(_) => (MovementKind::CounterPayout, Party::Other),
+    };
+    let permit = MovementRequest { kind, payer: Party::Account(wallet), payee, amount }.check(state)?;
+    let counted = match destination {
+        Destination::External(_) => check_limit(state, wallet, amount, proof)?,
+        Destination::Agent(_) if amount > state.payable_in_cash(wallet) => return Err(Refusal::BalanceNotCash),
+        Destination::Wallet(_) | Destination::Agent(_) => Money::ZERO,
+    };
+    Ok(Payout { permit, wallet: wallet.id, msisdn: wallet.msisdn, destination, amount, proof, counted })
+}
+
+/// Checks the limit of `proof`, which all numbers of a person share, and returns the amount that counts against it.
+fn check_limit(state: &State, wallet: &Account, amount: Money, proof: WithdrawalProof) -> Result<Money, Refusal> {
+    let (counted, limit, refusal) = match proof {
+        WithdrawalProof::Password => (amount, state.policy.closing_refund_max, Refusal::ClosingRefundTooLarge),
+        WithdrawalProof::StepUp => (
+            untraced::part_of(state, wallet, amount),
+            state.compliance.policy.persons.untraced_withdrawal_max,
+            Refusal::WithdrawalLimitExceeded,
+        ),
+        WithdrawalProof::Checker => return Ok(Money::ZERO),
+    };
+    let recent = state.withdrawals_of(wallet.id).into_iter().filter(|row| {
+        row.proof == proof
+            && row.status != WithdrawalStatus::Returned
+            && state.now < row.id.issued_at().plus_ms(LIMIT_PERIOD_MS)
+    });
+    let used: Money = recent.map(|row| row.counted).sum();
+    if counted.is_positive() && used + counted > limit { Err(refusal) } else { Ok(counted) }
+}
+
+impl Payout {
+    /// Debits the wallet, and credits the destination or queues the call that does.
+    pub(crate) fn execute(&self, state: &mut State) {
+        let &Self { wallet, msisdn, amount, .. } = self;
+        match self.destination {
+            Destination::External(destination) => self.start_credit(state, destination),
+            Destination::Wallet(destination) => {
+                let owner = state.account(destination).expect("an account is never removed").msisdn;
+                self.debit(state, LedgerAccount::Wallet(destination), Some(owner));
+                let balance =
+                    movement::credit_from_wallet(state, destination, amount, PostingReason::PayOut(wallet), msisdn);
+                notify::notify(state, owner, SmsContent::ToppedUp { amount, balance });
+            }
+            Destination::Agent(ref agent) => {
+                self.debit(state, LedgerAccount::AgentCash, None);
+                movement::record_payout_agent(state, wallet, agent);
+                accounting::cash_paid(state, wallet, msisdn, amount, agent);
+            }
+        }
+    }
+
+    fn debit(&self, state: &mut State, against: LedgerAccount, counterparty: Option<Msisdn>) {
+        let &Self { permit, wallet, amount, .. } = self;
+        let reason = PostingReason::PayOut(wallet);
+        let debit = Movement {
+            permit,
+            step: Step::PayOut,
+            amount,
+            reason,
+            against,
+            counterparty,
+            open_orders: OpenOrders::Same,
+        };
+        movement::move_money(state, wallet, debit);
+    }
+
+    fn start_credit(&self, state: &mut State, destination: AccountId) {
+        let &Self { permit, wallet, amount, proof, counted, .. } = self;
+        let customer = state.customer_of(wallet).expect("a wallet has an owner");
+        let msisdn = state.account(destination).expect("an account is never removed").msisdn;
+        let rail = state.link(destination).expect("an external account has a funding source").source.rail();
+        let id: WithdrawalId = state.ids.issue(state.now, state.province);
+        let status = WithdrawalStatus::Paying;
+        let row = Withdrawal {
+            id,
+            customer,
+            msisdn,
+            wallet,
+            destination,
+            amount,
+            proof,
+            counted,
+            status,
+            index: state.index,
+            calls: Vec::new(),
+        };
+        state.accounts.withdrawals.rows.insert(id, row);
+        state.accounts.withdrawals.by_customer.insert((customer, id), ());
+        self.debit(state, LedgerAccount::RailReturning(rail), None);
+        let call = calls::add_call(state, permit, rail, CallStep::Credit, Subject::Withdrawal(id), amount, None);
+        accounting::withdrawal_started(state, id, self.msisdn, call);
+        blocklist::hooks::alert_account(state, destination);
+        credit::set_status(state, id, status);
+    }
+}
