@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! line alice terminated sequence=1          also new_owner, new_sim, and new_number with to=18900000002
-//! claim alice amount=10.00 to=bob           or agent=counter
+//! claim alice amount=10.00 to=bob           or agent=counter; from a former owner's last wallet, unless `exactly`
 //! withdraw-balance alice amount=10.00       has the code 111111 sent; `code=111111` enters it
 //! ```
 
@@ -30,7 +30,11 @@ impl Runner {
                 None => ClaimPayee::Account(self.account(step.need("to")?)?),
             };
             let named = self.account(step.name(0)?)?;
-            let account = self.state.former_owner_of(named).map_or(named, |owner| owner.wallet);
+            let account = self
+                .state
+                .former_owner_of(named)
+                .filter(|_| !step.names.contains(&"exactly"))
+                .map_or(named, |owner| owner.wallet);
             return Ok(Command::ClaimBalance(ClaimBalance { account, amount: step.money("amount")?, payee }));
         }
         let event = match step.name(1)? {

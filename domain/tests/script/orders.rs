@@ -149,7 +149,7 @@ impl Runner {
                 }
                 "because" => {
                     let declined = order.timeline.iter().find_map(|entry| match entry.event {
-                        OrderEvent::Declined(refusal) => Some(refusal.code()),
+                        OrderEvent::Declined(refusal) | OrderEvent::RefundDeclined(_, refusal) => Some(refusal.code()),
                         _ => None,
                     });
                     same(key, declined.unwrap_or("not declined"), value)?;

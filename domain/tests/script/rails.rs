@@ -172,6 +172,14 @@ impl Runner {
         })
     }
 
+    /// Records the provider's approval of a call that has no name in a script.
+    pub(super) fn approve_call(&mut self, call: mpss_domain::CallId) -> Result<(), String> {
+        let results = vec![CallReport { call, result: CallResult::Approved { reference: String::new() } }];
+        let applied =
+            self.apply(mpss_domain::CommandEnvelope::internal(Command::RecordCalls(command::RecordCalls { results })));
+        self.collect_events(&applied.journal)
+    }
+
     pub(super) fn subject(&self, name: &str) -> Result<Subject, String> {
         if name.contains(':') {
             return self.corporate_subject(name);
