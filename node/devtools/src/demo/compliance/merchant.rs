@@ -13,7 +13,7 @@ use crate::demo::payout_account::{BANK, number_of};
 use crate::demo::subscribers::PASSWORD;
 use crate::launcher::Cluster;
 
-const NAME: &str = "岭南茶行";
+pub(super) const NAME: &str = "岭南茶行";
 const TILL: &str = "岭南茶行 收银机";
 /// The price of tea, in fen. Eight units reach both the threshold of step-up authentication and the cap of tier Ⅰ.
 pub(super) const TEA_PRICE: i64 = 12_500;
@@ -23,7 +23,7 @@ const IN_STORE_PRICE: i64 = 80_000;
 
 /// The story's merchant.
 pub(super) struct Merchant {
-    sp: String,
+    pub(super) sp: String,
     /// The id of the product at [`TEA_PRICE`].
     pub(super) tea: String,
     /// The id of the product at [`IN_STORE_PRICE`].

@@ -20,6 +20,7 @@ use crate::command_line::Failure;
 use crate::launcher::Cluster;
 use crate::launcher::poll::try_until;
 
+mod controls;
 mod merchant;
 mod payers;
 mod regulator;
@@ -126,7 +127,7 @@ impl Story<'_, '_> {
 
         Box::pin(self.adopt_policy()).await?;
         Box::pin(self.step_up(buyer)).await?;
-        Box::pin(self.verify_person(payers.len())).await?;
+        let verified = Box::pin(self.verify_person(payers.len())).await?;
         Box::pin(self.structure([first, second], collector)).await?;
         Box::pin(self.handle_case(first, collector)).await?;
         Box::pin(self.backtest()).await?;
@@ -134,6 +135,8 @@ impl Story<'_, '_> {
         Box::pin(self.supervise_merchant(shopper)).await?;
         Box::pin(self.disclose(shopper)).await?;
         if ending == Ending::NextMonth {
+            Box::pin(self.withdraw(&verified)).await?;
+            Box::pin(self.hold_refund(shopper)).await?;
             Box::pin(self.limit_automatically(shopper)).await?;
             Box::pin(self.report_month()).await?;
         }
@@ -199,15 +202,20 @@ impl Story<'_, '_> {
 
     /// Sends an order or a transfer that must await its confirmation. Returns the response and the code from the SMS.
     async fn request_code(&self, payer: &Payer, request: Request) -> Result<(Response, String), Failure> {
-        let codes = || {
-            let inbox = self.cluster.sms().messages_to(&payer.msisdn).concat();
-            let digits = |after: &str| after.chars().take_while(char::is_ascii_digit).collect::<String>();
-            inbox.split("回复Y").skip(1).map(digits).collect::<Vec<_>>()
-        };
-        let earlier = codes().len();
+        let earlier = self.codes(payer, "回复Y").len();
         let response = self.send(request, json!({ "/status": "awaiting_confirmation" })).await?;
-        let read = async || codes().into_iter().nth(earlier).ok_or("it has not arrived");
-        let code = try_until("the SMS with the code", SMS_TIMEOUT, read).await.map_err(Failure::check)?;
-        Ok((response, code))
+        Ok((response, self.wait_for_code(payer, "回复Y", earlier).await?))
+    }
+
+    /// Returns the codes that follow `label` in a subscriber's SMS, oldest first.
+    fn codes(&self, payer: &Payer, label: &str) -> Vec<String> {
+        let inbox = self.cluster.sms().messages_to(&payer.msisdn).concat();
+        inbox.split(label).skip(1).map(|after| after.chars().take_while(char::is_ascii_digit).collect()).collect()
+    }
+
+    /// Waits for the code that follows `earlier` others with this label.
+    async fn wait_for_code(&self, payer: &Payer, label: &str, earlier: usize) -> Result<String, Failure> {
+        let read = async || self.codes(payer, label).into_iter().nth(earlier).ok_or("it has not arrived");
+        try_until("the SMS with the code", SMS_TIMEOUT, read).await.map_err(Failure::check)
     }
 }

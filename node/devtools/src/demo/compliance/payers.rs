@@ -45,7 +45,7 @@ fn verification(payer: &Payer, session: &str, name: &str) -> Request {
 
 impl Story<'_, '_> {
     /// Waits until the merchant has delivered an order.
-    async fn wait_for_delivery(&self, order: &str) -> Result<(), Failure> {
+    pub(super) async fn wait_for_delivery(&self, order: &str) -> Result<(), Failure> {
         self.send(endpoints::order(order).wait(10).cast(), json!({ "/status": "delivered" })).await.map(drop)
     }
 
@@ -67,8 +67,8 @@ impl Story<'_, '_> {
         Ok(())
     }
 
-    /// A person opens the story's numbers `index` and `index + 1`, and reaches the cap of tier Ⅰ.
-    pub(super) async fn verify_person(&mut self, index: usize) -> Result<(), Failure> {
+    /// A person opens the story's numbers `index` and `index + 1`, and reaches the cap of tier Ⅰ. Returns the first.
+    pub(super) async fn verify_person(&mut self, index: usize) -> Result<Payer, Failure> {
         let first = Box::pin(open_wallet(self.office, index, PERSON, 80_000)).await?;
         let second = Box::pin(open_wallet(self.office, index + 1, PERSON, 80_000)).await?;
         let numbers = [first.msisdn.as_str(), second.msisdn.as_str()];
@@ -102,7 +102,7 @@ impl Story<'_, '_> {
         self.send(status(), json!({ "/tier": "basic" })).await?;
         Box::pin(self.buy_tea(&first, 1)).await?;
         (self.report)(&first.actor, "earns tier II by three sources, and buys again", Some(-TEA_PRICE));
-        Ok(())
+        Ok(first)
     }
 
     /// Each suspect sends `payee` three amounts just below the threshold, and gets a risk case.
@@ -134,7 +134,8 @@ impl Story<'_, '_> {
         let case = text(&list.body["cases"][0]["case_id"]);
         self.office.send(risk::measure(case, "freeze", "涉嫌化整为零，核查期间冻结")).await?;
         (self.report)(OFFICER, &format!("freezes the accounts of {} from the case", suspect.actor), None);
-        self.refuse(&suspect.actor, "tries 普洱茶", order(suspect, &self.merchant.tea, 1), "account_frozen").await?;
+        self.refuse(&suspect.actor, "tries 普洱茶", order(suspect, &self.merchant.tea, 1), "transaction_not_allowed")
+            .await?;
 
         let entry = AddBlocklistEntryRequest {
             msisdn: Some(payee.msisdn.clone()),
