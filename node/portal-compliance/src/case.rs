@@ -27,10 +27,10 @@ type Action = (&'static str, [&'static str; 2], [&'static str; 2]);
 const MEASURES: [Action; 6] = [
     (
         "freeze",
-        ["冻结账户", "立即冻结该客户的全部账户。客户会收到不含原因的短信；解冻须经复核。"],
+        ["冻结账户", "立即冻结该客户的全部账户，含今后开立的账户。不通知客户；解冻须经复核。"],
         [
             "Freeze accounts",
-            "Freezes all accounts of the customer at once. The customer gets an SMS without the reason. Unfreezing needs a checker.",
+            "Freezes all accounts of the customer at once, including later ones. The customer is not told. Unfreezing needs a checker.",
         ],
     ),
     (

@@ -90,6 +90,7 @@ fn published_operations_still_exist() {
         "get /v1/top-ups/{id}",
         "post /v1/accounts/{id}/freeze",
         "post /v1/accounts/{id}/unfreeze",
+        "post /v1/accounts/{id}/withdrawals",
         "post /v1/accounts/{id}/close",
         "get /v1/accounts/{id}/statement",
         "post /v1/sps",

@@ -70,7 +70,7 @@ async fn report(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult 
 
 /// Freeze all accounts of a risk case's subject.
 ///
-/// The subscriber gets the usual SMS, which gives no reason. Neither the subscriber nor the bank can lift this freeze.
+/// Adds a blocklist entry that covers the customer's former, present and future accounts. No SMS is sent.
 #[utoipa::path(
     post, path = "/v1/risk-cases/{id}/freeze", tag = "compliance", operation_id = "freeze_risk_subject",
     params(("id" = String, Path, description = "The risk case", example = "K20260101120000000-44-00001")),

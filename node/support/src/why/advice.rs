@@ -79,8 +79,8 @@ advice! {
     UNFREEZE "frozen-account" DO_NOT_DELIVER,
         "本人冻结的，请凭支付密码解冻；银行冻结的，请联系银行；挂失或其他情况请联系客服。"
         "If you froze it, unfreeze it with the payment password. If the bank froze it, contact the bank; otherwise contact customer service."
-        "在用户页查看由谁冻结。解除挂失须先核验身份；银行的冻结只能由银行解除，合规冻结只能由合规专员解除。"
-        "See on the subscriber page who froze it. Lifting a loss report needs an identity check; only the bank lifts its own freeze, and only compliance officers lift theirs.";
+        "在用户页查看由谁冻结。解除挂失须先核验身份；银行的冻结只能由银行解除。"
+        "See on the subscriber page who froze it. Lifting a loss report needs an identity check; only the bank lifts its own freeze.";
     PER_PAYMENT_LIMIT "limits" DO_NOT_DELIVER,
         "请减少数量、调高单笔限额，或改用其他账户付款。"
         "Buy fewer units, raise the per-payment limit, or pay from another account."

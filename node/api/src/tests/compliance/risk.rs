@@ -69,7 +69,10 @@ async fn case_is_raised_once_hidden_from_its_subject_and_leads_to_a_freeze_and_a
     assert_eq!(read(&api, &work_order).await["actions"], json!(["note", "attach", "assign"]));
 
     api.post_as(OFFICER, &format!("{path}/freeze"), "freeze", json!({"reason": "source of funds"})).await.is(200);
-    assert_eq!(api.get(&format!("/v1/accounts/{account}")).await.json()["status"], "frozen");
+    let (account, debit) = (account.to_string().parse().unwrap(), mpss_domain::compliance::blocklist::Flow::Debit);
+    assert!(
+        api.node.context.replica.read(|state| state.account_block(account, debit).is_some_and(|entry| entry.is_freeze))
+    );
     let report = json!({"receipt_number": "STR-42", "reason": "filed for 440106199003077318"});
     let pending = api.post_as(OFFICER, &format!("{path}/report"), "report", report).await.is(202).json();
     let reason = api.node.context.replica.read(|state| state.approval_requests().last().unwrap().reason.clone());

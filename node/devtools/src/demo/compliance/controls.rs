@@ -1,9 +1,9 @@
 //! The steps about money that leaves: a subscriber's withdrawal, and a merchant's held refund.
 
 use mpss_api_types::compliance::blocklist::{self, AddBlocklistEntryRequest};
-use mpss_api_types::{BankBindRequest, WithdrawRequest, endpoints, yuan};
+use mpss_api_types::{BankBindRequest, Request, WithdrawRequest, endpoints, yuan};
 use mpss_core::staff::built_in::SP_USER;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::merchant::{NAME, TEA_PRICE};
 use super::{FINANCE, OFFICER, Payer, Story, order, with_token};
@@ -65,14 +65,12 @@ impl Story<'_, '_> {
         (self.report)(OFFICER, &format!("lists {NAME} for debits, with a checker"), None);
 
         let refund = endpoints::refund_order(id, &yuan(TEA_PRICE), "顾客退货").cast();
-        self.send(with_token(refund, SP_USER.token), json!({ "/refund/status": "held" })).await?;
+        self.send(with_token(refund, SP_USER.token), json!({ "/status": "held" })).await?;
         (self.report)(NAME, "refunds an order on its own: the refund is held", None);
 
-        let select = |body: &Value| {
-            rows(&body["approvals"]).iter().find(|row| row["permission"] == "order.refund_advance").cloned()
-        };
-        let pending = self.office.wait_for("the held refund", "/v1/approvals", select).await?;
-        self.office.approve(&pending).await?;
+        let requests = self.office.send(with_token(Request::get("/v1/approvals"), "dev-finance")).await?;
+        let pending = rows(&requests.body).iter().find(|row| row["permission"] == "order.refund_advance");
+        self.office.approve(pending.ok_or_else(|| Failure::check("the held refund has no approval request"))?).await?;
         self.send(endpoints::order(id).cast(), json!({ "/status": "refunded" })).await?;
         (self.report)(FINANCE, "approves the held refund: paid", Some(TEA_PRICE));
         Ok(())
