@@ -184,20 +184,11 @@ fn decide(state: &mut State, file: u32, bill: &PhoneBill) -> BillStatus {
         let payer = coverage.payer;
         let by_rule = split::covered_by_rule(&coverage.rule, bill, state.uncoverable_charges(bill.period, bill.number));
         let wanted: Money = by_rule.into_iter().sum();
-        let company = state.payer(payer).expect("a coverage has a payer account").customer;
-        permit = MovementRequest {
-            kind: MovementKind::BillCoverage,
-            payer: Party::Company(company),
-            payee: Party::Other,
-            amount: wanted,
+        let limit = if state.is_covering(payer) { BillLimit::Funds } else { BillLimit::Paused };
+        let granted = split::granted(bill.number, wanted, funds::headroom(state, payer, bill.period));
+        if granted.is_positive() {
+            decision.funding = funds::reserve(state, payer, bill.period, granted);
         }
-        .check(state)
-        .ok();
-        let limit = if permit.is_some() && state.is_covering(payer) { BillLimit::Funds } else { BillLimit::Paused };
-        if wanted.is_positive() && limit != BillLimit::Paused {
-            decision.funding = funds::reserve(state, payer, bill.period, wanted);
-        }
-        let granted = decision.funding.total();
         decision.payer = Some(payer);
         decision.status = if granted.is_positive() { BillStatus::Crediting } else { BillStatus::NothingToCredit };
         decision.covered = split::limited_to(by_rule, granted);

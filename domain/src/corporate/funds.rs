@@ -33,17 +33,23 @@ pub(crate) fn notify_contact(state: &mut State, id: PayerId, amount: Money, even
     notify::notify_number(state, contact, SmsContent::Payer(Box::new(sms)));
 }
 
-/// Reserves as much of `wanted` for a bill of `period` as the monthly limit and the funds allow: bonuses first, then
-/// prepaid money, then credit. Reserves nothing while coverage is paused.
-pub(crate) fn reserve(state: &mut State, payer: PayerId, period: Month, wanted: Money) -> Funding {
-    if !state.is_covering(payer) || !wanted.is_positive() {
-        return Funding::default();
+/// Returns the most that the monthly limit and the funds allow for a bill of `period`; zero while coverage is paused.
+pub(crate) fn headroom(state: &mut State, payer: PayerId, period: Month) -> Money {
+    if !state.is_covering(payer) {
+        return Money::ZERO;
     }
     // The timer of an expired bonus may not have fired yet.
     expire_bonuses(state, payer, state.now);
+    let row = state.payer(payer).expect("it is covering");
+    state.available_funds(row).total().min(row.monthly_limit - row.used_in(period)).max(Money::ZERO)
+}
+
+/// Reserves `amount`, which is within the [`headroom`], for a bill of `period`: bonuses first, then prepaid money, then
+/// credit.
+pub(crate) fn reserve(state: &mut State, payer: PayerId, period: Month, amount: Money) -> Funding {
     let available = state.available_funds(state.payer(payer).expect("it is covering"));
     change_payer(state, payer, |row| {
-        let mut rest = wanted.min(row.monthly_limit - row.used_in(period)).max(Money::ZERO);
+        let mut rest = amount;
         let bonus = take(&mut rest, available.bonus);
         let prepaid = take(&mut rest, available.prepaid);
         let funding = Funding { bonus, prepaid, credit: take(&mut rest, available.credit) };

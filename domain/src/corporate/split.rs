@@ -4,6 +4,7 @@
 //! what its payer account grants. Expiring credit therefore pays the member's part first. Each reduction is taken from
 //! the last items.
 
+use crate::base::billed_number::BilledNumber;
 use crate::base::money::Money;
 use crate::corporate::bills::PhoneBill;
 use crate::corporate::coverages::{CoverageRule, FeeItem, ItemAmounts};
@@ -44,6 +45,15 @@ pub fn covered_by_rule(rule: &CoverageRule, bill: &PhoneBill, uncoverable: Money
         }
     };
     limited_to(covered, bill.payable())
+}
+
+/// Returns the part of `wanted` that a payer account pays if it can pay at most `most`. A corporate product is covered
+/// wholly or not at all (必须全额代付).
+pub(crate) fn granted(number: BilledNumber, wanted: Money, most: Money) -> Money {
+    match number {
+        BilledNumber::Product(_) if most < wanted => Money::ZERO,
+        _ => wanted.min(most),
+    }
 }
 
 /// Returns `amounts` reduced to a sum of at most `limit` fen, which must not be negative. Earlier items are kept first.

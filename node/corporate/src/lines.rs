@@ -27,7 +27,8 @@ struct LineChangeRequest {
     /// The number before the change.
     #[schema(example = "18912345678")]
     msisdn: String,
-    /// `new_owner` (过户), `new_number` (改号), `family_plan` (加入家庭套餐) or `pay_for_product` (为集团产品付费).
+    /// `termination` (预约销户), `new_owner` (过户), `new_number` (改号), `family_plan` (加入家庭套餐) or
+    /// `pay_for_product` (为集团产品付费).
     #[schema(example = "new_owner")]
     change: String,
     /// The corporate product that the number is to pay for; only for that change.
@@ -54,7 +55,7 @@ fn awaits_coverage(state: &ProvinceState, msisdn: Msisdn) -> bool {
     })
 }
 
-/// Ask whether a line may change (过户, 改号, 加入家庭套餐).
+/// Ask whether a line may change (预约销户, 过户, 改号, 加入家庭套餐).
 ///
 /// A number that a company pays for is rejected with `covered_by_corporate`, and a product that a company pays for with
 /// `covered_by_handset`. A number whose coverage awaits a checker cannot join a family plan either. The request changes
@@ -67,7 +68,13 @@ fn awaits_coverage(state: &ProvinceState, msisdn: Msisdn) -> bool {
 async fn check(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (_, input) = (call.key()?, call.json::<LineChangeRequest>()?);
     let msisdn = field::msisdn("msisdn", &input.msisdn)?;
-    let changes = [("new_owner", false), ("new_number", false), ("family_plan", false), ("pay_for_product", true)];
+    let changes = [
+        ("termination", false),
+        ("new_owner", false),
+        ("new_number", false),
+        ("family_plan", false),
+        ("pay_for_product", true),
+    ];
     let is_for_product = field::choice("change", &input.change, &changes)?;
     let product =
         input.product_number.as_deref().map(|text| field::id::<ProductNumber>("product_number", text)).transpose()?;

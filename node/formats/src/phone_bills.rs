@@ -1,7 +1,8 @@
 //! Reader for billing's monthly file of phone bills: `msisdn,period,item,fen,expiring_credit_fen`.
 //!
-//! The lines of one number and period form a *bill*, and need not be adjacent. A bill is decided only once, so it must
-//! be complete: if one of its lines is invalid, the others are held back, and a corrected file can decide it.
+//! The lines of one number and period form a *bill*, and need not be adjacent. A rule applies to the whole bill, so it
+//! must be complete: if one of its lines is invalid, the others are held back. A line without a readable number may
+//! belong to any bill, so it makes the file invalid.
 //!
 //! The expiring credit belongs to the bill and is never summed. A file may repeat it on every line of the bill, or give
 //! it on some lines and leave the others empty or 0.
@@ -27,7 +28,7 @@ const COLUMNS: [&str; 5] = ["msisdn", "period", "item", "fen", "expiring_credit_
 /// The reason why a line is rejected. It never quotes the line.
 #[derive(Debug, PartialEq, Eq)]
 pub struct LineFault {
-    /// The column; empty for the line as a whole.
+    /// The column.
     pub field: &'static str,
     /// A stable code.
     pub code: &'static str,
@@ -39,8 +40,6 @@ const fn fault(field: &'static str, code: &'static str, detail: &'static str) ->
     LineFault { field, code, detail }
 }
 
-static UNREADABLE: LineFault = fault("", "unreadable", "a line is UTF-8 and has one field for each column");
-static NUMBER: LineFault = fault("msisdn", "invalid_msisdn", "a mobile number, or a product number of 8 to 18 digits");
 static PERIOD: LineFault = fault("period", "invalid_time", "a month such as 2026-11 or 202611");
 static PERIOD_NOT_ENDED: LineFault = fault("period", "period_not_ended", "send the bill after its month has ended");
 static PERIOD_TOO_OLD: LineFault = fault("period", "period_too_old", "only the last three months are accepted");
@@ -53,12 +52,12 @@ static CREDIT_DIFFERS: LineFault =
     fault("expiring_credit_fen", "conflicting_fields", "empty, 0, or the same amount as on the bill's earlier lines");
 
 /// A line of a bill file, with the fields that are valid.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct BillLine {
     /// Line number; the header is line 1.
     pub line: u32,
     /// The billed number.
-    pub number: Option<BilledNumber>,
+    pub number: BilledNumber,
     /// The billed month.
     pub period: Option<Month>,
     /// The fee item.
@@ -93,7 +92,7 @@ struct Bills {
 impl Bills {
     /// Validates a line and adds it to its bill.
     fn add(&mut self, line: &BillLine, credit: &str, current: Month) -> Result<(), &'static LineFault> {
-        let (number, period) = (line.number.ok_or(&NUMBER)?, line.period.ok_or(&PERIOD)?);
+        let (number, period) = (line.number, line.period.ok_or(&PERIOD)?);
         if !is_period_open(period, current) {
             return Err(if period < current { &PERIOD_TOO_OLD } else { &PERIOD_NOT_ENDED });
         }
@@ -119,42 +118,39 @@ fn amount(text: &str) -> Option<Money> {
     text.parse().ok().map(Money::fen).filter(|amount| (Money::ZERO..=FEE_MAX).contains(amount))
 }
 
-fn fields_of(row: Row<'_>) -> BillLine {
-    BillLine {
+fn fields_of(row: Row<'_>) -> Result<BillLine, Fault> {
+    let invalid = |_| Fault::new(row.line(), "msisdn", "a mobile number, or a product number of 8 to 18 digits");
+    Ok(BillLine {
         line: row.line() as u32,
-        number: row.get("msisdn").trim().parse().ok(),
+        number: row.get("msisdn").trim().parse().map_err(invalid)?,
         period: row.get("period").trim().parse().ok(),
         item: FeeItem::from_name(row.get("item").trim()),
         fee: amount(row.get("fen").trim()),
-        ..BillLine::default()
-    }
-}
-
-/// Returns the first billed number in a line that cannot be split into its columns.
-fn number_in(line: &[u8]) -> Option<BilledNumber> {
-    line.split(|byte| !byte.is_ascii_digit()).find_map(|digits| std::str::from_utf8(digits).ok()?.parse().ok())
+        fault: None,
+        is_held_back: false,
+    })
 }
 
 /// Reads a file whose SHA-256 is `sha256`. The month `uploaded_in` determines the periods that are accepted.
 ///
 /// # Errors
-/// [`ReadError::Incomplete`] if the header lacks a column, or the file or a line is too long.
+/// [`ReadError::Incomplete`] if the header lacks a column, the file or a line is too long, or a line cannot be split
+/// into its columns or has no valid number.
 pub fn read(file: &[u8], sha256: [u8; 32], uploaded_in: Month) -> Result<PhoneBillFile, ReadError> {
     let (mut lines, mut bills) = (Vec::new(), Bills::default());
-    let mut raw_lines = file.split(|byte| *byte == b'\n').zip(1_u64..);
+    let mut unreadable = None;
     let limits = FileLimits { file_bytes_max: BYTES_MAX, ..FileLimits::default() };
-    csv::read(file, &COLUMNS, limits, |row| match row {
-        _ if lines.len() > LINES_MAX => {}
-        Ok(row) => {
-            let line = fields_of(row);
+    csv::read(file, &COLUMNS, limits, |row| match row.and_then(|row| Ok((row, fields_of(row)?))) {
+        _ if lines.len() > LINES_MAX || unreadable.is_some() => {}
+        Ok((row, line)) => {
             let fault = bills.add(&line, row.get("expiring_credit_fen").trim(), uploaded_in).err();
             lines.push(BillLine { fault, ..line });
         }
-        Err(Fault { line, .. }) => {
-            let number = raw_lines.find(|(_, at)| *at == line).and_then(|(raw, _)| number_in(raw));
-            lines.push(BillLine { line: line as u32, number, fault: Some(&UNREADABLE), ..BillLine::default() });
-        }
+        Err(fault) => unreadable = Some(fault),
     })?;
+    if let Some(fault) = unreadable {
+        return Err(fault.into());
+    }
     if let Some(extra) = lines.get(LINES_MAX) {
         let reason = format!("the file has more than {LINES_MAX} lines; split it between two numbers");
         return Err(Fault::new(extra.line.into(), "", reason).into());
@@ -162,14 +158,13 @@ pub fn read(file: &[u8], sha256: [u8; 32], uploaded_in: Month) -> Result<PhoneBi
 
     // A line without a readable period may belong to any bill of its number.
     let rejected = || lines.iter().filter(|line| line.fault.is_some());
-    let incomplete: BTreeSet<_> = rejected().filter_map(|line| Some((line.number?, line.period))).collect();
+    let incomplete: BTreeSet<_> = rejected().map(|line| (line.number, line.period)).collect();
     let rejected = rejected().count() as u32;
     let is_incomplete = |number: BilledNumber, period: Option<Month>| {
         incomplete.contains(&(number, period)) || incomplete.contains(&(number, None))
     };
     for line in &mut lines {
-        line.is_held_back =
-            line.fault.is_none() && line.number.is_some_and(|number| is_incomplete(number, line.period));
+        line.is_held_back = line.fault.is_none() && is_incomplete(line.number, line.period);
     }
     let mut bills = bills.all;
     bills.retain(|bill| !is_incomplete(bill.number, Some(bill.period)));
@@ -224,7 +219,6 @@ mod tests {
     #[test]
     fn invalid_line_holds_back_only_the_bills_that_it_may_belong_to() {
         for (line, fault, bills) in [
-            ("189,2026-10,voice,1,", &NUMBER, 3),
             ("18900000001,2026-11,voice,1,", &PERIOD_NOT_ENDED, 3),
             ("18900000001,2026-07,voice,1,", &PERIOD_TOO_OLD, 3),
             ("18900000001,2026-10,sms,1,", &ITEM, 2),
@@ -235,13 +229,21 @@ mod tests {
             ("18900000001,2026-10,voice,1,x", &CREDIT, 2),
             ("18900000001,2026-10,voice,1,6", &CREDIT_DIFFERS, 2),
             ("18900000001,October,voice,1,", &PERIOD, 1),
-            ("18900000001,2026-10,voice,1", &UNREADABLE, 1),
         ] {
             let before = "18900000001,2026-10,monthly,9,5\n\n18900000002,2026-10,monthly,9,";
             let file = read_in_november(&format!("{HEADER}\n{before}\n{line}\n18900000001,2026-09,data,9,\n")).unwrap();
             assert_eq!((file.lines[2].line, file.lines[2].fault), (5, Some(fault)), "{line}");
             let summary = file.summary;
             assert_eq!((summary.rejected, summary.bills, summary.held_back), (1, bills, 3 - bills), "{line}");
+        }
+    }
+
+    #[test]
+    fn line_without_a_readable_number_makes_the_file_invalid() {
+        // The first eight digits of a mobile number look like the number of a product.
+        for line in ["189220", "18922000", "18922000202,2026-10,voice,12", "189,2026-10,voice,1240,"] {
+            let error = read_in_november(&format!("{HEADER}\n18922000202,2026-10,monthly,5900,\n{line}")).unwrap_err();
+            assert!(matches!(error, ReadError::Incomplete(fault) if fault.line == 3), "{line}");
         }
     }
 

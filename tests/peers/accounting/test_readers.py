@@ -39,7 +39,7 @@ def generate_corporate_files(demo):
     demo.set_clock(D8)
     bills = io.StringIO()
     valid = [[member, period, "monthly", 5_900, 0], [PRODUCT_NUMBER, period, "monthly", 150_000, 0]]
-    csv.writer(bills).writerows([["msisdn", "period", "item", "fen", "expiring_credit_fen"], *valid, *([name] * 5 for name in HOSTILE)])
+    csv.writer(bills).writerows([["msisdn", "period", "item", "fen", "expiring_credit_fen"], *valid, *(["18980009002", *[name] * 4] for name in HOSTILE)])
     file = f"/v1/phone-bill-files/{province.request_ok('POST /v1/phone-bill-files', bills.getvalue().encode())['number']}"
     done = province.wait_for_status(file, "done")
     expect("credited bills and rejected lines", (done["credited"], done["lines_rejected"]), (len(valid), len(HOSTILE)))

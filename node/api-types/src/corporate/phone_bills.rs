@@ -115,7 +115,7 @@ pub struct PhoneBillLineResult {
     /// The invalid column of a rejected line.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub field: Option<String>,
-    /// The error of a rejected line: `unreadable`, `invalid_msisdn`, `invalid_time`, `period_not_ended`,
+    /// The error of a rejected line: `invalid_time`, `period_not_ended`,
     /// `period_too_old`, `invalid_choice`, `duplicate_item`, `invalid_amount` or `conflicting_fields`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub code: Option<String>,

@@ -91,7 +91,9 @@ pub(super) fn file_in<'a>(state: &'a mpss_domain::State, call: &ApiRequest) -> R
 /// leave it empty or 0 on the others.
 ///
 /// An invalid line is rejected and the other lines of its bill are held back, so that a corrected file can decide that
-/// bill. Each bill is decided once, after a checker has approved the file. The same contents again return the imported
+/// bill. A line without a readable number makes the whole file invalid.
+///
+/// Each bill is decided once, after a checker has approved the file. The same contents again return the imported
 /// file and replace any lost copy of it. The contents of a cancelled file are imported as a new file.
 #[utoipa::path(
     post, path = "/v1/phone-bill-files", tag = "corporate", operation_id = "upload_phone_bill_file",

@@ -57,10 +57,10 @@ struct Selection {
 impl Selection {
     /// Returns the result of a line, and the decision about its bill.
     fn result_of(&self, line: &BillLine) -> (&'static str, Option<&BillDecision>) {
-        let (Some(period), Some(number), None) = (line.period, line.number, line.fault) else {
+        let (Some(period), None) = (line.period, line.fault) else {
             return ("rejected", None);
         };
-        match self.state.bill_decision(period, number) {
+        match self.state.bill_decision(period, line.number) {
             _ if line.is_held_back => ("held_back", None),
             Some(decision) if decision.file == self.file => (decision.status.name(), Some(decision)),
             Some(decision) => ("already_decided", Some(decision)),
@@ -72,7 +72,7 @@ impl Selection {
 
     /// Returns the description of a line, unless the filter excludes it.
     fn describe(&self, line: &BillLine) -> Option<PhoneBillLineResult> {
-        if self.number.is_some() && line.number != self.number {
+        if self.number.is_some_and(|number| number != line.number) {
             return None;
         }
         let (result, decision) = self.result_of(line);
@@ -88,7 +88,7 @@ impl Selection {
         Some(PhoneBillLineResult {
             line: line.line,
             result: result.to_owned(),
-            msisdn_masked: line.number.map(|number| match number {
+            msisdn_masked: Some(match line.number {
                 BilledNumber::Mobile(msisdn) => msisdn.masked(),
                 BilledNumber::Product(product) => product.to_string(),
             }),
@@ -99,7 +99,7 @@ impl Selection {
             payer_id: own.and_then(|decision| decision.payer).map(|payer| payer.to_string()),
             limited_by: own.and_then(|decision| decision.limit).map(|limit| limit.name().to_owned()),
             decided_by_file: decision.map(|decision| decision.file).filter(|file| *file != self.file),
-            field: line.fault.map(|fault| fault.field.to_owned()).filter(|field| !field.is_empty()),
+            field: line.fault.map(|fault| fault.field.to_owned()),
             code: line.fault.map(|fault| fault.code.to_owned()),
             detail: line.fault.map(|fault| fault.detail).or(remedy).map(str::to_owned),
         })

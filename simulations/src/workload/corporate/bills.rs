@@ -47,7 +47,7 @@ impl CorporateWorkload {
         }
         csv.push_str(&lines_of(period, late));
         // Of these invalid lines, only the first belongs to a bill of the file.
-        let _ = writeln!(csv, "{held_back},{period},calls,100,\n12345,{period},monthly,100,");
+        let _ = writeln!(csv, "{held_back},{period},calls,100,\n02099999999,{period},monthly,1.00,");
         let _ = writeln!(csv, "{},{},monthly,100,", early[0].number, period.next());
 
         Box::pin(self.import_under_faults(csv)).await?;

@@ -151,7 +151,7 @@ async fn line_change_is_rejected_until_the_member_sends_tc() {
     };
     here.as_admin(cover(&here.ours, local(1))).await.is(200);
     ask("new_owner", 8).await.problem(401, "bad_signature");
-    for kind in ["new_owner", "new_number", "family_plan", "pay_for_product"] {
+    for kind in ["termination", "new_owner", "new_number", "family_plan", "pay_for_product"] {
         ask(kind, 9).await.problem(422, "covered_by_corporate");
     }
     let own = TestRequest::get(format!("/v1/subscribers/{}/coverage", local(1)));

@@ -133,7 +133,7 @@ async fn bill_with_an_invalid_line_is_decided_by_the_corrected_file() {
             format!("{},{month},data,2700,2000", local(0)),
             format!("{},{month},voice,{voice},", local(1)),
             format!("{},{month},monthly,100,", local(2)),
-            format!("=1+1,{month},monthly,100,"),
+            format!("{},{month},=1+1,100,", local(3)),
         ];
         format!("{HEADER}\n{}\n", lines.join("\n"))
     };
@@ -147,7 +147,7 @@ async fn bill_with_an_invalid_line_is_decided_by_the_corrected_file() {
         "4 credited 0.00",
         "5 rejected fen invalid_amount",
         "6 not_covered 0.00",
-        "7 rejected msisdn invalid_msisdn",
+        "7 rejected item invalid_choice",
     ];
     assert_eq!(results(api, "/1/results", "line result covered field code").await, expected);
 
@@ -188,6 +188,7 @@ async fn file_without_a_valid_bill_is_rejected_with_its_first_error() {
         ("msisdn,period,item,fen\n".to_owned(), "1 expiring_credit_fen"),
         (format!("{HEADER}\n{},{current},monthly,100,\n", local(0)), "2 period"),
         (format!("{HEADER}\n{},{},monthly,100,\n", local(0), current.minus(4)), "2 period"),
+        (format!("{HEADER}\n{},{},monthly,100,\n189220,,,,\n", local(0), current.minus(1)), "3 msisdn"),
     ] {
         let problem = send(api, &csv).await.is(422).json();
         assert_eq!(fields(&problem, "code line column"), format!("phone_bill_file_invalid {position}"));

@@ -26,9 +26,7 @@ const RESULTS: [(&str, Tone, &str, &str); 12] = [
 ];
 
 /// The remedy in Chinese for each error of a line. The API gives it in English.
-const REMEDIES: [(&str, &str); 9] = [
-    ("unreadable", "须为 UTF-8 编码，且字段数与表头一致"),
-    ("invalid_msisdn", "须为手机号码，或 8 至 18 位的集团产品号码"),
+const REMEDIES: [(&str, &str); 7] = [
     ("invalid_time", "须为月份，如 2026-11 或 202611"),
     ("period_not_ended", "该月尚未结束，请在月末之后上传"),
     ("period_too_old", "只受理最近三个月的账单"),
