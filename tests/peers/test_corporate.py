@@ -38,7 +38,7 @@ from support.secure_demo import PASSWORD, one_time_code
 BILLING_DAY, COLLECTION_DAY, RETRY_DAY, LAST_DAY = (datetime.date(2026, 12, day) for day in (2, 5, 6, 7))
 # The number of a company's members, and the sum in fen that it covers of their bills (corporate pay 4.2).
 MEMBERS, COVERED = 988, 7_740_980
-IN_BEIJING, IN_FAMILY_PLAN, PAYS_FOR_PRODUCT = "13300100001", "18929000001", "18929000002"
+IN_BEIJING = "13300100001"
 # A line of a file, with the column and the code of its error.
 Planted = collections.namedtuple("Planted", "text field code")
 
@@ -101,7 +101,7 @@ def answered(site):
 def unanswered(site):
     """The company whose first debit the bank executes without an answer. Its members are enrolled."""
     company = Company(site, "白云制药有限公司", "91440101MA59000022", "440100067890", "lei", 18922_200_000)
-    expect("the accepted lines", company.send_members(map(company.member_line, company.members(MEMBERS)))[1]["accepted"], MEMBERS)
+    company.enrol(company.members(MEMBERS))
     return company
 
 
@@ -109,21 +109,17 @@ def unanswered(site):
 
 
 @pytest.fixture(scope="module")
-def planted(site, answered, unanswered):
+def planted(answered, unanswered):
     """The twelve invalid lines of the member file, by line number."""
-    site.ismp.request_ok(f"PUT /simulator/ismp/lines/{IN_FAMILY_PLAN}/family-plan", None, {"is_member": True})
-    maker, checker = (user["MPSS_TOKEN"] for user in site.staff.reviewers)
-    product = {"name": "总部专线", "settlement_method": "handset", "handset_msisdn": PAYS_FOR_PRODUCT}
-    site.approved(f"PUT {answered.path}/products/02012345678", maker, product, checker=checker)
     payer, line = answered.payer, answered.member_line
     return {
         2: Planted(line("1892210"), "msisdn", "invalid_msisdn"),
         77: Planted(line(""), "msisdn", "missing_field"),
         150: Planted(line(answered.first_member), "msisdn", "duplicate_field"),
         251: Planted(line(IN_BEIJING), "msisdn", "member_elsewhere"),
-        252: Planted(line(IN_FAMILY_PLAN), "msisdn", "family_plan_number"),
-        400: Planted(line(PAYS_FOR_PRODUCT), "msisdn", "pays_for_others"),
-        501: Planted(line(unanswered.first_member), "msisdn", "covered_by_other_customer"),
+        252: Planted(f"18929000001,full,50.00,,{payer}", "amount", "conflicting_fields"),
+        400: Planted(f"18929000002,by_item,,,{payer}", "items", "missing_field"),
+        501: Planted(f"18929000010,by_item,,data;data,{payer}", "items", "duplicate_field"),
         640: Planted(f"18929000003,half,,,{payer}", "rule", "invalid_choice"),
         717: Planted(f"18929000004,fixed,,,{payer}", "amount", "missing_field"),
         808: Planted(f"18929000005,fixed,50.001,,{payer}", "amount", "invalid_amount"),
@@ -140,28 +136,28 @@ def member_lines(answered, planted):
 
 
 @pytest.fixture(scope="module")
-def enrolled(answered, member_lines):
+def invited(answered, member_lines):
     """The results and the counts of the first upload."""
     return answered.send_members(member_lines)
 
 
-def test_member_file_names_twelve_errors_and_changes_nothing_when_sent_again(site, answered, planted, member_lines, enrolled):
-    results, totals = enrolled
+def test_member_file_names_twelve_errors_and_changes_nothing_when_sent_again(site, answered, planted, member_lines, invited):
+    results, totals = invited
     errors = {line["line"]: (line.get("field"), line["refused"]) for line in results if "refused" in line}
     print(f"\nmember file of {len(member_lines)} lines: {totals}", *(f"  line {line}: {field}, {code}" for line, (field, code) in errors.items()), sep="\n")
     expect("the counts", totals, {"accepted": MEMBERS, "refused": 12, "retryable": 0})
     expect("the errors", errors, {number: (line.field, line.code) for number, line in planted.items()})
     expect("the accepted numbers", [line["msisdn"] for line in results if "refused" not in line], answered.members(MEMBERS))
 
-    expect("the second upload has the same results", answered.send_members(member_lines) == enrolled, True)
-    expect("the members of the payer account", answered.read(answered.payer_path)["members"], MEMBERS)
+    expect("the second upload has the same results", answered.send_members(member_lines) == invited, True)
+    expect("the members before any consent", answered.read(answered.payer_path)["members"], 0)
     # SMS are sent in order, so this one follows any that the second upload has caused.
     latest = "18929000008"
     answered.send_members([answered.member_line(latest)])
     until("the SMS to the latest member", TIMEOUT, lambda: site.inbox(latest))
     for number in answered.members(MEMBERS)[:: MEMBERS - 1]:
         texts = until(f"the SMS to {number}", TIMEOUT, lambda: site.inbox(number))
-        expect(f"the SMS to {number}: {texts}", [answered.name in text and "TC" in text for text in texts], [True])
+        expect(f"the SMS to {number}: {texts}", [answered.name in text and "JR" in text for text in texts], [True])
     print(f"sent again: the same results, and a member has one SMS: {texts[0]}")
 
 
@@ -169,8 +165,9 @@ def test_member_file_names_twelve_errors_and_changes_nothing_when_sent_again(sit
 
 
 @pytest.fixture(scope="module")
-def bills(site, answered, unanswered, enrolled):
+def bills(site, answered, unanswered, invited):
     """The path of the imported bill file. The ISMP is slow, so that the file stays in progress for a while."""
+    answered.enrol(answered.members(MEMBERS))
     site.start_day(BILLING_DAY)
     site.ismp.request_ok("PUT /simulator/ismp", None, {"latency_ms": 2_000})
     return site.import_bills(bill_file([answered, unanswered], MEMBERS))
@@ -247,8 +244,8 @@ def test_administrator_sees_the_totals_and_adds_a_member(site, browser, portal, 
     number, form = "18929000009", "main form:has([name=rule])"
     for choice in ("[name=rule][value=by_item]", "[name=items][value=monthly]", "[name=items][value=data]"):
         browser.press(choice)
-    browser.submit(form, msisdn=IN_FAMILY_PLAN, cap_data="15")
-    browser.expect_refusal("family_plan_number")
+    browser.submit(form, msisdn=IN_BEIJING, cap_data="15")
+    browser.expect_refusal("member_elsewhere")
     browser.screenshot("member-refused")
     browser.submit(form, msisdn=number)
     browser.one("[role=status]")
@@ -407,8 +404,8 @@ def test_administrator_prepays_and_downloads_the_statement(workdir, browser, por
 
 # --- A large file -------------------------------------------------------------------------------------------
 
-# The most lines of an administrator's member file.
-FILE_LINES_MAX = 10_000
+# The most lines of a staff user's member file.
+FILE_LINES_MAX = 1_000
 ACCOUNT_KINDS = {"virtual": "stored value", "communication": "phone bill"}
 PURCHASES_PER_SECOND, BUYERS, PURCHASES_BEFORE = 10, 8, 200
 # `due` is the scheduled start in seconds, and `ms` is counted from it, so that a stall shows in every purchase that it delays.
@@ -496,8 +493,7 @@ def test_large_bill_file_resumes_after_the_leader_is_killed_while_purchases_go_o
                 site.staff.open_account(number, kind, cash="500.00" if kind == "virtual" else None)
         started = time.monotonic()
         for first in range(0, count, FILE_LINES_MAX):
-            part = members[first : first + FILE_LINES_MAX]
-            expect("the counts", company.send_members(map(company.member_line, part))[1], {"accepted": len(part), "refused": 0, "retryable": 0})
+            company.enrol(members[first : first + FILE_LINES_MAX])
         print(f"\n{count} members enrolled in {time.monotonic() - started:.1f} s", flush=True)
         until("the SMS to the last member", 10 * TIMEOUT, lambda: site.inbox(members[-1]))
 

@@ -49,7 +49,7 @@ def admit_company(nation, contact, member):
     until("the bank confirms the mandate", TIMEOUT, lambda: nation.request_ok("GET", path)["status"] == "active")
     terms = {"name": "总部", "monthly_limit": "5000.00", "credit_line": "5000.00"}
     payer = nation.request_ok("POST", f"{path}/payer-accounts", terms)["payer_id"]
-    nation.request_ok("PUT", f"{path}/members/{member}", {"payer_id": payer, "rule": "full"})
+    nation.request_ok("PUT", f"{path}/members/{member}", {"payer_id": payer, "rule": "full", "consent": "signed"})
     return customer, payer
 
 

@@ -817,6 +817,9 @@ refusals! {
     /// Give the settlement method that applies after the coverage ends.
     SettlementMethodMissing = 13055 "settlement_method_missing" never "请指定取消代付后的结算方式"
         "Give the settlement method that applies after the coverage ends.";
+    /// No invitation with this code can be accepted now. Check the code, or ask the company.
+    CoverageInvitationInvalid = 13056 "coverage_invitation_invalid" never "邀请码有误或邀请当前无效，请核对或联系单位管理员"
+        "No invitation with this code can be accepted now. Check the code, or ask the company.";
 
     /// There is no such phone bill file.
     PhoneBillFileNotFound = 13071 "phone_bill_file_not_found" missing "话费账单文件不存在"

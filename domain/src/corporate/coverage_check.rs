@@ -3,8 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::base::billed_number::BilledNumber;
+use crate::base::ids::{CorporateId, Msisdn};
 use crate::base::month::Month;
 use crate::base::time::LogTime;
+use crate::corporate::coverage_writes;
 use crate::corporate::coverages::{CoverageRule, ENDED_RETENTION_MS, KEPT_MONTHS};
 use crate::corporate::payers::PayerStatus;
 use crate::state::State;
@@ -42,7 +44,8 @@ pub(crate) fn check_coverages(state: &State) -> Result<(), String> {
         products().filter_map(|product| Some((product.method().handset()?, product.number))).collect();
     let is_indexed = rows.counts.iter().eq(&counts)
         && rows.by_payer.len() == rows.current.len()
-        && rows.members.len() == members
+        && rows.members.len() == members + rows.invitations.len()
+        && rows.invitations_by_position.len() == rows.invitations.len()
         && rows.ended.len() == rows.ended_by_position.len()
         && rows.products_by_customer.iter().map(|(key, ())| key).eq(&by_customer)
         && rows.products_by_handset.iter().map(|(key, ())| key).eq(&by_handset);
@@ -68,12 +71,19 @@ pub(crate) fn prune_coverages_due(state: &State) -> Option<LogTime> {
     let changes = rows.changes.first().map(|(key, _)| end_of(key.0));
     let ended =
         rows.ended_by_position.first().and_then(|(position, customer)| rows.ended.get(&(*customer, !*position)));
-    [earlier, changes, ended.map(|ended| ended.at.plus_ms(ENDED_RETENTION_MS))].into_iter().flatten().min()
+    let invitation = oldest_invitation(state).map(|(_, expires_at)| expires_at);
+    [invitation, earlier, changes, ended.map(|ended| ended.at.plus_ms(ENDED_RETENTION_MS))].into_iter().flatten().min()
 }
 
-/// Removes up to `rows_max` each of past coverages, quota counters and ended coverages that are no longer needed.
+/// Removes up to `rows_max` each of the expired invitations, past coverages, quota counters and ended coverages.
 pub(crate) fn prune_coverages(state: &mut State, rows_max: usize) {
     let (now, month) = (state.now, Month::at(state.now));
+    for _ in 0..rows_max {
+        let Some(((msisdn, customer), _)) = oldest_invitation(state).filter(|(_, expiry)| *expiry <= now) else {
+            break;
+        };
+        coverage_writes::remove_invitation(state, customer, msisdn);
+    }
     let rows = &mut state.corporate.coverages;
     for _ in 0..rows_max {
         let Some((&key, _)) = rows.earlier.first().filter(|(key, _)| key.0 < month.minus(KEPT_MONTHS)) else { break };
@@ -95,4 +105,11 @@ pub(crate) fn prune_coverages(state: &mut State, rows_max: usize) {
             rows.opt_outs.remove(&(msisdn, customer));
         }
     }
+}
+
+/// Returns the key and the expiry of the oldest invitation.
+fn oldest_invitation(state: &State) -> Option<((Msisdn, CorporateId), LogTime)> {
+    let rows = &state.corporate.coverages;
+    let (_, key) = rows.invitations_by_position.first()?;
+    Some((*key, rows.invitations.get(key)?.expires_at))
 }

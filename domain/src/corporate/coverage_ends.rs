@@ -29,7 +29,8 @@ pub struct LeaveCoverage {
     pub msisdn: Msisdn,
 }
 
-/// Ends the sender's coverage, and bars the customer's administrator from adding the number for 90 days.
+/// Ends the sender's coverage or else declines the newest invitation, and bars the customer's administrator from
+/// inviting the number for 90 days.
 ///
 /// # Errors
 /// [`Refusal::LossReported`], because the phone alone authorizes this; [`Refusal::CoverageNotFound`].
@@ -39,6 +40,7 @@ pub(crate) fn leave_coverage(state: &mut State, &LeaveCoverage { msisdn }: &Leav
     }
     let number = BilledNumber::Mobile(msisdn);
     let customer = coverage_writes::end(state, number, EndReason::OptedOut)
+        .or_else(|| decline_invitation(state, msisdn))
         .or_else(|| leave_after_removal(state, number))
         .ok_or(Refusal::CoverageNotFound)?;
     for month in coverage_writes::kept_months(state) {
@@ -54,8 +56,17 @@ pub(crate) fn leave_coverage(state: &mut State, &LeaveCoverage { msisdn }: &Leav
     Ok(Outcome::Done)
 }
 
+/// Removes the newest invitation of a number, and returns its customer.
+fn decline_invitation(state: &mut State, msisdn: Msisdn) -> Option<CorporateId> {
+    let valid = state.coverage_invitations(msisdn).filter(|(_, row)| row.code.is_some());
+    let (customer, _) = valid.max_by_key(|(_, row)| row.position)?;
+    let payer = coverage_writes::remove_invitation(state, customer, msisdn)?;
+    coverage_writes::list_as_ended(state, customer, BilledNumber::Mobile(msisdn), payer, EndReason::OptedOut);
+    Some(customer)
+}
+
 /// Lists the opt-out of a removed member, and returns the customer that covers its latest undecided bill, if any. A
-/// company could otherwise add a stranger at the end of a month, remove the number at once, and read that month's bill.
+/// company could otherwise widen its rule at the end of a month, remove the number at once, and read that month's bill.
 fn leave_after_removal(state: &mut State, number: BilledNumber) -> Option<CorporateId> {
     let payer = coverage_writes::kept_months(state)
         .filter(|month| state.bill_decision(*month, number).is_none())
@@ -78,7 +89,11 @@ pub(crate) fn on_line_lost(state: &mut State, msisdn: Msisdn, reason: EndReason,
         member_notices::report_end(state, customer, number, reason);
     }
     let months = coverage_writes::kept_months(state);
+    let inviting: Vec<_> = state.coverage_invitations(msisdn).map(|(customer, _)| customer).collect();
     let rows = &mut state.corporate.coverages;
+    for customer in inviting {
+        rows.invitations.get_mut(&(msisdn, customer)).expect("just found").code = None;
+    }
     for month in months {
         rows.earlier.remove(&(month, number));
     }

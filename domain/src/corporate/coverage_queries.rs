@@ -1,10 +1,10 @@
 //! Queries about members and corporate products.
 
 use crate::base::billed_number::{BilledNumber, ProductNumber};
-use crate::base::ids::{CorporateId, Msisdn, PayerId};
+use crate::base::ids::{CorporateId, IssuedId, Msisdn, PayerId};
 use crate::base::month::Month;
 use crate::base::refusal::Refusal;
-use crate::corporate::coverages::{CorporateProduct, Coverage, EndedCoverage};
+use crate::corporate::coverages::{CorporateProduct, Coverage, EndedCoverage, Invitation};
 use crate::number_plan::home_check;
 use crate::state::State;
 
@@ -32,6 +32,19 @@ impl State {
         current.or_else(|| self.corporate.coverages.earlier.get(&(period, number)))
     }
 
+    /// Returns a customer's invitation of a number, unless it has expired.
+    #[must_use]
+    pub fn coverage_invitation(&self, customer: CorporateId, msisdn: Msisdn) -> Option<&Invitation> {
+        self.corporate.coverages.invitations.get(&(msisdn, customer)).filter(|row| self.now < row.expires_at)
+    }
+
+    /// Returns the invitations of a number that have not expired, each with its customer.
+    pub fn coverage_invitations(&self, msisdn: Msisdn) -> impl Iterator<Item = (CorporateId, &Invitation)> {
+        let rows = self.corporate.coverages.invitations.iter_from((msisdn, CorporateId::from_bits(0)));
+        let own = rows.take_while(move |(key, _)| key.0 == msisdn);
+        own.filter(move |(_, row)| self.now < row.expires_at).map(|(key, row)| (key.1, row))
+    }
+
     /// Checks that no company pays for a number.
     ///
     /// # Errors
@@ -57,8 +70,8 @@ impl State {
         members.filter(move |msisdn| Some(*msisdn) != after)
     }
 
-    /// Returns a customer's members from position `from` on, in the order in which they were added: the position, the
-    /// number and the payer account.
+    /// Returns a customer's members and invited numbers from position `from` on, in the order in which they were added:
+    /// the position, the number and the payer account.
     pub fn corporate_members(&self, customer: CorporateId, from: u64) -> impl Iterator<Item = (u64, Msisdn, PayerId)> {
         let rows = self.corporate.coverages.members.iter_from((customer, from));
         rows.take_while(move |(key, _)| key.0 == customer).map(|(key, member)| (key.1, member.0, member.1))

@@ -1,7 +1,7 @@
 //! The writes that start, replace and end a coverage, and keep its indexes and its history.
 
 use crate::base::billed_number::BilledNumber;
-use crate::base::ids::{CorporateId, PayerId};
+use crate::base::ids::{CorporateId, Msisdn, PayerId};
 use crate::base::month::Month;
 use crate::base::refusal::Refusal;
 use crate::corporate::coverages::{Coverage, CoverageRow, EndReason, EndedCoverage, KEPT_MONTHS};
@@ -64,6 +64,15 @@ pub(super) fn list_as_ended(
     rows.last_position += 1;
     rows.ended.insert((customer, !rows.last_position), ended);
     rows.ended_by_position.insert(rows.last_position, customer);
+}
+
+/// Removes a customer's invitation of a number, and returns its payer account. Returns `None` if there is none.
+pub(super) fn remove_invitation(state: &mut State, customer: CorporateId, msisdn: Msisdn) -> Option<PayerId> {
+    let rows = &mut state.corporate.coverages;
+    let invitation = rows.invitations.remove(&(msisdn, customer))?;
+    rows.invitations_by_position.remove(&invitation.position);
+    rows.members.remove(&(customer, invitation.position));
+    Some(invitation.coverage.payer)
 }
 
 /// Returns the reason for a removal by the caller of the current command.

@@ -18,6 +18,9 @@ pub(crate) const KEPT_MONTHS: u32 = 4;
 /// Time for which an ended coverage is listed, and for which a member's `TC` binds the administrator, in ms.
 pub(crate) const ENDED_RETENTION_MS: u64 = 90 * 86_400_000;
 
+/// Time for which an invitation can be accepted, in ms.
+pub(crate) const INVITATION_MS: u64 = 30 * 86_400_000;
+
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct CoverageRows {
     pub(crate) current: Table<BilledNumber, CoverageRow, 64>,
@@ -26,9 +29,12 @@ pub(crate) struct CoverageRows {
     pub(crate) by_payer: Table<(PayerId, BilledNumber), (), 64>,
     /// The number of rows of each payer account in `by_payer`; never zero.
     pub(crate) counts: Table<PayerId, u32, 32>,
-    /// Each customer's members by position. A position is a paging cursor that reveals no phone number.
+    /// Each customer's members and invited numbers by position, which is a paging cursor that reveals no phone number.
     pub(crate) members: Table<(CorporateId, u64), (Msisdn, PayerId), 64>,
-    /// The last position given to a coverage or to an ended one.
+    /// Several customers may invite one number, so that a stranger's invitation does not keep out the employer's.
+    pub(crate) invitations: Table<(Msisdn, CorporateId), Invitation, 64>,
+    pub(crate) invitations_by_position: Table<u64, (Msisdn, CorporateId), 64>,
+    /// The last position given to an invitation, a coverage or an ended coverage.
     pub(crate) last_position: u64,
     /// The administrator's additions and changes in a month: for one number, and in total (`None`).
     pub(crate) changes: Table<(Month, CorporateId, Option<Msisdn>), u32, 64>,
@@ -175,6 +181,28 @@ pub struct Coverage {
     pub rule: CoverageRule,
     /// The first month whose bill is covered.
     pub since: Month,
+}
+
+/// A coverage that awaits the member's consent. It has no effect on the number.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Invitation {
+    /// The offered terms.
+    pub coverage: Coverage,
+    /// The six digits with which the member names this offer. They are no secret. `None` once the line has changed
+    /// hands, which the company must not learn.
+    pub code: Option<u32>,
+    /// Log time from which it cannot be accepted.
+    pub expires_at: LogTime,
+    pub(crate) position: u64,
+}
+
+/// The way in which a new member consents to a coverage.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Consent {
+    /// The member is invited, and replies by SMS.
+    BySms,
+    /// Staff hold the owner's signed consent, as for a data card that cannot send an SMS.
+    Signed,
 }
 
 named_enum! {

@@ -1,4 +1,4 @@
-//! Commands with which a company, or staff on its behalf, add, change and remove members.
+//! Commands with which a company, or staff on its behalf, invite, change and remove members.
 //!
 //! Each addition and change sends the member an SMS, so an administrator has a monthly quota of them. A removal needs
 //! no quota, because it follows an addition.
@@ -11,8 +11,8 @@ use crate::base::billed_number::BilledNumber;
 use crate::base::ids::{CorporateId, Msisdn, PayerId};
 use crate::base::month::Month;
 use crate::base::refusal::Refusal;
-use crate::corporate::coverages::{Coverage, CoverageRule, ENDED_RETENTION_MS};
-use crate::corporate::{admission, coverage_ends, coverage_writes, member_notices};
+use crate::corporate::coverages::{Consent, Coverage, CoverageRule, ENDED_RETENTION_MS};
+use crate::corporate::{admission, coverage_writes, invitations, member_notices};
 use crate::number_plan::home_check;
 use crate::sms::members::MemberSms;
 use crate::staff::Permission;
@@ -37,11 +37,14 @@ pub struct MemberLine {
     pub rule: CoverageRule,
     /// The first month: by default the current one. Staff may also name the previous one.
     pub since: Option<Month>,
-    /// The ISMP's answer to whether the number is in a family plan.
+    /// The way in which the number's owner consents, unless it is a member already.
+    pub consent: Consent,
+    /// The ISMP's answer to whether the number is in a family plan. Needed only with [`Consent::Signed`].
     pub is_in_family_plan: bool,
 }
 
-/// Adds members, or changes their coverage. A line that asks for the current coverage succeeds and changes nothing.
+/// Invites or adds members, or changes their coverage. A line that asks for the current terms succeeds and changes
+/// nothing.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct SetMembers {
     /// The customer.
@@ -70,6 +73,9 @@ impl StaffCommand for SetMembers {
                 before.entry(describe(current.payer, &current.rule, None)).or_default().push(line.msisdn.masked());
             }
             after.entry(describe(line.payer, &line.rule, line.since)).or_default().push(line.msisdn.masked());
+            if line.consent == Consent::Signed {
+                after.entry("signed_consent".to_owned()).or_default().push(line.msisdn.masked());
+            }
         }
         let numbers = self.lines.iter().map(|line| line.msisdn).collect();
         Case::of_corporate(Permission::MemberSet, self.customer).customers(numbers).before(before).after(after)
@@ -80,8 +86,9 @@ impl State {
     /// Checks one line of a [`SetMembers`], and returns `true` if it would change anything.
     ///
     /// # Errors
-    /// Checks in this order: customer, payer account, rule, first month, for an administrator the member's `TC` and the
-    /// quota, home province, another customer's coverage, family plan, products that the number pays for.
+    /// Checks in this order: that only staff record a signed consent, customer, payer account, rule, first month, for an
+    /// administrator the member's `TC` and the quota, home province. With the member's consent, it then checks another
+    /// customer's coverage, the family plan, and products that the number pays for.
     pub fn check_member(
         &self,
         customer: CorporateId,
@@ -91,7 +98,14 @@ impl State {
         let (rows, number, month) = (&self.corporate.coverages, BilledNumber::Mobile(line.msisdn), Month::at(self.now));
         let since = line.since.unwrap_or(month);
         let own = self.coverage_by(customer, number);
+        if by_administrator && line.consent == Consent::Signed {
+            return Err(Refusal::NotPermitted);
+        }
+        let has_consent = has_consent(self, customer, line);
+        let invitation =
+            self.coverage_invitation(customer, line.msisdn).filter(|row| !has_consent && row.code.is_some());
         if own
+            .or(invitation.map(|row| &row.coverage))
             .is_some_and(|own| own.payer == line.payer && own.rule == line.rule && (own.since..=month).contains(&since))
         {
             return Ok(false);
@@ -104,7 +118,6 @@ impl State {
         if since != month && (by_administrator || since != month.minus(1)) {
             return Err(Refusal::CoverageStartInvalid);
         }
-        // These come first, because the later refusals reveal facts about the line without an SMS to its owner.
         if by_administrator {
             if rows.opt_outs.get(&(line.msisdn, customer)).is_some_and(|at| self.now.ms_since(*at) < ENDED_RETENTION_MS)
             {
@@ -117,22 +130,15 @@ impl State {
         }
         home_check::check_home_is_here(self, line.msisdn)
             .map_err(|refusal| if refusal == Refusal::NotHome { Refusal::MemberElsewhere } else { refusal })?;
-        if self
-            .coverage_in(number, since)
-            .into_iter()
-            .chain(self.coverage(number))
-            .any(|other| self.payer_of(customer, other.payer).is_err())
-        {
-            return Err(Refusal::CoveredByOtherCustomer);
-        }
-        if line.is_in_family_plan {
-            return Err(Refusal::FamilyPlanNumber);
-        }
-        if self.pays_for_product(line.msisdn) {
-            return Err(Refusal::PaysForOthers);
+        if has_consent {
+            invitations::check_line(self, customer, line.msisdn, since, line.is_in_family_plan)?;
         }
         Ok(true)
     }
+}
+
+fn has_consent(state: &State, customer: CorporateId, line: &MemberLine) -> bool {
+    line.consent == Consent::Signed || state.coverage_by(customer, BilledNumber::Mobile(line.msisdn)).is_some()
 }
 
 /// Applies each line, and tells its member.
@@ -157,23 +163,22 @@ fn set_member(state: &mut State, customer: CorporateId, line: &MemberLine) -> Re
 
     // All checks have passed; nothing below may fail.
     let (msisdn, month) = (line.msisdn, Month::at(state.now));
-    let (number, since) = (BilledNumber::Mobile(msisdn), line.since.unwrap_or(month));
-    let is_change = state.coverage(number).is_some();
-    coverage_writes::set(state, customer, number, Coverage { payer: line.payer, rule: line.rule.clone(), since });
     let rows = &mut state.corporate.coverages;
-    rows.opt_outs.remove(&(msisdn, customer));
     if by_administrator {
         for of in [Some(msisdn), None] {
             *rows.changes.get_or_insert_with((month, customer, of), || 0) += 1;
         }
     }
-    coverage_ends::watch_porting(state, msisdn);
-    let company = member_notices::company_name(state, customer);
-    member_notices::tell(state, msisdn, MemberSms::Covered { company, rule: line.rule.clone(), since, is_change });
+    let coverage = Coverage { payer: line.payer, rule: line.rule.clone(), since: line.since.unwrap_or(month) };
+    if has_consent(state, customer, line) {
+        invitations::start(state, customer, msisdn, coverage);
+    } else {
+        invitations::invite(state, customer, msisdn, coverage);
+    }
     Ok(())
 }
 
-/// Ends a member's coverage with the previous month.
+/// Ends a member's coverage with the previous month, or withdraws an invitation.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct RemoveMember {
     /// The customer.
@@ -199,6 +204,10 @@ pub(crate) fn remove_member(
     state: &mut State,
     &RemoveMember { customer, msisdn }: &RemoveMember,
 ) -> Result<Outcome, Refusal> {
+    if coverage_writes::remove_invitation(state, customer, msisdn).is_some() {
+        state.entry.digest.feed(&(customer, msisdn));
+        return Ok(Outcome::Done);
+    }
     let number = BilledNumber::Mobile(msisdn);
     state.coverage_by(customer, number).ok_or(Refusal::CoverageNotFound)?;
     let reason = coverage_writes::removal_reason(state);

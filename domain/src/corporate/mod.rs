@@ -34,6 +34,7 @@ pub(crate) mod coverage_ends;
 mod coverage_queries;
 pub(crate) mod coverage_writes;
 pub mod coverages;
+pub(crate) mod invitations;
 pub(crate) mod member_notices;
 pub mod members;
 pub mod products;

@@ -79,6 +79,7 @@ pub use crate::corporate::bill_import::{CancelBillFile, DecideBills, ImportBillF
 pub use crate::corporate::collect::{ReleaseCollection, RetryCollection};
 pub use crate::corporate::coverage_ends::LeaveCoverage;
 pub use crate::corporate::customer_changes::{ChangeCorporate, CustomerChange};
+pub use crate::corporate::invitations::AcceptCoverage;
 pub use crate::corporate::lost_transfers::BookLostPrepayment;
 pub use crate::corporate::members::{MemberLine, RemoveMember, SetMembers};
 pub use crate::corporate::payer_accounts::{ChangePayer, ClosePayer, OpenPayer};
@@ -414,6 +415,7 @@ commands! {
     staff SetMembers(Box<SetMembers>) => crate::corporate::members::set_members;
     staff RemoveMember(RemoveMember) => crate::corporate::members::remove_member;
     plain LeaveCoverage(LeaveCoverage) => crate::corporate::coverage_ends::leave_coverage;
+    plain AcceptCoverage(AcceptCoverage) => crate::corporate::invitations::accept_coverage;
     staff ChangeCorporateProduct(Box<ChangeCorporateProduct>) => crate::corporate::products::change_product;
     staff ApplyPolicy(Box<ApplyPolicy>) => crate::policy::apply::apply_policy;
     staff CancelPolicyChange(CancelPolicyChange) => crate::policy::apply::cancel_change;

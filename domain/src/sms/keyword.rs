@@ -52,6 +52,8 @@ pub enum Keyword {
     Complain,
     /// End the coverage by a company (退出代付).
     OptOut,
+    /// Accept a company's invitation (加入代付).
+    OptIn,
 }
 
 /// The keywords and usage of one command.
@@ -108,6 +110,7 @@ pub const TABLE: &[Usage] = &[
     usage(Keyword::Verify, &["YZ", "验证", "VERIFY"], "YZ 验证码 密码", "VERIFY code password"),
     usage(Keyword::Close, &["ZX", "注销", "CLOSE"], "ZX 密码", "CLOSE password"),
     usage(Keyword::Complain, &["TS", "投诉", "COMPLAIN", "COMPLAINT", "我要投诉"], "TS 投诉内容", "COMPLAIN text"),
+    usage(Keyword::OptIn, &["JR", "加入代付", "JOIN"], "JR 邀请码", "JOIN code"),
     usage(Keyword::OptOut, &["TC", "退出代付", "OPTOUT"], "TC", "TC"),
     usage(Keyword::Accounts, &["0000", "00000", "查询", "MINE"], "0000", "0000"),
     usage(Keyword::Help, &["BZ", "帮助", "HELP"], "BZ", "HELP"),

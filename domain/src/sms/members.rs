@@ -60,6 +60,15 @@ pub enum MemberSms {
         /// Their number.
         count: u32,
     },
+    /// A company offers to pay, and asks for consent.
+    Invited {
+        /// The company's name.
+        company: String,
+        /// The part that it offers to pay.
+        rule: CoverageRule,
+        /// The code of the invitation.
+        code: u32,
+    },
 }
 
 /// Returns the reason in Chinese and in English.
@@ -124,6 +133,12 @@ impl MemberSms {
                 name_zh(company),
                 rule_zh(rule)
             ),
+            Self::Invited { company, rule, code } => format!(
+                "{}邀请您加入集团代付，代付{}。加入后，该单位可调整代付范围并查看各费项的代付金额；销户、过户、改号前须先退出。\
+                 同意请在30天内回复JR {code}，不同意无需回复。",
+                name_zh(company),
+                rule_zh(rule)
+            ),
             Self::Removed { company, since } => {
                 format!("自{}账单起，{}不再为您代付话费，请自行缴费。", month_zh(*since), name_zh(company))
             }
@@ -145,6 +160,13 @@ impl MemberSms {
             Self::Covered { company, rule, since, is_change } => format!(
                 "{}From the bill for {since}, {} pays {}. To opt out, reply TC.",
                 if *is_change { "Your coverage has changed. " } else { "" },
+                name_en(company),
+                rule_en(rule)
+            ),
+            Self::Invited { company, rule, code } => format!(
+                "{} offers to pay {}. It could change these terms and would see what it pays of each item. You would \
+                 have to leave before you end, transfer or renumber your line. To agree, reply JOIN {code} within 30 \
+                 days. Otherwise ignore this.",
                 name_en(company),
                 rule_en(rule)
             ),

@@ -7,7 +7,7 @@ use mpss_domain::base::billed_number::BilledNumber;
 use mpss_domain::base::credit_code::CreditCode;
 use mpss_domain::base::encrypted::EncryptedBankAccount;
 use mpss_domain::corporate::bills::{BillFileSummary, PhoneBill};
-use mpss_domain::corporate::coverages::CoverageRule;
+use mpss_domain::corporate::coverages::{Consent, CoverageRule};
 use mpss_domain::corporate::customers::{CustomerKind, MandateTerms};
 use mpss_domain::corporate::members::MemberLine;
 use mpss_domain::corporate::payers::{CollectionStatus, PrepaymentStatus};
@@ -94,8 +94,14 @@ impl Run {
             panic!("not opened")
         };
         let since = Some(Month::at(self.replica.at).minus(1));
-        let line =
-            |n| MemberLine { msisdn: msisdn(44, n), payer, rule: CoverageRule::Full, since, is_in_family_plan: false };
+        let line = |n| MemberLine {
+            msisdn: msisdn(44, n),
+            payer,
+            rule: CoverageRule::Full,
+            since,
+            consent: Consent::Signed,
+            is_in_family_plan: false,
+        };
         let lines = (0..MEMBERS).map(line).collect();
         self.replica.submit(Command::SetMembers(Box::new(command::SetMembers { customer, lines, is_file: true })));
         assert_eq!(u64::from(self.replica.state.covered_count(payer)), MEMBERS);

@@ -416,8 +416,8 @@ fn samples() -> Vec<(SmsContent, &'static str, &'static str)> {
         ),
         (
             SmsContent::Reply(Box::new(SmsReply::Help)),
-            "可发送：KT 密码；YE；MX；CZ 卡密，CZ 号码 卡密；YHCZ 金额 密码；YHYE 密码；DG 商品码，DG 商品码 金额 密码；ZF 号码 金额 密码；Y 确认码；N 确认码；BK 验证码 密码；DJ 密码，DJ 解冻日期 密码；JD 密码；XE 单笔 每日 密码；GM 旧密码 新密码；MR XN/TX/YH 密码；YZ 验证码 密码；ZX 密码；TS 投诉内容；TC；0000；BZ。",
-            "You may send: OPEN password; BALANCE; STATEMENT; TOPUP card, TOPUP number card; BANKTOPUP amount password; BANKBALANCE password; BUY product, BUY product amount password; PAY number amount password; Y code; N code; BIND code password; FREEZE password, FREEZE date password; UNFREEZE password; LIMIT payment day password; PASSWORD old new; DEFAULT XN/TX/YH password; VERIFY code password; CLOSE password; COMPLAIN text; TC; 0000; HELP.",
+            "可发送：KT 密码；YE；MX；CZ 卡密，CZ 号码 卡密；YHCZ 金额 密码；YHYE 密码；DG 商品码，DG 商品码 金额 密码；ZF 号码 金额 密码；Y 确认码；N 确认码；BK 验证码 密码；DJ 密码，DJ 解冻日期 密码；JD 密码；XE 单笔 每日 密码；GM 旧密码 新密码；MR XN/TX/YH 密码；YZ 验证码 密码；ZX 密码；TS 投诉内容；JR 邀请码；TC；0000；BZ。",
+            "You may send: OPEN password; BALANCE; STATEMENT; TOPUP card, TOPUP number card; BANKTOPUP amount password; BANKBALANCE password; BUY product, BUY product amount password; PAY number amount password; Y code; N code; BIND code password; FREEZE password, FREEZE date password; UNFREEZE password; LIMIT payment day password; PASSWORD old new; DEFAULT XN/TX/YH password; VERIFY code password; CLOSE password; COMPLAIN text; JOIN code; TC; 0000; HELP.",
         ),
         (
             SmsContent::Reply(Box::new(SmsReply::Usage(Keyword::Pay))),

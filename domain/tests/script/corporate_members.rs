@@ -4,6 +4,8 @@
 //! ```text
 //! cover alice payer=p1 [amount=50.00 | items=monthly,data:15.00] [since=2026-10] [family=yes]
 //! cover 18900001000 payer=p1 count=600            a file of consecutive numbers
+//! cover alice payer=p1 consent=sms|signed         by default sms with staff=, and otherwise signed
+//! consent alice of=acme|code=100001 [family=yes]  the SMS command JR
 //! uncover alice                                   for a product also method=cash|bank_transfer or handset=alice
 //! leave alice                                     the SMS command TC
 //! corporate-product 02012345678 of=acme [method=cash | handset=alice]      terminate-product 02012345678 of=acme
@@ -14,9 +16,9 @@
 
 use mpss_domain::base::billed_number::BilledNumber;
 use mpss_domain::command::{
-    ChangeCorporateProduct, CorporateProductChange, LeaveCoverage, MemberLine, RemoveMember, SetMembers,
+    AcceptCoverage, ChangeCorporateProduct, CorporateProductChange, LeaveCoverage, MemberLine, RemoveMember, SetMembers,
 };
-use mpss_domain::corporate::coverages::{CoverageRule, CoveredItem, FeeItem, SettlementMethod};
+use mpss_domain::corporate::coverages::{Consent, CoverageRule, CoveredItem, FeeItem, SettlementMethod};
 use mpss_domain::{Command, CorporateId, Month, Msisdn};
 
 use super::Runner;
@@ -66,6 +68,16 @@ impl Runner {
     }
 
     pub(super) fn coverage_command(&self, step: &ScriptStep<'_>) -> Result<Command, String> {
+        if step.keyword == "consent" {
+            let msisdn = self.msisdn(step.name(0)?)?;
+            let code = match step.get("of") {
+                Some(name) => self.state.coverage_invitation(self.corporate_id(name)?, msisdn).and_then(|row| row.code),
+                None => step.need("code")?.parse().ok(),
+            };
+            let code = code.ok_or("there is no such invitation")?;
+            let is_in_family_plan = step.get("family") == Some("yes");
+            return Ok(Command::AcceptCoverage(AcceptCoverage { msisdn, code, is_in_family_plan }));
+        }
         if step.keyword == "leave" {
             return Ok(Command::LeaveCoverage(LeaveCoverage { msisdn: self.msisdn(step.name(0)?)? }));
         }
@@ -97,6 +109,10 @@ impl Runner {
             payer: self.payer_id(step.need("payer")?)?,
             rule: rule(step)?,
             since: month(step, "since")?,
+            consent: match (step.get("consent"), step.get("staff")) {
+                (Some("signed"), _) | (None, None) => Consent::Signed,
+                _ => Consent::BySms,
+            },
             is_in_family_plan: step.get("family") == Some("yes"),
         };
         let count = step.get("count").map(str::parse::<u64>).transpose().map_err(|_| "count= is a number")?;

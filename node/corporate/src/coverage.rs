@@ -11,7 +11,7 @@ use mpss_domain::base::billed_number::BilledNumber;
 use mpss_domain::base::time::IdError;
 use mpss_domain::command::MemberLine;
 use mpss_domain::corporate::bills::BillStatus;
-use mpss_domain::corporate::coverages::{Coverage, CoverageRule, CoveredItem, FeeItem};
+use mpss_domain::corporate::coverages::{Consent, Coverage, CoverageRule, CoveredItem, FeeItem};
 use mpss_domain::{Command, CorporateId, Money, Month, Msisdn, Outcome, Refusal, State};
 use mpss_http::approval::operation_result;
 use mpss_http::validation::amount::amount;
@@ -68,13 +68,17 @@ pub(crate) async fn submit(
     })
 }
 
-/// Records in each line whether the ISMP knows its number to be in a family plan.
+/// Records in each line with a signed consent whether the ISMP knows its number to be in a family plan.
 ///
 /// # Errors
 /// If the ISMP does not answer, or the province has none. Nothing may then be assumed.
 pub(crate) async fn ask_family_plans(api: &ApiState, lines: &mut [MemberLine]) -> Result<(), Problem> {
+    let numbers: Vec<Msisdn> =
+        lines.iter().filter(|line| line.consent == Consent::Signed).map(|line| line.msisdn).collect();
+    if numbers.is_empty() {
+        return Ok(());
+    }
     let ismp = api.context.rails.ismp.as_ref().ok_or(Refusal::RailUnavailable)?;
-    let numbers: Vec<Msisdn> = lines.iter().map(|line| line.msisdn).collect();
     let detail = "the ISMP did not say whether the number is in a family plan; nothing has changed";
     let found: BTreeSet<Msisdn> =
         ismp.in_family_plans(&numbers).await.map_err(|_| Problem::detailed(ErrorCode::Unavailable, detail))?;
@@ -88,6 +92,11 @@ pub(crate) async fn ask_family_plans(api: &ApiState, lines: &mut [MemberLine]) -
 pub(crate) fn since(text: Option<&str>) -> Result<Option<Month>, Problem> {
     let invalid = |IdError(detail)| Problem::field(ErrorCode::InvalidValue, "since", detail);
     text.map(|text| text.parse::<Month>().map_err(invalid)).transpose()
+}
+
+/// Parses the way in which new members consent.
+pub(crate) fn consent(text: Option<&str>) -> Result<Consent, Problem> {
+    field::choice("consent", text.unwrap_or("sms"), &[("sms", Consent::BySms), ("signed", Consent::Signed)])
 }
 
 /// Parses a cursor that is a position.
@@ -128,7 +137,7 @@ pub(crate) fn rule(name: &str, fixed: Option<&str>, items: &[CorporateCoveredIte
     Ok(if covered.is_empty() { CoverageRule::Full } else { CoverageRule::ByItem(covered) })
 }
 
-/// Presents a coverage by `customer`, with what that customer has covered of the latest bills.
+/// Presents a coverage or an invitation by `customer`, with what that customer has covered of the latest bills.
 pub(crate) fn render(
     state: &State,
     customer: CorporateId,
@@ -151,6 +160,7 @@ pub(crate) fn render(
         amount,
         items: items.iter().map(item).collect(),
         since: coverage.since.to_string(),
+        awaits_consent: state.coverage_by(customer, number).is_none(),
         paused: !state.is_covering(coverage.payer),
         used: periods.filter_map(|period| use_in(state, customer, number, period)).collect(),
     }

@@ -6,6 +6,8 @@ use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
 use mpss_domain::base::billed_number::{BilledNumber, ProductNumber};
+use mpss_domain::command::MemberLine;
+use mpss_domain::corporate::coverages::Consent;
 use mpss_domain::staff::{ApprovalRequest, ApprovalStatus};
 use mpss_domain::{Command, Msisdn, Refusal, State as ProvinceState};
 use mpss_http::validation::field;
@@ -47,12 +49,13 @@ struct LineChangeResponse {
     log_index: u64,
 }
 
-/// Returns `true` if a request to cover the number awaits a checker.
+/// Returns `true` if a request to cover the number with its signed consent awaits a checker.
 fn awaits_coverage(state: &ProvinceState, msisdn: Msisdn) -> bool {
+    let is_signed = |line: &MemberLine| line.msisdn == msisdn && line.consent == Consent::Signed;
     let pending = state.approval_requests().filter(|row| row.status == ApprovalStatus::Pending);
-    pending.filter_map(ApprovalRequest::command).any(|command| {
-        matches!(command, Command::SetMembers(members) if members.lines.iter().any(|line| line.msisdn == msisdn))
-    })
+    pending
+        .filter_map(ApprovalRequest::command)
+        .any(|command| matches!(command, Command::SetMembers(members) if members.lines.iter().any(is_signed)))
 }
 
 /// Ask whether a line may change (预约销户, 过户, 改号, 加入家庭套餐).

@@ -18,7 +18,7 @@ use mpss_api_types::corporate::members::{CorporateCoveredItem, CorporateMemberFi
 use mpss_core::caller::CallerRequest;
 use mpss_core::request_error::accepted;
 use mpss_domain::command::{MemberLine, SetMembers};
-use mpss_domain::corporate::coverages::FeeItem;
+use mpss_domain::corporate::coverages::{Consent, FeeItem};
 use mpss_domain::{Command, CorporateId, Month, Msisdn, Outcome, PayerId, Refusal, Reply, half_width};
 use mpss_http::approval::operation_result;
 use mpss_http::validation::csv_file::{CsvFile, column_indexes};
@@ -59,6 +59,7 @@ struct Line {
         ("id" = String, Path, description = "The corporate customer", example = "F20260101120000000-44-00001"),
         ("payer_id" = Option<String>, Query, description = "The payer account of the lines that name none", example = "H20260101120000000-44-00001"),
         ("since" = Option<String>, Query, description = "The first month; by default the current one. Staff may also name the previous one", pattern = "^20([2-7][0-9]|8[0-8])-?(0[1-9]|1[0-2])$", example = "2026-11"),
+        ("consent" = Option<String>, Query, description = "How new members consent: `sms` (the default) sends invitations; with `signed`, staff confirm that they hold each owner's signed consent", example = "sms"),
     ),
     request_body(content = String, content_type = "text/csv"),
     responses((
@@ -67,13 +68,15 @@ struct Line {
     )),
 )]
 async fn send(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let (key, customer, query) = (call.key()?, call.id::<CorporateId>()?, call.query(&["payer_id", "since"])?);
+    let (key, customer, query) =
+        (call.key()?, call.id::<CorporateId>()?, call.query(&["payer_id", "since", "consent"])?);
     let payer = query.get("payer_id").map(|id| field::id::<PayerId>("payer_id", id)).transpose()?;
     let since = coverage::since(query.get("since"))?;
+    let consent = coverage::consent(query.get("consent"))?;
     call.media_type("text/csv")?;
     let is_administrator = call.staff()?.corporate.is_some();
     let file = line_results::read_file(&call, if is_administrator { LINES_MAX } else { SetMembers::LINES_MAX })?;
-    let lines = read(file, payer, since)?;
+    let lines = read(file, payer, since, consent)?;
     // The ISMP's answers are not part of a request's content, because they may differ when it is repeated.
     if !is_administrator {
         let request = call.request(key, &requests(&lines));
@@ -87,7 +90,12 @@ async fn send(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 }
 
 /// Parses all lines of a file. If a number appears twice, the first line wins.
-fn read(CsvFile { header, rows }: CsvFile, payer: Option<PayerId>, since: Option<Month>) -> Result<Vec<Line>, Problem> {
+fn read(
+    CsvFile { header, rows }: CsvFile,
+    payer: Option<PayerId>,
+    since: Option<Month>,
+    consent: Consent,
+) -> Result<Vec<Line>, Problem> {
     let is_required = |column: usize| column < 2 || COLUMNS[column] == "payer_id" && payer.is_none();
     let columns = column_indexes(&header, COLUMNS, is_required)?;
     let mut first = BTreeMap::<Msisdn, u64>::new();
@@ -104,7 +112,7 @@ fn read(CsvFile { header, rows }: CsvFile, payer: Option<PayerId>, since: Option
             if before != number {
                 return Err(Problem::field(ErrorCode::DuplicateField, "msisdn", format!("already in line {before}")));
             }
-            parse_terms(member, rest, payer, since)
+            parse_terms(member, rest, payer, since, consent)
         });
         lines.push(Line { number, msisdn, request: request.map_err(|problem| line_error(&problem, false)) });
     }
@@ -120,6 +128,7 @@ fn parse_terms(
     [rule, amount, items, payer]: [Option<&str>; 4],
     default_payer: Option<PayerId>,
     since: Option<Month>,
+    consent: Consent,
 ) -> Result<MemberLine, Problem> {
     let rule = match rule.ok_or_else(|| missing("rule"))? {
         "全额" => "full",
@@ -135,7 +144,14 @@ fn parse_terms(
     });
     let rule = coverage::rule(rule, amount, &items.collect::<Vec<_>>())?;
     let payer = payer.map(|id| field::id::<PayerId>("payer_id", id)).transpose()?.or(default_payer);
-    Ok(MemberLine { msisdn, payer: payer.ok_or_else(|| missing("payer_id"))?, rule, since, is_in_family_plan: false })
+    Ok(MemberLine {
+        msisdn,
+        payer: payer.ok_or_else(|| missing("payer_id"))?,
+        rule,
+        since,
+        consent,
+        is_in_family_plan: false,
+    })
 }
 
 /// Returns the requests of the valid lines.
@@ -186,11 +202,9 @@ async fn import_part(
     customer: CorporateId,
     lines: Vec<Line>,
 ) -> Vec<LineResult> {
-    let mut valid = requests(&lines);
+    let valid = requests(&lines);
     let outcome = if valid.is_empty() {
         Ok(Vec::new())
-    } else if let Err(problem) = coverage::ask_family_plans(&api, &mut valid).await {
-        Err(line_error(&problem, true))
     } else {
         line_results::propose(&api, &request, command(customer, valid), with_column).await.map(refusals_of)
     };

@@ -30,13 +30,14 @@ pub(crate) fn routes() -> Vec<Route> {
 
 fn member(state: &ProvinceState, customer: CorporateId, msisdn: Msisdn) -> Option<CorporateMemberResponse> {
     let number = BilledNumber::Mobile(msisdn);
-    let coverage = coverage::render(state, customer, number, state.coverage_by(customer, number)?);
+    let offered = state.coverage_invitation(customer, msisdn).map(|invitation| &invitation.coverage);
+    let coverage = coverage::render(state, customer, number, state.coverage_by(customer, number).or(offered)?);
     Some(CorporateMemberResponse { msisdn: msisdn.to_string(), coverage })
 }
 
 /// List the members of a corporate customer.
 ///
-/// Each has its rule, and what the company has covered of its latest bills.
+/// Each has its rule, and what the company has covered of its latest bills. Invited numbers are listed too.
 #[utoipa::path(
     get, path = "/v1/corporate-customers/{id}/members", tag = "corporate", operation_id = "list_members",
     params(
@@ -79,7 +80,9 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 
 /// Add a member, or change its coverage (设置代付关系).
 ///
-/// The number must belong to the customer's province and be in no family plan. It needs no account, and is told by SMS.
+/// The number must belong to the customer's province and needs no account. Its owner is invited by SMS, and is covered
+/// only after accepting within 30 days, unless staff record a signed consent.
+///
 /// A change applies from the current month. The administrator can change one number five times a month; a request by
 /// staff needs a checker.
 #[utoipa::path(
@@ -89,7 +92,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
         ("msisdn" = String, Path, description = "The member's number", example = "18912345678"),
     ),
     request_body = CorporateMemberRequest,
-    responses((status = 200, description = "The member has this coverage", body = OperationResult)),
+    responses((status = 200, description = "The number has this coverage, or is invited to it", body = OperationResult)),
 )]
 async fn set(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, customer, body) = (call.key()?, call.id::<CorporateId>()?, call.json::<CorporateMemberRequest>()?);
@@ -98,6 +101,7 @@ async fn set(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
         payer: field::id("payer_id", &body.payer_id)?,
         rule: coverage::rule(&body.rule, body.amount.as_deref(), &body.items)?,
         since: coverage::since(body.since.as_deref())?,
+        consent: coverage::consent(body.consent.as_deref())?,
         is_in_family_plan: false,
     }];
     coverage::ask_family_plans(&api, &mut lines).await?;
@@ -107,7 +111,7 @@ async fn set(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 
 /// End the coverage of a member (取消代付关系).
 ///
-/// The previous month's bill is the last that the company pays. The member is told by SMS.
+/// The previous month's bill is the last that the company pays. The member is told by SMS. An invitation is withdrawn.
 #[utoipa::path(
     post, path = "/v1/corporate-customers/{id}/members/{msisdn}/removal", tag = "corporate", operation_id = "remove_member",
     params(

@@ -216,6 +216,7 @@ impl Reference {
             | Command::SetMembers(_)
             | Command::RemoveMember(_)
             | Command::LeaveCoverage(_)
+            | Command::AcceptCoverage(_)
             | Command::ChangeCorporateProduct(_)
             | Command::RaiseRiskCases(_)
             | Command::ChangeRiskCase(_)

@@ -112,6 +112,7 @@ fn months_of_corporate_pay_are_covered_and_violate_no_property() {
         "statements of companies compared",
         "pauses of coverage",
         "resumptions of coverage",
+        "invitations accepted",
         "coverages ended",
         "lines in the files of the rails",
         "province_cut",

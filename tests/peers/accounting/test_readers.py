@@ -33,7 +33,7 @@ def generate_corporate_files(demo):
     province.wait_for_status(company, "active")
     payer = province.request_ok(f"POST {company}/payer-accounts", {"name": "-2+3", "monthly_limit": "5000.00", "credit_line": "5000.00"})["payer_id"]
     coverage = {"payer_id": payer}
-    province.request_ok(f"PUT {company}/members/{member}", coverage | {"rule": "full"})
+    province.request_ok(f"PUT {company}/members/{member}", coverage | {"rule": "full", "consent": "signed"})
     province.request_ok(f"PUT {company}/products/{PRODUCT_NUMBER}", {"name": "+86-20", "settlement_method": "cash"})
     province.request_ok(f"POST {company}/products/{PRODUCT_NUMBER}/coverage", coverage)
     demo.set_clock(D8)

@@ -158,6 +158,12 @@ class Company:
         *results, counts = map(json.loads, response.splitlines())
         return results, counts
 
+    def enrol(self, numbers):
+        """Has two reviewers record the signed consent of up to 1 000 members."""
+        maker, checker = (user["MPSS_TOKEN"] for user in self.site.staff.reviewers)
+        response = self.site.approved(f"POST {self.path}/member-files?consent=signed", maker, member_file(map(self.member_line, numbers)), CSV, checker)
+        expect("the counts", json.loads(response.splitlines()[-1]), {"accepted": len(numbers), "refused": 0, "retryable": 0})
+
     def read(self, path):
         return self.site.nodes.request_ok(f"GET {path}", self.token)
 

@@ -41,6 +41,11 @@ pub struct CorporateMemberRequest {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(pattern = "^20([2-7][0-9]|8[0-8])-?(0[1-9]|1[0-2])$", example = "2026-11")]
     pub since: Option<String>,
+    /// How a new member consents: `sms` (the default) sends an invitation; with `signed`, staff confirm that they hold
+    /// the owner's signed consent.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(example = "sms")]
+    pub consent: Option<String>,
 }
 
 /// What a company has covered of one fee item.
@@ -87,6 +92,8 @@ pub struct CorporateCoverage {
     /// The first month to which these terms apply.
     #[schema(example = "2026-11")]
     pub since: String,
+    /// True while these terms are only offered, because the number's owner has not consented.
+    pub awaits_consent: bool,
     /// True while no bill is covered, because the payer account is overdue or its customer is suspended.
     pub paused: bool,
     /// The decided bills of the last three months, newest first.

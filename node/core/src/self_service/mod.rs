@@ -2,7 +2,7 @@
 //! calls the same services as the HTTP API. The channels only parse the request and present the result.
 
 use mpss_domain::accounts::{Language, Tier};
-use mpss_domain::command::LeaveCoverage;
+use mpss_domain::command::{AcceptCoverage, LeaveCoverage};
 use mpss_domain::sms::reply::SmsReply;
 use mpss_domain::{
     AccountId, AccountKind, AccountSelector, AccountStatus, BusinessDay, Channel, Command, LogTime, Money, Msisdn,
@@ -53,6 +53,7 @@ pub enum Operation {
     Buy { kind: Option<AccountKind>, product: ProductCode, quantity: u32, amount: Money, password: PaymentPassword },
     Complain { text: String },
     WorkOrders,
+    OptIn { code: u32 },
     OptOut,
 }
 
@@ -196,6 +197,7 @@ impl SelfService {
             }
             Operation::Complain { text } => self.complain(request, msisdn, text).await?,
             Operation::WorkOrders => return self.work_orders(msisdn).await,
+            Operation::OptIn { code } => Box::pin(self.opt_in(request, msisdn, code)).await?,
             Operation::OptOut => {
                 let command = Command::LeaveCoverage(LeaveCoverage { msisdn });
                 accepted(Box::pin(self.context.propose(&request, command)).await?)?
@@ -203,6 +205,15 @@ impl SelfService {
             Operation::Confirm { code, agreed } => home.confirm(request, msisdn, None, code, agreed).await?,
         };
         Ok(OperationResult::Applied(reply))
+    }
+
+    /// Accepts a company's invitation. The number may have joined a family plan since, so the ISMP is asked now.
+    async fn opt_in(&self, request: CallerRequest, msisdn: Msisdn, code: u32) -> Result<Reply, RequestError> {
+        let unavailable = || RequestError::refused(Refusal::RailUnavailable);
+        let ismp = self.context.rails.ismp.as_ref().ok_or_else(unavailable)?;
+        let is_in_family_plan = ismp.in_family_plans(&[msisdn]).await.map_err(|_| unavailable())?.contains(&msisdn);
+        let command = Command::AcceptCoverage(AcceptCoverage { msisdn, code, is_in_family_plan });
+        accepted(self.context.propose(&request, command).await?)
     }
 
     /// Returns `true` if this province's own SMSC vouches for the number. A calling number can be forged, and another

@@ -255,6 +255,7 @@ fn parse_arguments(keyword: Keyword, parts: &[&str]) -> Result<Operation, SmsRep
         (Keyword::Accounts, _) if !has_digits => Ok(Operation::Details),
         (Keyword::Statement, _) if !has_digits => Ok(Operation::Statement { kind }),
         (Keyword::Limits, []) => Ok(Operation::Limits),
+        (Keyword::OptIn, [sent]) => Ok(Operation::OptIn { code: code(sent)? }),
         (Keyword::OptOut, []) if kind.is_none() => Ok(Operation::OptOut),
         (Keyword::BankBalance, [given]) => Ok(Operation::BankBalance { password: password(given)? }),
         // The password may optionally be repeated.
@@ -354,6 +355,7 @@ pub(super) const fn keyword_for(operation: &Operation) -> Keyword {
         Operation::Confirm { .. } => Keyword::No,
         Operation::Offer { .. } | Operation::Buy { .. } => Keyword::Buy,
         Operation::Complain { .. } | Operation::WorkOrders => Keyword::Complain,
+        Operation::OptIn { .. } => Keyword::OptIn,
         Operation::OptOut => Keyword::OptOut,
     }
 }

@@ -232,7 +232,7 @@ impl SmsCommands {
                 | Operation::WorkOrders
                 | Operation::SetLimits { .. },
             ) => SmsCommandKind::Query,
-            Some(Operation::Freeze { .. } | Operation::OptOut) => SmsCommandKind::Idempotent,
+            Some(Operation::Freeze { .. } | Operation::OptIn { .. } | Operation::OptOut) => SmsCommandKind::Idempotent,
             _ => SmsCommandKind::Setting,
         };
         command::RecordInboundSms { from, digest, kind }

@@ -169,7 +169,14 @@ impl Script<'_, '_> {
         try_until(&format!("an SMS with {fragment}"), SMS_TIMEOUT, read).await.map_err(Failure::check)
     }
 
-    /// Returns the request that covers `number` by `member`'s rule from last month on.
+    /// Sends an SMS from the member with this index.
+    async fn send_sms(&self, index: usize, text: &str) -> Result<(), Failure> {
+        let path = format!("/simulator/sms/{}/inbound", self.numbers[index]);
+        self.office.simulate("sms", Request::post(path, json!({ "text": text }))).await?;
+        Ok(())
+    }
+
+    /// Returns the request that invites `number` to `member`'s rule from last month on.
     fn set_member(&self, number: &str, member: &Member) -> Request {
         Request::new("PUT", self.path(&format!("/members/{number}")))
             .body("application/json", member.rule)
@@ -208,8 +215,12 @@ impl Script<'_, '_> {
 
         for (index, member) in MEMBERS.iter().enumerate() {
             self.office.send(self.set_member(&self.numbers[index], member)).await?;
+            self.wait_for_sms(index, "回复JR").await?;
+            let inbox = self.cluster.sms().messages_to(&self.numbers[index]).concat();
+            let code = inbox.rsplit_once("回复JR ").and_then(|(_, rest)| rest.get(..6)).unwrap_or_default();
+            self.send_sms(index, &format!("JR {code}")).await?;
             self.wait_for_sms(index, "为您代付").await?;
-            let what = format!("is covered for {} from {}, and told by SMS", member.covers, self.last_month());
+            let what = format!("agrees by SMS, and is covered for {} from {}", member.covers, self.last_month());
             let actor = self.actor(index);
             (self.report)(&actor, &what, None);
         }
@@ -260,8 +271,7 @@ impl Script<'_, '_> {
     }
 
     async fn opt_out(&mut self) -> Result<(), Failure> {
-        let path = format!("/simulator/sms/{}/inbound", self.numbers[LEAVER]);
-        self.office.simulate("sms", Request::post(path, json!({ "text": "TC" }))).await?;
+        self.send_sms(LEAVER, "TC").await?;
         self.wait_for_sms(LEAVER, "您已退出").await?;
         self.office.expect(&self.path("/ended-coverages"), json!({ "/ended/0/reason": "opted_out" })).await?;
         let actor = self.actor(LEAVER);

@@ -40,6 +40,7 @@ const STATUSES: &[(&str, Tone, &str, &str)] = &[
     ("unpaid", Warn, "待结清", "Unpaid"),
     ("settled", Good, "已结清", "Settled"),
     // Coverages and bills.
+    ("invited", Warn, "待成员确认", "Awaiting consent"),
     ("covering", Good, "代付中", "Covered"),
     ("paused", Warn, "代付暂停", "Paused"),
     ("not_covered", Plain, "未代付", "Not covered"),
@@ -169,6 +170,9 @@ pub(crate) fn collection_status(lang: Lang, value: &str) -> Cell {
 
 /// Returns the badge that tells whether a coverage is paused.
 pub(super) fn coverage_status(lang: Lang, coverage: &CorporateCoverage) -> Cell {
+    if coverage.awaits_consent {
+        return status(lang, "invited");
+    }
     status(lang, if coverage.paused { "paused" } else { "covering" })
 }
 

@@ -13,7 +13,7 @@ use mpss_http::ErrorCode;
 
 use super::company::Company;
 use super::labels;
-use super::members::since_field;
+use super::members::{consent_field, since_field};
 use crate::builder::{Cell, Field, Form, PageBuilder, Table};
 use crate::lang::Lang;
 use crate::layout::{FormError, status_of};
@@ -73,6 +73,7 @@ async fn import(company: &Company<'_>, file: Option<Upload>) -> Result<Report, A
     let call = members::send_member_file(company.id(), &[])
         .optional_query("payer_id", request.form.non_empty("payer_id"))
         .optional_query("since", request.form.non_empty("since"))
+        .optional_query("consent", request.form.non_empty("consent"))
         .body(media_type, file);
     let response = request.api().download(company.with_key(call)?).await?;
     if response.status() == StatusCode::ACCEPTED {
@@ -101,8 +102,8 @@ fn render(company: &Company<'_>, report: Option<&Report>, problem: Option<&ApiPr
         page.empty_state(company.no_payer_text());
     } else {
         page.hint(lang.t(
-            "文件中的号码将被添加或修改，其他成员不受影响。有误的行不影响其余各行；重复上传同一文件不会重复添加。",
-            "The numbers in the file are added or changed, and other members stay as they are. A wrong line \
+            "文件中的新号码须经机主确认，已有成员按文件修改，其他成员不受影响。有误的行不影响其余各行；重复上传同一文件不会重复添加。",
+            "New numbers need their owners' consent, listed members are changed, and others stay. A wrong line \
              does not affect the others, and the same file again changes nothing.",
         ));
         let mut form = Form::post(company.path("/member-file/upload"))
@@ -113,7 +114,7 @@ fn render(company: &Company<'_>, report: Option<&Report>, problem: Option<&ApiPr
                 "A staff user's file has at most 1,000 lines and needs a checker. Upload it again after the \
                  approval to see the result of each line.",
             ));
-            form = form.field(since_field(company));
+            form = form.field(since_field(company)).field(consent_field(company));
         }
         page.form(
             form.field(Field::file(lang.t("成员文件（CSV）", "Member file (CSV)"))).button(lang.t("上传", "Upload")),

@@ -147,14 +147,17 @@ fn render(company: &Company<'_>, member: Option<&CorporateMemberResponse>, probl
         ]);
         page.section(lang.t("近三个月的代付", "Covered in the last three months"), use_table(lang, &coverage.used));
         if request.can(Permission::MemberRemove) {
-            page.form(Form::post(company.path(&format!("{here}/removal"))).confirm(
-                lang.t("移除成员", "Remove member"),
+            let consequence = if coverage.awaits_consent {
+                lang.t("撤回后，该邀请即告失效。", "The invitation can then no longer be accepted.")
+            } else {
                 lang.t(
                     "自本月起的话费由成员自付，上月话费仍按原规则代付。成员将收到短信通知。",
                     "The member pays from this month's bill on, and is told by SMS. Last month's bill is still \
                      covered.",
-                ),
-            ));
+                )
+            };
+            let removal = Form::post(company.path(&format!("{here}/removal")));
+            page.form(removal.confirm(lang.t("移除成员", "Remove member"), consequence));
         }
     }
     if company.usable_payers().is_empty() {
@@ -164,9 +167,9 @@ fn render(company: &Company<'_>, member: Option<&CorporateMemberResponse>, probl
             page.heading(lang.t("修改代付规则", "Change the rule"));
         }
         page.hint(lang.t(
-            "自本月话费起生效，成员将收到短信通知。彩票、购卡和充值等消费一律不代付。",
-            "The rule applies from this month's bill, and the member is told by SMS. Lottery, cards and top-ups \
-             are never covered.",
+            "自本月话费起生效，成员将收到短信通知；新成员须在 30 天内回复确认。彩票、购卡和充值等消费一律不代付。",
+            "The rule applies from this month's bill, and the member is told by SMS. A new member must agree \
+             within 30 days. Lottery, cards and top-ups are never covered.",
         ));
         page.form(form(company, &here, current));
     }
@@ -192,6 +195,14 @@ pub(super) fn since_field(company: &Company<'_>) -> Field {
     let previous = Month::at(LogTime(request.portal.now_ms())).minus(1).to_string();
     let months = [("", lang.t("本月", "This month")), (previous.as_str(), lang.t("上月", "Last month"))];
     Field::select("since", lang.t("生效月份", "Since"), months).value(request.form.get("since"))
+}
+
+/// Returns the field with which staff say how new members consent.
+pub(super) fn consent_field(company: &Company<'_>) -> Field {
+    let lang = company.lang;
+    let ways = [("", lang.t("短信确认", "By SMS")), ("signed", lang.t("机主已签署同意书", "The owner has signed"))];
+    Field::select("consent", lang.t("成员确认方式", "Member's consent"), ways)
+        .value(company.request.form.get("consent"))
 }
 
 /// Returns the values with which the form shows a coverage.
@@ -235,7 +246,7 @@ fn form(company: &Company<'_>, here: &str, current: Option<&CorporateCoverage>) 
     }
     form = form.field(company.payer_field(values.get("payer_id")));
     if company.is_opened_by_staff() {
-        form = form.field(since_field(company));
+        form = form.field(since_field(company)).field(consent_field(company));
     }
     form = form
         .field(Field::radio("rule", lang.t("代付规则", "Rule"), rules).value(values.get("rule")))
@@ -265,6 +276,7 @@ fn terms(form: &Fields) -> CorporateMemberRequest {
         amount: text("amount").filter(|_| is_kept("fixed")),
         items: items.map(|(item, cap, ..)| CorporateCoveredItem { item: item.to_owned(), cap: text(cap) }).collect(),
         since: text("since"),
+        consent: text("consent"),
     }
 }
 

@@ -3,7 +3,7 @@
 use mpss_core::supervision::Tree;
 use mpss_domain::base::billed_number::BilledNumber;
 use mpss_domain::corporate::bills::{BillFileSummary, PhoneBill};
-use mpss_domain::corporate::coverages::{CoverageRule, CoveredItem, FeeItem, SettlementMethod};
+use mpss_domain::corporate::coverages::{Consent, CoverageRule, CoveredItem, FeeItem, SettlementMethod};
 use mpss_domain::corporate::customers::{CustomerKind, CustomerStatus, MandateTerms};
 use mpss_domain::corporate::payers::collection_time;
 use mpss_domain::sps::admission::{Document, DocumentKind, SettlementAccount};
@@ -117,8 +117,13 @@ impl Fixture {
         assert!(!matches!(reply.outcome, Outcome::Refused(_)), "{reply:?}");
     }
 
+    /// Returns the rule that a number is invited to.
     fn rule_of(&self, member: Msisdn) -> Option<CoverageRule> {
-        self.site.node.context.replica.read(|state| Some(state.coverage(BilledNumber::Mobile(member))?.rule.clone()))
+        self.site
+            .node
+            .context
+            .replica
+            .read(|state| Some(state.coverage_invitation(self.customer, member)?.coverage.rule.clone()))
     }
 
     /// Covers 71.40 of a member's bill for last month: the monthly fee and calls, but not 21.00 of data. Returns the
@@ -128,7 +133,14 @@ impl Fixture {
         let (month, cycle) = node.context.replica.read(|state| (Month::at(state.now()), state.open_cycle()));
         let (period, items) = (month.minus(1), [FeeItem::Monthly, FeeItem::Voice]);
         let rule = CoverageRule::ByItem(items.map(|item| CoveredItem { item, cap: None }).to_vec());
-        let line = command::MemberLine { msisdn: member, payer, rule, since: Some(period), is_in_family_plan: false };
+        let line = command::MemberLine {
+            msisdn: member,
+            payer,
+            rule,
+            since: Some(period),
+            consent: Consent::Signed,
+            is_in_family_plan: false,
+        };
         let cover = command::SetMembers { customer: self.customer, lines: vec![line], is_file: false };
         self.apply(Command::SetMembers(Box::new(cover))).await;
         let summary = BillFileSummary {
@@ -171,6 +183,10 @@ async fn administrator_adds_changes_and_removes_a_member() {
     let saved = browser.submit(NEW_MEMBER, NEW_MEMBER, &[who, [("rule", "fixed"), ("amount", "50")]].concat()).await;
     assert_eq!(saved.location, format!("{MEMBERS}?msisdn={number}&done=member_set"));
     browser.assert_contains(&saved.location, &["rule was saved", &page, "Up to ¥50.00 a month"]).await;
+    browser.assert_contains(&page, &["Awaiting consent"]).await;
+    let code = here.site.node.context.replica.read(|state| state.coverage_invitation(here.customer, local(1))?.code);
+    let consent = command::AcceptCoverage { msisdn: local(1), code: code.unwrap(), is_in_family_plan: false };
+    here.apply(Command::AcceptCoverage(consent)).await;
 
     // The amount of the old rule is still in the form.
     let shown = browser.get(&page).await;

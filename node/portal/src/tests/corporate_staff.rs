@@ -87,10 +87,21 @@ impl Fixture {
     async fn cover(&self) -> Month {
         let period = Month::at(self.site.node.context.replica.read(State::now)).minus(1);
         let (payer, since) = (self.payer.to_string(), period.to_string());
-        let terms = [("payer_id", payer.as_str()), ("rule", "fixed"), ("amount", "50.00"), ("since", since.as_str())];
+        let terms = [
+            ("payer_id", payer.as_str()),
+            ("rule", "fixed"),
+            ("amount", "50.00"),
+            ("since", since.as_str()),
+            ("consent", "signed"),
+        ];
         let form = format!("/operations/set_member?id={}&msisdn={}", self.customer, local(1));
         let requested = self.site.staff_user("hua").await.edit(&form, &terms).await;
-        let parts = ["Head office · 定额，每月最多 ¥50.00", &format!("自 {period} 起"), &local(1).masked()];
+        let parts = [
+            "Head office · 定额，每月最多 ¥50.00",
+            &format!("自 {period} 起"),
+            "已签署同意书的号码",
+            &local(1).masked(),
+        ];
         self.site.check_and_approve("lin", &requested, &parts).await;
         period
     }

@@ -68,7 +68,7 @@ const OF_OTHER_OPERATIONS: &[&str] = &[
     "covered_by_corporate member_elsewhere family_plan_number pays_for_others covered_by_other_customer
      coverage_not_found coverage_rule_invalid coverage_start_invalid member_opted_out coverage_changes_exceeded
      corporate_product_not_found product_of_other_customer full_coverage_only covered_by_handset
-     settlement_method_missing",
+     settlement_method_missing coverage_invitation_invalid",
     // Staff and operation.
     "plan_not_newer policy_not_newer not_permitted decided_by_maker approval_not_found approval_decided
      approval_expired maker_lost_permission conflict_of_interest user_not_found token_not_found name_taken

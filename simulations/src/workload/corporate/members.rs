@@ -62,7 +62,7 @@ impl CorporateWorkload {
                 self.billed.push(subscriber.msisdn.clone());
                 lines.push((subscriber.msisdn.clone(), Rule::Full));
             }
-            Box::pin(self.set_members(index, lines)).await?;
+            Box::pin(self.set_members(index, lines, "signed")).await?;
         }
 
         let Company { id, payer, .. } = &self.model.companies[0];
@@ -94,21 +94,37 @@ impl CorporateWorkload {
         }
     }
 
-    /// Uploads a member file, all of whose lines must be accepted.
-    async fn set_members(&mut self, company: usize, lines: Vec<(String, Rule)>) -> Result<(), Failure> {
+    /// Uploads a member file, all of whose lines must be accepted. The invited numbers then consent.
+    async fn set_members(&mut self, company: usize, lines: Vec<(String, Rule)>, consent: &str) -> Result<(), Failure> {
         let mut csv = "msisdn,rule,amount,items\n".to_owned();
         for (number, rule) in &lines {
             let _ = writeln!(csv, "{number},{}", columns_of(rule));
         }
         let Company { id, payer, .. } = &self.model.companies[company];
-        let upload = api::send_member_file(id, &[("payer_id", payer.to_string().as_str())]).body("text/csv", csv);
+        let upload = api::send_member_file(id, &[("payer_id", payer.to_string().as_str()), ("consent", consent)])
+            .body("text/csv", csv);
         let response = self.call(upload).await?;
         let state = self.client.idle_state().await?;
         for (number, rule) in lines {
-            if state.coverage(BilledNumber::Mobile(msisdn(&number))).is_none() {
+            let member = msisdn(&number);
+            let code = state.coverage_invitations(member).find_map(|(_, invitation)| invitation.code);
+            if let Some(code) = code {
+                self.send_sms(&number, &format!("JR {code}")).await?;
+                self.country().tally().count("invitations accepted");
+            }
+            let is_covered = move |state: &State| state.coverage(BilledNumber::Mobile(member)).is_some();
+            if self.client.leader_when(&is_covered).await.is_none() {
                 return Err((WORK, format!("{number} is not covered: {}", String::from_utf8_lossy(&response.bytes))));
             }
             self.model.cover(&number, company, rule);
+        }
+        Ok(())
+    }
+
+    async fn send_sms(&self, from: &str, text: &str) -> Result<(), Failure> {
+        if !self.country().smsc().queue_inbound(self.client.province, msisdn(from), text) {
+            let sms = Request::post("/v1/sms/inbound", json!({ "from": from, "text": text }));
+            self.call(sms.signed(&SMSC_KEY)).await?;
         }
         Ok(())
     }
@@ -128,10 +144,7 @@ impl CorporateWorkload {
 
         let opted_out = self.pick_leaver();
         let sender = msisdn(&opted_out);
-        if !self.country().smsc().queue_inbound(self.client.province, sender, "TC") {
-            let sms = Request::post("/v1/sms/inbound", json!({ "from": opted_out, "text": "TC" }));
-            self.call(sms.signed(&SMSC_KEY)).await?;
-        }
+        self.send_sms(&opted_out, "TC").await?;
         let has_left = move |state: &State| state.coverage(BilledNumber::Mobile(sender)).is_none();
         if self.client.leader_when(&has_left).await.is_none() {
             let replies = self.country().smsc().model.messages_to(&opted_out);
@@ -154,7 +167,7 @@ impl CorporateWorkload {
         }
         let mut lines = self.hire(2);
         lines.push((changed, self.rule(*self.random.pick(&[0, 1, 2]))));
-        Box::pin(self.set_members(company, lines)).await
+        Box::pin(self.set_members(company, lines, "sms")).await
     }
 
     /// Publishes the products that the subscribers buy, and opens their phone bill accounts.

@@ -39,6 +39,7 @@ async fn requests_and_worked_examples_of_the_guide_give_the_documented_results()
     let company = Company { id, payer, administrator: "qing", token, account: "440100054321" };
     company.renew_token(&here.api).await;
     follow(&here, administrator, Some(&company.token), &mut values).await;
+    here.accept_invitations(&company).await;
 
     here.advance_to(&month.next().first_day().to_string()).await;
     follow(&here, billing, None, &mut values).await;

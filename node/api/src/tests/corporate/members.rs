@@ -11,9 +11,21 @@ use super::*;
 
 const HEADER: &str = "msisdn,rule,amount,items,payer_id";
 
-/// Returns the request that covers a number in full.
-fn cover(company: &Company, msisdn: Msisdn) -> TestRequest {
+/// Returns the request that invites a number to a full coverage.
+fn invite(company: &Company, msisdn: Msisdn) -> TestRequest {
     change("PUT", &company.path(&format!("/members/{msisdn}")), json!({"payer_id": company.payer, "rule": "full"}))
+}
+
+/// Returns the request of staff that covers a number in full, with its owner's signed consent.
+fn cover(company: &Company, msisdn: Msisdn) -> TestRequest {
+    let terms = json!({"payer_id": company.payer, "rule": "full", "consent": "signed"});
+    change("PUT", &company.path(&format!("/members/{msisdn}")), terms)
+}
+
+/// Sends an SMS from a number without an account. It arrives in another province.
+async fn send_sms(here: &CorporateFixture, from: Msisdn, text: &str) {
+    let request = CallerRequest::without_id(Caller::ANONYMOUS);
+    SmsCommands::new(here.api.node.context.clone()).receive_forwarded(request, sichuan(), from, text).await.unwrap();
 }
 
 /// Returns the line number, code and field of each refused line, and the totals.
@@ -49,17 +61,14 @@ async fn sms_sent(here: &CorporateFixture) -> u64 {
 async fn file_with_twelve_errors_has_988_members_and_the_same_answer_again() {
     let here = CorporateFixture::open_with(|settings| settings.outbox.sms_batch_max = 500).await;
     let (payer, theirs) = (&here.ours.payer, &here.theirs.payer);
-    here.ismp.set_family_plan(local(2_003), true);
-    here.api.execute(cover(&here.theirs, local(2_004)).token(&here.theirs.token)).await.is(200);
-    let product = json!({"name": "专线", "settlement_method": "handset", "handset_msisdn": local(2_005).to_string()});
-    here.api.execute(change("PUT", &here.ours.path("/products/02012345678"), product)).await.is(200);
+    here.api.execute(cover(&here.theirs, local(2_004))).await.is(200);
     let errors = [
         (format!("1890000,full,,,{payer}"), "invalid_msisdn msisdn"),
         (format!("{},full,,,{payer}", local(0)), "duplicate_field msisdn"),
         (format!("{},full,,,{payer}", visitor(1)), "member_elsewhere msisdn"),
-        (format!("{},full,,,{payer}", local(2_003)), "family_plan_number msisdn"),
-        (format!("{},full,,,{payer}", local(2_004)), "covered_by_other_customer msisdn"),
-        (format!("{},full,,,{payer}", local(2_005)), "pays_for_others msisdn"),
+        (format!(",full,,,{payer}"), "missing_field msisdn"),
+        (format!("{},fixed,,,{payer}", local(2_003)), "missing_field amount"),
+        (format!("{},by_item,,lottery,{payer}", local(2_005)), "invalid_choice items"),
         (format!("{},half,,,{payer}", local(2_006)), "invalid_choice rule"),
         (format!("{},fixed,12.345,,{payer}", local(2_007)), "invalid_amount amount"),
         (format!("{},by_item,,,{payer}", local(2_008)), "missing_field items"),
@@ -78,7 +87,7 @@ async fn file_with_twelve_errors_has_988_members_and_the_same_answer_again() {
     let earlier = sms_sent(&here).await;
     let first = here.as_admin(file.clone()).await;
     assert_eq!(refused(&first), (expected, json!({"accepted": 988, "refused": 12, "retryable": 0})));
-    assert_eq!(here.state().covered_count(payer.parse().unwrap()), 988);
+    assert_eq!(here.state().covered_count(payer.parse().unwrap()), 0, "nobody has consented yet");
     assert_eq!(sms_sent(&here).await, earlier + 988);
 
     for again in [file.clone(), file.header("idempotency-key", "another")] {
@@ -105,7 +114,7 @@ async fn file_with_twelve_errors_has_988_members_and_the_same_answer_again() {
 #[tokio::test(start_paused = true)]
 async fn staff_file_in_gbk_waits_for_one_approval() {
     let here = CorporateFixture::open().await;
-    let path = here.ours.path(&format!("/member-files?payer_id={}", here.ours.payer));
+    let path = here.ours.path(&format!("/member-files?consent=signed&payer_id={}", here.ours.payer));
     // 全额 and 定额.
     let csv =
         [&b"msisdn,rule,amount\n189 0000 0001,\xc8\xab\xb6\xee,\n"[..], b"18900000002,\xb6\xa8\xb6\xee,0\n"].concat();
@@ -129,16 +138,31 @@ async fn staff_file_in_gbk_waits_for_one_approval() {
 async fn silent_ismp_adds_no_member_and_the_same_requests_succeed_later() {
     let here = CorporateFixture::open().await;
     let single = cover(&here.ours, local(1));
-    let file = upload(&here.ours.path("/member-files"), &format!("{HEADER}\n{},full,,,{}", local(2), here.ours.payer));
+    let csv = format!("{HEADER}\n{},full,,,{}", local(2), here.ours.payer);
+    let file = upload(&here.ours.path("/member-files?consent=signed"), &csv);
     here.ismp.faults.set_profile(FaultProfile { dead: true, ..FaultProfile::default() });
-    here.as_admin(single.clone()).await.problem(503, "unavailable");
-    assert_eq!(refused(&here.as_admin(file.clone()).await).1, json!({"accepted": 0, "refused": 1, "retryable": 1}));
+    here.api.execute(single.clone()).await.problem(503, "unavailable");
+    here.api.execute(file.clone()).await.problem(503, "unavailable");
     assert!(!is_covered(&here, local(1)) && !is_covered(&here, local(2)));
 
     here.ismp.faults.set_profile(FaultProfile::default());
-    here.as_admin(single).await.is(200);
-    here.as_admin(file).await.is(200);
+    here.api.execute(single).await.is(200);
+    here.api.execute(file).await.is(200);
     assert!(is_covered(&here, local(1)) && is_covered(&here, local(2)));
+}
+
+#[tokio::test(start_paused = true)]
+async fn invited_number_is_covered_after_its_sms_unless_it_is_in_a_family_plan() {
+    let here = CorporateFixture::open().await;
+    here.ismp.set_family_plan(local(2), true);
+    for (msisdn, is_refused) in [(local(1), false), (local(2), true)] {
+        here.as_admin(invite(&here.ours, msisdn)).await.is(200);
+        let member = TestRequest::get(here.ours.path(&format!("/members/{msisdn}")));
+        assert_eq!(here.as_admin(member.clone()).await.is(200).json()["awaits_consent"], true);
+        let code = here.state().coverage_invitation(here.ours.id.parse().unwrap(), msisdn).unwrap().code.unwrap();
+        send_sms(&here, msisdn, &format!("jr {code}")).await;
+        assert_eq!(here.as_admin(member).await.is(200).json()["awaits_consent"], is_refused);
+    }
 }
 
 #[tokio::test(start_paused = true)]
@@ -149,7 +173,9 @@ async fn line_change_is_rejected_until_the_member_sends_tc() {
             change("POST", "/v1/ismp/line-change-checks", json!({"msisdn": local(1).to_string(), "change": kind}));
         here.api.execute(request.signed(&[key_byte; 32], here.api.node.context.env.clock.real_ms())).await
     };
-    here.as_admin(cover(&here.ours, local(1))).await.is(200);
+    here.as_admin(invite(&here.ours, local(1))).await.is(200);
+    ask("new_number", 9).await.is(200);
+    here.accept_invitations(&here.ours).await;
     ask("new_owner", 8).await.problem(401, "bad_signature");
     for kind in ["termination", "new_owner", "new_number", "family_plan", "pay_for_product"] {
         ask(kind, 9).await.problem(422, "covered_by_corporate");
@@ -158,15 +184,12 @@ async fn line_change_is_rejected_until_the_member_sends_tc() {
     assert_eq!(here.api.execute(own.clone()).await.is(200).json()["corporate_name"], "珠江物流有限公司");
     here.api.execute(own.clone().subscriber(local(2))).await.is(404);
 
-    // The number has no account, and its SMS arrives in another province.
-    let (commands, request) =
-        (SmsCommands::new(here.api.node.context.clone()), CallerRequest::without_id(Caller::ANONYMOUS));
-    commands.receive_forwarded(request, sichuan(), local(1), "tc").await.unwrap();
+    send_sms(&here, local(1), "tc").await;
     ask("new_owner", 9).await.is(200);
     here.api.execute(own).await.problem(404, "coverage_not_found");
     let ended = here.as_admin(TestRequest::get(here.ours.path("/ended-coverages"))).await.is(200).json();
     assert_eq!([&ended["ended"][0]["number"], &ended["ended"][0]["reason"]], ["18900000001", "opted_out"]);
-    let field = here.as_admin(cover(&here.ours, local(1))).await.problem(422, "member_opted_out");
+    let field = here.as_admin(invite(&here.ours, local(1))).await.problem(422, "member_opted_out");
     assert_eq!(field.as_deref(), Some("msisdn"));
 
     // A request that awaits a checker relies on the number being in no family plan.
@@ -180,7 +203,7 @@ async fn line_change_is_rejected_until_the_member_sends_tc() {
 async fn member_shows_only_the_covered_part_of_its_bill() {
     let here = CorporateFixture::open().await;
     let (path, month) = (here.ours.path(&format!("/members/{}", local(1))), mpss_domain::Month::at(here.state().now()));
-    let terms = json!({"payer_id": here.ours.payer, "rule": "by_item", "items": [{"item": "data", "cap": "15.00"}], "since": month.minus(1).to_string()});
+    let terms = json!({"payer_id": here.ours.payer, "rule": "by_item", "items": [{"item": "data", "cap": "15.00"}], "since": month.minus(1).to_string(), "consent": "signed"});
     here.api.execute(change("PUT", &path, terms)).await.is(200);
     let bill = format!("{},{}", local(1), month.minus(1));
     let csv = format!("msisdn,period,item,fen,expiring_credit_fen\n{bill},data,2100,0\n{bill},value_added,600,0\n");

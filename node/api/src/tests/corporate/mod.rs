@@ -4,6 +4,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use mpss_config::Settings;
 use mpss_core::supervision::Tree;
+use mpss_domain::command::AcceptCoverage;
 use mpss_domain::corporate::customers::CustomerStatus;
 use mpss_domain::staff::{CreateToken, Holder, Role};
 use mpss_domain::{BusinessDay, Command, LogTime, Outcome, State};
@@ -134,6 +135,17 @@ impl CorporateFixture {
     /// Sends a request as the administrator of [`Self::ours`].
     async fn as_admin(&self, request: TestRequest) -> TestResponse {
         self.api.execute(request.token(&self.ours.token)).await
+    }
+
+    /// Has every number that a company has invited accept.
+    async fn accept_invitations(&self, company: &Company) {
+        let state = self.state();
+        let customer = company.id.parse().unwrap();
+        for (_, msisdn, _) in state.corporate_members(customer, 0) {
+            let code = state.coverage_invitation(customer, msisdn).unwrap().code.unwrap();
+            let consent = Command::AcceptCoverage(AcceptCoverage { msisdn, code, is_in_family_plan: false });
+            assert_eq!(self.api.node.propose(consent).await.outcome, Outcome::Done);
+        }
     }
 
     fn state(&self) -> State {

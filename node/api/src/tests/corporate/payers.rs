@@ -90,7 +90,7 @@ async fn collection_without_funds_becomes_overdue_and_is_collected_on_request() 
     let here = CorporateFixture::open().await;
     let (node, payer): (_, PayerId) = (&here.api.node, here.ours.payer.parse().unwrap());
     let period = Month::at(here.state().now()).minus(1);
-    let member = json!({"payer_id": here.ours.payer, "rule": "full", "since": period.to_string()});
+    let member = json!({"payer_id": here.ours.payer, "rule": "full", "since": period.to_string(), "consent": "signed"});
     let covered = here.api.execute(change("PUT", &here.ours.path(&format!("/members/{}", local(1))), member)).await;
     assert!(covered.status.is_success(), "{}", covered.json());
     let bills = format!("msisdn,period,item,fen,expiring_credit_fen\n{},{period},monthly,5900,0\n", local(1));

@@ -18,7 +18,7 @@ async fn covered_month(here: &CorporateFixture, members: u64) -> Month {
     for member in 0..members {
         writeln!(csv, "{},by_item,,monthly;voice,{}", local(member), here.ours.payer).unwrap();
     }
-    here.as_admin(upload(&here.ours.path("/member-files"), &csv)).await.is(200);
+    here.api.execute(upload(&here.ours.path("/member-files?consent=signed"), &csv)).await.is(200);
     assert_eq!(u64::from(here.state().covered_count(here.ours.payer.parse().unwrap())), members);
     here.advance_to(&month.next().first_day().to_string()).await;
     month

@@ -17,7 +17,10 @@ async fn statement_of_a_collected_cycle_sums_to_the_collection_and_the_day_close
     let mut bills = "msisdn,period,item,fen,expiring_credit_fen\n".to_owned();
     for member in 1..=3 {
         let (msisdn, items) = (local(member), json!([{"item": "monthly"}, {"item": "voice"}]));
-        let body = json!({"payer_id": here.ours.payer, "rule": "by_item", "items": items, "since": period.to_string()});
+        let body = json!({
+            "payer_id": here.ours.payer, "rule": "by_item", "items": items, "since": period.to_string(),
+            "consent": "signed",
+        });
         here.api.execute(change("PUT", &here.ours.path(&format!("/members/{msisdn}")), body)).await;
         for (item, fen) in [("monthly", 2_900), ("voice", 10 * member), ("data", 1_500)] {
             bills += &format!("{msisdn},{period},{item},{fen},0\n");

@@ -95,6 +95,7 @@ fn terms(lang: Lang, state: Option<&State>, text: &str) -> Option<Cell> {
         amount,
         items: items.collect(),
         since: String::new(),
+        awaits_consent: false,
         paused: false,
         used: Vec::new(),
     };
