@@ -17,7 +17,7 @@ use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::BusinessDay;
 use crate::compliance::automatic_limits;
-use crate::corporate::uncoverable;
+use crate::corporate::{bill_refunds, uncoverable};
 use crate::ledger::LedgerAccount;
 use crate::orders::{Order, OrderEvent, OrderStatus};
 use crate::rails::call::{Call, CallStep, Subject};
@@ -200,6 +200,7 @@ pub(crate) fn record_of_call(state: &State, call: &Call, subject: Subject) -> Cd
 pub(crate) fn call_charged(state: &mut State, call: &Call) {
     let cdr = record_of_call(state, call, call.subject);
     uncoverable::count(state, call, &cdr);
+    bill_refunds::count(state, call, &cdr);
     cdrs::charge(state, |_| cdr);
 }
 

@@ -152,7 +152,7 @@ mutants! {
     DisputeRefundedAgain = "dispute-refunded-again";
     /// Only the opening of a dispute is reported to the buyer's home province.
     DisputeReportedOnce = "dispute-reported-once";
-    /// A bill file decides a bill that an earlier file has decided.
+    /// A bill file ignores what the company has paid of an earlier version of a bill.
     PhoneBillDecidedTwice = "phone-bill-decided-twice";
     /// A collection whose debit got no response is retried without a reversal.
     CollectionRetriedUnreversed = "collection-retried-unreversed";

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use crate::base::money::Money;
 use crate::base::month::Month;
 use crate::base::time::LogTime;
-use crate::corporate::bills::{BillFile, BillStatus, CoveredTotals, OPEN_CREDITS_MAX, OPEN_PERIODS};
+use crate::corporate::bills::{BillFile, BillStatus, CoveredTotals, OPEN_PERIODS};
 use crate::rails::call::{Phase, Subject};
 use crate::state::State;
 
@@ -31,6 +31,7 @@ pub(crate) fn prune_bills_due(state: &State) -> Option<LogTime> {
     let oldest = [
         rows.decisions.first().map(|(key, _)| key.0),
         rows.uncoverable.first().map(|(key, _)| key.0),
+        rows.refunds.first().map(|(key, _)| key.0),
         rows.totals.first().map(|(key, _)| key.0),
         rows.files.first().map(|(_, file)| file.summary.uploaded_in),
     ];
@@ -51,6 +52,10 @@ pub(crate) fn prune_bills(state: &mut State, rows_max: usize) {
         let Some(key) = rows.uncoverable.first().map(|(key, _)| *key).filter(|key| key.0 <= last) else { break };
         rows.uncoverable.remove(&key);
     }
+    for _ in 0..rows_max {
+        let Some(key) = rows.refunds.first().map(|(key, _)| *key).filter(|key| key.0 <= last) else { break };
+        rows.refunds.remove(&key);
+    }
     // The totals of a period change as long as it has a decision.
     let first_kept = rows.decisions.first().map_or(last.next(), |(key, _)| key.0.min(last.next()));
     for _ in 0..rows_max {
@@ -63,40 +68,42 @@ pub(crate) fn prune_bills(state: &mut State, rows_max: usize) {
     }
 }
 
-/// Checks that each decision has at most one credit, of the amount that it has reserved, and that the open credits, the
+/// Checks that each decision has at most one open call, of the amount of its change, and that the open credits, the
 /// totals and the files' counts agree with the decisions.
 pub(crate) fn check_bills(state: &State) -> Result<(), String> {
     let rows = &state.corporate.bills;
     let (mut open, mut totals) = (Vec::new(), BTreeMap::<_, CoveredTotals>::new());
+    let mut open_in_files = 0;
     for (&key, decision) in rows.decisions.iter() {
         let (status, amount) = (decision.status, decision.funding.total());
         let calls: Vec<_> = state.calls_about(Subject::BillCredit(key)).collect();
-        let has_right_calls = match (status, calls.as_slice()) {
-            (BillStatus::NotCovered | BillStatus::NothingToCredit, []) => amount == Money::ZERO,
-            // An answered call is pruned before its decision.
-            (BillStatus::Credited | BillStatus::CreditDeclined, []) => true,
-            (BillStatus::Crediting, [call]) => !call.phase.is_final(),
-            (BillStatus::Credited, [call]) => matches!(call.phase, Phase::Approved | Phase::Abandoned),
-            (BillStatus::CreditDeclined, [call]) => call.phase.is_final() && call.phase != Phase::Approved,
-            (BillStatus::CreditInDoubt, [call]) => call.phase == Phase::Abandoned,
-            _ => false,
+        let change = decision.change.as_deref();
+        let own_call =
+            calls.last().filter(|call| change.is_some_and(|change| change.funding.total().abs() == call.amount));
+        let has_right_call = match status {
+            BillStatus::NotCovered | BillStatus::NothingToCredit => change.is_none() && amount == Money::ZERO,
+            BillStatus::Credited | BillStatus::CreditDeclined => change.is_none(),
+            BillStatus::Crediting => own_call.is_some_and(|call| !call.phase.is_final()),
+            BillStatus::CreditInDoubt => own_call.is_some_and(|call| call.phase == Phase::Abandoned),
         };
-        if !has_right_calls
-            || calls.iter().any(|call| call.amount != amount)
+        let is_open = status == BillStatus::Crediting;
+        if !has_right_call
+            || calls.iter().filter(|call| !call.phase.is_final()).count() != usize::from(is_open)
             || decision.covered.into_iter().sum::<Money>() != amount
-            || decision.member.is_negative()
+            || amount > decision.bill.payable() && status != BillStatus::CreditDeclined
+            || change.is_none() && (decision.next_version.is_some() || decision.has_waiting_refund)
         {
             return Err(format!("the bill {key:?} is {decision:?} and has the calls {calls:?}"));
         }
-        match decision.payer {
-            Some(payer) if status == BillStatus::Crediting => open.push((key, payer)),
-            Some(payer) if status.is_charged() => totals.entry((key.0, payer)).or_default().add_bill(&decision.covered),
-            _ => {}
-        }
+        let Some(payer) = decision.payer else { continue };
+        totals.entry((key.0, payer)).or_default().add_bill(&decision.charged());
+        open.extend(is_open.then_some((key, payer)));
+        open_in_files += u32::from(is_open && change.is_some_and(|change| change.file.is_some()));
+        open_in_files += u32::from(decision.next_version.is_some());
     }
-    let crediting: u32 = state.bill_files().map(|file| file.count(BillStatus::Crediting)).sum();
-    if open.len() > OPEN_CREDITS_MAX
-        || [rows.open_credits.len(), crediting as usize] != [open.len(); 2]
+    let counted: u32 = state.bill_files().map(|file| file.count(BillStatus::Crediting) + file.waiting).sum();
+    if counted != open_in_files
+        || rows.open_credits.len() != open.len()
         || !open.iter().all(|credit| rows.open_credits.contains(credit))
     {
         return Err(format!("the open bill credits are {open:?}, but {:?} are listed", rows.open_credits));
@@ -110,7 +117,7 @@ pub(crate) fn check_bills(state: &State) -> Result<(), String> {
     }
     let is_miscounted = |file: &&BillFile| {
         file.cursor + file.cancelled > file.summary.bills
-            || file.counts.into_iter().sum::<u32>() + file.already_decided + file.expired != file.cursor
+            || file.counts.into_iter().sum::<u32>() + file.waiting + file.already_decided + file.expired != file.cursor
     };
     state.bill_files().find(is_miscounted).map_or(Ok(()), |file| Err(format!("the counts of {file:?} do not add up")))
 }

@@ -10,20 +10,11 @@
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use crate::base::ids::RailName;
 use crate::base::money::Money;
 use crate::base::month::Month;
 use crate::base::refusal::Refusal;
-use crate::controls::MovementKind;
-use crate::controls::step::{MovementRequest, Party};
-use crate::corporate::bills::{
-    BillDecision, BillFile, BillFileSummary, BillLimit, BillStatus, FEE_MAX, OPEN_CREDITS_MAX, PhoneBill,
-    is_period_open,
-};
-use crate::corporate::payers::Funding;
-use crate::corporate::{funds, split};
-use crate::rails::call::{CallStep, Subject};
-use crate::rails::calls;
+use crate::corporate::bill_decision;
+use crate::corporate::bills::{BillFile, BillFileSummary, FEE_MAX, OPEN_CREDITS_MAX, PhoneBill, is_period_open};
 use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
@@ -76,6 +67,7 @@ pub(crate) fn import_bill_file(state: &mut State, command: &ImportBillFile) -> R
         imported_by: state.entry.actor_name(),
         cursor: 0,
         already_decided: 0,
+        waiting: 0,
         expired: 0,
         cancelled: 0,
         covered: Money::ZERO,
@@ -141,74 +133,12 @@ pub(crate) fn decide_bills(state: &mut State, command: &DecideBills) -> Result<O
     if command.from != file.cursor {
         return Ok(Outcome::Done);
     }
-    let (mut file, current) = (file.clone(), Month::at(state.now));
     for bill in command.bills.iter().take(DecideBills::BILLS_MAX.min(file.remaining() as usize)) {
         if !state.entry.has_capacity() || state.open_bill_credits() >= OPEN_CREDITS_MAX {
             break;
         }
-        file.cursor += 1;
-        let is_decided = state.bill_decision(bill.period, bill.number).is_some();
-        #[cfg(feature = "mutants")]
-        let is_decided = is_decided && !state.is_mutant(crate::base::mutant::Mutant::PhoneBillDecidedTwice);
-        if is_decided {
-            file.already_decided += 1;
-        } else if is_period_open(bill.period, current) {
-            let status = decide(state, file.number, bill);
-            file.counts[status as usize] += 1;
-        } else {
-            // An earlier decision about this bill may have been pruned.
-            file.expired += 1;
-        }
+        bill_decision::change_file(state, command.file, |file| file.cursor += 1);
+        bill_decision::decide(state, command.file, bill);
     }
-    state.entry.digest.feed(&file);
-    state.corporate.bills.files.insert(file.number, file);
     Ok(Outcome::Done)
-}
-
-/// Splits a bill, reserves the company's part and starts its credit.
-fn decide(state: &mut State, file: u32, bill: &PhoneBill) -> BillStatus {
-    let key = (bill.period, bill.number);
-    let mut decision = BillDecision {
-        file,
-        payer: None,
-        status: BillStatus::NotCovered,
-        covered: [Money::ZERO; 6],
-        funding: Funding::default(),
-        member: bill.payable(),
-        limit: None,
-        is_line_lost: false,
-        calls: Vec::new(),
-    };
-    let mut permit = None;
-    if let Some(coverage) = state.coverage_in(bill.number, bill.period) {
-        let payer = coverage.payer;
-        let by_rule = split::covered_by_rule(&coverage.rule, bill, state.uncoverable_charges(bill.period, bill.number));
-        let wanted: Money = by_rule.into_iter().sum();
-        let limit = if state.is_covering(payer) { BillLimit::Funds } else { BillLimit::Paused };
-        let granted = split::granted(bill.number, wanted, funds::headroom(state, payer, bill.period));
-        if granted.is_positive() {
-            decision.funding = funds::reserve(state, payer, bill.period, granted);
-        }
-        decision.payer = Some(payer);
-        decision.status = if granted.is_positive() { BillStatus::Crediting } else { BillStatus::NothingToCredit };
-        decision.covered = split::limited_to(by_rule, granted);
-        decision.member -= granted;
-        decision.limit = (granted < wanted).then_some(limit);
-    }
-    let (status, payer, amount) = (decision.status, decision.payer, decision.funding.total());
-    state.entry.digest.feed(&(key, &decision));
-    state.corporate.bills.decisions.insert(key, decision);
-    if let Some((payer, permit)) = payer.zip(permit).filter(|_| status == BillStatus::Crediting) {
-        state.corporate.bills.open_credits.push((key, payer));
-        calls::add_call(
-            state,
-            permit,
-            RailName::Communication,
-            CallStep::Credit,
-            Subject::BillCredit(key),
-            amount,
-            None,
-        );
-    }
-    status
 }

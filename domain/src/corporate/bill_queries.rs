@@ -51,6 +51,12 @@ impl State {
         self.corporate.bills.uncoverable.get(&(period, msisdn)).copied().unwrap_or_default()
     }
 
+    /// Returns the coverable part of a bill's value-added fee that was refunded in later months, in fen.
+    pub(crate) fn refunded_charges(&self, period: Month, number: BilledNumber) -> Money {
+        let BilledNumber::Mobile(msisdn) = number else { return Money::ZERO };
+        self.corporate.bills.refunds.get(&(period, msisdn)).into_iter().flatten().map(|(_, amount)| *amount).sum()
+    }
+
     /// Returns the number of credits that await the ISMP.
     #[must_use]
     pub fn open_bill_credits(&self) -> usize {

@@ -69,7 +69,8 @@ fn has_all_files(state: &State, doubt: &Difference) -> bool {
 
 /// Returns `true` if only the counterparty's files may resolve `row`, because a payer account waits for the outcome.
 pub(crate) fn awaits_files(state: &State, row: &Difference) -> bool {
-    let is_doubt = row.class == Class::InDoubt && !row.is_booked() && row.doubt_outcome != DoubtOutcome::Disputed;
+    let is_known = matches!(row.doubt_outcome, DoubtOutcome::Disputed | DoubtOutcome::Declined);
+    let is_doubt = row.class == Class::InDoubt && !row.is_booked() && !is_known;
     is_doubt && payer_of(state, row).is_some() || doubt_of_line(state, row).is_some()
 }
 
@@ -149,7 +150,10 @@ fn add_to_statement(state: &mut State, id: AdjustmentId, row: &Difference, payer
     let case = row.case.as_ref().expect("the resolution was validated");
     // The balance of a statement may be paid out, so the part of a bill that a bonus has paid lapses instead.
     let bonus = match case.subject {
-        Subject::BillCredit((period, number)) => state.bill_decision(period, number).map(|bill| bill.funding.bonus),
+        Subject::BillCredit((period, number)) => state.bill_decision(period, number).map(|bill| {
+            let change = bill.change.as_ref().filter(|_| bill.calls.last() == Some(&case.call.id));
+            change.map_or(bill.funding.bonus, |change| change.funding.bonus)
+        }),
         _ => None,
     };
     let executed = executed_part(row);

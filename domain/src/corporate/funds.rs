@@ -6,7 +6,7 @@ use crate::base::ids::PayerId;
 use crate::base::money::Money;
 use crate::base::month::Month;
 use crate::base::time::{BusinessDay, LogTime};
-use crate::corporate::payers::{Bonus, Funding, Payer};
+use crate::corporate::payers::{Bonus, Funding, Payer, PayerStatus};
 use crate::corporate::postings;
 use crate::sms::notify;
 use crate::sms::payers::{PayerEvent, PayerSms};
@@ -52,14 +52,9 @@ pub(crate) fn reserve(state: &mut State, payer: PayerId, period: Month, amount: 
         let mut rest = amount;
         let bonus = take(&mut rest, available.bonus);
         let prepaid = take(&mut rest, available.prepaid);
-        let funding = Funding { bonus, prepaid, credit: take(&mut rest, available.credit) };
-        row.reserved.bonus += funding.bonus;
-        row.reserved.prepaid += funding.prepaid;
-        row.reserved.credit += funding.credit;
-        match row.used.iter_mut().find(|(month, _)| *month == period) {
-            Some((_, used)) => *used += funding.total(),
-            None => row.used.push((period, funding.total())),
-        }
+        let funding = Funding { bonus, prepaid, credit: rest };
+        row.reserved += funding;
+        use_limit(row, period, amount);
         funding
     })
 }
@@ -67,18 +62,16 @@ pub(crate) fn reserve(state: &mut State, payer: PayerId, period: Month, amount: 
 /// Releases the reservation of a bill whose credit was declined.
 pub(crate) fn release(state: &mut State, payer: PayerId, period: Month, funding: Funding) {
     change_payer(state, payer, |row| {
-        unreserve(row, funding);
-        if let Some((_, used)) = row.used.iter_mut().find(|(month, _)| *month == period) {
-            *used -= funding.total();
-        }
+        row.reserved += -funding;
+        use_limit(row, period, -funding.total());
     });
     expire_bonuses(state, payer, state.now);
 }
 
 /// Spends the reservation of a bill for which the company is charged. Its postings turn the credit part into debt.
-pub(crate) fn confirm(state: &mut State, payer: PayerId, _period: Month, funding: Funding) {
+pub(crate) fn confirm(state: &mut State, payer: PayerId, funding: Funding) {
     change_payer(state, payer, |row| {
-        unreserve(row, funding);
+        row.reserved += -funding;
         let mut rest = funding.bonus;
         row.bonuses.retain_mut(|bonus| {
             bonus.amount -= take(&mut rest, bonus.amount);
@@ -89,10 +82,38 @@ pub(crate) fn confirm(state: &mut State, payer: PayerId, _period: Month, funding
     });
 }
 
-fn unreserve(row: &mut Payer, funding: Funding) {
-    row.reserved.bonus -= funding.bonus;
-    row.reserved.prepaid -= funding.prepaid;
-    row.reserved.credit -= funding.credit;
+/// Returns the sources of the last `amount` fen of `funding`. What remains is what a smaller bill would have used.
+pub(crate) fn last_part(funding: Funding, mut amount: Money) -> Funding {
+    let credit = take(&mut amount, funding.credit);
+    let prepaid = take(&mut amount, funding.prepaid);
+    Funding { bonus: amount, prepaid, credit }
+}
+
+/// Gives spent funds back after a correction, and returns the parts to post. A closed account holds no funds, so its
+/// prepaid money is paid out with the next statement, and its bonus lapses.
+pub(crate) fn give_back(state: &mut State, payer: PayerId, period: Month, funding: Funding) -> Funding {
+    let is_closed = change_payer(state, payer, |row| {
+        use_limit(row, period, -funding.total());
+        row.bonus_spent -= funding.bonus;
+        row.status == PayerStatus::Closed
+    });
+    if is_closed {
+        postings::bonus_lapsed(state, payer, funding.bonus);
+        return Funding { prepaid: Money::ZERO, credit: funding.credit + funding.prepaid, ..funding };
+    }
+    change_payer(state, payer, |row| row.prepaid += funding.prepaid);
+    if funding.bonus.is_positive() {
+        add_bonus(state, payer, funding.bonus);
+    }
+    funding
+}
+
+/// Counts `amount`, which may be negative, towards the monthly limit of `period`.
+pub(crate) fn use_limit(row: &mut Payer, period: Month, amount: Money) {
+    match row.used.iter_mut().find(|(month, _)| *month == period) {
+        Some((_, used)) => *used += amount,
+        None => row.used.push((period, amount)),
+    }
 }
 
 /// Subtracts at most `most` from `rest`, and returns the amount subtracted.
@@ -102,8 +123,14 @@ fn take(rest: &mut Money, most: Money) -> Money {
     part
 }
 
-/// Adds a bonus that expires on the same day of the month, [`BONUS_MONTHS`] from today.
+/// Adds and posts the bonus of a prepayment.
 pub(crate) fn grant_bonus(state: &mut State, payer: PayerId, amount: Money) {
+    add_bonus(state, payer, amount);
+    postings::bonus_granted(state, payer, amount);
+}
+
+/// Adds a bonus that expires on the same day of the month, [`BONUS_MONTHS`] from today.
+fn add_bonus(state: &mut State, payer: PayerId, amount: Money) {
     let today = state.now.business_day();
     let month = Month::of(today);
     let last_month = (0..BONUS_MONTHS).fold(month, |month, _| month.next());
@@ -113,7 +140,6 @@ pub(crate) fn grant_bonus(state: &mut State, payer: PayerId, amount: Money) {
         _ => row.bonuses.push(Bonus { amount, expires_at }),
     });
     state.timers.insert(Timer::new(expires_at, TimerKind::BonusExpiry(payer)), ());
-    postings::bonus_granted(state, payer, amount);
 }
 
 /// Ends the bonuses that expire by `until`. A reserved part stays until its bill's credit is answered.

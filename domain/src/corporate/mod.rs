@@ -42,8 +42,10 @@ pub mod products;
 // Phone bills.
 pub(crate) mod bill_check;
 pub(crate) mod bill_credit;
+mod bill_decision;
 pub(crate) mod bill_import;
 mod bill_queries;
+pub(crate) mod bill_refunds;
 pub mod bills;
 pub mod split;
 pub(crate) mod uncoverable;

@@ -1,5 +1,7 @@
 //! Payer accounts (付费账户), their funds, and the transfers between them and the customer's bank account.
 
+use std::ops::{AddAssign, Neg};
+
 use serde::{Deserialize, Serialize};
 
 use crate::accounting::named_enum::named_enum;
@@ -139,6 +141,22 @@ impl Funding {
     #[must_use]
     pub fn total(&self) -> Money {
         self.bonus + self.prepaid + self.credit
+    }
+}
+
+impl AddAssign for Funding {
+    fn add_assign(&mut self, other: Self) {
+        self.bonus += other.bonus;
+        self.prepaid += other.prepaid;
+        self.credit += other.credit;
+    }
+}
+
+impl Neg for Funding {
+    type Output = Self;
+
+    fn neg(self) -> Self {
+        Self { bonus: -self.bonus, prepaid: -self.prepaid, credit: -self.credit }
     }
 }
 

@@ -8,11 +8,10 @@ use crate::accounting::counterparty::Counterparty;
 use crate::accounting::posting;
 use crate::accounting::settlement::{Settlement, receipts, settle};
 use crate::accounts::movement;
-use crate::base::billed_number::BilledNumber;
 use crate::base::ids::{AnyId, CallId, DifferenceId, PayerId, SettlementId};
 use crate::base::money::Money;
 use crate::base::month::Month;
-use crate::controls::Permit;
+use crate::corporate::bills::BillKey;
 use crate::corporate::coverages::{FeeItem, ItemAmounts};
 use crate::corporate::payers::Funding;
 use crate::corporate::statements::{CYCLES_KEPT, CycleDays, PayerStatement};
@@ -21,13 +20,13 @@ use crate::rails::call::{Call, Phase};
 use crate::state::State;
 use crate::state::journal::{JournalBody, PostingReason};
 
-/// Charges a payer account for a credit that the ISMP has approved.
-pub(crate) fn bill_credited(
+/// Charges a payer account for a change of its part of a bill. The amounts are negative where the part falls. If the
+/// call was abandoned, their sum waits in suspense for the ISMP's files.
+pub(crate) fn bill_changed(
     state: &mut State,
     payer: PayerId,
     call: &Call,
-    number: BilledNumber,
-    period: Month,
+    (period, number): BillKey,
     items: &ItemAmounts,
     funding: Funding,
 ) {
@@ -37,7 +36,7 @@ pub(crate) fn bill_credited(
         (LedgerAccount::CorporateBonus(payer), funding.bonus),
         (LedgerAccount::CorporatePrepaid(payer), funding.prepaid),
         (LedgerAccount::CorporateReceivable(payer), funding.credit),
-        (account, -call.amount),
+        (account, -funding.total()),
     ];
     postings.retain(|(_, amount)| *amount != Money::ZERO);
     state.books.post(Permit::COMPLETION, &postings);
@@ -49,31 +48,18 @@ pub(crate) fn bill_credited(
     let funds = [(ClearingKind::BonusUsed, None, funding.bonus), (ClearingKind::PrepaidUsed, None, funding.prepaid)];
     let key = (payer, state.open_cycle());
     let mut row = state.corporate.statements.rows.get(&key).copied().unwrap_or_default();
-    for (kind, item, amount) in fees.chain(funds).filter(|(.., amount)| amount.is_positive()) {
+    for (kind, item, amount) in fees.chain(funds).filter(|(.., amount)| *amount != Money::ZERO) {
         let plain = write::plain(state, Counterparty::Corporate(payer), kind, Some(AnyId::of(call.id)), amount);
         let last = write::write(state, ClearingEntry { detail: Detail::Bill { number, period, item }, ..plain });
         row.entries = Some((row.entries.map_or(last, |(first, _)| first), last));
     }
     row.bills += 1;
     row.items.iter_mut().zip(items).for_each(|(total, amount)| *total += *amount);
-    row.funding.bonus += funding.bonus;
-    row.funding.prepaid += funding.prepaid;
-    row.funding.credit += funding.credit;
+    row.funding += funding;
     store(state, key, row);
-}
-
-/// Charges a payer account for an abandoned credit, whose amount waits in suspense for the ISMP's files.
-pub(crate) fn bill_credit_in_doubt(
-    state: &mut State,
-    payer: PayerId,
-    call: &Call,
-    number: BilledNumber,
-    period: Month,
-    items: &ItemAmounts,
-    funding: Funding,
-) {
-    bill_credited(state, payer, call, number, period, items, funding);
-    suspense::open_doubt(state, call, call.amount);
+    if call.phase == Phase::Abandoned {
+        suspense::open_doubt(state, call, funding.total());
+    }
 }
 
 fn store(state: &mut State, key: (PayerId, Month), row: PayerStatement) {

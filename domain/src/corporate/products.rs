@@ -208,8 +208,6 @@ fn uncover(
 /// unsettled fees. A collection does not say which bills it pays.
 fn has_unsettled_bill(state: &State, number: BilledNumber) -> bool {
     let bills = coverage_writes::kept_months(state).filter_map(|period| state.bill_decision(period, number));
-    let mut payers = bills
-        .filter(|bill| bill.status.is_charged() && bill.funding.credit.is_positive())
-        .filter_map(|bill| bill.payer);
+    let mut payers = bills.filter(|bill| bill.funding.credit.is_positive()).filter_map(|bill| bill.payer);
     state.has_open_credit(number) || payers.any(|payer| state.has_unsettled_fees(payer))
 }

@@ -50,7 +50,7 @@ pub(crate) struct StatementRows {
 /// The totals of one cycle of a payer account. Amounts are in fen.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PayerStatement {
-    /// Number of bills.
+    /// Number of bills and corrections.
     pub bills: u32,
     /// The covered amount of each item.
     pub items: ItemAmounts,

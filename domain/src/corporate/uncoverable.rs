@@ -14,7 +14,7 @@ use crate::state::State;
 
 /// Returns `true` if a company may pay for the product of a CDR. The product of a UPP order is unknown, so it is not
 /// coverable.
-fn is_coverable(cdr: &Cdr) -> bool {
+pub(super) fn is_coverable(cdr: &Cdr) -> bool {
     cdr.product_details.is_some_and(|details| match details.application {
         Application::Shopping | Application::PayPerUse | Application::Ticketing => true,
         // A bill payment tops up an account elsewhere.

@@ -116,7 +116,7 @@ pub enum Subject {
     Collection((PayerId, Month)),
     /// A payer account's prepayment with this sequence number, or the return of its prepaid money.
     Prepayment((PayerId, u32)),
-    /// A company's part of one number's phone bill for a month.
+    /// A company's part of one number's phone bill for a month. A credit raises it, and a capture lowers it.
     BillCredit((Month, BilledNumber)),
 }
 

@@ -83,7 +83,7 @@ fn withhold(state: &mut State, id: CallId) {
 /// identify accounts by number, so such a call is declined without transmission.
 fn would_reach_next_owner(state: &State, call: &Call) -> bool {
     if let Subject::BillCredit(key) = call.subject {
-        return state.is_bill_credit_withheld(key);
+        return call.step == CallStep::Credit && state.is_bill_credit_withheld(key);
     }
     matches!(call.rail, RailName::Communication | RailName::Upp)
         && !matches!(call.step, CallStep::Capture | CallStep::Release | CallStep::Undo)

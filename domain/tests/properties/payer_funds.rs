@@ -186,7 +186,7 @@ fn run(seed: u64) -> (usize, usize) {
 
         let state = &run.replica.state;
         for &(period, number) in &run.billed {
-            if let Some(decision) = state.bill_decision(period, number).filter(|row| row.status.is_charged()) {
+            if let Some(decision) = state.bill_decision(period, number) {
                 charged.insert((period, number), decision.funding);
             }
         }
@@ -217,7 +217,14 @@ fn run(seed: u64) -> (usize, usize) {
     assert_eq!(row.reserved.total(), Money::ZERO, "seed {seed}");
     assert_eq!(charged.values().map(|one| one.bonus).sum::<Money>(), bonus - row.bonus(), "seed {seed}");
     assert_eq!(charged.values().map(|one| one.prepaid).sum::<Money>(), deposited - row.prepaid, "seed {seed}");
-    assert_eq!(charged.values().map(|one| one.credit).sum::<Money>(), paid + state.payer_debt(payer), "seed {seed}");
+    // Corrections can leave a cycle with a balance in the customer's favour, which is not collected.
+    let statements = state.statement_cycles(payer).filter_map(|cycle| state.payer_statement(payer, cycle).ok());
+    let uncollected: Money = statements
+        .filter(|one| one.settlement.is_none() || one.amount_due().is_negative())
+        .map(|one| one.amount_due())
+        .sum();
+    let unpaid: Money = state.unpaid_collections_of(payer).map(|one| one.amount).sum();
+    assert_eq!(charged.values().map(|one| one.credit).sum::<Money>(), paid + unpaid + uncollected, "seed {seed}");
     for &(period, _) in charged.keys() {
         let used: Money = charged.iter().filter(|(key, _)| key.0 == period).map(|(_, one)| one.total()).sum();
         assert!(used <= MONTHLY_LIMIT && used == row.used_in(period), "seed {seed}: {used} in {period}");

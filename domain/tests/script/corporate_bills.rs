@@ -111,7 +111,7 @@ impl Runner {
         ];
         if let Some(decision) = decision {
             values.push(("company", decision.funding.total().to_string()));
-            values.push(("member", decision.member.to_string()));
+            values.push(("member", decision.member().to_string()));
             values.push(("limit", decision.limit.map_or("none", BillLimit::name).to_owned()));
             values.extend(FeeItem::ALL.iter().map(|item| (item.name(), decision.covered[*item as usize].to_string())));
         }
@@ -125,6 +125,7 @@ impl Runner {
         let mut values = vec![
             ("cursor", file.cursor.to_string()),
             ("already_decided", file.already_decided.to_string()),
+            ("waiting", file.waiting.to_string()),
             ("expired", file.expired.to_string()),
             ("cancelled", file.cancelled.to_string()),
             ("remaining", file.remaining().to_string()),

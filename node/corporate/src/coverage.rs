@@ -10,7 +10,6 @@ use mpss_core::request_error::RequestError;
 use mpss_domain::base::billed_number::BilledNumber;
 use mpss_domain::base::time::IdError;
 use mpss_domain::command::MemberLine;
-use mpss_domain::corporate::bills::BillStatus;
 use mpss_domain::corporate::coverages::{Consent, Coverage, CoverageRule, CoveredItem, FeeItem};
 use mpss_domain::{Command, CorporateId, Money, Month, Msisdn, Outcome, Refusal, State};
 use mpss_http::approval::operation_result;
@@ -171,7 +170,7 @@ fn use_in(state: &State, customer: CorporateId, number: BilledNumber, period: Mo
     state.coverage_in(number, period)?;
     let bill = state.bill_decision(period, number)?;
     state.payer_of(customer, bill.payer?).ok()?;
-    let covered = if bill.status == BillStatus::CreditDeclined { [Money::ZERO; 6] } else { bill.covered };
+    let covered = bill.covered;
     let items = FeeItem::ALL.iter().zip(covered).filter(|(_, amount)| amount.is_positive());
     Some(CorporateUse {
         period: period.to_string(),

@@ -3,7 +3,7 @@
 //!
 //! | request | response |
 //! |---|---|
-//! | `POST /ismp/v1/calls` `{"key","operation","msisdn","amount_fen","of","period"}` | `{"result":"approved","reference"}`, `{"result":"declined","reason"}` |
+//! | `POST /ismp/v1/calls` `{"key","operation","msisdn","amount_fen","of","period","covered_fen"}` | `{"result":"approved","reference"}`, `{"result":"declined","reason"}` |
 //! | `GET /ismp/v1/calls/{key}` | the same, or `{"result":"never_seen"}` |
 //! | `GET /ismp/v1/lines/{msisdn}` | `{"status":"in_service","billing"}`, `{"status":"not_in_service"}` |
 //! | `GET /ismp/v1/lines/{msisdn}/location` | `{"province":"44"}`; `null` if the phone is abroad or not attached |
@@ -13,9 +13,9 @@
 //! one that has not arrived yet), and `credit` the bill. `of` is the key of the call referred to. `key` is the call id
 //! and an idempotency key: a repeated call is executed once and gets the same response.
 //!
-//! `corporate_credit` pays a company's part of the bill for `period`. Its key is the call id too, because the ISMP's
-//! daily file is matched by it. A node that was restored from a backup may send the credit again under a new key, so the
-//! ISMP also executes at most one for each number and period.
+//! `corporate_credit` raises a company's part of the bill for `period`, and `corporate_debit` lowers it. Their key is the
+//! call id too, because the ISMP's daily file is matched by it. A node that was restored from a backup may send such a
+//! call again under a new key, so the ISMP executes it only if the resulting part is `covered_fen`.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -23,7 +23,7 @@ use std::time::Duration;
 
 use mpss_domain::rails::call::{CallResult, CallStep, Subject};
 use mpss_domain::rails::funding::Billing;
-use mpss_domain::{Msisdn, ProvinceId, Refusal};
+use mpss_domain::{Money, Msisdn, ProvinceId, Refusal};
 use mpss_runtime::BoxFuture;
 use serde::{Deserialize, Serialize};
 
@@ -45,6 +45,8 @@ pub enum IsmpOperation {
     Credit,
     /// Pays a company's part of one month's bill. The subscriber cannot spend or withdraw the amount.
     CorporateCredit,
+    /// Takes back some of a company's part of one month's bill.
+    CorporateDebit,
 }
 
 /// Request body of `POST /ismp/v1/calls`.
@@ -62,9 +64,12 @@ pub struct IsmpCall {
     /// Idempotency key of the call it refers to.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub of: Option<String>,
-    /// The month of the bill that a corporate credit pays, such as `2026-11`.
+    /// The month of the bill that a corporate credit or debit changes, such as `2026-11`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub period: Option<String>,
+    /// The company's part of that bill after the call, in fen.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub covered_fen: Option<i64>,
 }
 
 /// Maximum number of numbers in one family-plan query.
@@ -210,6 +215,7 @@ fn call_of(request: &RailRequest) -> Option<IsmpCall> {
     let bill = if let Subject::BillCredit(bill) = call.subject { Some(bill) } else { None };
     let command = match call.step {
         CallStep::Credit if bill.is_some() => IsmpOperation::CorporateCredit,
+        CallStep::Capture if bill.is_some() => IsmpOperation::CorporateDebit,
         // The ISMP has no one-step debit.
         CallStep::Hold | CallStep::Debit => IsmpOperation::Reserve,
         CallStep::Capture => IsmpOperation::Confirm,
@@ -224,6 +230,7 @@ fn call_of(request: &RailRequest) -> Option<IsmpCall> {
         amount_fen: call.amount.as_fen(),
         of: request.key_of_original(),
         period: bill.map(|(period, _)| period.to_string()),
+        covered_fen: request.covered.map(Money::as_fen),
     })
 }
 

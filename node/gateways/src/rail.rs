@@ -13,6 +13,7 @@
 
 use std::time::Duration;
 
+use mpss_domain::Money;
 use mpss_domain::base::encrypted::EncryptedPin;
 use mpss_domain::corporate::customers::Mandate;
 use mpss_domain::rails::call::{Call, CallReport, CallResult};
@@ -28,6 +29,8 @@ pub struct RailRequest {
     pub pin: Option<EncryptedPin>,
     /// The corporate bank account, if the call is for one.
     pub corporate: Option<Box<CorporateAccount>>,
+    /// The company's part of a phone bill after this call, in fen, if the call changes that part.
+    pub covered: Option<Money>,
 }
 
 /// A corporate customer's bank account. Its number stays encrypted until the gateway builds a message.

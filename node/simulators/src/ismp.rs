@@ -75,7 +75,7 @@ pub struct IsmpBook {
     lines: BTreeMap<String, Line>,
     locations: BTreeMap<Msisdn, ProvinceId>,
     family_plans: BTreeSet<String>,
-    /// The amount and reference of each corporate credit, by number and period.
+    /// The company's part of each bill and the reference of its latest change, by number and period.
     bill_credits: BTreeMap<(String, String), (Money, String)>,
     keys: IdempotencyStore<IsmpCallResult>,
     reservations: BTreeMap<String, Reservation>,
@@ -120,16 +120,16 @@ impl IsmpBook {
     /// Books an executed call and returns its reference.
     fn approve(&mut self, call: &IsmpCall) -> String {
         let reference = self.keys.next_reference('R');
-        if let (IsmpOperation::CorporateCredit, Some(period)) = (call.operation, &call.period) {
+        if let (Some(period), Some(covered)) = (&call.period, call.covered_fen.map(Money::fen)) {
             let bill = (call.msisdn.clone(), period.clone());
-            if let Some((_, first)) = self.bill_credits.get(&bill) {
-                return first.clone();
+            if let Some((_, latest)) = self.bill_credits.get(&bill).filter(|(part, _)| *part == covered) {
+                return latest.clone();
             }
-            self.bill_credits.insert(bill, (Money::fen(call.amount_fen), reference.clone()));
+            self.bill_credits.insert(bill, (covered, reference.clone()));
         }
         let kind = match call.operation {
             IsmpOperation::Reserve | IsmpOperation::Cancel => return reference,
-            IsmpOperation::Confirm => "capture",
+            IsmpOperation::Confirm | IsmpOperation::CorporateDebit => "capture",
             IsmpOperation::Credit if call.of.is_some() => "refund",
             IsmpOperation::Credit | IsmpOperation::CorporateCredit => "credit",
         };
@@ -184,12 +184,15 @@ impl IsmpBook {
             IsmpOperation::Credit => {
                 self.lines.entry(call.msisdn.clone()).or_default().credit_fen += amount;
             }
-            IsmpOperation::CorporateCredit => {
-                let period = call.period.as_deref().ok_or(IsmpReason::Refused)?;
-                match self.bill_credit(&call.msisdn, period) {
-                    Some(credited) if credited.as_fen() == amount => return Ok(()),
-                    Some(_) => return Err(IsmpReason::Refused),
-                    None => {}
+            IsmpOperation::CorporateCredit | IsmpOperation::CorporateDebit => {
+                let (period, covered) = call.period.as_deref().zip(call.covered_fen).ok_or(IsmpReason::Refused)?;
+                let part = self.bill_credit(&call.msisdn, period).map(Money::as_fen);
+                if part == Some(covered) {
+                    return Ok(());
+                }
+                let change = if call.operation == IsmpOperation::CorporateCredit { amount } else { -amount };
+                if covered < 0 || part.unwrap_or(0).checked_add(change) != Some(covered) {
+                    return Err(IsmpReason::Refused);
                 }
             }
         }
@@ -228,7 +231,7 @@ impl IsmpBook {
         self.bill_credits.get(&(number.to_owned(), period.to_owned())).map(|(amount, _)| *amount)
     }
 
-    /// Returns the number, period and amount of every corporate credit.
+    /// Returns the number, the period and the company's part of every credited bill.
     pub fn bill_credits(&self) -> impl Iterator<Item = (&str, &str, Money)> {
         self.bill_credits.iter().map(|((number, period), (amount, _))| (number.as_str(), period.as_str(), *amount))
     }

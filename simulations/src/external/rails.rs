@@ -76,8 +76,8 @@ pub struct SimRails {
     identity: IdentitySimulator,
     /// Number of times each subscriber's card was replaced.
     replaced: Mutex<BTreeMap<Msisdn, u32>>,
-    /// The keys of the corporate credits that were sent for each number and period.
-    bill_calls: Mutex<BTreeMap<(String, String), BTreeSet<String>>>,
+    /// The keys of the corporate calls that were sent for each bill and resulting part, in fen.
+    bill_calls: Mutex<BTreeMap<(String, i64), BTreeSet<String>>>,
 }
 
 impl SimRails {
@@ -212,8 +212,8 @@ impl SimRails {
         query(&self.ismp.lock())
     }
 
-    /// Returns a number and period for which corporate credits were sent under several keys, and those keys.
-    pub(crate) fn bill_with_several_calls(&self) -> Option<((String, String), BTreeSet<String>)> {
+    /// Returns a bill and a resulting part for which calls were sent under several keys, and those keys.
+    pub(crate) fn bill_with_several_calls(&self) -> Option<((String, i64), BTreeSet<String>)> {
         self.bill_calls.lock().iter().find(|(_, keys)| keys.len() > 1).map(|(bill, keys)| (bill.clone(), keys.clone()))
     }
 
@@ -272,8 +272,10 @@ fn query_faults(link: &Link) -> LinkFaults {
 impl IsmpLink for SimRails {
     fn exchange(&self, request: IsmpRequest, timeout: Duration) -> BoxFuture<'_, Result<IsmpResponse, ExchangeError>> {
         self.trace.mark(6, format!("{request:?}").as_bytes());
-        if let IsmpRequest::Call(IsmpCall { key, msisdn, period: Some(period), .. }) = &request {
-            self.bill_calls.lock().entry((msisdn.clone(), period.clone())).or_default().insert(key.clone());
+        if let IsmpRequest::Call(IsmpCall { key, msisdn, period: Some(period), covered_fen: Some(covered), .. }) =
+            &request
+        {
+            self.bill_calls.lock().entry((format!("{msisdn} for {period}"), *covered)).or_default().insert(key.clone());
         }
         let link = self.link(Peer::Ismp);
         let profile = match request {

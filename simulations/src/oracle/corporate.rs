@@ -280,6 +280,21 @@ impl Model {
         self.credits.insert(key, Credit { coverage, amount, bill: bill.clone() });
     }
 
+    /// Corrects a decided bill whose difference is paid on credit and within the monthly limit.
+    pub(crate) fn correct(&mut self, country: &Country, period: Month, bill: &Bill) {
+        let credit = self.credits.get_mut(&(bill.number.clone(), period.to_string())).expect("the bill is decided");
+        let Some((company, rule)) = credit.coverage.as_ref().filter(|_| credit.amount.is_positive()) else { return };
+        let amount = rule.part_of(bill);
+        self.companies[*company].cycles.entry(period).or_default().due += amount - credit.amount;
+        country.tally().count(if amount > credit.amount {
+            "bills corrected upwards"
+        } else {
+            "bills corrected downwards"
+        });
+        credit.amount = amount;
+        credit.bill = bill.clone();
+    }
+
     /// Pauses each company whose last attempt the bank has not paid, and resumes each that has paid since.
     pub(crate) fn end_day(&mut self, country: &Country, today: BusinessDay) {
         for (index, company) in self.companies.iter_mut().enumerate() {
@@ -314,9 +329,9 @@ impl Model {
 
     /// Compares the ISMP's credits with the model, and returns their sum for each company.
     fn check_credits(&self, country: &Country) -> Result<Vec<Money>, Failure> {
-        // The ISMP executes only the first call for a bill, so its books would not show a second one.
-        if let Some(((number, period), keys)) = country.rails().bill_with_several_calls() {
-            return Err((CREDITED, format!("the bill of {number} for {period} has the credits {keys:?}")));
+        // The ISMP executes only the first call for a version of a bill, so its books would not show a second one.
+        if let Some(((bill, fen), keys)) = country.rails().bill_with_several_calls() {
+            return Err((CREDITED, format!("the bill of {bill} is credited with {fen} fen by each of {keys:?}")));
         }
         let mut found = BTreeMap::new();
         country.rails().read_ismp(|book| {

@@ -99,6 +99,8 @@ fn months_of_corporate_pay_are_covered_and_violate_no_property() {
     assert!(count(&report, "days certified") >= 2 * 65, "{report}");
     for happened in [
         "bills credited",
+        "bills corrected upwards",
+        "bills corrected downwards",
         "bills during a pause",
         "bills over the monthly limit",
         "bills with uncoverable purchases",

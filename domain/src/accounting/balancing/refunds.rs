@@ -71,6 +71,7 @@ pub(super) fn complete_return(state: &mut State, case: &CallCase, order: Option<
         false => events::record_of_call(state, call, case.subject),
     };
     crate::corporate::uncoverable::count(state, call, &cdr);
+    crate::corporate::bill_refunds::count(state, call, &cdr);
     cdrs::charge(state, |_| cdr);
     let kind = state.account(call.account).expect("accounts are never removed").kind;
     let content = match (order, case.subject) {

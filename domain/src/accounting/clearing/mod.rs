@@ -177,7 +177,7 @@ pub struct ClearingEntry {
     pub ours: Option<AnyId>,
     /// Their id of the event, or a payout's reference; may be empty.
     pub theirs: String,
-    /// The amount, in fen; never negative.
+    /// The amount, in fen; negative only in the correction of a phone bill.
     pub amount: Money,
     /// The fee charged or returned with the entry, in fen; never negative. An SP pays it, and a channel receives it.
     pub fee: Money,
@@ -272,7 +272,7 @@ impl Sums {
         let mut one = Self { entries: (entry.number, entry.number), ..Self::default() };
         if !entry.kind.is_of_pool() {
             let signed = entry.kind.signed(entry.amount);
-            *(if signed.is_negative() { &mut one.returns } else { &mut one.sales }) = entry.amount;
+            *(if signed.is_negative() { &mut one.returns } else { &mut one.sales }) = signed.abs();
             one.fees = entry.kind.signed_fee(entry.fee);
             if matches!(entry.detail, Detail::Call { rail: RailName::BankPreFreeze, .. }) {
                 one.pre_freeze = signed;

@@ -68,7 +68,7 @@ pub struct CorporateUse {
     /// The status of the credit to the phone bill, such as `crediting`, `credited` or `credit_declined`.
     #[schema(example = "credited")]
     pub status: String,
-    /// The company's part, in yuan; zero if the credit was declined.
+    /// The company's part, in yuan, without a change that was declined.
     #[schema(example = "74.00")]
     pub amount: String,
     /// The items of which a part is covered.

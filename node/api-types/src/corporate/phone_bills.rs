@@ -39,7 +39,7 @@ pub struct PhoneBillFileResponse {
     pub total: String,
     /// The number of bills that have been processed. It is the sum of the following eight counts.
     pub decided: u32,
-    /// The number of bills that an earlier file had decided.
+    /// The number of bills that another file has decided, and that this one does not change.
     pub already_decided: u32,
     /// The number of bills whose month became too old before they were processed.
     pub expired: u32,
@@ -57,7 +57,7 @@ pub struct PhoneBillFileResponse {
     pub in_doubt: u32,
     /// The number of bills that were not processed, because the file was cancelled.
     pub cancelled: u32,
-    /// The sum that companies have been charged, in yuan.
+    /// The sum that companies have been charged, less what corrections have returned, in yuan; may be negative.
     #[schema(example = "77409.80")]
     pub covered: String,
 }
@@ -98,7 +98,7 @@ pub struct PhoneBillLineResult {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "12.40")]
     pub amount: Option<String>,
-    /// The company's part of the fee, in yuan; zero if the credit was declined.
+    /// The company's part of the fee, in yuan, without a change that was declined.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "12.40")]
     pub covered: Option<String>,

@@ -46,7 +46,7 @@ pub struct PayerStatementSummary {
     /// The day of the last attempt to collect.
     #[schema(format = Date, example = "2026-12-12")]
     pub due_on: String,
-    /// Number of phone bills.
+    /// Number of phone bills and corrections.
     pub bills: u32,
     /// The covered amounts.
     pub items: PayerStatementItems,
@@ -78,7 +78,7 @@ pub struct PayerStatementList {
     pub statements: Vec<PayerStatementSummary>,
 }
 
-/// The covered part of one phone bill.
+/// The covered part of one phone bill, or a correction of it, whose amounts may be negative.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct PayerStatementLine {
     /// The member's number, which is masked for staff, or the number of a corporate product.

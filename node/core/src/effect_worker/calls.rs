@@ -40,7 +40,13 @@ impl Step<'_> {
                 let (holder, mandate) = (customer.name.clone(), customer.mandate.clone());
                 Box::new(CorporateAccount { holder, mandate, cipher: self.context.pins.clone() })
             });
-            Some(RailRequest { call, pin, corporate })
+            let covered = match call.subject {
+                Subject::BillCredit((period, number)) => {
+                    state.bill_decision(period, number).map(|bill| bill.funding.total())
+                }
+                _ => None,
+            };
+            Some(RailRequest { call, pin, corporate, covered })
         };
         let Some(request) = self.leadership.after(&begun, query).await? else { return Ok(()) };
         let is_query = match request.call.phase {

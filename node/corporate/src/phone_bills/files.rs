@@ -58,7 +58,7 @@ fn describe(state: &mpss_domain::State, file: &BillFile) -> PhoneBillFileRespons
         cancelled: file.cancelled,
         not_covered: file.count(BillStatus::NotCovered),
         nothing_to_credit: file.count(BillStatus::NothingToCredit),
-        crediting: file.count(BillStatus::Crediting),
+        crediting: file.count(BillStatus::Crediting) + file.waiting,
         credited: file.count(BillStatus::Credited),
         failed: file.count(BillStatus::CreditDeclined),
         in_doubt: file.count(BillStatus::CreditInDoubt),
@@ -93,8 +93,9 @@ pub(super) fn file_in<'a>(state: &'a mpss_domain::State, call: &ApiRequest) -> R
 /// An invalid line is rejected and the other lines of its bill are held back, so that a corrected file can decide that
 /// bill. A line without a readable number makes the whole file invalid.
 ///
-/// Each bill is decided once, after a checker has approved the file. The same contents again return the imported
-/// file and replace any lost copy of it. The contents of a cancelled file are imported as a new file.
+/// Bills are decided after a checker has approved the file. A bill that an earlier file had is split again, and the
+/// difference of the company's part is posted. The same contents again return the imported file and replace any lost
+/// copy of it. The contents of a cancelled file are imported as a new file.
 #[utoipa::path(
     post, path = "/v1/phone-bill-files", tag = "corporate", operation_id = "upload_phone_bill_file",
     request_body(content = String, content_type = "text/csv"),

@@ -9,9 +9,9 @@ use mpss_api_base::api_state::ApiState;
 use mpss_api_base::download;
 use mpss_api_types::corporate::phone_bills::{PhoneBillLineResult, PhoneBillResultPage};
 use mpss_core::request_error::RequestError;
+use mpss_domain::Month;
 use mpss_domain::base::billed_number::BilledNumber;
 use mpss_domain::corporate::bills::{BillDecision, BillStatus, is_period_open};
-use mpss_domain::{Money, Month};
 use mpss_formats::csv::{Cell, Writer};
 use mpss_formats::phone_bills::BillLine;
 use mpss_http::response;
@@ -50,6 +50,7 @@ struct Selection {
     state: Box<mpss_domain::State>,
     file: u32,
     is_cancelled: bool,
+    has_remaining: bool,
     result: Option<&'static str>,
     number: Option<BilledNumber>,
 }
@@ -63,6 +64,9 @@ impl Selection {
         match self.state.bill_decision(period, line.number) {
             _ if line.is_held_back => ("held_back", None),
             Some(decision) if decision.file == self.file => (decision.status.name(), Some(decision)),
+            Some(decision) if decision.waiting_file() == Some(self.file) => ("crediting", None),
+            // This file may still correct the bill.
+            Some(_) if self.has_remaining => ("pending", None),
             Some(decision) => ("already_decided", Some(decision)),
             None if self.is_cancelled => ("cancelled", None),
             None if is_period_open(period, Month::at(self.state.now())) => ("pending", None),
@@ -80,10 +84,7 @@ impl Selection {
             return None;
         }
         let own = decision.filter(|decision| decision.file == self.file);
-        let covered = own.zip(line.item).map(|(decision, item)| match decision.status {
-            BillStatus::CreditDeclined => Money::ZERO,
-            _ => decision.covered[item as usize],
-        });
+        let covered = own.zip(line.item).map(|(decision, item)| decision.covered[item as usize]);
         let remedy = line.is_held_back.then_some("correct the rejected line of this number, and upload its bill again");
         Some(PhoneBillLineResult {
             line: line.line,
@@ -160,7 +161,14 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let state = files::newest(&api).await?;
     let file = files::file_in(&state, &call)?.clone();
     let contents = Box::pin(contents::load(&api.context, &file.summary)).await?;
-    let selection = Selection { state, file: file.number, is_cancelled: file.cancelled > 0, result, number };
+    let selection = Selection {
+        state,
+        file: file.number,
+        is_cancelled: file.cancelled > 0,
+        has_remaining: file.remaining() > 0,
+        result,
+        number,
+    };
     if is_csv {
         let mut writer = Writer::new(&COLUMNS);
         let parts = futures::stream::iter((0..contents.lines.len()).step_by(PART_LINES)).map(move |from| {

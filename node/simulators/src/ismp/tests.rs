@@ -36,7 +36,7 @@ fn credit(serial: u64, period: &str, fen: i64) -> RailRequest {
         pending_effect: EffectId(0),
         late_approval: None,
     };
-    RailRequest { call, pin: None, corporate: None }
+    RailRequest { call, pin: None, corporate: None, covered: Some(Money::fen(fen)) }
 }
 
 #[tokio::test]
@@ -53,6 +53,21 @@ async fn corporate_credit_under_a_new_key_is_executed_once_for_each_period() {
     assert_eq!(credits, [(PRODUCT, "2026-10", Money::fen(7_140)), (PRODUCT, "2026-11", Money::fen(500))]);
     let listed: Vec<_> = book.books.lines().map(|line| (line.kind, line.amount.as_fen())).collect();
     assert_eq!(listed, [("credit", 7_140), ("credit", 500)]);
+}
+
+#[tokio::test]
+async fn corporate_debit_is_executed_only_if_it_gives_the_stated_part() {
+    let ismp = IsmpSimulator::new(0);
+    let rail = IsmpRail::new(Arc::new(ismp.clone()));
+    rail.send(&credit(1, "2026-10", 590_000)).await;
+    for (serial, covered, is_approved) in [(2, 5_901, false), (3, 5_900, true), (4, 5_900, true)] {
+        let mut debit = RailRequest { covered: Some(Money::fen(covered)), ..credit(serial, "2026-10", 584_100) };
+        debit.call.step = CallStep::Capture;
+        assert_eq!(matches!(rail.send(&debit).await, CallResult::Approved { .. }), is_approved, "{serial}");
+    }
+    let book = ismp.book.lock();
+    let listed: Vec<_> = book.books.lines().map(|line| (line.kind, line.amount.as_fen())).collect();
+    assert_eq!(listed, [("credit", 590_000), ("capture", 584_100)]);
 }
 
 #[tokio::test]

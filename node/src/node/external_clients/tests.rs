@@ -56,7 +56,7 @@ fn recharge_request() -> RailRequest {
         pending_effect: EffectId(0),
         late_approval: None,
     };
-    RailRequest { call, pin: None, corporate: None }
+    RailRequest { call, pin: None, corporate: None, covered: None }
 }
 
 /// Returns `true` if the client of `partner` sends data to a server whose certificate is for `name` and is in the CA

@@ -32,7 +32,8 @@ fn is_amid_file(state: &State) -> bool {
 }
 
 impl CorporateWorkload {
-    /// Sends a file with invalid lines, the same file again, and a corrected one that repeats all members' bills.
+    /// Sends a file with invalid lines, the same file again, and a corrected one that repeats all members' bills. Two more
+    /// files then raise and lower the product's bill.
     pub(super) async fn send_bills(
         &mut self,
         period: Month,
@@ -62,6 +63,12 @@ impl CorporateWorkload {
         self.call(upload(format!("{HEADER}{}", lines_of(period, &bills))).cast()).await?;
         for bill in &bills {
             self.model.decide(self.client.country(), period, bill);
+        }
+        let mut product = bills.into_iter().find(|bill| bill.number == PRODUCT).expect("the product is billed");
+        for yuan in [300, -200] {
+            product.fees[0] += Money::yuan(yuan);
+            self.call(upload(format!("{HEADER}{}", lines_of(period, std::slice::from_ref(&product)))).cast()).await?;
+            self.model.correct(self.client.country(), period, &product);
         }
         Ok(())
     }

@@ -50,7 +50,7 @@ async fn requests_and_worked_examples_of_the_guide_give_the_documented_results()
         for row in rows {
             let cells: Vec<_> = row.split('|').map(str::trim).collect();
             let bill = state.bill_decision(month, filled_in(cells[1], &values).parse().unwrap()).unwrap();
-            assert_eq!([bill.funding.total().to_string(), bill.member.to_string()], [cells[4], cells[5]], "{row}");
+            assert_eq!([bill.funding.total().to_string(), bill.member().to_string()], [cells[4], cells[5]], "{row}");
         }
     }
 

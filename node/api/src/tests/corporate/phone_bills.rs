@@ -179,6 +179,23 @@ async fn bill_with_an_invalid_line_is_decided_by_the_corrected_file() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn corrected_bill_posts_its_difference_to_the_ismp_and_the_statement() {
+    let here = CorporateFixture::open().await;
+    let month = covered_month(&here, 1).await;
+    let versions = [(590_000, "5900.00"), (5_900, "-5841.00"), (7_140, "12.40")];
+    for (number, (fen, difference)) in (1..).zip(versions) {
+        import(&here.api, &format!("{HEADER}\n{},{month},monthly,{fen},\n", local(0))).await;
+        assert_eq!(fields(&finished(&here.api, number).await, "credited covered"), format!("1 {difference}"));
+        assert_eq!(here.ismp.book.lock().bill_credit(&local(0).to_string(), &month.to_string()), Some(Money::fen(fen)));
+    }
+    let path = here.ours.payer_path(&format!("/statements/{month}"));
+    let page = here.as_admin(TestRequest::get(path)).await.is(200).of_schema("PayerStatementResponse");
+    let lines: Vec<_> = page["lines"].as_array().unwrap().iter().map(|line| fields(line, "amount_due")).collect();
+    assert_eq!(lines, versions.map(|(_, difference)| difference));
+    assert_eq!(fields(&page["statement"], "covered amount_due"), "71.40 71.40");
+}
+
+#[tokio::test(start_paused = true)]
 async fn file_without_a_valid_bill_is_rejected_with_its_first_error() {
     let here = CorporateFixture::open().await;
     let (api, current) = (&here.api, Month::at(here.state().now()));

@@ -68,9 +68,10 @@ fn render_list(request: &PageRequest, found: &PhoneBillFilePage, problem: Option
     if request.can(Permission::PhoneBillImport) {
         page.hint(lang.t(
             "上传计费系统的月度文件：UTF-8 编码的 CSV，各列为 msisdn,period,item,fen,expiring_credit_fen。\
-             另一名财务人员复核通过后，文件才会列入下表并开始处理。重复上传不会重复代付。",
+             另一名财务人员复核通过后，文件才会列入下表并开始处理。已处理的账单只补记或退回差额。",
             "Upload billing's monthly file: CSV in UTF-8 with the columns msisdn,period,item,fen,expiring_credit_fen. \
-             It is listed and processed once another finance user approves it. No bill is ever covered twice.",
+             It is listed and processed once another finance user approves it. A bill that was decided before \
+             posts only its difference.",
         ));
         let form =
             Form::post(UPLOAD).field(purpose_field(lang, &request.form)).field(Field::file(lang.t("文件", "File")));
