@@ -108,7 +108,8 @@ impl Cell {
 
     /// Like [`Cell::money_if_any`], for an amount in yuan.
     pub fn yuan_if_any(amount: &str) -> Self {
-        Self::money_if_any(mpss_core::amount::parse_amount(amount).unwrap_or(Money::ZERO))
+        let size = mpss_core::amount::parse_amount(amount.trim_start_matches('-')).unwrap_or(Money::ZERO);
+        Self::money_if_any(if amount.starts_with('-') { -size } else { size })
     }
 
     /// An RFC 3339 timestamp, shown in China Standard Time.
