@@ -190,7 +190,7 @@ def test_loss_report_stops_payments_and_sessions_at_once(site):
 def test_password_reset_by_both_lines_shows_no_secret_to_staff(site):
     desk, phone, number = site.desk, site.phone, site.subscriber()
 
-    def answer_questions(method):
+    def answer_questions(method, **fields):
         site.look_up(number)
         expect("the forms for a reset before the check", desk.find("form[action='/operations/reset_password']"), [])
         form = "form[action='/operations/check_identity']"
@@ -199,7 +199,7 @@ def test_password_reset_by_both_lines_shows_no_secret_to_staff(site):
         desk.set_date(f"{form} [name='last_top_up.day']", str(MONDAY))
         desk.choose(f"{form} [name='last_top_up.method']", method)
         desk.screenshot("identity-questions")
-        desk.submit(form)
+        desk.submit(form, **fields)
 
     def read_as_agent():
         site.look_up(number)
@@ -209,7 +209,8 @@ def test_password_reset_by_both_lines_shows_no_secret_to_staff(site):
     answer_questions("bank_card")
     desk.expect_refusal("identity_not_proved")
     desk.wait_for_text("Failed checks by phone today: 1 of 5")
-    answer_questions("cash")
+    # A subscriber who is not verified must visit.
+    answer_questions("cash", outlet="Xidan")
     site.operate("reset_password", purpose="Forgotten password")
     approval = desk.driver.current_url.split("?id=")[1]
     desk.one(f"#{approval}")
@@ -320,7 +321,7 @@ def pages(site, failed_purchase):
 
     urls = lambda base, paths: [base + path for path in paths.split()]
     for_phone = urls(site.portal, f"/orders/{failed} /orders/{delivered}/disputes /disputes/{dispute} /support /support/new /support/{work_order}")
-    for_phone += urls(site.portal, "/forgot-password /reset-password /id-document /help /help/limits")
+    for_phone += urls(site.portal, "/forgot-password /reset-password /help /help/limits")
     for_desk = urls(site.first_line, f"/service /service/subscribers/{number} /operator/orders/{failed} /service/incidents /help?q=refund /help/limits")
     for_desk += urls(site.first_line, f"/service/work-orders /service/work-orders/new /service/work-orders/{work_order}")
     for_desk += urls(site.first_line, f"/service/disputes /service/disputes/new?order={delivered} /service/disputes/{dispute}")

@@ -168,6 +168,7 @@ fn register(state: &mut State, opening: &OpenAccount) {
             locked_until: LogTime(0),
             sign_outs: 0,
             restricted_until: state.cooling_off_until(opening.msisdn).unwrap_or(LogTime(0)),
+            spent_while_restricted: Money::ZERO,
         },
         accounts: [None; 3],
         default_kind: opening.kind,

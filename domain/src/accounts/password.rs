@@ -3,6 +3,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::base::money::Money;
 use crate::base::time::{BusinessDay, LogTime};
 
 /// The stored form of a payment password: `HMAC-SHA-256(pepper, domain ‖ subscriber ‖ salt ‖ password)`. The pepper is
@@ -50,6 +51,8 @@ pub struct Credential {
     pub sign_outs: u32,
     /// End of the restriction of payments after a reset, an unlock or a change of owner; in the past if there is none.
     pub restricted_until: LogTime,
+    /// Sum of the debits since that restriction began, in fen.
+    pub spent_while_restricted: Money,
 }
 
 impl Credential {

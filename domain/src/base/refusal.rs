@@ -655,9 +655,9 @@ refusals! {
     /// The maker has no valid identity check of the subscriber.
     IdentityCheckNeeded = 12026 "identity_check_needed" never "请先核验用户身份；核验结果两小时内有效，仅限核验人使用"
         "Check the subscriber's identity first. A check is valid for two hours, and only for the agent who made it.";
-    /// The operation needs the last four characters of the recorded ID document.
-    IdDocumentNeeded = 12027 "id_document_needed" never "须核验已登记证件号码的后四位"
-        "The last four characters of the recorded ID document are needed.";
+    /// The operation needs the last four characters of the verified ID number.
+    IdDocumentNeeded = 12027 "id_document_needed" never "须核验实名认证所用证件号码的后四位"
+        "The last four characters of the verified ID number are needed.";
     /// The subscriber must show an ID document at a service outlet.
     InPersonOnly = 12028 "in_person_only" never "须由本人持有效证件到营业厅办理"
         "The subscriber must come to a service outlet with an ID document.";
@@ -666,9 +666,6 @@ refusals! {
     /// The payment password was already unlocked today.
     UnlockLimitReached = 12030 "unlock_limit_reached" retry "支付密码每天只能解锁一次，请重置密码或明天再试"
         "The payment password can be unlocked once a day. Reset it, or try again tomorrow.";
-    /// The subscriber has recorded an ID document already.
-    IdDocumentExists = 12031 "id_document_exists" never "已登记证件，如需变更请到营业厅办理"
-        "An ID document is already recorded. It can be replaced at a service outlet.";
     /// The operation is not available shortly after a password reset, an unlock or a change of owner.
     RestrictedAfterReset = 12032 "restricted_after_reset" retry "支付密码刚重置、解锁或号码刚过户，保护期内不能使用银行卡或办理此项业务"
         "Bank cards and this operation are not available shortly after a password reset, an unlock or a change of owner.";

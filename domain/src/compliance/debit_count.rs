@@ -1,4 +1,4 @@
-//! Counts debits for step-up authentication and the spending limits of persons.
+//! Counts debits for step-up authentication, the spending limits of persons and the allowance after a password reset.
 //!
 //! A debit counts in the log entry that accepts it, even if it is only held or still awaits its rail. Concurrent
 //! requests therefore cannot exceed a limit.
@@ -11,12 +11,14 @@ use crate::compliance::debit_facts::DebitFacts;
 use crate::compliance::persons::hooks::Route;
 use crate::compliance::{persons, step_up};
 use crate::state::State;
+use crate::support::recovery::guards;
 
 /// Counts a debit that has passed all checks.
 pub(crate) fn count(state: &mut State, facts: &DebitFacts) {
     if facts.amount.is_positive() {
         step_up::hooks::count_debit(state, facts);
         persons::hooks::count_debit(state, facts);
+        guards::count_debit(state, facts);
     }
 }
 
@@ -29,10 +31,8 @@ pub(crate) fn uncount(state: &mut State, account: AccountId, amount: Money, at: 
     let row = state.account(account).expect("an account is never removed");
     let (msisdn, kind) = (row.msisdn, row.kind);
     step_up::hooks::uncount_debit(state, msisdn, amount, at);
-    if kind == AccountKind::StoredValue {
-        let route = if state.is_kept_by_upp(account) { Route::FromUpp } else { Route::Direct };
-        persons::hooks::uncount_debit(state, msisdn, route, amount, at);
-    }
+    persons::hooks::uncount_debit(state, msisdn, kind, amount, at);
+    guards::uncount_debit(state, msisdn, amount, at);
 }
 
 /// Like [`uncount`], for a payment that has an account.

@@ -156,7 +156,6 @@ pub use crate::support::disputes::open::OpenDispute;
 pub use crate::support::disputes::parties::{ChangeDispute, DisputeAction};
 pub use crate::support::policy::ServicePolicy;
 pub use crate::support::recovery::codes::{RequestResetCode, UseResetCode};
-pub use crate::support::recovery::id_document::{RecordIdDocument, SetIdDocument};
 pub use crate::support::recovery::identity::CheckIdentity;
 pub use crate::support::recovery::loss::{LiftLossReport, ReportLoss};
 pub use crate::support::recovery::reset::{ResetPassword, UnlockPassword};
@@ -394,8 +393,6 @@ commands! {
     staff ReportLoss(ReportLoss) => support::recovery::loss::report_loss;
     staff LiftLossReport(LiftLossReport) => support::recovery::loss::lift_loss_report;
     staff CheckIdentity(Box<CheckIdentity>) => support::recovery::identity::check_identity;
-    plain SetIdDocument(Box<SetIdDocument>) => support::recovery::id_document::set_id_document;
-    staff RecordIdDocument(Box<RecordIdDocument>) => support::recovery::id_document::record_id_document;
     staff ResetPassword(ResetPassword) => support::recovery::reset::reset_password;
     staff UnlockPassword(UnlockPassword) => support::recovery::reset::unlock_password;
     plain RequestResetCode(RequestResetCode) => support::recovery::codes::request_reset_code;

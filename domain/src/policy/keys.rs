@@ -359,7 +359,7 @@ policy_keys!(ServicePolicy {
     reset_after_line_change_ms => Self::RESET_AFTER_LINE_CHANGE_MS,
     /// The time after a password reset in which payments are restricted, in ms.
     reset_restriction_ms => Self::RESET_RESTRICTION_MS,
-    /// The maximum of one payment during that time.
+    /// The maximum of all debits during that time.
     reset_payment_max => Self::RESET_PAYMENT_MAX,
     /// The number of working days in which the SP must answer a dispute.
     dispute_answer_working_days => Self::DISPUTE_ANSWER_WORKING_DAYS,

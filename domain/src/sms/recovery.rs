@@ -16,8 +16,8 @@ pub enum RecoverySms {
     LossLifted,
     /// Failed identity checks have reached the daily limit.
     IdentityChecksLocked,
-    /// An ID document was recorded.
-    IdDocumentRecorded {
+    /// The number was verified with another ID document.
+    IdDocumentReplaced {
         /// Log time from which it answers an identity question.
         valid_from: LogTime,
     },
@@ -36,14 +36,14 @@ pub enum RecoverySms {
     PasswordReset {
         /// End of the restriction of payments.
         restricted_until: LogTime,
-        /// Maximum amount of a payment until then, in fen.
+        /// Maximum sum of all debits until then, in fen.
         payment_max: Money,
     },
     /// The payment password was unlocked.
     PasswordUnlocked {
         /// End of the restriction of payments.
         restricted_until: LogTime,
-        /// Maximum amount of a payment until then, in fen.
+        /// Maximum sum of all debits until then, in fen.
         payment_max: Money,
     },
 }
@@ -67,14 +67,14 @@ impl RecoverySms {
     pub(super) fn chinese(&self) -> String {
         let restricted = |action: &str, until: LogTime, max: Money| {
             let until = time_zh(until);
-            format!("支付密码已{action}。{until}前不能使用银行卡，单笔限额{max}元。如非本人操作，请立即联系客服挂失。")
+            format!("支付密码已{action}。{until}前不能使用银行卡，累计限额{max}元。如非本人操作，请立即联系客服挂失。")
         };
         match *self {
             Self::LossReported => "您的号码已挂失，全部账户已冻结。如需解除，请联系客服核验身份。".to_owned(),
             Self::LossLifted => "您的挂失已解除。如非本人办理，请立即联系客服。".to_owned(),
             Self::IdentityChecksLocked => "您的身份核验今日已多次失败。如非本人操作，请联系客服。".to_owned(),
-            Self::IdDocumentRecorded { valid_from } => {
-                format!("已登记您的证件尾号，{}起可用于核验身份。如非本人办理，请立即联系客服。", time_zh(valid_from))
+            Self::IdDocumentReplaced { valid_from } => {
+                format!("您的实名证件已变更，{}起可用于核验身份。如非本人办理，请立即联系客服。", time_zh(valid_from))
             }
             Self::ResetCode { code, until, needs_id_document } => format!(
                 "重置支付密码验证码{}，{}前有效，请在门户网站“忘记密码”页面{}输入。请勿告知任何人，客服不会索要。",
@@ -97,7 +97,7 @@ impl RecoverySms {
         let restricted = |action: &str, until: LogTime, max: Money| {
             let until = time_en(until);
             format!(
-                "Your payment password was {action}. Until {until}: no bank cards, at most {max} yuan a payment. {WARNING}"
+                "Your payment password was {action}. Until {until}: no bank cards, at most {max} yuan in total. {WARNING}"
             )
         };
         match *self {
@@ -107,8 +107,8 @@ impl RecoverySms {
             }
             Self::LossLifted => format!("Your loss report was lifted. {WARNING}"),
             Self::IdentityChecksLocked => format!("Several checks of your identity have failed today. {WARNING}"),
-            Self::IdDocumentRecorded { valid_from } => {
-                format!("Your ID document was recorded, and is valid from {}. {WARNING}", time_en(valid_from))
+            Self::IdDocumentReplaced { valid_from } => {
+                format!("Your ID document was replaced. The new one is valid from {}. {WARNING}", time_en(valid_from))
             }
             Self::ResetCode { code, until, needs_id_document } => format!(
                 "Code {} resets your payment password, until {}. Enter it{} on the portal under Forgot password. Never share it; our staff never ask for it.",

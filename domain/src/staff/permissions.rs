@@ -210,7 +210,7 @@ permissions! {
     LossReport "loss.report" [Service1, Service2] => [] [] [UsersOnly] "挂失" "Freeze all accounts of a lost phone";
     LossLift "loss.lift" [Service1, Service2] => [Service2] [] [UsersOnly] "解除挂失" "Lift a loss report after an identity check";
     IdentityCheck "identity.check" [Service1, Service2] => [] [] [UsersOnly] "核验身份" "Check a caller's answers to identity questions";
-    IdDocumentRecord "identity.record" [Service1, Service2] => [Service2] [] [UsersOnly] "登记证件尾号" "Record an ID document that was shown in person";
+    IdDocumentRecord "identity.record" [Service1, Service2] => [Service2] [] [UsersOnly] "面对面实名核验" "Verify an identity with an ID document that was shown in person";
     PasswordReset "password.reset" [Service1, Service2] => [Service2] [] [UsersOnly] "重置支付密码" "Send a code for a new payment password";
     PasswordUnlock "password.unlock" [Service1, Service2] => [Service2] [] [UsersOnly] "解锁支付密码" "Unlock a payment password";
 

@@ -44,7 +44,7 @@ pub struct ServicePolicy {
     pub reset_after_line_change_ms: u64,
     /// Time after a password reset in which payments are restricted, in ms.
     pub reset_restriction_ms: u64,
-    /// Maximum amount of a payment during that time, in fen.
+    /// Maximum sum of all debits during that time, in fen.
     pub reset_payment_max: Money,
     /// Number of working days in which the SP must answer a dispute.
     pub dispute_answer_working_days: u8,

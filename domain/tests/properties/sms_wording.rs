@@ -93,8 +93,8 @@ fn samples() -> Vec<(SmsContent, &'static str, &'static str)> {
         ),
         (
             SmsContent::Recovery(RecoverySms::PasswordReset { restricted_until: midnight, payment_max: amount }),
-            "支付密码已重置。2026年11月24日00:00前不能使用银行卡，单笔限额12.30元。如非本人操作，请立即联系客服挂失。",
-            "Your payment password was reset. Until 2026-11-24 00:00: no bank cards, at most 12.30 yuan a payment. If this was not you, call customer service at once.",
+            "支付密码已重置。2026年11月24日00:00前不能使用银行卡，累计限额12.30元。如非本人操作，请立即联系客服挂失。",
+            "Your payment password was reset. Until 2026-11-24 00:00: no bank cards, at most 12.30 yuan in total. If this was not you, call customer service at once.",
         ),
         (
             refund(WithdrawalStatus::InDoubt),

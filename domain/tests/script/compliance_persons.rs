@@ -9,13 +9,12 @@
 
 use mpss_domain::Command;
 use mpss_domain::base::encrypted::{EncryptedIdentity, EncryptedPersonKey};
-use mpss_domain::command::{RecordIdDocument, VerifyIdentity, VerifyInPerson};
+use mpss_domain::command::{VerifyIdentity, VerifyInPerson};
 use mpss_domain::compliance::persons::{Identity, IdentityFinding, IdentitySource, PersonKey};
 use mpss_domain::machine::reencrypt::SecretLocation;
 
 use super::Runner;
 use super::accounting::number;
-use super::accounts::verifier;
 use super::step::{ScriptStep, same};
 
 impl Runner {
@@ -28,8 +27,7 @@ impl Runner {
             valid_until: step.get("valid").map(str::parse).transpose().map_err(|_| "valid is a date")?,
         };
         if step.keyword == "verify-in-person" {
-            let document = RecordIdDocument { msisdn, verifier: verifier() };
-            return Ok(Command::VerifyInPerson(Box::new(VerifyInPerson { document, identity })));
+            return Ok(Command::VerifyInPerson(Box::new(VerifyInPerson { msisdn, identity })));
         }
         let sources: usize = number(step.get("sources").unwrap_or("3"))?;
         let finding = match step.get("answer") {

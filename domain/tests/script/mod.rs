@@ -385,11 +385,10 @@ impl Runner {
             "verify" | "verify-in-person" => self.person_command(step)?,
             "block" | "unblock" => self.blocklist_command(step)?,
             "pay-next" => self.next_payment_command(step)?,
-            "cover" | "uncover" | "consent" | "leave" | "corporate-product" | "terminate-product" => {
-                self.coverage_command(step)?
+            "cover" | "uncover" | "leave" | "corporate-product" | "terminate-product" => self.coverage_command(step)?,
+            "report-loss" | "lift-loss" | "identify" | "reset" | "unlock" | "request-code" | "use-code" => {
+                self.recovery_command(step)?
             }
-            "report-loss" | "lift-loss" | "identify" | "set-id" | "record-id" | "reset" | "unlock" | "request-code"
-            | "use-code" => self.recovery_command(step)?,
             "import-products" => Self::import_command(step)?,
             "apply" | "decide" | "renew" | "grades" => self.admission_command(step)?,
             "grade-sp" | "review-sp" => self.merchant_command(step)?,

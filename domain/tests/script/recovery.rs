@@ -3,7 +3,6 @@
 //! ```text
 //! report-loss alice from=13900000001 staff=mei      lift-loss alice staff=mei request=r1
 //! identify alice top_up=right order=wrong month=202611 id=right|wrong|stale [in-person] staff=mei
-//! set-id alice [password=wrong]                     record-id alice staff=mei request=r2
 //! reset alice code=111111 staff=mei request=r3      unlock alice staff=mei request=r4
 //! request-code alice code=222222                    use-code alice code=222222 [id=right] [unlock]
 //! loss-limits caller=3 agent=50                     sets the policy
@@ -12,9 +11,9 @@
 //! ```
 
 use mpss_domain::command::{
-    CheckIdentity, LiftLossReport, RecordIdDocument, ReportLoss, RequestResetCode, ResetPassword, SetIdDocument,
-    UnlockPassword, UseResetCode,
+    CheckIdentity, LiftLossReport, ReportLoss, RequestResetCode, ResetPassword, UnlockPassword, UseResetCode,
 };
+use mpss_domain::compliance::persons::PersonKey;
 use mpss_domain::support::recovery::{IdDocumentCheck, ResetCode};
 use mpss_domain::{Command, Effect};
 
@@ -35,9 +34,10 @@ impl Runner {
         let msisdn = self.msisdn(step.name(0)?)?;
         let number = |key: &str| step.get(key).map(str::parse::<u32>).transpose().map_err(|error| error.to_string());
         let code = ResetCode(number("code")?.unwrap_or(123_456));
-        let id_document = step.get("id").map(|answer| IdDocumentCheck {
-            salt: if answer == "stale" { [0; 16] } else { verifier().salt },
-            matches: answer != "wrong",
+        let id_document = step.get("id").map(|answer| match (answer, self.state.person_of(msisdn)) {
+            ("wrong", _) => IdDocumentCheck::Differs,
+            ("right", Some(person)) => IdDocumentCheck::Matches(person),
+            _ => IdDocumentCheck::Matches(PersonKey(0)),
         });
         Ok(match step.keyword {
             "report-loss" => {
@@ -53,12 +53,6 @@ impl Runner {
                 recent_order: step.get("order").map(|answer| answer == "right"),
                 outlet: step.names.contains(&"in-person").then(|| "Tianhe".to_owned()),
             })),
-            "set-id" => Command::SetIdDocument(Box::new(SetIdDocument {
-                msisdn,
-                password_check: self.password_check(step, msisdn),
-                verifier: verifier(),
-            })),
-            "record-id" => Command::RecordIdDocument(Box::new(RecordIdDocument { msisdn, verifier: verifier() })),
             "reset" => Command::ResetPassword(ResetPassword { msisdn, code }),
             "unlock" => Command::UnlockPassword(UnlockPassword { msisdn }),
             "request-code" => Command::RequestResetCode(RequestResetCode { msisdn, code }),
@@ -75,7 +69,7 @@ impl Runner {
         for (&key, &value) in &step.values {
             let is = match key {
                 "loss" => status.loss.is_some(),
-                "id" => status.id_document_valid_from.is_some(),
+                "id" => status.has_id_document,
                 "restricted" => status.restricted_until.is_some(),
                 "in_person" => status.in_person_until.is_some(),
                 "locked" => status.password_locked_until.is_some(),

@@ -353,7 +353,7 @@ const FIELDS: &[(&str, &str, &str)] = &[
         "Resets only in person after a SIM or owner change, for (ms)",
     ),
     ("reset_restriction_ms", "密码重置后的支付受限时长（毫秒）", "Payments are restricted after a reset for (ms)"),
-    ("reset_payment_max", "受限期间单笔限额（元）", "Limit per payment while restricted (yuan)"),
+    ("reset_payment_max", "受限期间累计限额（元）", "Total limit while restricted (yuan)"),
     ("dispute_answer_working_days", "商户答复争议时限（工作日）", "Merchant answers a dispute within (working days)"),
     ("dispute_decision_ms", "争议裁定时限（毫秒）", "Decision of a dispute within (ms)"),
     ("dispute_appeal_ms", "争议申诉时限（毫秒）", "Appeal within (ms)"),

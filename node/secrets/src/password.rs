@@ -9,7 +9,6 @@ use std::sync::Arc;
 
 use hmac::{Hmac, KeyInit, Mac};
 use mpss_domain::sms::InboundDigest;
-use mpss_domain::support::recovery::IdDocumentCheck;
 use mpss_domain::{Msisdn, PasswordCheck, PasswordVerifier, Subscriber};
 use mpss_runtime::Random;
 use sha2::Sha256;
@@ -24,9 +23,6 @@ const INBOUND_SMS_DOMAIN: &[u8] = b"mpss-inbound-sms-v1";
 
 /// Domain separation label for the tags that bind a password to a request.
 const REQUEST_DOMAIN: &[u8] = b"mpss-request-password-v1";
-
-/// Domain separation label for the tags of ID documents.
-const ID_DOCUMENT_DOMAIN: &[u8] = b"mpss-id-document-v1";
 
 /// Dummy tag for unknown subscribers, so that verification takes the same time.
 const DUMMY_TAG: [u8; 32] = [0; 32];
@@ -77,27 +73,6 @@ impl PaymentPassword {
 impl std::fmt::Debug for PaymentPassword {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str("PaymentPassword(******)")
-    }
-}
-
-/// The last four characters of an ID document's number. Like a password, they are stored only as a keyed tag.
-pub struct IdDocumentEnd(Zeroizing<[u8; 4]>);
-
-impl IdDocumentEnd {
-    /// Parses four ASCII letters or digits, in either case.
-    #[must_use]
-    pub fn parse(text: &str) -> Option<Self> {
-        let end: [u8; 4] = text.as_bytes().try_into().ok()?;
-        end.iter().all(u8::is_ascii_alphanumeric).then(|| Self(Zeroizing::new(end.map(|it| it.to_ascii_uppercase()))))
-    }
-
-    /// Computes the tag. It does not cover the phone number, so that it follows the subscriber to a new one.
-    fn tag(&self, pepper: &KeyedMac, salt: &[u8; 16]) -> [u8; 32] {
-        let mut mac = pepper.clone();
-        mac.update(ID_DOCUMENT_DOMAIN);
-        mac.update(salt);
-        mac.update(self.0.as_slice());
-        mac.finalize().into_bytes().into()
     }
 }
 
@@ -164,31 +139,6 @@ impl PasswordChecker {
             verifier_version: credential.map_or(0, |credential| credential.version),
             matches: same && credential.is_some(),
         })
-    }
-
-    /// Creates the verifier of an ID document, with a random salt.
-    #[must_use]
-    pub fn id_document_verifier(&self, end: &IdDocumentEnd, random: &dyn Random) -> PasswordVerifier {
-        let mut salt = [0; 16];
-        random.fill(&mut salt);
-        let (version, pepper) = self.newest();
-        PasswordVerifier { pepper: *version, salt, tag: end.tag(pepper, &salt) }
-    }
-
-    /// Verifies an ID document in constant time. Without a verifier it does the same work and reports a mismatch.
-    ///
-    /// # Errors
-    /// [`PepperMissing`] if this node lacks the verifier's pepper.
-    pub fn verify_id_document(
-        &self,
-        end: &IdDocumentEnd,
-        verifier: Option<&PasswordVerifier>,
-    ) -> Result<IdDocumentCheck, PepperMissing> {
-        let dummy = PasswordVerifier { pepper: self.newest().0, salt: [0; 16], tag: DUMMY_TAG };
-        let stored = verifier.unwrap_or(&dummy);
-        let pepper = self.pepper(stored.pepper).ok_or(PepperMissing { version: stored.pepper })?;
-        let same = bool::from(end.tag(pepper, &stored.salt).as_slice().ct_eq(stored.tag.as_slice()));
-        Ok(IdDocumentCheck { salt: stored.salt, matches: same && verifier.is_some() })
     }
 
     fn newest(&self) -> &(u16, KeyedMac) {
@@ -303,6 +253,7 @@ mod tests {
                 locked_until: LogTime(0),
                 sign_outs: 0,
                 restricted_until: LogTime(0),
+                spent_while_restricted: mpss_domain::Money::ZERO,
             },
             accounts: [None; 3],
             default_kind: mpss_domain::AccountKind::StoredValue,
@@ -376,19 +327,6 @@ mod tests {
         assert!(!shown.chars().any(|c| c.is_ascii_digit()), "{shown}");
         let shown = format!("{verifier:?}");
         assert!(!shown.contains("838291") && !shown.contains("tag"), "{shown}");
-    }
-
-    #[test]
-    fn id_document_matches_in_either_case_and_only_with_its_pepper() {
-        let (checker, end) = (checker_with(&[1]), |text: &str| IdDocumentEnd::parse(text).expect("four characters"));
-        let verifier = checker.id_document_verifier(&end("002X"), &CountingRandom);
-        let matches = |text, verifier| checker.verify_id_document(&end(text), verifier).map(|check| check.matches);
-        assert_eq!(matches("002x", Some(&verifier)), Ok(true));
-        assert_eq!(matches("0021", Some(&verifier)), Ok(false));
-        assert_eq!(matches("002X", None), Ok(false));
-        let rotated = checker_with(&[2]).verify_id_document(&end("002X"), Some(&verifier));
-        assert_eq!(rotated, Err(PepperMissing { version: 1 }));
-        assert!(["002", "002XY", "00 X", "0证"].iter().all(|text| IdDocumentEnd::parse(text).is_none()));
     }
 
     #[test]

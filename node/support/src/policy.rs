@@ -58,7 +58,7 @@ struct ServicePolicyDocument {
     /// Time after a password reset in which payments are restricted, in ms.
     #[schema(minimum = 3_600_000, maximum = 604_800_000, example = 86_400_000)]
     reset_restriction_ms: u64,
-    /// Maximum amount of a payment during that time, in yuan.
+    /// Maximum sum of all debits during that time, in yuan.
     #[schema(
         example = "200.00",
         pattern = "^(0[.](0[1-9]|[1-9][0-9]?)|[1-9][0-9]{0,2}([.][0-9]{1,2})?|1000([.]0{1,2})?)$"

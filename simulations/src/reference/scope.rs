@@ -149,8 +149,6 @@ impl Reference {
             | Command::ReportLoss(_)
             | Command::LiftLossReport(_)
             | Command::CheckIdentity(_)
-            | Command::SetIdDocument(_)
-            | Command::RecordIdDocument(_)
             | Command::ResetPassword(_)
             | Command::UnlockPassword(_)
             | Command::RequestResetCode(_)

@@ -7,7 +7,7 @@ import re
 TOKENS = [
     (r"POST /v1/(accounts|confirmations|pay-per-use/orders)$", "dev-channel"),
     (r"GET /v1/(products/.*/(bill|draw)|orders/.*/tickets|accounts/.*/bank-balance|number-plan/.*)$", None),
-    (r"POST /v1/subscribers/.*/(reset-codes|new-password|unlock-by-code|own-id-document)$", None),
+    (r"POST /v1/subscribers/.*/(reset-codes|new-password|unlock-by-code)$", None),
     (r"POST /v1/subscribers/.*/password-free/enable$", None),
     (r"\w+ /v1/(blocklist|automatic-limits)\b", "dev-compliance"),
     (r"\w+ /v1/(corporate-collections|phone-bill-files)\b", "dev-finance"),

@@ -110,9 +110,6 @@ fn erase(state: &mut State, person: &Person) {
         state.compliance.persons.by_tier[tier as usize] += 1;
         let code = issue_code(state);
         set_code(state, msisdn, code);
-        if let Some(recovery) = state.support.recovery.subscribers.get_mut(&msisdn) {
-            recovery.id_document = None;
-        }
     }
 }
 

@@ -11,11 +11,12 @@ use crate::number_plan::home_check;
 use crate::sms::identity::IdentitySms;
 use crate::sms::notify::notify;
 use crate::sms::templates::SmsContent;
+use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 use crate::support::recovery::guards;
-use crate::support::recovery::id_document::{self, RecordIdDocument};
+use crate::support::recovery::identity::{case_with_proof, use_visit};
 
 /// Records the identity service's result for the identity that a signed-in subscriber has stated. Runs in the home
 /// province.
@@ -87,16 +88,17 @@ fn count_failure(state: &mut State, msisdn: Msisdn, refusal: Refusal) -> Refusal
 /// another person for whom the number was verified. Runs in the home province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct VerifyInPerson {
-    /// The subscriber's number, and the last four characters of the same document for account recovery.
-    pub document: RecordIdDocument,
+    /// The subscriber's number.
+    pub msisdn: Msisdn,
     /// The name and the document.
     pub identity: Identity,
 }
 
 impl StaffCommand for VerifyInPerson {
     fn case(&self, state: &State) -> Case {
-        let (msisdn, key) = (self.document.msisdn, self.identity.key);
-        let mut case = self.document.case(state).before(state.subscriber(msisdn).map(|row| row.tier.name()));
+        let (msisdn, key) = (self.msisdn, self.identity.key);
+        let mut case = case_with_proof(state, Permission::IdDocumentRecord, "id-document", msisdn)
+            .before(state.subscriber(msisdn).map(|row| row.tier.name()));
         case.after["tier"] = "full".into();
         case.after["valid_until"] = json!(self.identity.valid_until.map(|day| day.to_string()));
         case.after["replaces_person"] = state.person_of(msisdn).is_some_and(|known| known != key).into();
@@ -111,13 +113,12 @@ impl StaffCommand for VerifyInPerson {
 /// Applies [`VerifyInPerson`].
 ///
 /// # Errors
-/// In this order: [`Refusal::IdDocumentExpired`]; [`Refusal::TooManyNumbers`]; those of
-/// [`id_document::record_id_document`].
+/// In this order: [`Refusal::IdDocumentExpired`]; [`Refusal::TooManyNumbers`]; those of [`use_visit`].
 pub(crate) fn verify_in_person(state: &mut State, command: &VerifyInPerson) -> Result<Outcome, Refusal> {
-    let (msisdn, identity) = (command.document.msisdn, &command.identity);
+    let (msisdn, identity) = (command.msisdn, &command.identity);
     check_valid(state, identity)?;
     check_room(state, msisdn, identity)?;
-    id_document::record_id_document(state, &command.document)?;
+    use_visit(state, msisdn, identity.key)?;
 
     // All checks have passed; nothing below may fail.
     let person = Person { checked_in_person_at: Some(state.now), ..join(state, msisdn, identity) };

@@ -18,7 +18,7 @@ use crate::staff::Permission;
 use crate::state::State;
 use crate::state::journal::AccountChange;
 use crate::state::outcome::Outcome;
-use crate::support::recovery::{IdDocumentCheck, ResetCode, SentCode, guards, identity, rows};
+use crate::support::recovery::{IdDocumentCheck, ResetCode, SentCode, identity, rows};
 
 /// Number of wrong guesses that ends a code. There is no daily limit, which a stranger could use up in advance.
 const CODE_FAILURES_MAX: u8 = 10;
@@ -43,8 +43,7 @@ pub(crate) fn request_reset_code(
     home_check::check_home_is_here(state, msisdn)?;
     attempts::check(state, msisdn, Attempt::ResetSms, 1)?;
     attempts::count(state, msisdn, Attempt::ResetSms);
-    let document = rows::get(state, msisdn).and_then(|row| row.id_document.as_ref());
-    let is_possible = document.is_some_and(|document| document.valid_from <= state.now)
+    let is_possible = identity::usable_id_document(state, msisdn).is_some()
         && state.loss_report(msisdn).is_none()
         && state.in_person_until(msisdn, state.now).is_none();
     if is_possible {
@@ -166,12 +165,12 @@ pub(super) fn unlock(state: &mut State, msisdn: Msisdn) -> Result<(), Refusal> {
 
 /// Ends the password's lock and restricts payments. Returns the end of the restriction.
 fn restrict(state: &mut State, msisdn: Msisdn) -> LogTime {
-    // A second reset must not renew the allowance for transfers.
-    if !guards::is_restricted(state, msisdn) {
-        rows::change(state, msisdn, |row| row.transferred = Money::ZERO);
-    }
     let until = state.now.plus_ms(state.support.policy.reset_restriction_ms);
     let credential = &mut state.accounts.subscribers.get_mut(&msisdn).expect("the caller has found it").credential;
+    // A second reset must not renew the allowance.
+    if credential.restricted_until <= state.now {
+        credential.spent_while_restricted = Money::ZERO;
+    }
     (credential.failures, credential.locked_until) = (0, LogTime(0));
     credential.restricted_until = credential.restricted_until.max(until);
     state.entry.digest.feed(&(msisdn, credential.restricted_until));

@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use crate::accounts::{Attempt, Subscriber, attempts};
 use crate::base::ids::Msisdn;
 use crate::base::refusal::Refusal;
+use crate::compliance::persons::PersonKey;
 use crate::number_plan::home_check;
 use crate::sms::notify::notify;
 use crate::sms::recovery::RecoverySms;
@@ -66,12 +67,12 @@ fn describe(questions: &[Question], outlet: Option<&str>) -> Value {
 }
 
 /// Returns the case of a command that relies on an identity check. It shows the checker how strong the check was.
-pub(super) fn case_with_proof(state: &State, permission: Permission, about: &str, msisdn: Msisdn) -> Case {
+pub(crate) fn case_with_proof(state: &State, permission: Permission, about: &str, msisdn: Msisdn) -> Case {
     let row = rows::get(state, msisdn);
     let proof = row.and_then(|row| row.proof.as_deref());
     let mut after =
         describe(proof.map_or(&[][..], |proof| &proof.questions[..]), proof.and_then(|it| it.outlet.as_deref()));
-    after["id_document_recorded"] = state.id_document_verifier(msisdn).is_some().into();
+    after["id_document_recorded"] = state.person_of(msisdn).is_some().into();
     after["in_person_only"] = state.in_person_until(msisdn, state.now).is_some().into();
     after["sim_replaced"] = json!(state.loss_report(msisdn).map(|report| report.is_sim_replaced));
     Case::new(permission, about).customer(Some(msisdn)).after(after)
@@ -127,8 +128,36 @@ pub(crate) fn check_identity(state: &mut State, command: &CheckIdentity) -> Resu
 
 /// Returns `true` if `check` has matched the ID document that is valid now.
 pub(super) fn is_id_document(state: &State, msisdn: Msisdn, check: IdDocumentCheck) -> bool {
-    let document = rows::get(state, msisdn).and_then(|row| row.id_document.as_ref());
-    check.matches && document.is_some_and(|row| row.verifier.salt == check.salt && row.valid_from <= state.now)
+    usable_id_document(state, msisdn).is_some_and(|person| check == IdDocumentCheck::Matches(person))
+}
+
+/// Returns the person whose ID document answers a question about the number now.
+pub(super) fn usable_id_document(state: &State, msisdn: Msisdn) -> Option<PersonKey> {
+    let is_waiting = rows::get(state, msisdn).is_some_and(|row| state.now < row.id_document_valid_from);
+    state.person_of(msisdn).filter(|_| !is_waiting)
+}
+
+/// Uses up the maker's check of a visitor who is about to be verified as `person`. A visitor who replaces a document
+/// without knowing it waits as long as after a new SIM, so a replacement is no quicker way around it.
+///
+/// # Errors
+/// In this order: those of [`subscriber_at_home`]; [`Refusal::IdentityCheckNeeded`]; [`Refusal::InPersonOnly`].
+/// Nothing has changed.
+pub(crate) fn use_visit(state: &mut State, msisdn: Msisdn, person: PersonKey) -> Result<(), Refusal> {
+    subscriber_at_home(state, msisdn)?;
+    let proof = proof_of_maker(state, msisdn)?;
+    if proof.outlet.is_none() {
+        return Err(Refusal::InPersonOnly);
+    }
+    if state.person_of(msisdn).is_some_and(|known| known != person) {
+        let wait_ms = if proof.has_id_document() { 0 } else { state.support.policy.reset_after_line_change_ms };
+        let valid_from = state.now.plus_ms(wait_ms);
+        rows::change(state, msisdn, |row| row.id_document_valid_from = valid_from);
+        notify(state, msisdn, SmsContent::Recovery(RecoverySms::IdDocumentReplaced { valid_from }));
+    }
+    // The next step needs a check against the new document.
+    rows::change(state, msisdn, |row| row.proof = None);
+    Ok(())
 }
 
 /// Counts a failed check, warns the subscriber if it starts the lock, and returns its refusal.
@@ -154,6 +183,6 @@ pub(crate) fn proof_of_maker(state: &State, msisdn: Msisdn) -> Result<&IdentityP
 /// # Errors
 /// [`Refusal::IdDocumentNeeded`].
 pub(super) fn check_id_document_known(state: &State, msisdn: Msisdn, proof: &IdentityProof) -> Result<(), Refusal> {
-    let is_missing = state.id_document_verifier(msisdn).is_some() && !proof.has_id_document();
+    let is_missing = state.person_of(msisdn).is_some() && !proof.has_id_document();
     if is_missing { Err(Refusal::IdDocumentNeeded) } else { Ok(()) }
 }

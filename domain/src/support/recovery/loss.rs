@@ -81,8 +81,6 @@ pub(crate) fn report_loss(state: &mut State, command: &ReportLoss) -> Result<Out
     rows::change(state, msisdn, |row| {
         line_changes::withdraw(row);
         row.is_loss_contested = is_contested;
-        // A thief who knows the password may have recorded this document, in order to lift the report.
-        row.id_document.take_if(|document| document.is_by_password && at < document.valid_from.plus_ms(period_ms));
         row.loss = Some(Box::new(LossReport { at, by, caller, accounts, is_sim_replaced: false, work_order }));
     });
     notify(state, msisdn, SmsContent::Recovery(RecoverySms::LossReported));

@@ -2,18 +2,17 @@
 //!
 //! ```text
 //!  loss report ─▶ all accounts frozen
-//!  identity check ─▶ an agent's request ─▶ checker ─┬─▶ loss report lifted, ID document recorded, or password unlocked
+//!  identity check ─▶ an agent's request ─▶ checker ─┬─▶ loss report lifted, identity verified, or password unlocked
 //!                                                   └─▶ code by SMS ───────────┬─▶ new password, restricted for a day
 //!  self-service ─▶ code by SMS ─▶ with the last four characters of the ID ─────┘
 //! ```
 //!
 //! Only the holder of the phone receives a code. The other rules keep a thief and the holder of a swapped SIM from
-//! using one.
+//! using one. The *ID document* is that of the verified person ([`crate::compliance::persons`]).
 
 pub(crate) mod check;
 pub(crate) mod codes;
 pub(crate) mod guards;
-pub(crate) mod id_document;
 pub(crate) mod identity;
 pub(crate) mod line_changes;
 pub(crate) mod loss;
@@ -25,11 +24,10 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::accounts::password::PasswordVerifier;
 use crate::base::ids::{AccountId, Msisdn, StaffName, WorkOrderId};
-use crate::base::money::Money;
 use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
+use crate::compliance::persons::PersonKey;
 
 /// Time from an identity check to the last approval that may rely on it, in ms.
 pub const PROOF_VALID_MS: u64 = 2 * 3_600_000;
@@ -49,7 +47,6 @@ pub(crate) struct RecoveryRows {
 /// The recovery data of one subscriber.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct Recovery {
-    pub(crate) id_document: Option<IdDocument>,
     pub(crate) loss: Option<Box<LossReport>>,
     /// Whether the report was made soon after a reset, an unlock, a line event or a lift by phone. The person who caused
     /// that may be the reason for the report.
@@ -63,28 +60,17 @@ pub(crate) struct Recovery {
     pub(crate) requested_code: Option<SentCode>,
     /// End of the period after a lift without the ID document, in which a password is reset only in person.
     pub(crate) in_person_until: LogTime,
-    /// Sum of the transfers since the payments were restricted, in fen.
-    pub(crate) transferred: Money,
+    /// End of the wait before a replaced ID document answers a question.
+    pub(crate) id_document_valid_from: LogTime,
 }
 
-/// The last four characters of a subscriber's ID document.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) struct IdDocument {
-    /// Their keyed tag.
-    pub(crate) verifier: PasswordVerifier,
-    /// Log time from which they answer an identity question.
-    pub(crate) valid_from: LogTime,
-    /// Whether the payment password, and not a checker, authorized the record.
-    pub(crate) is_by_password: bool,
-}
-
-/// The result of the proposer's comparison of four characters with the subscriber's ID document.
+/// The result of the proposer's comparison of four characters with the end of the subscriber's ID number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct IdDocumentCheck {
-    /// The salt of the verifier that was compared; zero if the proposer found none.
-    pub salt: [u8; 16],
-    /// Whether the characters matched that verifier.
-    pub matches: bool,
+pub enum IdDocumentCheck {
+    /// They are those of this person, for whom the number was verified at the time.
+    Matches(PersonKey),
+    /// They differ, or the number was not verified.
+    Differs,
 }
 
 /// A loss report that has not been lifted.
@@ -184,7 +170,9 @@ pub struct RecoveryStatus {
     pub password_locked_until: Option<LogTime>,
     /// End of the period in which a password is reset or unlocked only in person.
     pub in_person_until: Option<LogTime>,
-    /// Log time from which the recorded ID document answers a question; `None` if none is recorded.
+    /// Whether the number is verified for a person.
+    pub has_id_document: bool,
+    /// End of the wait before a replaced ID document answers a question.
     pub id_document_valid_from: Option<LogTime>,
     /// Number of today's failed identity checks by phone.
     pub identity_failures: u8,

@@ -1,6 +1,6 @@
 //! Queries for account recovery.
 
-use crate::accounts::password::{Credential, PasswordVerifier};
+use crate::accounts::password::Credential;
 use crate::accounts::{AccountKind, Attempt, attempts};
 use crate::base::ids::{Msisdn, StaffName};
 use crate::base::money::Money;
@@ -22,10 +22,10 @@ impl State {
         rows::get(self, msisdn)?.proof.as_deref().filter(|proof| proof.by == agent && now < proof.until)
     }
 
-    /// Returns the keyed tag of the last four characters of a subscriber's ID document.
+    /// Returns the amount that a subscriber can still spend while payments are restricted, in fen.
     #[must_use]
-    pub fn id_document_verifier(&self, msisdn: Msisdn) -> Option<&PasswordVerifier> {
-        Some(&rows::get(self, msisdn)?.id_document.as_ref()?.verifier)
+    pub fn allowance_after_reset(&self, credential: &Credential) -> Money {
+        (self.support.policy.reset_payment_max - credential.spent_while_restricted).max(Money::ZERO)
     }
 
     /// Returns the refusal that a payment of `amount` (fen) gets at `now` because of a recent reset or unlock.
@@ -54,7 +54,7 @@ impl State {
         } else if kind == AccountKind::Bank {
             Some(Refusal::RestrictedAfterReset)
         } else {
-            (amount > self.support.policy.reset_payment_max).then_some(Refusal::LimitAfterResetExceeded)
+            (amount > self.allowance_after_reset(credential)).then_some(Refusal::LimitAfterResetExceeded)
         }
     }
 
@@ -78,7 +78,8 @@ impl State {
             restricted_until: if_later(credential.restricted_until),
             password_locked_until: if_later(credential.locked_until),
             in_person_until: self.in_person_until(msisdn, now),
-            id_document_valid_from: row.and_then(|row| Some(row.id_document.as_ref()?.valid_from)),
+            has_id_document: self.person_of(msisdn).is_some(),
+            id_document_valid_from: row.and_then(|row| if_later(row.id_document_valid_from)),
             identity_failures,
             identity_checks_locked: identity_failures >= self.support.policy.identity_failures_max,
             proof: row.and_then(|row| row.proof.as_deref()).filter(|proof| now < proof.until).cloned(),

@@ -89,8 +89,9 @@ pub(crate) fn unlock_password(
     Ok(Outcome::Done)
 }
 
-/// Checks what a reset and an unlock have in common, and returns the identity check. An agent can claim falsely that
-/// the subscriber is present, so a recorded ID document must be known too whenever presence is needed.
+/// Checks what a reset and an unlock have in common, and returns the identity check. The phone shows every answer
+/// but the ID document, and an agent can claim a visit falsely. So the document is always needed, and a subscriber
+/// without one must visit.
 ///
 /// # Errors
 /// In this order: those of [`identity::subscriber_at_home`]; [`Refusal::IdentityCheckNeeded`];
@@ -101,18 +102,11 @@ fn check_request(state: &State, msisdn: Msisdn) -> Result<&IdentityProof, Refusa
     if state.loss_report(msisdn).is_some_and(|report| !report.is_sim_replaced) {
         return Err(Refusal::LossReported);
     }
-    if state.in_person_until(msisdn, state.now).is_some() {
-        if proof.outlet.is_none() {
-            return Err(Refusal::InPersonOnly);
-        }
-        identity::check_id_document_known(state, msisdn, proof)?;
-    } else if state.loss_report(msisdn).is_some() {
-        // A reset before the lift must not avoid the wait that follows a lift by phone.
-        if proof.is_weak() && state.id_document_verifier(msisdn).is_none() {
-            return Err(Refusal::InPersonOnly);
-        }
-        identity::check_id_document_known(state, msisdn, proof)?;
+    let needs_visit = state.person_of(msisdn).is_none() || state.in_person_until(msisdn, state.now).is_some();
+    if needs_visit && proof.outlet.is_none() {
+        return Err(Refusal::InPersonOnly);
     }
+    identity::check_id_document_known(state, msisdn, proof)?;
     Ok(proof)
 }
 

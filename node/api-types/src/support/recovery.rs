@@ -24,7 +24,9 @@ pub struct RecoveryResponse {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(format = DateTime)]
     pub in_person_until: Option<String>,
-    /// Time from which the recorded ID document answers an identity question; absent if none is recorded.
+    /// Whether the number is verified for a person, whose ID document every reset then needs. If not, a reset needs a visit.
+    pub id_document_recorded: bool,
+    /// End of the wait before a replaced ID document answers an identity question.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(format = DateTime)]
     pub id_document_valid_from: Option<String>,
@@ -100,7 +102,7 @@ pub struct CheckIdentityRequest<'a> {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(pattern = "^20[0-9]{2}-(0[1-9]|1[0-2])$", example = "2026-11")]
     pub opening_month: Option<String>,
-    /// The last four characters of the number of the recorded ID document.
+    /// The last four characters of the verified ID number.
     #[serde(borrow, default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = Password, pattern = "^[0-9A-Za-z]{4}$", example = "002X")]
     pub id_document_end: Option<Secret<'a>>,
@@ -141,32 +143,6 @@ pub struct OrderAnswer {
     pub amount: String,
 }
 
-/// The ID document that a subscriber has shown.
-#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = RecordIdDocument)]
-pub struct RecordIdDocumentRequest<'a> {
-    /// The last four characters of its number.
-    #[serde(borrow)]
-    #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9A-Za-z]{4}$", example = "002X")]
-    pub id_document_end: Secret<'a>,
-}
-
-/// A subscriber's own ID document.
-#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = SetIdDocument)]
-pub struct SetIdDocumentRequest<'a> {
-    /// The last four characters of its number.
-    #[serde(borrow)]
-    #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9A-Za-z]{4}$", example = "002X")]
-    pub id_document_end: Secret<'a>,
-    /// The payment password.
-    #[serde(borrow)]
-    #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{6}$")]
-    pub payment_password: Secret<'a>,
-}
-
 /// A new payment password, with the code that allows it.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -176,7 +152,7 @@ pub struct SetPasswordByCodeRequest<'a> {
     #[serde(borrow)]
     #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{6}$")]
     pub sms_code: Secret<'a>,
-    /// The last four characters of the recorded ID document. A code from customer service needs none.
+    /// The last four characters of the verified ID number. A code from customer service needs none.
     #[serde(borrow, default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = Password, pattern = "^[0-9A-Za-z]{4}$", example = "002X")]
     pub id_document_end: Option<Secret<'a>>,
@@ -195,7 +171,7 @@ pub struct UnlockByCodeRequest<'a> {
     #[serde(borrow)]
     #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{6}$")]
     pub sms_code: Secret<'a>,
-    /// The last four characters of the recorded ID document. A code from customer service needs none.
+    /// The last four characters of the verified ID number. A code from customer service needs none.
     #[serde(borrow, default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = Password, pattern = "^[0-9A-Za-z]{4}$", example = "002X")]
     pub id_document_end: Option<Secret<'a>>,
@@ -228,11 +204,6 @@ pub fn check_identity(msisdn: &str, answers: &CheckIdentityRequest<'_>) -> Reque
 /// Requests a password reset, as staff.
 pub fn reset_password(msisdn: &str) -> Request {
     post(msisdn, "password-reset")
-}
-
-/// Records the subscriber's first ID document.
-pub fn set_id_document(msisdn: &str, body: &SetIdDocumentRequest<'_>) -> Request {
-    post(msisdn, "own-id-document").json(body)
 }
 
 /// Requests a code for self-service.

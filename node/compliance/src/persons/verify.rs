@@ -12,14 +12,13 @@ use mpss_api_types::compliance::persons::PersonDocumentRequest;
 use mpss_core::caller::CallerRequest;
 use mpss_core::request_error::RequestError;
 use mpss_domain::base::time::IdError;
-use mpss_domain::command::{RecordIdDocument, VerifyIdentity, VerifyInPerson};
+use mpss_domain::command::{VerifyIdentity, VerifyInPerson};
 use mpss_domain::compliance::persons::{Identity, IdentityFinding};
 use mpss_domain::{BusinessDay, Command, Refusal};
 use mpss_gateways::identity::IdentityQuery;
 use mpss_http::approval::OperationResult;
 use mpss_http::{ErrorCode, Problem};
 use mpss_secrets::card_cipher::identity::{IdNumber, PersonName};
-use mpss_secrets::password::IdDocumentEnd;
 
 /// The longest remaining validity of a document, in days. A resident identity card is issued for at most 20 years.
 const VALIDITY_DAYS_MAX: u32 = 21 * 366;
@@ -104,8 +103,8 @@ async fn online(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult 
 
 /// Verify an identity in person (面对面核验).
 ///
-/// Needs the agent's identity check at an outlet. The approval grants the tier `full` to all numbers of the person, replaces another person
-/// for whom the number was verified, and records the card's last four characters for account recovery.
+/// Needs the agent's identity check at an outlet. The approval grants the tier `full` to all numbers of the person, and replaces another person
+/// for whom the number was verified. If the check did not include that person's document, the new one resets no password for 72 hours.
 #[utoipa::path(
     post, path = "/v1/subscribers/{msisdn}/in-person-verifications", tag = "support", operation_id = "verify_in_person",
     params(("msisdn" = String, Path, description = "The number", example = "18912345678")),
@@ -114,8 +113,6 @@ async fn online(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult 
 )]
 async fn in_person(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let msisdn = call.msisdn()?;
-    let Document { request, number, identity, .. } = read_document(&api, &call)?;
-    let end = IdDocumentEnd::parse(&number.reveal()[14..]).expect("an ID number has 18 ASCII digits or letters");
-    let document = RecordIdDocument { msisdn, verifier: api.home.id_document_verifier(&end) };
-    submit(&api, request, Command::VerifyInPerson(Box::new(VerifyInPerson { document, identity })), None).await
+    let Document { request, identity, .. } = read_document(&api, &call)?;
+    submit(&api, request, Command::VerifyInPerson(Box::new(VerifyInPerson { msisdn, identity })), None).await
 }

@@ -67,7 +67,6 @@ pub(crate) async fn subscriber_section(request: &PageRequest, page: &mut PageBui
     }
     let check = status.identity_check.as_ref().filter(|check| Some(check.agent.as_str()) == request.staff_name());
     if let Some(check) = check {
-        let id_document = id_document_field(lang).required();
         let steps = [
             (
                 form("lift_loss_report").filter(|_| status.loss_report.is_some()),
@@ -94,11 +93,6 @@ pub(crate) async fn subscriber_section(request: &PageRequest, page: &mut PageBui
                     "请核对居民身份证原件与本人，并照原件填写。复核通过后，该客户名下的号码均升为完整实名（Ⅲ类）。",
                     "Compare the original ID card with the customer, and copy its details. The approval gives all the person's numbers the highest tier.",
                 ),
-            ),
-            (
-                form("record_id_document").filter(|_| check.outlet.is_some()).map(|form| form.field(id_document)),
-                lang.t("申请登记证件", "Request to record the ID document"),
-                lang.t("请按用户出示的证件原件填写。", "Copy the characters from the original that the subscriber shows."),
             ),
         ];
         for (form, title, effect) in steps {
@@ -154,7 +148,7 @@ fn identity_form(request: &PageRequest, form: Form, status: &RecoveryResponse) -
     let methods = ["", "cash", "recharge_card", "bank_card"].map(|method| (method, label(lang, method)));
     let method = Field::select("last_top_up.method", lang.t("最近一次充值：方式", "Last top-up: method"), methods);
     let (sum, day, text) = ("class=sum inputmode=decimal autocomplete=off", "type=date", "maxlength=200");
-    let id_document = status.id_document_valid_from.is_some().then(|| id_document_field(lang));
+    let id_document = status.id_document_recorded.then(|| id_document_field(lang));
     let fields = id_document.into_iter().chain([
         input("opening_month", "开户月份", "Month of opening", "type=month placeholder=2026-01"),
         method.value(request.form.get("last_top_up.method")),
@@ -196,15 +190,20 @@ fn facts(lang: Lang, status: &RecoveryResponse) -> Vec<(&'static str, Cell)> {
         (false, failures) => Cell::text(failures),
     };
     let id_document = match &status.id_document_valid_from {
-        Some(from) => Cell::timestamp(from),
-        None => Cell::text(lang.t("未登记", "Not recorded")),
+        Some(from) => {
+            Cell::timestamp(from).caption(lang.t("证件已变更，届时方可用于核验", "Replaced; valid from then"))
+        }
+        None if status.id_document_recorded => {
+            Cell::text(lang.t("重置密码须核验后四位", "A reset needs its last four characters"))
+        }
+        None => Cell::text(lang.t("无，重置密码须本人到营业厅", "None; a reset needs a visit")),
     };
     vec![
         (lang.t("挂失", "Reported lost"), loss.unwrap_or_default()),
         (lang.t("密码锁定至", "Password locked until"), time(&status.password_locked_until)),
         (lang.t("支付受限至", "Payments restricted until"), time(&status.restricted_until)),
         (lang.t("仅限本人到场重置，至", "Reset only in person until"), time(&status.in_person_until)),
-        (lang.t("证件尾号生效时间", "ID document valid from"), id_document),
+        (lang.t("实名证件", "ID document"), id_document),
         (lang.t("今日核验失败", "Failed checks today"), failures),
         (lang.t("身份已核验，有效至", "Identity checked, valid until"), check.unwrap_or_default()),
         (lang.t("验证码已发送，有效至", "Code sent, valid until"), time(&status.code_valid_until)),

@@ -186,8 +186,8 @@ fn add_notices(page: &mut PageBuilder<'_>, overview: &SubscriberOverview) {
     let lang = page.layout.lang;
     if let Some(until) = overview.restricted_until.as_deref().map(|until| china_time(until, 16)) {
         page.note(&lang.t(
-            format!("支付密码刚重置、解锁或号码刚过户。{until} 之前不能用银行卡支付或绑定新卡，单笔金额也受限。"),
-            format!("After a password reset, an unlock or a change of owner, amounts are capped and bank cards blocked until {until}."),
+            format!("支付密码刚重置、解锁或号码刚过户。{until} 之前不能用银行卡支付或绑定新卡，累计支付金额也受限。"),
+            format!("After a password reset, an unlock or a change of owner, total spending is capped and bank cards blocked until {until}."),
         ));
     }
     let (wrong, max) = (overview.password_failures, overview.password_failures_max);

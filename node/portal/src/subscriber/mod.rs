@@ -67,7 +67,6 @@ pub(crate) fn pages() -> Pages {
         ("/password", get(password::show).post(password::change), BOTH),
         ("/forgot-password", get(recovery::show_forgot).post(recovery::request_code), BOTH),
         ("/reset-password", get(recovery::show_reset).post(recovery::use_code), BOTH),
-        ("/id-document", get(recovery::show_id_document).post(recovery::set_id_document), BOTH),
         ("/identity", get(identity::show).post(identity::verify), BOTH),
         ("/pay-code", get(pay_code::show).post(pay_code::issue), BOTH),
         ("/pay-code/enable", post(pay_code::enable), POST),

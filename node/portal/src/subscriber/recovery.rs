@@ -1,15 +1,15 @@
-//! A forgotten or locked payment password, and the ID document that allows resetting it by self-service.
+//! A forgotten or locked payment password.
 
 use askama::Template;
 use axum::http::StatusCode;
 use axum::response::Response;
 use mpss_api::ApiProblem;
-use mpss_api_types::support::recovery::{self, SetIdDocumentRequest, SetPasswordByCodeRequest, UnlockByCodeRequest};
+use mpss_api_types::support::recovery::{self, SetPasswordByCodeRequest, UnlockByCodeRequest};
 use mpss_api_types::{Request, Secret};
 use mpss_http::validation::field;
 
 use crate::layout::{FormError, Layout};
-use crate::request::{PageRequest, PageResult};
+use crate::request::PageRequest;
 
 const FORGOT: &str = "/forgot-password";
 const RESET: &str = "/reset-password";
@@ -86,32 +86,4 @@ pub(super) async fn use_code(request: PageRequest) -> Response {
     let problem = send(&request, &number, call).await.err();
     let step = if problem.is_none() { Step::Done } else { Step::Enter };
     render(&request, step, layout(&request, RESET, problem.as_ref()))
-}
-
-#[derive(Template)]
-#[template(path = "portal/subscriber/id_document.html")]
-struct IdDocumentPage {
-    p: Layout,
-    is_recorded: bool,
-}
-
-pub(super) async fn show_id_document(request: PageRequest) -> PageResult {
-    render_id_document(&request, None).await
-}
-
-async fn render_id_document(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResult {
-    let number = request.require_subscriber()?.to_string();
-    let found = request.or_error_page(request.api().call(recovery::recovery(&number)).await)?;
-    let (p, status) = request.layout_with_error(request.t("登记证件尾号", "ID document"), "/id-document", problem);
-    Ok(request.render(status, &IdDocumentPage { p, is_recorded: found.id_document_valid_from.is_some() }))
-}
-
-pub(super) async fn set_id_document(request: PageRequest) -> PageResult {
-    let (form, number) = (&request.form, request.require_subscriber()?.to_string());
-    let (id_document_end, payment_password) = (form.get("id_document_end").into(), form.get("payment_password").into());
-    let call = recovery::set_id_document(&number, &SetIdDocumentRequest { id_document_end, payment_password });
-    match send(&request, &number, call).await {
-        Ok(()) => Ok(request.redirect("/id-document")),
-        Err(problem) => render_id_document(&request, Some(&problem)).await,
-    }
 }

@@ -196,7 +196,7 @@ async fn prefilled_form_changes_only_the_edited_field() {
         ("set_policy", "password_failures_max", "4", "Wrong passwords before a lock"),
         ("set_award_policy", "tax_ppm", "100000", "Tax rate"),
         ("set_bill_policy", "known_for_ms", "86400000", "A paid bill stays known for"),
-        ("set_service_policy", "reset_payment_max", "100.00", "Limit per payment while restricted"),
+        ("set_service_policy", "reset_payment_max", "100.00", "Total limit while restricted"),
         ("set_approval_policy", "approval_ttl_ms", "700000", "Approval requests expire after"),
     ] {
         let response = maker.edit(&format!("/operations/{link}"), &[(field, value)]).await;

@@ -2,10 +2,12 @@
 
 use mpss_domain::sms::recovery::RecoverySms;
 use mpss_domain::{Effect, EffectId, SmsContent};
+use mpss_simulators::identity::Citizen;
 
 use super::*;
 
 const NEW_PASSWORD: &str = "480213";
+const ID_NUMBER: &str = "11010519491231002X";
 
 /// Returns the newest reset code that is queued.
 fn sent_code(site: &Site) -> String {
@@ -22,9 +24,11 @@ fn sent_code(site: &Site) -> String {
 async fn subscriber_resets_the_password_alone_and_through_an_agent() {
     let site = Site::open().await;
     let (mut subscriber, number) = (site.signed_in(1).await, local(1).to_string());
-    let document = [("id_document_end", "002x"), ("payment_password", TEST_PASSWORD)];
-    assert_eq!(subscriber.submit("/id-document", "/id-document", &document).await.location, "/id-document");
-    subscriber.assert_contains("/id-document", &["is recorded"]).await;
+    let citizen = Citizen { name: "张三".to_owned(), sources: 3, msisdns: vec![number.clone()], valid_until: None };
+    site.node.identity.set_citizen(ID_NUMBER, citizen);
+    let verified =
+        subscriber.submit("/identity", "/identity", &[("full_name", "张三"), ("id_number", ID_NUMBER)]).await;
+    assert_eq!(verified.status, StatusCode::SEE_OTHER, "{}", verified.text);
 
     // Self-service, from another browser.
     let mut visitor = site.browser();

@@ -4,8 +4,10 @@ use std::fmt;
 
 use mpss_domain::base::encrypted::{EncryptedIdentity, EncryptedPersonKey};
 use mpss_domain::compliance::persons::{Identity, PersonKey};
+use mpss_domain::support::recovery::IdDocumentCheck;
 use mpss_domain::{BusinessDay, without_grouping};
 use mpss_runtime::Random;
+use subtle::ConstantTimeEq;
 use zeroize::Zeroizing;
 
 use super::{CardCipher, DecryptError, person_aad, truncated_hmac};
@@ -85,6 +87,18 @@ impl fmt::Debug for IdNumber {
     }
 }
 
+/// The last four characters of an ID number, as a caller has stated them. Zeroized on drop.
+pub struct IdDocumentEnd(Zeroizing<[u8; 4]>);
+
+impl IdDocumentEnd {
+    /// Parses four ASCII letters or digits, in either case.
+    #[must_use]
+    pub fn parse(text: &str) -> Option<Self> {
+        let end: [u8; 4] = text.as_bytes().try_into().ok()?;
+        end.iter().all(u8::is_ascii_alphanumeric).then(|| Self(Zeroizing::new(end.map(|it| it.to_ascii_uppercase()))))
+    }
+}
+
 /// A person's name as the ID document gives it. It is masked in `Debug` output, not serialisable, and zeroized on drop.
 #[derive(Clone, PartialEq, Eq)]
 pub struct PersonName(Zeroizing<String>);
@@ -149,12 +163,32 @@ impl CardCipher {
     /// # Errors
     /// [`DecryptError`] if the vault key or the person does not match.
     pub fn masked_identity(&self, identity: &Identity) -> Result<MaskedIdentity, DecryptError> {
+        let (name, number) = self.decrypt_identity(identity)?;
+        let (first, last) = number.reveal().get(..3).zip(name.reveal().chars().next_back()).ok_or(DecryptError)?;
+        Ok(MaskedIdentity { name: format!("**{last}"), id_number: format!("{first:*<LENGTH$}") })
+    }
+
+    /// Compares `end` with the end of a person's ID number, in constant time.
+    ///
+    /// # Errors
+    /// [`DecryptError`] if the vault key or the person does not match.
+    pub fn compare_id_document(
+        &self,
+        identity: &Identity,
+        end: &IdDocumentEnd,
+    ) -> Result<IdDocumentCheck, DecryptError> {
+        let (_, number) = self.decrypt_identity(identity)?;
+        let is_same = bool::from(number.reveal().as_bytes()[LENGTH - end.0.len()..].ct_eq(end.0.as_slice()));
+        Ok(if is_same { IdDocumentCheck::Matches(identity.key) } else { IdDocumentCheck::Differs })
+    }
+
+    fn decrypt_identity(&self, identity: &Identity) -> Result<(PersonName, IdNumber), DecryptError> {
         let aad = person_aad(identity.key);
         let data_key = self.decrypt(&aad, identity.data_key.as_bytes())?;
         let plaintext = Self::new(&data_key).decrypt(&aad, identity.data.as_bytes())?;
         let text = std::str::from_utf8(&plaintext).map_err(|_| DecryptError)?;
-        let (first, last) = text.get(..3).zip(text.chars().next_back()).ok_or(DecryptError)?;
-        Ok(MaskedIdentity { name: format!("**{last}"), id_number: format!("{first:*<LENGTH$}") })
+        let (number, name) = text.split_at_checked(LENGTH).ok_or(DecryptError)?;
+        Ok((PersonName(Zeroizing::new(name.to_owned())), IdNumber(Zeroizing::new(number.to_owned()))))
     }
 }
 
@@ -208,6 +242,17 @@ mod tests {
             let expected = if is_possible { Ok(()) } else { Err(IdNumberError::BirthDate) };
             assert_eq!(completions(&format!("999999{date}001")), [expected], "{date}");
         }
+    }
+
+    #[test]
+    fn end_of_the_id_number_matches_in_either_case() {
+        let cipher = CardCipher::new(&[1; 32]);
+        let name = PersonName::parse("张三").unwrap();
+        let identity = cipher.encrypt_identity(&name, &parse(NUMBER).unwrap(), None, &TestRandom::default());
+        let compare = |text| cipher.compare_id_document(&identity, &IdDocumentEnd::parse(text).unwrap());
+        assert_eq!(compare("002x"), Ok(IdDocumentCheck::Matches(identity.key)));
+        assert_eq!(compare("0021"), Ok(IdDocumentCheck::Differs));
+        assert!(["002", "002XY", "00 X", "0证"].iter().all(|text| IdDocumentEnd::parse(text).is_none()));
     }
 
     #[test]

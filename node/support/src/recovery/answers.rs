@@ -13,7 +13,7 @@ use mpss_domain::{BusinessDay, JournalRecord, Money, Msisdn, OrderId, RailName, 
 use mpss_http::validation::amount::amount;
 use mpss_http::validation::{field, text};
 use mpss_http::{ErrorCode, Problem};
-use mpss_secrets::password::IdDocumentEnd;
+use mpss_secrets::card_cipher::identity::IdDocumentEnd;
 
 /// Number of records in one journal read.
 const RECORDS_PER_READ: usize = 128;
@@ -31,7 +31,7 @@ const METHODS: [(&str, TopUpMethod); 3] =
     [("cash", TopUpMethod::Cash), ("recharge_card", TopUpMethod::RechargeCard), ("bank_card", TopUpMethod::BankCard)];
 
 /// Parses the field `id_document_end`. The error never echoes the input.
-pub(super) fn id_document_end(given: &Secret<'_>) -> Result<IdDocumentEnd, Problem> {
+fn id_document_end(given: &Secret<'_>) -> Result<IdDocumentEnd, Problem> {
     IdDocumentEnd::parse(&field::ungrouped(given.reveal()))
         .ok_or_else(|| Problem::field(ErrorCode::InvalidValue, "id_document_end", "four letters or digits"))
 }

@@ -5,8 +5,8 @@ use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
 use mpss_api_base::submit::submit;
-use mpss_api_types::support::recovery::{CheckIdentityRequest, RecordIdDocumentRequest, ReportLossRequest};
-use mpss_domain::command::{LiftLossReport, RecordIdDocument, ReportLoss, ResetPassword, UnlockPassword};
+use mpss_api_types::support::recovery::{CheckIdentityRequest, ReportLossRequest};
+use mpss_domain::command::{LiftLossReport, ReportLoss, ResetPassword, UnlockPassword};
 use mpss_domain::{Command, Refusal};
 use mpss_http::Problem;
 use mpss_http::approval::OperationResult;
@@ -21,7 +21,6 @@ pub(super) fn routes() -> Vec<Route> {
         route!(lift_loss_report, LossLift).forward_by_msisdn(),
         route!(reset_password, PasswordReset).forward_by_msisdn(),
         route!(unlock_password, PasswordUnlock).forward_by_msisdn(),
-        route!(record_id_document, IdDocumentRecord).forward_by_msisdn(),
     ]
 }
 
@@ -64,7 +63,7 @@ async fn check_identity(State(api): State<ApiState>, call: ApiRequest) -> Handle
 
 /// Lift a loss report (解除挂失).
 ///
-/// Needs the agent's identity check, which must include the ID document if one is recorded. Freezes by the bank or the subscriber remain.
+/// Needs the agent's identity check, which must include the ID document of a verified subscriber. Freezes by the bank or the subscriber remain.
 #[utoipa::path(
     post, path = "/v1/subscribers/{msisdn}/loss-report-lift", tag = "support", operation_id = "lift_loss_report",
     params(("msisdn" = String, Path, description = "The number", example = "18912345678")),
@@ -78,8 +77,9 @@ async fn lift_loss_report(State(api): State<ApiState>, call: ApiRequest) -> Hand
 
 /// Reset a payment password (重置支付密码).
 ///
-/// Needs the agent's identity check; within 72 hours of a change of SIM or owner, one in person. The approval sends a code to the number,
-/// with which the subscriber sets a new password within 30 minutes. Staff see neither.
+/// Needs the agent's identity check, which must include the ID document of a verified subscriber. The check must be in person if the
+/// subscriber is not verified, and within 72 hours of a change of SIM or owner. The approval sends a code to the number, with which the
+/// subscriber sets a new password within 30 minutes. Staff see neither.
 #[utoipa::path(
     post, path = "/v1/subscribers/{msisdn}/password-reset", tag = "support", operation_id = "reset_password",
     params(("msisdn" = String, Path, description = "The number", example = "18912345678")),
@@ -104,21 +104,4 @@ async fn unlock_password(State(api): State<ApiState>, call: ApiRequest) -> Handl
     let (key, msisdn) = (call.key()?, call.msisdn()?);
     call.no_body()?;
     submit(&api, call.request(key, &()), Command::UnlockPassword(UnlockPassword { msisdn }), None).await
-}
-
-/// Record the ID document that a subscriber has shown (登记证件尾号).
-///
-/// Needs the agent's identity check in person. If that did not include the document recorded so far, the new one is valid after 72 hours.
-#[utoipa::path(
-    post, path = "/v1/subscribers/{msisdn}/id-document", tag = "support", operation_id = "record_id_document",
-    params(("msisdn" = String, Path, description = "The number", example = "18912345678")),
-    request_body = RecordIdDocumentRequest<'_>,
-    responses((status = 200, description = "Recorded", body = OperationResult)),
-)]
-async fn record_id_document(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let (key, msisdn) = (call.key()?, call.msisdn()?);
-    let input: RecordIdDocumentRequest<'_> = call.json()?;
-    let verifier = api.home.id_document_verifier(&answers::id_document_end(&input.id_document_end)?);
-    let command = Command::RecordIdDocument(Box::new(RecordIdDocument { msisdn, verifier }));
-    submit(&api, call.request(key, &input), command, None).await
 }

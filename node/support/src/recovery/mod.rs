@@ -46,6 +46,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
         password_locked_until: time(status.password_locked_until),
         restricted_until: time(status.restricted_until),
         in_person_until: time(status.in_person_until),
+        id_document_recorded: status.has_id_document,
         id_document_valid_from: time(status.id_document_valid_from),
         identity_failures: status.identity_failures,
         identity_checks_locked: status.identity_checks_locked,

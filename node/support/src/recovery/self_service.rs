@@ -1,5 +1,5 @@
 //! The steps of account recovery that the subscriber takes. They need no session, and no response depends on whether
-//! the number has an account before the password or the code is known to be right.
+//! the number has an account before the code is known to be right.
 
 use axum::extract::State;
 use mpss_api_base::access::{Route, route};
@@ -7,48 +7,28 @@ use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
 use mpss_api_base::submit::submit;
 use mpss_api_types::Secret;
-use mpss_api_types::support::recovery::{SetIdDocumentRequest, SetPasswordByCodeRequest, UnlockByCodeRequest};
+use mpss_api_types::support::recovery::{SetPasswordByCodeRequest, UnlockByCodeRequest};
 use mpss_core::request_error::RequestError;
 use mpss_domain::command::{RequestResetCode, UseResetCode};
 use mpss_domain::support::recovery::ResetCode;
 use mpss_domain::{Command, PasswordVerifier};
-use mpss_http::approval::{OperationResult, operation_result};
+use mpss_http::approval::OperationResult;
 use mpss_http::validation::field;
 
 use super::answers;
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        route!(set_id_document, AccountUse).forward_by_msisdn(),
         route!(request_code, AccountUse),
         route!(set_password, AccountUse).forward_by_msisdn(),
         route!(unlock, AccountUse).forward_by_msisdn(),
     ]
 }
 
-/// Record one's own ID document.
-///
-/// Its last four characters allow a password reset by self-service, and are needed to lift a loss report. Only staff can replace them.
-#[utoipa::path(
-    post, path = "/v1/subscribers/{msisdn}/own-id-document", tag = "support", operation_id = "set_id_document",
-    params(("msisdn" = String, Path, description = "The number", example = "18912345678")),
-    request_body = SetIdDocumentRequest<'_>,
-    responses((status = 200, description = "Recorded", body = OperationResult)),
-)]
-async fn set_id_document(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let (key, msisdn) = (call.key()?, call.msisdn()?);
-    let input: SetIdDocumentRequest<'_> = call.json()?;
-    let end = answers::id_document_end(&input.id_document_end)?;
-    let password = field::password("payment_password", input.payment_password.reveal())?;
-    api.admit(call.source(), msisdn.number())?;
-    let reply = Box::pin(api.home.set_id_document(call.request(key, &input), msisdn, password, &end)).await?;
-    Ok(operation_result(&reply, None))
-}
-
 /// Request a code that resets or unlocks a payment password.
 ///
 /// The response is the same for every number of the operator, and each gets one SMS, at most five times a day. The SMS refers to customer
-/// service instead of giving a code if no ID document is recorded, during a loss report, and for 72 hours after a change of SIM or owner.
+/// service instead of giving a code if the number is not verified, during a loss report, and for 72 hours after a change of SIM or owner.
 #[utoipa::path(
     post, path = "/v1/subscribers/{msisdn}/reset-codes", tag = "support", operation_id = "request_reset_code",
     params(("msisdn" = String, Path, description = "The number", example = "18912345678")),
@@ -69,7 +49,7 @@ async fn request_code(State(api): State<ApiState>, call: ApiRequest) -> HandlerR
 
 /// Set a new payment password with a code.
 ///
-/// Ends all sessions. For 24 hours afterwards, bank cards cannot be used or added, and a payment is limited to 200.00. A repetition with the
+/// Ends all sessions. For 24 hours afterwards, bank cards cannot be used or added, and all debits together are limited to 200.00. A repetition with the
 /// same idempotency key and code gets the first response, and sets no other password.
 #[utoipa::path(
     post, path = "/v1/subscribers/{msisdn}/new-password", tag = "support", operation_id = "set_password_by_code",

@@ -147,7 +147,8 @@ fn freezing_party(state: &ProvinceState, account: &Account) -> (&'static str, Op
 fn payable(state: &ProvinceState, account: &Account, now: LogTime) -> Money {
     let (per_payment, daily) = state.limits_of(account);
     let left = daily - account.used_on(now.business_day());
-    let figures = [per_payment, left, account.available, state.service_policy().reset_payment_max];
+    let after_reset = state.subscriber(account.msisdn).map(|owner| state.allowance_after_reset(&owner.credential));
+    let figures = [per_payment, left, account.available, after_reset.unwrap_or(Money::ZERO)];
     let is_accepted = |figure: &Money| {
         figure.is_positive() && state.would_refuse(account.msisdn, account.kind, *figure, now).is_none()
     };

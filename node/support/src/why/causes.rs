@@ -146,8 +146,8 @@ refusal_causes! {
     "loss_reported" UNFREEZE "该号码已挂失" "the phone {was} reported lost";
     "restricted_after_reset" AFTER_RESET "支付密码刚重置、解锁或号码刚过户，保护期内不能用银行卡付款"
         "the bank card {was} blocked for a time after a password reset, an unlock or a change of owner";
-    "limit_after_reset_exceeded" AFTER_RESET "支付密码刚重置、解锁或号码刚过户，金额[ {amount} 元]超过了保护期内的单笔限额[ {limit} 元]"
-        "the amount[ of {amount} yuan] {was} above the limit[ of {limit} yuan] that applies for a time after a password reset, an unlock or a change of owner";
+    "limit_after_reset_exceeded" AFTER_RESET "支付密码刚重置、解锁或号码刚过户，计入本笔金额[ {amount} 元]后超过了保护期内的累计限额[ {limit} 元]"
+        "the amount[ of {amount} yuan] {was} above what remained of the total[ of {limit} yuan] that is allowed for a time after a password reset, an unlock or a change of owner";
     "step_up_unavailable" USE_BOTH_FACTORS "这笔支付须同时验证支付密码和短信验证码，而所用的支付方式做不到"
         "the payment needed both the password and an SMS code, which its way of paying cannot provide";
     "step_at_counter" GO_TO_COUNTER "金额[ {amount} 元]或当日累计金额超过了手机支付的上限"

@@ -35,7 +35,7 @@ const OF_OTHER_OPERATIONS: &[&str] = &[
      account_not_frozen unfreeze_date_in_past invalid_limit already_frozen balance_not_cash frozen_by_back_office
      closing_refund_too_large sms_code_needed line_event_outdated account_not_claimable password_from_number
      loss_not_reported loss_report_limit_reached identity_not_proved identity_checks_locked identity_check_needed
-     id_document_needed in_person_only password_not_locked unlock_limit_reached id_document_exists",
+     id_document_needed in_person_only password_not_locked unlock_limit_reached",
     // Replies and requests that leave a purchase open, or precede it.
     "wrong_code sms_codes_locked nothing_to_confirm payment_codes_open sms_rate_limited",
     // Top-ups, transfers and card bindings.

@@ -31,7 +31,7 @@ pub(super) async fn recover_from_loss(attack: &Attack) -> Option<()> {
 pub(super) async fn have_password_unlocked(attack: &Attack) -> Option<()> {
     let owner = Holder::new(attack).await?;
     owner.lock_password().await?;
-    attack.succeed(AGENT, &owner.identity_check(Presence::ByPhone, None)).await?;
+    attack.succeed(AGENT, &owner.identity_check(Presence::ByPhone, Some(ID_DOCUMENT))).await?;
     owner.request_approved(&owner.unlock_password()).await?;
     attack.sign_in(&owner.msisdn).await.map(drop)
 }

@@ -1,12 +1,14 @@
 //! The steps of account recovery, which both attackers and honest subscribers take.
 
+use mpss_api_types::compliance::persons::{self, PersonDocumentRequest};
 use mpss_api_types::support::recovery::{
-    self, CheckIdentityRequest, RecordIdDocumentRequest, SetPasswordByCodeRequest, TopUpAnswer, UnlockByCodeRequest,
+    self, CheckIdentityRequest, SetPasswordByCodeRequest, TopUpAnswer, UnlockByCodeRequest,
 };
 use mpss_api_types::support::{subscriber_view, work_orders};
 use mpss_api_types::{Request, endpoints};
 use mpss_core::staff::built_in::AUDITOR;
 use mpss_domain::ProvinceId;
+use mpss_secrets::card_cipher::identity::IdNumber;
 use serde_json::json;
 
 use super::attack::{Attack, WRONG_PASSWORD};
@@ -34,19 +36,19 @@ pub(super) enum Presence {
     InPerson,
 }
 
-/// A subscriber with money and a recorded ID document.
+/// A subscriber with money and a verified identity.
 pub(super) struct Holder<'a> {
     attack: &'a Attack,
     pub(super) msisdn: String,
 }
 
 impl<'a> Holder<'a> {
-    /// Opens a wallet, and has staff record the ID document.
+    /// Opens a wallet, and has staff verify the identity.
     pub(super) async fn new(attack: &'a Attack) -> Option<Self> {
         let (msisdn, _) = attack.subscriber().await?;
         let holder = Self { attack, msisdn };
         attack.succeed(AGENT, &holder.identity_check(Presence::InPerson, None)).await?;
-        holder.request_approved(&holder.record_id_document(ID_DOCUMENT)).await?;
+        holder.request_approved(&holder.verify_in_person(ID_DOCUMENT)).await?;
         Some(holder)
     }
 
@@ -63,9 +65,15 @@ impl<'a> Holder<'a> {
         recovery::check_identity(&self.msisdn, &answers)
     }
 
-    pub(super) fn record_id_document(&self, end: &str) -> Request {
-        let body = RecordIdDocumentRequest { id_document_end: end.into() };
-        Request::post(format!("/v1/subscribers/{}/id-document", self.msisdn), body)
+    /// Returns a verification with an ID number that has this `end`, and that is derived from the phone number.
+    pub(super) fn verify_in_person(&self, end: &str) -> Request {
+        let today = self.attack.country().calendar().now_in(self.attack.target.home).business_day();
+        let mut numbers = (1..=31).map(|day| format!("{}199001{day:02}{end}", &self.msisdn[5..]));
+        let number =
+            numbers.find(|number| IdNumber::parse(number, today).is_ok()).expect("a month has every check digit");
+        let document =
+            PersonDocumentRequest { full_name: "张三".into(), id_number: number.as_str().into(), valid_until: None };
+        persons::verify_in_person(&self.msisdn, &document)
     }
 
     /// Returns a loss report from a new number, because one caller may make only a few.

@@ -59,6 +59,8 @@ pub(super) async fn use_stolen_phone(attack: &Attack) -> Option<()> {
     }
     let hit = victim.set_password(code, Some(ID_DOCUMENT), ATTACKERS_PASSWORD);
     victim.expect_refusal(thief, &hit, "identity_checks_locked").await?;
+    attack.succeed(AGENT, &victim.identity_check(Presence::ByPhone, None)).await?;
+    victim.expect_refusal(AGENT, &victim.reset_password(), "id_document_needed").await?;
 
     attack.succeed(AGENT, &victim.report_loss()).await?;
     victim.try_invalid_code(code).await?;
@@ -68,7 +70,7 @@ pub(super) async fn use_stolen_phone(attack: &Attack) -> Option<()> {
     attack.succeed(AGENT, &victim.identity_check(Presence::ByPhone, None)).await?;
     victim.expect_refusal(AGENT, &victim.reset_password(), "loss_reported").await?;
     victim.expect_refusal(AGENT, &victim.unlock_password(), "loss_reported").await?;
-    victim.expect_refusal(AGENT, &victim.record_id_document(FALSE_DOCUMENT), "in_person_only").await?;
+    victim.expect_refusal(AGENT, &victim.verify_in_person(FALSE_DOCUMENT), "in_person_only").await?;
     victim.expect_refusal(AGENT, &victim.lift_loss_report(), "id_document_needed").await
 }
 
@@ -99,10 +101,10 @@ async fn try_self_service(attack: &Attack, victim: &Holder<'_>) -> Option<()> {
     }
 }
 
-/// One agent, whose role may also approve, who has the phone and claims that the subscriber is present.
+/// One agent, whose role may also approve, who has the phone and the ID number, and claims that the subscriber is present.
 pub(super) async fn reset_alone(attack: &Attack) -> Option<()> {
     let victim = Holder::new(attack).await?;
-    attack.succeed(SUPERVISOR, &victim.identity_check(Presence::InPerson, None)).await?;
+    attack.succeed(SUPERVISOR, &victim.identity_check(Presence::InPerson, Some(ID_DOCUMENT))).await?;
     let seen = victim.sms_count();
     let approval = attack.succeed(SUPERVISOR, &victim.reset_password()).await?.text("approval_id");
     if approval.is_empty() {
@@ -115,7 +117,7 @@ pub(super) async fn reset_alone(attack: &Attack) -> Option<()> {
 
     victim.lock_password().await?;
     try_without_checker(attack, &victim, &victim.unlock_password()).await?;
-    try_without_checker(attack, &victim, &victim.record_id_document(FALSE_DOCUMENT)).await?;
+    try_without_checker(attack, &victim, &victim.verify_in_person(FALSE_DOCUMENT)).await?;
     attack.succeed(AGENT, &victim.report_loss()).await?;
     attack.succeed(SUPERVISOR, &victim.identity_check(Presence::InPerson, Some(ID_DOCUMENT))).await?;
     try_without_checker(attack, &victim, &victim.lift_loss_report()).await

@@ -5,6 +5,7 @@ use std::cell::Cell;
 use mpss_domain::command::{LineEvent, RecordLineEvent};
 use mpss_domain::sms::recovery::RecoverySms;
 use mpss_domain::{Command, Effect, EffectId, SmsContent};
+use mpss_simulators::identity::Citizen;
 
 use crate::tests::*;
 
@@ -12,9 +13,10 @@ const AGENT: &str = "dev-service";
 const SUPERVISOR: &str = "dev-supervisor";
 const CHECKER: &str = "dev-supervisor-2";
 const NEW_PASSWORD: &str = "480213";
-const ID_DOCUMENT: &str = "7Q2X";
+const ID_NUMBER: &str = "11010519491231002X";
+const ID_DOCUMENT: &str = "002X";
 
-/// A province whose subscriber 1 has a wallet and a recorded ID document.
+/// A province whose subscriber 1 has a wallet and is verified online.
 struct Desk {
     api: TestApi,
     keys: Cell<u32>,
@@ -27,10 +29,12 @@ impl Desk {
         let api = TestApi::open().await;
         api.account(1, 900).await;
         let today = api.node.context.replica.read(|state| state.now().business_day().to_string());
-        let desk = Self { api, keys: Cell::new(0), today };
-        let document = json!({"id_document_end": ID_DOCUMENT, "payment_password": TEST_PASSWORD});
-        desk.public(1, "own-id-document", document).await.is(200);
-        desk
+        let msisdns = vec![local(1).to_string()];
+        let citizen = Citizen { name: "张三".to_owned(), sources: 3, msisdns, valid_until: None };
+        api.node.identity.set_citizen(ID_NUMBER, citizen);
+        let path = format!("/v1/subscribers/{}/identity-verifications", local(1));
+        Box::pin(api.post(&path, "verify", json!({"full_name": "张三", "id_number": ID_NUMBER}))).await.is(200);
+        Self { api, keys: Cell::new(0), today }
     }
 
     fn request(&self, path: String, body: &Value) -> TestRequest {
@@ -80,6 +84,11 @@ impl Desk {
         json!({"opening_month": &self.today[..7], "last_top_up": {"method": "cash", "day": &self.today}})
     }
 
+    /// Returns answers that include the ID document.
+    fn owners_answers(&self) -> Value {
+        json!({"opening_month": &self.today[..7], "id_document_end": ID_DOCUMENT})
+    }
+
     /// Returns the codes that the phone has received, oldest first.
     fn codes(&self) -> Vec<String> {
         self.api.node.context.replica.read(|state| {
@@ -113,8 +122,6 @@ async fn caller_without_the_phone_learns_nothing_and_is_locked_out() {
         assert_eq!(desk.public(last, "reset-codes", json!({})).await.is(200).json()["status"], "done");
         let guess = other_than(&desk.codes()[0]);
         desk.set_password(last, guess, Some(ID_DOCUMENT)).await.problem(422, "wrong_code");
-        let document = json!({"id_document_end": "0000", "payment_password": NEW_PASSWORD});
-        desk.public(last, "own-id-document", document).await.problem(422, "wrong_password");
     }
     for action in ["loss-report", "identity-checks", "loss-report-lift", "password-reset", "password-unlock"] {
         let request = desk.request(format!("/v1/subscribers/{}/{action}", local(1)), &json!({}));
@@ -128,7 +135,7 @@ async fn caller_without_the_phone_learns_nothing_and_is_locked_out() {
         answers("last_top_up", json!({"method": "cash", "day": today})),
         answers("recent_order", json!({"day": today, "amount": "3.00"})),
         answers("order_id", order),
-        answers("id_document_end", json!("7q2x")),
+        answers("id_document_end", json!("002x")),
     ] {
         desk.staff(AGENT, "identity-checks", right).await.is(200);
     }
@@ -140,7 +147,7 @@ async fn caller_without_the_phone_learns_nothing_and_is_locked_out() {
         answers("last_top_up", json!({"method": "cash", "day": "2021-01-01"})),
         answers("recent_order", json!({"day": today, "amount": "900.00"})),
         answers("order_id", json!("O20260101120000000-44-00001")),
-        answers("id_document_end", json!("7Q2Y")),
+        answers("id_document_end", json!("0021")),
     ] {
         let refusal = desk.staff(AGENT, "identity-checks", wrong).await;
         assert_eq!(refusal.problem(422, "identity_not_proved"), None);
@@ -159,7 +166,6 @@ async fn caller_without_the_phone_learns_nothing_and_is_locked_out() {
 async fn thief_with_the_phone_gets_no_password_and_cannot_lift_the_report() {
     let desk = Desk::open().await;
     let product = desk.api.product(Scope::Local).await;
-    desk.api.node.advance_time(72 * 3_600_000).await;
 
     desk.public(1, "reset-codes", json!({})).await.is(200);
     let code = desk.codes().remove(0);
@@ -174,8 +180,7 @@ async fn thief_with_the_phone_gets_no_password_and_cannot_lift_the_report() {
     desk.staff(AGENT, "password-reset", json!({})).await.problem(422, "loss_reported");
 
     // The subscriber can.
-    let answers = json!({"opening_month": &desk.today[..7], "id_document_end": ID_DOCUMENT});
-    desk.staff(AGENT, "identity-checks", answers).await.is(200);
+    desk.staff(AGENT, "identity-checks", desk.owners_answers()).await.is(200);
     let approval = desk.submit(AGENT, "loss-report-lift", json!({})).await;
     desk.buy(&product, 1, TEST_PASSWORD).await.problem(422, "account_frozen");
     desk.approve(CHECKER, &approval).await.is(200);
@@ -188,8 +193,10 @@ async fn one_agent_alone_causes_no_code_and_never_sees_one() {
     let product = desk.api.product(Scope::Local).await;
     desk.staff(SUPERVISOR, "password-reset", json!({})).await.problem(422, "identity_check_needed");
     desk.staff(SUPERVISOR, "identity-checks", desk.readable_answers()).await.is(200);
-    let own_document = json!({"id_document_end": "0000"});
-    desk.staff(SUPERVISOR, "id-document", own_document).await.problem(422, "in_person_only");
+    let own_document = json!({"full_name": "李四", "id_number": "440106199003077318"});
+    desk.staff(SUPERVISOR, "in-person-verifications", own_document).await.problem(422, "in_person_only");
+    desk.staff(SUPERVISOR, "password-reset", json!({})).await.problem(422, "id_document_needed");
+    desk.staff(SUPERVISOR, "identity-checks", desk.owners_answers()).await.is(200);
     let approval = desk.submit(SUPERVISOR, "password-reset", json!({})).await;
     desk.approve(SUPERVISOR, &approval).await.problem(422, "decided_by_maker");
     assert!(desk.approve(AGENT, &approval).await.status.is_client_error());
@@ -230,10 +237,11 @@ async fn one_agent_alone_causes_no_code_and_never_sees_one() {
     desk.buy(&product, 1, TEST_PASSWORD).await.problem(422, "wrong_password");
     desk.buy(&product, 201, NEW_PASSWORD).await.problem(422, "limit_after_reset_exceeded");
     desk.buy(&product, 200, NEW_PASSWORD).await.is(201);
+    desk.buy(&product, 1, NEW_PASSWORD).await.problem(422, "limit_after_reset_exceeded");
 }
 
 #[tokio::test(start_paused = true)]
-async fn unlock_needs_a_checker_or_the_id_document_and_works_once_a_day() {
+async fn unlock_needs_the_id_document_and_works_once_a_day() {
     let desk = Desk::open().await;
     let product = desk.api.product(Scope::Local).await;
     let lock = async || {
@@ -242,7 +250,7 @@ async fn unlock_needs_a_checker_or_the_id_document_and_works_once_a_day() {
         }
     };
     lock().await;
-    desk.staff(AGENT, "identity-checks", desk.readable_answers()).await.is(200);
+    desk.staff(AGENT, "identity-checks", desk.owners_answers()).await.is(200);
     let approval = desk.submit(AGENT, "password-unlock", json!({})).await;
     desk.public(1, "reset-codes", json!({})).await.is(200);
     let unlock = |document: &str| json!({"sms_code": desk.codes().remove(0), "id_document_end": document});
