@@ -413,7 +413,7 @@ def test_request_that_arrives_after_its_reversal_takes_no_money(site, browser, s
     shop.open_till()
     charge = shop.held_back_charge("42.00", line.payment_code("42.00"))
     confirm(browser, "#till", "/reversal")
-    expect("the result", shop.result(), "reversed")
+    expect("the result", shop.result(), "cancelled")
     expect("the late request is refused, and the balance", ('data-status="sale_reversed"' in charge().body, line.balance()), (True, "500.00"))
 
 

@@ -107,7 +107,7 @@ pub struct TillSaleResponse {
     /// The till's name for the sale; null at a sign.
     #[schema(example = "20260101-0042")]
     pub reference: Option<String>,
-    /// `paying`, `paid`, `declined`, `reversed`, `partly_refunded` or `refunded`.
+    /// `paying`, `paid`, `declined`, `reversed`, `partly_refunded` or `refunded`; `cancelled` if a reversal found no sale.
     #[schema(example = "paid")]
     pub status: String,
     /// The order, by which the SP refunds the sale.

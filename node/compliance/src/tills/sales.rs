@@ -50,7 +50,7 @@ fn parse_reference(text: &str) -> Result<SaleReference, Problem> {
     text.parse().ok().filter(|_| is_plain).ok_or_else(invalid)
 }
 
-/// Returns a sale as it was after log entry `index`. Without an `order` it was reversed before it arrived.
+/// Returns a sale as it was after log entry `index`. Without an `order`, only its reference was cancelled.
 pub(super) fn sale_response(
     terminal: TerminalId,
     reference: Option<SaleReference>,
@@ -59,8 +59,9 @@ pub(super) fn sale_response(
 ) -> TillSaleResponse {
     let then = order.map(|order| order.as_of(index));
     let status = match then.map(|then| then.status) {
+        None => "cancelled",
         // A reversal that has begun cannot fail.
-        None | Some(OrderStatus::Reversing) => "reversed",
+        Some(OrderStatus::Reversing) => "reversed",
         Some(OrderStatus::Delivered) => "paid",
         Some(status) => status.name(),
     };
@@ -102,7 +103,7 @@ fn paid_index(order: &Order) -> Option<u64> {
 ///
 /// The customer's payment code pays for the sale, and the order is delivered at once, without a webhook. 201 means paid.
 /// A sale that is still undecided after 3 s is reversed and gets `sale_reversed`. After a 504 or no response, repeat the
-/// request or reverse the sale by its reference.
+/// request or reverse the sale by its reference. A repetition after a reversal or a full refund also gets `sale_reversed`.
 #[utoipa::path(
     post, path = "/v1/terminals/{id}/sales", tag = "orders", operation_id = "sell_at_till",
     params(("id" = String, Path, description = "The till", example = "Y20260101120000000-44-00001")),
@@ -139,14 +140,19 @@ async fn sell(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
         () = timeout => None,
     };
     let paid = |order: Option<Order>, reply: &Reply| {
-        let index = paid_index(order.as_ref()?)?;
-        let body = sale_response(terminal, Some(reference), order.as_ref(), index);
-        Some(response::created(&body, reply, &format!("/v1/terminals/{terminal}/sales/{reference}")))
+        let order = order?;
+        let index = paid_index(&order)?;
+        // A till hands over the goods on a 201, so a repetition must not get one after the money has returned.
+        if matches!(order.status, OrderStatus::Reversing | OrderStatus::Reversed | OrderStatus::Refunded) {
+            return Some(Err(Problem::from(Refusal::SaleReversed)));
+        }
+        let body = sale_response(terminal, Some(reference), Some(&order), index);
+        Some(Ok(response::created(&body, reply, &format!("/v1/terminals/{terminal}/sales/{reference}"))))
     };
     if let Some(reply) = &placed
         && let Some(answer) = paid(order_of(&api, reply).await?, reply)
     {
-        return Ok(answer);
+        return answer;
     }
 
     let command = Command::ReverseSale(Box::new(ReverseSale { terminal, reference, order: None, unless_paid: true }));
@@ -161,7 +167,7 @@ async fn sell(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
         Some(OrderEvent::Declined(refusal)) => refusal,
         _ => Refusal::SaleReversed,
     };
-    paid(order, &reply).ok_or_else(|| refusal.into())
+    paid(order, &reply).unwrap_or_else(|| Err(refusal.into()))
 }
 
 /// List the sales at a till or a printed sign.
@@ -224,14 +230,14 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 ///
 /// For a sale that got no response. If the sale has not arrived, it can never be paid afterwards. A paid sale can be
 /// reversed within the reversal window; later the SP refunds its order. A reference is known for the retention period
-/// of orders, by default 90 days. A till must not reverse an older sale.
+/// of orders, by default 90 days. An unknown reference is `cancelled`, which returns no money.
 #[utoipa::path(
     post, path = "/v1/terminals/{id}/sales/{reference}/reversal", tag = "orders", operation_id = "reverse_till_sale",
     params(
         ("id" = String, Path, description = "The till", example = "Y20260101120000000-44-00001"),
         ("reference" = String, Path, description = "The till's name for the sale", example = "20260101-0042", pattern = "^[A-Za-z0-9_-]{1,32}$"),
     ),
-    responses((status = 200, description = "The sale takes no money: it is `reversed` or `declined`", body = TillSaleResponse)),
+    responses((status = 200, description = "The sale is `reversed` or `declined`, or its reference is `cancelled`", body = TillSaleResponse)),
 )]
 async fn reverse(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, terminal, ()): (_, TerminalId, ()) = (call.key()?, call.id()?, call.no_body()?);

@@ -276,7 +276,7 @@ fn banner(layout: &Layout, status: &str, failed: Option<&str>, is_new: bool) -> 
     let warning =
         |title: &str, explanation| ResultBanner { icon: "alarm", ..ResultBanner::returned(title, explanation) };
     match (status, failed) {
-        ("unknown" | "declined" | "reversed", Some(code)) => {
+        ("unknown" | "declined" | "reversed" | "cancelled", Some(code)) => {
             ResultBanner::failure(not_paid, Some(reason(layout, code)))
         }
         // The form was sent twice. A success would be mistaken for a second payment.
@@ -300,6 +300,13 @@ fn banner(layout: &Layout, status: &str, failed: Option<&str>, is_new: bool) -> 
         ("reversed", None) => ResultBanner::returned(
             lang.t("已冲正", "Reversed"),
             text("本笔未收款，已扣的款项退回顾客。", "This sale is not paid. Any money goes back to the customer."),
+        ),
+        ("cancelled", None) => ResultBanner::returned(
+            lang.t("已取消", "Cancelled"),
+            text(
+                "未查到这笔收款，没有款项退回；此后也不会再扣款。",
+                "No such sale was found, so no money was returned. It can no longer be paid.",
+            ),
         ),
         ("partly_refunded", None) => ResultBanner::returned(lang.t("已部分退款", "Partially refunded"), None),
         ("refunded", None) => ResultBanner::returned(lang.t("已全额退款", "Refunded"), None),

@@ -155,7 +155,7 @@ async fn sale_that_is_reversed_before_it_arrives_takes_no_money() {
     assert!(!shown.contains("name=\"payment_code\""), "{shown}");
 
     let reversed = cashier.submit(&page, &reversal, &[]).await.location;
-    cashier.assert_contains(&reversed, &["data-status=\"reversed\"", "name=\"payment_code\""]).await;
+    cashier.assert_contains(&reversed, &["data-status=\"cancelled\"", "name=\"payment_code\""]).await;
     let code = shop.code("late").await;
     let late = cashier.submit(&reversed, &sale, &[("amount", "0.60"), ("payment_code", &code)]).await;
     cashier.assert_contains(&late.location, &["data-status=\"sale_reversed\""]).await;

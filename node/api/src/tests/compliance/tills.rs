@@ -75,11 +75,12 @@ async fn till_sells_and_reverses_by_its_reference_even_before_the_sale_arrives()
     assert_eq!((&order["terminal_id"], &order["status"]), (&json!(till.id), &json!("delivered")));
     assert_eq!(available(&api, &account), "9.40");
     assert_eq!(till.reverse(&api, &till.token, "r1").await.is(200).json()["status"], "reversed");
+    till.sell(&api, &till.token, "r1", &code).await.problem(422, "sale_reversed");
 
     let code = new_code(&api, &account, "second").await;
     till.get(&api, &till.token, "/sales/r2").await.problem(404, "order_not_found");
     let cancelled = till.reverse(&api, &till.token, "r2").await.is(200).json();
-    assert_eq!((&cancelled["status"], &cancelled["order_id"]), (&json!("reversed"), &Value::Null));
+    assert_eq!((&cancelled["status"], &cancelled["order_id"]), (&json!("cancelled"), &Value::Null));
     till.sell(&api, &till.token, "r2", &code).await.problem(422, "sale_reversed");
     assert_eq!(available(&api, &account), "10.00");
     let bytes = disk_contents(api).await;
