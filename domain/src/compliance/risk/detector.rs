@@ -51,7 +51,7 @@ struct SpDay {
 /// A deterministic search for the six patterns.
 ///
 /// A pattern gives a hit when a transaction completes it, and again with the first transaction of each later day on
-/// which it is still complete.
+/// which it is still complete. The transactions in between give updates ([`Hit::is_update`]).
 #[derive(Debug, Clone)]
 pub struct Detector {
     policy: RiskPolicy,
@@ -194,23 +194,39 @@ impl Detector {
         recent.filter_map(|event| self.unreversed(event)).collect()
     }
 
-    /// Records a hit if the last of `events` completes a pattern, or is the first of its day.
+    /// Records a hit if the last of `events` completes a pattern, or is the first of its day, and an update if it extends one.
     fn check(&mut self, subject: RiskSubject, events: &[Event], condition: Condition) {
         let Some((last, earlier)) = events.split_last() else { return };
         let Some(found) = condition(&self.policy, events) else { return };
         let day = last.transaction.at.business_day();
         let is_same_day = earlier.last().is_some_and(|event| event.transaction.at.business_day() == day);
-        if !is_same_day || condition(&self.policy, earlier).is_none() {
-            self.hit(subject, last, None, found);
+        let is_update = is_same_day && condition(&self.policy, earlier).is_some();
+        if !is_update || found.1.last().is_some_and(|event| event.position == last.position) {
+            self.hit(subject, last, None, found, is_update);
         }
     }
 
     /// Records a hit whose figures cover the time from `first_day`, or else from its first event.
-    fn hit(&mut self, subject: RiskSubject, last: &Event, first_day: Option<BusinessDay>, (finding, events): Match) {
+    fn hit(
+        &mut self,
+        subject: RiskSubject,
+        last: &Event,
+        first_day: Option<BusinessDay>,
+        (finding, events): Match,
+        is_update: bool,
+    ) {
         let since = first_day.map_or(events.first().unwrap_or(last).transaction.at, BusinessDay::start);
         let latest = &events[events.len().saturating_sub(EVIDENCE_MAX)..];
         let evidence = latest.iter().map(|event| event.transaction).collect();
-        self.hits.push(Hit { at: last.transaction.at, position: last.position, since, subject, finding, evidence });
+        self.hits.push(Hit {
+            at: last.transaction.at,
+            position: last.position,
+            since,
+            subject,
+            finding,
+            evidence,
+            is_update,
+        });
     }
 
     fn structuring(&mut self, event: &Event) {
@@ -248,7 +264,7 @@ impl Detector {
             self.check(event.subject, &events, patterns::pass_through);
         } else if let Some(found) = patterns::pass_through(&self.policy, &events) {
             // An incoming transfer moves the window, so the earlier events do not show whether they were a hit.
-            self.hit(event.subject, event, None, found);
+            self.hit(event.subject, event, None, found, false);
         }
     }
 
@@ -281,7 +297,8 @@ impl Detector {
         let is_complete =
             |refunds: i64| refunds >= i64::from(policy.refunds) && 100 * refunds >= i64::from(policy.percent) * orders;
         // The reversal of a sale can complete the pattern too, which the first refund of the next day then finds.
-        if policy.enabled && is_complete(refunds) && (is_first_of_day || !is_complete(refunds - 1)) {
+        if policy.enabled && is_complete(refunds) {
+            let is_update = !is_first_of_day && is_complete(refunds - 1);
             let finding = RiskFinding::MerchantRefunds {
                 refunds: refunds as u32,
                 orders: orders.max(0) as u32,
@@ -290,7 +307,7 @@ impl Detector {
             // A refund is never reversed, but shares its id with the order.
             let mut events: Vec<Event> = self.windows[&WindowKey::Refunds(sp)].events.iter().copied().collect();
             events.retain(|event| event.transaction.at >= first.start());
-            self.hit(event.subject, event, Some(first), (finding, events));
+            self.hit(event.subject, event, Some(first), (finding, events), is_update);
         }
     }
 
@@ -310,10 +327,13 @@ impl Detector {
             sales >= policy.amount
                 && i128::from(sales.as_fen()) * i128::from(days) >= i128::from(policy.factor) * i128::from(earlier)
         };
-        if is_complete(sales) && !(before.is_positive() && is_complete(before)) {
+        let is_update = before.is_positive() && is_complete(before);
+        // A busy merchant would otherwise cause an update with every sale.
+        let step = |sales: Money| sales.as_fen() / policy.amount.as_fen().max(1);
+        if is_complete(sales) && (!is_update || step(sales) > step(before)) {
             let finding = RiskFinding::MerchantSpike { sales, average: Money::fen(earlier / i64::from(days)), days };
             let events = self.events(WindowKey::Sales(sp), event, event.transaction.at.ms_since(today.start()));
-            self.hit(event.subject, event, Some(today), (finding, events));
+            self.hit(event.subject, event, Some(today), (finding, events), is_update);
         }
     }
 }

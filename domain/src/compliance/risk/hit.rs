@@ -168,6 +168,19 @@ impl RiskFinding {
         }
     }
 
+    /// Returns the figure by which two findings of one pattern are compared.
+    pub(super) fn size(&self) -> i64 {
+        match *self {
+            Self::Structuring { total: amount, .. }
+            | Self::PassThrough { spent: amount, .. }
+            | Self::ManyToOne { received: amount, .. }
+            | Self::MerchantSpike { sales: amount, .. } => amount.as_fen(),
+            Self::MerchantRefunds { refunds, .. } => i64::from(refunds),
+            Self::FakeTrade { orders, amount, .. } => i64::from(orders).saturating_mul(amount.as_fen()),
+            Self::BlocklistAlert(_) => 0,
+        }
+    }
+
     /// Returns one sentence that says what was seen. It has no personal data.
     #[must_use]
     pub fn sentence(&self) -> SystemNote {
@@ -252,6 +265,8 @@ pub struct Hit {
     pub finding: RiskFinding,
     /// The latest [`EVIDENCE_MAX`] transactions, oldest first.
     pub evidence: Vec<Transaction>,
+    /// Whether the pattern was complete before this transaction. Such a hit only updates a case, and is not counted.
+    pub is_update: bool,
 }
 
 impl Hit {

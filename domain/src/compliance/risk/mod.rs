@@ -56,9 +56,9 @@ pub struct RiskCase {
     pub subject: RiskSubject,
     /// Current status.
     pub status: CaseStatus,
-    /// The figures of the first hit.
+    /// The largest figures before the first decision.
     pub finding: RiskFinding,
-    /// The latest transactions of the first hit, oldest first.
+    /// The latest transactions of all its hits, oldest first.
     pub evidence: Vec<Transaction>,
     /// Number of hits before the first decision.
     pub hits: u32,

@@ -1,7 +1,7 @@
 //! The opening of risk cases, and the entries in their history. Nothing here notifies the subject.
 
 use crate::base::ids::{RecordPosition, WorkOrderId};
-use crate::compliance::risk::hit::{Hit, RiskFinding};
+use crate::compliance::risk::hit::{EVIDENCE_MAX, Hit, RiskFinding, Transaction};
 use crate::compliance::risk::{CaseAction, CaseStatus, RiskCase, RiskSubject};
 use crate::staff::DAY_MS;
 use crate::state::State;
@@ -11,7 +11,7 @@ use crate::support::work_orders::automatic;
 /// Records that a transaction of `subject` matched a blocklist entry that only alerts.
 pub(crate) fn raise_blocklist_alert(state: &mut State, subject: RiskSubject, entry: u64) {
     let (at, position, finding) = (state.now, RecordPosition::new(state.index, 0), RiskFinding::BlocklistAlert(entry));
-    raise(state, &Hit { at, position, since: at, subject, finding, evidence: Vec::new() });
+    raise(state, &Hit { at, position, since: at, subject, finding, evidence: Vec::new(), is_update: false });
 }
 
 /// Counts a hit, and opens a case unless the subject is ignored or the last case of the pattern covers the hit.
@@ -21,12 +21,11 @@ pub(crate) fn raise_blocklist_alert(state: &mut State, subject: RiskSubject, ent
 pub(super) fn raise(state: &mut State, hit: &Hit) {
     let (pattern, subject) = (hit.finding.pattern(), hit.subject);
     state.entry.digest.feed(hit);
-    state.compliance.risk.counts[pattern as usize].hits += 1;
+    state.compliance.risk.counts[pattern as usize].hits += u64::from(!hit.is_update);
     let last = state.risk_cases_of(subject).filter(|case| case.pattern == pattern).last();
     if let Some((id, closed_at, last_hit_at)) = last.map(|case| (case.id, case.closed_at, case.last_hit_at)) {
         if closed_at.is_none_or(|closed_at| hit.at < closed_at) {
-            let case = state.compliance.risk.cases.get_mut(&id).expect("just found");
-            (case.hits, case.last_hit_at) = (case.hits.saturating_add(1), hit.at);
+            join(state.compliance.risk.cases.get_mut(&id).expect("just found"), hit);
             return;
         }
         // The decision has already covered some of these transactions.
@@ -34,7 +33,7 @@ pub(super) fn raise(state: &mut State, hit: &Hit) {
             return;
         }
     }
-    if state.ignored_until(subject, hit.at).is_some() {
+    if hit.is_update || state.ignored_until(subject, hit.at).is_some() {
         return;
     }
     let due = state.now.plus_ms(u64::from(state.compliance.policy.risk.deadline_days) * DAY_MS);
@@ -58,6 +57,21 @@ pub(super) fn raise(state: &mut State, hit: &Hit) {
     rows.counts[pattern as usize].cases[CaseStatus::Open as usize] += 1;
     rows.by_subject.insert((subject, id), ());
     rows.cases.insert(id, case);
+}
+
+/// Adds a hit to its case. Smaller figures do not replace larger ones, or a subject could make the case look harmless.
+fn join(case: &mut RiskCase, hit: &Hit) {
+    if !hit.is_update {
+        (case.hits, case.last_hit_at) = (case.hits.saturating_add(1), hit.at);
+    }
+    if hit.finding.size() > case.finding.size() {
+        case.finding = hit.finding;
+    }
+    let key = |row: &Transaction| (row.at, row.kind, row.id);
+    case.evidence.retain(|known| hit.evidence.iter().all(|new| key(new) != key(known)));
+    case.evidence.extend(&hit.evidence);
+    case.evidence.sort_by_key(|row| row.at);
+    case.evidence.drain(..case.evidence.len().saturating_sub(EVIDENCE_MAX));
 }
 
 /// Adds a measure to the history of a case. Does nothing if there is no such case.

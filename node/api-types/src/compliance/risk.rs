@@ -85,7 +85,7 @@ pub struct RiskCaseResponse {
     pub receipt_number: Option<String>,
     /// The time until which no case is opened about the subject.
     pub ignored_until: Option<String>,
-    /// The latest transactions of the first hit, oldest first; at most 30. Empty in a list.
+    /// The latest transactions of all its hits, oldest first; at most 30. Empty in a list.
     pub evidence: Vec<RiskEvidence>,
     /// What the caller can do now, out of false_alarm, confirm, report, freeze, unfreeze, suspend, ignore and
     /// stop_ignoring. Empty in a list.

@@ -180,7 +180,9 @@ async fn run_backtest(context: &Context, backtest: &Backtest) {
     while context.replica.read(|state| running(state).is_some_and(|row| row.number == number)) {
         let outcome = match Box::pin(scan.step(context)).await {
             Ok(is_at_end) => {
-                for hit in scan.detector.take_hits().into_iter().filter(|hit| period.contains(&hit.at)) {
+                for hit in
+                    scan.detector.take_hits().into_iter().filter(|hit| !hit.is_update && period.contains(&hit.at))
+                {
                     let pattern = hit.finding.pattern();
                     let (hits, cases) = &mut result.counts[pattern as usize];
                     *hits += 1;

@@ -21,7 +21,7 @@ async fn confirm_case(site: &Site, sp: SpId, number: u64) -> String {
     let until = site.node.context.replica.read(State::now);
     let (at, position) = (until.plus_ms(number), RecordPosition::new(number, 0));
     let (subject, finding) = (RiskSubject::Sp(sp), RiskFinding::BlocklistAlert(1));
-    let hits = vec![Hit { at, position, since: at, subject, finding, evidence: Vec::new() }];
+    let hits = vec![Hit { at, position, since: at, subject, finding, evidence: Vec::new(), is_update: false }];
     site.node.propose(Command::RaiseRiskCases(Box::new(RaiseRiskCases { hits, until }))).await;
     let case = site.node.context.replica.read(|state| state.risk_cases().last().unwrap().id);
     let change = ChangeRiskCase { case, change: CaseChange::Confirm, text: "checked".to_owned() };
