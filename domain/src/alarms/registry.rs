@@ -89,7 +89,6 @@ alarms! {
     CustodyShort "custody_short" Critical 10 any "备付金不足" "Client funds shortfall";
     CustodyDebitUnexplained "custody_debit_unexplained" Critical 10 any "存管账户有不明支出" "Unexplained debit on a custody account";
     CustodyStatementGap "custody_statement_gap" Major 10 any "存管对账单余额不连续" "Custody statements are not continuous";
-    CustodyStatementReplaced "custody_statement_replaced" Major 10 any "存管对账单已被替换" "Custody statement replaced";
     InboxFileLeft "inbox_file_left" Minor 10 any "收件目录有未导入的文件" "Inbox file not imported";
     PayoutsHeld "payouts_held" Major 10 any "数据恢复后出款暂停" "Payouts held after a restore";
     BackupStale "backup_stale" Major 10 any "备份已过时" "Backup out of date";

@@ -185,7 +185,7 @@ permissions! {
     CdrRead "cdr.read" [Finance, Auditor] => [] [] [AuditedRead] "读取话单" "List and fetch CDR files";
     CdrClose "cdr.close" [Finance] => [] [] [] "截断话单文件" "Close the open CDR file now";
     CdrReceipt "cdr.receipt" [Finance] => [] [] [] "提交话单回执" "Submit billing's receipt for a CDR file";
-    ReconUpload "recon.upload" [Finance, Sp] => [] [] [] "上传对账文件" "Upload a counterparty's file";
+    ReconUpload "recon.upload" [Finance, Sp] => [Finance] [] [FromThreshold] "上传对账文件" "Upload a counterparty's file (approval to replace a custody statement)";
     CashApply "cash.apply" [Finance] => [Finance] [] [] "认款或误入款退回" "Apply a statement entry, undo its application, or return it to its sender";
     ReconAdjust "recon.adjust" [Finance] => [Finance] [] [FromThreshold] "差错处理" "Resolve differences or reverse an adjustment (approval from a threshold)";
     AgreementSet "agreement.set" [Operator, Finance] => [Finance] [] [] "修改协议与费率" "Change an agreement, a fee plan, a layout, a payout account, the chart of accounts or the accounting policy";

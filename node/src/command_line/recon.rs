@@ -46,11 +46,17 @@ pub(super) fn run(arguments: &ReconArguments, printer: &mut Printer) -> Result<(
             return Err(Failure::check(format!("{file} was rejected: {code}: {detail}")));
         }
         let body = response.body;
-        let run = if arguments.check { Value::Null } else { follow(&client, url, text(&body["run_id"]), &bar).await? };
+        let has_no_run = arguments.check || body["approval_id"].is_string();
+        let run = if has_no_run { Value::Null } else { follow(&client, url, text(&body["run_id"]), &bar).await? };
         Ok((body, run))
     });
     bar.finish_and_clear();
     let (reply, run) = done?;
+    if let Some(id) = reply["approval_id"].as_str() {
+        printer.record("approval_id", id);
+        eprintln!("{id} awaits approval at {url}/operator/approvals");
+        return Ok(());
+    }
     if arguments.check { print_check(&reply, printer) } else { print_run(&reply, &run, printer) }
 }
 

@@ -86,6 +86,12 @@ fn statements<'a>(state: &'a State, account: &Counterparty) -> Vec<Statement<'a>
     state.runs_of(account).filter_map(|run| Statement::new(run.file()?, run.day)).collect()
 }
 
+/// Returns `true` if the run's statement covers a day that had ended when it was created and imported.
+pub(super) fn has_final_day(state: &State, run: &Run) -> bool {
+    run.file()
+        .is_some_and(|file| file.first_day(run.day) < run.day || last_early_day(state, run, run.day) != Some(run.day))
+}
+
 /// Returns the consecutive statements between which none can have been pruned.
 fn neighbours<'a>(state: &State, all: &[Statement<'a>]) -> Vec<(Statement<'a>, Statement<'a>)> {
     let pairs = all.windows(2).map(|pair| (pair[0], pair[1]));

@@ -3,15 +3,11 @@
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use crate::accounting::alarms;
 use crate::accounting::cash::{queries as cash, schedule};
 use crate::accounting::counterparty::Counterparty;
-use crate::accounting::reconciliation::their_line::Finding;
-use crate::accounting::reconciliation::{ImportedFile, Run};
+use crate::accounting::reconciliation::{ImportedFile, Run, bank_statements};
 use crate::accounting::terms::Agreement;
-use crate::alarms::AlarmCode;
 use crate::base::ids::RunId;
-use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::BusinessDay;
 use crate::staff::Permission;
@@ -32,10 +28,25 @@ pub struct ImportFile {
 }
 
 impl StaffCommand for ImportFile {
-    fn case(&self, _: &State) -> Case {
+    fn case(&self, state: &State) -> Case {
         let sp = if let Counterparty::Sp(sp) = self.counterparty { Some(sp) } else { None };
-        Case { sp, ..Case::new(Permission::ReconUpload, &self.counterparty) }
+        let needs_checker = self.counterparty.is_custody() && self.rewrites_statements(state);
+        Case { sp, needs_checker, ..Case::new(Permission::ReconUpload, &self.counterparty) }
             .after(json!({ "day": self.day.to_string(), "sha256": hex::encode(self.file.sha256) }))
+    }
+}
+
+impl ImportFile {
+    /// Returns `true` if the file replaces a final statement, or precedes the earliest. Both can remove a debit or
+    /// invent a receipt while all balances still agree with the bank's.
+    fn rewrites_statements(&self, state: &State) -> bool {
+        let run = state.run_of(&self.counterparty, self.day);
+        if run.is_some_and(|run| run.repeated_version(&self.file).is_some()) {
+            return false;
+        }
+        let opening = state.accounting.cash.accounts.get(&self.counterparty.key()).and_then(|history| history.opening);
+        run.is_some_and(|run| bank_statements::has_final_day(state, run))
+            || opening.is_some_and(|(first, _)| self.day < first)
     }
 }
 
@@ -79,7 +90,6 @@ pub(crate) fn import_file(
     let mut file = file.clone();
     if counterparty.is_custody() {
         place_statement(state, counterparty, *day, &mut file);
-        report_replacement(state, counterparty, *day, &file);
     }
     let run = state.accounting.runs.runs.get_mut(&id).expect("just made");
     let files = if file.is_dispute_file() { &mut run.dispute_files } else { &mut run.files };
@@ -87,40 +97,6 @@ pub(crate) fn import_file(
     let version = files.len() as u32;
     schedule_rematch(state, id);
     Ok(Outcome::FileImported { run: id, version, repeated: false })
-}
-
-/// Raises an alarm if a user replaces the statement of an ended day, or adds one before the earliest. Both can remove a
-/// debit or invent a receipt while all balances still agree with the bank's.
-fn report_replacement(state: &mut State, account: &Counterparty, day: BusinessDay, file: &ImportedFile) {
-    let replaced = state.run_of(account, day).and_then(|run| run.files.last());
-    let opening = state.accounting.cash.accounts.get(&account.key()).and_then(|history| history.opening);
-    let is_replacement = replaced.is_some_and(|(old, at, _)| at.business_day() > day && !has_same_summary(old, file))
-        || opening.is_some_and(|(first, _)| day < first);
-    if is_replacement && state.entry.staff.is_some() {
-        let about = format!("{account} {day} {}", state.entry.actor_name());
-        alarms::raised::raise(state, AlarmCode::CustodyStatementReplaced, about);
-    }
-}
-
-/// Raises the alarm for a replacement whose entries differ although its summary does not: a checksum can be forged.
-pub(super) fn report_changed_entries(state: &mut State, run: &Run, findings: &[Finding]) {
-    let is_change = |finding: &Finding| match finding {
-        Finding::Withdrawn(id, _) => state.statement_entry(*id).is_some_and(|entry| entry.amount != Money::ZERO),
-        Finding::Entry(key, ..) => state.accounting.cash.by_run.get(&(run.id, *key)).is_none(),
-        _ => false,
-    };
-    if let [.., (old, at, _), (new, _, by)] = run.files.as_slice()
-        && at.business_day() > run.day
-        && has_same_summary(old, new)
-        && findings.iter().any(is_change)
-    {
-        let about = format!("{} {} {by}", run.counterparty, run.day);
-        alarms::raised::raise(state, AlarmCode::CustodyStatementReplaced, about);
-    }
-}
-
-fn has_same_summary(old: &ImportedFile, new: &ImportedFile) -> bool {
-    *old == ImportedFile { sha256: old.sha256, ..new.clone() }
 }
 
 /// Starts a statement after the previous one, and stops waiting for the files of the other days that it covers.

@@ -64,7 +64,6 @@ pub(crate) fn record_match(state: &mut State, command: &RecordMatch) -> Result<O
     let parks = !command.flooded && state.agreement_on(&run.counterparty, run.day).is_some_and(|terms| terms.parks());
     let carried = |state: &State| state.party(&run.counterparty).map_or(Money::ZERO, |party| party.carried);
     let carried_before = carried(state);
-    import::report_changed_entries(state, &run, &command.findings);
     for finding in &command.findings {
         let changed = match finding {
             Finding::Differs(found) => Some(differs(state, &run, found, parks)),

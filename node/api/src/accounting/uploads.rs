@@ -15,6 +15,7 @@ use mpss_core::caller::CallerRequest;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::{BusinessDay, Outcome, Refusal};
 use mpss_formats::{CheckReport, Fault};
+use mpss_http::approval::OperationResult;
 use mpss_http::query::Query;
 use mpss_http::validation::field;
 use mpss_http::validation::request_id::IDEMPOTENCY_KEY;
@@ -48,6 +49,16 @@ enum UploadResponse {
     Checked(FileCheckResponse),
 }
 
+/// The body of a 202 response.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(untagged)]
+#[schema(as = ReconciliationFileAccepted)]
+enum AcceptedResponse {
+    Imported(FileImportResponse),
+    #[expect(dead_code, reason = "documents the response that `Problem` writes for a pending approval")]
+    Waiting(OperationResult),
+}
+
 fn check_response(CheckReport { summary, mut unreadable, faults, refusal }: CheckReport) -> FileCheckResponse {
     let mut code = None;
     if let Some(ImportError::At(refusal, fault)) = refusal.map(ImportError::from) {
@@ -69,6 +80,7 @@ fn check_response(CheckReport { summary, mut unreadable, faults, refusal }: Chec
 ///
 /// The body is the unmodified file, of any media type. It is imported completely or not at all: `file_incomplete` and
 /// `file_mismatch` name `line`, `column` and `reason`. A different file for the same day becomes its next version.
+/// A custody statement that replaces a final one, or precedes the earliest, needs a checker.
 #[utoipa::path(
     post, path = "/v1/reconciliations/{counterparty}/files", tag = "accounting", operation_id = "send_reconciliation_file",
     params(
@@ -80,7 +92,7 @@ fn check_response(CheckReport { summary, mut unreadable, faults, refusal }: Chec
     ),
     request_body(content = String, content_type = "text/csv"),
     responses(
-        (status = 202, description = "Imported; matching has started", body = FileImportResponse),
+        (status = 202, description = "Imported, and matching has started; or pending approval", body = AcceptedResponse),
         (status = 200, description = "The same bytes again, or the result of a check", body = UploadResponse),
     ),
 )]
@@ -153,6 +165,6 @@ async fn import(
     Ok(if repeated {
         response::changed(StatusCode::OK, &UploadResponse::Repeated(body), &reply)
     } else {
-        response::accepted(&body, &reply, &format!("/v1/reconciliations/{run}"))
+        response::accepted(&AcceptedResponse::Imported(body), &reply, &format!("/v1/reconciliations/{run}"))
     })
 }

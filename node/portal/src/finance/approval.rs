@@ -6,8 +6,9 @@ use mpss_api::{ApprovalChange, ApprovalResponse};
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::cash::StatementEntry;
 use mpss_domain::accounting::cash::manual::ApplyCash;
+use mpss_domain::accounting::reconciliation::ImportedFile;
 use mpss_domain::accounting::settlement::Settlement;
-use mpss_domain::command::{CancelPayouts, InstructPayouts, ReleasePayouts, ReturnReceipt};
+use mpss_domain::command::{CancelPayouts, ImportFile, InstructPayouts, ReleasePayouts, ReturnReceipt};
 use mpss_domain::staff::Permission;
 use mpss_domain::{Command, Money};
 use mpss_portal_base::approval::Description;
@@ -52,6 +53,7 @@ pub(crate) fn describe(console: &Console<'_>, approval: &ApprovalResponse) -> Op
         Command::ReturnReceipt(command) => receipt_return(console, approval, &command)?,
         Command::CancelPayouts(command) => cancellation(console, &command),
         Command::InstructPayouts(command) => instruction(console, &command),
+        Command::ImportFile(command) => replacement(console, approval, &command),
         Command::ReleasePayouts(command) => release(console, &command),
         _ => return None,
     })
@@ -102,6 +104,32 @@ fn pending_row(console: &Console<'_>, approval: &ApprovalResponse) -> Option<Des
             })
         }
         _ => None,
+    }
+}
+
+/// Compares a custody statement with the one that it replaces.
+fn replacement(console: &Console<'_>, approval: &ApprovalResponse, command: &ImportFile) -> Description {
+    let row = |name: &str, file: &ImportedFile| {
+        let (opening, closing) = file.balances.unwrap_or_default();
+        [Cell::text(name), Cell::text(file.lines), Cell::money(opening), Cell::money(closing)]
+    };
+    let mut table = Table::new([
+        console.t("版本", "Version"),
+        console.t("笔数", "Entries"),
+        console.t("期初余额", "Opening balance"),
+        console.t("期末余额", "Closing balance"),
+    ]);
+    if let Some(current) = console.state.run_of(&command.counterparty, command.day).and_then(|run| run.file()) {
+        table.row(row(console.t("现有", "Current"), current));
+    }
+    table.row(row(console.t("拟导入", "Proposed"), &command.file));
+    let digest = approval.changes.iter().find(|change| change.field == "sha256").map(|change| &change.after);
+    let advice = console.t("请与从银行取得的文件核对", "Compare it with a file that you have obtained from the bank");
+    Description {
+        subject: Cell::text(format!("{} · {}", console.party(&command.counterparty), command.day)),
+        facts: vec![("SHA-256", Cell::maybe(digest).caption(advice))],
+        tables: vec![(console.t("存管对账单", "Custody statement"), table)],
+        covered: &["day", "sha256"],
     }
 }
 

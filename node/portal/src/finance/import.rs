@@ -2,6 +2,8 @@
 
 use mpss_api_types::{FileCheckResponse, FileImportResponse, FileParseError};
 use mpss_domain::staff::Permission;
+use mpss_http::ErrorCode;
+use mpss_portal_base::notice;
 
 use super::console::Console;
 use super::overview;
@@ -24,7 +26,13 @@ pub(super) async fn upload(mut request: PageRequest) -> PageResult {
             request.redirect(&format!("{RUNS}/{run_id}{}", if repeated { "?repeated=true" } else { "" }))
         })
     };
-    Ok(result.unwrap_or_else(|problem| overview::render(&console, Some(&problem))))
+    Ok(result.unwrap_or_else(|problem| {
+        if problem.code == ErrorCode::AwaitsApproval.code() {
+            request.redirect(&notice::link(OVERVIEW, "awaits_approval"))
+        } else {
+            overview::render(&console, Some(&problem))
+        }
+    }))
 }
 
 fn render_validation(

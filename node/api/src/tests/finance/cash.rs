@@ -96,7 +96,11 @@ async fn rolling_file_with_a_changed_day_is_refused_until_that_day_is_corrected(
     let rolling = message(first, "10,", &["C3,NTRFNONREF//B1", "D2,NTRFNONREF//B2"], "11,")
         + &message(second, "11,", &["C5,NTRFNONREF//B3"], "16,");
     assert_eq!(api.execute(upload(second, &rolling)).await.is(422).text("code"), "file_mismatch");
-    import(&api, first, &rolling).await;
+    let pending = api.execute(upload(first, &rolling).token("dev-finance")).await.is(202).text("approval_id");
+    let decision = format!("/v1/approvals/{pending}/decision");
+    api.post_as("dev-finance-2", &decision, "replace", json!({"approved": true})).await.is(200);
+    let run = api.execute(upload(first, &rolling)).await.is(200).text("run_id");
+    api.execute(TestRequest::get(format!("/v1/reconciliations/{run}")).header("prefer", "wait=20")).await.is(200);
     import(&api, second, &rolling).await;
     assert_eq!(reconciliation(&api, first).await, "0,1000,300,-200,0,1100,1100,0");
     assert_eq!(reconciliation(&api, second).await, "1100,300,500,-200,-100,1600,1600,0");
