@@ -70,8 +70,17 @@ pub(crate) fn begin_calls(state: &mut State, BeginCalls { calls: ids }: &BeginCa
 }
 
 /// Declines a void or refund without transmission, and uses its money to cover the chargeback that preceded it.
+/// A second call refunds the remainder.
 fn withhold(state: &mut State, id: CallId) {
-    rails::calls::change_call(state, id, send);
+    let call = state.call(id).expect("the caller has found it").clone();
+    let remainder = chargebacks::remainder(state, &call);
+    if remainder.is_positive() {
+        rails::calls::add_call(state, call.rail, CallStep::Refund, call.subject, remainder, call.original);
+    }
+    rails::calls::change_call(state, id, |state, call| {
+        call.amount -= remainder;
+        send(state, call);
+    });
     record_result(state, id, &CallResult::Declined(Refusal::ChargedBack));
     if let Some(item) = state.doubt_of(id).map(|row| row.id) {
         chargebacks::link(state, item);

@@ -230,12 +230,27 @@ fn charged_back<'a>(state: &'a State, call: &Call) -> (Vec<&'a Difference>, Mone
 /// Returns `true` if, because of chargebacks, returning `amount` would give the subscriber more than the debit that
 /// `call` makes or returns, or if `call` refunds a surplus that a later file has taken back.
 pub(crate) fn would_pay_twice(state: &State, call: &Call, amount: Money) -> bool {
-    let (subject, is_correction) = state.purpose_of(call);
-    if is_correction && related::has_loss(state, call) {
-        return true;
+    let (_, is_correction) = state.purpose_of(call);
+    is_correction && related::has_loss(state, call) || excess(state, call, amount).is_positive()
+}
+
+/// Returns the part of a payment's refund that is still due to the subscriber after it has covered the chargebacks,
+/// in fen; never negative.
+pub(crate) fn remainder(state: &State, call: &Call) -> Money {
+    if call.step != CallStep::Refund || call.subject.payment().is_none() {
+        return Money::ZERO;
     }
+    let rows = charged_back(state, call).0.into_iter().filter(|row| row.class == Class::Chargeback);
+    let open: Money = rows.map(|row| (-row.item).max(Money::ZERO)).sum();
+    (call.amount - open.max(excess(state, call, call.amount))).max(Money::ZERO)
+}
+
+/// Returns by how much `amount`, the chargebacks and the other returns exceed the debit, in fen; zero without
+/// chargebacks.
+fn excess(state: &State, call: &Call, amount: Money) -> Money {
+    let (subject, is_correction) = state.purpose_of(call);
     let (rows, disputed) = charged_back(state, call);
-    let Some(debit) = debit_of(call).filter(|_| disputed.is_positive()) else { return false };
+    let Some(debit) = debit_of(call).filter(|_| disputed.is_positive()) else { return Money::ZERO };
     let by_adjustments = rows.iter().flat_map(|row| &row.calls).filter_map(|id| state.call(*id));
     // A call that repeats an unexecuted return takes its place, so that return must not count as well.
     let is_repeat = is_correction
@@ -248,7 +263,7 @@ pub(crate) fn would_pay_twice(state: &State, call: &Call, amount: Money) -> bool
         let may_be_done = !matches!(other.phase, Phase::Queued | Phase::Ready | Phase::Declined(_) | Phase::NotDone);
         other.id != call.id && matches!(other.step, CallStep::Void | CallStep::Refund) && may_be_done
     });
-    amount + disputed + returns.map(|other| other.amount).sum::<Money>() > debit.amount
+    amount + disputed + returns.map(|other| other.amount).sum::<Money>() - debit.amount
 }
 
 /// Returns `true` if `call` refunds another province's order while an open chargeback covers its amount. That is how
