@@ -30,7 +30,7 @@ impl PageBuilder<'_> {
                 "This page shows full numbers. The audit log has this view and your reason.",
             ));
         } else if request.can(Permission::Unmask) {
-            let reason = Field::text(REASON, request.t("查看事由", "Reason")).required();
+            let reason = Field::text(REASON, request.t("查看事由（至少四个字）", "Reason, in a few words")).required();
             let form = Form::post(request.link(&self.layout.here, &[]).trim_end_matches('?')).field(reason).confirm(
                 request.t("显示完整号码", "Show full numbers"),
                 request.t("本次查看及事由将记入审计日志。", "The audit log will record this view and your reason."),

@@ -93,6 +93,6 @@ impl AccessCheck<'_> {
             return Err(Problem::field(ErrorCode::MissingField, REASON, "unmasking needs a reason"));
         }
         // The portal passes its reason without a header.
-        text::text(REASON, reason, text::REASON_CHARS_MAX).map(|_| true)
+        text::unmasking_reason(REASON, reason).map(|_| true)
     }
 }

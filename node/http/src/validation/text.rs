@@ -1,10 +1,14 @@
 //! Validation of human-readable strings such as names, titles and reasons. They appear on screens, in SMS and in
 //! statements, so characters that hide, reorder or overprint text are rejected.
 
+use std::collections::BTreeSet;
+
 use crate::{ErrorCode, Problem};
 
 /// Maximum number of combining marks on one character. Real scripts need two or three.
 const COMBINING_MARKS_MAX: usize = 4;
+/// Minimum number of different letters in the reason for a look at personal data.
+const REASON_LETTERS_MIN: usize = 4;
 
 /// Validates a string of 1 to `chars_max` characters (not bytes).
 pub fn text(field: &'static str, value: &str, chars_max: usize) -> Result<String, Problem> {
@@ -33,6 +37,19 @@ pub fn text(field: &'static str, value: &str, chars_max: usize) -> Result<String
         return reject("begins with a combining mark".to_owned());
     }
     Ok(value.to_owned())
+}
+
+/// Validates the reason for a look at personal data. An auditor learns nothing from a placeholder such as `.` or `1111`.
+pub fn unmasking_reason(field: &'static str, value: &str) -> Result<String, Problem> {
+    let reason = text(field, value, REASON_CHARS_MAX)?;
+    let letters: BTreeSet<char> = reason.chars().filter(|char| char.is_alphabetic()).collect();
+    if letters.len() < REASON_LETTERS_MIN {
+        let detail = format!(
+            "give the reason in words, with at least {REASON_LETTERS_MIN} different letters or Chinese characters"
+        );
+        return Err(Problem::field(ErrorCode::InvalidText, field, detail));
+    }
+    Ok(reason)
 }
 
 /// Validates a short code, such as an agent's, as a string of at most [`CODE_CHARS_MAX`] characters.

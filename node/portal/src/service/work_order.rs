@@ -126,7 +126,7 @@ async fn contact_number(request: &PageRequest) -> Result<Option<String>, ApiProb
         state.work_orders_of(msisdn).any(|row| Some(row.id) == id).then_some(msisdn)
     };
     let Some(msisdn) = request.portal.api.read(find).await? else { return Ok(None) };
-    let reason = text::text(CONTACT, request.form.get(CONTACT), text::REASON_CHARS_MAX)?;
+    let reason = text::unmasking_reason(CONTACT, request.form.get(CONTACT))?;
     let (action, about) = (Permission::Unmask.rule().name.to_owned(), vec![request.id().to_owned()]);
     let actor = request.principal.as_ref().map(ToString::to_string).unwrap_or_default();
     let event = AuditEvent { action, actor, about, customer: Some(msisdn), reason, refused: None, work_order: id };

@@ -164,6 +164,10 @@ async fn unmasking_needs_the_permission_and_a_reason_and_lasts_for_one_response(
     let read = |token: &str| TestRequest::get(format!("/v1/subscribers/{}", local(1))).token(token);
     let unmask = |token: &str| read(token).header("mpss-unmask", "true").header("mpss-reason", "police request");
     api.execute(unmask("dev-service")).await.problem(403, "not_permitted");
+    for placeholder in [".", "1234", "aaaa"] {
+        let request = unmask("dev-supervisor").without("mpss-reason").header("mpss-reason", placeholder);
+        api.execute(request).await.problem(400, "invalid_text");
+    }
     let without_reason = api.execute(unmask("dev-supervisor").without("mpss-reason")).await;
     assert_eq!(without_reason.problem(400, "missing_field").as_deref(), Some("mpss-reason"));
     assert_eq!(api.execute(unmask("dev-supervisor")).await.is(200).json()["msisdn"], local(1).to_string());
