@@ -21,7 +21,8 @@
 //! 6. the vault's stock: [`Refusal::OutOfStock`], or [`Refusal::PasswordNeeded`] if it is too low to await a
 //!    confirmation; the bill: [`Refusal::BillNeeded`], [`Refusal::NotForBills`],
 //!    [`Refusal::BillBeingPaid`], [`Refusal::BillPaid`]; the recipient: [`Refusal::RecipientNeeded`],
-//!    [`Refusal::ProductNotShippable`]; with a payment code, the product's kind: [`Refusal::NotPayPerUse`]; the SP's
+//!    [`Refusal::ProductNotShippable`]; with a payment code, [`Refusal::BarcodeLicenceMissing`] and
+//!    the product's kind: [`Refusal::NotPayPerUse`]; the SP's
 //!    backlog: [`Refusal::SpBusy`]; the draw of a bet: [`Refusal::DrawClosed`]; the connection to another home
 //!    province: [`Refusal::ProvinceDisconnected`]
 //!
@@ -151,6 +152,9 @@ fn check_purchase(state: &State, purchase: &Purchase) -> Result<Quote, Refusal> 
     }
     bills::queries::check_bill(state, terms, purchase.kind.bill().as_ref())?;
     shipping::steps::check_recipient(terms, purchase.kind.recipient())?;
+    if matches!(purchase.kind, PurchaseKind::Code(_)) {
+        sales::check_licence(state)?;
+    }
     if matches!(purchase.kind, PurchaseKind::Code(_)) && terms.application != Application::PayPerUse {
         return Err(Refusal::NotPayPerUse);
     }

@@ -37,7 +37,7 @@ policy_section! {
     /// Payments at a till or at a printed sign (手机钱包).
     pub struct TillPolicy {
         /// Whether the operator may take barcode payments (条码支付) for physical merchants. If not, no till or sign
-        /// is registered or sells; earlier sales can still be reversed and refunded.
+        /// is registered or sells, and no payment code is taken; earlier sales can still be reversed and refunded.
         has_barcode_licence: bool = true,
         /// The time after a sign-in during which payment codes need no password, in ms. Zero turns such codes off.
         password_free_ms: u64 = 600_000 => 0..=3_600_000,
