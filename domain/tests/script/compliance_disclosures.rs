@@ -96,6 +96,7 @@ impl Runner {
             let found = match *key {
                 "editions" => list(row.editions.iter().map(edition)),
                 "persons" => list(row.figures.persons.iter()),
+                "ratings" => list(row.figures.ratings.iter()),
                 "versions" => list(row.figures.policy_versions.iter().map(|(version, _)| version)),
                 "agreement" => row.figures.agreement.0.to_string(),
                 _ => {

@@ -1,10 +1,14 @@
-//! Counts complaints as they change, because a work order forgets its first deadlines and is removed early.
+//! Counts complaints and ratings as they change, because a work order forgets its first deadlines and is removed early.
 
 use crate::state::State;
 use crate::support::work_orders::{WorkOrder, WorkOrderKind};
 
 /// Counts the differences between `new` and its stored row. Call this before the row is replaced.
 pub(crate) fn count(state: &mut State, new: &WorkOrder) {
+    let was_rated = state.work_order(new.id).is_some_and(|row| row.rating.is_some());
+    if let Some(stars) = new.rating.filter(|_| !was_rated) {
+        state.compliance.reports.ratings[usize::from(stars) - 1] += 1;
+    }
     if new.kind != WorkOrderKind::Complaint {
         return;
     }

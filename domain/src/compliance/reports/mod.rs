@@ -69,6 +69,8 @@ pub struct MonthFigures {
     pub persons: [u64; 3],
     /// The complaints.
     pub complaints: ComplaintCounts,
+    /// The number of work orders of any kind that customers rated in the month, for each rating from 1 to 5.
+    pub ratings: [u64; 5],
     /// The operator's registered name; may be empty.
     pub operator: String,
     /// The thresholds of large amounts.
@@ -113,4 +115,5 @@ pub struct ReportMonth {
 pub(crate) struct ReportRows {
     months: Table<Month, ReportMonth, 4>,
     complaints: ComplaintCounts,
+    ratings: [u64; 5],
 }

@@ -12,6 +12,7 @@ use crate::support::work_orders::WorkOrderKind;
 pub(crate) fn end_month(state: &mut State, month: Month) {
     let (start, end) = (month.first_day().start(), month.next().first_day().start());
     let mut complaints = std::mem::take(&mut state.compliance.reports.complaints);
+    let ratings = std::mem::take(&mut state.compliance.reports.ratings);
     for row in state.open_work_orders().filter(|row| row.kind == WorkOrderKind::Complaint) {
         complaints.open += 1;
         complaints.overdue += u64::from(row.overdue(end).next().is_some());
@@ -29,6 +30,7 @@ pub(crate) fn end_month(state: &mut State, month: Month) {
     let figures = MonthFigures {
         persons: state.persons_by_tier(),
         complaints,
+        ratings,
         operator: policy.operator.name.clone(),
         thresholds: policy.reporting.clone(),
         policy_versions,

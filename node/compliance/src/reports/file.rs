@@ -117,6 +117,9 @@ impl Inputs {
         for (item, count) in figures.complaints.named() {
             lines.count("complaints", item, count);
         }
+        for (item, count) in ["rated_1", "rated_2", "rated_3", "rated_4", "rated_5"].into_iter().zip(figures.ratings) {
+            lines.count("ratings", item, count);
+        }
         self.add_custody(&mut lines);
         self.add_policies(&mut lines);
         // Without a byte order mark, Excel reads Chinese text as GBK.

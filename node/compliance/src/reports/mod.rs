@@ -138,7 +138,7 @@ async fn issued(api: &ApiState, call: &ApiRequest) -> Result<(String, SignedRepo
 /// Download the file of a month's report.
 ///
 /// The columns are `section`, `item`, `day`, `reference`, `count`, `amount` in yuan, and `note`. The sections are
-/// `report`, `persons`, `sales`, `purchases_away`, `flows`, `large_amounts`, `reported_cases`, `complaints`, `custody`,
+/// `report`, `persons`, `sales`, `purchases_away`, `flows`, `large_amounts`, `reported_cases`, `complaints`, `ratings`, `custody`,
 /// `policy_versions` and `policy`. A line without a day is about the whole month.
 #[utoipa::path(
     get, path = "/v1/regulator-reports/{month}/file", tag = "compliance", operation_id = "get_regulator_report_file",
