@@ -183,7 +183,9 @@ fn add_buttons(page: &mut PageBuilder<'_>, row: &WorkOrderResponse, path: &str) 
         page.form(action_form(path, "assign").button(request.t("由我处理", "Assign to me")));
     }
     if is_contact(request, row) && row.msisdn.as_ref().is_some_and(|number| number.parse::<Msisdn>().is_err()) {
-        let reason = Field::text(CONTACT, request.t("联系事由", "Reason for the contact")).required();
+        let reason =
+            Field::text(CONTACT, request.t("联系事由（至少四个字）", "Reason for the contact, in a few words"))
+                .required();
         let audited =
             request.t("本次查看及事由将记入审计日志。", "The audit log will record this view and your reason.");
         page.form(
