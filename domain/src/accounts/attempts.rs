@@ -40,7 +40,7 @@ pub(crate) fn check(state: &State, msisdn: Msisdn, attempt: Attempt, count: usiz
             (usize::from(state.support.policy.identity_failures_max), Refusal::IdentityChecksLocked)
         }
         Attempt::Unlock => (1, Refusal::UnlockLimitReached),
-        Attempt::VerificationFailed => {
+        Attempt::VerificationFailed | Attempt::VerificationPending => {
             (usize::from(state.compliance.policy.persons.failures_max), Refusal::IdentityChecksLocked)
         }
         Attempt::VerificationPassed => (usize::from(VERIFICATIONS_MAX), Refusal::IdentityChecksLocked),

@@ -133,6 +133,8 @@ pub(crate) enum Attempt {
     VerificationFailed,
     /// An online real-name check that it has confirmed. Each one costs a fee.
     VerificationPassed,
+    /// A query to the identity service whose result is not recorded yet.
+    VerificationPending,
 }
 
 /// The three kinds of account. All support the same operations: reserve, capture, release, reverse, credit and query.

@@ -65,7 +65,7 @@ pub use crate::compliance::disclosures::accept::AcceptServiceAgreement;
 pub use crate::compliance::disclosures::publish::PublishServiceAgreement;
 pub use crate::compliance::merchants::grade::SetSpGrade;
 pub use crate::compliance::merchants::reviews::ReviewSp;
-pub use crate::compliance::persons::verify::{VerifyIdentity, VerifyInPerson};
+pub use crate::compliance::persons::verify::{BeginVerification, VerifyIdentity, VerifyInPerson};
 pub use crate::compliance::reports::issue::{IssueRegulatorReport, RequestRegulatorReport};
 pub use crate::compliance::risk::backtest::{RecordBacktest, StartBacktest};
 pub use crate::compliance::risk::change::{CaseChange, ChangeRiskCase};
@@ -418,6 +418,7 @@ commands! {
     staff CancelPolicyChange(CancelPolicyChange) => crate::policy::apply::cancel_change;
     plain ReceivePolicies(Box<PolicyPublications>) => crate::policy::publish::receive;
     plain RecordPolicyReceipt(RecordPolicyReceipt) => crate::policy::publish::record_receipt;
+    plain BeginVerification(BeginVerification) => crate::compliance::persons::verify::begin_verification;
     plain VerifyIdentity(Box<VerifyIdentity>) => crate::compliance::persons::verify::verify_identity;
     staff VerifyInPerson(Box<VerifyInPerson>) => crate::compliance::persons::verify::verify_in_person;
     plain RaiseRiskCases(Box<RaiseRiskCases>) => crate::compliance::risk::raise::raise_risk_cases;

@@ -1,6 +1,7 @@
 //! Script steps for persons.
 //!
 //! ```text
+//! begin-verify alice                                reserves an attempt, as the proposer does before its query
 //! verify alice doc=1 [sources=3] [valid=2027-03-03] [answer=differs|unknown|none]      `doc` is the person's key
 //! verify-in-person alice doc=1 [valid=2027-03-03] staff=mei request=r1
 //! see-person alice doc=1|none tier=basic numbers=2 code_of=bob other_than=carol used=10.00 left=5
@@ -9,7 +10,7 @@
 
 use mpss_domain::Command;
 use mpss_domain::base::encrypted::{EncryptedIdentity, EncryptedPersonKey};
-use mpss_domain::command::{VerifyIdentity, VerifyInPerson};
+use mpss_domain::command::{BeginVerification, VerifyIdentity, VerifyInPerson};
 use mpss_domain::compliance::persons::{Identity, IdentityFinding, IdentitySource, PersonKey};
 use mpss_domain::machine::reencrypt::SecretLocation;
 
@@ -20,6 +21,9 @@ use super::step::{ScriptStep, same};
 impl Runner {
     pub(super) fn person_command(&self, step: &ScriptStep<'_>) -> Result<Command, String> {
         let msisdn = self.msisdn(step.name(0)?)?;
+        if step.keyword == "begin-verify" {
+            return Ok(Command::BeginVerification(BeginVerification { msisdn }));
+        }
         let identity = Identity {
             key: PersonKey(number(step.need("doc")?)?),
             data_key: EncryptedPersonKey::new(vec![1]),

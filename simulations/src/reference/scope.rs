@@ -140,6 +140,7 @@ impl Reference {
             | Command::RequestRegulatorReport(_)
             | Command::IssueRegulatorReport(_)
             | Command::RecordTier(_)
+            | Command::BeginVerification(_)
             | Command::VerifyIdentity(_)
             | Command::VerifyInPerson(_)
             | Command::SetDefaultAccount(_)

@@ -18,6 +18,30 @@ use crate::state::outcome::Outcome;
 use crate::support::recovery::guards;
 use crate::support::recovery::identity::{case_with_proof, use_visit};
 
+/// Reserves one of a number's daily attempts before the identity service is asked. Runs in the home province.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct BeginVerification {
+    /// The subscriber's number.
+    pub msisdn: Msisdn,
+}
+
+/// Applies [`BeginVerification`]. Each query costs a fee, so it counts against both daily limits until
+/// [`VerifyIdentity`] records its result, or else until midnight.
+///
+/// # Errors
+/// Those of [`State::check_verifiable`], then [`Refusal::IdentityChecksLocked`].
+pub(crate) fn begin_verification(
+    state: &mut State,
+    &BeginVerification { msisdn }: &BeginVerification,
+) -> Result<Outcome, Refusal> {
+    state.check_verifiable(msisdn)?;
+    let pending = usize::from(attempts::used(state, state.now.business_day(), msisdn, Attempt::VerificationPending));
+    attempts::check(state, msisdn, Attempt::VerificationFailed, pending + 1)?;
+    attempts::check(state, msisdn, Attempt::VerificationPassed, pending + 1)?;
+    attempts::count(state, msisdn, Attempt::VerificationPending);
+    Ok(Outcome::Done)
+}
+
 /// Records the identity service's result for the identity that a signed-in subscriber has stated. Runs in the home
 /// province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -43,6 +67,8 @@ pub(crate) fn verify_identity(state: &mut State, command: &VerifyIdentity) -> Re
     attempts::check(state, msisdn, Attempt::VerificationFailed, 1)?;
     attempts::check(state, msisdn, Attempt::VerificationPassed, 1)?;
     check_valid(state, identity)?;
+    // The proposer reserves nothing for a request that fails the checks above.
+    attempts::release(state, msisdn, Attempt::VerificationPending);
     let sources = match finding {
         IdentityFinding::NoAnswer => return Err(Refusal::IdentityServiceSilent),
         // Without the operator, a stolen name and ID number would give any phone the victim's tier and limit.

@@ -12,7 +12,7 @@ use mpss_api_types::compliance::persons::PersonDocumentRequest;
 use mpss_core::caller::CallerRequest;
 use mpss_core::request_error::RequestError;
 use mpss_domain::base::time::IdError;
-use mpss_domain::command::{VerifyIdentity, VerifyInPerson};
+use mpss_domain::command::{BeginVerification, VerifyIdentity, VerifyInPerson};
 use mpss_domain::compliance::persons::{Identity, IdentityFinding};
 use mpss_domain::{BusinessDay, Command, Refusal};
 use mpss_gateways::identity::IdentityQuery;
@@ -86,6 +86,8 @@ async fn online(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult 
     };
     let mut finding = IdentityFinding::NoAnswer;
     if api.context.replica.read_linearizable(is_needed).await.map_err(RequestError::from)? {
+        let reservation = Command::BeginVerification(BeginVerification { msisdn });
+        Box::pin(api.propose(CallerRequest::without_id(call.caller.clone()), reservation)).await?;
         let query = IdentityQuery {
             msisdn: msisdn.to_string(),
             name: name.reveal().to_owned(),

@@ -139,3 +139,11 @@ async fn lowest_tier_under_concurrent_orders_of_two_numbers_spends_exactly_its_l
     let expected = json!({"period": "total", "limit": "1000.00", "used": "1000.00", "remaining": "0.00", "transfers_allowed": false});
     assert_eq!(status["spending"], expected);
 }
+
+#[tokio::test(start_paused = true)]
+async fn concurrent_wrong_checks_cause_five_queries() {
+    let api = province("persons.starting_tier=anonymous", 3).await;
+    let keys: Vec<String> = (0..100).map(|at| format!("k{at}")).collect();
+    futures::future::join_all(keys.iter().map(|key| verify(&api, 1, key, "李四", ID_NUMBER))).await;
+    assert_eq!(api.node.identity.requests(), 5);
+}
