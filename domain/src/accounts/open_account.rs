@@ -110,7 +110,7 @@ fn open(state: &mut State, opening: &OpenAccount) -> Result<AccountId, Refusal> 
     let id: AccountId = state.ids.issue(state.now, state.province);
     if known.is_none() {
         register(state, opening);
-        state.compliance.persons.by_tier[tier as usize] += 1;
+        state.compliance.persons.unverified += 1;
     }
     // The new account may replace the only one that records the subscriber's choice.
     if !state.allows_password_free(msisdn) {

@@ -68,9 +68,6 @@ pub(crate) fn record_tier(state: &mut State, &RecordTier { msisdn, tier }: &Reco
         person.granted = tier;
         rows::raise_default_limits(state, msisdn);
         rows::store(state, person);
-    } else {
-        state.compliance.persons.by_tier[before as usize] -= 1;
-        state.compliance.persons.by_tier[tier as usize] += 1;
     }
     Ok(Outcome::Done)
 }

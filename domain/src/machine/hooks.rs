@@ -195,6 +195,7 @@ pub(crate) fn fire(state: &mut State, timer: Timer) {
         TimerKind::MemberPorting(msisdn) => coverage_ends::on_porting_timer(state, timer, msisdn),
         TimerKind::MemberScan(first) => coverage_ends::on_scan_timer(state, timer, first),
         TimerKind::Person(code) => crate::compliance::persons::review::on_timer(state, timer, code),
+        TimerKind::TierLowering => crate::compliance::persons::lowering::on_timer(state, timer),
         TimerKind::PersonScan(first) => crate::compliance::persons::review::on_scan_timer(state, timer, first),
         TimerKind::Chargeback(id) => disputes::chargebacks::on_timer(state, timer, id),
         TimerKind::PayerCycle(payer) => crate::corporate::cycles::on_timer(state, timer, payer),

@@ -82,6 +82,8 @@ pub(crate) enum TimerKind {
     Person(crate::base::ids::CustomerCode),
     /// The persons from this customer code on are reviewed under a new policy.
     PersonScan(crate::base::ids::CustomerCode),
+    /// The next page of unverified subscribers is told of a lower tier, or gets it.
+    TierLowering,
     /// The licences of the next page of SPs are checked.
     LicenceScan,
     /// The next page of subscribers is graded for automatic limits.

@@ -97,6 +97,7 @@ impl Runner {
                 "editions" => list(row.editions.iter().map(edition)),
                 "persons" => list(row.figures.persons.iter()),
                 "ratings" => list(row.figures.ratings.iter()),
+                "unverified" => row.figures.unverified.to_string(),
                 "versions" => list(row.figures.policy_versions.iter().map(|(version, _)| version)),
                 "agreement" => row.figures.agreement.0.to_string(),
                 _ => {

@@ -5,7 +5,7 @@
 //! verify alice doc=1 [sources=3] [valid=2027-03-03] [answer=differs|unknown|none]      `doc` is the person's key
 //! verify-in-person alice doc=1 [valid=2027-03-03] staff=mei request=r1
 //! see-person alice doc=1|none tier=basic numbers=2 code_of=bob other_than=carol used=10.00 left=5
-//! see-persons tiers=0,2,1 stored=1                  the customers by tier, and the persons whose key exists
+//! see-persons tiers=0,2,1 stored=1 [unverified=2]   the persons by tier, and those whose key exists
 //! ```
 
 use mpss_domain::Command;
@@ -75,6 +75,7 @@ impl Runner {
     pub(super) fn see_persons(&self, step: &ScriptStep<'_>) -> Result<(), String> {
         let tiers = self.state.persons_by_tier().map(|count| count.to_string()).join(",");
         same("tiers", tiers.as_str(), step.need("tiers")?)?;
+        same("unverified", self.state.unverified_subscribers(), number(step.get("unverified").unwrap_or("0"))?)?;
         let keys = self.state.encrypted_values().filter(|(at, _)| matches!(at, SecretLocation::Person(_)));
         same("stored", keys.count().to_string().as_str(), step.need("stored")?)
     }

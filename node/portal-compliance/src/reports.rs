@@ -31,6 +31,7 @@ const ITEMS: Names = Names(&[
     ("anonymous", "Ⅰ类", "Tier Ⅰ"),
     ("basic", "Ⅱ类", "Tier Ⅱ"),
     ("full", "Ⅲ类", "Tier Ⅲ"),
+    ("unverified", "未实名认证", "Not verified"),
     ("delivered", "交易成功", "Completed"),
     ("rejected", "被拒绝", "Rejected"),
     ("reversed", "冲正", "Reversed"),

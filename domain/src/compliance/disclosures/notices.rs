@@ -11,11 +11,11 @@ use crate::state::effect::Effect;
 use crate::state::timer::{Timer, TimerKind};
 
 /// Number of subscribers that one step examines.
-const PAGE: usize = 250;
+pub(crate) const PAGE: usize = 250;
 /// Interval between two steps, in ms. It leaves room in the outbox for the SMS of payments.
-const PAGE_INTERVAL_MS: u64 = 1_000;
+pub(crate) const PAGE_INTERVAL_MS: u64 = 1_000;
 /// Number of unsent SMS of the previous page from which the next page waits, so that an outage cannot fill the outbox.
-const UNSENT_MAX: usize = PAGE / 5;
+pub(crate) const UNSENT_MAX: usize = PAGE / 5;
 
 /// Starts an announcement. One that is in progress starts again from the first subscriber, and keeps its timer.
 pub(super) fn start(state: &mut State, first_day: BusinessDay) {

@@ -27,19 +27,23 @@ pub(crate) fn check_persons(state: &State) -> Result<(), String> {
         by_tier[person.tier() as usize] += u64::from(!person.numbers.is_empty());
         spenders += usize::from(rows.spending.get(code).is_some());
     }
+    let mut unverified = 0;
     for (msisdn, subscriber) in state.accounts.subscribers.iter() {
         let code = subscriber.customer_code;
         match rows.by_code.get(&code) {
             Some(person) if person.numbers.contains(msisdn) => {}
             Some(_) => return Err(format!("the person {code} lacks a number that has the same code")),
             None => {
-                by_tier[subscriber.tier as usize] += 1;
+                unverified += 1;
                 spenders += usize::from(rows.spending.get(&code).is_some());
             }
         }
     }
+    if unverified != rows.unverified {
+        return Err(format!("{unverified} subscribers are unverified, but {} were counted", rows.unverified));
+    }
     if by_tier != rows.by_tier {
-        return Err(format!("the customers by tier are {by_tier:?}, but were counted as {:?}", rows.by_tier));
+        return Err(format!("the persons by tier are {by_tier:?}, but were counted as {:?}", rows.by_tier));
     }
     if rows.codes.len() != rows.by_code.len() || spenders != rows.spending.len() {
         return Err("a digest or a sum of spending belongs to no customer".into());

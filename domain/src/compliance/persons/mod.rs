@@ -10,6 +10,7 @@
 
 pub(crate) mod check;
 pub(crate) mod hooks;
+pub(crate) mod lowering;
 mod queries;
 pub(crate) mod review;
 pub(crate) mod rows;
@@ -19,7 +20,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::accounts::Tier;
 use crate::base::encrypted::{EncryptedIdentity, EncryptedPersonKey};
-use crate::base::ids::{AccountId, CustomerCode, Msisdn};
+use crate::base::ids::{AccountId, CustomerCode, EffectId, Msisdn};
 use crate::base::money::Money;
 use crate::base::policy_problem::PolicyProblem;
 use crate::base::policy_section::policy_section;
@@ -81,6 +82,11 @@ policy_section! {
 }
 
 impl PersonPolicy {
+    /// Returns the highest tier that an unverified subscriber may keep.
+    pub(crate) const fn unverified_tier_max(&self) -> Tier {
+        if self.earned_tiers_only { self.starting_tier } else { Tier::Full }
+    }
+
     /// Returns the contradictions between the fields.
     #[must_use]
     pub fn problems(&self) -> Vec<PolicyProblem> {
@@ -105,12 +111,31 @@ pub(crate) struct PersonRows {
     pub(crate) codes: Table<PersonKey, CustomerCode, 64>,
     /// The spending of each person and each unverified subscriber.
     pub(crate) spending: Table<CustomerCode, Spending, 64>,
-    /// The number of unverified subscribers and of persons with a number, indexed by [`Tier`].
+    /// The number of persons with a number, indexed by [`Tier`].
     pub(crate) by_tier: [u64; 3],
+    /// The number of unverified subscribers.
+    pub(crate) unverified: u64,
+    /// The lowering of unverified subscribers' tiers, while it is in progress.
+    pub(crate) lowering: Option<Lowering>,
     /// Whether the subscriber has chosen an account's per-payment limit and its daily limit. No row means neither.
     pub(crate) chosen_limits: Table<AccountId, (bool, bool), 64>,
     /// The recent log times at which the spending limits were enabled and disabled, alternately.
     pub(crate) switched_at: Vec<LogTime>,
+}
+
+/// The progress of the two passes over all subscribers that announce and then lower the tiers of the unverified.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+pub(crate) struct Lowering {
+    /// The first day of the lower tier.
+    pub(crate) first_day: BusinessDay,
+    /// Whether the first pass has ended.
+    pub(crate) is_announced: bool,
+    /// The first number of the next page.
+    pub(crate) next: Msisdn,
+    /// The first effect of the previous page, and the one after its last.
+    pub(crate) effects: (EffectId, EffectId),
+    /// The due time of the timer.
+    pub(crate) due: LogTime,
 }
 
 impl PersonRows {

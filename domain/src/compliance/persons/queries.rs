@@ -38,8 +38,13 @@ impl State {
         self.person(key).map(|person| person.numbers.clone()).unwrap_or_default()
     }
 
-    /// Returns the number of customers, indexed by [`Tier`]. A person with at least one number counts once, and so does
-    /// each unverified subscriber, even if all accounts are closed.
+    /// Returns the number of unverified subscribers, including those whose accounts are all closed.
+    #[must_use]
+    pub const fn unverified_subscribers(&self) -> u64 {
+        self.compliance.persons.unverified
+    }
+
+    /// Returns the number of verified persons who have a phone number, indexed by [`Tier`].
     #[must_use]
     pub const fn persons_by_tier(&self) -> [u64; 3] {
         self.compliance.persons.by_tier

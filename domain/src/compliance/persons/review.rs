@@ -2,7 +2,7 @@
 
 use crate::base::ids::CustomerCode;
 use crate::compliance::CompliancePolicy;
-use crate::compliance::persons::rows;
+use crate::compliance::persons::{lowering, rows};
 use crate::state::State;
 use crate::state::timer::{Timer, TimerKind};
 
@@ -26,6 +26,7 @@ pub(crate) fn on_timer(state: &mut State, timer: Timer, code: CustomerCode) {
 
 /// Records a switch of the spending limits, and starts a review of all persons if a period of their timers has changed.
 pub(crate) fn on_policy_changed(state: &mut State, old: &CompliancePolicy) {
+    lowering::on_policy_changed(state, &old.persons);
     let (old, new) = (&old.persons, &state.compliance.policy.persons);
     let is_changed = old.expiry != new.expiry || old.retention_days != new.retention_days;
     if old.spending.enabled != new.spending.enabled {

@@ -93,7 +93,7 @@ fn notice_days(person: &Person, policy: &PersonPolicy) -> Vec<BusinessDay> {
     policy.expiry.notice_days.iter().map(|days| BusinessDay(last.0.saturating_sub(u32::from(*days)))).collect()
 }
 
-fn has_open_account(state: &State, msisdn: Msisdn) -> bool {
+pub(super) fn has_open_account(state: &State, msisdn: Msisdn) -> bool {
     let accounts = state.subscriber(msisdn).into_iter().flat_map(|subscriber| subscriber.accounts).flatten();
     accounts.filter_map(|id| state.account(id)).any(|account| account.status != AccountStatus::Closed)
 }
@@ -107,7 +107,7 @@ fn erase(state: &mut State, person: &Person) {
     for &msisdn in &person.numbers {
         let Some(subscriber) = state.accounts.subscribers.get_mut(&msisdn) else { continue };
         subscriber.tier = tier;
-        state.compliance.persons.by_tier[tier as usize] += 1;
+        state.compliance.persons.unverified += 1;
         let code = issue_code(state);
         set_code(state, msisdn, code);
     }
@@ -133,8 +133,7 @@ pub(super) fn set_code(state: &mut State, msisdn: Msisdn, code: CustomerCode) {
     }
 }
 
-/// Sets and records one subscriber's tier, and retries the prizes and the sweep that awaited a higher one. The
-/// caller updates the counts by tier.
+/// Sets and records one subscriber's tier, and retries prizes that were waiting for a higher maximum balance.
 pub(crate) fn set_tier(state: &mut State, msisdn: Msisdn, tier: Tier) {
     let subscriber = state.accounts.subscribers.get_mut(&msisdn).expect("the caller has found the subscriber");
     let before = std::mem::replace(&mut subscriber.tier, tier);
@@ -187,7 +186,7 @@ pub(crate) fn on_owner_left(state: &mut State, former: &Subscriber) {
         person.numbers.retain(|msisdn| *msisdn != former.msisdn);
         store(state, person);
     } else {
-        state.compliance.persons.by_tier[former.tier as usize] -= 1;
+        state.compliance.persons.unverified -= 1;
         state.compliance.persons.spending.remove(&former.customer_code);
     }
 }

@@ -179,7 +179,7 @@ fn join(state: &mut State, msisdn: Msisdn, identity: &Identity) -> Person {
     }
     if !is_verified {
         let tables = &mut state.compliance.persons;
-        tables.by_tier[tier as usize] -= 1;
+        tables.unverified -= 1;
         if let Some(own) = tables.spending.remove(&old_code) {
             let sum = tables.spending.get(&code).map_or(own, |row| row.plus(own));
             tables.spending.insert(code, sum);

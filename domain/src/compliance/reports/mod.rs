@@ -65,8 +65,10 @@ impl ComplaintCounts {
 /// The figures of a month as of its last cut.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MonthFigures {
-    /// The number of persons in each real-name tier, ascending.
+    /// The number of verified persons in each real-name tier, ascending.
     pub persons: [u64; 3],
+    /// The number of unverified subscribers, whatever their tier.
+    pub unverified: u64,
     /// The complaints.
     pub complaints: ComplaintCounts,
     /// The number of work orders of any kind that customers rated in the month, for each rating from 1 to 5.

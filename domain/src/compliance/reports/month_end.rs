@@ -29,6 +29,7 @@ pub(crate) fn end_month(state: &mut State, month: Month) {
     let policy = &state.compliance.policy.disclosures;
     let figures = MonthFigures {
         persons: state.persons_by_tier(),
+        unverified: state.unverified_subscribers(),
         complaints,
         ratings,
         operator: policy.operator.name.clone(),

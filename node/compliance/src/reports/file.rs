@@ -111,6 +111,7 @@ impl Inputs {
         for (tier, count) in Tier::ALL.into_iter().zip(figures.persons) {
             lines.count("persons", tier.name(), count);
         }
+        lines.count("persons", "unverified", figures.unverified);
         self.add_volumes(&mut lines);
         self.add_large_amounts(&mut lines);
         self.add_cases(&mut lines);

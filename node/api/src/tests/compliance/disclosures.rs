@@ -174,7 +174,8 @@ async fn report_equals_the_statistics_is_signed_and_stays_the_same() {
         assert_eq!(total[item], figures(&rows, ["sales", item, ""])[1], "{item}");
     }
     assert_eq!(figures(&rows, ["sales", "delivered", &first_day]), ["1", "7.00"]);
-    assert_eq!(figures(&rows, ["persons", "basic", ""]), ["2", ""]);
+    assert_eq!(figures(&rows, ["persons", "basic", ""]), ["0", ""]);
+    assert_eq!(figures(&rows, ["persons", "unverified", ""]), ["2", ""]);
     assert_eq!(figures(&rows, ["flows", "cash_in", ""]), ["2", "5999.00"]);
     // 2,999.00 in cash is below the threshold; the two transfers reach theirs for the payer and for the payee.
     assert_eq!(figures(&rows, ["large_amounts", "total", ""]), ["3", "6000.00"]);
