@@ -65,6 +65,7 @@ pub use crate::compliance::disclosures::accept::AcceptServiceAgreement;
 pub use crate::compliance::disclosures::publish::PublishServiceAgreement;
 pub use crate::compliance::merchants::grade::SetSpGrade;
 pub use crate::compliance::merchants::reviews::ReviewSp;
+pub use crate::compliance::persons::access::GrantIdentityAccess;
 pub use crate::compliance::persons::verify::{BeginVerification, VerifyIdentity, VerifyInPerson};
 pub use crate::compliance::reports::issue::{IssueRegulatorReport, RequestRegulatorReport};
 pub use crate::compliance::risk::backtest::{RecordBacktest, StartBacktest};
@@ -421,6 +422,7 @@ commands! {
     plain BeginVerification(BeginVerification) => crate::compliance::persons::verify::begin_verification;
     plain VerifyIdentity(Box<VerifyIdentity>) => crate::compliance::persons::verify::verify_identity;
     staff VerifyInPerson(Box<VerifyInPerson>) => crate::compliance::persons::verify::verify_in_person;
+    staff GrantIdentityAccess(Box<GrantIdentityAccess>) => crate::compliance::persons::access::grant_access;
     plain RaiseRiskCases(Box<RaiseRiskCases>) => crate::compliance::risk::raise::raise_risk_cases;
     staff ChangeRiskCase(Box<ChangeRiskCase>) => crate::compliance::risk::change::change_risk_case;
     staff StartBacktest(Box<StartBacktest>) => crate::compliance::risk::backtest::start_backtest;

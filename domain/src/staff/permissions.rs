@@ -238,6 +238,8 @@ permissions! {
 
     IdentityVerify "identity.verify" [] => [] [Subscriber] [] "在线实名认证" "Verify one's own identity online";
     PersonRead "person.read" [Service1, Service2, Auditor, Compliance] => [] [] [AuditedRead] "按客户识别编码查询客户" "Read a verified person";
+    PersonAccess "person.access" [Compliance] => [Compliance] [] [UsersOnly] "申请查看身份信息" "Request access to a person's name and ID number";
+    PersonUnmask "person.unmask" [Compliance] => [] [] [UsersOnly, AuditedRead] "查看完整身份信息" "Read a person's name and ID number, after that access is approved";
 
     RiskCaseRead "risk_case.read" [Compliance, Auditor] => [] [] [AuditedRead] "查询风险事件" "Read risk cases, the results of the rules, and backtests";
     RiskCaseHandle "risk_case.handle" [Compliance] => [] [] [UsersOnly] "处置风险事件" "Decide a risk case, or freeze or suspend its subject";

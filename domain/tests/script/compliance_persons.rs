@@ -4,13 +4,14 @@
 //! begin-verify alice                                reserves an attempt, as the proposer does before its query
 //! verify alice doc=1 [sources=3] [valid=2027-03-03] [answer=differs|unknown|none]      `doc` is the person's key
 //! verify-in-person alice doc=1 [valid=2027-03-03] staff=mei request=r1
+//! identity-access alice staff=gui request=r1        see-person alice readable_by=gui hidden_from=yan
 //! see-person alice doc=1|none tier=basic numbers=2 code_of=bob other_than=carol used=10.00 left=5
 //! see-persons tiers=0,2,1 stored=1 [unverified=2]   the persons by tier, and those whose key exists
 //! ```
 
 use mpss_domain::Command;
 use mpss_domain::base::encrypted::{EncryptedIdentity, EncryptedPersonKey};
-use mpss_domain::command::{BeginVerification, VerifyIdentity, VerifyInPerson};
+use mpss_domain::command::{BeginVerification, GrantIdentityAccess, VerifyIdentity, VerifyInPerson};
 use mpss_domain::compliance::persons::{Identity, IdentityFinding, IdentitySource, PersonKey};
 use mpss_domain::machine::reencrypt::SecretLocation;
 
@@ -23,6 +24,13 @@ impl Runner {
         let msisdn = self.msisdn(step.name(0)?)?;
         if step.keyword == "begin-verify" {
             return Ok(Command::BeginVerification(BeginVerification { msisdn }));
+        }
+        if step.keyword == "identity-access" {
+            let code = self.state.subscriber(msisdn).ok_or("the number has no subscriber")?.customer_code;
+            return Ok(Command::GrantIdentityAccess(Box::new(GrantIdentityAccess {
+                code,
+                reason: "report".to_owned(),
+            })));
         }
         let identity = Identity {
             key: PersonKey(number(step.need("doc")?)?),
@@ -59,6 +67,12 @@ impl Runner {
                 "used" => {
                     let spending = self.state.spending_limit(row.customer_code, row.tier, today);
                     spending.ok_or("the policy has no spending limits")?.used.to_string()
+                }
+                "readable_by" | "hidden_from" => {
+                    let officer = value.parse().map_err(|_| "not the name of a user")?;
+                    let person = self.state.person_with_code(row.customer_code).ok_or("the number is not verified")?;
+                    same("the identity is readable", person.is_readable_by(officer, self.at), key == "readable_by")?;
+                    continue;
                 }
                 "code_of" | "other_than" => {
                     let is_shared = subscriber(value)?.customer_code == row.customer_code;

@@ -382,7 +382,7 @@ impl Runner {
             "reverse-or-refund" => self.order_command(step)?,
             "refund-incident" => self.incident_command(step)?,
             "line" | "claim" => self.line_command(step)?,
-            "begin-verify" | "verify" | "verify-in-person" => self.person_command(step)?,
+            "identity-access" | "begin-verify" | "verify" | "verify-in-person" => self.person_command(step)?,
             "block" | "unblock" => self.blocklist_command(step)?,
             "pay-next" => self.next_payment_command(step)?,
             "cover" | "uncover" | "leave" | "corporate-product" | "terminate-product" => self.coverage_command(step)?,

@@ -259,6 +259,7 @@ fn facts(request: &PageRequest, case: &RiskCaseResponse) -> Vec<(&'static str, C
         (lang.t("认定时限", "Decide by"), cases::deadline(request, case)),
         (lang.t("对象", "Subject"), cases::subject(request, subject)),
     ];
+    facts.extend(subject.customer_code.as_deref().and_then(|code| crate::identity::link(request, code)));
     // The URL of a subscriber's page has the full number.
     facts.extend(subject.numbers.iter().filter(|number| !number.contains('*')).map(|number| {
         (lang.t("用户页面", "Subscriber's page"), Cell::text(number).link(format!("{SUBSCRIBERS}/{number}")))

@@ -13,6 +13,7 @@ mod blocklist;
 mod case;
 mod cases;
 mod forms;
+mod identity;
 mod labels;
 pub mod merchants;
 mod policy;
@@ -32,6 +33,7 @@ pub fn pages() -> Pages {
         start::pages(),
         cases::pages(),
         case::pages(),
+        identity::pages(),
         rules::pages(),
         backtests::pages(),
         blocklist::pages(),

@@ -73,6 +73,7 @@ fn add_identity(page: &mut PageBuilder<'_>, status: &PersonStatusResponse) {
         None => facts
             .push((lang.t("身份信息", "Name and document"), Cell::badge(lang.t("未认证", "Not verified"), Tone::Warn))),
     }
+    facts.extend(crate::identity::link(request, &status.customer_code).filter(|_| status.person.is_some()));
     if let Some(spending) = &status.spending {
         let name = match spending.period.as_str() {
             "year" => lang.t("本年余额支付：已用 / 限额", "Spent from the balance this year / limit"),

@@ -141,6 +141,7 @@ impl Reference {
             | Command::IssueRegulatorReport(_)
             | Command::RecordTier(_)
             | Command::BeginVerification(_)
+            | Command::GrantIdentityAccess(_)
             | Command::VerifyIdentity(_)
             | Command::VerifyInPerson(_)
             | Command::SetDefaultAccount(_)

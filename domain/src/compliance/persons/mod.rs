@@ -8,6 +8,7 @@
 //!
 //! A subscriber belongs to the person who has the same customer code. A subscriber without one is unverified.
 
+pub(crate) mod access;
 pub(crate) mod check;
 pub(crate) mod hooks;
 pub(crate) mod lowering;
@@ -20,7 +21,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::accounts::Tier;
 use crate::base::encrypted::{EncryptedIdentity, EncryptedPersonKey};
-use crate::base::ids::{AccountId, CustomerCode, EffectId, Msisdn};
+use crate::base::ids::{AccountId, CustomerCode, EffectId, Msisdn, StaffName};
 use crate::base::money::Money;
 use crate::base::policy_problem::PolicyProblem;
 use crate::base::policy_section::policy_section;
@@ -234,9 +235,17 @@ pub struct Person {
     pub(crate) notified_on: BusinessDay,
     /// The due time of the person's timer.
     pub(crate) review_at: Option<LogTime>,
+    /// The officers who were granted access to the name and the ID number, each with its end.
+    pub(crate) readers: Vec<(StaffName, LogTime)>,
 }
 
 impl Person {
+    /// Returns `true` if a checker has allowed `officer` to read the name and the ID number at `now`.
+    #[must_use]
+    pub fn is_readable_by(&self, officer: StaffName, now: LogTime) -> bool {
+        self.readers.iter().any(|(reader, until)| *reader == officer && now < *until)
+    }
+
     /// Returns the tier of all the person's numbers.
     #[must_use]
     pub const fn tier(&self) -> Tier {

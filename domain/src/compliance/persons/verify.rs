@@ -196,6 +196,7 @@ fn join(state: &mut State, msisdn: Msisdn, identity: &Identity) -> Person {
         closed_at: None,
         notified_on: today,
         review_at: None,
+        readers: Vec::new(),
     });
     (person.identity, person.granted, person.notified_on) = (identity.clone(), person.granted.max(tier), today);
     if !person.numbers.contains(&msisdn) {

@@ -45,11 +45,11 @@ impl State {
     }
 
     /// Returns `true` if an approval request is about a risk case that does not exist for `reader`, or about the
-    /// reader's own blocklist entry.
+    /// reader's own blocklist entry or identity.
     #[must_use]
     pub fn is_about_hidden_risk_case(&self, reader: &Principal, row: &ApprovalRequest) -> bool {
         let permission = Permission::from_name(&row.permission);
-        if permission == Some(Permission::BlocklistSet) {
+        if matches!(permission, Some(Permission::BlocklistSet | Permission::PersonAccess)) {
             let case = row.case(self);
             return reader.msisdn.is_some_and(|own| case.customer == Some(own) || case.customers.contains(&own));
         }

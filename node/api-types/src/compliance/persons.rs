@@ -117,6 +117,45 @@ pub struct PersonSpendingInfo {
     pub transfers_allowed: bool,
 }
 
+/// A request for access to a person's name and ID number.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = IdentityAccess)]
+pub struct IdentityAccessRequest {
+    /// The purpose, for the checker and the audit log.
+    #[schema(min_length = 1, max_length = 200, example = "填写可疑交易报告")]
+    pub reason: String,
+}
+
+/// A person's name and ID number, unmasked.
+#[derive(Clone, Serialize, Deserialize, ToSchema)]
+#[schema(as = FullIdentity)]
+pub struct FullIdentityResponse {
+    /// The name on the card.
+    #[schema(example = "张三")]
+    pub full_name: String,
+    /// The ID number.
+    #[schema(example = "11010519491231002X")]
+    pub id_number: String,
+}
+
+impl std::fmt::Debug for FullIdentityResponse {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("FullIdentityResponse").finish_non_exhaustive()
+    }
+}
+
+/// Requests access to a person's name and ID number, as a compliance officer.
+pub fn request_identity_access(customer_code: &str, reason: &str) -> Request {
+    Request::at("POST", &["persons", customer_code, "identity-access"])
+        .json(IdentityAccessRequest { reason: reason.to_owned() })
+}
+
+/// Gets a person's name and ID number, once that access is approved.
+pub fn full_identity(customer_code: &str) -> Request<FullIdentityResponse> {
+    Request::at("GET", &["persons", customer_code, "identity"])
+}
+
 /// Gets the real-name status of a number.
 pub fn identity(msisdn: &str) -> Request<PersonStatusResponse> {
     Request::at("GET", &["subscribers", msisdn, "identity"])

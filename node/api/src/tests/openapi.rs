@@ -438,6 +438,7 @@ async fn sample_requests_pass_validation() {
         };
         let id = match path.split('/').nth(2) {
             Some("channels" | "users" | "tokens") => "sample".to_owned(),
+            Some("persons") => "4400000000016".to_owned(),
             Some("provinces") => "51".to_owned(),
             _ => format!("{letter}20260101120000000-44-00001"),
         };

@@ -2,9 +2,10 @@
 
 use mpss_api_base::access::Route;
 
+mod access;
 mod status;
 mod verify;
 
 pub(crate) fn routes() -> Vec<Route> {
-    status::routes().into_iter().chain(verify::routes()).collect()
+    status::routes().into_iter().chain(verify::routes()).chain(access::routes()).collect()
 }

@@ -311,4 +311,14 @@ async fn agent_sees_the_limit_that_refused_a_purchase_and_verifies_the_customer_
     site.staff_user("chen").await.approve_only_request(&["Tianhe"]).await;
     let page = agent.assert_contains(&path, &["In person", "No expiry", "110***"]).await;
     assert!(!page.contains("张三") && !page.contains("19491231"), "{page}");
+
+    // Only a compliance officer reads them, after a second one's approval.
+    refill_rate_limits().await;
+    let code = site.node.context.replica.read(|state| state.subscriber(local(1)).unwrap().customer_code);
+    let person = format!("/compliance/persons/{code}");
+    agent.get(&person).await.assert_error(404, "not_found");
+    let mut officer = site.staff_user("gui").await;
+    assert!(!officer.submit_offered(&person, &person, &[("reason", "court order")]).await.contains("张三"));
+    site.staff_user("yan").await.approve_only_request(&["court order"]).await;
+    officer.assert_contains(&person, &["张三", "11010519491231002X"]).await;
 }

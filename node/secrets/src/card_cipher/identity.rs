@@ -74,7 +74,7 @@ impl IdNumber {
         Ok(Self(text))
     }
 
-    /// Returns the 18 characters, which may go only to the identity service.
+    /// Returns the 18 characters, which may go only to the identity service, or to an officer with approved access.
     #[must_use]
     pub fn reveal(&self) -> &str {
         &self.0
@@ -113,7 +113,7 @@ impl PersonName {
         ((2..=50).contains(&name.chars().count()) && name.chars().all(is_allowed)).then_some(Self(name))
     }
 
-    /// Returns the name, which may go only to the identity service.
+    /// Returns the name, which may go only to the identity service, or to an officer with approved access.
     #[must_use]
     pub fn reveal(&self) -> &str {
         &self.0
@@ -182,7 +182,11 @@ impl CardCipher {
         Ok(if is_same { IdDocumentCheck::Matches(identity.key) } else { IdDocumentCheck::Differs })
     }
 
-    fn decrypt_identity(&self, identity: &Identity) -> Result<(PersonName, IdNumber), DecryptError> {
+    /// Decrypts a name and an ID number.
+    ///
+    /// # Errors
+    /// [`DecryptError`] if the vault key or the person does not match.
+    pub fn decrypt_identity(&self, identity: &Identity) -> Result<(PersonName, IdNumber), DecryptError> {
         let aad = person_aad(identity.key);
         let data_key = self.decrypt(&aad, identity.data_key.as_bytes())?;
         let plaintext = Self::new(&data_key).decrypt(&aad, identity.data.as_bytes())?;

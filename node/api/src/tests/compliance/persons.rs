@@ -147,3 +147,21 @@ async fn concurrent_wrong_checks_cause_five_queries() {
     futures::future::join_all(keys.iter().map(|key| verify(&api, 1, key, "李四", ID_NUMBER))).await;
     assert_eq!(api.node.identity.requests(), 5);
 }
+
+#[tokio::test(start_paused = true)]
+async fn full_identity_needs_an_approval_and_its_read_is_audited() {
+    let api = province("persons.starting_tier=anonymous", 3).await;
+    verify(&api, 1, "k1", NAME, ID_NUMBER).await.is(200);
+    let code = api.node.context.replica.read(|state| state.subscriber(local(1)).unwrap().customer_code);
+    let identity = |token: &str| TestRequest::get(format!("/v1/persons/{code}/identity")).token(token);
+    let access = format!("/v1/persons/{code}/identity-access");
+    let pending = api.post_as("dev-compliance", &access, "k2", json!({"reason": "court order"})).await.is(202);
+    api.execute(identity("dev-compliance")).await.problem(403, "not_permitted");
+
+    let decision = format!("{}/decision", pending.header("location").unwrap());
+    api.post_as("dev-compliance-2", &decision, "k3", json!({"approved": true})).await.is(200);
+    assert_eq!(read(&api, identity("dev-compliance")).await, json!({"full_name": NAME, "id_number": ID_NUMBER}));
+    let audit = read(&api, TestRequest::get("/v1/audit").token("dev-auditor")).await.to_string();
+    assert!(audit.contains("person.unmask") && audit.contains("court order") && !audit.contains(ID_NUMBER), "{audit}");
+    api.execute(identity("dev-compliance-2")).await.problem(403, "not_permitted");
+}
