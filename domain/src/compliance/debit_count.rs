@@ -31,7 +31,10 @@ pub(crate) fn uncount(state: &mut State, account: AccountId, amount: Money, at: 
     let row = state.account(account).expect("an account is never removed");
     let (msisdn, kind) = (row.msisdn, row.kind);
     step_up::hooks::uncount_debit(state, msisdn, amount, at);
-    persons::hooks::uncount_debit(state, msisdn, kind, amount, at);
+    if kind == AccountKind::StoredValue {
+        let route = if state.is_kept_by_upp(account) { Route::FromUpp } else { Route::Direct };
+        persons::hooks::uncount_debit(state, msisdn, route, amount, at);
+    }
     guards::uncount_debit(state, msisdn, amount, at);
 }
 

@@ -119,7 +119,7 @@ movements! {
     Compensation "Reversal of a failed movement, or a return that another province or the UPP has accepted" [];
     GrantedRefund "Refund that a checker, a dispute or the cancellation of a draw grants" [];
     Consolidation "Move of a former owner's balance from a UPP wallet to the wallet that the owner can claim" [];
-    Correction "Correction after a reconciliation or a restore" [];
+    Correction "Correction after a reconciliation, a restore or a lowered phone bill" [];
     Bookkeeping "Fee, share, bonus, reserve, netting, receipt or journal entry" [];
     Inquiry "Call that moves no money: a mandate, or the check of a recharge card" [];
 }

@@ -6,6 +6,8 @@
 use crate::base::ids::RailName;
 use crate::base::money::Money;
 use crate::base::month::Month;
+use crate::controls::step::{MovementRequest, Party};
+use crate::controls::{MovementKind, Permit};
 use crate::corporate::bills::{
     BillChange, BillDecision, BillFile, BillKey, BillLimit, BillStatus, PhoneBill, difference, is_period_open,
 };
@@ -30,7 +32,7 @@ pub(super) fn decide(state: &mut State, file: u32, bill: &PhoneBill) {
         return postpone(state, decision, file, bill);
     }
     decision.bill = bill.clone();
-    let covered = split_version(state, &mut decision);
+    let (covered, permit) = split_version(state, &mut decision);
     let amount: Money = covered.into_iter().sum();
     if amount == decision.funding.total() && earlier.as_ref() == Some(&decision) {
         return change_file(state, file, |file| file.already_decided += 1);
@@ -45,7 +47,7 @@ pub(super) fn decide(state: &mut State, file: u32, bill: &PhoneBill) {
     decision.file = file;
     decision.status = status;
     if status == BillStatus::Crediting {
-        start_change(state, decision, covered, Some(file));
+        start_change(state, permit, decision, covered, Some(file));
     } else {
         store(state, decision);
     }
@@ -59,7 +61,7 @@ pub(super) fn apply_refunds(state: &mut State, key: BillKey) {
     }
     let covered = covered_by_rule(state, &decision);
     if covered.into_iter().sum::<Money>() < decision.funding.total() {
-        start_change(state, decision, covered, None);
+        start_change(state, Permit::CORRECTION, decision, covered, None);
     }
 }
 
@@ -120,8 +122,9 @@ fn postpone(state: &mut State, mut decision: BillDecision, file: u32, bill: &Pho
     store(state, decision);
 }
 
-/// Returns the company's part of the decision's version, and records the coverage and the limit that apply.
-fn split_version(state: &mut State, decision: &mut BillDecision) -> ItemAmounts {
+/// Returns the company's part of the decision's version with the permit for the change, and records the coverage and
+/// the limit that apply.
+fn split_version(state: &mut State, decision: &mut BillDecision) -> (ItemAmounts, Permit) {
     let PhoneBill { number, period, .. } = decision.bill;
     // A bill stays with the payer account of its first call, to which reconciliation attributes all of its calls.
     let coverage =
@@ -135,11 +138,23 @@ fn split_version(state: &mut State, decision: &mut BillDecision) -> ItemAmounts 
     let wanted: Money = by_rule.into_iter().sum();
     // After the member has left, the company's part can only fall.
     let payer = decision.payer.filter(|_| is_covered);
-    let headroom = payer.map_or(Money::ZERO, |payer| funds::headroom(state, payer, period));
+    let permit = payer.and_then(|payer| {
+        let company = state.payer(payer)?.customer;
+        MovementRequest {
+            kind: MovementKind::BillCoverage,
+            payer: Party::Company(company),
+            payee: Party::Other,
+            amount: wanted,
+        }
+        .check(state)
+        .ok()
+    });
+    let headroom = permit.and(payer).map_or(Money::ZERO, |payer| funds::headroom(state, payer, period));
     let granted = split::granted(number, wanted, decision.funding.total() + headroom);
     let limit = payer.map(|payer| if state.is_covering(payer) { BillLimit::Funds } else { BillLimit::Paused });
     decision.limit = limit.filter(|_| granted < wanted);
-    split::limited_to(by_rule, granted)
+    // Without a permit there is no headroom, so the part can only fall.
+    (split::limited_to(by_rule, granted), permit.unwrap_or(Permit::CORRECTION))
 }
 
 /// Returns what the rule covers of the bill without its refunded charges.
@@ -152,7 +167,13 @@ fn covered_by_rule(state: &State, decision: &BillDecision) -> ItemAmounts {
 }
 
 /// Starts the call that makes `covered` the company's part.
-fn start_change(state: &mut State, mut decision: BillDecision, covered: ItemAmounts, file: Option<u32>) {
+fn start_change(
+    state: &mut State,
+    permit: Permit,
+    mut decision: BillDecision,
+    covered: ItemAmounts,
+    file: Option<u32>,
+) {
     let key = (decision.bill.period, decision.bill.number);
     let payer = decision.payer.expect("a company's part has a payer account");
     let items = difference(&covered, &decision.covered);
@@ -169,7 +190,7 @@ fn start_change(state: &mut State, mut decision: BillDecision, covered: ItemAmou
     decision.change = Some(Box::new(BillChange { file, items, funding }));
     store(state, decision);
     state.corporate.bills.open_credits.push((key, payer));
-    calls::add_call(state, RailName::Communication, step, Subject::BillCredit(key), amount.abs(), None);
+    calls::add_call(state, permit, RailName::Communication, step, Subject::BillCredit(key), amount.abs(), None);
 }
 
 fn store(state: &mut State, decision: BillDecision) {

@@ -11,6 +11,7 @@ use crate::accounts::movement;
 use crate::base::ids::{AnyId, CallId, DifferenceId, PayerId, SettlementId};
 use crate::base::money::Money;
 use crate::base::month::Month;
+use crate::controls::Permit;
 use crate::corporate::bills::BillKey;
 use crate::corporate::coverages::{FeeItem, ItemAmounts};
 use crate::corporate::payers::Funding;

@@ -14,6 +14,7 @@ use crate::accounting::balancing::chargebacks;
 use crate::accounting::events as accounting;
 use crate::base::ids::{CallId, RailName};
 use crate::base::refusal::Refusal;
+use crate::controls::Permit;
 use crate::rails;
 use crate::rails::QueryMode;
 use crate::rails::call::{Call, CallReport, CallResult, CallStep, Phase, Subject};
@@ -75,7 +76,15 @@ fn withhold(state: &mut State, id: CallId) {
     let call = state.call(id).expect("the caller has found it").clone();
     let remainder = chargebacks::remainder(state, &call);
     if remainder.is_positive() {
-        rails::calls::add_call(state, call.rail, CallStep::Refund, call.subject, remainder, call.original);
+        rails::calls::add_call(
+            state,
+            Permit::COMPENSATION,
+            call.rail,
+            CallStep::Refund,
+            call.subject,
+            remainder,
+            call.original,
+        );
     }
     rails::calls::change_call(state, id, |state, call| {
         call.amount -= remainder;

@@ -120,7 +120,7 @@ fn obstacle(control: Control, side: Side, party: &str) -> Option<&'static str> {
         (Control::Funds, "shop") => "fund-pool shop amount=0.01 out=yes",
         (Control::Funds, _) => "pay all payer=ann serving=11 amount=800.00",
         (Control::Recovery, _) => {
-            "policy-set service.reset_payment_max=99.99; set-id ann; request-code ann code=222222; \
+            "policy-set service.reset_payment_max=99.99; request-code ann code=222222; \
              use-code ann code=222222 id=right"
         }
         (Control::StepUp, _) => "policy-set step_up.enabled=true step_up.sms_above=1.00 step_up.counter_above=99.99",

@@ -381,11 +381,13 @@ impl Runner {
             "migrate" | "migrate-batch" => self.migration_command(step)?,
             "reverse-or-refund" => self.order_command(step)?,
             "refund-incident" => self.incident_command(step)?,
-            "line" | "claim" => self.line_command(step)?,
+            "line" | "claim" | "withdraw-balance" => self.line_command(step)?,
             "identity-access" | "begin-verify" | "verify" | "verify-in-person" => self.person_command(step)?,
             "block" | "unblock" => self.blocklist_command(step)?,
             "pay-next" => self.next_payment_command(step)?,
-            "cover" | "uncover" | "leave" | "corporate-product" | "terminate-product" => self.coverage_command(step)?,
+            "cover" | "uncover" | "consent" | "leave" | "corporate-product" | "terminate-product" => {
+                self.coverage_command(step)?
+            }
             "report-loss" | "lift-loss" | "identify" | "reset" | "unlock" | "request-code" | "use-code" => {
                 self.recovery_command(step)?
             }

@@ -133,7 +133,7 @@ pub(super) fn set_code(state: &mut State, msisdn: Msisdn, code: CustomerCode) {
     }
 }
 
-/// Sets and records one subscriber's tier, and retries prizes that were waiting for a higher maximum balance.
+/// Sets and records one subscriber's tier, and retries the prizes and the sweep that awaited a higher one.
 pub(crate) fn set_tier(state: &mut State, msisdn: Msisdn, tier: Tier) {
     let subscriber = state.accounts.subscribers.get_mut(&msisdn).expect("the caller has found the subscriber");
     let before = std::mem::replace(&mut subscriber.tier, tier);

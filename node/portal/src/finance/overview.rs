@@ -69,9 +69,9 @@ fn page_of(console: &Console<'_>, code: AlarmCode) -> Option<&'static str> {
         CdrReceiptMissing | CdrFileDiffers if console.request.can(Permission::CdrRead) => CDR_FILES,
         SuspenseOld => SUSPENSE,
         ReturnWithoutReceipt => CASH,
-        CollectionOverdue | CollectionHeld => ALARMS,
-        SpOwes | SettlementLate | PayoutsHeld => SETTLEMENTS,
-        CloseFailed | ClearingDiffers | ProvinceExposed => DAYS,
+        CollectionOverdue | CollectionHeld | RefundHeld => ALARMS,
+        SpOwes | ExposureHigh | SettlementLate | PayoutsHeld => SETTLEMENTS,
+        CloseFailed | ClearingDiffers => DAYS,
         CustodyShort | CustodyDebitUnexplained | CustodyStatementGap => CUSTODY,
         CdrReceiptMissing | CdrFileDiffers | FileMissing | RunBlocked | InboxFileLeft | ClearingWithoutEvent
         | ResultDiffers | LogTimeJumped | DiskFailed | JournalLoss => ALARMS,
