@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 
 use crate::accounting::balancing::chargebacks;
 use crate::accounting::settlement::withhold::withhold;
-use crate::base::ids::{ApprovalId, RefundId, SpId};
+use crate::base::ids::{ApprovalId, IssuedId, RefundId, SpId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::controls::{Permit, step};

@@ -8,6 +8,7 @@ use crate::accounting::counterparty::Counterparty;
 use crate::accounting::reconciliation::{ImportedFile, Run, bank_statements};
 use crate::accounting::terms::Agreement;
 use crate::base::ids::RunId;
+use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::BusinessDay;
 use crate::staff::Permission;

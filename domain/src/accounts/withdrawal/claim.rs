@@ -4,25 +4,17 @@
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use crate::accounting::events as accounting;
 use crate::accounts::Account;
-use crate::accounts::movement::{Movement, OpenOrders, Step};
+use crate::accounts::AccountKind;
 use crate::accounts::withdrawal::WithdrawalProof;
 use crate::accounts::withdrawal::payout::{self, Destination};
-use crate::accounts::{AccountKind, movement};
 use crate::base::ids::AccountId;
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
-use crate::controls::MovementKind;
-use crate::controls::step::{MovementRequest, Party};
-use crate::ledger::LedgerAccount;
 use crate::number_plan::home_check;
-use crate::sms::notify;
-use crate::sms::templates::SmsContent;
 use crate::staff::case::{Case, StaffCommand};
 use crate::staff::{Actor, CallerType, Name, Permission};
 use crate::state::State;
-use crate::state::journal::PostingReason;
 use crate::state::outcome::Outcome;
 
 /// The destination of a claimed balance.

@@ -8,6 +8,7 @@ use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
 use crate::compliance::debit_facts::Purpose;
+use crate::controls::step::Party;
 use crate::number_plan::home_check;
 use crate::state::State;
 use crate::support::rejections::{RETENTION_MS, Rejection};
@@ -62,7 +63,7 @@ impl State {
         if let Err(refusal) = home_check::check_home_is_here(&copy, msisdn) {
             return Some(refusal);
         }
-        let (account, context) = (AccountSelector::Kind(kind), DebitContext::new(Purpose::Purchase, None));
+        let (account, context) = (AccountSelector::Kind(kind), DebitContext::new(Purpose::Purchase, Party::Other));
         let checked =
             payer::check_payer(&mut copy, msisdn, account, Authorization::Password(password), amount, context);
         checked.err().filter(|refusal| *refusal != Refusal::SmsCodeNeeded)
