@@ -25,6 +25,11 @@ const NOTICES: &[(&str, &str, &str)] = &[
     ("product_withdrawn", "商品已下架。", "The product was withdrawn."),
     ("terminal_registered", "登记成功。", "The registration is complete."),
     ("block_terminal", "已停用，不能再用于收款。", "It was blocked and takes no more payments."),
+    (
+        "refund_held",
+        "可用资金不足，退款已暂缓，待资金补足或平台审核后退回。请勿重复退款。",
+        "The refund is held until your funds cover it or the operator approves it. Do not refund again.",
+    ),
     ("sale_refunded", "退款已提交。", "The refund was submitted."),
     ("record_sp_review", "复审结果已登记。", "The review was recorded."),
     ("awaits_approval", "已提交，复核通过后生效。", "Submitted. It takes effect when a second user approves it."),

@@ -162,7 +162,7 @@ fn render_form(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResul
     let mut page = PageBuilder::new(request, lang.t("加入黑名单", "Add a blocklist entry"), NEW);
     page.hint(lang.t(
         "复核通过后生效，不通知当事人。退款和冲正不受影响。“仅预警”不拦截交易，只生成风险事件。",
-        "The entry needs a checker, and the party is not told. Refunds and reversals still arrive. “Alert only” stops nothing, and opens a risk case.",
+        "The entry needs a checker, and the party is not told. Refunds and reversals still reach a listed buyer. “Alert only” stops nothing, and opens a risk case.",
     ));
     let form = fields.into_iter().map(Field::required).fold(Form::post(NEW).vertical(), Form::field);
     page.form(form.button(lang.t("提交复核", "Request approval")));

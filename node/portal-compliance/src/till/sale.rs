@@ -149,7 +149,10 @@ pub(super) async fn refund(request: PageRequest) -> PageResult {
     let call = endpoints::refund_order(&order, request.form.get(AMOUNT), request.form.get("reason"));
     let call = call.with_key(request.or_error_page(key(&request))?);
     match request.api().call(call).await {
-        Ok(_) => Ok(request.redirect(&notice::link(&url_after(&request, request.query.get(SALE)), "sale_refunded"))),
+        Ok(refund) => {
+            let result = if refund["status"] == "held" { "refund_held" } else { "sale_refunded" };
+            Ok(request.redirect(&notice::link(&url_after(&request, request.query.get(SALE)), result)))
+        }
         // A failure to read the page must not hide that the refund may have been made.
         Err(problem) => {
             Box::pin(render(&request, &till, Some(&problem))).await.map_err(|_| request.error_page(&problem).into())

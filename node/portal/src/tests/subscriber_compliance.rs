@@ -1,9 +1,11 @@
 //! The subscriber's pages for real names, tills, step-up authentication, automatic limits and disclosures.
 
+use mpss_core::home::ConfirmBinding;
 use mpss_core::serving::{Location, OrderByCode};
 use mpss_domain::compliance::disclosures::AgreementText;
 use mpss_domain::compliance::tills::{TerminalKind, TerminalTerms};
 use mpss_domain::policy::ApplyPolicy;
+use mpss_domain::rails::funding::Card;
 use mpss_domain::{Effect, EffectId, SmsContent};
 use mpss_secrets::code_digits::CodeDigits;
 use mpss_simulators::identity::Citizen;
@@ -33,7 +35,10 @@ fn step_up_code(site: &Site, offset: u32) -> String {
     let code = site.node.context.replica.read(|state| {
         let codes = state.effects_from(EffectId(0)).filter_map(|row| match &row.effect {
             Effect::Sms {
-                content: SmsContent::ConfirmStepUp { code, .. } | SmsContent::ConfirmTransfer { code, .. },
+                content:
+                    SmsContent::ConfirmStepUp { code, .. }
+                    | SmsContent::ConfirmTransfer { code, .. }
+                    | SmsContent::ConfirmWithdrawal { code, .. },
                 ..
             } => Some(*code),
             _ => None,
@@ -267,4 +272,37 @@ async fn new_agreement_is_offered_at_each_sign_in_until_it_is_accepted() {
     assert_eq!(browser.submit(&url, "/agreement", &form).await.location, "/orders");
     browser.assert_contains("/agreement", &["at opening", "href=\"/about/agreements/2\""]).await;
     assert_eq!(site.browser().sign_in(local(1), TEST_PASSWORD).await.location, "/");
+}
+
+#[tokio::test(start_paused = true)]
+async fn withdrawal_needs_an_identity_a_card_and_the_sms_code() {
+    let site = Box::pin(Site::open()).await;
+    let citizen = Citizen { name: NAME.to_owned(), sources: 3, msisdns: vec![local(1).to_string()], valid_until: None };
+    site.node.identity.set_citizen(ID_NUMBER, citizen);
+    let action = format!("/accounts/{}/withdraw", site.node.open(local(1), Money::yuan(500)).await);
+    let mut browser = site.browser();
+    browser.sign_in(local(1), TEST_PASSWORD).await;
+    let form = [("amount", "300"), PASSWORD];
+    browser.submit("/accounts", &action, &form).await.assert_error(422, "identity_required");
+    browser.submit("/identity", "/identity", &[("full_name", NAME), ("id_number", ID_NUMBER)]).await;
+    browser.submit("/accounts", &action, &form).await.assert_error(422, "no_bank_account");
+
+    let [bank, token, last_four] = ["01020000", "6212345600001234", "1234"].map(str::to_owned);
+    let card = Card { bank, token, last_four, pre_freeze: false, bank_name: None };
+    site.node.propose(Command::BindCard(command::BindCard { msisdn: local(1), card, code: 1 })).await;
+    let password = mpss_test_province::password(TEST_PASSWORD);
+    let binding = ConfirmBinding { msisdn: local(1), code: 1, password, per_payment_limit: None, daily_limit: None };
+    site.node.home.confirm_binding(site.node.request(), binding).await.unwrap();
+    let asked = browser.submit("/accounts", &action, &form).await;
+    assert_eq!(asked.status, StatusCode::OK);
+    assert!(asked.text.contains("name=\"sms_code\"") && asked.text.contains("value=\"300\""), "{}", asked.text);
+
+    let [right, wrong] = [0, 1].map(|offset| step_up_code(&site, offset));
+    browser
+        .submit("/accounts", &action, &[form[0], PASSWORD, ("sms_code", &wrong)])
+        .await
+        .assert_error(422, "wrong_code");
+    browser.submit("/accounts", &action, &[form[0], PASSWORD, ("sms_code", &right)]).await;
+    browser.assert_contains("/accounts", &["Latest withdrawal", "Being paid"]).await;
+    assert_eq!(balance(&site), Money::yuan(200));
 }
