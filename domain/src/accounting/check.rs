@@ -81,6 +81,8 @@ pub(crate) fn parties(books: &Books, lines: &ClearingRows) -> Vec<Comparison> {
             credits.add(LedgerAccount::ProvinceClearing(peer), party.carried + party.returned - party.expected);
         } else if party.counterparty.is_sender() {
             credits.add(LedgerAccount::ReceiptsReturning, party.carried + party.returned);
+        } else if let Counterparty::Owner(_) = party.counterparty {
+            credits.add(LedgerAccount::ClaimsPayable, party.carried + party.returned);
         }
     }
     use LedgerAccount::*;

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
 use crate::base::bank_name::BankName;
-use crate::base::ids::{DifferenceId, IssuedId, PayerId, ProvinceId, RailName, SpId};
+use crate::base::ids::{AccountId, DifferenceId, IssuedId, PayerId, ProvinceId, RailName, SpId};
 use crate::base::time::IdError;
 use crate::ledger::LedgerAccount;
 
@@ -65,6 +65,8 @@ pub enum Counterparty {
     Sender(DifferenceId),
     /// The payer account of a corporate customer, `corporate:ID`.
     Corporate(PayerId),
+    /// The owner of this wallet, `owner:ID`, as the payee of a claim to its balance.
+    Owner(AccountId),
 }
 
 /// The table key of a counterparty, which is also the id of the journal stream of its clearing entries.
@@ -111,7 +113,7 @@ impl Counterparty {
             Self::Sp(sp) => sp.bits() & !(0x7f << 16) | (SPS << 16),
             Self::Corporate(payer) => payer.bits() & !(0x7f << 16) | (PAYERS << 16),
             Self::Province(province) => stream(NAMED, 256 + u64::from(province.code())),
-            Self::Agent(_) | Self::NamedBank(_) | Self::NamedCustody(_) | Self::Sender(_) => {
+            Self::Agent(_) | Self::NamedBank(_) | Self::NamedCustody(_) | Self::Sender(_) | Self::Owner(_) => {
                 let digest = Sha256::digest(self.to_string());
                 stream(HASHED, u64::from_be_bytes(std::array::from_fn(|index| digest[index])) >> 7)
             }
@@ -150,7 +152,13 @@ impl Counterparty {
             Self::NamedBank(bank) => LedgerAccount::BankClearing(*bank),
             Self::NamedCustody(bank) => LedgerAccount::CustodyAccount(*bank),
             Self::Corporate(payer) => LedgerAccount::CorporateReceivable(*payer),
-            Self::Province(_) | Self::Billing | Self::EverySp | Self::EveryAgent | Self::OwnFunds | Self::Sender(_) => {
+            Self::Province(_)
+            | Self::Billing
+            | Self::EverySp
+            | Self::EveryAgent
+            | Self::OwnFunds
+            | Self::Sender(_)
+            | Self::Owner(_) => {
                 return None;
             }
         })
@@ -163,6 +171,7 @@ impl Counterparty {
             Self::Province(province) => Some(LedgerAccount::ProvinceClearing(*province)),
             Self::OwnFunds => Some(LedgerAccount::OwnFunds),
             Self::Sender(_) => Some(LedgerAccount::ReceiptsReturning),
+            Self::Owner(_) => Some(LedgerAccount::ClaimsPayable),
             _ if self.is_settled() => self.account(),
             _ => None,
         }
@@ -204,6 +213,12 @@ impl Counterparty {
         matches!(self, Self::Sender(_))
     }
 
+    /// Returns `true` for a payee without trade, which has no later settlement that could take a debt.
+    #[must_use]
+    pub const fn is_one_off(&self) -> bool {
+        matches!(self, Self::Sender(_) | Self::Owner(_))
+    }
+
     /// Returns `true` for a payer account, which has no agreement and sends no files.
     #[must_use]
     pub const fn is_corporate(&self) -> bool {
@@ -226,6 +241,7 @@ impl fmt::Display for Counterparty {
             Self::NamedBank(bank) => write!(f, "bank:{bank}"),
             Self::NamedCustody(bank) => write!(f, "custody:{bank}"),
             Self::Sender(entry) => write!(f, "sender:{entry}"),
+            Self::Owner(wallet) => write!(f, "owner:{wallet}"),
             Self::Corporate(payer) => write!(f, "corporate:{payer}"),
             named => f.write_str(NAMES.iter().find(|(_, known)| known == named).map_or("", |(label, _)| label)),
         }
@@ -246,6 +262,7 @@ impl FromStr for Counterparty {
             None if matches!(text, "wechat" | "alipay") => text.parse().map(Self::NamedBank),
             Some(("custody", name)) => name.parse().map(Self::NamedCustody),
             Some(("sender", id)) => id.parse().map(Self::Sender),
+            Some(("owner", id)) => id.parse().map(Self::Owner),
             Some(("corporate", id)) => id.parse().map(Self::Corporate),
             Some(("agent", name))
                 if (1..=AGENT_BYTES_MAX).contains(&name.len()) && !name.contains(char::is_control) =>
@@ -253,7 +270,7 @@ impl FromStr for Counterparty {
                 Ok(Self::agent(name))
             }
             _ => Err(IdError(
-                "a counterparty is sp:ID, province:CODE, agent:NAME, bank, bank:NAME, wechat, alipay, ismp, recharge, upp, upp_accounts, billing, own_funds, sender:ID, corporate:ID, custody or custody:NAME",
+                "a counterparty is sp:ID, province:CODE, agent:NAME, bank, bank:NAME, wechat, alipay, ismp, recharge, upp, upp_accounts, billing, own_funds, sender:ID, owner:ID, corporate:ID, custody or custody:NAME",
             )),
         }
     }

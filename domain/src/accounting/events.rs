@@ -384,6 +384,11 @@ pub(crate) fn withdrawal_started(state: &mut State, id: WithdrawalId, msisdn: Ms
     });
 }
 
+/// Records the debit of a wallet whose balance a payout file sends to its owner.
+pub(crate) fn claim_settled(state: &mut State, msisdn: Msisdn, amount: Money) {
+    cdrs::charge(state, |state| cdrs::plain(state, CdrKind::PayOut, msisdn, amount));
+}
+
 /// Records that a withdrawal was not credited, and is in the wallet again.
 pub(crate) fn withdrawal_returned(state: &mut State, id: WithdrawalId, wallet: AccountId, amount: Money) {
     cdrs::charge(state, |state| {

@@ -173,7 +173,7 @@ fn prune(state: &mut State) -> bool {
         rows.cash.by_settlement.remove(&(row.settlement, row.reference));
         row.paid_on.map(|day| rows.cash.debited.remove(&(row.amount, day, row.reference)));
     }
-    prune_senders(state, &settlements);
+    prune_one_off_payees(state, &settlements);
     let cash_rows = prune_cash(state, final_day);
     for call in differences.iter().flat_map(|row| &row.calls).chain(settlements.iter().flat_map(|row| &row.calls)) {
         state.rails.calls.remove(call);
@@ -182,18 +182,18 @@ fn prune(state: &mut State) -> bool {
         .contains(&ROWS_MAX)
 }
 
-/// Returns `true` for a counterparty's last settlement or, for a sender, while it has a balance.
+/// Returns `true` for a counterparty's last settlement or, for a one-off payee, while it has a balance.
 fn is_needed(state: &State, row: &Settlement) -> bool {
     state.party(&row.counterparty).is_some_and(|party| {
-        if row.counterparty.is_sender() { party.carried != Money::ZERO } else { party.last_settlement == Some(row.id) }
+        if row.counterparty.is_one_off() { party.carried != Money::ZERO } else { party.last_settlement == Some(row.id) }
     })
 }
 
-/// Removes each sender that has no settlement left, with its bank accounts.
-fn prune_senders(state: &mut State, pruned: &[Settlement]) {
-    for sender in pruned.iter().map(|row| &row.counterparty).filter(|party| party.is_sender()) {
-        if state.settlements_of(sender).next().is_none() {
-            let (rows, key) = (&mut state.accounting, sender.key());
+/// Removes each one-off payee that has no settlement left, with its bank accounts.
+fn prune_one_off_payees(state: &mut State, pruned: &[Settlement]) {
+    for payee in pruned.iter().map(|row| &row.counterparty).filter(|party| party.is_one_off()) {
+        if state.settlements_of(payee).next().is_none() {
+            let (rows, key) = (&mut state.accounting, payee.key());
             rows.clearing.parties.remove(&key);
             rows.clearing.settled.remove(&key);
             rows.settlements.accounts.remove(&key);

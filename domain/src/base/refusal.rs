@@ -528,8 +528,8 @@ refusals! {
     LineEventOutdated = 11370 "line_event_outdated" never "该号码已有相同或更新的变更记录"
         "This event or a later one of the line is already recorded. A new event needs a higher sequence number.";
     /// A claim names another customer's card, or a wallet or an agent although the owner still has the number.
-    AccountNotClaimable = 11371 "account_not_claimable" never "余额只能付至本人的银行卡；已销号或转网的，也可转入其他钱包或领取现金"
-        "A claim is paid to the owner's own bank account. A wallet or cash is possible only after the owner has left the number.";
+    AccountNotClaimable = 11371 "account_not_claimable" never "余额只能付至本人的银行卡；已销号或转网的，也可转入本人其他银行账户、其他钱包或领取现金"
+        "A claim is paid to the owner's bound card. Another bank account, a wallet or cash is possible only after the owner has left the number.";
     /// No active channel with this name handles cash.
     AgentUnknown = 11372 "agent_unknown" never "代理点不存在"
         "There is no such cash agent. Name an active channel that has a daily cash limit.";
@@ -880,8 +880,8 @@ refusals! {
     TransactionNotAllowed = 14202 "transaction_not_allowed" never "该交易暂时无法办理，请联系客服"
         "The transaction cannot be made at present. Contact customer service.";
     /// The blocklist or a suspension for risk stops the payouts to an SP.
-    PayoutBlocked = 14203 "payout_blocked" retry "所选结算单中有商户被限制收款，请取消勾选或联系合规人员"
-        "An SP of these settlements must not be paid at present. Leave its settlements out, or ask a compliance officer.";
+    PayoutBlocked = 14203 "payout_blocked" retry "所选结算单中有收款方被限制收款，请取消勾选或联系合规人员"
+        "A payee of these settlements must not be paid at present. Leave its settlements out, or ask a compliance officer.";
     /// The party of a blocklist entry is not one of this province.
     BlocklistTargetUnknown = 14204 "blocklist_target_unknown" never "本省没有该号码、实名客户、银行卡或商户"
         "This province has no such number, verified person, bound card or SP. Add the entry in the party's own province.";

@@ -108,7 +108,7 @@ movements! {
     PrizeIn "Acceptance of a prize, in the home province" [Payer: Connection, Exposure];
     Prize "Payment of a prize to the winner" [Payee: Blocklist, Status, BalanceLimit];
     PoolWithdrawal "Withdrawal from a prize pool" [Payer: Funds, RestoreHold; Payee: Blocklist, RiskHold];
-    Payout "Payout of a settlement" [Payee: RestoreHold, Blocklist, RiskHold];
+    Payout "Payout of a settlement" [Payee: RestoreHold, Blocklist, RiskHold; Payer: AccountFreeze, Blocklist];
     BillCoverage "A company's payment of a phone bill" [Payer: Status];
     Prepayment "A company's prepayment" [Payer: Status, Mandate];
     Collection "Collection of a company's debt" [Payer: Mandate];

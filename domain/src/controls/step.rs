@@ -116,7 +116,9 @@ impl MovementRequest<'_> {
             // The payer must not learn that the payee is listed.
             (MovementKind::TransferIn, Control::Status | Control::Blocklist) => Refusal::PayeeNotActive,
             (MovementKind::TransferIn, Control::BalanceLimit) => Refusal::PayeeLimitExceeded,
-            (MovementKind::Payout | MovementKind::PoolWithdrawal, Control::Blocklist) => Refusal::PayoutBlocked,
+            (MovementKind::Payout | MovementKind::PoolWithdrawal, Control::Blocklist | Control::AccountFreeze) => {
+                Refusal::PayoutBlocked
+            }
             // The merchant must not learn that it is listed.
             (MovementKind::MerchantReturn, _) => Refusal::SpFundsInsufficient,
             _ => refusal,

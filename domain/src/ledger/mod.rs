@@ -81,6 +81,8 @@ pub enum LedgerAccount {
     CorporateBonus(PayerId),
     /// 预存优惠支出: bonuses granted, less those that have lapsed.
     BonusExpense,
+    /// 待付认领款: claimed balances that are owed to their owners.
+    ClaimsPayable,
 }
 
 impl LedgerAccount {
@@ -133,6 +135,7 @@ impl std::fmt::Display for LedgerAccount {
             Self::CorporatePrepaid(payer) => write!(f, "corporate_prepaid:{payer}"),
             Self::CorporateBonus(payer) => write!(f, "corporate_bonus:{payer}"),
             Self::BonusExpense => f.write_str("bonus_expense"),
+            Self::ClaimsPayable => f.write_str("claims_payable"),
         }
     }
 }

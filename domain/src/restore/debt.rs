@@ -12,8 +12,8 @@ use crate::state::journal::PostingReason;
 /// Reduces a returned payout that was instructed before a restore. The lost group may have seen the return and paid
 /// again under a new reference, which the release could not deduct from an instructed settlement.
 pub(crate) fn deduct_from_returned(state: &mut State, row: Settlement, instructed_on: BusinessDay) {
-    // A sender has no later settlement that could take its debt.
-    if row.counterparty.is_sender()
+    // A one-off payee has no later settlement that could take its debt.
+    if row.counterparty.is_one_off()
         || state.restore.released.iter().any(|hold| instructed_on <= hold.until.business_day())
     {
         deduct(state, row);

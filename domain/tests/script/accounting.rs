@@ -139,6 +139,9 @@ impl Runner {
             let found = self.state.statement_entries().find(|row| row.line.their_id == entry);
             return found.map(|row| Counterparty::Sender(row.id)).ok_or_else(|| format!("there is no entry {entry}"));
         }
+        if let Some(wallet) = name.strip_prefix("owner:") {
+            return self.account(wallet).map(Counterparty::Owner);
+        }
         if let Some(payer) = name.strip_prefix("corporate:") {
             return self.payer_id(payer).map(Counterparty::Corporate);
         }

@@ -82,7 +82,15 @@ fn examples(kind: MovementKind) -> Vec<Example> {
             &[("", "bob", "credit-award w winner=bob amount=100.00 kind=virtual from=51; see-prize w status=paid")]
         }
         PoolWithdrawal => &[("shop", "shop", "fund-pool shop amount=100.00 out=yes")],
-        Payout => &[("", "shop", "instruct n1")],
+        Payout => &[
+            ("", "shop", "instruct n1"),
+            (
+                "ann",
+                "",
+                "plan epoch=1 1890000-1890099=44:telecom; port ann to=unicom; claim ann amount=100.00 holder=ann; \
+                 see-drawn n9 with=owner:ann count=1; port ann to=telecom | instruct n9",
+            ),
+        ],
         BillCoverage => &[("acme", "", "phone-bill 18900000009 2026-10 monthly=100.00; see-payer p1 reserved=100.00")],
         Prepayment => &[("acme", "", "prepay p1 amount=100.00")],
         Collection => &[(

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! line alice terminated sequence=1          also new_owner, new_sim, and new_number with to=18900000002
-//! claim alice amount=10.00 to=bob           or agent=counter; from a former owner's last wallet, unless `exactly`
+//! claim alice amount=10.00 to=bob           or agent=counter, or holder=alice; from a former owner's last wallet, unless `exactly`
 //! withdraw-balance alice amount=10.00       has the code 111111 sent; `code=111111` enters it
 //! ```
 
@@ -10,6 +10,7 @@ use mpss_domain::Command;
 use mpss_domain::command::{ClaimBalance, ClaimPayee, LineEvent, RecordLineEvent, SmsCode, Withdraw};
 
 use super::Runner;
+use super::accounting::payout_account;
 use super::step::ScriptStep;
 
 impl Runner {
@@ -25,9 +26,10 @@ impl Runner {
             return Ok(Command::Withdraw(Withdraw { account, amount: step.money("amount")?, password_check, code }));
         }
         if step.keyword == "claim" {
-            let payee = match step.get("agent") {
-                Some(agent) => ClaimPayee::Agent(agent.parse().map_err(|_| "agent is a name")?),
-                None => ClaimPayee::Account(self.account(step.need("to")?)?),
+            let payee = match (step.get("agent"), step.get("holder")) {
+                (Some(agent), _) => ClaimPayee::Agent(agent.parse().map_err(|_| "agent is a name")?),
+                (None, Some(holder)) => ClaimPayee::Bank(Box::new(payout_account(holder))),
+                (None, None) => ClaimPayee::Account(self.account(step.need("to")?)?),
             };
             let named = self.account(step.name(0)?)?;
             let account = self

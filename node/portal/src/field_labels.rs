@@ -191,7 +191,7 @@ const FIELDS: &[(&str, &str, &str)] = &[
     ("set_channel/from", "来源地址", "Allowed addresses"),
     ("instruct_payouts/from", "付款账户", "Paying account"),
     ("port_number/from", "生效时间", "Effective from"),
-    ("claim_balance/to", "转入账户或代理点", "Account or agent to pay"),
+    ("claim_balance/to", "转入账户或代理点（银行转账填 bank）", "Account or agent to pay, or “bank”"),
     ("title", "名称", "Title"),
     ("status", "状态", "Status"),
     ("kind", "类型", "Kind"),

@@ -52,7 +52,7 @@ fn exists(state: &State, target: &CashTarget) -> bool {
         CashTarget::Movement(number) => state.accounting.settlements.expected.get(number).is_some(),
         CashTarget::Entry(id) => state.statement_entry(*id).is_some(),
         CashTarget::OnAccount(party) => {
-            (party.is_settled() || matches!(party, Counterparty::Province(_) | Counterparty::Sender(_)))
+            (party.is_settled() || party.is_one_off() || matches!(party, Counterparty::Province(_)))
                 && state.party(party).is_some()
         }
         _ => true,
@@ -75,7 +75,7 @@ pub(super) fn fits(state: &State, id: DifferenceId, target: &CashTarget, amount:
             let booked_on = if amount.is_positive() { payout.returned_on } else { payout.paid_on };
             amount.abs() == payout.amount && booked_on.is_none()
         }),
-        CashTarget::OnAccount(party) if party.is_sender() => is_part_of(amount, open),
+        CashTarget::OnAccount(party) if party.is_one_off() => is_part_of(amount, open),
         CashTarget::Entry(other) => *other != id && is_applicable(state, *other) && is_part_of(amount, open),
         _ => true,
     };

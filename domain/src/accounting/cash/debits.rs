@@ -80,7 +80,8 @@ impl<'a> UnappliedDebits<'a> {
         let payer = state.agreement_on(party, state.open_day()).map(|terms| terms.payer.as_str());
         let names: BTreeSet<&str> = accounts.map(|(holder, _)| holder).chain(payer).collect();
         // These amounts were owed before staff requested their settlement.
-        let is_undated = matches!(row.kind, SettlementKind::Sweep | SettlementKind::ReceiptReturn);
+        let is_undated =
+            matches!(row.kind, SettlementKind::Sweep | SettlementKind::ReceiptReturn | SettlementKind::Claim);
         let found = self.debits.iter().find(|(entry, rest)| {
             (is_undated || entry.day >= row.from_day)
                 && (*rest == row.payout || names.iter().any(|name| remittance::mentions(&entry.line, name)))

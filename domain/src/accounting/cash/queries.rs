@@ -93,7 +93,11 @@ impl State {
             .chain(rows.deductible.iter().map(|(id, ())| CashTarget::Settlement(*id)))
             .chain(rows.fees_due.iter().map(|(id, _)| CashTarget::Fees(*id)))
             .chain(rows.open_payouts.iter().map(|(reference, ())| CashTarget::Payout(*reference)))
-            .chain(senders(self).map(|party| CashTarget::OnAccount(party.counterparty.clone())))
+            .chain(
+                self.parties()
+                    .filter(|party| party.counterparty.is_one_off())
+                    .map(|party| CashTarget::OnAccount(party.counterparty.clone())),
+            )
             .filter_map(|target| open_item(self, target))
     }
 }
@@ -121,6 +125,9 @@ fn open_item(state: &State, target: CashTarget) -> Option<OpenItem> {
             state.accounting.settlements.expected.get(number).map(|row| (&row.payer, row.day))?
         }
         CashTarget::OnAccount(party @ Counterparty::Sender(entry)) => (party, entry.issued_at().business_day()),
+        CashTarget::OnAccount(party @ Counterparty::Owner(_)) => {
+            (party, state.party(party)?.debt_since.unwrap_or(state.open_day()))
+        }
         _ => return None,
     };
     let (counterparty, amount) = (counterparty.clone(), open_amount(state, &target));
@@ -143,7 +150,7 @@ pub(super) fn open_amount(state: &State, target: &CashTarget) -> Money {
             row.filter(|row| row.settlement.is_none()).map(ExpectedMovement::outstanding)
         }
         CashTarget::Entry(id) => state.statement_entry(*id).map(|_| -state.unapplied(*id)),
-        CashTarget::OnAccount(party) if party.is_sender() => state.party(party).map(|row| -row.carried),
+        CashTarget::OnAccount(party) if party.is_one_off() => state.party(party).map(|row| -row.carried),
         _ => None,
     };
     amount.unwrap_or_default()

@@ -56,8 +56,8 @@ pub(super) fn at_cut(state: &State, row: &Day) -> Option<CutFunds> {
     }
     let rows = &inputs.clearing;
     for (key, party) in rows.parties.iter().filter(|(_, party)| !party.counterparty.is_seller()) {
-        if party.counterparty.is_sender() {
-            // A sender's debt is no cover, and must not offset the payouts to others.
+        if party.counterparty.is_one_off() {
+            // Such a payee's debt is no cover, and must not offset the payouts to others.
             *liabilities.entry(Liability::Payouts).or_default() -= wide(party.carried).min(0);
             continue;
         }
@@ -69,7 +69,8 @@ pub(super) fn at_cut(state: &State, row: &Day) -> Option<CutFunds> {
     }
     // A returned payout is paid again in full, so it does not offset the payee's debt.
     for (key, party) in rows.parties.iter().filter(|(_, party)| party.returned.is_positive()) {
-        if party.counterparty != Counterparty::OwnFunds {
+        // The ledger account of a one-off payee is counted above.
+        if party.counterparty != Counterparty::OwnFunds && !party.counterparty.is_one_off() {
             debtors.entry(*key).or_insert_with(|| blank(&party.counterparty)).debt += wide(party.returned);
             *liabilities.entry(Liability::Payables).or_default() += wide(party.returned);
         }

@@ -32,7 +32,7 @@ impl Holder {
             PrizePool(_) | AwardsPending | AwardsWaiting => Self::Clients(Liability::Prizes),
             TaxPayable => Self::Clients(Liability::Tax),
             RailReturning(_) => Self::Clients(Liability::Refunds),
-            PayoutsInFlight | CashInTransit | ReceiptsReturning => Self::Clients(Liability::Payouts),
+            PayoutsInFlight | CashInTransit | ReceiptsReturning | ClaimsPayable => Self::Clients(Liability::Payouts),
             SpPayable(sp) => Self::Party(Counterparty::Sp(sp)),
             DueToUpp => Self::Party(Counterparty::Upp),
             DueTo(peer) | DueFrom(peer) | ProvinceClearing(peer) => Self::Party(Counterparty::Province(peer)),

@@ -48,6 +48,7 @@ const DEFAULTS: &[(&str, &str, &str, AccountClass)] = &[
     ("receipts_returning", "224110", "其他应付款-待退误入款", AccountClass::Liability),
     ("corporate_prepaid", "224111", "其他应付款-集团预存款", AccountClass::Liability),
     ("corporate_bonus", "224112", "其他应付款-集团预存优惠", AccountClass::Liability),
+    ("claims_payable", "224113", "其他应付款-待付认领款", AccountClass::Liability),
     ("retained_earnings", "410401", "利润分配-未分配利润", AccountClass::Equity),
     ("fee_income", "600101", "主营业务收入-手续费收入", AccountClass::Income),
     ("channel_fees", "640101", "主营业务成本-通道手续费", AccountClass::Expense),

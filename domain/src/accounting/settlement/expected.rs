@@ -40,8 +40,10 @@ pub(crate) fn store(state: &mut State, row: Settlement) {
         state.accounting.cash.open_payouts.insert(reference, ());
         state.accounting.cash.by_settlement.insert((row.id, reference), ());
     }
-    let may_pay =
-        !matches!(row.counterparty, Counterparty::Sp(_) | Counterparty::Sender(_) | Counterparty::Corporate(_));
+    let may_pay = !matches!(
+        row.counterparty,
+        Counterparty::Sp(_) | Counterparty::Sender(_) | Counterparty::Owner(_) | Counterparty::Corporate(_)
+    );
     if may_pay && row.status == SettlementStatus::Approved && row.payout.is_positive() {
         state.accounting.cash.deductible.insert(row.id, ());
     } else {

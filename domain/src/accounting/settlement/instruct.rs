@@ -125,13 +125,12 @@ pub(crate) fn instruct_payouts(state: &mut State, command: &InstructPayouts) -> 
 }
 
 fn check_payout(state: &State, row: &Settlement) -> Result<Permit, Refusal> {
-    MovementRequest {
-        kind: MovementKind::Payout,
-        payer: Party::Other,
-        payee: Party::of_counterparty(&row.counterparty),
-        amount: row.payout,
-    }
-    .check(state)
+    let (payer, payee) = match &row.counterparty {
+        // A claimed balance is its owner's until it leaves, so a later freeze stops it too.
+        Counterparty::Owner(wallet) => (Party::of_account(state, *wallet), Party::of_account(state, *wallet)),
+        other => (Party::Other, Party::of_counterparty(other)),
+    };
+    MovementRequest { kind: MovementKind::Payout, payer, payee, amount: row.payout }.check(state)
 }
 
 impl State {

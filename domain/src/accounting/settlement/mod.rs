@@ -71,6 +71,8 @@ named_enum! {
         Sweep "sweep",
         /// The return of a stray receipt to its sender.
         ReceiptReturn "receipt_return",
+        /// The payout of a claimed balance to a bank account of its owner.
+        Claim "claim",
     }
 }
 

@@ -57,11 +57,13 @@ impl State {
     /// Checks that a counterparty exists in this province.
     ///
     /// # Errors
-    /// [`Refusal::SpNotFound`] for an unknown SP; [`Refusal::PayerNotFound`] for an unknown payer account.
+    /// [`Refusal::SpNotFound`] for an unknown SP; [`Refusal::PayerNotFound`] for an unknown payer account;
+    /// [`Refusal::AccountNotFound`] for an unknown wallet.
     pub fn check_counterparty(&self, with: &Counterparty) -> Result<(), Refusal> {
         match with {
             Counterparty::Sp(sp) if self.sp(*sp).is_none() => Err(Refusal::SpNotFound),
             Counterparty::Corporate(payer) if self.payer(*payer).is_none() => Err(Refusal::PayerNotFound),
+            Counterparty::Owner(wallet) if self.account(*wallet).is_none() => Err(Refusal::AccountNotFound),
             _ => Ok(()),
         }
     }

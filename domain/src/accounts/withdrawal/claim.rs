@@ -4,6 +4,7 @@
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
+use crate::accounting::settlement::PayoutAccount;
 use crate::accounts::Account;
 use crate::accounts::AccountKind;
 use crate::accounts::withdrawal::WithdrawalProof;
@@ -18,12 +19,15 @@ use crate::state::State;
 use crate::state::outcome::Outcome;
 
 /// The destination of a claimed balance.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ClaimPayee {
     /// A bank account of the same customer or, if the owner has left the number, a wallet of this province.
     Account(AccountId),
     /// The agent who pays the claimant in cash.
     Agent(Name),
+    /// A bank account of an owner who has left the number. The caller has compared its holder with a verified
+    /// owner's name, which the state has only encrypted.
+    Bank(Box<PayoutAccount>),
 }
 
 /// Pays out money from a wallet for its owner. Runs in the wallet's province.
@@ -42,6 +46,9 @@ impl StaffCommand for ClaimBalance {
         let (affected, to) = match self.payee {
             ClaimPayee::Account(payee) => (payee, payee.to_string()),
             ClaimPayee::Agent(agent) => (self.account, format!("agent:{agent}")),
+            ClaimPayee::Bank(ref payee) => {
+                (self.account, format!("{} {} {}", payee.holder, payee.account.bank, payee.account.last_four))
+            }
         };
         Case::new(Permission::BalanceClaim, self.account)
             .customer(state.account(affected).map(|account| account.msisdn))
@@ -49,24 +56,24 @@ impl StaffCommand for ClaimBalance {
     }
 }
 
-/// Pays a claim to a bank card, into a wallet or, up to the cash share, in cash.
+/// Pays a claim to a bank account, into a wallet or, up to the cash share, in cash.
 ///
 /// # Errors
-/// In this order: amount; the accounts; [`Refusal::AccountNotClaimable`]; [`Refusal::AccountKindUnsupported`] or
-/// [`Refusal::AgentUnknown`]; those of [`payout::check`].
+/// In this order: amount; the accounts; [`Refusal::AccountNotClaimable`]; [`Refusal::AccountKindUnsupported`],
+/// [`Refusal::AgentUnknown`] or [`Refusal::SettlementAccountMissing`]; those of [`payout::check`].
 pub(crate) fn claim_balance(state: &mut State, command: &ClaimBalance) -> Result<Outcome, Refusal> {
     command.amount.check_request()?;
     let wallet = state.account(command.account).ok_or(Refusal::AccountNotFound)?;
-    let destination = destination_of(state, wallet, command.payee)?;
+    let destination = destination_of(state, wallet, &command.payee)?;
     payout::check(state, wallet, destination, command.amount, WithdrawalProof::Checker)?.execute(state);
     Ok(Outcome::Done)
 }
 
-fn destination_of(state: &State, wallet: &Account, payee: ClaimPayee) -> Result<Destination, Refusal> {
+fn destination_of(state: &State, wallet: &Account, payee: &ClaimPayee) -> Result<Destination, Refusal> {
     // Two employees must not be able to send a subscriber's money anywhere but to that subscriber's own card.
     let has_left =
         state.former_owner_of(wallet.id).is_some() || home_check::check_home_is_here(state, wallet.msisdn).is_err();
-    match payee {
+    match *payee {
         ClaimPayee::Account(id) => match state.account(id).ok_or(Refusal::AccountNotFound)?.kind {
             AccountKind::Bank if state.customer_of(id) == state.customer_of(wallet.id) => {
                 state.link(id).map(|_| Destination::External(id)).ok_or(Refusal::NoBankAccount)
@@ -75,7 +82,9 @@ fn destination_of(state: &State, wallet: &Account, payee: ClaimPayee) -> Result<
             AccountKind::Communication => Err(Refusal::AccountKindUnsupported),
             AccountKind::Bank | AccountKind::StoredValue => Err(Refusal::AccountNotClaimable),
         },
-        ClaimPayee::Agent(_) if !has_left => Err(Refusal::AccountNotClaimable),
+        ClaimPayee::Agent(_) | ClaimPayee::Bank(_) if !has_left => Err(Refusal::AccountNotClaimable),
+        ClaimPayee::Bank(ref payee) if payee.account.number.is_well_formed() => Ok(Destination::Bank(payee.clone())),
+        ClaimPayee::Bank(_) => Err(Refusal::SettlementAccountMissing),
         ClaimPayee::Agent(agent) => {
             let channel = state.principal_of(Actor::Token(agent), state.now).and_then(|principal| principal.channel);
             (channel == Some(CallerType::Agent))

@@ -12,6 +12,8 @@
 //! | no result by the deadline | `rail_returning` | `suspense` | |
 //! | the provider's file lists the credit | `suspense` | `rail_clearing` | |
 //! | the provider's files do not list it | `suspense` | the wallet | 91 |
+//!
+//! A claim to a bank account that is not bound becomes a settlement instead, through `claims_payable` (CDR 70).
 
 pub(crate) mod check;
 pub(crate) mod claim;

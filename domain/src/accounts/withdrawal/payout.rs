@@ -1,6 +1,9 @@
 //! The one rule by which a balance leaves a wallet for its owner.
 
+use crate::accounting::counterparty::Counterparty;
 use crate::accounting::events as accounting;
+use crate::accounting::settlement::instruct::{SetPayoutAccount, set_payout_account};
+use crate::accounting::settlement::{PayoutAccount, SettlementKind, settle};
 use crate::accounts::movement::{self, Movement, OpenOrders, Step};
 use crate::accounts::withdrawal::{LIMIT_PERIOD_MS, Withdrawal, WithdrawalProof, WithdrawalStatus, credit};
 use crate::accounts::{Account, untraced};
@@ -13,6 +16,7 @@ use crate::controls::{MovementKind, Permit};
 use crate::ledger::LedgerAccount;
 use crate::rails::call::{CallStep, Subject};
 use crate::rails::calls;
+use crate::restore::debt;
 use crate::sms::notify;
 use crate::sms::templates::SmsContent;
 use crate::state::State;
@@ -27,6 +31,8 @@ pub(crate) enum Destination {
     Wallet(AccountId),
     /// Cash from the agent with this name.
     Agent(String),
+    /// A bank account with a well-formed number, which is paid through a payout file.
+    Bank(Box<PayoutAccount>),
 }
 
 /// A payout that has passed all checks.
@@ -54,6 +60,7 @@ pub(crate) fn check(
 ) -> Result<Payout, Refusal> {
     let (kind, payee) = match destination {
         Destination::External(id) => (MovementKind::Withdrawal, Party::of_account(state, id)),
+        Destination::Bank(_) => (MovementKind::Withdrawal, Party::Account(wallet)),
         Destination::Wallet(id) if proof == WithdrawalProof::Checker => {
             (MovementKind::Claim, Party::of_account(state, id))
         }
@@ -61,7 +68,7 @@ pub(crate) fn check(
     };
     let permit = MovementRequest { kind, payer: Party::Account(wallet), payee, amount }.check(state)?;
     let counted = match destination {
-        Destination::External(_) => check_limit(state, wallet, amount, proof)?,
+        Destination::External(_) | Destination::Bank(_) => check_limit(state, wallet, amount, proof)?,
         Destination::Agent(_) if amount > state.payable_in_cash(wallet) => return Err(Refusal::BalanceNotCash),
         Destination::Wallet(_) | Destination::Agent(_) => Money::ZERO,
     };
@@ -94,6 +101,7 @@ impl Payout {
         let &Self { wallet, msisdn, amount, .. } = self;
         match self.destination {
             Destination::External(destination) => self.start_credit(state, destination),
+            Destination::Bank(ref account) => self.start_settlement(state, account),
             Destination::Wallet(destination) => {
                 let owner = state.account(destination).expect("an account is never removed").msisdn;
                 self.debit(state, LedgerAccount::Wallet(destination), Some(owner));
@@ -122,6 +130,17 @@ impl Payout {
             open_orders: OpenOrders::Same,
         };
         movement::move_money(state, wallet, debit);
+    }
+
+    fn start_settlement(&self, state: &mut State, account: &PayoutAccount) {
+        let change = SetPayoutAccount { counterparty: Counterparty::Owner(self.wallet), account: account.clone() };
+        let _ = set_payout_account(state, &change).expect("the rule has checked the wallet and the account number");
+        self.debit(state, LedgerAccount::ClaimsPayable, None);
+        accounting::claim_settled(state, self.msisdn, self.amount);
+        let id = settle::pay(state, &change.counterparty, SettlementKind::Claim, self.amount, Money::ZERO);
+        // The owner may have been paid already, by a payout that a restore lost or that the bank executed twice.
+        let row = state.settlement(id).expect("just stored").clone();
+        debt::deduct(state, row);
     }
 
     fn start_credit(&self, state: &mut State, destination: AccountId) {

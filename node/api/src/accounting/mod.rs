@@ -15,7 +15,7 @@ mod reports;
 mod rows;
 mod settlements;
 mod statistics;
-mod terms;
+pub(crate) mod terms;
 mod uploads;
 
 /// Routes of every module, in the order of the OpenAPI document.

@@ -5,6 +5,7 @@ use mpss_api_base::access::credential::Credential;
 use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
+use mpss_api_types::Secret;
 use mpss_core::request_error::RequestError;
 use mpss_domain::accounts::lines::FormerOwner;
 use mpss_domain::command::{ClaimBalance, ClaimPayee, LineEvent, RecordLineEvent};
@@ -12,10 +13,12 @@ use mpss_domain::{AccountId, Command, LogTime, Msisdn};
 use mpss_http::approval::{OperationResult, operation_result};
 use mpss_http::validation::amount::amount;
 use mpss_http::validation::field::{self, AsString, NUMBER_MAX};
+use mpss_http::validation::text;
 use mpss_http::{ErrorCode, Problem, response};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use crate::accounting::terms::payout_accounts;
 use crate::staff;
 
 pub(crate) fn routes() -> Vec<Route> {
@@ -142,14 +145,24 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = ClaimBalance)]
-struct ClaimRequest {
+struct ClaimRequest<'a> {
     /// Amount in yuan.
     #[schema(example = "20.00")]
     amount: String,
     /// The id of one of the owner's bank accounts. If the owner has left the number, also the id of a wallet of this
-    /// province or, for a payout in cash, `agent:` and the agent's name.
+    /// province, `bank` for the account in the next three fields or, for a payout in cash, `agent:` and the agent's name.
     #[schema(example = "agent:counter")]
     to: String,
+    /// Holder of the bank account. If the owner is verified, this must be the verified name.
+    #[schema(min_length = 1, max_length = 64, example = "张三")]
+    name: Option<String>,
+    /// Name of the bank.
+    #[schema(min_length = 1, max_length = 64, example = "中国工商银行广州分行")]
+    bank: Option<String>,
+    /// Account number. It is stored encrypted.
+    #[serde(borrow)]
+    #[schema(value_type = Option<String>, format = Password, pattern = "^([0-9][ -]?){8,32}$", example = "440100012345")]
+    number: Option<Secret<'a>>,
 }
 
 /// Pay out a balance for its owner (余额认领).
@@ -158,16 +171,32 @@ struct ClaimRequest {
 #[utoipa::path(
     post, path = "/v1/accounts/{id}/claims", tag = "accounts", operation_id = "claim_balance",
     params(("id" = String, Path, description = "The wallet", example = "A20260101120000000-44-00001")),
-    request_body = ClaimRequest,
-    responses((status = 200, description = "Approved, and paid or sent to the bank", body = OperationResult)),
+    request_body = ClaimRequest<'_>,
+    responses((status = 200, description = "Approved, and paid, sent to the bank or ready for a payout file", body = OperationResult)),
 )]
 async fn claim(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, account): (_, AccountId) = (call.key()?, call.id()?);
-    let input: ClaimRequest = call.json()?;
+    let input: ClaimRequest<'_> = call.json()?;
+    let mut number_digest = None;
     let payee = match input.to.strip_prefix("agent:") {
         Some(agent) => ClaimPayee::Agent(staff::name("to", agent)?),
+        None if input.to == "bank" => {
+            let missing =
+                |name: &'static str| Problem::field(ErrorCode::MissingField, name, "required if `to` is `bank`");
+            let holder = input.name.as_deref().ok_or_else(|| missing("name"))?;
+            let bank = text::text("bank", input.bank.as_deref().ok_or_else(|| missing("bank"))?, text::NAME_CHARS_MAX)?;
+            let number =
+                field::bank_account("number", input.number.as_ref().ok_or_else(|| missing("number"))?.reveal())?;
+            let payee = payout_accounts::encrypted(&api, holder, bank, number.as_str())?;
+            let check = |state: &mpss_domain::State| payout_accounts::check_owner(&api, state, account, &payee.holder);
+            api.context.replica.read_linearizable(check).await.map_err(RequestError::from)??;
+            // The keyed digest stands in for the account number, so that a repeated request is recognized.
+            number_digest = Some(api.card_cipher()?.digest([account.to_string().as_str(), number.as_str()]));
+            ClaimPayee::Bank(Box::new(payee))
+        }
         None => ClaimPayee::Account(field::id("to", &input.to)?),
     };
     let command = Command::ClaimBalance(ClaimBalance { account, amount: amount("amount", &input.amount)?, payee });
-    staff::submit(&api, call.request(key, &input), command, None).await
+    let content = (&input, number_digest);
+    staff::submit(&api, call.request(key, &content), command, None).await
 }

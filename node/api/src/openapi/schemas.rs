@@ -47,7 +47,7 @@ fn provinces() -> Vec<String> {
 
 fn counterparty_pattern() -> String {
     format!(
-        "{COUNTERPARTY}|province:({})|(sp:S|sender:D|corporate:H){}",
+        "{COUNTERPARTY}|province:({})|(sp:S|sender:D|owner:A|corporate:H){}",
         provinces().join("|"),
         ID_PATTERN.trim_end_matches('$')
     )

@@ -13,7 +13,7 @@ use mpss_api_types::{ApprovalDecision, OrderApproval};
 use mpss_core::caller::CallerRequest;
 use mpss_core::request_error::{RequestError, accepted};
 use mpss_domain::base::ids::IssuedId;
-use mpss_domain::command::CustomerChange;
+use mpss_domain::command::{ClaimPayee, CustomerChange};
 use mpss_domain::staff::requests::{DecideApproval, PermitGroupChange};
 use mpss_domain::staff::users::UserChange;
 use mpss_domain::staff::{Actor, Approval, ApprovalRequest, ApprovalStatus, Permission, Principal, Role};
@@ -225,6 +225,10 @@ fn account_number_change(api: &ApiState, state: &ProvinceState, row: &ApprovalRe
             (current, (&change.account.holder, &change.account.account))
         }
         Command::ReturnReceipt(receipt) => (None, (&receipt.account.holder, &receipt.account.account)),
+        Command::ClaimBalance(claim) => {
+            let ClaimPayee::Bank(payee) = &claim.payee else { return None };
+            (None, (&payee.holder, &payee.account))
+        }
         Command::AdmitCorporate(admission) => (None, (&admission.name, &admission.mandate.account)),
         Command::ChangeCorporate(change) => {
             let CustomerChange::Mandate(terms) = &change.change else { return None };

@@ -10,8 +10,8 @@ use mpss_api_types::InstallCa;
 use mpss_core::caller::CallerRequest;
 use mpss_core::request_error::RequestError;
 use mpss_domain::Command;
-use mpss_domain::command::CustomerChange;
 use mpss_domain::command::Reencrypt;
+use mpss_domain::command::{ClaimPayee, CustomerChange};
 use mpss_domain::staff::{ApprovalStatus, Permission};
 use mpss_http::{ErrorCode, Problem, response};
 use mpss_secrets::fingerprints;
@@ -128,6 +128,7 @@ struct ReencryptionResult {
 fn has_encrypted_value(command: &Command) -> bool {
     match command {
         Command::ChangeCorporate(change) => matches!(change.change, CustomerChange::Mandate(_)),
+        Command::ClaimBalance(claim) => matches!(claim.payee, ClaimPayee::Bank(_)),
         Command::SetSpKey(_)
         | Command::SetPayoutAccount(_)
         | Command::ReturnReceipt(_)

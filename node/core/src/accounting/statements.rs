@@ -185,7 +185,7 @@ impl Statement {
     fn closing(&self, itemized: Money) -> Vec<(&'static str, Money)> {
         let Some(row) = &self.settlement else { return Vec::new() };
         // These kinds have no clearing entries, so one row has their amount.
-        let is_lump_sum = matches!(row.kind, SettlementKind::Positions | SettlementKind::Sweep);
+        let is_lump_sum = matches!(row.kind, SettlementKind::Positions | SettlementKind::Sweep | SettlementKind::Claim);
         let all = [
             (row.kind.name(), if is_lump_sum { row.payout - row.expected - row.carried_in } else { Money::ZERO }),
             ("their_fees", row.file_fees()),

@@ -115,6 +115,7 @@ impl<'a> Console<'a> {
             Counterparty::EverySp => ("所有商户", "All merchants"),
             Counterparty::EveryAgent => ("所有代理点", "All agents"),
             Counterparty::OwnFunds => ("自有资金", "Own funds"),
+            Counterparty::Owner(wallet) => return format!("{} {wallet}", self.t("余额认领人", "Owner of wallet")),
             Counterparty::Sender(entry) => return format!("{} {entry}", self.t("误入款汇款人", "Sender of receipt")),
         };
         self.t(zh, en).to_owned()

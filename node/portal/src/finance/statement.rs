@@ -30,6 +30,7 @@ fn period(console: &Console<'_>, row: &Settlement) -> String {
     match row.kind {
         SettlementKind::Reserve => format!("{} {}", console.t("准备金返还", "Reserve released"), row.upto_day),
         SettlementKind::ReceiptReturn => format!("{} {}", console.t("误入款退回", "Return to sender"), row.upto_day),
+        SettlementKind::Claim => format!("{} {}", console.t("余额认领", "Claimed balance"), row.upto_day),
         SettlementKind::Sweep => format!("{} {}", console.t("手续费结转", "Fee sweep"), row.upto_day),
         SettlementKind::Period | SettlementKind::Positions if row.from_day == row.upto_day => row.upto_day.to_string(),
         SettlementKind::Period | SettlementKind::Positions => format!("{} – {}", row.from_day, row.upto_day),

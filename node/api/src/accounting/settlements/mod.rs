@@ -47,8 +47,8 @@ struct SettlementResponse {
     /// The counterparty.
     #[schema(example = "sp:S20260101120000000-44-00001")]
     counterparty: String,
-    /// `period`, `reserve` (the release of a reserve), `positions` (between provinces), `sweep` (of fee income) or
-    /// `receipt_return` (of a stray receipt).
+    /// `period`, `reserve` (the release of a reserve), `positions` (between provinces), `sweep` (of fee income),
+    /// `receipt_return` (of a stray receipt) or `claim` (to a wallet's balance).
     #[schema(example = "period")]
     kind: &'static str,
     /// First day covered.

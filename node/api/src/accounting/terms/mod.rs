@@ -16,7 +16,7 @@ mod agreements;
 mod channel_fees;
 mod fees;
 pub(super) mod layouts;
-pub(super) mod payout_accounts;
+pub(crate) mod payout_accounts;
 mod policy;
 mod values;
 

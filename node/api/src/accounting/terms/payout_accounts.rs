@@ -11,7 +11,7 @@ use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::settlement::PayoutAccount;
 use mpss_domain::command::SetPayoutAccount;
 use mpss_domain::sps::admission::SettlementAccount;
-use mpss_domain::{Command, Refusal, SpId, State as ProvinceState};
+use mpss_domain::{AccountId, Command, Refusal, SpId, State as ProvinceState};
 use mpss_http::approval::OperationResult;
 use mpss_http::validation::{field, text};
 use mpss_http::{ErrorCode, Problem};
@@ -77,6 +77,22 @@ pub(crate) fn encrypted(api: &ApiState, holder: &str, bank: String, number: &str
     Ok(PayoutAccount { account: encrypt_account(api, &holder, bank, number)?, holder })
 }
 
+/// Checks that `holder` is the name of a wallet's owner, if that owner is a verified person.
+pub(crate) fn check_owner(
+    api: &ApiState,
+    state: &ProvinceState,
+    wallet: AccountId,
+    holder: &str,
+) -> Result<(), Problem> {
+    let Some(person) = state.customer_of(wallet).and_then(|code| state.person_with_code(code)) else { return Ok(()) };
+    let (name, _) = api.card_cipher()?.decrypt_identity(&person.identity).map_err(|_| ErrorCode::VaultNotConfigured)?;
+    if name.reveal() == holder {
+        Ok(())
+    } else {
+        Err(Problem::refused(Refusal::AccountNotClaimable).with_detail("the holder is not the wallet's verified owner"))
+    }
+}
+
 async fn set_of(api: &ApiState, call: &ApiRequest, counterparty: Counterparty) -> HandlerResult {
     let request: PayoutAccountRequest<'_> = call.json()?;
     let name = request.name.as_deref().map(|name| text::text("name", name, text::NAME_CHARS_MAX)).transpose()?;
@@ -97,6 +113,9 @@ async fn set_of(api: &ApiState, call: &ApiRequest, counterparty: Counterparty) -
             .as_deref()
             .or(known)
             .ok_or_else(|| Problem::field(ErrorCode::MissingField, "name", "the account holder is required"))?;
+        if let Counterparty::Owner(wallet) = &counterparty {
+            check_owner(api, state, *wallet, holder)?;
+        }
         let new = SetPayoutAccount { account: encrypted(api, holder, bank, number)?, counterparty };
         Ok(Command::SetPayoutAccount(Box::new(new)))
     };

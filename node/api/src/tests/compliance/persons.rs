@@ -165,3 +165,18 @@ async fn full_identity_needs_an_approval_and_its_read_is_audited() {
     assert!(audit.contains("person.unmask") && audit.contains("court order") && !audit.contains(ID_NUMBER), "{audit}");
     api.execute(identity("dev-compliance-2")).await.problem(403, "not_permitted");
 }
+
+#[tokio::test(start_paused = true)]
+async fn claim_names_only_a_bank_account_of_the_verified_owner() {
+    let api = province("persons.starting_tier=anonymous", 3).await;
+    verify(&api, 1, "k1", NAME, ID_NUMBER).await.is(200);
+    let accounts = api.node.context.replica.read(|state| state.subscriber(local(1)).unwrap().accounts);
+    let claims = format!("/v1/accounts/{}/claims", accounts.into_iter().flatten().next().unwrap());
+    for (key, name) in [("k2", "李四"), ("k3", NAME)] {
+        let claim = json!({"amount": "1.00", "to": "bank", "name": name, "bank": "ICBC", "number": "440100012345"});
+        // The right name is refused too, but only because the owner still has the number.
+        let problem = api.post(&claims, key, claim).await.json().to_string();
+        assert!(problem.contains("account_not_claimable"), "{problem}");
+        assert_eq!(problem.contains("verified owner"), name != NAME, "{problem}");
+    }
+}

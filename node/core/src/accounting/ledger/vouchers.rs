@@ -254,7 +254,9 @@ fn suspense_label(postings: &[(LedgerAccount, Money)]) -> Option<&'static str> {
 
 /// Names the step of a settlement after the accounts that it debits and credits.
 fn settlement_label(postings: &[(LedgerAccount, Money)]) -> Option<&'static str> {
-    use LedgerAccount::{CashInTransit, OwnFunds, PayoutsInFlight, ReceiptsReturning, SpPayable, SpReserve, Suspense};
+    use LedgerAccount::{
+        CashInTransit, ClaimsPayable, OwnFunds, PayoutsInFlight, ReceiptsReturning, SpPayable, SpReserve, Suspense,
+    };
     let &[(first, amount), (second, _)] = postings else { return None };
     let accounts = if amount.is_positive() { (first, second) } else { (second, first) };
     Some(match accounts {
@@ -267,7 +269,9 @@ fn settlement_label(postings: &[(LedgerAccount, Money)]) -> Option<&'static str>
         (PayoutsInFlight, Suspense) => "payout_paid",
         (PayoutsInFlight, _) => "debt_deducted",
         (Suspense, CashInTransit) | (CashInTransit, Suspense) => "cash_in_transit",
-        (CashInTransit, _) | (Suspense, SpPayable(_) | OwnFunds | ReceiptsReturning) => "payout_returned",
+        (CashInTransit, _) | (Suspense, SpPayable(_) | OwnFunds | ReceiptsReturning | ClaimsPayable) => {
+            "payout_returned"
+        }
         (Suspense, _) => "settlement_received",
         (_, Suspense | CashInTransit) => "payment_corrected",
         _ => return None,
