@@ -45,7 +45,7 @@ impl IdentitySms {
                 format!("您登记的身份证件有效期至{last_day}。换领后请在实名认证页面或营业厅更新，以免限额降低。")
             }
             Self::VerificationDue { first_day } => {
-                format!("您尚未实名认证，{first_day}起支付限额将降低，余额不受影响。请在实名认证页面或营业厅办理。")
+                format!("您尚未实名认证，{first_day}起支付功能将受限，余额不受影响。请在实名认证页面或营业厅办理。")
             }
             Self::Lapsed => "您登记的身份证件已过期，限额已降至最低等级，余额不受影响。更新证件后即可恢复。".to_owned(),
         }
@@ -64,7 +64,9 @@ impl IdentitySms {
                 )
             }
             Self::VerificationDue { first_day } => {
-                format!("Lower limits apply from {first_day} unless you verify your identity online or at an outlet.")
+                format!(
+                    "Payments are restricted from {first_day} unless you verify your identity online or at an outlet."
+                )
             }
             Self::Lapsed => {
                 "Your ID has expired, so the lowest limits apply until you verify a new one. Your balance is unchanged."

@@ -49,11 +49,20 @@ impl Route {
     }
 }
 
-/// Checks a debit of stored value against the spending limit of the payer's tier.
+/// Checks that the payer is verified if the policy requires that, and a debit of stored value against the spending
+/// limit of the payer's tier.
 ///
 /// # Errors
-/// [`Refusal::IdentityRequired`] if a higher tier would allow more, otherwise [`Refusal::YearlyLimitExceeded`].
+/// [`Refusal::IdentityRequired`] if a verification would allow more, otherwise [`Refusal::YearlyLimitExceeded`].
 pub(crate) fn check_debit(state: &State, debit: &DebitFacts) -> Result<(), Refusal> {
+    // Where every tier must be earned, the lowest one needs one outside source, whichever account pays.
+    if state.compliance.policy.persons.unverified_tier_max() == Tier::Anonymous
+        && debit.amount.is_positive()
+        && state.person_of(debit.msisdn).is_none()
+        && state.subscriber(debit.msisdn).is_some_and(|payer| payer.tier == Tier::Anonymous)
+    {
+        return Err(Refusal::IdentityRequired);
+    }
     if !is_counted(state, debit.from_balance, debit.amount) {
         return Ok(());
     }
