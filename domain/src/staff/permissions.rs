@@ -238,6 +238,7 @@ permissions! {
 
     IdentityVerify "identity.verify" [] => [] [Subscriber] [] "在线实名认证" "Verify one's own identity online";
     PersonRead "person.read" [Service1, Service2, Auditor, Compliance] => [] [] [AuditedRead] "按客户识别编码查询客户" "Read a verified person";
+    PersonSearch "person.search" [Compliance] => [] [] [UsersOnly] "按身份证号码查找客户" "Find a person by ID number";
     PersonAccess "person.access" [Compliance] => [Compliance] [] [UsersOnly] "申请查看身份信息" "Request access to a person's name and ID number";
     PersonUnmask "person.unmask" [Compliance] => [] [] [UsersOnly, AuditedRead] "查看完整身份信息" "Read a person's name and ID number, after that access is approved";
 

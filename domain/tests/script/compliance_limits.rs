@@ -46,6 +46,9 @@ impl Runner {
                 BlocklistTarget::Person(self.state.subscriber(self.msisdn(name)?).ok_or("no subscriber")?.customer_code)
             }
             (_, _, Some(name)) => BlocklistTarget::Card(self.account(name)?),
+            _ if step.get("doc").is_some() => BlocklistTarget::IdNumber(mpss_domain::compliance::persons::PersonKey(
+                number(step.need("doc")?)?.into(),
+            )),
             _ => BlocklistTarget::Sp(self.sp(step.need("sp")?)),
         };
         let mode = BlocklistMode::from_name(step.need("mode")?).ok_or("there is no such mode")?;

@@ -18,7 +18,7 @@ use crate::{cases, forms};
 
 pub(crate) const NEW: &str = "/compliance/blocklist/new";
 /// The fields of the API that name a party.
-const PARTY_FIELDS: [&str; 4] = ["msisdn", "customer_code", "account_id", "sp_id"];
+const PARTY_FIELDS: [&str; 5] = ["msisdn", "customer_code", "id_number", "account_id", "sp_id"];
 
 pub(crate) fn pages() -> Pages {
     vec![
@@ -35,7 +35,14 @@ fn party(entry: &BlocklistEntryResponse) -> Cell {
         (_, Some(digits)) => {
             Cell::text(format!("****{digits}")).caption(entry.account_id.as_deref().unwrap_or_default())
         }
-        _ => Cell::maybe(entry.msisdn.as_ref().or(entry.customer_code.as_ref()).or(entry.account_id.as_ref())),
+        _ => Cell::maybe(
+            entry
+                .msisdn
+                .as_ref()
+                .or(entry.customer_code.as_ref())
+                .or(entry.account_id.as_ref())
+                .or(entry.id_reference.as_ref()),
+        ),
     }
 }
 
@@ -80,6 +87,7 @@ async fn list(request: PageRequest) -> PageResult {
     let mut page = PageBuilder::named(&request, BLOCKLIST);
     if request.can(Permission::BlocklistSet) {
         page.button(lang.t("加入黑名单", "Add an entry"), NEW);
+        page.quiet_button(lang.t("按身份证号码查找", "Find by ID number"), "/operations/search_person");
     }
     forms::add_pending(&mut page, &approvals);
     let views = ENTRY_STATUSES.options(lang).into_iter().chain([("all", lang.t("全部", "All"))]);
@@ -108,13 +116,19 @@ async fn show_form(request: PageRequest) -> PageResult {
     render_form(&request, None)
 }
 
+/// Returns `true` if the text that names a person is too long for a customer code.
+const fn is_id_number(text: &str) -> bool {
+    text.len() > 15
+}
+
 async fn add(request: PageRequest) -> PageResult {
     request.require_staff(Permission::BlocklistSet)?;
     let form = &request.form;
     let party = |kind: &str| (form.get("kind") == kind).then(|| form.get("party").to_owned());
     let body = AddBlocklistEntryRequest {
         msisdn: party("number").map(|_| form.number("party")),
-        customer_code: party("person"),
+        customer_code: party("person").filter(|text| !is_id_number(text)),
+        id_number: party("person").filter(|text| is_id_number(text)),
         account_id: party("card"),
         sp_id: party("sp"),
         mode: form.get("mode").to_owned(),
@@ -139,13 +153,13 @@ fn render_form(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResul
     let explanations = lang.t(
         [
             "填写本省手机号码；用户换号后仍然有效",
-            "填写客户编码；适用于该客户在本省的全部号码",
+            "填写客户编码或身份证号码；适用于该客户在本省的全部号码",
             "填写该卡任一银行卡账户的编号；适用于绑定该卡的全部号码",
             "填写本省商户编号；销售和结算出款均属收款",
         ],
         [
             "A phone number of this province; the entry also follows a change of number",
-            "A customer code; the entry covers all the person's numbers in this province",
+            "A customer code or an ID number; the entry covers all the person's numbers in this province",
             "The ID of a bank account; the entry covers its card under every number",
             "A merchant ID of this province; its sales and payouts count as receiving",
         ],

@@ -148,6 +148,8 @@ const FIELDS: &[(&str, &str, &str)] = &[
     ("in_person_only", "近期换卡、过户或解除挂失", "Recent change of SIM or owner, or lift of a loss report"),
     ("sim_replaced", "挂失后已换卡", "SIM replaced since the loss report"),
     ("full_name", "姓名", "Full name"),
+    ("id_reference", "证件摘要", "Reference of the ID number"),
+    ("blocklist_entries", "黑名单条目", "Blocklist entries"),
     ("id_number", "身份证号码", "ID number"),
     ("persons/id", "客户识别编码", "Customer code"),
     ("replaces_person", "替换已认证的其他人", "Replaces another verified person"),

@@ -13,7 +13,7 @@ TOKENS = [
     (r"\w+ /v1/(corporate-collections|phone-bill-files)\b", "dev-finance"),
     (r"POST /v1/corporate-customers/.*/(prepayments|lost-prepayments|attempts|release)$", "dev-finance"),
     (r"\w+ /v1/corporate-customers\b", "dev-reviewer"),
-    (r"\w+ /v1/persons/.*/identity", "dev-compliance"),
+    (r"\w+ /v1/(persons/.*/identity|person-searches)", "dev-compliance"),
     (r"GET /v1/persons/", "dev-service"),
     (r"\w+ /v1/regulator-reports\b|POST /v1/service-agreements$", "dev-compliance"),
     (r"GET /v1/(accounts|subscribers|orders|transfers|top-ups|bindings|sms)\b|\w+ /v1/subscribers/", "dev-service"),

@@ -48,6 +48,7 @@ fn case_of(state: &State, target: BlocklistTarget, reason: &str) -> Case {
     let about = match target {
         BlocklistTarget::Number(_) => "blocklist".to_owned(),
         BlocklistTarget::Person(code) => code.to_string(),
+        BlocklistTarget::IdNumber(key) => key.reference(),
         BlocklistTarget::Card(account) => account.to_string(),
         BlocklistTarget::Sp(sp) => sp.to_string(),
     };

@@ -81,6 +81,8 @@ pub enum BlocklistTarget {
     Number(Msisdn),
     /// The verified person with this customer code, under all present and future numbers.
     Person(CustomerCode),
+    /// The person whose ID number has this digest, who need not be a customer yet.
+    IdNumber(PersonKey),
     /// The card that is bound to this bank account, under every number that binds it.
     Card(AccountId),
     /// An SP of this province.
@@ -93,7 +95,7 @@ impl BlocklistTarget {
     pub const fn kind(self) -> &'static str {
         match self {
             Self::Number(_) => "number",
-            Self::Person(_) => "person",
+            Self::Person(_) | Self::IdNumber(_) => "person",
             Self::Card(_) => "card",
             Self::Sp(_) => "sp",
         }

@@ -62,6 +62,7 @@ impl State {
                 self.person_by_code(code).map(|key| self.numbers_of(key)).unwrap_or_default()
             }
             BlocklistTarget::Card(account) => Vec::from_iter(self.account(account).map(|account| account.msisdn)),
+            BlocklistTarget::IdNumber(key) => self.numbers_of(key),
             BlocklistTarget::Sp(_) => Vec::new(),
         }
     }
@@ -84,6 +85,7 @@ pub(super) fn party_of(state: &State, target: BlocklistTarget) -> Option<Party> 
     match target {
         BlocklistTarget::Number(msisdn) => Some(Party::Number(msisdn)),
         BlocklistTarget::Person(code) => state.person_by_code(code).map(Party::Person),
+        BlocklistTarget::IdNumber(key) => Some(Party::Person(key)),
         BlocklistTarget::Card(account) => match &state.link(account)?.source {
             FundingSource::Card(card) => Some(Party::of_card(card)),
             FundingSource::PhoneBill(_) | FundingSource::Upp => None,

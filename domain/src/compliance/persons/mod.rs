@@ -150,6 +150,14 @@ impl PersonRows {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct PersonKey(pub u128);
 
+impl PersonKey {
+    /// Returns a short name by which staff can tell that two requests are about the same ID number.
+    #[must_use]
+    pub fn reference(self) -> String {
+        format!("id-{:010x}", self.0 >> 88)
+    }
+}
+
 /// A person's name and ID document, as the log and the state store them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Identity {

@@ -18,6 +18,10 @@ pub struct AddBlocklistEntryRequest {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(pattern = "^[0-9]{13}$")]
     pub customer_code: Option<String>,
+    /// The ID number of a person, who need not be a customer yet. Only its keyed digest is stored.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(example = "11010519491231002X")]
+    pub id_number: Option<String>,
     /// A bank account. The entry applies to its card, under every number that binds the card.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "A20260101120000000-44-00001")]
@@ -84,6 +88,9 @@ pub struct BlocklistEntryResponse {
     /// The customer code of the listed person.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub customer_code: Option<String>,
+    /// The reference of the listed ID number, as a search for that number returns it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub id_reference: Option<String>,
     /// The bank account by which the card was listed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub account_id: Option<String>,

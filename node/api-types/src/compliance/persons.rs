@@ -117,6 +117,30 @@ pub struct PersonSpendingInfo {
     pub transfers_allowed: bool,
 }
 
+/// A search for a person by ID number.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = PersonSearch)]
+pub struct PersonSearchRequest<'a> {
+    /// The ID number (GB 11643-1999).
+    #[serde(borrow)]
+    #[schema(value_type = String, required = true, example = "11010519491231002X")]
+    pub id_number: Secret<'a>,
+}
+
+/// What this province has about an ID number.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[schema(as = PersonSearchResult)]
+pub struct PersonSearchResponse {
+    /// The name of the ID number in approval requests, blocklist entries and the audit log.
+    pub id_reference: String,
+    /// The customer code; absent unless the person is verified here.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub customer_code: Option<String>,
+    /// The numbers of the person's blocklist entries, active or not.
+    pub blocklist_entries: Vec<u64>,
+}
+
 /// A request for access to a person's name and ID number.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]

@@ -26,7 +26,7 @@ const REVIEWED: &[(&str, &str)] = &[
     // Not personal data.
     ("get_subscriber", "customer_code"),
     ("get_identity", "customer_code"),
-    ("get_person", "customer_code"),
+    ("_person", "customer_code"),
     ("_risk_", "customer_code"),
     ("_blocklist_entr", "customer_code"),
     ("list_corporate_customers", "customers"),

@@ -90,6 +90,7 @@ fn describe(state: &ProvinceState, reader: &Principal, entry: &BlocklistEntry, n
         kind: entry.target.kind().to_owned(),
         msisdn: None,
         customer_code: None,
+        id_reference: None,
         account_id: None,
         card_last_four: entry.last_four.clone(),
         sp_id: None,
@@ -107,6 +108,10 @@ fn describe(state: &ProvinceState, reader: &Principal, entry: &BlocklistEntry, n
     match entry.target {
         BlocklistTarget::Number(msisdn) => body.msisdn = Some(msisdn.to_string()),
         BlocklistTarget::Person(code) => body.customer_code = Some(code.to_string()),
+        BlocklistTarget::IdNumber(key) => {
+            body.customer_code = state.person(key).map(|person| person.code.to_string());
+            body.id_reference = Some(key.reference());
+        }
         BlocklistTarget::Card(account) => body.account_id = Some(account.to_string()),
         BlocklistTarget::Sp(sp) => {
             (body.sp_id, body.sp_name) = (Some(sp.to_string()), state.sp(sp).map(|sp| sp.name.clone()))
@@ -168,11 +173,17 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 async fn add(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, body) = (call.key()?, call.json::<AddBlocklistEntryRequest>()?);
     let values = [&body.msisdn, &body.customer_code, &body.account_id, &body.sp_id].map(|value| value.as_deref());
-    let missing =
-        || Problem::field(ErrorCode::MissingField, "msisdn", "give msisdn, customer_code, account_id or sp_id");
+    let missing = || {
+        Problem::field(ErrorCode::MissingField, "msisdn", "give msisdn, customer_code, id_number, account_id or sp_id")
+    };
     let modes: Vec<_> = BlocklistMode::ALL.iter().map(|mode| (mode.name(), *mode)).collect();
+    let target = match (parse_target(values)?, body.id_number.as_deref()) {
+        (Some(_), Some(_)) => return Err(Problem::field(ErrorCode::ConflictingFields, "id_number", "name one party")),
+        (None, Some(number)) => BlocklistTarget::IdNumber(crate::persons::search::person_key(&api, number)?),
+        (target, None) => target.ok_or_else(missing)?,
+    };
     let entry = AddBlocklistEntry {
-        target: parse_target(values)?.ok_or_else(missing)?,
+        target,
         mode: field::choice("mode", &body.mode, &modes)?,
         days: field::within("days", body.days, 1..=DAYS_MAX)?,
         reason: parse_reason(&body.reason)?,
@@ -184,6 +195,9 @@ async fn add(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
             return Err(Problem::refused(Refusal::RiskCaseNotFound).with_field("case_id"));
         }
     }
+    // The request id covers the keyed reference, because a digest of the ID number would let a reader test guesses.
+    let id_number = if let BlocklistTarget::IdNumber(person) = target { Some(person.reference()) } else { None };
+    let body = AddBlocklistEntryRequest { id_number, ..body };
     submit(&api, call.request(key, &body), Command::AddBlocklistEntry(Box::new(entry)), None).await
 }
 

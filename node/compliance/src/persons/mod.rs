@@ -3,9 +3,10 @@
 use mpss_api_base::access::Route;
 
 mod access;
+pub(crate) mod search;
 mod status;
 mod verify;
 
 pub(crate) fn routes() -> Vec<Route> {
-    status::routes().into_iter().chain(verify::routes()).chain(access::routes()).collect()
+    status::routes().into_iter().chain(verify::routes()).chain(access::routes()).chain(search::routes()).collect()
 }

@@ -136,6 +136,13 @@ pub struct MaskedIdentity {
 }
 
 impl CardCipher {
+    /// Returns the keyed digest of an ID number.
+    #[must_use]
+    pub fn person_key(&self, number: &IdNumber) -> PersonKey {
+        let labelled = Zeroizing::new(["person ", number.reveal()].concat());
+        PersonKey(truncated_hmac(&*self.digest_key, labelled.as_bytes()))
+    }
+
     /// Digests an ID number, and encrypts it and the name with a new key that only this person's row holds.
     #[must_use]
     pub fn encrypt_identity(
@@ -145,8 +152,7 @@ impl CardCipher {
         valid_until: Option<BusinessDay>,
         random: &dyn Random,
     ) -> Identity {
-        let labelled = Zeroizing::new(["person ", number.reveal()].concat());
-        let key = PersonKey(truncated_hmac(&*self.digest_key, labelled.as_bytes()));
+        let key = self.person_key(number);
         let mut data_key = Zeroizing::new([0_u8; 32]);
         random.fill(&mut *data_key);
         let (aad, plaintext) = (person_aad(key), Zeroizing::new([number.reveal(), name.reveal()].concat()));

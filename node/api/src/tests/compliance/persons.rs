@@ -180,3 +180,17 @@ async fn claim_names_only_a_bank_account_of_the_verified_owner() {
         assert_eq!(problem.contains("verified owner"), name != NAME, "{problem}");
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn id_number_is_listed_before_its_verification_and_found_afterwards() {
+    let api = province("persons.starting_tier=anonymous", 3).await;
+    let entry = json!({"id_number": ID_NUMBER, "mode": "debit", "days": 30, "reason": "court order"});
+    api.post("/v1/blocklist", "k1", entry).await.is(200);
+    let before = api.post("/v1/person-searches", "k2", json!({"id_number": ID_NUMBER})).await.is(200).json();
+    assert_eq!((&before["customer_code"], &before["blocklist_entries"]), (&Value::Null, &json!([1])));
+    verify(&api, 1, "k3", NAME, ID_NUMBER).await.is(200);
+    let after = api.post("/v1/person-searches", "k4", json!({"id_number": ID_NUMBER})).await.is(200).json();
+    assert!(after["customer_code"].is_string(), "{after}");
+    let disk = disk_contents(api).await;
+    assert!(!disk.windows(ID_NUMBER.len()).any(|window| window == ID_NUMBER.as_bytes()));
+}
