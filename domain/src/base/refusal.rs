@@ -895,8 +895,8 @@ refusals! {
         "The blocklist entry has already expired or been removed.";
 
     /// The payer's real-name tier allows no more spending from the balance, or no transfer.
-    IdentityRequired = 14301 "identity_required" never "超出当前实名等级允许的余额支付或转账范围，请完成实名认证以提升等级"
-        "The real-name tier does not allow this payment from the balance. Verify your identity to raise the tier.";
+    IdentityRequired = 14301 "identity_required" never "尚未实名认证，或超出当前实名等级允许的余额支付或转账范围，请完成实名认证以提升等级"
+        "The real-name tier does not allow this payment. Verify your identity to raise the tier.";
     /// The person has reached the highest yearly limit on spending from the balance.
     YearlyLimitExceeded = 14302 "yearly_limit_exceeded" never "本年度余额支付已达限额，请改用银行卡或话费账户"
         "The yearly limit on spending from the balance is reached. Pay by bank card or phone bill.";

@@ -139,8 +139,8 @@ refusal_causes! {
     "transaction_not_allowed" NOT_ALLOWED "平台暂时无法受理这笔交易" "the platform {was} unable to accept this transaction";
     "insufficient_funds" TOP_UP "{account}的可用余额[只有 {limit} 元，]不足以支付本笔[ {amount} 元]"
         "{account}'s available balance[ of {limit} yuan] {was} too low[ for {amount} yuan]";
-    "identity_required" VERIFY_IDENTITY "本笔[ {amount} 元]超出了当前实名等级允许的余额支付额度，该额度按本人名下所有号码合计"
-        "the amount[ of {amount} yuan] {was} more than the real-name tier allows from the balance, summed over the person's numbers";
+    "identity_required" VERIFY_IDENTITY "付款人尚未实名认证，或本笔[ {amount} 元]超出了当前实名等级允许的余额支付额度，该额度按本人名下所有号码合计"
+        "the payer {was} not verified, or the amount[ of {amount} yuan] {was} more than the real-name tier allows from the balance, summed over the person's numbers";
     "yearly_limit_exceeded" OTHER_ACCOUNT "本人名下所有号码当年的余额支付加上本笔[ {amount} 元]将超过年度限额"
         "the amount[ of {amount} yuan] {was} more than the yearly limit on spending from the balance allows, summed over the person's numbers";
     "loss_reported" UNFREEZE "该号码已挂失" "the phone {was} reported lost";
