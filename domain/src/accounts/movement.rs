@@ -46,6 +46,8 @@ pub(crate) enum Step {
     Reverse(Option<BusinessDay>),
     /// Credit.
     Credit,
+    /// Return of a withdrawal. The caller restores the cash share and the untraced share.
+    PayBack,
 }
 
 /// The effect of a movement on the account's number of open orders.
@@ -75,7 +77,7 @@ impl Movement {
         match (self.step, &self.reason) {
             (Step::Credit, PostingReason::Transfer(_)) => UntracedFlow::Received,
             (Step::Credit, PostingReason::TopUp(id)) if state.recharge(*id).is_some() => UntracedFlow::Received,
-            (Step::Credit, PostingReason::TopUp(_) | PostingReason::Award(_)) | (Step::PayOut, _) => {
+            (Step::Credit, PostingReason::TopUp(_) | PostingReason::Award(_)) | (Step::PayOut | Step::PayBack, _) => {
                 UntracedFlow::Traced
             }
             _ => UntracedFlow::SpentOrReturned,
@@ -94,7 +96,8 @@ impl Movement {
                 | PostingReason::Award(_)
                 | PostingReason::Transfer(_)
                 | PostingReason::Adjustment(_),
-            ) => CashFlow::OtherMoney,
+            )
+            | (Step::PayBack, _) => CashFlow::OtherMoney,
             _ => CashFlow::Unchanged,
         }
     }
@@ -119,7 +122,7 @@ fn step(account: &mut Account, movement: &Movement, today: BusinessDay) -> Money
         Step::CaptureHeld => rail.capture(amount),
         Step::ReleaseHeld(_) => rail.release(amount),
         Step::Reverse(_) => rail.reverse(amount),
-        Step::Credit => rail.credit(amount),
+        Step::Credit | Step::PayBack => rail.credit(amount),
     }
     let change = rail.query().total() - before;
     match movement.step {
@@ -207,11 +210,11 @@ pub(crate) fn move_money_at(state: &mut State, account: Slot, movement: Movement
     let after = balance + account.held;
     cash.apply(state, id, after - change, after);
     untraced.apply(state, id, after - change, after);
-    if matches!(movement.step, Step::Credit | Step::Reverse(_) | Step::ReleaseHeld(_)) {
+    if matches!(movement.step, Step::Credit | Step::PayBack | Step::Reverse(_) | Step::ReleaseHeld(_)) {
         schedule_sweep(state, id, state.now);
     }
     // The pre-debit step raises the alerts of debits and holds.
-    if matches!(movement.step, Step::Credit | Step::PayOut) {
+    if matches!(movement.step, Step::Credit | Step::PayBack | Step::PayOut) {
         blocklist::hooks::alert_account(state, id);
     }
     balance

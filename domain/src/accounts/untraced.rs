@@ -1,7 +1,8 @@
 //! Tracks the share of a wallet that came from recharge cards, transfers and the UPP. A recharge card is anonymous, and
 //! a transfer can pass its value on, so a subscriber withdraws only a limited amount of this share without a checker.
 
-use crate::accounts::{Account, UntracedShare};
+use crate::accounts::cash::CashFlow;
+use crate::accounts::{Account, Shares, UntracedShare};
 use crate::base::ids::AccountId;
 use crate::base::money::Money;
 use crate::state::State;
@@ -39,4 +40,33 @@ impl UntracedFlow {
 pub(super) fn part_of(state: &State, wallet: &Account, amount: Money) -> Money {
     let present = state.accounts.untraced.get(&wallet.id).map_or(Money::ZERO, |row| row.present);
     (amount - (wallet.available - present)).clamp(Money::ZERO, amount)
+}
+
+/// Removes a withdrawal from the wallet's shares, before its debit. Cash leaves before untraced money, which would
+/// otherwise remain in the wallet and be paid out as cash.
+pub(super) fn take_shares(state: &mut State, id: AccountId, amount: Money) -> Shares {
+    let wallet = state.account(id).expect("an account is never removed");
+    let (total, untraced) = (wallet.available + wallet.held, part_of(state, wallet, amount));
+    let all_cash = state.accounts.cash.get(&id).copied().unwrap_or(total);
+    let all_untraced = state.accounts.untraced.get(&id).map_or(Money::ZERO, |row| row.present);
+    let traced_after = total - amount - (all_untraced - untraced);
+    let cash = (all_cash - traced_after).clamp(Money::ZERO, amount.min(all_cash));
+    CashFlow::OtherMoney.apply(state, id, total, total);
+    add_shares(state, id, Shares { cash: -cash, untraced: -untraced });
+    Shares { cash, untraced }
+}
+
+/// Restores the shares of a withdrawal, after `amount` of it has returned.
+pub(super) fn restore_shares(state: &mut State, id: AccountId, taken: Shares, amount: Money) {
+    add_shares(state, id, Shares { cash: taken.cash.min(amount), untraced: taken.untraced.min(amount) });
+}
+
+fn add_shares(state: &mut State, id: AccountId, change: Shares) {
+    if let Some(cash) = state.accounts.cash.get_mut(&id) {
+        *cash += change.cash;
+    }
+    if let Some(row) = state.accounts.untraced.get_mut(&id) {
+        row.present += change.untraced;
+    }
+    state.entry.digest.feed(&(id, change));
 }

@@ -2,9 +2,9 @@
 
 use crate::accounting::balancing::suspense;
 use crate::accounting::events as accounting;
-use crate::accounts::movement;
 use crate::accounts::movement::{Movement, OpenOrders, Step};
-use crate::accounts::withdrawal::WithdrawalStatus;
+use crate::accounts::withdrawal::{Withdrawal, WithdrawalStatus};
+use crate::accounts::{movement, untraced};
 use crate::base::ids::{IssuedId, WithdrawalId};
 use crate::base::money::Money;
 use crate::base::time::LogTime;
@@ -55,10 +55,10 @@ pub(crate) fn return_to_wallet(
     from: LedgerAccount,
     amount: Money,
 ) {
-    let wallet = state.withdrawal(id).expect("the caller has found the withdrawal").wallet;
+    let &Withdrawal { wallet, shares, .. } = state.withdrawal(id).expect("the caller has found the withdrawal");
     let credit = Movement {
         permit: Permit::COMPENSATION,
-        step: Step::Credit,
+        step: Step::PayBack,
         amount,
         reason,
         against: from,
@@ -66,6 +66,7 @@ pub(crate) fn return_to_wallet(
         open_orders: OpenOrders::Same,
     };
     movement::move_money(state, wallet, credit);
+    untraced::restore_shares(state, wallet, shares, amount);
     accounting::withdrawal_returned(state, id, wallet, amount);
     set_status(state, id, WithdrawalStatus::Returned);
 }

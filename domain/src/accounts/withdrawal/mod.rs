@@ -24,6 +24,7 @@ pub(crate) mod request;
 
 use serde::{Deserialize, Serialize};
 
+use crate::accounts::Shares;
 use crate::base::ids::{AccountId, CallId, CustomerCode, Msisdn, WithdrawalId};
 use crate::base::money::Money;
 use crate::base::table::Table;
@@ -88,6 +89,8 @@ pub struct Withdrawal {
     pub proof: WithdrawalProof,
     /// The part of the amount that counts against the limit of that proof, in fen.
     pub counted: Money,
+    /// The parts of the amount that a return restores.
+    pub(crate) shares: Shares,
     /// Current status.
     pub status: WithdrawalStatus,
     /// Index of the log entry that started it.

@@ -135,6 +135,7 @@ impl Payout {
     fn start_settlement(&self, state: &mut State, account: &PayoutAccount) {
         let change = SetPayoutAccount { counterparty: Counterparty::Owner(self.wallet), account: account.clone() };
         let _ = set_payout_account(state, &change).expect("the rule has checked the wallet and the account number");
+        untraced::take_shares(state, self.wallet, self.amount);
         self.debit(state, LedgerAccount::ClaimsPayable, None);
         accounting::claim_settled(state, self.msisdn, self.amount);
         let id = settle::pay(state, &change.counterparty, SettlementKind::Claim, self.amount, Money::ZERO);
@@ -159,6 +160,7 @@ impl Payout {
             amount,
             proof,
             counted,
+            shares: untraced::take_shares(state, wallet, amount),
             status,
             index: state.index,
             calls: Vec::new(),
