@@ -58,6 +58,15 @@ impl State {
         needed - funds(self, sp) <= limit || needed + self.exposure(debtor) <= limit
     }
 
+    /// Returns the amount that a merchant's funds lack to cover its open disputes and held refunds or, without those,
+    /// to keep its debt within its limit, in fen. Not positive if they lack nothing.
+    pub(crate) fn amount_to_withhold(&self, sp: SpId) -> Money {
+        let claims = self.disputed_amount(sp) + self.held_refunds_of(sp).map(|(row, _)| row.amount).sum::<Money>();
+        let limit = self.exposure_limit(&Counterparty::Sp(sp)).unwrap_or_default();
+        let needed = if claims.is_positive() { claims } else { -limit };
+        needed - funds(self, sp)
+    }
+
     /// Returns each counterparty that is near or above its limit, with its debt and that limit in fen.
     pub(crate) fn high_exposures(&self) -> impl Iterator<Item = (&Counterparty, Money, Money)> {
         self.parties().map(|party| &party.counterparty).filter_map(|debtor| {

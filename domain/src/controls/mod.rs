@@ -44,6 +44,8 @@ named_enum! {
         RiskHold "risk_hold",
         /// The debt of the merchant, agent or province stays within its exposure limit.
         Exposure "exposure",
+        /// The merchant's other funds cover its open disputes and held refunds, and any debt beyond its exposure limit.
+        Withholding "withholding",
     }
 }
 
@@ -109,6 +111,7 @@ movements! {
     Prize "Payment of a prize to the winner" [Payee: Blocklist, Status, BalanceLimit];
     PoolWithdrawal "Withdrawal from a prize pool" [Payer: Funds, RestoreHold; Payee: Blocklist, RiskHold];
     Payout "Payout of a settlement" [Payee: RestoreHold, Blocklist, RiskHold; Payer: AccountFreeze, Blocklist];
+    RepeatedPayout "Payout that was returned or cancelled, in addition" [Payee: Withholding];
     BillCoverage "A company's payment of a phone bill" [Payer: Status];
     Prepayment "A company's prepayment" [Payer: Status, Mandate];
     Collection "Collection of a company's debt" [Payer: Mandate];

@@ -102,6 +102,7 @@ impl MovementRequest<'_> {
                 Control::BalanceLimit => self.check_balance_limit(state, party),
                 Control::RiskHold => check_risk_hold(state, party),
                 Control::Exposure => check_exposure(state, party, self.amount),
+                Control::Withholding => check_withholding(state, party),
                 Control::Mandate => check_mandate(state, party),
                 Control::RestoreHold => check_restore_hold(state, party, self.amount),
             }
@@ -236,6 +237,10 @@ fn check_risk_hold(state: &State, party: Party<'_>) -> Result<(), Refusal> {
     ensure(!matches!(party, Party::Merchant(sp) if state.is_suspended_for_risk(sp)), Refusal::PayoutBlocked)
 }
 
+fn check_withholding(state: &State, party: Party<'_>) -> Result<(), Refusal> {
+    ensure(!matches!(party, Party::Merchant(sp) if state.amount_to_withhold(sp).is_positive()), Refusal::PayoutBlocked)
+}
+
 fn check_exposure(state: &State, party: Party<'_>, amount: Money) -> Result<(), Refusal> {
     let debtor = match party {
         Party::Merchant(sp) => Counterparty::Sp(sp),
@@ -257,8 +262,9 @@ pub(crate) fn check_merchant_return(state: &State, order: &Order, amount: Money)
     if !order.was_delivered() || !amount.is_positive() {
         return Ok(Permit::COMPENSATION);
     }
-    // The exposure already includes what is disputed of this order.
-    let disputed: Money = state.disputes_of_order(order.id).map(|row| state.amount_at_stake(row)).sum();
+    // The exposure already includes the buyer's claims, which this return satisfies. It does not satisfy a bank's.
+    let claims = state.disputes_of_order(order.id).filter(|row| row.chargeback.is_none());
+    let disputed: Money = claims.map(|row| state.amount_at_stake(row)).sum();
     let amount = (amount - disputed).max(Money::ZERO);
     MovementRequest {
         kind: MovementKind::MerchantReturn,

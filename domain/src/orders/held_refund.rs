@@ -5,13 +5,13 @@
 //!        └─ finance rejects ─▶ declined
 //! ```
 //!
-//! A held refund does not expire, so an SP cannot use one to outlast its buyer's time for a dispute.
+//! A held refund does not expire, because its buyer cannot dispute the amount while it waits.
 
 use std::collections::BTreeMap;
 
 use crate::accounting::balancing::chargebacks;
 use crate::accounting::settlement::withhold::withhold;
-use crate::base::ids::{ApprovalId, IssuedId, RefundId, SpId};
+use crate::base::ids::{ApprovalId, IssuedId, OrderId, RefundId, SpId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::controls::{Permit, step};
@@ -41,6 +41,15 @@ pub(crate) fn on_timer(state: &mut State, timer: Timer, sp: SpId) {
         };
         requests::remove(state, approval);
         end_hold(state, &held, Ok(permit));
+    }
+}
+
+/// Pays the held refunds of an order that must be refunded regardless of its SP's funds.
+pub(crate) fn grant_all(state: &mut State, sp: SpId, order: OrderId) {
+    let waiting: Vec<_> = state.held_refunds_of(sp).filter(|(held, _)| held.order == order).collect();
+    for (held, approval) in waiting {
+        requests::remove(state, approval);
+        decide(state, &held, true);
     }
 }
 

@@ -64,7 +64,8 @@ impl StaffCommand for RefundOrder {
 /// that fails its controls is held.
 ///
 /// # Errors
-/// Those of [`State::check_refund`]; [`Refusal::SpFundsInsufficient`] if the SP has too many held refunds.
+/// Those of [`State::check_refund`]; [`Refusal::SpFundsInsufficient`] if the refund cannot be held because the order
+/// is disputed or the SP has too many held refunds.
 pub(crate) fn refund_order(
     state: &mut State,
     &RefundOrder { order: id, amount, ref note }: &RefundOrder,
@@ -79,7 +80,10 @@ pub(crate) fn refund_order(
     };
     let refund = match checked {
         Ok(permit) => begin_refund(state, permit, id, amount),
-        Err(refusal) if state.held_refunds_of(sp).count() >= HELD_MAX => return Err(refusal),
+        // A held refund would reserve the disputed amount, and the dispute would end without payment.
+        Err(refusal) if state.has_open_dispute(id) || state.held_refunds_of(sp).count() >= HELD_MAX => {
+            return Err(refusal);
+        }
         Err(_) => hold_refund(state, id, amount, note),
     };
     withhold(state, sp);

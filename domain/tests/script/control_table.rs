@@ -91,6 +91,7 @@ fn examples(kind: MovementKind) -> Vec<Example> {
                  see-drawn n9 with=owner:ann count=1; port ann to=telecom | instruct n9",
             ),
         ],
+        RepeatedPayout => &[("", "shop", "instruct n1; cancel-payouts n1 | instruct n1")],
         BillCoverage => &[("acme", "", "phone-bill 18900000009 2026-10 monthly=100.00; see-payer p1 reserved=100.00")],
         Prepayment => &[("acme", "", "prepay p1 amount=100.00")],
         Collection => &[(
@@ -137,6 +138,7 @@ fn obstacle(control: Control, side: Side, party: &str) -> Option<&'static str> {
         }
         (Control::Mandate, _) => "corporate-mandate acme last_four=5678",
         (Control::RestoreHold, _) => "backup; restore",
+        (Control::Withholding, _) => "dispute o1",
         (Control::RiskHold, _) => "risk-case 1 suspend",
     })
 }

@@ -130,11 +130,16 @@ fn check_payout(state: &State, row: &Settlement) -> Result<Permit, Refusal> {
         Counterparty::Owner(wallet) => (Party::of_account(state, *wallet), Party::of_account(state, *wallet)),
         other => (Party::Other, Party::of_counterparty(other)),
     };
-    MovementRequest { kind: MovementKind::Payout, payer, payee, amount: row.payout }.check(state)
+    let request = MovementRequest { kind: MovementKind::Payout, payer, payee, amount: row.payout };
+    // The bank may still report the earlier payout with its amount, so this one is delayed instead of reduced.
+    if !row.calls.is_empty() {
+        MovementRequest { kind: MovementKind::RepeatedPayout, ..request }.check(state)?;
+    }
+    request.check(state)
 }
 
 impl State {
-    /// Returns `true` if a compliance measure stops the payout of a settlement.
+    /// Returns `true` if a compliance measure or a merchant's debt stops the payout of a settlement.
     #[must_use]
     pub fn is_payout_blocked(&self, row: &Settlement) -> bool {
         matches!(check_payout(self, row), Err(Refusal::PayoutBlocked))

@@ -6,18 +6,15 @@ use crate::accounting::counterparty::Counterparty;
 use crate::accounting::settlement::{Settlement, expected};
 use crate::accounting::{exposure, posting};
 use crate::base::ids::SpId;
-use crate::base::money::Money;
 use crate::ledger::LedgerAccount;
 use crate::state::State;
 use crate::state::journal::PostingReason;
 
-/// Reduces a merchant's unsent payouts until its funds cover its open disputes and held refunds or, without those,
-/// until its debt is within its exposure limit. The next settlement carries the amount in. Idempotent.
+/// Reduces a merchant's unsent payouts by [`State::amount_to_withhold`]. The next settlement carries the amount in.
+/// Idempotent.
 pub(crate) fn withhold(state: &mut State, sp: SpId) {
     let merchant = Counterparty::Sp(sp);
-    let claims = state.disputed_amount(sp) + state.held_refunds_of(sp).map(|(row, _)| row.amount).sum::<Money>();
-    let needed = if claims.is_positive() { claims } else { -state.exposure_limit(&merchant).unwrap_or_default() };
-    let mut shortfall = needed - exposure::funds(state, sp);
+    let mut shortfall = state.amount_to_withhold(sp);
     while shortfall.is_positive()
         && let Some(row) = newest_unsent(state, sp)
     {

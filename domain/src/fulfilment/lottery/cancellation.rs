@@ -17,6 +17,7 @@ use crate::base::time::LogTime;
 use crate::cold::keys;
 use crate::controls::Permit;
 use crate::fulfilment::lottery::{CancellationRetry, DrawCancellation, DrawRecord};
+use crate::orders::held_refund;
 use crate::orders::{OrderStatus, ReversalReason, refund, reversal};
 use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
@@ -152,9 +153,9 @@ fn return_stake(state: &mut State, id: OrderId) {
             reversal::begin_reversal(state, id, ReversalReason::DrawCancelled);
         }
         OrderStatus::Delivered | OrderStatus::PartlyRefunded => {
-            let left = order.refundable();
+            let (sp, left) = (order.sp, order.refundable());
+            held_refund::grant_all(state, sp, id);
             if left.is_positive() && state.award_of(id).is_none() {
-                let sp = order.sp;
                 refund::begin_refund(state, Permit::GRANTED_REFUND, id, left);
                 withhold(state, sp);
             }

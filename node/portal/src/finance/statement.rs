@@ -263,7 +263,7 @@ pub(crate) async fn download(console: &Console<'_>, row: &Settlement) -> PageRes
 }
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
-    render(&Console::open(&request, Permission::AccountingRead).await?, None).await
+    Box::pin(render(&Console::open(&request, Permission::AccountingRead).await?, None)).await
 }
 
 async fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> PageResult {
@@ -298,7 +298,7 @@ pub(super) async fn record_payout(request: PageRequest) -> PageResult {
         console.change(&["settlements", request.id(), "payout"], json!({ "result": request.form.get("result") })).await;
     match result {
         Ok(IgnoredAny) => Ok(request.redirect(&format!("{SETTLEMENTS}/{}", request.id()))),
-        Err(problem) => render(&console, Some(&problem)).await,
+        Err(problem) => Box::pin(render(&console, Some(&problem))).await,
     }
 }
 
