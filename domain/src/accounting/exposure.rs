@@ -3,9 +3,10 @@
 
 use crate::accounting::counterparty::Counterparty;
 use crate::accounting::settlement::{Settlement, SettlementStatus};
-use crate::base::ids::SpId;
+use crate::base::ids::{ApprovalId, IssuedId, RefundId, SpId};
 use crate::base::money::Money;
 use crate::ledger::LedgerAccount;
+use crate::orders::HeldRefund;
 use crate::staff::Holder;
 use crate::state::State;
 
@@ -48,37 +49,6 @@ impl State {
             }),
         }
     }
-
-    /// Returns `true` if a counterparty may owe `more` fen. A merchant's open disputes count as debt.
-    pub(crate) fn is_within_exposure_limit(&self, debtor: &Counterparty, more: Money) -> bool {
-        let Some(limit) = self.exposure_limit(debtor) else { return true };
-        let Counterparty::Sp(sp) = *debtor else { return self.exposure(debtor) + more <= limit };
-        let needed = more + self.disputed_amount(sp);
-        // The first comparison spares most refunds a scan of the settlements.
-        needed - funds(self, sp) <= limit || needed + self.exposure(debtor) <= limit
-    }
-
-    /// Returns the amount that a merchant's funds lack to cover its open disputes and held refunds or, without those,
-    /// to keep its debt within its limit, in fen. Not positive if they lack nothing.
-    pub(crate) fn amount_to_withhold(&self, sp: SpId) -> Money {
-        let claims = self.disputed_amount(sp) + self.held_refunds_of(sp).map(|(row, _)| row.amount).sum::<Money>();
-        let limit = self.exposure_limit(&Counterparty::Sp(sp)).unwrap_or_default();
-        let needed = if claims.is_positive() { claims } else { -limit };
-        needed - funds(self, sp)
-    }
-
-    /// Returns each counterparty that is near or above its limit, with its debt and that limit in fen.
-    pub(crate) fn high_exposures(&self) -> impl Iterator<Item = (&Counterparty, Money, Money)> {
-        self.parties().map(|party| &party.counterparty).filter_map(|debtor| {
-            if matches!(debtor, Counterparty::Sp(sp) if !funds(self, *sp).is_negative()) {
-                return None;
-            }
-            let limit = self.exposure_limit(debtor)?;
-            let debt = self.exposure(debtor);
-            (100 * i128::from(debt.as_fen()) > ALARM_PERCENT * i128::from(limit.as_fen()))
-                .then_some((debtor, debt, limit))
-        })
-    }
 }
 
 /// Returns a merchant's delivered sales that are in no payout yet and its reserve, less its debt and its returns in
@@ -113,4 +83,40 @@ fn daily_cash_limit(state: &State, agent: &str) -> Option<Money> {
         Holder::Channel { daily_cash_limit } => Some(daily_cash_limit),
         _ => None,
     }
+}
+
+/// Returns `true` if a counterparty may owe `more` fen. A merchant's open disputes count as debt.
+pub(crate) fn is_within_exposure_limit(state: &State, debtor: &Counterparty, more: Money) -> bool {
+    let Some(limit) = state.exposure_limit(debtor) else { return true };
+    let Counterparty::Sp(sp) = *debtor else { return state.exposure(debtor) + more <= limit };
+    let needed = more + state.disputed_amount(sp);
+    // The first comparison spares most refunds a scan of the settlements.
+    needed - funds(state, sp) <= limit || needed + state.exposure(debtor) <= limit
+}
+
+/// Returns the amount that a merchant's funds lack to cover its open disputes and held refunds or, without those,
+/// to keep its debt within its limit, in fen. Not positive if they lack nothing.
+pub(crate) fn amount_to_withhold(state: &State, sp: SpId) -> Money {
+    let claims = state.disputed_amount(sp) + held_refunds_of(state, sp).map(|(row, _)| row.amount).sum::<Money>();
+    let limit = state.exposure_limit(&Counterparty::Sp(sp)).unwrap_or_default();
+    let needed = if claims.is_positive() { claims } else { -limit };
+    needed - funds(state, sp)
+}
+
+/// Returns each counterparty that is near or above its limit, with its debt and that limit in fen.
+pub(crate) fn high_exposures(state: &State) -> impl Iterator<Item = (&Counterparty, Money, Money)> {
+    state.parties().map(|party| &party.counterparty).filter_map(|debtor| {
+        if matches!(debtor, Counterparty::Sp(sp) if !funds(state, *sp).is_negative()) {
+            return None;
+        }
+        let limit = state.exposure_limit(debtor)?;
+        let debt = state.exposure(debtor);
+        (100 * i128::from(debt.as_fen()) > ALARM_PERCENT * i128::from(limit.as_fen())).then_some((debtor, debt, limit))
+    })
+}
+
+/// Returns an SP's held refunds with their approval requests, oldest first.
+pub(crate) fn held_refunds_of(state: &State, sp: SpId) -> impl Iterator<Item = (HeldRefund, ApprovalId)> {
+    let rows = state.orders.held_refunds.iter_from((sp, RefundId::from_bits(0)));
+    rows.take_while(move |((of, _), _)| *of == sp).map(|(_, row)| *row)
 }

@@ -94,13 +94,6 @@ pub(crate) struct UntracedShare {
     spent: Money,
 }
 
-/// The parts of a withdrawal that came from the wallet's cash share and from its untraced share, in fen.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Shares {
-    cash: Money,
-    untraced: Money,
-}
-
 /// A kind of attempt that is limited per phone number and business day.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) enum Attempt {

@@ -2,7 +2,8 @@
 //! a transfer can pass its value on, so a subscriber withdraws only a limited amount of this share without a checker.
 
 use crate::accounts::cash::CashFlow;
-use crate::accounts::{Account, Shares, UntracedShare};
+use crate::accounts::withdrawal::Shares;
+use crate::accounts::{Account, UntracedShare};
 use crate::base::ids::AccountId;
 use crate::base::money::Money;
 use crate::state::State;

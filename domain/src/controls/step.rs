@@ -1,6 +1,7 @@
 //! The control step: checks a movement against its row of the table, and issues its permit. It changes nothing.
 
 use crate::accounting::counterparty::Counterparty;
+use crate::accounting::exposure;
 use crate::accounts::{Account, AccountStatus, Subscriber, movement};
 use crate::base::ids::{AccountId, CorporateId, ProvinceId, SpId};
 use crate::base::money::Money;
@@ -15,6 +16,7 @@ use crate::fulfilment::bills::allowance;
 use crate::orders::Order;
 use crate::restore::hold;
 use crate::state::State;
+use crate::support::disputes::queries::amount_at_stake;
 use crate::support::recovery::guards;
 
 /// A movement of money that a rule is about to make.
@@ -238,7 +240,10 @@ fn check_risk_hold(state: &State, party: Party<'_>) -> Result<(), Refusal> {
 }
 
 fn check_withholding(state: &State, party: Party<'_>) -> Result<(), Refusal> {
-    ensure(!matches!(party, Party::Merchant(sp) if state.amount_to_withhold(sp).is_positive()), Refusal::PayoutBlocked)
+    ensure(
+        !matches!(party, Party::Merchant(sp) if exposure::amount_to_withhold(state,sp).is_positive()),
+        Refusal::PayoutBlocked,
+    )
 }
 
 fn check_exposure(state: &State, party: Party<'_>, amount: Money) -> Result<(), Refusal> {
@@ -250,7 +255,7 @@ fn check_exposure(state: &State, party: Party<'_>, amount: Money) -> Result<(), 
         }
         _ => return Ok(()),
     };
-    ensure(state.is_within_exposure_limit(&debtor, amount), Refusal::ExposureLimitExceeded)
+    ensure(exposure::is_within_exposure_limit(state, &debtor, amount), Refusal::ExposureLimitExceeded)
 }
 
 /// Checks that an order's SP may return `amount` of it without a checker.
@@ -264,7 +269,7 @@ pub(crate) fn check_merchant_return(state: &State, order: &Order, amount: Money)
     }
     // The exposure already includes the buyer's claims, which this return satisfies. It does not satisfy a bank's.
     let claims = state.disputes_of_order(order.id).filter(|row| row.chargeback.is_none());
-    let disputed: Money = claims.map(|row| state.amount_at_stake(row)).sum();
+    let disputed: Money = claims.map(|row| amount_at_stake(state, row)).sum();
     let amount = (amount - disputed).max(Money::ZERO);
     MovementRequest {
         kind: MovementKind::MerchantReturn,

@@ -8,6 +8,7 @@ use crate::base::money::Money;
 use crate::base::month::Month;
 use crate::controls::step::{MovementRequest, Party};
 use crate::controls::{MovementKind, Permit};
+use crate::corporate::bill_queries::refunded_charges;
 use crate::corporate::bills::{
     BillChange, BillDecision, BillFile, BillKey, BillLimit, BillStatus, PhoneBill, difference, is_period_open,
 };
@@ -162,7 +163,7 @@ fn covered_by_rule(state: &State, decision: &BillDecision) -> ItemAmounts {
     let Some(rule) = &decision.rule else { return ItemAmounts::default() };
     let mut bill = decision.bill.clone();
     let purchases = &mut bill.fees[FeeItem::ValueAdded as usize];
-    *purchases = (*purchases - state.refunded_charges(bill.period, bill.number)).max(Money::ZERO);
+    *purchases = (*purchases - refunded_charges(state, bill.period, bill.number)).max(Money::ZERO);
     split::covered_by_rule(rule, &bill, state.uncoverable_charges(bill.period, bill.number))
 }
 

@@ -51,12 +51,6 @@ impl State {
         self.corporate.bills.uncoverable.get(&(period, msisdn)).copied().unwrap_or_default()
     }
 
-    /// Returns the coverable part of a bill's value-added fee that was refunded in later months, in fen.
-    pub(crate) fn refunded_charges(&self, period: Month, number: BilledNumber) -> Money {
-        let BilledNumber::Mobile(msisdn) = number else { return Money::ZERO };
-        self.corporate.bills.refunds.get(&(period, msisdn)).into_iter().flatten().map(|(_, amount)| *amount).sum()
-    }
-
     /// Returns the number of credits that await the ISMP.
     #[must_use]
     pub fn open_bill_credits(&self) -> usize {
@@ -82,4 +76,10 @@ impl State {
         self.corporate.bills.decisions.get(&key).is_some_and(|decision| decision.is_line_lost)
             || matches!(key.1, BilledNumber::Mobile(msisdn) if home_check::check_home_is_here(self, msisdn).is_err())
     }
+}
+
+/// Returns the coverable part of a bill's value-added fee that was refunded in later months, in fen.
+pub(crate) fn refunded_charges(state: &State, period: Month, number: BilledNumber) -> Money {
+    let BilledNumber::Mobile(msisdn) = number else { return Money::ZERO };
+    state.corporate.bills.refunds.get(&(period, msisdn)).into_iter().flatten().map(|(_, amount)| *amount).sum()
 }

@@ -10,8 +10,9 @@
 use std::collections::BTreeMap;
 
 use crate::accounting::balancing::chargebacks;
+use crate::accounting::exposure;
 use crate::accounting::settlement::withhold::withhold;
-use crate::base::ids::{ApprovalId, IssuedId, OrderId, RefundId, SpId};
+use crate::base::ids::{OrderId, SpId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::controls::{Permit, step};
@@ -20,18 +21,10 @@ use crate::staff::{ApprovalStatus, requests};
 use crate::state::State;
 use crate::state::timer::Timer;
 
-impl State {
-    /// Returns an SP's held refunds with their approval requests, oldest first.
-    pub(crate) fn held_refunds_of(&self, sp: SpId) -> impl Iterator<Item = (HeldRefund, ApprovalId)> {
-        let rows = self.orders.held_refunds.iter_from((sp, RefundId::from_bits(0)));
-        rows.take_while(move |((of, _), _)| *of == sp).map(|(_, row)| *row)
-    }
-}
-
 /// Pays the held refunds that an SP's funds cover, smallest first.
 pub(crate) fn on_timer(state: &mut State, timer: Timer, sp: SpId) {
     state.timers.remove(&timer);
-    let mut waiting: Vec<_> = state.held_refunds_of(sp).collect();
+    let mut waiting: Vec<_> = exposure::held_refunds_of(state, sp).collect();
     waiting.sort_by_key(|(held, _)| held.amount);
     for (held, approval) in waiting {
         let order = state.order(held.order).expect("a pending refund keeps its order in memory");
@@ -46,7 +39,7 @@ pub(crate) fn on_timer(state: &mut State, timer: Timer, sp: SpId) {
 
 /// Pays the held refunds of an order that must be refunded regardless of its SP's funds.
 pub(crate) fn grant_all(state: &mut State, sp: SpId, order: OrderId) {
-    let waiting: Vec<_> = state.held_refunds_of(sp).filter(|(held, _)| held.order == order).collect();
+    let waiting: Vec<_> = exposure::held_refunds_of(state, sp).filter(|(held, _)| held.order == order).collect();
     for (held, approval) in waiting {
         requests::remove(state, approval);
         decide(state, &held, true);

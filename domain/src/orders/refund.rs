@@ -81,7 +81,7 @@ pub(crate) fn refund_order(
     let refund = match checked {
         Ok(permit) => begin_refund(state, permit, id, amount),
         // A held refund would reserve the disputed amount, and the dispute would end without payment.
-        Err(refusal) if state.has_open_dispute(id) || state.held_refunds_of(sp).count() >= HELD_MAX => {
+        Err(refusal) if state.has_open_dispute(id) || exposure::held_refunds_of(state, sp).count() >= HELD_MAX => {
             return Err(refusal);
         }
         Err(_) => hold_refund(state, id, amount, note),

@@ -6,6 +6,7 @@ use crate::accounting::Counterparty;
 use crate::accounting::alarms::PER_CODE_MAX;
 use crate::accounting::days::DayStatus;
 use crate::accounting::days::custody::Custody;
+use crate::accounting::exposure;
 use crate::accounting::reconciliation::bank_statements::BalanceStatus;
 use crate::accounting::reconciliation::coverage;
 use crate::alarms::{Alarm, AlarmCode};
@@ -118,7 +119,7 @@ impl State {
         });
         add(AlarmCode::ClearingDiffers, &mut ours.chain(netted));
         let describe = |(debtor, debt, limit)| (format!("{debtor}: {debt} / {limit}"), self.now.min(now));
-        add(AlarmCode::ExposureHigh, &mut self.high_exposures().map(describe));
+        add(AlarmCode::ExposureHigh, &mut exposure::high_exposures(self).map(describe));
         let mut held = BTreeMap::new();
         for (_, (row, _)) in self.orders.held_refunds.iter() {
             held.entry(row.sp).or_insert((Money::ZERO, row.refund.issued_at())).0 += row.amount;

@@ -10,11 +10,11 @@ use crate::ledger::LedgerAccount;
 use crate::state::State;
 use crate::state::journal::PostingReason;
 
-/// Reduces a merchant's unsent payouts by [`State::amount_to_withhold`]. The next settlement carries the amount in.
+/// Reduces a merchant's unsent payouts by [`exposure::amount_to_withhold`]. The next settlement carries the amount in.
 /// Idempotent.
 pub(crate) fn withhold(state: &mut State, sp: SpId) {
     let merchant = Counterparty::Sp(sp);
-    let mut shortfall = state.amount_to_withhold(sp);
+    let mut shortfall = exposure::amount_to_withhold(state, sp);
     while shortfall.is_positive()
         && let Some(row) = newest_unsent(state, sp)
     {

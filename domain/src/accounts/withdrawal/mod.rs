@@ -24,7 +24,6 @@ pub(crate) mod request;
 
 use serde::{Deserialize, Serialize};
 
-use crate::accounts::Shares;
 use crate::base::ids::{AccountId, CallId, CustomerCode, Msisdn, WithdrawalId};
 use crate::base::money::Money;
 use crate::base::table::Table;
@@ -97,6 +96,13 @@ pub struct Withdrawal {
     pub index: u64,
     /// The credit call, which is the only one.
     pub calls: Vec<CallId>,
+}
+
+/// The parts of a withdrawal that came from the wallet's cash share and from its untraced share, in fen.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Shares {
+    pub(super) cash: Money,
+    pub(super) untraced: Money,
 }
 
 /// Tables of withdrawals.

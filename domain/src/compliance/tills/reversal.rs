@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::accounting::exposure;
 use crate::base::ids::{OrderId, SaleReference, TerminalId};
 use crate::base::refusal::Refusal;
 use crate::compliance::tills::{SaleRecord, sales};
@@ -58,6 +59,6 @@ fn reverse_or_hold(state: &mut State, id: OrderId, note: String) -> Result<(), R
     if refusal == Refusal::SpFundsInsufficient {
         refund::refund_order(state, &RefundOrder { order: id, amount, note: command.note })?;
     }
-    let is_held = state.held_refunds_of(sp).any(|(held, _)| held.order == id && held.amount == amount);
+    let is_held = exposure::held_refunds_of(state, sp).any(|(held, _)| held.order == id && held.amount == amount);
     Err(if is_held { Refusal::ReversalHeld } else { refusal })
 }

@@ -58,18 +58,7 @@ impl State {
     pub fn disputed_amount(&self, sp: SpId) -> Money {
         let rows = &self.support.disputes;
         let keys = rows.open_by_sp.iter_from((sp, 0)).take_while(|((of, _), ())| *of == sp);
-        keys.filter_map(|((_, key), ())| rows.by_id.get(key)).map(|row| self.amount_at_stake(row)).sum()
-    }
-
-    /// Returns the amount that a dispute may still take from its SP, in fen.
-    pub(crate) fn amount_at_stake(&self, row: &Dispute) -> Money {
-        let Some(order) =
-            self.order(row.order).filter(|order| row.status != DisputeStatus::Closed && order.reversal().is_none())
-        else {
-            return Money::ZERO;
-        };
-        let taken = if row.is_refunding { row.awarded } else { row.refunded };
-        (row.amount - taken).clamp(Money::ZERO, order.refundable())
+        keys.filter_map(|((_, key), ())| rows.by_id.get(key)).map(|row| amount_at_stake(self, row)).sum()
     }
 
     /// Returns the files of all disputes.
@@ -117,4 +106,15 @@ pub(crate) fn review_disputes(state: &mut State, order: OrderId) {
     for id in open {
         state.timers.insert(Timer::new(state.now, TimerKind::Dispute(id)), ());
     }
+}
+
+/// Returns the amount that a dispute may still take from its SP, in fen.
+pub(crate) fn amount_at_stake(state: &State, row: &Dispute) -> Money {
+    let Some(order) =
+        state.order(row.order).filter(|order| row.status != DisputeStatus::Closed && order.reversal().is_none())
+    else {
+        return Money::ZERO;
+    };
+    let taken = if row.is_refunding { row.awarded } else { row.refunded };
+    (row.amount - taken).clamp(Money::ZERO, order.refundable())
 }

@@ -56,14 +56,14 @@ pub(super) fn limits(packages: &[Package], exceptions: &[(&str, Limit, usize)]) 
     violations
 }
 
-/// In the domain, `base` imports only from itself and `ledger` only from itself and `base`. A feature's `mod.rs`
-/// defines the data that `State` holds, so it does not import `State`.
+/// In the domain, `base` imports only from itself and `ledger` only from itself, `base` and the table of controls, whose
+/// permit it requires. A feature's `mod.rs` defines the data that `State` holds, so it does not import `State`.
 pub(super) fn domain_layers(domain: &Package) -> Vec<String> {
     let mut violations = Vec::new();
     for ((from, to), items) in imports(domain) {
         let is_allowed = match domain_layer(from) {
             "base" => domain_layer(to) == "base",
-            "ledger" => ["base", "ledger"].contains(&domain_layer(to)),
+            "ledger" => ["base", "ledger"].contains(&domain_layer(to)) || to == "domain/src/controls/mod.rs",
             "state" | "machine" => true,
             _ => !(from.ends_with("/mod.rs") && items.contains("State")),
         };
