@@ -96,7 +96,7 @@ impl History {
         history
     }
 
-    /// Adds a person with a wallet, a card and a risk case, which has the person's position. Every second person is verified.
+    /// Adds a person with a wallet, a card and a risk case, which has the person's position. Half are verified.
     fn add_person(&mut self, msisdn: Msisdn) {
         let person = self.numbers.len();
         self.numbers.push(Some(msisdn));
@@ -121,7 +121,7 @@ impl History {
         }
     }
 
-    fn act(&mut self, action: &str, person: usize, pick: usize) {
+    fn perform(&mut self, action: &str, person: usize, pick: usize) {
         let person = person % self.numbers.len();
         let own = self.numbers[person];
         // A former owner has the ids and the payment codes of the old accounts, but not the next owner's password.
@@ -246,7 +246,7 @@ proptest! {
     ) {
         let mut history = History::new();
         for (action, person, pick) in actions {
-            history.act(action, person, pick);
+            history.perform(action, person, pick);
         }
         history.pay_out();
     }
