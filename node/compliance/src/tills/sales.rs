@@ -143,7 +143,10 @@ async fn sell(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
         let order = order?;
         let index = paid_index(&order)?;
         // A till hands over the goods on a 201, so a repetition must not get one after the money has returned.
-        if matches!(order.status, OrderStatus::Reversing | OrderStatus::Reversed | OrderStatus::Refunded) {
+        let is_returning = order.refund_pending.is_positive() && !order.refundable().is_positive();
+        if is_returning
+            || matches!(order.status, OrderStatus::Reversing | OrderStatus::Reversed | OrderStatus::Refunded)
+        {
             return Some(Err(Problem::from(Refusal::SaleReversed)));
         }
         let body = sale_response(terminal, Some(reference), Some(&order), index);
