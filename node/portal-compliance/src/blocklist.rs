@@ -116,9 +116,9 @@ async fn show_form(request: PageRequest) -> PageResult {
     render_form(&request, None)
 }
 
-/// Returns `true` if the text that names a person is too long for a customer code.
-const fn is_id_number(text: &str) -> bool {
-    text.len() > 15
+/// Returns `true` if the text that names a person is too long for a customer code, or has a letter.
+fn is_id_number(text: &str) -> bool {
+    text.len() > 15 || text.contains(char::is_alphabetic)
 }
 
 async fn add(request: PageRequest) -> PageResult {

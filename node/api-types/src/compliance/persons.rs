@@ -5,7 +5,7 @@ use utoipa::ToSchema;
 
 use crate::{Request, Secret};
 
-/// A name and a resident identity card (居民身份证).
+/// A name and a resident identity card (居民身份证) or, in person, a passport or a travel permit.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = PersonDocument)]
@@ -15,6 +15,7 @@ pub struct PersonDocumentRequest<'a> {
     #[schema(value_type = String, required = true, min_length = 2, max_length = 50, pattern = r"^\s*\S.*\S\s*$", example = "张三")]
     pub full_name: Secret<'a>,
     /// The ID number (GB 11643-1999). Its date of birth and check digit are validated; its district is not.
+    /// The number of a passport or a travel permit follows the holder's country or region, as in HKG:H12345678.
     #[serde(borrow)]
     #[schema(value_type = String, required = true, example = "11010519491231002X")]
     pub id_number: Secret<'a>,
@@ -122,7 +123,7 @@ pub struct PersonSpendingInfo {
 #[serde(deny_unknown_fields)]
 #[schema(as = PersonSearch)]
 pub struct PersonSearchRequest<'a> {
-    /// The ID number (GB 11643-1999).
+    /// The ID number (GB 11643-1999), or that of a passport or a travel permit, as in HKG:H12345678.
     #[serde(borrow)]
     #[schema(value_type = String, required = true, example = "11010519491231002X")]
     pub id_number: Secret<'a>,

@@ -49,6 +49,9 @@ fn read_document(api: &ApiState, call: &ApiRequest) -> Result<Document, Problem>
     if valid_until.is_some_and(|last| last.0 > today.0 + VALIDITY_DAYS_MAX) {
         return Err(invalid_day("a card is valid for at most 20 years; omit the date if the card does not expire"));
     }
+    if valid_until.is_none() && number.is_travel_document() {
+        return Err(invalid_day("a passport or a travel permit needs its last day"));
+    }
     let cipher = api.card_cipher()?;
     // The request id covers a keyed digest, because an unkeyed one would let a reader of the log test guesses.
     let request = call.request(key, &(cipher.digest(["identity", name.reveal(), number.reveal()]), valid_until));
@@ -71,6 +74,10 @@ async fn online(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult 
     let msisdn = call.msisdn()?;
     let Document { request, name, number, identity } = read_document(&api, &call)?;
     api.admit(call.source(), msisdn.number())?;
+    if number.is_travel_document() {
+        let detail = "a passport or a travel permit is verified at a service outlet";
+        return Err(Problem::refused(Refusal::InPersonOnly).with_detail(detail));
+    }
     let Some(service) = &api.context.rails.identity else {
         let detail = "this province has no identity service; verify the identity at a service outlet";
         return Err(Problem::refused(Refusal::InPersonOnly).with_detail(detail));

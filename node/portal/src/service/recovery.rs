@@ -90,8 +90,8 @@ pub(crate) async fn subscriber_section(request: &PageRequest, page: &mut PageBui
                 form("verify_in_person").filter(|_| check.outlet.is_some()).map(|form| with_document(lang, form)),
                 lang.t("申请面对面实名核验", "Request in-person verification"),
                 lang.t(
-                    "请核对居民身份证原件与本人，并照原件填写。复核通过后，该客户名下的号码均升为完整实名（Ⅲ类）。",
-                    "Compare the original ID card with the customer, and copy its details. The approval gives all the person's numbers the highest tier.",
+                    "请核对证件原件与本人，并照原件填写。外国护照及港澳台居民通行证，请在号码前加三位国家或地区代码和冒号，如 HKG:H12345678。复核通过后，该客户名下的号码均升为完整实名（Ⅲ类）。",
+                    "Compare the original document with the customer, and copy its details. For a foreign passport or a travel permit, begin the number with the three-letter code of the country or region, as in HKG:H12345678. The approval gives all the person's numbers the highest tier.",
                 ),
             ),
         ];
@@ -126,11 +126,11 @@ pub(crate) async fn refused_check(request: &PageRequest, back: &str, problem: &A
     Some(page.render(Some(problem)))
 }
 
-/// Adds the fields of a resident identity card.
+/// Adds the fields of an ID document.
 fn with_document(lang: Lang, form: Form) -> Form {
     let private = "maxlength=50 autocomplete=off spellcheck=false";
     form.field(Field::input("full_name", lang.t("姓名", "Name"), private).required())
-        .field(Field::input("id_number", lang.t("身份证号码", "ID number"), private).required())
+        .field(Field::input("id_number", lang.t("证件号码", "ID number"), private).required())
         .field(Field::day("valid_until", lang.t("有效期至（长期有效请留空）", "Valid until (empty if permanent)")))
 }
 

@@ -31,10 +31,13 @@ pub enum IdNumberError {
     /// The date of birth does not exist, is before 1900, or is in the future.
     #[error("digits 7 to 14 of the ID number are not a possible date of birth")]
     BirthDate,
+    /// The issuer or the number of a passport or a travel permit is malformed.
+    #[error("a passport or permit has a three-letter code other than CHN, a colon, and 5 to 20 letters or digits")]
+    TravelDocument,
 }
 
-/// A citizen's ID number (公民身份号码, GB 11643-1999). It is masked in `Debug` output, not serialisable, and zeroized on
-/// drop.
+/// A citizen's ID number (公民身份号码, GB 11643-1999), or `ISSUER:NUMBER` for a passport or a travel permit. It is masked
+/// in `Debug` output, not serialisable, and zeroized on drop.
 #[derive(Clone, PartialEq, Eq)]
 pub struct IdNumber(Zeroizing<String>);
 
@@ -47,6 +50,13 @@ impl IdNumber {
     pub fn parse(text: &str, today: BusinessDay) -> Result<Self, IdNumberError> {
         let mut text = Zeroizing::new(without_grouping(text));
         text.make_ascii_uppercase();
+        if let Some((issuer, number)) = text.split_once(':') {
+            // With a passport, a mainland resident would become a second person, with new limits and no blocklist entry.
+            let is_issuer =
+                issuer.len() == 3 && issuer != "CHN" && issuer.bytes().all(|byte| byte.is_ascii_uppercase());
+            let is_number = (5..=20).contains(&number.len()) && number.bytes().all(|byte| byte.is_ascii_alphanumeric());
+            return if is_issuer && is_number { Ok(Self(text)) } else { Err(IdNumberError::TravelDocument) };
+        }
         let bytes = text.as_bytes();
         if bytes.len() != LENGTH
             || !bytes[..17].iter().all(u8::is_ascii_digit)
@@ -74,7 +84,13 @@ impl IdNumber {
         Ok(Self(text))
     }
 
-    /// Returns the 18 characters, which may go only to the identity service, or to an officer with approved access.
+    /// Returns `true` for a passport or a travel permit, which the identity service cannot confirm.
+    #[must_use]
+    pub fn is_travel_document(&self) -> bool {
+        self.0.contains(':')
+    }
+
+    /// Returns the characters, which may go only to the identity service, or to an officer with approved access.
     #[must_use]
     pub fn reveal(&self) -> &str {
         &self.0
@@ -131,7 +147,7 @@ impl fmt::Debug for PersonName {
 pub struct MaskedIdentity {
     /// Two stars and the name's last character.
     pub name: String,
-    /// The first three digits and 15 stars. The last four characters stay hidden, because they reset a password.
+    /// The first three digits, or the issuer, and 15 stars. The last four characters stay hidden, because they reset a password.
     pub id_number: String,
 }
 
@@ -155,7 +171,7 @@ impl CardCipher {
         let key = self.person_key(number);
         let mut data_key = Zeroizing::new([0_u8; 32]);
         random.fill(&mut *data_key);
-        let (aad, plaintext) = (person_aad(key), Zeroizing::new([number.reveal(), name.reveal()].concat()));
+        let (aad, plaintext) = (person_aad(key), Zeroizing::new([number.reveal(), " ", name.reveal()].concat()));
         Identity {
             key,
             data_key: EncryptedPersonKey::new(self.encrypt(&aad, &*data_key, random)),
@@ -184,7 +200,8 @@ impl CardCipher {
         end: &IdDocumentEnd,
     ) -> Result<IdDocumentCheck, DecryptError> {
         let (_, number) = self.decrypt_identity(identity)?;
-        let is_same = bool::from(number.reveal().as_bytes()[LENGTH - end.0.len()..].ct_eq(end.0.as_slice()));
+        let known = number.reveal().as_bytes().last_chunk::<4>().ok_or(DecryptError)?;
+        let is_same = bool::from(known.as_slice().ct_eq(end.0.as_slice()));
         Ok(if is_same { IdDocumentCheck::Matches(identity.key) } else { IdDocumentCheck::Differs })
     }
 
@@ -197,7 +214,7 @@ impl CardCipher {
         let data_key = self.decrypt(&aad, identity.data_key.as_bytes())?;
         let plaintext = Self::new(&data_key).decrypt(&aad, identity.data.as_bytes())?;
         let text = std::str::from_utf8(&plaintext).map_err(|_| DecryptError)?;
-        let (number, name) = text.split_at_checked(LENGTH).ok_or(DecryptError)?;
+        let (number, name) = text.split_once(' ').ok_or(DecryptError)?;
         Ok((PersonName(Zeroizing::new(name.to_owned())), IdNumber(Zeroizing::new(number.to_owned()))))
     }
 }
@@ -263,6 +280,14 @@ mod tests {
         assert_eq!(compare("002x"), Ok(IdDocumentCheck::Matches(identity.key)));
         assert_eq!(compare("0021"), Ok(IdDocumentCheck::Differs));
         assert!(["002", "002XY", "00 X", "0证"].iter().all(|text| IdDocumentEnd::parse(text).is_none()));
+    }
+
+    #[test]
+    fn travel_document_needs_an_issuer_outside_the_mainland() {
+        assert_eq!(parse("hkg：h1234 5678").unwrap().reveal(), "HKG:H12345678");
+        for wrong in ["CHN:E12345678", "US:123456789", "840:123456789", "USA:1234", "USA:12345:6", ":"] {
+            assert_eq!(parse(wrong), Err(IdNumberError::TravelDocument), "{wrong}");
+        }
     }
 
     #[test]

@@ -194,3 +194,27 @@ async fn id_number_is_listed_before_its_verification_and_found_afterwards() {
     let disk = disk_contents(api).await;
     assert!(!disk.windows(ID_NUMBER.len()).any(|window| window == ID_NUMBER.as_bytes()));
 }
+
+#[tokio::test(start_paused = true)]
+async fn passport_is_verified_only_in_person_and_then_answers_an_identity_check() {
+    const PASSPORT: &str = "GBR:925076473";
+    let api = province("persons.starting_tier=anonymous", 3).await;
+    verify(&api, 3, "k1", "Ann Smith", PASSPORT).await.problem(422, "in_person_only");
+    assert_eq!(api.node.identity.requests(), 0);
+
+    let today = api.node.context.replica.read(|state| state.now().business_day().to_string());
+    let answers = json!({"opening_month": &today[..7], "outlet": "天河营业厅"});
+    api.post_as(AGENT, &path(3, "identity-checks"), "k2", answers).await.is(200);
+    let pending =
+        api.post_as(AGENT, &path(3, "in-person-verifications"), "k3", document("Ann Smith", PASSPORT)).await.is(202);
+    let decision = format!("{}/decision", pending.header("location").unwrap());
+    api.post_as("dev-supervisor", &decision, "k4", json!({"approved": true})).await.is(200);
+    let status = read(&api, TestRequest::get(path(3, "identity"))).await;
+    assert_eq!(status["tier"], "full");
+    assert_eq!(status["person"]["id_number_masked"], "GBR***************");
+
+    let answers = json!({"opening_month": &today[..7], "id_document_end": "6473"});
+    api.post_as(AGENT, &path(3, "identity-checks"), "k5", answers).await.is(200);
+    let found = api.post("/v1/person-searches", "k6", json!({"id_number": PASSPORT})).await.is(200).json();
+    assert_eq!(found["customer_code"], status["customer_code"]);
+}
