@@ -51,9 +51,12 @@ groups:
       - alert: clearing_without_event
         expr: max by (province, object, severity) (mpss_alarm{name="clearing_without_event"})
         annotations: {summary: 'Transaction missing in peer province', summary_zh: '对方省无此交易', runbook_url: '{{ $externalLabels.console }}/alarms/runbooks/clearing_without_event'}
-      - alert: province_exposed
-        expr: max by (province, object, severity) (mpss_alarm{name="province_exposed"})
-        annotations: {summary: 'Net debit cap exceeded', summary_zh: '省际净应付超过限额', runbook_url: '{{ $externalLabels.console }}/alarms/runbooks/province_exposed'}
+      - alert: exposure_high
+        expr: max by (province, object, severity) (mpss_alarm{name="exposure_high"})
+        annotations: {summary: 'Debt near its exposure limit', summary_zh: '对方欠款接近敞口限额', runbook_url: '{{ $externalLabels.console }}/alarms/runbooks/exposure_high'}
+      - alert: refund_held
+        expr: max by (province, object, severity) (mpss_alarm{name="refund_held"})
+        annotations: {summary: 'Merchant refund held', summary_zh: '商户退款暂缓', runbook_url: '{{ $externalLabels.console }}/alarms/runbooks/refund_held'}
       - alert: custody_short
         expr: max by (province, object, severity) (mpss_alarm{name="custody_short"})
         annotations: {summary: 'Client funds shortfall', summary_zh: '备付金不足', runbook_url: '{{ $externalLabels.console }}/alarms/runbooks/custody_short'}
@@ -63,9 +66,6 @@ groups:
       - alert: custody_statement_gap
         expr: max by (province, object, severity) (mpss_alarm{name="custody_statement_gap"})
         annotations: {summary: 'Custody statements are not continuous', summary_zh: '存管对账单余额不连续', runbook_url: '{{ $externalLabels.console }}/alarms/runbooks/custody_statement_gap'}
-      - alert: custody_statement_replaced
-        expr: max by (province, object, severity) (mpss_alarm{name="custody_statement_replaced"})
-        annotations: {summary: 'Custody statement replaced', summary_zh: '存管对账单已被替换', runbook_url: '{{ $externalLabels.console }}/alarms/runbooks/custody_statement_replaced'}
       - alert: inbox_file_left
         expr: max by (province, object, severity) (mpss_alarm{name="inbox_file_left"})
         annotations: {summary: 'Inbox file not imported', summary_zh: '收件目录有未导入的文件', runbook_url: '{{ $externalLabels.console }}/alarms/runbooks/inbox_file_left'}

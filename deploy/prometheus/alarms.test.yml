@@ -100,10 +100,16 @@ tests:
       - {eval_time: 3m, alertname: clearing_without_event}
   - interval: 1m
     external_labels: {console: 'https://c'}
-    input_series: [{series: 'mpss_alarm{province="44",node="1",name="province_exposed",object="x",severity="major"}', values: '1 1 stale'}, {series: 'mpss_alarm{province="44",node="2",name="province_exposed",object="x",severity="major"}', values: '1 1 stale'}]
+    input_series: [{series: 'mpss_alarm{province="44",node="1",name="exposure_high",object="x",severity="major"}', values: '1 1 stale'}, {series: 'mpss_alarm{province="44",node="2",name="exposure_high",object="x",severity="major"}', values: '1 1 stale'}]
     alert_rule_test:
-      - {eval_time: 1m, alertname: province_exposed, exp_alerts: [{exp_labels: {province: '44', object: x, severity: major}, exp_annotations: {summary: 'Net debit cap exceeded', summary_zh: '省际净应付超过限额', runbook_url: 'https://c/alarms/runbooks/province_exposed'}}]}
-      - {eval_time: 3m, alertname: province_exposed}
+      - {eval_time: 1m, alertname: exposure_high, exp_alerts: [{exp_labels: {province: '44', object: x, severity: major}, exp_annotations: {summary: 'Debt near its exposure limit', summary_zh: '对方欠款接近敞口限额', runbook_url: 'https://c/alarms/runbooks/exposure_high'}}]}
+      - {eval_time: 3m, alertname: exposure_high}
+  - interval: 1m
+    external_labels: {console: 'https://c'}
+    input_series: [{series: 'mpss_alarm{province="44",node="1",name="refund_held",object="x",severity="minor"}', values: '1 1 stale'}, {series: 'mpss_alarm{province="44",node="2",name="refund_held",object="x",severity="minor"}', values: '1 1 stale'}]
+    alert_rule_test:
+      - {eval_time: 1m, alertname: refund_held, exp_alerts: [{exp_labels: {province: '44', object: x, severity: minor}, exp_annotations: {summary: 'Merchant refund held', summary_zh: '商户退款暂缓', runbook_url: 'https://c/alarms/runbooks/refund_held'}}]}
+      - {eval_time: 3m, alertname: refund_held}
   - interval: 1m
     external_labels: {console: 'https://c'}
     input_series: [{series: 'mpss_alarm{province="44",node="1",name="custody_short",object="x",severity="critical"}', values: '1 1 stale'}, {series: 'mpss_alarm{province="44",node="2",name="custody_short",object="x",severity="critical"}', values: '1 1 stale'}]
@@ -122,12 +128,6 @@ tests:
     alert_rule_test:
       - {eval_time: 1m, alertname: custody_statement_gap, exp_alerts: [{exp_labels: {province: '44', object: x, severity: major}, exp_annotations: {summary: 'Custody statements are not continuous', summary_zh: '存管对账单余额不连续', runbook_url: 'https://c/alarms/runbooks/custody_statement_gap'}}]}
       - {eval_time: 3m, alertname: custody_statement_gap}
-  - interval: 1m
-    external_labels: {console: 'https://c'}
-    input_series: [{series: 'mpss_alarm{province="44",node="1",name="custody_statement_replaced",object="x",severity="major"}', values: '1 1 stale'}, {series: 'mpss_alarm{province="44",node="2",name="custody_statement_replaced",object="x",severity="major"}', values: '1 1 stale'}]
-    alert_rule_test:
-      - {eval_time: 1m, alertname: custody_statement_replaced, exp_alerts: [{exp_labels: {province: '44', object: x, severity: major}, exp_annotations: {summary: 'Custody statement replaced', summary_zh: '存管对账单已被替换', runbook_url: 'https://c/alarms/runbooks/custody_statement_replaced'}}]}
-      - {eval_time: 3m, alertname: custody_statement_replaced}
   - interval: 1m
     external_labels: {console: 'https://c'}
     input_series: [{series: 'mpss_alarm{province="44",node="1",name="inbox_file_left",object="x",severity="minor"}', values: '1 1 stale'}, {series: 'mpss_alarm{province="44",node="2",name="inbox_file_left",object="x",severity="minor"}', values: '1 1 stale'}]

@@ -180,7 +180,7 @@ async fn claim(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let mut number_digest = None;
     let payee = match input.to.strip_prefix("agent:") {
         Some(agent) => ClaimPayee::Agent(staff::name("to", agent)?),
-        None if input.to == "bank" => {
+        None if input.to.eq_ignore_ascii_case("bank") => {
             let missing =
                 |name: &'static str| Problem::field(ErrorCode::MissingField, name, "required if `to` is `bank`");
             let holder = input.name.as_deref().ok_or_else(|| missing("name"))?;

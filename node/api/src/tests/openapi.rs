@@ -518,6 +518,8 @@ fn documented_enum_values_are_complete() {
 fn every_operation_has_permission_and_listener_and_every_permission_is_used() {
     // A header asks for this permission, on any operation that masks its response.
     let mut used = BTreeSet::from([mpss_domain::staff::Permission::Unmask.rule().name.to_owned()]);
+    // The node opens the approval request of a held refund.
+    used.insert(mpss_domain::staff::Permission::RefundAdvance.rule().name.to_owned());
     for (path, method, operation) in operations(&openapi_document()) {
         let has_all = operation["x-mpss-listener"][0].is_string() && operation["security"].is_array();
         assert!(has_all, "{method} {path} has no listener or no security scheme");
