@@ -16,7 +16,7 @@ use crate::tally::Tally;
 pub(super) struct Adjustments {
     tally: Tally,
     adjustments: BTreeMap<AdjustmentId, AdjustmentStatus>,
-    settlements: BTreeMap<SettlementId, SettlementStatus>,
+    settlements: BTreeMap<SettlementId, Settlement>,
 }
 
 /// Postings by source: an adjustment debits its first account, a settlement credits the account of payouts in flight.
@@ -68,7 +68,11 @@ impl Adjustments {
 
     fn settled(&mut self, row: &Settlement, postings: &mut Postings) -> Option<String> {
         use SettlementStatus::*;
-        let before = self.settlements.insert(row.id, row.status);
+        let old = self.settlements.insert(row.id, row.clone());
+        let before = old.as_ref().map(|old| old.status);
+        let is_withheld = old.is_some_and(|old| {
+            old.calls.is_empty() && row.payout < old.payout && row.payout + row.carried == old.payout + old.carried
+        });
         match (before, row.status) {
             (None, Approved) | (Some(Returned), Instructed) => {}
             (Some(Drawn), Approved) if are_different_users(&row.by, &row.decided_by) => {}
@@ -76,6 +80,8 @@ impl Adjustments {
             (Some(Paid), Approved | Instructed) => {}
             // A cancelled payout stays in flight.
             (Some(Instructed), Approved) if row.payout_reference.is_none() => return None,
+            // A part of an unsent payout is carried forward.
+            (Some(Approved), Approved) if is_withheld => return None,
             (_, Approved) => return Some(format!("a settlement that was {before:?} is {row:?}")),
             _ => return None,
         }
