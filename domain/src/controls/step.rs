@@ -241,7 +241,7 @@ fn check_risk_hold(state: &State, party: Party<'_>) -> Result<(), Refusal> {
 
 fn check_withholding(state: &State, party: Party<'_>) -> Result<(), Refusal> {
     ensure(
-        !matches!(party, Party::Merchant(sp) if exposure::amount_to_withhold(state,sp).is_positive()),
+        !matches!(party, Party::Merchant(sp) if exposure::amount_to_withhold(state, sp).is_positive()),
         Refusal::PayoutBlocked,
     )
 }

@@ -15,6 +15,7 @@ use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
 use crate::cold::keys;
+use crate::compliance::blocklist::Flow;
 use crate::controls::Permit;
 use crate::controls::step;
 use crate::fulfilment::lottery::{awards, draws};
@@ -209,6 +210,7 @@ pub(crate) fn approval_case(state: &State, held: &HeldRefund) -> Case {
         "exposure": state.exposure(&merchant).to_string(),
         "exposure_limit": state.exposure_limit(&merchant).map(|limit| limit.to_string()),
         "suspended": state.sp(held.sp).is_some_and(|sp| sp.suspended),
+        "compliance_hold": state.is_suspended_for_risk(held.sp) || state.sp_block(held.sp, Flow::Debit).is_some(),
     }))
 }
 

@@ -187,10 +187,10 @@ impl SmsContent {
             Self::Withdrawal { amount, kind, status } => {
                 let kind = kind_zh(*kind);
                 match status {
-                    WithdrawalStatus::Paying => format!("钱包余额{amount}元正在退往您的{kind}，到账后另行通知。"),
-                    WithdrawalStatus::Paid => format!("钱包余额{amount}元已退至您的{kind}。"),
+                    WithdrawalStatus::Paying => format!("钱包余额{amount}元正在转入您的{kind}，到账后另行通知。"),
+                    WithdrawalStatus::Paid => format!("钱包余额{amount}元已转入您的{kind}。"),
                     WithdrawalStatus::InDoubt => {
-                        format!("钱包余额{amount}元退往您的{kind}的结果尚未确认，对账后另行通知，无需重复办理。")
+                        format!("钱包余额{amount}元转入您的{kind}的结果尚未确认，对账后另行通知，无需重复办理。")
                     }
                     WithdrawalStatus::Returned => {
                         format!("钱包余额{amount}元未能退至您的{kind}，已退回钱包。请核对收款账户后重新办理。")

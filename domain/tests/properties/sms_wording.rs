@@ -74,12 +74,12 @@ fn samples() -> Vec<(SmsContent, &'static str, &'static str)> {
         ),
         (
             refund(WithdrawalStatus::Paying),
-            "钱包余额12.30元正在退往您的银行账户，到账后另行通知。",
+            "钱包余额12.30元正在转入您的银行账户，到账后另行通知。",
             "The 12.30 yuan from your wallet is being paid to your bank account.",
         ),
         (
             refund(WithdrawalStatus::Paid),
-            "钱包余额12.30元已退至您的银行账户。",
+            "钱包余额12.30元已转入您的银行账户。",
             "The 12.30 yuan from your wallet was paid to your bank account.",
         ),
         (
@@ -98,7 +98,7 @@ fn samples() -> Vec<(SmsContent, &'static str, &'static str)> {
         ),
         (
             refund(WithdrawalStatus::InDoubt),
-            "钱包余额12.30元退往您的银行账户的结果尚未确认，对账后另行通知，无需重复办理。",
+            "钱包余额12.30元转入您的银行账户的结果尚未确认，对账后另行通知，无需重复办理。",
             "The 12.30 yuan from your wallet may not have reached your bank account. We will check and let you know.",
         ),
         (

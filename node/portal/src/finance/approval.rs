@@ -76,6 +76,7 @@ pub(crate) fn changed_term(console: &Console<'_>, approval: &ApprovalResponse, c
 fn pending_row(console: &Console<'_>, approval: &ApprovalResponse) -> Option<Description> {
     let id = approval.about.first()?;
     match Permission::from_name(&approval.permission)? {
+        Permission::RefundAdvance => held_refund(console, approval),
         Permission::ReconAdjust => {
             let row = console.state.adjustment(id.parse().ok()?)?;
             let subject = Cell::text(adjustment::title(console, row)).caption(approval.about.join(" · "));
@@ -105,6 +106,40 @@ fn pending_row(console: &Console<'_>, approval: &ApprovalResponse) -> Option<Des
         }
         _ => None,
     }
+}
+
+/// Describes a held refund, with the state of its merchant.
+fn held_refund(console: &Console<'_>, approval: &ApprovalResponse) -> Option<Description> {
+    let [order, sp, ..] = approval.about.as_slice() else { return None };
+    let value = |field: &str| {
+        approval.changes.iter().find(|change| change.field == field).map_or("", |change| change.after.as_str())
+    };
+    let status = if value("compliance_hold") == "true" {
+        let warning = console.t("已被列入黑名单或因风险暂停", "Blocklisted, or suspended for risk");
+        let advice = console.t("批准前请先征询合规人员意见", "Consult a compliance officer before you approve");
+        Cell::text(warning).highlighted(true).caption(advice)
+    } else if value("suspended") == "true" {
+        Cell::text(console.t("已暂停", "Suspended")).highlighted(true)
+    } else {
+        Cell::text(console.t("正常", "Active"))
+    };
+    let balance = match value("exposure").strip_prefix('-') {
+        Some(funds) => (console.t("商户可用资金", "Merchant's funds"), Cell::yuan(funds)),
+        None => (console.t("商户欠款", "Merchant's debt"), Cell::yuan(value("exposure"))),
+    };
+    let author = console.t("商户填写，未经核实", "The merchant; not verified");
+    Some(Description {
+        subject: Cell::text(console.sp_name(sp.parse().ok()?)).caption(order),
+        facts: vec![
+            (console.t("事由来源", "Source of the reason"), Cell::text(author)),
+            (console.t("商户状态", "Merchant's status"), status),
+            (console.t("退款金额", "Refund"), Cell::yuan(value("amount"))),
+            balance,
+            (console.t("敞口限额", "Exposure limit"), Cell::yuan(value("exposure_limit"))),
+        ],
+        tables: Vec::new(),
+        covered: &["amount", "compliance_hold", "exposure", "exposure_limit", "suspended"],
+    })
 }
 
 /// Compares a custody statement with the one that it replaces.

@@ -70,7 +70,11 @@ impl Story<'_, '_> {
 
         let requests = self.office.send(with_token(Request::get("/v1/approvals"), "dev-finance")).await?;
         let pending = rows(&requests.body).iter().find(|row| row["permission"] == "order.refund_advance");
-        self.office.approve(pending.ok_or_else(|| Failure::check("the held refund has no approval request"))?).await?;
+        let pending = pending.ok_or_else(|| Failure::check("the held refund has no approval request"))?;
+        if !rows(&pending["changes"]).iter().any(|row| row["field"] == "compliance_hold" && row["after"] == "true") {
+            return Err(Failure::check("the checker does not see that the merchant is listed"));
+        }
+        self.office.approve(pending).await?;
         self.send(endpoints::order(id).cast(), json!({ "/status": "refunded" })).await?;
         (self.report)(FINANCE, "approves the held refund: paid", Some(TEA_PRICE));
         Ok(())
