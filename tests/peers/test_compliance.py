@@ -522,8 +522,7 @@ def test_officer_goes_from_a_risk_case_to_frozen_accounts_and_a_report(site, sus
     expect("the case before and after the approval", [(one["status"], one.get("receipt_number")) for one in reported], [("open", None), ("reported", RECEIPT)])
     for line in suspect.lines:
         expect("the account, and a purchase", (line.wallet()["status"], code_of(line.order("0.01"))), ("active", (422, "transaction_not_allowed")))
-        line.wait_for_sms("冻结")
-        expect("SMS that reveal the case", re.findall(f"{case['case_id']}|可疑|拆分|{RECEIPT}", site.inbox(line.msisdn)), [])
+        expect("SMS that reveal the case", re.findall(f"{case['case_id']}|冻结|可疑|拆分|{RECEIPT}", site.inbox(line.msisdn)), [])
 
 
 # `totals` has the count and the amount of each line about the whole month, by section and item.
