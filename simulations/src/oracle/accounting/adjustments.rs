@@ -70,9 +70,8 @@ impl Adjustments {
         use SettlementStatus::*;
         let old = self.settlements.insert(row.id, row.clone());
         let before = old.as_ref().map(|old| old.status);
-        let is_withheld = old.is_some_and(|old| {
-            old.calls.is_empty() && row.payout < old.payout && row.payout + row.carried == old.payout + old.carried
-        });
+        let is_withheld =
+            old.is_some_and(|old| row.payout < old.payout && row.payout + row.carried == old.payout + old.carried);
         match (before, row.status) {
             (None, Approved) | (Some(Returned), Instructed) => {}
             (Some(Drawn), Approved) if are_different_users(&row.by, &row.decided_by) => {}
