@@ -217,7 +217,7 @@ def is_non_schema_error(problem, case):
     if case.path == "/v1/blocklist" and code == "invalid_id":
         # A customer code has a check digit.
         return field in ("customer_code", "sp_id")
-    if case.path == "/v1/persons/{id}" and code == "invalid_id":
+    if case.path.startswith("/v1/persons/{id}") and code == "invalid_id":
         # The id is a customer code.
         return True
     if case.media_type == "text/csv":
