@@ -257,7 +257,12 @@ def refusal_has_code(ctx, response, case):
 
 def lacks_only_a_signature(failure, case):
     """True if the generated request is invalid only for lack of a signature header, which `SigningAuth` then adds."""
-    if "in header - violates `required`" not in failure.message or not case.path.startswith(("/v1/sp/", *SHARED_KEY_PATHS)):
+    components = set(re.findall(r"(?m)^\s*- (\w+): violates `(\w+)`", failure.message))
+    if case.media_type == "application/octet-stream":
+        # A body of any type is sent as bytes, and is therefore a valid file.
+        components.discard(("body", "type"))
+    lacks_header = "in header - violates `required`" in failure.message or components == {("header", "required")}
+    if not lacks_header or not case.path.startswith(("/v1/sp/", *SHARED_KEY_PATHS)):
         return False
     required = {parameter.name.lower() for parameter in case.operation.headers if parameter.is_required}
     missing = required - {name.lower() for name in case.headers or {}}
