@@ -193,7 +193,8 @@ fn is_needed(state: &State, row: &Settlement) -> bool {
 fn prune_one_off_payees(state: &mut State, pruned: &[Settlement]) {
     for payee in pruned.iter().map(|row| &row.counterparty).filter(|party| party.is_one_off()) {
         if state.settlements_of(payee).next().is_none() {
-            let (rows, key) = (&mut state.accounting, payee.key());
+            let rows = &mut state.accounting;
+            let key = payee.key();
             rows.clearing.parties.remove(&key);
             rows.clearing.settled.remove(&key);
             rows.settlements.accounts.remove(&key);

@@ -47,7 +47,8 @@ pub(super) fn part_of(state: &State, wallet: &Account, amount: Money) -> Money {
 /// otherwise remain in the wallet and be paid out as cash.
 pub(super) fn take_shares(state: &mut State, id: AccountId, amount: Money) -> Shares {
     let wallet = state.account(id).expect("an account is never removed");
-    let (total, untraced) = (wallet.available + wallet.held, part_of(state, wallet, amount));
+    let total = wallet.available + wallet.held;
+    let untraced = part_of(state, wallet, amount);
     let all_cash = state.accounts.cash.get(&id).copied().unwrap_or(total);
     let all_untraced = state.accounts.untraced.get(&id).map_or(Money::ZERO, |row| row.present);
     let traced_after = total - amount - (all_untraced - untraced);

@@ -403,7 +403,8 @@ impl SmsContent {
                 format!("Your {} is now your default account: it pays unless you choose another.", kind_en(*kind))
             }
             Self::Withdrawal { amount, kind, status } => {
-                let (balance, kind) = (format!("The {amount} yuan from your wallet"), kind_en(*kind));
+                let balance = format!("The {amount} yuan from your wallet");
+                let kind = kind_en(*kind);
                 match status {
                     WithdrawalStatus::Paying => format!("{balance} is being paid to your {kind}."),
                     WithdrawalStatus::Paid => format!("{balance} was paid to your {kind}."),

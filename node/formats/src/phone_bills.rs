@@ -92,7 +92,8 @@ struct Bills {
 impl Bills {
     /// Validates a line and adds it to its bill.
     fn add(&mut self, line: &BillLine, credit: &str, current: Month) -> Result<(), &'static LineFault> {
-        let (number, period) = (line.number, line.period.ok_or(&PERIOD)?);
+        let number = line.number;
+        let period = line.period.ok_or(&PERIOD)?;
         if !is_period_open(period, current) {
             return Err(if period < current { &PERIOD_TOO_OLD } else { &PERIOD_NOT_ENDED });
         }

@@ -20,8 +20,10 @@ use crate::state::journal::PostingReason;
 /// Posts a withdrawal that the bank or the ISMP has credited.
 pub(crate) fn credited(state: &mut State, id: WithdrawalId, call: &Call) {
     let wallet = state.withdrawal(id).expect("a withdrawal is retained while its call is open").wallet;
-    let (returning, clearing) = (LedgerAccount::RailReturning(call.rail), LedgerAccount::clearing(call.rail));
-    let (reason, amount) = (PostingReason::PayOut(wallet), call.amount);
+    let returning = LedgerAccount::RailReturning(call.rail);
+    let clearing = LedgerAccount::clearing(call.rail);
+    let reason = PostingReason::PayOut(wallet);
+    let amount = call.amount;
     payment_calls::post_with_statement(
         state,
         Permit::COMPLETION,
@@ -37,7 +39,8 @@ pub(crate) fn credited(state: &mut State, id: WithdrawalId, call: &Call) {
 /// Handles a credit that was declined or abandoned. An abandoned one may have taken effect, so it goes to suspense.
 pub(crate) fn not_credited(state: &mut State, id: WithdrawalId, call: &Call) {
     let wallet = state.withdrawal(id).expect("a withdrawal is retained while its call is open").wallet;
-    let (reason, returning) = (PostingReason::PayOut(wallet), LedgerAccount::RailReturning(call.rail));
+    let reason = PostingReason::PayOut(wallet);
+    let returning = LedgerAccount::RailReturning(call.rail);
     if call.phase == Phase::Abandoned {
         movement::post(state, Permit::COMPLETION, reason, returning, LedgerAccount::Suspense, call.amount);
         set_status(state, id, WithdrawalStatus::InDoubt);

@@ -122,7 +122,8 @@ pub struct VerifyInPerson {
 
 impl StaffCommand for VerifyInPerson {
     fn case(&self, state: &State) -> Case {
-        let (msisdn, key) = (self.msisdn, self.identity.key);
+        let msisdn = self.msisdn;
+        let key = self.identity.key;
         let mut case = case_with_proof(state, Permission::IdDocumentRecord, "id-document", msisdn)
             .before(state.subscriber(msisdn).map(|row| row.tier.name()));
         case.after["tier"] = "full".into();
@@ -141,7 +142,8 @@ impl StaffCommand for VerifyInPerson {
 /// # Errors
 /// In this order: [`Refusal::IdDocumentExpired`]; [`Refusal::TooManyNumbers`]; those of [`use_visit`].
 pub(crate) fn verify_in_person(state: &mut State, command: &VerifyInPerson) -> Result<Outcome, Refusal> {
-    let (msisdn, identity) = (command.msisdn, &command.identity);
+    let msisdn = command.msisdn;
+    let identity = &command.identity;
     check_valid(state, identity)?;
     check_room(state, msisdn, identity)?;
     use_visit(state, msisdn, identity.key)?;

@@ -67,7 +67,7 @@ impl ComplaintCounts {
 pub struct MonthFigures {
     /// The number of verified persons in each real-name tier, ascending.
     pub persons: [u64; 3],
-    /// The number of unverified subscribers, whatever their tier.
+    /// The number of unverified subscribers, in all tiers.
     pub unverified: u64,
     /// The complaints.
     pub complaints: ComplaintCounts,

@@ -153,7 +153,8 @@ fn return_stake(state: &mut State, id: OrderId) {
             reversal::begin_reversal(state, id, ReversalReason::DrawCancelled);
         }
         OrderStatus::Delivered | OrderStatus::PartlyRefunded => {
-            let (sp, left) = (order.sp, order.refundable());
+            let sp = order.sp;
+            let left = order.refundable();
             held_refund::grant_all(state, sp, id);
             if left.is_positive() && state.award_of(id).is_none() {
                 refund::begin_refund(state, Permit::GRANTED_REFUND, id, left);

@@ -63,7 +63,8 @@ impl State {
         if let Err(refusal) = home_check::check_home_is_here(&copy, msisdn) {
             return Some(refusal);
         }
-        let (account, context) = (AccountSelector::Kind(kind), DebitContext::new(Purpose::Purchase, Party::Other));
+        let account = AccountSelector::Kind(kind);
+        let context = DebitContext::new(Purpose::Purchase, Party::Other);
         let checked =
             payer::check_payer(&mut copy, msisdn, account, Authorization::Password(password), amount, context);
         checked.err().filter(|refusal| *refusal != Refusal::SmsCodeNeeded)

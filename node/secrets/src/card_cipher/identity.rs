@@ -51,7 +51,7 @@ impl IdNumber {
         let mut text = Zeroizing::new(without_grouping(text));
         text.make_ascii_uppercase();
         if let Some((issuer, number)) = text.split_once(':') {
-            // With a passport, a mainland resident would become a second person, with new limits and no blocklist entry.
+            // With a passport, a mainland resident would get another customer code, with new limits and no blocklist entry.
             let is_issuer =
                 issuer.len() == 3 && issuer != "CHN" && issuer.bytes().all(|byte| byte.is_ascii_uppercase());
             let is_number = (5..=20).contains(&number.len()) && number.bytes().all(|byte| byte.is_ascii_alphanumeric());

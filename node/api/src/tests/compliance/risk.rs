@@ -69,7 +69,8 @@ async fn case_is_raised_once_hidden_from_its_subject_and_leads_to_a_freeze_and_a
     assert_eq!(read(&api, &work_order).await["actions"], json!(["note", "attach", "assign"]));
 
     api.post_as(OFFICER, &format!("{path}/freeze"), "freeze", json!({"reason": "source of funds"})).await.is(200);
-    let (account, debit) = (account.to_string().parse().unwrap(), mpss_domain::compliance::blocklist::Flow::Debit);
+    let account = account.to_string().parse().unwrap();
+    let debit = mpss_domain::compliance::blocklist::Flow::Debit;
     assert!(
         api.node.context.replica.read(|state| state.account_block(account, debit).is_some_and(|entry| entry.is_freeze))
     );
