@@ -47,8 +47,8 @@ pub const POLICIES_PATH: &str = "/peer/v1/policies";
 /// Header with the method and target of the forwarded request, such as `GET /v1/orders/O…`.
 pub const FORWARDED_REQUEST_HEADER: &str = "mpss-forwarded-request";
 
-/// Header that names the subscriber whom the forwarding province authenticated: the number, then `;` and the time since
-/// which it is theirs, in ms since the Unix epoch.
+/// Header that names the subscriber whom the forwarding province authenticated: the current and the earlier numbers,
+/// in the text form of a `NumberHistory`.
 pub const FORWARDED_FOR_HEADER: &str = "mpss-forwarded-for";
 
 /// Header with the client's remaining timeout in ms. The server may skip work that cannot finish in this time.

@@ -24,11 +24,13 @@ pub(crate) fn count(state: &mut State, call: &Call, cdr: &Cdr) {
     if period >= Month::at(call.first_sent_at) {
         return;
     }
-    let refunds = state.corporate.bills.refunds.get_or_insert_with((period, cdr.msisdn), Vec::new);
+    // The subscriber may have a new number since the charge.
+    let msisdn = charge.map_or(cdr.msisdn, |charge| charge.msisdn);
+    let refunds = state.corporate.bills.refunds.get_or_insert_with((period, msisdn), Vec::new);
     // Reconciliation repeats a refund that the ISMP has approved but not executed.
     if refunds.iter().all(|(known, _)| *known != subject) {
         refunds.push((subject, cdr.amount));
         state.entry.digest.feed(&(period, cdr.amount));
-        bill_decision::apply_refunds(state, (period, BilledNumber::Mobile(cdr.msisdn)));
+        bill_decision::apply_refunds(state, (period, BilledNumber::Mobile(msisdn)));
     }
 }

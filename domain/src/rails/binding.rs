@@ -295,12 +295,27 @@ pub(crate) fn expire_binding(state: &mut State, id: BindingId) {
     close_binding(state, id, BindingStatus::Expired);
 }
 
+fn active_bindings(state: &State, msisdn: Msisdn) -> Vec<BindingId> {
+    let rows = state.rails.bindings.iter().map(|(_, row)| row);
+    rows.filter(|row| row.msisdn == msisdn && matches!(row.status, BindingStatus::Active(_)))
+        .map(|row| row.id)
+        .collect()
+}
+
 /// Ends the confirmed bindings of a number. The caller closes their accounts.
 pub(crate) fn end_active_bindings(state: &mut State, msisdn: Msisdn) {
-    let rows = state.rails.bindings.iter().map(|(_, row)| row);
-    let active = rows.filter(|row| row.msisdn == msisdn && matches!(row.status, BindingStatus::Active(_)));
-    for id in active.map(|row| row.id).collect::<Vec<_>>() {
+    for id in active_bindings(state, msisdn) {
         close_binding(state, id, BindingStatus::Ended);
+    }
+}
+
+/// Moves the confirmed bindings of a subscriber to a new number, and tells their banks.
+pub(crate) fn move_active_bindings(state: &mut State, old: Msisdn, new: Msisdn) {
+    for id in active_bindings(state, old) {
+        let row = state.rails.bindings.get_mut(&id).expect("just found");
+        row.msisdn = new;
+        let status = row.status;
+        close_binding(state, id, status);
     }
 }
 

@@ -59,7 +59,15 @@ pub(crate) fn begin_calls(state: &mut State, BeginCalls { calls: ids }: &BeginCa
                 rails::calls::change_call(state, id, send);
                 record_result(state, id, &CallResult::Declined(Refusal::LineNotInService));
             }
-            Phase::Ready => rails::calls::change_call(state, id, send),
+            Phase::Ready => rails::calls::change_call(state, id, |state, call| {
+                // A refund or credit follows its account to a new number.
+                if is_addressed_by_number(call)
+                    && let Some(account) = state.account(call.account)
+                {
+                    call.msisdn = account.msisdn;
+                }
+                send(state, call);
+            }),
             Phase::Unknown if call.step.is_authorization() => rails::calls::change_call(state, id, query),
             // Do not resend after the deadline: reconciliation searches only the files up to that day.
             Phase::Unknown if state.now > call.deadline => handle_no_response(state, id),
@@ -103,9 +111,15 @@ fn would_reach_next_owner(state: &State, call: &Call) -> bool {
     if let Subject::BillCredit(key) = call.subject {
         return call.step == CallStep::Credit && state.is_bill_credit_withheld(key);
     }
+    is_addressed_by_number(call)
+        && (state.former_owner_of(call.account).is_some()
+            || call.step.is_authorization() && state.account(call.account).is_some_and(|row| row.msisdn != call.msisdn))
+}
+
+/// Returns `true` if the provider finds the account by the call's number, and not by a card or an earlier call.
+const fn is_addressed_by_number(call: &Call) -> bool {
     matches!(call.rail, RailName::Communication | RailName::Upp)
         && !matches!(call.step, CallStep::Capture | CallStep::Release | CallStep::Undo)
-        && state.former_owner_of(call.account).is_some()
 }
 
 fn send(state: &mut State, call: &mut Call) {

@@ -201,7 +201,7 @@ impl SmsContent {
                 format!("您的实名等级已变更为{}，限额上限随之调整。如有疑问，请联系客服。", tier_zh(*tier))
             }
             Self::NumberChanged { old } => format!(
-                "您在原号码{}下的钱包和支付密码已转至本号码。话费账户和银行账户不随号码转移，如需使用请重新开通。",
+                "您在原号码{}下的账户、订单和支付密码已转至本号码。统一支付平台的钱包不随号码转移。",
                 old.masked()
             ),
             Self::UppWallet(sms) => sms.chinese(),
@@ -420,7 +420,7 @@ impl SmsContent {
                 format!("Your real-name tier is now {}, which determines your maximum limits.", tier.name())
             }
             Self::NumberChanged { old } => format!(
-                "Your wallet and payment password have moved from {} to this number. Phone bill and bank accounts must be opened again.",
+                "Your accounts, orders and payment password have moved from {} to this number. A wallet at the unified payment platform does not move.",
                 old.masked()
             ),
             Self::UppWallet(sms) => sms.english(),

@@ -108,7 +108,7 @@ pub(super) fn open_for(state: &mut State, pending: ApprovalSubject, case: &Case,
 }
 
 /// Records the maker and the checker of a change to an order. `refunded` is the buyer if money was returned, who then
-/// gets their staff numbers by SMS, unless the number has a new owner.
+/// gets their staff numbers by SMS, unless the line has ended.
 pub(crate) fn record_approval(
     state: &mut State,
     (order, id): (OrderId, ApprovalId),
@@ -116,7 +116,7 @@ pub(crate) fn record_approval(
     refunded: Option<Msisdn>,
 ) {
     state.staff.approvals.insert((order, id), approval);
-    if let Some(buyer) = refunded.filter(|buyer| state.former_owner_at(*buyer, order).is_none()) {
+    if let Some(buyer) = refunded.and_then(|buyer| state.current_number(buyer, order)) {
         let numbers = [approval.maker, approval.checker].map(|name| state.staff_number(name));
         notify_number(state, buyer, SmsContent::Approved(order, numbers));
     }

@@ -133,8 +133,8 @@ fn samples() -> Vec<(SmsContent, &'static str, &'static str)> {
         ),
         (
             SmsContent::NumberChanged { old: other },
-            "您在原号码189****5678下的钱包和支付密码已转至本号码。话费账户和银行账户不随号码转移，如需使用请重新开通。",
-            "Your wallet and payment password have moved from 189****5678 to this number. Phone bill and bank accounts must be opened again.",
+            "您在原号码189****5678下的账户、订单和支付密码已转至本号码。统一支付平台的钱包不随号码转移。",
+            "Your accounts, orders and payment password have moved from 189****5678 to this number. A wallet at the unified payment platform does not move.",
         ),
         (
             SmsContent::AccountOpened { kind: KIND, limits },

@@ -224,6 +224,7 @@ impl Runner {
                 }
                 "amount" => same(key, call.amount, money(value)?)?,
                 "rail" => same(key, call.rail.to_string().as_str(), value)?,
+                "msisdn" => same(key, call.msisdn.to_string().as_str(), value)?,
                 "sent" => same(key, call.sent.to_string().as_str(), value)?,
                 "queries" => same(key, call.queries.to_string().as_str(), value)?,
                 "queries_left" => same(key, call.queries_left().to_string().as_str(), value)?,

@@ -4,11 +4,12 @@
 use std::fmt;
 
 use mpss_domain::accounting::notes::Note;
+use mpss_domain::accounts::lines::NumberHistory;
 use mpss_domain::audit::signatures::DebitEvidence;
 use mpss_domain::staff::{Name, Principal, Purpose};
 use mpss_domain::{
-    BankName, Command, CommandEnvelope, CredentialVersion, LogTime, Msisdn, Origin, ProvinceId, Request as RequestId,
-    SpId,
+    BankName, Command, CommandEnvelope, CredentialVersion, Msisdn, Origin, ProvinceId, Request as RequestId, SpId,
+    State,
 };
 
 /// Identity of a caller.
@@ -76,8 +77,8 @@ pub struct Caller {
     pub auth: AuthMethod,
     /// Accounting data that another province sent with its message.
     pub note: Option<Box<Note>>,
-    /// For a subscriber of another province, the time since which the number is theirs, as that province reports it.
-    pub owned_since: LogTime,
+    /// For a subscriber of another province, the numbers that the home province reports.
+    pub reported_numbers: Option<Box<NumberHistory>>,
     /// For a user of the portal, the start of the session in real time, in ms since the Unix epoch; otherwise 0.
     pub session_begun_ms: u64,
     /// The credential, if it was checked only against this replica's state. Commands carry it for `apply` to check. Any
@@ -92,7 +93,18 @@ impl Caller {
     /// Creates a caller without accounting data.
     #[must_use]
     pub const fn new(identity: CallerIdentity, auth: AuthMethod) -> Self {
-        Self { identity, auth, note: None, owned_since: LogTime(0), session_begun_ms: 0, unconfirmed: None }
+        Self { identity, auth, note: None, reported_numbers: None, session_begun_ms: 0, unconfirmed: None }
+    }
+
+    /// Returns the numbers of the subscriber who has `msisdn`, as this province and the caller's home province know them.
+    #[must_use]
+    pub fn number_history(&self, state: &State, msisdn: Msisdn) -> NumberHistory {
+        let mut history = state.number_history(msisdn);
+        if let Some(reported) = self.reported_numbers.as_ref().filter(|reported| reported.msisdn == msisdn) {
+            history.since = history.since.max(reported.since);
+            history.earlier.extend(&reported.earlier);
+        }
+        history
     }
 
     /// Returns the effective roles of a staff user, script or channel.

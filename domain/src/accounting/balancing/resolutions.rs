@@ -330,9 +330,11 @@ fn move_item(state: &mut State, id: AdjustmentId, row: &Difference, effect: Move
 
 /// Returns the stored-value account of the subscriber whom a difference concerns, who may no longer have the number.
 fn wallet_of<'a>(state: &'a State, row: &Difference) -> Option<&'a Account> {
-    match row.case.as_ref().and_then(|case| state.former_owner_of(case.call.account)) {
+    let account = row.case.as_ref().and_then(|case| state.account(case.call.account));
+    let msisdn = account.map(|account| account.msisdn).or(row.msisdn)?;
+    match account.and_then(|account| state.former_owner_of(account.id)) {
         Some(owner) => state.account(owner.wallet),
-        None => state.select_account(row.msisdn?, AccountSelector::Kind(AccountKind::StoredValue)),
+        None => state.select_account(msisdn, AccountSelector::Kind(AccountKind::StoredValue)),
     }
 }
 

@@ -5,8 +5,10 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::accounts::lines::{FormerOwner, Line};
-use crate::accounts::{Account, AccountKind, AccountStatus, Subscriber, attempts, freeze_account, movement, sms_code};
+use crate::accounts::lines::{EARLIER_NUMBERS_MAX, EarlierNumber, FormerOwner, Line, NumberHistory};
+use crate::accounts::{
+    Account, AccountKind, AccountStatus, Subscriber, attempts, default_account, freeze_account, movement, sms_code,
+};
 use crate::base::ids::{AccountId, Msisdn};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
@@ -120,6 +122,10 @@ fn terminate(state: &mut State, msisdn: Msisdn, sequence: u64) {
         return;
     }
     if let Some((former, wallet)) = end_ownership(state, msisdn, sequence) {
+        binding::end_active_bindings(state, msisdn);
+        for account in former.accounts.into_iter().flatten().filter(|account| *account != wallet) {
+            close(state, account);
+        }
         automatic_limits::hooks::leave_number(state, msisdn, None);
         blocklist::hooks::follow_wallet(state, &former, wallet);
         close(state, wallet);
@@ -128,26 +134,39 @@ fn terminate(state: &mut State, msisdn: Msisdn, sequence: u64) {
     }
 }
 
-/// Moves the subscriber, the password and the wallet. Other accounts end, because their providers know the old number.
+/// Moves the subscriber, the password and the accounts. A wallet at the UPP ends, because the UPP keeps it under the old
+/// number and gets no line events.
 fn change_number(state: &mut State, old: Msisdn, new: Msisdn, sequence: u64) {
     let password_number = state.password_number(old);
     let sim_is_new_until = line_mut(state, old).sim_is_new_until;
     let recovery = line_changes::leave_number(state, old);
+    let NumberHistory { since, mut earlier, .. } = state.number_history(old);
+    earlier.push(EarlierNumber { msisdn: old, since, until: state.now });
+    earlier.drain(..earlier.len().saturating_sub(EARLIER_NUMBERS_MAX));
     let moving = end_ownership(state, old, sequence);
     // The termination of the new number's previous line may not have arrived yet.
     terminate(state, new, sequence);
     let Some((mut subscriber, wallet)) = moving else { return };
-    (subscriber.msisdn, subscriber.accounts) = (new, [None; 3]);
-    subscriber.accounts[AccountKind::StoredValue as usize] = Some(wallet);
-    subscriber.default_kind = AccountKind::StoredValue;
+    subscriber.msisdn = new;
+    if let Some(at_upp) =
+        subscriber.accounts[AccountKind::StoredValue as usize].replace(wallet).filter(|id| *id != wallet)
+    {
+        close(state, at_upp);
+    }
+    let accounts = subscriber.accounts.into_iter().flatten();
     subscriber.credential.version = state.password_version(new);
     let line = line_mut(state, new);
     line.moved_password = Some((subscriber.credential.verifier.salt, password_number));
-    line.moved_wallets.push((wallet, line.former_owners.len() as u64));
+    line.moved_accounts.extend(accounts.clone().map(|account| (account, line.former_owners.len() as u64)));
+    line.earlier_numbers = earlier;
     line.sim_is_new_until = line.sim_is_new_until.max(sim_is_new_until);
-    state.accounts.by_id.get_mut(&wallet).expect("an account is never removed").msisdn = new;
+    for account in accounts {
+        state.accounts.by_id.get_mut(&account).expect("an account is never removed").msisdn = new;
+    }
+    binding::move_active_bindings(state, old, new);
     let code = subscriber.customer_code;
     state.accounts.subscribers.insert(new, subscriber);
+    default_account::replace_if_closed(state, new);
     step_up::hooks::leave_number(state, old, Some(new));
     persons::rows::on_number_changed(state, code, old, new);
     if let Some(recovery) = recovery {
@@ -158,12 +177,13 @@ fn change_number(state: &mut State, old: Msisdn, new: Msisdn, sequence: u64) {
     notify::notify(state, new, SmsContent::NumberChanged { old });
 }
 
-/// Removes the subscriber of a number, if any, and closes every account except the wallet. Returns both.
+/// Removes the subscriber of a number, if any. Returns the subscriber, and the wallet that receives late credits.
 fn end_ownership(state: &mut State, msisdn: Msisdn, sequence: u64) -> Option<(Subscriber, AccountId)> {
     let now = state.now;
     let line = line_mut(state, msisdn);
     (line.owner_sequence, line.changed_at) = (sequence, Some(now));
     line.owner_changed_at = Some(now);
+    line.earlier_numbers.clear();
     if line.sim_sequence < sequence {
         line.sim_is_new_until = LogTime(0);
     }
@@ -174,15 +194,10 @@ fn end_ownership(state: &mut State, msisdn: Msisdn, sequence: u64) -> Option<(Su
         commands::close_binding_request(state, request, BindingRequestStatus::Expired);
     }
     let subscriber = state.accounts.subscribers.remove(&msisdn)?;
-    binding::end_active_bindings(state, msisdn);
 
     let wallet = subscriber.accounts[AccountKind::StoredValue as usize].filter(|id| state.link(*id).is_none());
     let wallet = wallet.unwrap_or_else(|| create_closed_wallet(state, &subscriber));
-    let mut last_account = wallet;
-    for account in subscriber.accounts.into_iter().flatten().filter(|account| *account != wallet) {
-        close(state, account);
-        last_account = last_account.max(account);
-    }
+    let last_account = subscriber.accounts.into_iter().flatten().fold(wallet, AccountId::max);
     let owner = FormerOwner {
         until: state.now,
         customer: subscriber.customer_code,

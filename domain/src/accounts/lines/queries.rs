@@ -1,6 +1,6 @@
 //! Queries that distinguish the current owner of a number from its former owners.
 
-use crate::accounts::lines::FormerOwner;
+use crate::accounts::lines::{FormerOwner, NumberHistory};
 use crate::base::ids::{AccountId, CustomerCode, IssuedId, Msisdn};
 use crate::base::time::LogTime;
 use crate::state::State;
@@ -22,8 +22,8 @@ impl State {
     #[must_use]
     pub fn former_owner_of(&self, account: AccountId) -> Option<&FormerOwner> {
         let line = self.accounts.lines.get(&self.account(account)?.msisdn)?;
-        // A wallet that came from another number may be older than the accounts of the owners before its arrival.
-        let arrival = line.moved_wallets.iter().rfind(|(wallet, _)| *wallet == account);
+        // An account that came from another number may be older than the accounts of the owners before its arrival.
+        let arrival = line.moved_accounts.iter().rfind(|(moved, _)| *moved == account);
         let earlier = arrival.map_or(0, |(_, owners)| *owners as usize);
         line.former_owners.iter().skip(earlier).find(|owner| account <= owner.last_account)
     }
@@ -43,6 +43,29 @@ impl State {
     #[must_use]
     pub fn former_owner_at(&self, msisdn: Msisdn, id: impl IssuedId) -> Option<&FormerOwner> {
         self.former_owners(msisdn).iter().find(|owner| id.issued_at() <= owner.until)
+    }
+
+    /// Returns the current and the earlier numbers of a number's current owner.
+    #[must_use]
+    pub fn number_history(&self, msisdn: Msisdn) -> NumberHistory {
+        let earlier = self.accounts.lines.get(&msisdn).map(|line| line.earlier_numbers.clone()).unwrap_or_default();
+        NumberHistory { msisdn, since: self.owned_since(msisdn), earlier }
+    }
+
+    /// Returns the current number of the subscriber who had `msisdn` when `id` was issued, or `None` if that
+    /// subscriber's line has ended.
+    #[must_use]
+    pub fn current_number(&self, msisdn: Msisdn, id: impl IssuedId) -> Option<Msisdn> {
+        let Some(owner) = self.former_owner_at(msisdn, id) else { return Some(msisdn) };
+        let mut wallet = owner.wallet;
+        // The owner may have replaced the wallet, and changed the number again.
+        while let Some(owner) = self.former_owner_of(wallet) {
+            if owner.wallet == wallet {
+                return None;
+            }
+            wallet = owner.wallet;
+        }
+        Some(self.account(wallet)?.msisdn)
     }
 
     /// Returns the version of a number's payment password or, if it has none, of its next one. It never decreases.

@@ -83,7 +83,7 @@ pub(crate) fn record_shipment(
     orders::progress::change_order(state, id, |state, order| {
         orders::progress::order_event(state, order, OrderEvent::Shipped)
     });
-    if state.former_owner_at(msisdn, id).is_none() {
+    if let Some(msisdn) = state.current_number(msisdn, id) {
         notify_buyer(state, msisdn, text);
     }
     Ok(Outcome::Order(id))

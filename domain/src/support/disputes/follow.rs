@@ -41,8 +41,8 @@ pub(super) fn follow(state: &mut State, msisdn: Msisdn, notice: &DisputeNotice) 
     let key = (notice.order, notice.dispute);
     let known = state.support.disputes.followed.get(&key).copied();
     // The number's next owner must not learn of the order.
-    let has_buyer = state.former_owner_at(msisdn, notice.order).is_none();
-    if known.map_or(!has_buyer, |known| known.version >= notice.version) {
+    let buyer = state.current_number(msisdn, notice.order);
+    if known.map_or(buyer.is_none(), |known| known.version >= notice.version) {
         return;
     }
     let work_order = if let Some(known) = known {
@@ -82,8 +82,10 @@ pub(super) fn follow(state: &mut State, msisdn: Msisdn, notice: &DisputeNotice) 
         automatic::escalate(state, work_order, reason);
     }
     // A cardholder deals with the bank.
-    if has_buyer && !notice.is_chargeback {
-        notify(state, msisdn, SmsContent::Dispute(sms));
+    if let Some(buyer) = buyer
+        && !notice.is_chargeback
+    {
+        notify(state, buyer, SmsContent::Dispute(sms));
     }
 }
 

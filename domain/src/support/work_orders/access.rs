@@ -54,15 +54,15 @@ pub(super) fn check_links(
         return Err(Refusal::SpNotFound);
     }
     let Some(id) = order else { return Ok(sp) };
-    if msisdn.is_some_and(|msisdn| state.former_owner_at(msisdn, id).is_some()) {
+    if msisdn.is_some_and(|msisdn| state.number_history(msisdn).number_at(id.issued_at()).is_none()) {
         return Err(Refusal::OrderNotFound);
     }
     if id.province() != Some(state.province) {
         return Ok(sp);
     }
-    let order = state
-        .order(id)
-        .filter(|order| msisdn.is_none_or(|msisdn| order.msisdn == msisdn) && sp.is_none_or(|sp| order.sp == sp));
+    let order = state.order(id).filter(|order| {
+        (msisdn.is_none() || state.current_number(order.msisdn, id) == msisdn) && sp.is_none_or(|sp| order.sp == sp)
+    });
     order.map(|order| Some(order.sp)).ok_or(Refusal::OrderNotFound)
 }
 
@@ -83,8 +83,9 @@ impl State {
                     row.kind == WorkOrderKind::RiskCase && row.msisdn.is_some() && row.msisdn == principal.msisdn;
                 (!is_suspect && (sees_all || is_theirs)).then_some(Audience::Internal)
             }
-            Participant::Customer(Customer::Subscriber(msisdn)) if self.former_owner_at(*msisdn, row.id).is_some() => {
-                None
+            Participant::Customer(Customer::Subscriber(msisdn)) => {
+                let Some(Customer::Subscriber(customer)) = row.customer else { return None };
+                (self.current_number(customer, row.id) == Some(*msisdn)).then_some(Audience::Customer)
             }
             Participant::Customer(customer) if row.customer == Some(*customer) => Some(Audience::Customer),
             Participant::Customer(Customer::Merchant(sp)) if row.sp == Some(*sp) => {

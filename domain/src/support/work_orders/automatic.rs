@@ -20,9 +20,9 @@ pub(crate) fn open(
     note: SystemNote,
 ) -> WorkOrderId {
     let mut row = rows::create(state, kind, WorkOrderChannel::System);
-    let is_former_owners = order.is_some_and(|order| state.former_owner_at(msisdn, order).is_some());
-    row.customer = (kind != WorkOrderKind::RiskCase && !is_former_owners).then_some(Customer::Subscriber(msisdn));
-    (row.msisdn, row.order, row.sp, row.dispute) = (Some(msisdn), order, sp, dispute);
+    let current = order.map_or(Some(msisdn), |order| state.current_number(msisdn, order));
+    row.customer = current.filter(|_| kind != WorkOrderKind::RiskCase).map(Customer::Subscriber);
+    (row.msisdn, row.order, row.sp, row.dispute) = (current.or(Some(msisdn)), order, sp, dispute);
     row.replied_at = Some(state.now);
     append_note(state, &mut row, EntryKind::Opened, note);
     let id = row.id;

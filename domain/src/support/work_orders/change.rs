@@ -72,7 +72,9 @@ pub(super) fn change_as_customer(
     actor: &Participant,
     action: &WorkOrderAction,
 ) -> Option<WorkOrderSms> {
-    let (audience, awaited) = if row.customer == actor.customer() {
+    // A subscriber reaches only their own work orders, which may name an earlier number.
+    let is_subscriber = matches!(actor.customer(), Some(Customer::Subscriber(_)));
+    let (audience, awaited) = if is_subscriber || row.customer == actor.customer() {
         (Audience::Customer, WorkOrderStatus::WaitingCustomer)
     } else {
         (Audience::Merchant, WorkOrderStatus::WaitingMerchant)

@@ -25,7 +25,7 @@ impl State {
         self.support.work_orders.unsolved.iter().filter_map(|(id, ())| self.work_order(*id))
     }
 
-    /// Returns the work orders that are linked to a number since its current owner has it, newest first. They include
+    /// Returns the work orders of a number's current owner, also under earlier numbers, newest first. They include
     /// internal ones: check [`WorkOrder::customer`] before showing one to the subscriber.
     pub fn work_orders_of(&self, msisdn: Msisdn) -> impl Iterator<Item = &WorkOrder> {
         self.work_orders_linked_to(Customer::Subscriber(msisdn))
@@ -36,8 +36,15 @@ impl State {
         let (rows, first) = (&self.support.work_orders, WorkOrderId::from_bits(0));
         let ids: Vec<WorkOrderId> = match customer {
             Customer::Subscriber(msisdn) => {
-                let keys = rows.by_number.iter_from((msisdn, first)).take_while(|((of, _), ())| *of == msisdn);
-                keys.map(|((_, id), ())| *id).filter(|id| self.former_owner_at(msisdn, *id).is_none()).collect()
+                let mut ids = Vec::new();
+                for number in self.number_history(msisdn).numbers() {
+                    let keys = rows.by_number.iter_from((number, first)).take_while(|((of, _), ())| *of == number);
+                    ids.extend(
+                        keys.map(|((_, id), ())| *id).filter(|id| self.current_number(number, *id) == Some(msisdn)),
+                    );
+                }
+                ids.sort_unstable();
+                ids
             }
             Customer::Merchant(sp) => {
                 let keys = rows.by_sp.iter_from((sp, first)).take_while(|((of, _), ())| *of == sp);

@@ -170,10 +170,10 @@ pub(super) fn end_escalation(row: &mut WorkOrder) {
     }
 }
 
-/// Queues an SMS to the customer, if that is a subscriber who still has the number.
+/// Queues an SMS to the customer, if that is a subscriber whose line has not ended.
 pub(super) fn notify(state: &mut State, row: &WorkOrder, sms: WorkOrderSms) {
     if let Some(Customer::Subscriber(msisdn)) = row.customer
-        && state.former_owner_at(msisdn, row.id).is_none()
+        && let Some(msisdn) = state.current_number(msisdn, row.id)
     {
         notify_number(state, msisdn, SmsContent::WorkOrder(sms));
     }

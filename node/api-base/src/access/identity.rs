@@ -6,9 +6,11 @@ use ipnet::IpNet;
 use mpss_core::caller::{AuthMethod, Caller, CallerIdentity};
 use mpss_core::request_error::RequestError;
 use mpss_core::staff::{SessionHolder, built_in, principal_in_session};
+use mpss_domain::accounts::lines::NumberHistory;
+use mpss_domain::base::ids::IssuedId;
 use mpss_domain::staff::{Actor, CallerType, Permission, Principal};
-use mpss_domain::{CredentialVersion, LogTime, Msisdn, ProvinceId, State};
-use mpss_http::validation::{field, text};
+use mpss_domain::{CredentialVersion, LogTime, Msisdn, OrderId, ProvinceId, State};
+use mpss_http::validation::text;
 use mpss_http::{ErrorCode, Problem};
 use mpss_routing::PeerCall;
 use mpss_routing::wire::{FORWARDED_FOR_HEADER, FORWARDED_HEADER};
@@ -43,11 +45,6 @@ fn session(headers: &HeaderMap) -> Option<&str> {
         .or_else(|| bearer(headers).filter(|token| !is_token(token) && built_in::actor_of(token).is_none()))
 }
 
-/// Returns a subscriber of another province, who has had the number since `owned_since_ms`.
-fn remote_subscriber(msisdn: Msisdn, owned_since_ms: u64, auth: AuthMethod) -> Caller {
-    Caller { owned_since: LogTime(owned_since_ms), ..Caller::new(CallerIdentity::Subscriber(msisdn), auth) }
-}
-
 impl AccessCheck<'_> {
     /// Returns the caller and its renewed session token, if any. A credential is valid only at the listener of its
     /// caller type.
@@ -64,12 +61,11 @@ impl AccessCheck<'_> {
         if matches!(listener, Some(Listener::Public | Listener::Forwarded))
             && (self.operation.is_open_to(CallerType::Subscriber) || self.operation.is_open_to(CallerType::Channel))
         {
-            if let Some(number) = headers.get(FORWARDED_FOR_HEADER).filter(|_| self.forwarder().is_some()) {
-                let text = number.to_str().unwrap_or_default();
-                let (number, since) = text.split_once(';').unwrap_or((text, "0"));
-                let (msisdn, since) =
-                    (field::msisdn(FORWARDED_FOR_HEADER, number)?, since.parse().map_err(|_| INVALID)?);
-                return Ok((remote_subscriber(msisdn, since, AuthMethod::Certificate), None));
+            if let Some(numbers) = headers.get(FORWARDED_FOR_HEADER)
+                && let Some(province) = self.forwarder()
+            {
+                let history = numbers.to_str().ok().and_then(NumberHistory::parse).ok_or(INVALID)?;
+                return Ok((self.api.remote_subscriber(province, history, AuthMethod::Certificate), None));
             }
             if let Some(token) = session(headers) {
                 return self.subscriber(token).await;
@@ -243,14 +239,11 @@ impl AccessCheck<'_> {
             return Err(Problem::detailed(ErrorCode::Unavailable, "the home province cannot confirm the session now"));
         }
         let body: serde_json::Value = serde_json::from_slice(&reply.body).unwrap_or_default();
-        match body["msisdn"].as_str().and_then(|number| number.parse().ok()) {
-            Some(msisdn) if self.api.is_home(issuer, msisdn) => {
-                let since = body["owned_since_ms"].as_u64().ok_or(INVALID)?;
-                Ok((
-                    remote_subscriber(msisdn, since, AuthMethod::Session),
-                    reply.header(SESSION.as_str()).map(str::to_owned),
-                ))
-            }
+        match body["number_history"].as_str().and_then(NumberHistory::parse) {
+            Some(history) if self.api.is_home(issuer, history.msisdn) => Ok((
+                self.api.remote_subscriber(issuer, history, AuthMethod::Session),
+                reply.header(SESSION.as_str()).map(str::to_owned),
+            )),
             _ => Err(INVALID.into()),
         }
     }
@@ -278,9 +271,24 @@ impl ApiParts {
         (begun_ms > 0).then(|| LogTime(self.context.env.clock.wall_ms_of(begun_ms)))
     }
 
-    /// Returns the time from which the records of `msisdn` belong to the calling subscriber.
-    pub fn owned_since(&self, caller: &Caller, msisdn: Msisdn) -> LogTime {
-        self.context.replica.read(|state| state.owned_since(msisdn)).max(caller.owned_since)
+    /// Returns the subscriber whose numbers `province` reports. A province knows the history only of its own numbers.
+    fn remote_subscriber(&self, province: ProvinceId, mut history: NumberHistory, auth: AuthMethod) -> Caller {
+        history.earlier.retain(|row| self.is_home(province, row.msisdn));
+        let caller = Caller::new(CallerIdentity::Subscriber(history.msisdn), auth);
+        Caller { reported_numbers: Some(Box::new(history)), ..caller }
+    }
+
+    /// Returns the current and the earlier numbers of the calling subscriber, who has `msisdn`.
+    pub fn number_history(&self, caller: &Caller, msisdn: Msisdn) -> NumberHistory {
+        self.context.replica.read(|state| caller.number_history(state, msisdn))
+    }
+
+    /// Returns the number that the buyer who names `msisdn` had when `order` was placed.
+    pub fn buyer_of(&self, caller: &Caller, msisdn: Msisdn, order: OrderId) -> Msisdn {
+        if caller.identity != CallerIdentity::Subscriber(msisdn) {
+            return msisdn;
+        }
+        self.number_history(caller, msisdn).number_at(order.issued_at()).unwrap_or(msisdn)
     }
 
     /// Returns the header that identifies the caller of a forwarded request, if it is a subscriber.
@@ -295,8 +303,8 @@ impl ApiParts {
                 match session(call.headers()).filter(|_| !self.is_home(self.here(), *msisdn)) {
                     Some(token) => Some((SESSION.to_string(), token.to_owned())),
                     None => {
-                        let since = self.owned_since(&call.caller, *msisdn);
-                        Some((FORWARDED_FOR_HEADER.to_owned(), format!("{msisdn};{}", since.0)))
+                        let history = self.number_history(&call.caller, *msisdn);
+                        Some((FORWARDED_FOR_HEADER.to_owned(), history.to_string()))
                     }
                 }
             }

@@ -85,12 +85,12 @@ impl AccessCheck<'_> {
                 let may_vouch = |province| self.api.is_home(province, *msisdn) || row.location == Some(province);
                 let is_authenticated =
                     caller.auth != AuthMethod::Certificate || self.forwarder().is_some_and(may_vouch);
-                let is_current = match row.tenure.unwrap_or(Tenure::Current) {
-                    Tenure::Current => true,
+                let is_owner = |customer| match row.tenure.unwrap_or(Tenure::Current) {
+                    Tenure::Current => customer == *msisdn,
                     Tenure::Former => false,
-                    Tenure::At(created) => created >= self.api.owned_since(caller, *msisdn),
+                    Tenure::At(created) => self.api.number_history(caller, *msisdn).owns(customer, created),
                 };
-                is_authenticated && (has_no_row || row.customer == Some(*msisdn) && is_current)
+                is_authenticated && (has_no_row || row.customer.is_some_and(is_owner))
             }
             CallerIdentity::Staff(principal, _) if principal.channel == Some(CallerType::Terminal) => {
                 row.id == Some(principal.name.to_string())
@@ -141,7 +141,7 @@ impl AccessCheck<'_> {
             state.recharge(id).map(|row| row.msisdn).or_else(|| Some(state.bank_top_up(id)?.msisdn)).map(of_customer)
         };
         let account = |state: &State, id| {
-            // A wallet follows its owner to a new number, so its age does not identify the owner.
+            // An account follows its owner to a new number, so its age does not identify the owner.
             let tenure = if state.former_owner_of(id).is_some() { Tenure::Former } else { Tenure::Current };
             state.account(id).map(|row| Row { tenure: Some(tenure), ..of_customer(row.msisdn) })
         };

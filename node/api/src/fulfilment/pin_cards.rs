@@ -171,7 +171,7 @@ pub(crate) async fn stock(State(api): State<ApiState>, call: ApiRequest) -> Hand
 pub(crate) async fn reveal(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, id): (_, OrderId) = (call.key()?, call.id()?);
     let input: RevealCardsRequest<'_> = call.json()?;
-    let buyer = field::msisdn("msisdn", input.msisdn.as_str())?;
+    let buyer = api.buyer_of(&call.caller, field::msisdn("msisdn", input.msisdn.as_str())?, id);
     api.admit(call.source(), buyer.number())?;
     let cipher = api.card_cipher()?;
     // Decrypt first: once the reveal is recorded, the order cannot be undone even if decryption fails.

@@ -89,7 +89,7 @@ pub(crate) async fn ship(State(api): State<ApiState>, call: ApiRequest) -> Handl
 pub(crate) async fn receive(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, id): (_, OrderId) = (call.key()?, call.id()?);
     let input: ReceiptRequest<'_> = call.json()?;
-    let buyer = field::msisdn("msisdn", input.msisdn.as_str())?;
+    let buyer = api.buyer_of(&call.caller, field::msisdn("msisdn", input.msisdn.as_str())?, id);
     let command = Command::RecordReceipt(command::RecordReceipt { order: id, buyer });
     let reply = api.propose(call.request(key, &input), command).await.map_err(Problem::for_path_resource)?;
     order_changed(&api, &reply, id).await

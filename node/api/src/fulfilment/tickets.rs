@@ -45,7 +45,7 @@ fn issued_ticket(id: TicketId, ticket: Ticket, signer: &TicketSigner) -> IssuedT
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let query = call.query(&["msisdn"])?;
     let id: OrderId = call.id()?;
-    let buyer = field::msisdn("msisdn", query.required("msisdn")?)?;
+    let buyer = api.buyer_of(&call.caller, field::msisdn("msisdn", query.required("msisdn")?)?, id);
     api.admit(call.source(), buyer.number())?;
     let signer = ticket_signer(&api)?;
     let read = |state: &ProvinceState| {

@@ -82,7 +82,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
     let state = api.context.replica.read_linearizable(ProvinceState::clone).await.map_err(RequestError::from)?;
     // Only staff see the SMS to a number's former owners.
     let own = msisdn.filter(|_| call.caller.principal().is_none());
-    let since = own.map_or(LogTime(0), |msisdn| api.owned_since(&call.caller, msisdn));
+    let since = own.map_or(LogTime(0), |msisdn| api.number_history(&call.caller, msisdn).since);
     let mut list = sms_list(&state, msisdn, since, limit);
     if call.caller.principal().is_none() || call.is_forwarded() {
         // The totals would show whether an order for another number has caused an SMS.

@@ -64,8 +64,10 @@ struct SessionInfo {
     /// The subscriber's phone number.
     #[schema(example = "18912345678")]
     msisdn: String,
-    /// Time before which the number had another owner, in ms since the Unix epoch; 0 if it had none.
-    owned_since_ms: u64,
+    /// For other provinces: `NUMBER;SINCE`, then `;NUMBER;SINCE;UNTIL` for each earlier number of the subscriber. The
+    /// times, in ms since the Unix epoch, bound the records that belong to the subscriber.
+    #[schema(example = "18912345678;0")]
+    number_history: String,
 }
 
 /// Get the subscriber of a session.
@@ -77,8 +79,8 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let CallerIdentity::Subscriber(msisdn) = call.caller.identity else {
         return Err(ErrorCode::CredentialNeeded.into());
     };
-    let owned_since_ms = api.owned_since(&call.caller, msisdn).0;
-    Ok(response::found(&SessionInfo { msisdn: msisdn.to_string(), owned_since_ms }))
+    let number_history = api.number_history(&call.caller, msisdn).to_string();
+    Ok(response::found(&SessionInfo { msisdn: msisdn.to_string(), number_history }))
 }
 
 /// Sign in as a staff user.

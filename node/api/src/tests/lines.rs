@@ -92,3 +92,50 @@ async fn roaming_order_is_hidden_from_the_next_owner() {
         api.execute(forwarded.header(wire::FORWARDED_FOR_HEADER, format!("{};{since}", visitor(1)))).await.is(status);
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn new_number_keeps_its_own_orders_and_gains_no_others() {
+    let api = start().await;
+    let product = api.product(Scope::Local).await;
+    let mut orders = Vec::new();
+    for last in [1, 2] {
+        api.account(last, 10).await;
+        let order = api.post("/v1/orders", &format!("buy-{last}"), purchase(last, &product)).await.is(201).json();
+        orders.push(order["order_id"].as_str().unwrap().to_owned());
+    }
+    report(&api, 9, json!({ "event": "new_number", "sequence": 1, "new_msisdn": local(2).to_string() })).await.is(200);
+    api.node.advance_time(1_000).await;
+    api.account(1, 0).await;
+    let moved = sign_in(&api, 2).await;
+    let next = sign_in(&api, 1).await;
+
+    let own = format!("/v1/orders/{}", orders[0]);
+    read(&api, &moved, &own).await.is(200);
+    read(&api, &moved, &format!("{own}/tickets?msisdn={}", local(2))).await.is(200);
+    read(&api, &next, &own).await.is(404);
+    read(&api, &moved, &format!("/v1/orders/{}", orders[1])).await.is(404);
+    let path = format!("/v1/subscribers/{}/purchases?order_ids={}", local(2), orders[1]);
+    let listed = read(&api, &moved, &path).await.is(200).json();
+    let ids: Vec<_> =
+        listed["purchases"].as_array().unwrap().iter().map(|row| row["order_id"].as_str().unwrap()).collect();
+    assert_eq!(ids, [orders[0].as_str()]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn earlier_number_counts_only_for_its_period_and_its_home_province() {
+    let api = start().await;
+    api.account(1, 10).await;
+    let product = api.product(Scope::Local).await;
+    let at_home = api.post("/v1/orders", "buy", purchase(1, &product)).await.is(201).json();
+    let roaming = api.node.paying_order(api.node.product(Scope::Roaming).await).await.to_string();
+    for (order, earlier, until, status) in [
+        (roaming.as_str(), visitor(1), u64::MAX, 200),
+        (roaming.as_str(), visitor(1), 1, 404),
+        (at_home["order_id"].as_str().unwrap(), local(1), u64::MAX, 404),
+    ] {
+        let forwarded =
+            TestRequest::get(format!("/v1/orders/{order}")).anonymous().header(wire::FORWARDED_HEADER, "51");
+        let history = format!("{};0;{earlier};0;{until}", visitor(2));
+        api.execute(forwarded.header(wire::FORWARDED_FOR_HEADER, history)).await.is(status);
+    }
+}

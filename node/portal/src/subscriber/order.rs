@@ -50,31 +50,23 @@ pub(super) async fn own_order(request: &PageRequest) -> Result<OwnOrder, Respons
     if id.parse::<OrderId>().is_err() {
         return Err(request.not_found());
     }
-    let Some(caller) = buyer.map(|(msisdn, _)| msisdn).or(signed_in) else {
+    if buyer.is_none() && signed_in.is_none() {
         // Does not reveal whether the order exists.
         return Err(request.message(
             StatusCode::NOT_FOUND,
             request.t("请先登录。", "Please sign in."),
             "not_signed_in",
         ));
-    };
-    let order = request
-        .api_of_buyer(caller)
-        .call(endpoints::order(id))
-        .await
-        .map_err(|problem| unless_found(request, &problem))?;
-    let is = |msisdn: &Msisdn| order.msisdn == msisdn.to_string();
-    if let Some(msisdn) = signed_in.filter(is) {
-        return Ok(OwnOrder { order, msisdn, authenticated: true });
     }
-    match buyer.filter(|(msisdn, _)| is(msisdn)) {
-        Some((msisdn, authenticated)) => Ok(OwnOrder { order, msisdn, authenticated }),
-        None => Err(request.not_found()),
+    // The API checks the ownership, because the order may name an earlier number of its buyer.
+    for (msisdn, authenticated) in signed_in.map(|msisdn| (msisdn, true)).into_iter().chain(buyer) {
+        match request.api_of_buyer(msisdn).call(endpoints::order(id)).await {
+            Ok(order) => return Ok(OwnOrder { order, msisdn, authenticated }),
+            Err(problem) if problem.status == 404 => {}
+            Err(problem) => return Err(request.error_page(&problem)),
+        }
     }
-}
-
-fn unless_found(request: &PageRequest, problem: &ApiProblem) -> Response {
-    if problem.status == 404 { request.not_found() } else { request.error_page(problem) }
+    Err(request.not_found())
 }
 
 pub(super) async fn show(request: PageRequest) -> Response {

@@ -110,10 +110,10 @@ pub(super) async fn result(request: PageRequest) -> PageResult {
 }
 
 async fn render_result(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResult {
-    let payer = request.require_subscriber()?.to_string();
+    request.require_subscriber()?;
     let found = request.api().call(endpoints::transfer(request.id())).await;
     let transfer = match found {
-        Ok(transfer) if transfer.payer_msisdn == payer => transfer,
+        Ok(transfer) => transfer,
         Err(problem) if problem.status != 404 && problem.status != 400 => return Ok(request.error_page(&problem)),
         _ => return Ok(request.not_found()),
     };

@@ -11,7 +11,7 @@ use mpss_core::request_error::{RequestError, accepted};
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::command::{ChangeDispute, DisputeAction};
 use mpss_domain::support::disputes::Dispute;
-use mpss_domain::{Command, DisputeId, LogTime, OrderId, Outcome, Refusal, Reply, State};
+use mpss_domain::{Command, DisputeId, OrderId, Outcome, Refusal, Reply, State};
 use mpss_http::query::Query;
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
@@ -127,11 +127,15 @@ pub(super) async fn list(api: &ApiState, call: &ApiRequest, query: Query) -> Han
     let cursor: Option<DisputeId> = query.get("cursor").map(|id| field::id("cursor", id)).transpose()?;
     let (limit, reader) = (query.limit("limit", PAGE_DEFAULT, PAGE_MAX)?, Reader::of(call)?);
     let is_everywhere = query.flag("everywhere")? && call.may_delegate();
-    let since =
-        if let Reader::Subscriber(msisdn) = reader { api.owned_since(&call.caller, msisdn) } else { LogTime(0) };
     let local = |state: &State| -> Vec<_> {
         let rows: Box<dyn Iterator<Item = &Dispute> + '_> = match (reader, view) {
-            (Reader::Subscriber(msisdn), _) => Box::new(state.disputes_of_number(msisdn, cursor)),
+            (Reader::Subscriber(msisdn, caller), _) => {
+                let numbers = caller.number_history(state, msisdn).numbers();
+                let mut rows: Vec<_> =
+                    numbers.into_iter().flat_map(|number| state.disputes_of_number(number, cursor)).collect();
+                rows.sort_by_key(|row| row.id);
+                Box::new(rows.into_iter().rev())
+            }
             (Reader::Merchant(sp), _) => Box::new(state.disputes_of_sp(sp, cursor)),
             (Reader::Staff(_), View::All) => Box::new(state.disputes(cursor)),
             (Reader::Staff(_), _) => Box::new(state.open_disputes(cursor)),
@@ -142,7 +146,7 @@ pub(super) async fn list(api: &ApiState, call: &ApiRequest, query: Query) -> Han
             View::Overdue => render::is_overdue(state, row),
             View::All => true,
         };
-        let rows = rows.filter(|row| is_in_view(row) && row.order.issued_at() >= since && reader.may_read(state, row));
+        let rows = rows.filter(|row| is_in_view(row) && reader.may_read(state, row));
         rows.take(limit + 1).map(|row| (!row.id.bits(), None, render::summary(state, row, reader))).collect()
     };
     let mut rows = api.context.replica.read_linearizable(local).await.map_err(RequestError::from)?;

@@ -3,7 +3,7 @@
 use mpss_api_base::access::masking::mask_text;
 use mpss_api_base::api_request::ApiRequest;
 use mpss_api_types::support::disputes::{DisputeEntry, DisputeEvidence, DisputeResponse};
-use mpss_core::caller::CallerIdentity;
+use mpss_core::caller::{Caller, CallerIdentity};
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::staff::{Permission, Principal};
 use mpss_domain::support::disputes::{Dispute, DisputeParty, DisputeStatus};
@@ -15,7 +15,7 @@ use crate::attachments;
 /// The caller of a request about disputes.
 #[derive(Clone, Copy)]
 pub(super) enum Reader<'a> {
-    Subscriber(Msisdn),
+    Subscriber(Msisdn, &'a Caller),
     /// An SP's server, or one of its users.
     Merchant(SpId),
     Staff(&'a Principal),
@@ -24,7 +24,7 @@ pub(super) enum Reader<'a> {
 impl<'a> Reader<'a> {
     pub(super) fn of(call: &'a ApiRequest) -> Result<Self, Problem> {
         match call.caller.identity {
-            CallerIdentity::Subscriber(msisdn) => Ok(Self::Subscriber(msisdn)),
+            CallerIdentity::Subscriber(msisdn) => Ok(Self::Subscriber(msisdn, &call.caller)),
             CallerIdentity::Sp(sp) => Ok(Self::Merchant(sp)),
             _ => call.staff().map(|user| user.sp.map_or(Self::Staff(user), Self::Merchant)),
         }
@@ -35,10 +35,12 @@ impl<'a> Reader<'a> {
         if matches!(self, Self::Merchant(_)) { DisputeParty::Merchant } else { DisputeParty::Customer }
     }
 
-    /// Returns `true` if the dispute is in the caller's scope. It does not tell a number's owners apart.
+    /// Returns `true` if the dispute is in the caller's scope.
     pub(super) fn may_read(self, state: &State, row: &Dispute) -> bool {
         match self {
-            Self::Subscriber(msisdn) => row.msisdn == msisdn,
+            Self::Subscriber(msisdn, caller) => {
+                caller.number_history(state, msisdn).owns(row.msisdn, row.order.issued_at())
+            }
             Self::Merchant(sp) => row.sp == sp,
             Self::Staff(user) => state.may_delegate_see(user, Some(row.msisdn)),
         }
@@ -68,7 +70,7 @@ pub(super) fn summary(state: &State, row: &Dispute, reader: Reader<'_>) -> Dispu
         DisputeStatus::Decided => row.appeal_by,
         DisputeStatus::Closed => None,
     };
-    let shows_compensation = row.compensated.is_positive() && !matches!(reader, Reader::Subscriber(_));
+    let shows_compensation = row.compensated.is_positive() && !matches!(reader, Reader::Subscriber(..));
     DisputeResponse {
         dispute_id: row.id.to_string(),
         version: row.version(),

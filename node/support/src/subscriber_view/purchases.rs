@@ -114,7 +114,9 @@ async fn gather(
                 && (row.order_id.is_none() || order_of(row).and_then(IssuedId::province) == Some(province))
         };
         all.incomplete |= theirs.incomplete;
-        for row in theirs.purchases.into_iter().filter(is_own).take(2 * PURCHASES_MAX) {
+        // Only the home province can tell the number's owners apart.
+        let is_current = |row: &RecentPurchase| all.owned_since.as_ref().is_none_or(|since| row.at >= *since);
+        for row in theirs.purchases.into_iter().filter(is_own).filter(is_current).take(2 * PURCHASES_MAX) {
             merge(&mut all.purchases, row);
         }
     }
@@ -141,9 +143,8 @@ fn merge(rows: &mut Vec<RecentPurchase>, row: RecentPurchase) {
     }
 }
 
-/// Sorts the purchases, and drops those of former owners and those beyond [`PURCHASES_MAX`].
+/// Sorts the purchases, and drops those beyond [`PURCHASES_MAX`].
 fn keep_newest(all: &mut SubscriberPurchases) {
-    all.purchases.retain(|row| all.owned_since.as_ref().is_none_or(|since| row.at >= *since));
     all.purchases.sort_by(|one, other| (&other.at, &other.order_id).cmp(&(&one.at, &one.order_id)));
     let mut counts = [0; 2];
     all.purchases.retain(|row| {
@@ -192,7 +193,12 @@ async fn known_here(
     let with_cold = replica.with_cold_rows(&state, names).await;
     all.incomplete |= with_cold.is_err();
     let state = with_cold.unwrap_or(state);
-    for order in own.into_iter().filter_map(|id| state.order(id)).filter(|order| order.msisdn == msisdn) {
+    let history = state.number_history(msisdn);
+    for order in own
+        .into_iter()
+        .filter_map(|id| state.order(id))
+        .filter(|order| history.owns(order.msisdn, order.id.issued_at()))
+    {
         merge(&mut all.purchases, describe_order(&state, order));
     }
     keep_newest(&mut all);

@@ -57,8 +57,9 @@ pub(super) async fn own_records(
         CallerIdentity::Subscriber(msisdn) => {
             let payer = state.payment(payment).and_then(|row| row.msisdn);
             let payer = payer.or_else(|| state.confirmation(payment).map(|row| row.msisdn));
-            let is_own =
-                payer.is_none_or(|payer| payer == *msisdn) && id.issued_at() >= api.owned_since(&call.caller, *msisdn);
+            let history = api.number_history(&call.caller, *msisdn);
+            let buyer = payer.or_else(|| history.number_at(id.issued_at()));
+            let is_own = buyer.is_some_and(|buyer| history.owns(buyer, id.issued_at()));
             (call.forwarded_by().filter(|_| call.caller.auth == AuthMethod::Certificate), is_own)
         }
         CallerIdentity::Staff(principal, _) => {
