@@ -23,7 +23,7 @@ use crate::stories;
 use crate::workload::{
     ApiSession, Attackers, CLIENT_HOST, ComplianceWorkload, CorporateWorkload, FinanceWorkload, Fixtures, Flow,
     FlowWeights, MonthWorkload, ServiceWorkload, SimProduct, WorkloadOptions, accept_losses, create_product,
-    create_subscribers, first_batch, load_cards, run_subscriber,
+    create_subscribers, first_batch, install_machine, load_cards, run_subscriber,
 };
 use crate::world::SeededRandom;
 use crate::world::clock::BEGIN_MS;
@@ -538,10 +538,9 @@ async fn set_up_province(
         }
     }
     for scope in scopes.iter().filter(|_| weights.weight(Flow::Codes) > 0) {
-        for behaviour in ["accepts", "slow", "refuses"] {
-            let name = format!("{behaviour}-machines-{scope}");
-            fixtures.products.push(create_product(session, province, &name, scope, Application::PayPerUse).await?);
-        }
+        let name = format!("accepts-machines-{scope}");
+        let product = create_product(session, province, &name, scope, Application::PayPerUse).await?;
+        fixtures.products.push(Box::pin(install_machine(session, product)).await?);
     }
     for scope in scopes.iter().filter(|_| weights.weight(Flow::Bets) > 0) {
         let lottery =

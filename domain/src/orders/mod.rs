@@ -30,7 +30,6 @@ use crate::base::table::Table;
 use crate::base::time::LogTime;
 use crate::compliance::tills::TillSale;
 use crate::fulfilment::bills::Bill;
-use crate::fulfilment::payment_codes::PaymentCode;
 use crate::number_plan::visibility::Scope;
 use crate::orders::confirmation::ConfirmationRequest;
 use crate::products::ProductRef;
@@ -540,8 +539,6 @@ pub enum PurchaseKind {
     },
     /// A purchase of products that are shipped to this recipient (购物).
     Shipped(Box<EncryptedRecipient>),
-    /// A purchase that a one-time payment code authorises; `None` when another province is home and verifies the code.
-    Code(Option<PaymentCode>),
     /// A purchase that the subscriber confirms by SMS (二次确认).
     Confirmed(ConfirmationRequest),
     /// Like `Plain`, and refused unless the total is this amount, which the buyer has heard or written.

@@ -65,7 +65,7 @@ use crate::orders::confirmation::StepUpSubject;
 use crate::orders::confirmation::request::{PendingDebit, Reason};
 use crate::orders::progress::TIMELINE_USUAL;
 use crate::orders::{Order, OrderEvent, OrderStatus, Purchase, PurchaseKind, confirmation, debit};
-use crate::products::{Application, ProductRef, ProductStatus};
+use crate::products::{ProductRef, ProductStatus};
 use crate::sps::busy;
 use crate::state::State;
 use crate::state::effect::Effect;
@@ -152,12 +152,6 @@ fn check_purchase(state: &State, purchase: &Purchase) -> Result<Quote, Refusal> 
     }
     bills::queries::check_bill(state, terms, purchase.kind.bill().as_ref())?;
     shipping::steps::check_recipient(terms, purchase.kind.recipient())?;
-    if matches!(purchase.kind, PurchaseKind::Code(_)) {
-        sales::check_licence(state)?;
-    }
-    if matches!(purchase.kind, PurchaseKind::Code(_)) && terms.application != Application::PayPerUse {
-        return Err(Refusal::NotPayPerUse);
-    }
     if !from_vault && terminal.is_none() {
         busy::check_queue(state, terms.sp, terms.delivery_deadline_ms)?;
     }
@@ -174,7 +168,6 @@ fn check_purchase(state: &State, purchase: &Purchase) -> Result<Quote, Refusal> 
 fn place_local(state: &mut State, purchase: &Purchase, quote: &Quote) -> Result<Outcome, Refusal> {
     let authorization = match purchase.kind {
         // The code is missing if the proposer assumed another home province; this refusal makes it retry.
-        PurchaseKind::Code(code) => Authorization::Code(code.ok_or(Refusal::PasswordChanged)?, None),
         PurchaseKind::Till(ref sale) => Authorization::Code(sale.code.ok_or(Refusal::PasswordChanged)?, None),
         PurchaseKind::Bill { ref bill, without_password } => {
             Authorization::Bill(bill.customer, if without_password { None } else { Some(purchase.password()?) })
@@ -314,7 +307,7 @@ fn new_order(state: &mut State, purchase: &Purchase, quote: &Quote) -> Order {
         draws::bet_on(state, order.id, draw);
     }
     match &purchase.kind {
-        PurchaseKind::Plain | PurchaseKind::Code(_) | PurchaseKind::Confirmed(_) | PurchaseKind::Quoted(_) => {}
+        PurchaseKind::Plain | PurchaseKind::Confirmed(_) | PurchaseKind::Quoted(_) => {}
         PurchaseKind::Bill { bill, .. } => bills::queries::hold_bill(state, &order, **bill),
         PurchaseKind::Shipped(recipient) => shipping::order_hooks::create_shipment(state, &order, recipient),
         PurchaseKind::Till(sale) => sales::record_sale(state, order.id, sale.terminal, Some(sale.reference)),

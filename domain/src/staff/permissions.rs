@@ -98,7 +98,6 @@ permissions! {
     AccountUse "account.use" [] => [] [Anonymous] [] "凭支付密码或验证码交易" "Use an account, by payment password or code";
     TicketCheck "ticket.check" [] => [] [Anonymous] [] "验票" "Check a ticket, by its code";
     AccountOpen "account.open" [] => [] [Subscriber, Channel] [] "开户" "Open an account";
-    CodePresent "payment_code.present" [] => [] [Channel] [] "受理付款码" "Present a payment code at a till";
     CashTopUp "account.top_up_cash" [] => [] [Agent] [] "现金充值" "Top up in cash, within the daily limit";
     OwnUse "own.use" [] => [] [Subscriber] [] "查看本人卡密与票券" "Read own PINs, tickets and bank balance; confirm receipt; link a card";
     PartnerCall "partner.call" [] => [] [Partner] [] "合作方调用" "Call as SP, bank, ISMP, UPP, SMSC or voice gateway";

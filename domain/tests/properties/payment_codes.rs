@@ -1,7 +1,9 @@
 //! One-time payment codes (source §4.4 付费) under concurrent use: a code pays once, within its minute, up to its
 //! amount and from its own account. A retry gets the first response.
 
+use mpss_domain::base::ids::TerminalId;
 use mpss_domain::command;
+use mpss_domain::compliance::tills::{TerminalKind, TerminalTerms, TillSale};
 use std::collections::BTreeMap;
 
 use mpss_domain::base::encrypted::EncryptedCode;
@@ -54,6 +56,7 @@ struct ModelCode {
 struct Fixture {
     world: World,
     product: ProductId,
+    terminal: TerminalId,
     accounts: [AccountId; 2],
     codes: BTreeMap<u8, ModelCode>,
     /// The first response to each purchase; `paid` holds those of payments.
@@ -68,13 +71,18 @@ impl Fixture {
         let mut world = World::new(44);
         let sp = world.admit();
         let product = world.publish(sp, Scope::Local, Money::yuan(2));
+        let terms =
+            TerminalTerms { sp, name: "gate".into(), kind: TerminalKind::Portal, product, roaming_product: None };
+        let Outcome::Terminal(terminal) = world.submit(Command::RegisterTerminal(Box::new(terms))) else {
+            panic!("no till")
+        };
         let accounts = [0, 1].map(|payer| {
             let account = world.open(msisdn(44, payer), None);
             world.top_up(account, 200);
             account
         });
         let (codes, bought, keys, paid) = Default::default();
-        Self { world, product, accounts, codes, bought, keys, paid, reversed: Vec::new() }
+        Self { world, product, terminal, accounts, codes, bought, keys, paid, reversed: Vec::new() }
     }
 
     fn now(&self) -> LogTime {
@@ -204,11 +212,11 @@ impl Fixture {
             password_check: None,
             kind: command::PurchaseKind::Plain,
         };
+        let reference = key.to_string().parse().expect("a reference");
+        let sale = TillSale { terminal: self.terminal, reference, amount: None, code: Some(digest(code)) };
         let content = (u64::from(code) << 32) | u64::from(rides);
-        let command = Command::PlaceOrder(command::Purchase {
-            kind: command::PurchaseKind::Code(Some(digest(code))),
-            ..purchase
-        });
+        let command =
+            Command::PlaceOrder(command::Purchase { kind: command::PurchaseKind::Till(Box::new(sale)), ..purchase });
         CommandEnvelope::new(Some(Request { key: u128::from(key), content }), command)
     }
 

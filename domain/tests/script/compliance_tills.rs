@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! terminal till sp=shop kind=device|portal|sign|fixed product=goods [roaming=visitors]     block-terminal till
-//! sell o1 at=till ref=r1 product=goods code=c1 [amount=5.00]     takes the keys of `buy`
+//! sell o1 at=till ref=r1 product=goods code=c1 [amount=5.00]     also buyer=, account= and home=
 //! reverse-sale r1 at=till [unless-paid]
 //! scan o1 at=sign product=goods buyer=alice amount=5.00          takes the keys of `order`
 //! pay-at-sign p1 payer=alice amount=5.00                         another province's sign; takes the keys of `pay`
@@ -17,19 +17,19 @@ use mpss_domain::base::ids::{IssuedId, SaleReference, TerminalId};
 use mpss_domain::command::{
     BlockTerminal, IssuePasswordFreeCode, PayRequest, PaymentKind, ReverseSale, SetPasswordFree,
 };
-use mpss_domain::compliance::tills::{Allowance, SaleRecord, TerminalKind, TerminalTerms, TillSale};
+use mpss_domain::compliance::tills::{Allowance, SaleRecord, TerminalKind, TerminalTerms};
 use mpss_domain::{Command, LogTime, OrderId, Purchase, PurchaseKind};
 
 use super::step::{ScriptStep, money, same};
 use super::{Runner, payment_codes};
 
-fn reference(text: &str) -> Result<SaleReference, String> {
+pub(super) fn reference(text: &str) -> Result<SaleReference, String> {
     text.parse().map_err(|error| format!("{text}: {error}"))
 }
 
 impl Runner {
     /// Returns the terminal with this name, or an id that does not exist.
-    fn terminal_id(&self, name: &str) -> TerminalId {
+    pub(super) fn terminal_id(&self, name: &str) -> TerminalId {
         let mut all = self.sps.values().flat_map(|sp| self.state.terminals_of(*sp, None));
         all.find(|row| row.terms.name == name).map_or(TerminalId::from_bits(1), |row| row.id)
     }
@@ -50,13 +50,7 @@ impl Runner {
                 roaming_product: step.get("roaming").map(|name| self.product(name)),
             })),
             "block-terminal" => Command::BlockTerminal(BlockTerminal { terminal: self.terminal_id(name) }),
-            "sell" => {
-                let Command::PlaceOrder(purchase) = self.code_command(step)? else { return Err("not an order".into()) };
-                let PurchaseKind::Code(code) = purchase.kind else { return Err("not a code".into()) };
-                let (reference, amount) = (reference(step.need("ref")?)?, step.maybe_money("amount")?);
-                let kind = PurchaseKind::Till(Box::new(TillSale { terminal, reference, amount, code }));
-                Command::PlaceOrder(Purchase { kind, ..purchase })
-            }
+            "sell" => self.code_command(step)?,
             "reverse-sale" => {
                 let (reference, unless_paid) = (reference(name)?, step.names.contains(&"unless-paid"));
                 let order = match self.state.till_sale(terminal, reference) {

@@ -427,7 +427,7 @@ impl Runner {
             "payer" | "change-payer" | "close-payer" | "prepay" | "collect" | "release-collection" => {
                 self.payer_command(step)?
             }
-            "code" | "buy" | "pay-by-code" | "guess" => self.code_command(step)?,
+            "code" | "pay-by-code" | "guess" => self.code_command(step)?,
             "terminal" | "block-terminal" | "sell" | "reverse-sale" | "scan" | "pay-at-sign" | "free-code"
             | "password-free" => self.till_command(step)?,
             "request-confirm" | "request-confirm-for" | "agree" | "disagree" | "charge" => {

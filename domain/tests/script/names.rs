@@ -26,7 +26,7 @@ impl Runner {
             Outcome::Product(id) => {
                 self.products.insert(step.get("as").map_or(name, str::to_owned), id);
             }
-            Outcome::Order(id) if matches!(step.keyword, "order" | "buy" | "request-confirm" | "sell" | "scan") => {
+            Outcome::Order(id) if matches!(step.keyword, "order" | "request-confirm" | "sell" | "scan") => {
                 self.orders.insert(name, id);
             }
             Outcome::Refund(_, id) if step.keyword == "refund" => {

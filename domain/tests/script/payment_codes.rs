@@ -2,7 +2,6 @@
 //!
 //! ```text
 //! code c1 account=alice amount=20.00            alice requests a code for up to this amount
-//! buy o1 product=ride code=c1                   a terminal presents it with an order
 //! pay-by-code p1 code=c1 amount=5.00            another province presents it
 //! guess by=51 times=3                           another province presents unknown codes
 //! see-code c1 open
@@ -10,12 +9,14 @@
 
 use mpss_domain::base::encrypted::EncryptedCode;
 use mpss_domain::base::ids::IssuedId;
+use mpss_domain::compliance::tills::TillSale;
 use mpss_domain::fulfilment::payment_codes::{IssueCode, PaymentCode};
 use mpss_domain::orders::pay_request::PayRequest;
 use mpss_domain::{
     AccountId, AccountSelector, Channel, Command, CommandEnvelope, LogTime, Msisdn, Purchase, Scope, command,
 };
 
+use super::compliance_tills::reference;
 use super::step::{ScriptStep, province, same};
 use super::{Runner, START};
 
@@ -98,7 +99,10 @@ impl Runner {
             kind: command::PurchaseKind::Plain,
         };
         let code = (home == self.state.province()).then_some(code);
-        Ok(Command::PlaceOrder(command::Purchase { kind: command::PurchaseKind::Code(code), ..purchase }))
+        let terminal = self.terminal_id(step.need("at")?);
+        let sale =
+            TillSale { terminal, reference: reference(step.need("ref")?)?, amount: step.maybe_money("amount")?, code };
+        Ok(Command::PlaceOrder(command::Purchase { kind: command::PurchaseKind::Till(Box::new(sale)), ..purchase }))
     }
 
     pub(super) fn see_code(&self, step: &ScriptStep<'_>) -> Result<(), String> {

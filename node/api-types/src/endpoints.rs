@@ -185,17 +185,6 @@ pub fn place_order(body: &PlaceOrderRequest<'_>) -> Request<OrderResponse> {
     Request::at("POST", &["orders"]).json(body).header("prefer", "return=representation")
 }
 
-/// Places an order with a payment code. Only a channel may report a `location`.
-pub fn place_order_by_code(product: &str, quantity: u32, code: &str, location: Option<&str>) -> Request<OrderResponse> {
-    let body = OrderByCodeRequest {
-        product_id: product.into(),
-        quantity,
-        payment_code: code.into(),
-        location: location.map(Str::from),
-    };
-    Request::at("POST", &["pay-per-use", "orders"]).json(body)
-}
-
 /// Reads an order.
 pub fn order(id: &str) -> Request<OrderResponse> {
     Request::at("GET", &["orders", id])

@@ -161,29 +161,6 @@ pub struct RevealedCard {
     pub expires: String,
 }
 
-/// A purchase with a payment code.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = PlaceOrderByCode)]
-pub struct OrderByCodeRequest<'a> {
-    /// Id of a product of application `pay_per_use`.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "G20260101120000000-44-00001")]
-    pub product_id: Str<'a>,
-    /// Quantity.
-    #[schema(minimum = 1, maximum = 1000, example = 1)]
-    pub quantity: u32,
-    /// The buyer's payment code: 18 digits, of which the last is a check digit.
-    #[serde(borrow)]
-    #[schema(value_type = String, required = true, format = Password, pattern = "^([0-9][ -]?){18}$", example = "514401234567890124")]
-    pub payment_code: Secret<'a>,
-    /// The province where the machine is. Ignored unless the caller is a channel of the product's province. Without it,
-    /// the network locates the buyer of a roaming product.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "44")]
-    pub location: Option<Str<'a>>,
-}
-
 /// A batch of cards.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]

@@ -58,7 +58,7 @@ pub fn default_token(call: &PeerCall) -> Option<&'static str> {
     match operation.id.as_str() {
         // `send` approves stored commands itself, so this is an award, an adjustment or a settlement.
         "decide_approval" => return Some("dev-finance-2"),
-        "open_account" | "place_order_by_code" => return Some(CHANNEL.token),
+        "open_account" => return Some(CHANNEL.token),
         "top_up_account" => return (body()["method"] == "cash").then_some(AGENT.token),
         "close_account" => return (body()["pay_out"] == true).then_some(AGENT.token),
         _ => {}

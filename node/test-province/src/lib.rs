@@ -24,6 +24,7 @@ use mpss_core::{context::Context, external::ExternalSystems};
 use mpss_domain::accounts::policy::Policy;
 use mpss_domain::accounts::{Language, Tier};
 use mpss_domain::command;
+use mpss_domain::compliance::tills::{TerminalKind, TerminalTerms, TillSale};
 use mpss_domain::number_plan::NumberRange;
 use mpss_domain::products::{Application, Terms};
 use mpss_domain::{
@@ -276,6 +277,16 @@ impl TestNode {
     /// Publishes a product of `application` for one yuan from a new SP.
     pub async fn product_for(&self, application: Application, scope: Scope) -> ProductId {
         self.product_with("an SP", application, scope, 60_000).await
+    }
+
+    /// Registers a till for `product`, and returns its first sale.
+    pub async fn till_sale(&self, product: ProductId) -> TillSale {
+        let sp = self.context.replica.read(|state| state.product(product).unwrap().terms().sp);
+        let terms =
+            TerminalTerms { sp, name: "front".into(), kind: TerminalKind::Portal, product, roaming_product: None };
+        let registered = self.propose(Command::RegisterTerminal(Box::new(terms))).await;
+        let Outcome::Terminal(terminal) = registered.outcome else { panic!("no till") };
+        TillSale { terminal, reference: "sale-1".parse().unwrap(), amount: None, code: None }
     }
 
     /// Publishes a product for one yuan from a new SP at `http://{sp}`.

@@ -198,7 +198,15 @@ impl Caller {
         self.send_expecting_success(province, &format!("r-{what}"), &endpoints::approve_product(&product)).await?;
         let publish = endpoints::publish_product(&product).json(json!({}));
         self.send_expecting_success(province, &format!("p-{what}"), &publish).await?;
-        Ok(SimProduct { product, province, scope, application: Application::Lottery, draws: false })
+        Ok(SimProduct {
+            product,
+            sp: sp.to_owned(),
+            machine: None,
+            province,
+            scope,
+            application: Application::Lottery,
+            draws: false,
+        })
     }
 
     /// Opens an account with a balance of [`ENDOWMENT`].

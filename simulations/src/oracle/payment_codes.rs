@@ -59,13 +59,9 @@ impl Property for PaymentCodes {
                     None
                 }
                 (Command::PlaceOrder(Purchase { kind, .. }), Outcome::Order(order)) => {
-                    let code = match kind {
-                        PurchaseKind::Code(code) => *code,
-                        PurchaseKind::Till(sale) => sale.code,
-                        _ => continue,
-                    };
+                    let PurchaseKind::Till(sale) = kind else { continue };
                     let amount = entry.state.order(*order).map(|order| order.amount).unwrap_or_default();
-                    code.and_then(|code| self.pays(code, *order, amount, now))
+                    sale.code.and_then(|code| self.pays(code, *order, amount, now))
                 }
                 (Command::Pay(request), Outcome::Paid(_) | Outcome::PaymentPending(_)) => {
                     let PaymentKind::Code(code) = request.kind else { continue };

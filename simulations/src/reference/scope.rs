@@ -19,9 +19,7 @@ impl Reference {
                 | PurchaseKind::Bill { .. }
                 | PurchaseKind::Shipped(_)
                 | PurchaseKind::Quoted(_) => true,
-                PurchaseKind::Code(_) | PurchaseKind::Confirmed(_) | PurchaseKind::Till(_) | PurchaseKind::Sign(..) => {
-                    false
-                }
+                PurchaseKind::Confirmed(_) | PurchaseKind::Till(_) | PurchaseKind::Sign(..) => false,
             },
             Command::Pay(request) => match request.kind {
                 PaymentKind::Plain | PaymentKind::Bill { .. } => true,

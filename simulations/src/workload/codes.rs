@@ -3,20 +3,47 @@
 
 use std::time::Duration;
 
-use mpss_api_types::endpoints;
+use mpss_api::development::authorization;
+use mpss_api_types::compliance::tills;
+use mpss_api_types::{Request, endpoints};
 use mpss_core::amount::yuan;
-use mpss_domain::ProvinceId;
-use mpss_domain::products::Application;
+use mpss_domain::compliance::tills::{TerminalKind, TerminalTerms};
 use mpss_runtime::{Clock, Random};
+use mpss_secrets::staff_keys::{digest, token_from};
+use xxhash_rust::xxh3::xxh3_128;
 
 use super::ClientResponse;
+use super::api_session::{ApiSession, Body, ClientRequest};
 use super::fixtures::{PRICE, SimProduct};
 use super::flows::Flow;
+use super::proposals::register_terminal;
 use super::subscriber::SubscriberWorkload;
 use crate::world::SeededRandom;
 
 /// A delay after which a code has expired but is not yet pruned.
 const TOO_LATE: Duration = Duration::from_secs(61);
+
+/// Returns the token of the vending machine that sells `product`.
+fn token_of(product: &SimProduct) -> String {
+    token_from(product.province, &format!("{:040}", xxh3_128(product.product.as_bytes())))
+}
+
+/// Registers a vending machine for `product` as the node, because the SP has no user.
+///
+/// # Errors
+/// Returns an error if the registration is refused or gets no response.
+pub(crate) async fn install_machine(session: &ApiSession, product: SimProduct) -> Result<SimProduct, String> {
+    let terms = TerminalTerms {
+        sp: product.sp.parse().expect("an SP id"),
+        name: "machine".to_owned(),
+        kind: TerminalKind::Device(digest(&token_of(&product))),
+        product: product.product.parse().expect("a product id"),
+        roaming_product: None,
+    };
+    let random = session.country().random().named(&product.product);
+    let machine = register_terminal(session.country(), product.province, terms, &product.product, &random).await?;
+    Ok(SimProduct { machine: Some(machine), ..product })
+}
 
 impl SubscriberWorkload {
     pub(super) async fn pay_by_code(&mut self, key: &str, random: &SeededRandom) {
@@ -69,14 +96,17 @@ impl SubscriberWorkload {
         if scope == Flow::Roaming && self.location == self.me.home {
             self.travel(random);
         }
-        self.product_of(Application::PayPerUse, scope, random)
+        self.product_matching(|product| product.machine.is_some(), scope, random)
     }
 
     /// Presents a code at a terminal, which calls its serving province.
     async fn at_machine(&self, product: &SimProduct, code: &str, key: &str) -> Option<ClientResponse> {
-        let location = if product.province == ProvinceId::NATIONAL { self.location } else { product.province };
-        let purchase = endpoints::place_order_by_code(&product.product, 1, code, Some(&location.to_string()));
-        self.send(Flow::Codes, product.province, key, &purchase).await
+        let reference = format!("{:x}", xxh3_128(key.as_bytes()));
+        let (name, value) = authorization(&token_of(product));
+        let sale: Request =
+            tills::sell(product.machine.as_deref()?, &reference, code, None).cast().header(&name, value);
+        let request = self.request(Flow::Codes, product.province, key, &sale);
+        self.session.send(&ClientRequest { body: Body::Prepared(sale), ..request }).await
     }
 }
 

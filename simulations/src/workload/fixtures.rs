@@ -23,6 +23,10 @@ const DELIVERY_DEADLINE_MS: u32 = 10_000;
 pub struct SimProduct {
     /// Its id.
     pub product: String,
+    /// The id of its SP.
+    pub sp: String,
+    /// The id of the vending machine that sells it, if it has one.
+    pub machine: Option<String>,
     /// The province that sells it.
     pub province: ProvinceId,
     /// `local`, `roaming` or `national`.
@@ -90,7 +94,7 @@ pub async fn create_product(
     let product = post_expecting_success(session, province, &key, &upload).await?.text("product_id");
     post_expecting_success(session, province, &format!("r-{product}"), &endpoints::approve_product(&product)).await?;
     post_expecting_success(session, province, &format!("p-{product}"), &endpoints::publish_product(&product)).await?;
-    Ok(SimProduct { product, province, scope, application, draws: false })
+    Ok(SimProduct { product, sp, machine: None, province, scope, application, draws: false })
 }
 
 /// Opens and funds the virtual accounts of `subscribers` subscribers of a province, here or at the UPP.

@@ -41,6 +41,7 @@ pub(crate) use api_session::CLIENT_HOST;
 pub use api_session::{ApiSession, Body, ClientRequest, ClientResponse};
 pub(crate) use attackers::Attackers;
 pub use card_loader::{first_batch, load_cards, pin_of};
+pub(crate) use codes::install_machine;
 pub(crate) use compliance::ComplianceWorkload;
 pub(crate) use corporate::CorporateWorkload;
 pub use finance::FinanceWorkload;

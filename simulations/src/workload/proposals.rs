@@ -2,8 +2,10 @@
 
 use std::time::Duration;
 
-use mpss_domain::{CommandEnvelope, ProvinceId, Reply};
+use mpss_domain::compliance::tills::TerminalTerms;
+use mpss_domain::{Command, CommandEnvelope, Outcome, ProvinceId, Reply};
 use mpss_runtime::Clock;
+use xxhash_rust::xxh3::xxh3_128;
 
 use crate::country::{Country, name_of};
 use crate::world::SeededRandom;
@@ -39,5 +41,22 @@ async fn attempt(country: &Country, node: &str, command: CommandEnvelope) -> Opt
         biased;
         proposed = replica.propose(command) => proposed.ok(),
         () = country.clock().sleep(ATTEMPT_TIMEOUT) => None,
+    }
+}
+
+/// Registers a terminal as the node, with the idempotency key `key`. Returns its id.
+pub(super) async fn register_terminal(
+    country: &Country,
+    province: ProvinceId,
+    terms: TerminalTerms,
+    key: &str,
+    random: &SeededRandom,
+) -> Result<String, String> {
+    let request = mpss_domain::Request { key: xxh3_128(key.as_bytes()), content: 0 };
+    let command = CommandEnvelope::new(Some(request), Command::RegisterTerminal(Box::new(terms)));
+    let (_, reply) = Box::pin(propose(country, province, &command, random)).await;
+    match reply.map(|reply| reply.outcome) {
+        Some(Outcome::Terminal(id)) => Ok(id.to_string()),
+        other => Err(format!("the registration of a terminal returned {other:?}")),
     }
 }

@@ -192,7 +192,13 @@ impl SubscriberWorkload {
         }
     }
 
-    fn request<T>(&self, flow: Flow, province: ProvinceId, key: &str, request: &Request<T>) -> ClientRequest {
+    pub(super) fn request<T>(
+        &self,
+        flow: Flow,
+        province: ProvinceId,
+        key: &str,
+        request: &Request<T>,
+    ) -> ClientRequest {
         self.session.set_password(&self.me.msisdn, self.password);
         ClientRequest::new(&self.me.msisdn, flow.name(), province, key, request)
     }
@@ -499,7 +505,8 @@ impl SubscriberWorkload {
             return;
         }
         let (serving, order) = random.pick(&self.bought).clone();
-        let sp = self.sold_by[&order].clone();
+        // A till's response does not name the SP.
+        let Some(sp) = self.sold_by.get(&order).cloned() else { return };
         let kind = *random.pick(&["virtual", "virtual", "communication", "bank"]);
         let prize = yuan(i64::try_from(random.between(1, PRIZE_MAX.unsigned_abs())).unwrap_or(1));
         let award = |reference: &str| {

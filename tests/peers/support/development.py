@@ -5,7 +5,7 @@ import re
 
 # The first pattern that matches "METHOD /path" gives the token. A review or decision goes to the second user of the role.
 TOKENS = [
-    (r"POST /v1/(accounts|confirmations|pay-per-use/orders)$", "dev-channel"),
+    (r"POST /v1/(accounts|confirmations)$", "dev-channel"),
     (r"GET /v1/(products/.*/(bill|draw)|orders/.*/tickets|accounts/.*/bank-balance|number-plan/.*)$", None),
     (r"POST /v1/subscribers/.*/(reset-codes|new-password|unlock-by-code)$", None),
     (r"POST /v1/subscribers/.*/password-free/enable$", None),

@@ -17,14 +17,6 @@ pub(crate) fn usable(state: &State, id: TerminalId, is_sign: bool) -> Result<&Te
     if row.blocked_at.is_some() { Err(Refusal::TerminalBlocked) } else { Ok(row) }
 }
 
-/// Checks that the operator may take payments at physical merchants: at a till, a sign or a vending machine.
-///
-/// # Errors
-/// [`Refusal::BarcodeLicenceMissing`].
-pub(crate) fn check_licence(state: &State) -> Result<(), Refusal> {
-    if state.compliance.policy.tills.has_barcode_licence { Ok(()) } else { Err(Refusal::BarcodeLicenceMissing) }
-}
-
 /// Checks a purchase at `terminal` of the product with these `terms`.
 ///
 /// # Errors
@@ -46,7 +38,9 @@ pub(crate) fn check_sale(
         Some(SaleRecord::Placed(_)) => return Err(Refusal::SaleReferenceUsed),
         None => {}
     }
-    check_licence(state)?;
+    if !state.compliance.policy.tills.has_barcode_licence {
+        return Err(Refusal::BarcodeLicenceMissing);
+    }
     let is_listed = [Some(row.terms.product), row.terms.roaming_product].contains(&Some(purchase.product));
     if terms.sp != row.terms.sp || (row.terms.kind.is_sign() && !is_listed) {
         return Err(Refusal::ProductNotFound);

@@ -9,7 +9,6 @@ use mpss_domain::staff::CallerType;
 use mpss_http::{ErrorCode, Problem};
 use serde_json::Value;
 
-use super::Listener;
 use super::operations::Operation;
 use crate::api_request::HandlerResult;
 
@@ -26,22 +25,19 @@ pub enum Masking {
     /// Staff users, including those of SPs, and their tokens. This is the default. The administrators of a corporate
     /// customer are exempt, because they reach only numbers that their company has supplied.
     ForStaff,
-    /// Every caller at a listener. In process, only the subscriber portal is exempt, not the console.
-    ForAll,
     /// Nothing is masked.
     Off,
 }
 
 impl Operation {
-    /// Returns `true` if the response to `caller` is masked. `listener` is `None` for an in-process request.
-    pub(super) fn is_masked_for(&self, caller: &Caller, listener: Option<Listener>) -> bool {
+    /// Returns `true` if the response to `caller` is masked.
+    pub(super) fn is_masked_for(&self, caller: &Caller) -> bool {
         match self.masking {
             // Staff could read an endpoint that is open to anonymous callers without their credential.
             Masking::ForStaff => {
                 caller.principal().is_some_and(|principal| principal.channel.is_none() && principal.corporate.is_none())
                     && !self.is_open_to(CallerType::Anonymous)
             }
-            Masking::ForAll => listener.is_some() || caller.principal().is_some(),
             Masking::Off => false,
         }
     }
@@ -149,14 +145,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn route_that_masks_for_all_masks_for_the_console_but_not_for_the_subscriber_portal() {
+    fn default_route_masks_for_staff_but_not_for_the_subscriber() {
         let operation = Operation {
             is_confirmed_in_log: false,
             method: "GET",
             id: String::new(),
             permissions: &[Permission::OrderRead],
             credential: None,
-            masking: Masking::ForAll,
+            masking: Masking::ForStaff,
             owner: None,
             is_delegated: false,
             is_audited_read: true,
@@ -174,9 +170,8 @@ mod tests {
         };
         let staff = Caller::new(CallerIdentity::Staff(Box::new(user), String::new()), AuthMethod::Session);
         let subscriber = Caller::new(CallerIdentity::Subscriber("18912345678".parse().unwrap()), AuthMethod::Session);
-        assert!(operation.is_masked_for(&staff, None));
-        assert!(!operation.is_masked_for(&subscriber, None));
-        assert!(operation.is_masked_for(&subscriber, Some(Listener::Public)));
+        assert!(operation.is_masked_for(&staff));
+        assert!(!operation.is_masked_for(&subscriber));
     }
 
     async fn masked_body(body: &str) -> Result<bytes::Bytes, Problem> {

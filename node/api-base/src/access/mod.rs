@@ -123,7 +123,7 @@ async fn handle(api: &ApiState, listener: Option<Listener>, request: Request, ne
 
     let mut check = AccessCheck { api, listener, operation, route, parts };
     let (caller, session) = check.authorize().await?;
-    let is_masked = operation.is_masked_for(&caller, listener)
+    let is_masked = operation.is_masked_for(&caller)
         && check.parts.extensions.get::<StaffRequest>().is_none_or(|request| !request.is_unmasked);
     let (is_staff, is_unconfirmed) = (caller.principal().is_some(), caller.unconfirmed.is_some());
     let (body, guess) = match operation.secret() {

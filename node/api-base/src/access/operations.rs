@@ -151,12 +151,6 @@ impl Route {
         self
     }
 
-    /// Masks phone numbers except in the subscriber portal, for an endpoint that may be called for another's account.
-    pub fn masked_for_all(mut self) -> Self {
-        self.operation.masking = Masking::ForAll;
-        self
-    }
-
     /// Adds the handler to `router` and its access rules to `operations`.
     pub fn register(self, router: OpenApiRouter<ApiState>, operations: &mut Operations) -> OpenApiRouter<ApiState> {
         operations.entry(self.path).or_default().push(self.operation);
@@ -205,7 +199,6 @@ impl Operation {
         match self.permissions[0] {
             // Each line of a batch is counted separately.
             AccountUse | AccountOpen if self.id != "place_orders" => Some(Secret::Password),
-            CodePresent => Some(Secret::PaymentCode),
             // A till can reverse its sales even without a budget.
             TillUse if self.id == "sell_at_till" => Some(Secret::PaymentCode),
             _ => None,

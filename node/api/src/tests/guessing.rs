@@ -2,12 +2,12 @@
 
 use axum::Extension;
 use futures::future::join_all;
-use mpss_core::staff::built_in::{AGENT, CHANNEL};
-use mpss_domain::products::Application;
+use mpss_core::staff::built_in::CHANNEL;
 use mpss_http::accept::RemoteAddress;
 use mpss_secrets::code_digits::CodeDigits;
 use mpss_test_province::{guangdong, sichuan, visitor};
 
+use super::compliance::tills::Till;
 use super::*;
 
 const WRONG: &str = "000001";
@@ -98,23 +98,27 @@ async fn flood_for_a_number_does_not_use_up_its_owners_rate() {
 async fn till_gets_a_hundred_code_guesses_and_locks_out_only_itself() {
     let api = open().await;
     let account = api.account(1, 100).await;
-    let product = api.node.product_for(Application::PayPerUse, Scope::Local).await.to_string();
-    let present = |code: &str| {
-        let body = json!({"product_id": product, "quantity": 1, "payment_code": code});
-        TestRequest::post("/v1/pay-per-use/orders", code, &body)
+    let till = Till::register(&api, "device", Scope::Local).await;
+    let other = Till::register(&api, "device", Scope::Local).await;
+    let guess = |home: ProvinceId| {
+        let code = CodeDigits::draw(home, &*api.node.context.env.random);
+        TestRequest::post(
+            till.path("/sales"),
+            code.reveal(),
+            &json!({"reference": "guess", "payment_code": code.reveal()}),
+        )
     };
-    let guess = |home: ProvinceId| present(CodeDigits::draw(home, &*api.node.context.env.random).reveal());
     api.execute(guess(guangdong()).anonymous()).await.problem(401, "credential_needed");
     api.execute(guess(guangdong()).header("mpss-forwarded", "51")).await.problem(401, "credential_needed");
 
-    let responses = join_all((0..120).map(|_| api.execute(guess(guangdong()).token(AGENT.token)))).await;
+    let responses = join_all((0..120).map(|_| api.execute(guess(guangdong()).token(&till.token)))).await;
     assert_eq!((count(&responses, "payment_code_unknown"), count(&responses, "too_many_requests")), (100, 20));
-    api.execute(guess(sichuan()).token(AGENT.token)).await.problem(429, "too_many_requests");
+    api.execute(guess(sichuan()).token(&till.token)).await.problem(429, "too_many_requests");
     assert!(api.peers.calls().is_empty());
 
     let issue = json!({"payment_password": TEST_PASSWORD, "amount": "20.00"});
     let issued = api.post(&format!("/v1/accounts/{account}/payment-codes"), "code", issue).await.is(201).json();
-    api.execute(present(issued["payment_code"].as_str().unwrap()).token(CHANNEL.token)).await.is(201);
+    other.sell(&api, &other.token, "sale", issued["payment_code"].as_str().unwrap()).await.is(201);
 }
 
 #[tokio::test(start_paused = true)]

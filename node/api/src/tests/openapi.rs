@@ -401,7 +401,7 @@ async fn examples_in_production_use_the_listener_and_credential_of_their_operati
             assert!(!operation["security"][0][scheme].is_array() || example.contains(text), "{example}");
         }
         let variable = match (operation["x-mpss-permission"][0].as_str().unwrap(), path.ends_with("{id}/top-ups")) {
-            ("account.open" | "payment_code.present", _) | (_, true) => "$CHANNEL_TOKEN",
+            ("account.open", _) | (_, true) => "$CHANNEL_TOKEN",
             ("own.use" | "order.read", _) => "$SESSION",
             ("group.read" | "order.refund", _) => "$MPSS_TOKEN",
             _ => continue,

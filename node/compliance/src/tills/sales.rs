@@ -16,7 +16,7 @@ use mpss_api_base::api_state::ApiState;
 use mpss_api_types::compliance::tills::{TillSaleListResponse, TillSaleRequest, TillSaleResponse};
 use mpss_core::caller::{Caller, CallerIdentity, CallerRequest};
 use mpss_core::request_error::RequestError;
-use mpss_core::serving::{Location, OrderByCode};
+use mpss_core::serving::OrderByCode;
 use mpss_domain::base::ids::{IssuedId, SaleReference, TerminalId};
 use mpss_domain::cold::ColdRef;
 use mpss_domain::command::ReverseSale;
@@ -131,8 +131,8 @@ async fn sell(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let timeout = api.context.env.clock.sleep(Duration::from_millis(within_ms.saturating_sub(REVERSAL_MS)));
     let caller = as_till(&api, &call, terminal).await?;
 
-    let sale = Some(TillSale { terminal, reference, amount, code: None });
-    let params = OrderByCode { product, quantity: 1, code, location: Location::unclaimed(api.here()), sale };
+    let sale = TillSale { terminal, reference, amount, code: None };
+    let params = OrderByCode { product, code, sale };
     let placing = Box::pin(api.serving.place_by_code(CallerRequest::new(caller.clone(), id), params));
     let placed = tokio::select! {
         biased;

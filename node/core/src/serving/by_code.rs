@@ -20,19 +20,15 @@ use super::{Serving, result_name};
 use crate::caller::{Caller, CallerRequest};
 use crate::request_error::{RequestError, accepted};
 
-/// A purchase that is paid by a code.
+/// A till's sale, which is paid by a code.
 #[derive(Debug, Clone)]
 pub struct OrderByCode {
     /// Id of a product of this province.
     pub product: ProductId,
-    /// Quantity.
-    pub quantity: u32,
     /// The payment code.
     pub code: CodeDigits,
-    /// The location of the request.
-    pub location: Location,
-    /// The sale, without its `code`, if a registered till makes the request.
-    pub sale: Option<TillSale>,
+    /// The sale, without its `code`.
+    pub sale: TillSale,
 }
 
 impl Serving {
@@ -67,7 +63,7 @@ impl Serving {
             msisdn: owner.msisdn,
             home,
             product: params.product,
-            location: params.location,
+            location: Location::unclaimed(here),
             confirms_later: false,
         };
         let location = self.locate(&request, buyer).await?.province_or(home);
@@ -79,14 +75,11 @@ impl Serving {
             epoch,
             location,
             product: params.product,
-            quantity: params.quantity,
+            quantity: 1,
             account: AccountSelector::Id(owner.account),
             channel: Channel::Pos,
             password_check: None,
-            kind: match params.sale {
-                Some(sale) => mpss_domain::PurchaseKind::Till(Box::new(TillSale { code: code.flatten(), ..sale })),
-                None => mpss_domain::PurchaseKind::Code(code.flatten()),
-            },
+            kind: mpss_domain::PurchaseKind::Till(Box::new(TillSale { code: code.flatten(), ..params.sale })),
         };
         let command = Command::PlaceOrder(purchase);
         let placed = self.context.propose(&request, command).await?;

@@ -11,7 +11,7 @@ use mpss_secrets::code_digits::CodeDigits;
 use super::*;
 use crate::home_keys::HomeKeys;
 use crate::test_province::{
-    HomeFaults, KeyResponse, TEST_PASSWORD, TestNode, guangdong, local, purchase, range, sichuan, visitor,
+    HomeFaults, KeyResponse, TEST_PASSWORD, TestNode, local, purchase, range, sichuan, visitor,
 };
 
 fn order_of(reply: &Reply) -> OrderId {
@@ -310,9 +310,9 @@ async fn reversal_with_unreachable_home_province_returns_reversing() {
 }
 
 /// Builds a terminal's order that is paid with a code from the other province.
-fn by_code(product: ProductId) -> OrderByCode {
+async fn by_code(node: &TestNode, product: ProductId) -> OrderByCode {
     let code = CodeDigits::draw(sichuan(), &mpss_runtime::real::OsRandom);
-    OrderByCode { product, quantity: 1, code, location: Location::unclaimed(guangdong()), sale: None }
+    OrderByCode { product, code, sale: node.till_sale(product).await }
 }
 
 async fn bike(node: &TestNode) -> ProductId {
@@ -323,10 +323,10 @@ async fn bike(node: &TestNode) -> ProductId {
 async fn visitor_code_is_resolved_and_debited_at_home_once() {
     let node = TestNode::start().await;
     let product = bike(&node).await;
-    let (request, params) = (node.request(), by_code(product));
+    let (request, params) = (node.request(), by_code(&node, product).await);
     let first = node.serving.place_by_code(request.clone(), params.clone()).await.unwrap();
     let order = node.order(order_of(&first));
-    assert_eq!((order.status, order.msisdn, order.home), (OrderStatus::Delivering, visitor(1), sichuan()));
+    assert_eq!((order.status, order.msisdn, order.home), (OrderStatus::Delivered, visitor(1), sichuan()));
     let books = node.peers.records();
     assert_eq!(books.calls, ["POST /peer/v1/payment-codes", "POST /peer/v1/payments"]);
     assert_eq!((books.movements, books.passwords), (1, vec![params.code.reveal().to_owned()]));
@@ -345,7 +345,7 @@ async fn failed_code_lookup_records_no_order() {
     let product = bike(&node).await;
     for fault in [HomeFaults::Unreachable, HomeFaults::LosesResponses] {
         node.peers.behave(fault);
-        let result = node.serving.place_by_code(node.request(), by_code(product)).await;
+        let result = node.serving.place_by_code(node.request(), by_code(&node, product).await).await;
         assert!(matches!(result, Err(RequestError::Unavailable(_))), "{result:?}");
     }
     assert_eq!(node.context.replica.read(|state| state.orders().count()), 0);

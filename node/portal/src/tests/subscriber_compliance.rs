@@ -1,7 +1,7 @@
 //! The subscriber's pages for real names, tills, step-up authentication, automatic limits and disclosures.
 
 use mpss_core::home::ConfirmBinding;
-use mpss_core::serving::{Location, OrderByCode};
+use mpss_core::serving::OrderByCode;
 use mpss_domain::compliance::disclosures::AgreementText;
 use mpss_domain::compliance::tills::{TerminalKind, TerminalTerms};
 use mpss_domain::policy::ApplyPolicy;
@@ -115,8 +115,8 @@ async fn password_free_code_survives_reloads_is_renewed_and_leads_to_its_order()
     let second = shown_code(&mut browser, &url).await;
     assert_ne!(second, first);
 
-    let (code, location) = (CodeDigits::parse(&second).unwrap(), Location::unclaimed(site.node.context.province));
-    let sale = OrderByCode { product, quantity: 1, code, location, sale: None };
+    let code = CodeDigits::parse(&second).unwrap();
+    let sale = OrderByCode { product, code, sale: site.node.till_sale(product).await };
     let outcome = Box::pin(site.node.serving.place_by_code(site.node.request(), sale)).await.unwrap().outcome;
     let Outcome::Order(order) = outcome else { panic!("{outcome:?}") };
     assert_eq!(browser.get(&url).await.location, format!("/orders/{order}"));

@@ -7,9 +7,8 @@ use mpss_api::development::authorization;
 use mpss_api_types::compliance::tills::{self, SignPaymentRequest};
 use mpss_api_types::{ProductRequest, Request, endpoints};
 use mpss_domain::compliance::tills::{TerminalKind, TerminalTerms};
-use mpss_domain::{Command, CommandEnvelope, Money, Outcome, ProductId, SpId};
+use mpss_domain::{Money, ProductId, SpId};
 use mpss_secrets::staff_keys::{digest, token_from};
-use xxhash_rust::xxh3::xxh3_128;
 
 use super::persons::Role;
 use super::scene::{End, HOME, Scene};
@@ -19,7 +18,7 @@ use crate::oracle::month::{Failure, WORK};
 use crate::workload::api_session::{Body, ClientRequest};
 use crate::workload::client::STAFF;
 use crate::workload::fixtures::{PASSWORD, SimSubscriber};
-use crate::workload::proposals::propose;
+use crate::workload::proposals::register_terminal;
 
 /// The longest time after which a till stops waiting for a response, in ms; about the duration of a sale.
 const TIMEOUT_MAX_MS: u64 = 40;
@@ -78,13 +77,10 @@ impl Site {
 
     /// Registers a terminal as the node, because the SP has no user. Returns its id.
     async fn register(&self, terms: TerminalTerms) -> Result<String, Failure> {
-        let request = mpss_domain::Request { key: xxh3_128(self.client.new_key().as_bytes()), content: 0 };
-        let command = CommandEnvelope::new(Some(request), Command::RegisterTerminal(Box::new(terms)));
-        let (_, reply) = Box::pin(propose(self.client.country(), self.client.province, &command, &self.random)).await;
-        match reply.map(|reply| reply.outcome) {
-            Some(Outcome::Terminal(id)) => Ok(id.to_string()),
-            other => Err((WORK, format!("the registration of a terminal returned {other:?}"))),
-        }
+        let key = self.client.new_key();
+        register_terminal(self.client.country(), self.client.province, terms, &key, &self.random)
+            .await
+            .map_err(|error| (WORK, error))
     }
 }
 

@@ -8,7 +8,7 @@ mod persons;
 
 mod risk;
 
-mod tills;
+pub(super) mod tills;
 
 mod merchants;
 

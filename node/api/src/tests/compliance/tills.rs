@@ -8,16 +8,16 @@ use mpss_test_province::{sichuan, visitor};
 use crate::tests::*;
 
 /// A till or sign of an SP that sells a product for at most one yuan.
-struct Till {
+pub(in crate::tests) struct Till {
     sp: String,
     id: String,
     /// Empty unless it is a device.
-    token: String,
+    pub(in crate::tests) token: String,
 }
 
 impl Till {
     /// Registers a terminal of a new SP, and makes the built-in SP user a user of that SP.
-    async fn register(api: &TestApi, kind: &str, scope: Scope) -> Self {
+    pub(in crate::tests) async fn register(api: &TestApi, kind: &str, scope: Scope) -> Self {
         let product = api.node.product_for(Application::PayPerUse, scope).await;
         let sp = api.node.context.replica.read(|state| state.product(product).unwrap().terms().sp);
         add_sp_user(&api.node.context, sp).await.unwrap();
@@ -30,12 +30,12 @@ impl Till {
         Self { sp: key, id: text("terminal_id"), token: text("secret") }
     }
 
-    fn path(&self, rest: &str) -> String {
+    pub(in crate::tests) fn path(&self, rest: &str) -> String {
         format!("/v1/terminals/{}{rest}", self.id)
     }
 
     /// Sells for 0.60 yuan, with the reference as the idempotency key.
-    async fn sell(&self, api: &TestApi, token: &str, reference: &str, code: &str) -> TestResponse {
+    pub(in crate::tests) async fn sell(&self, api: &TestApi, token: &str, reference: &str, code: &str) -> TestResponse {
         let sale = json!({"reference": reference, "payment_code": code, "amount": "0.60"});
         api.post_as(token, &self.path("/sales"), reference, sale).await
     }
@@ -100,7 +100,7 @@ async fn token_of_a_till_reaches_only_its_own_sales_and_ends_with_a_block() {
         other.get(&api, token, "/sales").await.problem(404, "terminal_not_found");
     }
     api.post_as("dev-sp", &other.path("/block"), "block", json!({})).await.problem(404, "terminal_not_found");
-    for path in ["/v1/orders", "/v1/accounts", "/v1/pay-per-use/orders"] {
+    for path in ["/v1/orders", "/v1/accounts"] {
         api.post_as(&till.token, path, "elsewhere", json!({})).await.problem(403, "not_permitted");
     }
     till.sell(&api, "dev-channel", "r1", &code).await.problem(403, "not_permitted");

@@ -89,7 +89,7 @@ fn policy_request(file: &str) -> PolicyFileRequest {
 }
 
 /// Makes the holder of `token` the caller of `request`.
-fn with_token(request: Request, token: &str) -> Request {
+pub(super) fn with_token(request: Request, token: &str) -> Request {
     request.header("authorization", format!("Bearer {token}"))
 }
 

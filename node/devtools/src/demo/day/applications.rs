@@ -1,10 +1,13 @@
 //! Applications with their own rules: bills, PIN cards, payment codes and tickets.
 
+use mpss_api_types::compliance::tills;
 use mpss_api_types::{CardToLoad, Response, endpoints, fen, yuan};
 use serde_json::Value;
 
 use super::demo_products::DemoProducts;
 use crate::command_line::Failure;
+use crate::demo::compliance;
+use crate::demo::office::Office;
 use crate::demo::runner::{DayRunner, PlacedOrder, Purchase};
 use crate::demo::subscribers::PASSWORD;
 
@@ -83,35 +86,42 @@ pub(super) async fn cards(runner: &mut DayRunner<'_>, products: &DemoProducts) -
 
 /// A metro gate is paid with a one-time payment code.
 pub(super) async fn gate(runner: &mut DayRunner<'_>, products: &DemoProducts) -> Result<(), Failure> {
-    const AT_MOST: i128 = 2_000;
+    /// Less than the highest fare, which is the price of the product. In fen.
+    const FARE: i128 = 300;
     const GATE: &str = "地铁闸机";
     runner.section("付费", "Pay per use: a gate is paid by a one-time code, without number and password");
     let local = runner.subscribers.local.clone();
     let (actor, urls) = (DayRunner::actor(&local), runner.urls(products.metro.province));
     let Some(account) = runner.wallets.get(&local.msisdn).map(|wallet| wallet.account.clone()) else { return Ok(()) };
-    let issued = runner.caller.send(&urls, &endpoints::issue_payment_code(&account, &yuan(AT_MOST), PASSWORD)).await?;
+    let office = Office::new(&runner.cluster, &runner.caller, products.metro.province);
+    let seller = [products.metro.sp.as_str(), products.metro.id.as_str()];
+    let till =
+        Box::pin(compliance::register_terminal(&runner.cluster.cluster, &office, seller, ["device", GATE])).await?;
+    let issued = runner.caller.send(&urls, &endpoints::issue_payment_code(&account, &yuan(FARE), PASSWORD)).await?;
     let Some(issued) = runner.expect_success(&actor, "requests a payment code", issued) else { return Ok(()) };
     let code = issued.text("payment_code").to_owned();
-    let what =
-        format!("requests a payment code: {}…, pays once, at most {}", code.get(..4).unwrap_or(""), yuan(AT_MOST));
+    let what = format!("requests a payment code: {}…, pays once, at most {}", code.get(..4).unwrap_or(""), yuan(FARE));
     runner.report_success(&actor, &what, None, issued.elapsed);
-    let (id, title, price) = (&products.metro.id, products.metro.title, products.metro.price);
-    let charge_of = |quantity: u32| endpoints::place_order_by_code(id, quantity, &code, None);
-    let above = runner.caller.send(&urls, &charge_of(6)).await?;
-    runner.refused(GATE, &format!("reads the code, charges {title} ×6"), "amount_above_code", &above);
-    let charged = runner.caller.send(&urls, &charge_of(1)).await?;
+    let title = products.metro.title;
+    let charge_of = |reference: &str, amount: i128| {
+        let sale = tills::sell(till.text("terminal_id"), reference, &code, Some(yuan(amount).as_str()));
+        compliance::with_token(sale.cast(), till.text("secret"))
+    };
+    let above = runner.caller.send(&urls, &charge_of("ride-1", products.metro.price)).await?;
+    runner.refused(GATE, "reads the code, charges the highest fare", "amount_above_code", &above);
+    let charged = runner.caller.send(&urls, &charge_of("ride-2", FARE)).await?;
     let Some(charged) = runner.expect_success(GATE, "is paid by the code", charged) else { return Ok(()) };
-    runner.moved(local.msisdn, -price, 1);
+    runner.moved(local.msisdn, -FARE, 1);
     let order = PlacedOrder { id: charged.text("order_id").to_owned(), province: products.metro.province };
     runner.orders.push(order.clone());
     let settled = runner.settled(&order).await?;
-    if (settled.text("status"), fen(settled.text("amount"))) == ("delivered", Some(price)) {
+    if (settled.text("status"), fen(settled.text("amount"))) == ("delivered", Some(FARE)) {
         let what = format!("reads the code, charges {title}: paid by {}, opens", local.name);
-        runner.report_success(GATE, &what, Some(-price), charged.elapsed + settled.elapsed);
+        runner.report_success(GATE, &what, Some(-FARE), charged.elapsed + settled.elapsed);
     } else {
-        runner.report_failure(GATE, format!("must be paid {} and open: {settled}", yuan(price)));
+        runner.report_failure(GATE, format!("must be paid {} and open: {settled}", yuan(FARE)));
     }
-    let again = runner.caller.send(&urls, &charge_of(1)).await?;
+    let again = runner.caller.send(&urls, &charge_of("ride-3", FARE)).await?;
     runner.refused(GATE, "reads the code again", "payment_code_used", &again);
     Ok(())
 }
