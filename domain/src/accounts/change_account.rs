@@ -8,6 +8,7 @@ use crate::base::ids::AccountId;
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::compliance::persons;
+use crate::fulfilment::payment_codes;
 use crate::sms;
 use crate::sms::templates::SmsContent;
 use crate::state::State;
@@ -71,6 +72,7 @@ pub(crate) fn change_account(
         // The day's failure count belongs to the subscriber, so a new password does not reset it.
         credential.version += 1;
         credential.verifier = verifier.clone();
+        payment_codes::issue::expire_codes_of(state, msisdn);
     }
     let account = state.accounts.by_id.get_mut(&id).expect("the account was looked up above");
     (account.per_payment_limit, account.daily_limit) = limits;

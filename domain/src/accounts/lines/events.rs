@@ -19,6 +19,7 @@ use crate::compliance::{automatic_limits, blocklist};
 use crate::corporate::coverage_ends;
 use crate::corporate::coverages::EndReason;
 use crate::fulfilment::lottery::awards::credit;
+use crate::fulfilment::payment_codes;
 use crate::number_plan::home_check;
 use crate::orders::confirmation::reply;
 use crate::rails::binding;
@@ -109,6 +110,7 @@ fn change_sim(state: &mut State, msisdn: Msisdn, sequence: u64) {
     let line = line_mut(state, msisdn);
     (line.sim_sequence, line.sim_is_new_until, line.changed_at) = (sequence, now.plus_ms(NEW_SIM_MS), Some(now));
     expire_sms_codes(state, msisdn);
+    payment_codes::issue::expire_codes_of(state, msisdn);
     line_changes::change_sim(state, msisdn);
     if let Some(subscriber) = state.accounts.subscribers.get_mut(&msisdn) {
         // Sessions, and bills without a password, are valid for one version.

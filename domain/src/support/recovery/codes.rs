@@ -10,6 +10,7 @@ use crate::base::ids::Msisdn;
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
+use crate::fulfilment::payment_codes;
 use crate::number_plan::home_check;
 use crate::sms::notify::{notify, notify_number};
 use crate::sms::recovery::RecoverySms;
@@ -137,6 +138,7 @@ fn count_wrong_code(state: &mut State, msisdn: Msisdn) {
 /// Replaces the password, which ends all sessions.
 fn set_password(state: &mut State, msisdn: Msisdn, verifier: &PasswordVerifier) {
     let restricted_until = restrict(state, msisdn);
+    payment_codes::issue::expire_codes_of(state, msisdn);
     let subscriber = state.accounts.subscribers.get_mut(&msisdn).expect("only a subscriber has a code");
     subscriber.credential.version += 1;
     subscriber.credential.verifier = verifier.clone();

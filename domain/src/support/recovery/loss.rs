@@ -9,7 +9,6 @@ use crate::accounts::sign_out::{self, RevokeSessions};
 use crate::accounts::{AccountStatus, Attempt, attempts, freeze_account};
 use crate::base::ids::{AccountId, Msisdn, StaffName};
 use crate::base::refusal::Refusal;
-use crate::base::time::LogTime;
 use crate::fulfilment::payment_codes;
 use crate::sms::notify::notify;
 use crate::sms::recovery::RecoverySms;
@@ -72,15 +71,9 @@ pub(crate) fn report_loss(state: &mut State, command: &ReportLoss) -> Result<Out
     let work_order = automatic::open(state, WorkOrderKind::LossReport, msisdn, None, None, None, received);
     let frozen = note("全部账户已冻结，核验身份后方可解除。", "All accounts are frozen until an identity check.");
     automatic::set_status(state, work_order, WorkOrderStatus::Solved, frozen);
-    let (at, period_ms) = (state.now, state.support.policy.reset_after_line_change_ms);
-    let is_after_reset = state.subscriber(msisdn).is_some_and(|row| {
-        let until = row.credential.restricted_until;
-        until != LogTime(0) && at < until.plus_ms(period_ms)
-    });
-    let is_contested = is_after_reset || state.in_person_until(msisdn, at).is_some();
+    let at = state.now;
     rows::change(state, msisdn, |row| {
         line_changes::withdraw(row);
-        row.is_loss_contested = is_contested;
         row.loss = Some(Box::new(LossReport { at, by, caller, accounts, is_sim_replaced: false, work_order }));
     });
     notify(state, msisdn, SmsContent::Recovery(RecoverySms::LossReported));
@@ -123,8 +116,7 @@ impl StaffCommand for LiftLossReport {
 }
 
 /// Applies [`LiftLossReport`]. The thief can read three of the four answers on the phone, so a recorded ID document must
-/// be known. After a lift by phone without one, a password is reset only in person, as after a new SIM. A report that
-/// follows a reset, a new SIM or such a lift is not lifted that way, or the same answers would undo it.
+/// be known. Without one, the subscriber must visit.
 ///
 /// # Errors
 /// In this order: those of [`identity::subscriber_at_home`]; [`Refusal::LossNotReported`];
@@ -137,18 +129,14 @@ pub(crate) fn lift_loss_report(
     let report = state.loss_report(msisdn).ok_or(Refusal::LossNotReported)?.clone();
     let proof = identity::proof_of_maker(state, msisdn)?;
     identity::check_id_document_known(state, msisdn, proof)?;
-    let is_weak = proof.is_weak();
-    if is_weak && rows::get(state, msisdn).is_some_and(|row| row.is_loss_contested) {
+    if proof.is_weak() {
         return Err(Refusal::InPersonOnly);
     }
 
     // All checks have passed; nothing below may fail.
-    let (now, period_ms) = (state.now, state.support.policy.reset_after_line_change_ms);
+    let now = state.now;
     rows::change(state, msisdn, |row| {
         (row.loss, row.lifted) = (None, Some((report.caller, now)));
-        if is_weak {
-            row.in_person_until = now.plus_ms(period_ms);
-        }
     });
     for account in report.accounts {
         let is_frozen = state.account(account).is_some_and(|row| matches!(row.status, AccountStatus::Frozen { .. }));

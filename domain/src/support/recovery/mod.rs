@@ -48,9 +48,6 @@ pub(crate) struct RecoveryRows {
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct Recovery {
     pub(crate) loss: Option<Box<LossReport>>,
-    /// Whether the report was made soon after a reset, an unlock, a line event or a lift by phone. The person who caused
-    /// that may be the reason for the report.
-    pub(crate) is_loss_contested: bool,
     /// The caller of the last report that was lifted, and the time of the lift.
     pub(crate) lifted: Option<(Msisdn, LogTime)>,
     pub(crate) proof: Option<Box<IdentityProof>>,
@@ -58,8 +55,6 @@ pub(crate) struct Recovery {
     pub(crate) approved_code: Option<SentCode>,
     /// The code that an anonymous caller has requested. It is separate, so that such a request cancels no approval.
     pub(crate) requested_code: Option<SentCode>,
-    /// End of the period after a lift without the ID document, in which a password is reset only in person.
-    pub(crate) in_person_until: LogTime,
     /// End of the wait before a replaced ID document answers a question.
     pub(crate) id_document_valid_from: LogTime,
 }

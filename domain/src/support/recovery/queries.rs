@@ -63,7 +63,7 @@ impl State {
     pub fn in_person_until(&self, msisdn: Msisdn, now: LogTime) -> Option<LogTime> {
         let period_ms = self.support.policy.reset_after_line_change_ms;
         let after_change = self.line_changed_at(msisdn).map(|at| at.plus_ms(period_ms));
-        after_change.max(rows::get(self, msisdn).map(|row| row.in_person_until)).filter(|until| now < *until)
+        after_change.filter(|until| now < *until)
     }
 
     /// Returns the state of a subscriber's recovery at `now`, or `None` if the number has no subscriber.
