@@ -171,6 +171,8 @@ fn join(state: &mut State, msisdn: Msisdn, identity: &Identity) -> Person {
     let (old_code, tier, today) = (subscriber.customer_code, subscriber.tier, state.now.business_day());
     let known = state.person(identity.key).map(|person| person.code);
     let is_verified = state.person_with_code(old_code).is_some();
+    // Otherwise one source would preserve a tier that no check has earned.
+    let tier = if is_verified { tier } else { tier.min(state.compliance.policy.persons.unverified_tier_max()) };
     let code = known.unwrap_or_else(|| if is_verified { rows::issue_code(state) } else { old_code });
     if code != old_code {
         rows::set_code(state, msisdn, code);
@@ -210,7 +212,7 @@ fn join(state: &mut State, msisdn: Msisdn, identity: &Identity) -> Person {
     person
 }
 
-/// Grants the tier that the person's checks earn. A check never lowers a tier.
+/// Grants the tier that the person's checks earn. A check never lowers a person's tier.
 fn finish(state: &mut State, msisdn: Msisdn, mut person: Person) -> Outcome {
     person.granted = person.granted.max(person.earned_tier(&state.compliance.policy.persons));
     let tier = person.granted;
