@@ -9,15 +9,20 @@ use crate::corporate::bills::{BillFile, BillStatus, CoveredTotals, OPEN_PERIODS}
 use crate::rails::call::{Phase, Subject};
 use crate::state::State;
 
-/// Returns the last month whose rows may be pruned at `now`. A decision outlives the last day on which its bill is
+/// The least age of a bill's month at which its rows are pruned. A decision outlives the last day on which its bill is
 /// accepted by a month, so that reconciliation finds its call.
-fn last_expired(now: LogTime) -> Month {
-    Month::at(now).minus(OPEN_PERIODS + 2)
+const KEPT_MONTHS_MIN: u32 = OPEN_PERIODS + 2;
+
+/// Returns the age in months at which a bill's rows are pruned. They also outlive the period for refunds by a month.
+fn kept_months(state: &State) -> u32 {
+    let refundable = u32::try_from(state.policy.retention_ms.div_ceil(30 * 86_400_000))
+        .expect("orders are retained for at most ten years");
+    KEPT_MONTHS_MIN.max(refundable + 2)
 }
 
 /// Returns the log time from which the rows of `month` may be pruned.
-fn expiry(month: Month) -> LogTime {
-    (0..OPEN_PERIODS + 2).fold(month, |month, _| month.next()).first_day().start()
+fn expiry(state: &State, month: Month) -> LogTime {
+    (0..kept_months(state)).fold(month, |month, _| month.next()).first_day().start()
 }
 
 /// Returns `true` if no credit of a file can change any more.
@@ -35,12 +40,13 @@ pub(crate) fn prune_bills_due(state: &State) -> Option<LogTime> {
         rows.totals.first().map(|(key, _)| key.0),
         rows.files.first().map(|(_, file)| file.summary.uploaded_in),
     ];
-    oldest.into_iter().flatten().min().map(expiry)
+    oldest.into_iter().flatten().min().map(|month| expiry(state, month))
 }
 
 /// Prunes up to `rows_max` expired rows of each table. A bill whose credit is open or in doubt is kept.
 pub(crate) fn prune_bills(state: &mut State, rows_max: usize) {
-    let (last, rows) = (last_expired(state.now), &mut state.corporate.bills);
+    let last = Month::at(state.now).minus(kept_months(state));
+    let rows = &mut state.corporate.bills;
     let old = rows.decisions.iter().take_while(|(key, _)| key.0 <= last);
     let ended = old.filter(|(_, row)| !matches!(row.status, BillStatus::Crediting | BillStatus::CreditInDoubt));
     for key in ended.map(|(key, _)| *key).take(rows_max).collect::<Vec<_>>() {
@@ -109,7 +115,7 @@ pub(crate) fn check_bills(state: &State) -> Result<(), String> {
         return Err(format!("the open bill credits are {open:?}, but {:?} are listed", rows.open_credits));
     }
     // The decisions of an expired period may be partly pruned.
-    let last = last_expired(state.now);
+    let last = Month::at(state.now).minus(KEPT_MONTHS_MIN);
     for key in rows.totals.iter().map(|(key, _)| key).chain(totals.keys()).filter(|key| key.0 > last) {
         if totals.get(key).copied().unwrap_or_default() != state.covered_in(key.1, key.0) {
             return Err(format!("the covered totals of {key:?} differ from its decisions"));

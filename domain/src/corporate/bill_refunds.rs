@@ -13,6 +13,16 @@ use crate::state::State;
 
 /// Counts the refund or reversal that `call` has made and `cdr` describes, and corrects the bill if it is decided.
 pub(crate) fn count(state: &mut State, call: &Call, cdr: &Cdr) {
+    // Reconciliation may confirm a refund after the end of the month in which it was made.
+    record(state, call, cdr, Some(Month::at(call.first_sent_at)));
+}
+
+/// Like [`count`], for a refund that the ISMP has declined and a wallet has received, which no bill nets.
+pub(crate) fn count_to_wallet(state: &mut State, call: &Call, cdr: &Cdr) {
+    record(state, call, cdr, None);
+}
+
+fn record(state: &mut State, call: &Call, cdr: &Cdr, netted_in: Option<Month>) {
     let is_return = call.rail == RailName::Communication && matches!(cdr.kind, CdrKind::Reversal | CdrKind::Refund);
     if !is_return || !uncoverable::is_coverable(cdr) {
         return;
@@ -20,8 +30,7 @@ pub(crate) fn count(state: &mut State, call: &Call, cdr: &Cdr) {
     let (subject, _) = state.purpose_of(call);
     let charge = state.calls_about(subject).find(|other| other.step.is_debit());
     let period = Month::at(charge.map_or(cdr.requested_at, |charge| charge.first_sent_at));
-    // Reconciliation may confirm a refund after the end of the month in which it was made.
-    if period >= Month::at(call.first_sent_at) {
+    if netted_in.is_some_and(|month| period >= month) {
         return;
     }
     // The subscriber may have a new number since the charge.

@@ -26,14 +26,14 @@ pub(crate) fn routes() -> Vec<Route> {
 #[serde(deny_unknown_fields)]
 #[schema(as = CorporateLineChange)]
 struct LineChangeRequest {
-    /// The number before the change.
+    /// The number before the change. Omit it for the `termination` of a corporate product.
     #[schema(example = "18912345678")]
-    msisdn: String,
+    msisdn: Option<String>,
     /// `termination` (预约销户), `new_owner` (过户), `new_number` (改号), `family_plan` (加入家庭套餐) or
     /// `pay_for_product` (为集团产品付费).
     #[schema(example = "new_owner")]
     change: String,
-    /// The corporate product that the number is to pay for; only for that change.
+    /// The corporate product that the number is to pay for, or that is to be terminated.
     #[schema(pattern = "^[0-9]{8,18}$", example = "02012345678")]
     product_number: Option<String>,
 }
@@ -60,7 +60,7 @@ fn awaits_coverage(state: &ProvinceState, msisdn: Msisdn) -> bool {
 
 /// Ask whether a line may change (预约销户, 过户, 改号, 加入家庭套餐).
 ///
-/// A number that a company pays for is rejected with `covered_by_corporate`, and a product that a company pays for with
+/// A number or product that a company pays for is rejected with `covered_by_corporate`, and paying for such a product with
 /// `covered_by_handset`. A number whose coverage awaits a checker cannot join a family plan either. The request changes
 /// nothing, so a repetition gets the current answer. Called by the ISMP.
 #[utoipa::path(
@@ -70,7 +70,6 @@ fn awaits_coverage(state: &ProvinceState, msisdn: Msisdn) -> bool {
 )]
 async fn check(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (_, input) = (call.key()?, call.json::<LineChangeRequest>()?);
-    let msisdn = field::msisdn("msisdn", &input.msisdn)?;
     let changes = [
         ("termination", false),
         ("new_owner", false),
@@ -81,8 +80,26 @@ async fn check(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let is_for_product = field::choice("change", &input.change, &changes)?;
     let product =
         input.product_number.as_deref().map(|text| field::id::<ProductNumber>("product_number", text)).transpose()?;
+    let Some(msisdn) = &input.msisdn else {
+        let missing = || {
+            Problem::field(
+                ErrorCode::MissingField,
+                "msisdn",
+                "required, except for the termination of a product_number",
+            )
+        };
+        let product = product.filter(|_| input.change == "termination").ok_or_else(missing)?;
+        let state = coverage::view(&api).await?;
+        state.check_not_covered(BilledNumber::Product(product))?;
+        return Ok(response::found(&LineChangeResponse { status: "allowed", log_index: state.index() }));
+    };
+    let msisdn = field::msisdn("msisdn", msisdn)?;
     if product.is_some() && !is_for_product {
-        return Err(Problem::field(ErrorCode::ConflictingFields, "product_number", "only for pay_for_product"));
+        return Err(Problem::field(
+            ErrorCode::ConflictingFields,
+            "product_number",
+            "goes with msisdn only for pay_for_product",
+        ));
     }
     if let Some(home) = api.remote_home(msisdn)? {
         return api.forward(&call, home).await;

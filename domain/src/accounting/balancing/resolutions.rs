@@ -19,6 +19,7 @@ use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::BusinessDay;
 use crate::controls::Permit;
+use crate::corporate::bill_refunds;
 use crate::corporate::differences::{self, CorporateMove};
 use crate::fulfilment::lottery::awards::{PrizeStatus, credit};
 use crate::ledger::LedgerAccount;
@@ -278,7 +279,13 @@ pub(super) fn post(state: &mut State, id: AdjustmentId, decision: &Decision, amo
                 original,
             );
         }
-        (Move::CreditWallet(_), _) => refunds::end_reversal(state, case),
+        (Move::CreditWallet(_), subject) => {
+            if !case.is_correction && subject.payment().is_some() {
+                let cdr = events::record_of_call(state, call, subject);
+                bill_refunds::count_to_wallet(state, call, &cdr);
+            }
+            refunds::end_reversal(state, case);
+        }
         _ => {}
     }
 }

@@ -236,8 +236,16 @@ async fn product_is_covered_in_full_and_keeps_both_settlement_methods() {
     assert_eq!(here.as_admin(fixed).await.problem(422, "full_coverage_only").as_deref(), Some("rule"));
     here.as_admin(post("coverage", json!({"payer_id": payer}))).await.is(200);
     here.api.execute(post("termination", json!({}))).await.problem(422, "covered_by_corporate");
+    let ask = async |kind: &str| {
+        let request =
+            change("POST", "/v1/ismp/line-change-checks", json!({"product_number": "02012345678", "change": kind}));
+        here.api.execute(request.signed(&[9; 32], here.api.node.context.env.clock.real_ms())).await
+    };
+    ask("termination").await.problem(422, "covered_by_corporate");
+    ask("new_owner").await.problem(400, "missing_field");
     here.as_admin(post("removal", json!({}))).await.problem(422, "settlement_method_missing");
     here.as_admin(post("removal", json!({"settlement_method": "bank_transfer"}))).await.is(200);
+    ask("termination").await.is(200);
 
     let list = async || here.as_admin(TestRequest::get(here.ours.path("/products"))).await.is(200).json();
     let product = &list().await["products"][0];
