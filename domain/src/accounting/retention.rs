@@ -135,6 +135,12 @@ fn prune(state: &mut State) -> bool {
         for key in chargebacks::keys_of(row) {
             rows.balancing.disputes.remove(&(key, row.id));
         }
+        if chargebacks::is_of_top_up(row) {
+            let index = &mut rows.balancing.top_up_chargebacks;
+            for key in index.iter().map(|(key, ())| *key).filter(|key| key.1 == row.id).collect::<Vec<_>>() {
+                index.remove(&key);
+            }
+        }
         related::key_of(row).map(|key| rows.balancing.related.remove(&(key, row.id)));
         row.run.map(|run| rows.balancing.by_run.remove(&(run, row.key)));
         row.case

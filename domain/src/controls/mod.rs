@@ -28,7 +28,7 @@ named_enum! {
         Limits "limits",
         /// The spending limit of the person's real-name tier allows the amount.
         Spending "spending",
-        /// The wallet or the prize pool has the amount.
+        /// The wallet or the prize pool has the amount. A top-up with an unresolved chargeback does not count.
         Funds "funds",
         /// Neither a loss report nor a recent password reset restricts the subscriber.
         Recovery "recovery",
@@ -97,7 +97,7 @@ movements! {
     TopUp "Top-up in cash, by recharge card or by the bank" [Payee: Status, Blocklist, BalanceLimit; Payer: Exposure];
     CardTopUp "Top-up from a bound card"
         [Payee: Status, Blocklist; Payer: Blocklist, Status, Limits, Recovery; Payee: BalanceLimit];
-    Sweep "Sweep of a wallet to the UPP" [Payer: AccountFreeze, Blocklist, RestoreHold, Spending];
+    Sweep "Sweep of a wallet to the UPP" [Payer: AccountFreeze, Blocklist, RestoreHold, Spending, Funds];
     Withdrawal "Withdrawal to a bank card or phone bill"
         [Payer: AccountFreeze, Recovery, Funds, Blocklist, RestoreHold; Payee: AccountFreeze, Blocklist];
     CounterPayout "Payout at an agent, in cash or to the owner's new wallet"

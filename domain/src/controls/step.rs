@@ -1,5 +1,6 @@
 //! The control step: checks a movement against its row of the table, and issues its permit. It changes nothing.
 
+use crate::accounting::balancing::queries::charged_back_top_ups;
 use crate::accounting::counterparty::Counterparty;
 use crate::accounting::exposure;
 use crate::accounts::{Account, AccountStatus, Subscriber, movement};
@@ -195,6 +196,11 @@ fn check_spending(state: &State, party: Party<'_>, amount: Money) -> Result<(), 
 }
 
 fn check_funds(state: &State, party: Party<'_>, amount: Money) -> Result<(), Refusal> {
+    // The bank has already returned a charged-back top-up to the cardholder.
+    let amount = match party.account() {
+        Some(wallet) if amount.is_positive() => amount + charged_back_top_ups(state, wallet.id),
+        _ => amount,
+    };
     match party {
         Party::Authenticated(payer) => payer.account.check_funds(amount, payer.is_local),
         Party::Account(account) => account.check_funds(amount, true),

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::accounting::balancing::queries::wallet_of;
 use crate::accounting::balancing::{
     AdjustmentStatus, Decision, Difference, Resolution, Side, refunds, related, suspense,
 };
@@ -147,6 +148,24 @@ fn index(state: &mut State, id: DifferenceId) {
     for key in state.difference(id).map(keys_of).unwrap_or_default() {
         state.accounting.balancing.disputes.insert((key, id), ());
     }
+    if let Some(row) = state.difference(id).filter(|row| is_of_top_up(row) && !exceeds_debit(state, row))
+        && let Some(wallet) = wallet_of(state, row).map(|wallet| wallet.id)
+    {
+        state.accounting.balancing.top_up_chargebacks.insert((wallet, id), ());
+    }
+}
+
+/// Returns `true` for the chargeback of a top-up that a wallet has received.
+pub(crate) fn is_of_top_up(row: &Difference) -> bool {
+    // A top-up whose capture is in doubt was credited too.
+    row.class == Class::Chargeback
+        && row.case.as_ref().is_some_and(|case| {
+            matches!(case.subject, Subject::BankTopUp(_) | Subject::Recharge(_))
+                && matches!(
+                    (case.call.step, case.call.phase),
+                    (_, Phase::Approved) | (CallStep::Capture, Phase::Abandoned)
+                )
+        })
 }
 
 /// Adds a difference to its dispute, if it has one, and copies the debit to the members that do not name it.

@@ -21,7 +21,7 @@ use serde::{Deserialize, Serialize};
 use crate::accounting::counterparty::Counterparty;
 use crate::accounting::named_enum::named_enum;
 use crate::accounting::reconciliation::Class;
-use crate::base::ids::{AdjustmentId, ApprovalId, CallId, DifferenceId, Msisdn, OrderId, RunId, SpId};
+use crate::base::ids::{AccountId, AdjustmentId, ApprovalId, CallId, DifferenceId, Msisdn, OrderId, RunId, SpId};
 use crate::base::money::Money;
 use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
@@ -300,6 +300,8 @@ pub(crate) struct BalancingRows {
     pub(crate) doubts: Table<CallId, DifferenceId, 64>,
     /// Index of the differences of each dispute, under each of its keys.
     pub(crate) disputes: Table<(u128, DifferenceId), (), 64>,
+    /// Index of the chargebacks of each wallet's top-ups.
+    pub(crate) top_up_chargebacks: Table<(AccountId, DifferenceId), (), 64>,
     /// Index of the differences about each payment, top-up or prize.
     pub(crate) related: Table<(u128, DifferenceId), (), 64>,
     pub(crate) adjustments: Table<AdjustmentId, Adjustment, 16>,

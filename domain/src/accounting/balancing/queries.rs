@@ -1,7 +1,8 @@
 //! Queries for differences and adjustments.
 
 use crate::accounting::balancing::{Adjustment, Difference};
-use crate::base::ids::{AdjustmentId, CallId, DifferenceId, IssuedId, RunId};
+use crate::accounts::{Account, AccountKind, AccountSelector};
+use crate::base::ids::{AccountId, AdjustmentId, CallId, DifferenceId, IssuedId, RunId};
 use crate::base::money::Money;
 use crate::rails::call::{Call, CallStep, Subject};
 use crate::state::State;
@@ -70,4 +71,21 @@ impl State {
         };
         case.map_or((call.subject, false), |case| (case.subject, case.is_correction))
     }
+}
+
+/// Returns the stored-value account of the subscriber whom a difference concerns, who may no longer have the number.
+pub(super) fn wallet_of<'a>(state: &'a State, row: &Difference) -> Option<&'a Account> {
+    let account = row.case.as_ref().and_then(|case| state.account(case.call.account));
+    let msisdn = account.map(|account| account.msisdn).or(row.msisdn)?;
+    match account.and_then(|account| state.former_owner_of(account.id)) {
+        Some(owner) => state.account(owner.wallet),
+        None => state.select_account(msisdn, AccountSelector::Kind(AccountKind::StoredValue)),
+    }
+}
+
+/// Returns the sum of a wallet's top-ups that were charged back and await a resolution, in fen.
+pub(crate) fn charged_back_top_ups(state: &State, wallet: AccountId) -> Money {
+    let keys = state.accounting.balancing.top_up_chargebacks.iter_from((wallet, DifferenceId::from_bits(0)));
+    let rows = keys.take_while(|((of, _), ())| *of == wallet).filter_map(|((_, id), ())| state.difference(*id));
+    rows.filter_map(|row| Some((-row.item).clamp(Money::ZERO, row.case.as_ref()?.call.amount))).sum()
 }

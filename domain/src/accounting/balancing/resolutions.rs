@@ -1,5 +1,6 @@
 //! Resolutions of a difference (accounting 4.3, 4.4): the preconditions, postings and reversal of each.
 
+use crate::accounting::balancing::queries::wallet_of;
 use crate::accounting::balancing::{
     CallCase, Decision, Difference, DifferenceStatus, DoubtOutcome, Resolution, chargebacks, refunds, related, suspense,
 };
@@ -11,9 +12,9 @@ use crate::accounting::counterparty::Counterparty;
 use crate::accounting::days::value_dates;
 use crate::accounting::reconciliation::Class;
 use crate::accounting::{events, posting};
+use crate::accounts::movement;
 use crate::accounts::movement::{Movement, OpenOrders, Step};
 use crate::accounts::withdrawal::{self, WithdrawalStatus};
-use crate::accounts::{Account, AccountKind, AccountSelector, movement};
 use crate::base::ids::{AccountId, AdjustmentId, IssuedId, SpId, WithdrawalId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
@@ -167,11 +168,8 @@ fn is_unexecuted_credit(state: &State, row: &Difference) -> bool {
 /// Returns the wallet whose top-up is disputed, and the part of the item that it can bear or is owed; never zero.
 pub(super) fn wallet_part(state: &State, row: &Difference) -> Option<(AccountId, Money)> {
     let case =
-        row.case.as_deref().filter(|_| row.class == Class::Chargeback && !chargebacks::exceeds_debit(state, row))?;
-    // A top-up whose capture is in doubt was credited too.
-    let is_credited = matches!(case.subject, Subject::BankTopUp(_) | Subject::Recharge(_))
-        && matches!((case.call.step, case.call.phase), (_, Phase::Approved) | (CallStep::Capture, Phase::Abandoned));
-    let wallet = wallet_of(state, row).filter(|_| is_credited)?;
+        row.case.as_deref().filter(|_| chargebacks::is_of_top_up(row) && !chargebacks::exceeds_debit(state, row))?;
+    let wallet = wallet_of(state, row)?;
     let recovered = chargebacks::recovered(state, row).clamp(Money::ZERO, case.call.amount);
     let part = row.item.clamp(-wallet.available.min(case.call.amount - recovered), recovered);
     (part != Money::ZERO).then_some((wallet.id, part))
@@ -332,16 +330,6 @@ fn move_item(state: &mut State, id: AdjustmentId, row: &Difference, effect: Move
     } else if effect == Move::ToChannelFees {
         let memo = suspense::memo_of(row, &row.counterparty, Money::ZERO);
         write::memo(state, Memo { kind: MemoKind::FeeAccepted, fee: -item, ..memo });
-    }
-}
-
-/// Returns the stored-value account of the subscriber whom a difference concerns, who may no longer have the number.
-fn wallet_of<'a>(state: &'a State, row: &Difference) -> Option<&'a Account> {
-    let account = row.case.as_ref().and_then(|case| state.account(case.call.account));
-    let msisdn = account.map(|account| account.msisdn).or(row.msisdn)?;
-    match account.and_then(|account| state.former_owner_of(account.id)) {
-        Some(owner) => state.account(owner.wallet),
-        None => state.select_account(msisdn, AccountSelector::Kind(AccountKind::StoredValue)),
     }
 }
 
