@@ -86,7 +86,9 @@ macro_rules! movements {
 
 // Step-up is last in its rows, so that no code is sent for a debit that would fail.
 movements! {
-    Sale "Sale, or charge of a reservation" [Payee: Status, Blocklist];
+    Sale "Sale" [Payee: Status, Blocklist];
+    ReservationCharge "Charge of a reservation; only the home province can check the payer"
+        [Payee: Status, Blocklist; Payer: AccountFreeze, Blocklist];
     RoamingSale "Sale to another province's subscriber" [Payer: Connection, Exposure];
     Purchase "Payment of an order, in the home province"
         [Payee: Connection, Blocklist; Payer: Blocklist, Status, Limits, Spending, Funds, Recovery, StepUp];
@@ -100,6 +102,7 @@ movements! {
     Sweep "Sweep of a wallet to the UPP" [Payer: AccountFreeze, Blocklist, RestoreHold, Spending, Funds];
     Withdrawal "Withdrawal to a bank card or phone bill"
         [Payer: AccountFreeze, Recovery, Funds, Blocklist, RestoreHold; Payee: AccountFreeze, Blocklist];
+    QueuedWithdrawal "First transmission of a withdrawal" [Payer: AccountFreeze, Blocklist];
     CounterPayout "Payout at an agent, in cash or to the owner's new wallet"
         [Payer: AccountFreeze, Recovery, Funds, Blocklist];
     Claim "Claim to a balance, paid into another wallet"

@@ -43,7 +43,7 @@ pub struct ChargeReservation {
 ///
 /// # Errors
 /// In this order: [`Refusal::OrderNotFound`]; [`Refusal::AlreadyReversed`]; [`Refusal::WrongOrderStatus`];
-/// the controls of a sale; [`Refusal::AmountOutOfRange`] for zero units or more than are reserved;
+/// the controls of the charge; [`Refusal::AmountOutOfRange`] for zero units or more than are reserved;
 /// [`Refusal::WholeUnitsOnly`] for a partial charge of vault cards.
 pub(crate) fn charge_reservation(
     state: &mut State,
@@ -55,9 +55,10 @@ pub(crate) fn charge_reservation(
         OrderStatus::Reversing | OrderStatus::Reversed => return Err(Refusal::AlreadyReversed),
         _ => return Err(Refusal::WrongOrderStatus),
     }
+    let account = state.payment(order.payment).and_then(|payment| payment.account);
     MovementRequest {
-        kind: MovementKind::Sale,
-        payer: Party::Other,
+        kind: MovementKind::ReservationCharge,
+        payer: account.map_or(Party::Other, |account| Party::of_account(state, account)),
         payee: Party::Merchant(order.sp),
         amount: order.amount,
     }

@@ -10,11 +10,12 @@
 //! results. If the leader crashes in between, the row shows that the call may have taken effect, and the next leader
 //! continues from there.
 
-use crate::accounting::balancing::chargebacks;
+use crate::accounting::balancing::{chargebacks, refunds};
 use crate::accounting::events as accounting;
 use crate::base::ids::{CallId, RailName};
 use crate::base::refusal::Refusal;
-use crate::controls::Permit;
+use crate::controls::step::{MovementRequest, Party};
+use crate::controls::{MovementKind, Permit};
 use crate::rails;
 use crate::rails::QueryMode;
 use crate::rails::call::{Call, CallReport, CallResult, CallStep, Phase, Subject};
@@ -55,22 +56,15 @@ pub(crate) fn begin_calls(state: &mut State, BeginCalls { calls: ids }: &BeginCa
             {
                 withhold(state, id)
             }
-            Phase::Ready if would_reach_next_owner(state, call) => {
-                rails::calls::change_call(state, id, send);
-                record_result(state, id, &CallResult::Declined(Refusal::LineNotInService));
-            }
-            Phase::Ready => rails::calls::change_call(state, id, |state, call| {
-                // A refund or credit follows its account to a new number.
-                if is_addressed_by_number(call)
-                    && let Some(account) = state.account(call.account)
-                {
-                    call.msisdn = account.msisdn;
-                }
-                send(state, call);
-            }),
+            Phase::Ready => send_first(state, id),
             Phase::Unknown if call.step.is_authorization() => rails::calls::change_call(state, id, query),
             // Do not resend after the deadline: reconciliation searches only the files up to that day.
             Phase::Unknown if state.now > call.deadline => handle_no_response(state, id),
+            // If no earlier attempt has arrived, another one would reach the number's next owner.
+            Phase::Unknown if has_lost_number(state, call) => {
+                rails::calls::change_call(state, id, |state, call| call.deadline = state.now);
+                handle_no_response(state, id);
+            }
             Phase::Unknown => rails::calls::change_call(state, id, send),
             _ => handle_no_response(state, id),
         }
@@ -105,15 +99,64 @@ fn withhold(state: &mut State, id: CallId) {
     }
 }
 
-/// Returns `true` if a call would debit or credit a number that its subscriber no longer has. The ISMP and the UPP
-/// identify accounts by number, so such a call is declined without transmission.
-fn would_reach_next_owner(state: &State, call: &Call) -> bool {
-    if let Subject::BillCredit(key) = call.subject {
-        return call.step == CallStep::Credit && state.is_bill_credit_withheld(key);
+/// Marks a call as sent for the first time, or declines it without transmission.
+fn send_first(state: &mut State, id: CallId) {
+    let checked = rails::calls::change_call(state, id, |state, call| {
+        // A refund or credit follows its account to a new number.
+        if is_addressed_by_number(call)
+            && !call.step.is_authorization()
+            && let Some(account) = state.account(call.account)
+        {
+            call.msisdn = account.msisdn;
+        }
+        let checked = check_unsent(state, call);
+        send(state, call);
+        checked
+    });
+    if let Err(refusal) = checked {
+        record_result(state, id, &CallResult::Declined(refusal));
+        if let Some(capture) = state.call(id).and_then(|call| declined_capture(state, call)) {
+            refunds::offset_declined_capture(state, id, capture);
+        }
     }
+}
+
+/// Checks that nothing has happened to a waiting call that forbids its transmission.
+fn check_unsent(state: &State, call: &Call) -> Result<(), Refusal> {
+    match call.subject {
+        Subject::BillCredit(key) if call.step == CallStep::Credit && state.is_bill_credit_withheld(key) => {
+            Err(Refusal::LineNotInService)
+        }
+        _ if has_lost_number(state, call) => Err(Refusal::LineNotInService),
+        _ if declined_capture(state, call).is_some() => Err(Refusal::RefundExceedsPaid),
+        Subject::Withdrawal(id) => {
+            let wallet = state.withdrawal(id).expect("a withdrawal is retained while its call is open").wallet;
+            MovementRequest {
+                kind: MovementKind::QueuedWithdrawal,
+                payer: Party::of_account(state, wallet),
+                payee: Party::Other,
+                amount: call.amount,
+            }
+            .check(state)
+            .map(|_| ())
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Returns the capture that a payment's void or refund would return, if the provider has declined that capture.
+fn declined_capture(state: &State, call: &Call) -> Option<CallId> {
+    let is_return = matches!(call.step, CallStep::Void | CallStep::Refund) && call.subject.payment().is_some();
+    let original = state.call(call.original.as_ref().filter(|_| is_return)?.call)?;
+    matches!((original.step, original.phase), (CallStep::Capture, Phase::Declined(_))).then_some(original.id)
+}
+
+/// Returns `true` if a call would debit or credit a number that its subscriber no longer has.
+fn has_lost_number(state: &State, call: &Call) -> bool {
     is_addressed_by_number(call)
-        && (state.former_owner_of(call.account).is_some()
-            || call.step.is_authorization() && state.account(call.account).is_some_and(|row| row.msisdn != call.msisdn))
+        && state
+            .account(call.account)
+            .is_some_and(|row| row.msisdn != call.msisdn || state.former_owner_of(row.id).is_some())
 }
 
 /// Returns `true` if the provider finds the account by the call's number, and not by a card or an earlier call.

@@ -16,14 +16,12 @@ struct Example {
 fn examples(kind: MovementKind) -> Vec<Example> {
     use MovementKind::*;
     let rows: &[_] = match kind {
-        Sale => &[
-            ("", "shop", "order o buyer=18011112222 home=51 product=tour"),
-            (
-                "",
-                "shop",
-                "request-confirm o buyer=ann product=goods code=111111 reserve; agree ann code=111111 | charge o quantity=1",
-            ),
-        ],
+        Sale => &[("", "shop", "order o buyer=18011112222 home=51 product=tour")],
+        ReservationCharge => &[(
+            "ann",
+            "shop",
+            "request-confirm o buyer=ann product=goods code=111111 reserve; agree ann code=111111 | charge o quantity=1",
+        )],
         RoamingSale => &[("51", "", "order o buyer=18011112222 home=51 product=tour")],
         Purchase => &[
             ("ann", "51", "pay p payer=ann serving=51 amount=100.00"),
@@ -55,6 +53,7 @@ fn examples(kind: MovementKind) -> Vec<Example> {
             ("ann", "card", "claim ann amount=100.00 to=card"),
             ("ann", "card", "withdraw-balance ann amount=100.00 -> refused sms_code_needed"),
         ],
+        QueuedWithdrawal => &[("ann", "", "claim ann amount=100.00 to=card | send; account ann refund=paying")],
         CounterPayout => &[(
             "ann",
             "",

@@ -5,7 +5,7 @@ use crate::accounting::cdrs::write as cdrs;
 use crate::accounting::cdrs::{Cdr, CdrKind};
 use crate::accounting::events;
 use crate::accounts::movement;
-use crate::base::ids::{AdjustmentId, AnyId, DifferenceId, OrderId};
+use crate::base::ids::{AdjustmentId, AnyId, CallId, DifferenceId, OrderId};
 use crate::base::money::Money;
 use crate::controls::Permit;
 use crate::ledger::LedgerAccount;
@@ -108,5 +108,16 @@ pub(super) fn correction(
     match case.subject.payment() {
         Some(payment) => record.for_payment(state, payment),
         None => record,
+    }
+}
+
+/// Sets a refund that was not sent against the declined capture of its payment, which the subscriber never paid.
+pub(crate) fn offset_declined_capture(state: &mut State, refund: CallId, capture: CallId) {
+    let item = |call| state.doubt_of(call).map(|row| row.id);
+    let Some((credit, debit)) = item(refund).zip(item(capture)) else { return };
+    suspense::offset(state, credit, debit);
+    if let Some(case) = state.difference(credit).filter(|row| row.item == Money::ZERO).and_then(|row| row.case.clone())
+    {
+        end_reversal(state, &case);
     }
 }

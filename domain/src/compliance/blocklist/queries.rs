@@ -97,9 +97,16 @@ pub(super) fn party_of(state: &State, target: BlocklistTarget) -> Option<Party> 
 /// Returns the keys of the entries that apply to an account. The entries of a number do not apply to its former owners.
 pub(super) fn parties_of(state: &State, account: AccountId) -> Vec<Party> {
     let Some((row, code)) = state.account(account).zip(state.customer_of(account)) else { return Vec::new() };
-    let line = state.former_owner_of(account).map_or(Party::Number(row.msisdn), |owner| Party::Wallet(owner.wallet));
-    let card = party_of(state, BlocklistTarget::Card(account));
-    std::iter::once(line).chain(parties_of_customer(state, code)).chain(card).collect()
+    let mut parties = match state.former_owner_of(account) {
+        // The wallet follows its owner to a new number, and so do the entries.
+        Some(owner) if owner.wallet != account => parties_of(state, owner.wallet),
+        owner => {
+            let line = owner.map_or(Party::Number(row.msisdn), |_| Party::Wallet(account));
+            std::iter::once(line).chain(parties_of_customer(state, code)).collect()
+        }
+    };
+    parties.extend(party_of(state, BlocklistTarget::Card(account)));
+    parties
 }
 
 /// Returns the keys of the entries that apply to all accounts of a customer.
