@@ -5,7 +5,7 @@
 //!  paid in at an agent   + amount                            an account without a row holds only cash; the row is
 //!  paid out at closing   − amount                            created when other money first arrives, and counts the
 //!  spent                 other money first, then cash        balance at that moment as cash
-//!  refunded              cash, up to the cash spent
+//!  refunded              other money first, then cash, each up to the amount spent
 //! ```
 
 use crate::accounts::Account;
@@ -53,14 +53,20 @@ impl CashFlow {
     }
 }
 
-/// Tracks spending and returns. Non-cash money is spent first and cash is returned first, so a refund restores the
-/// balance's composition regardless of the order of events.
+/// Tracks spending and returns. Non-cash money is spent first and returned first, so that a purchase and its refund
+/// turn none of it into cash.
 fn track_spending(state: &mut State, account: AccountId, before: Money, after: Money) {
     let spent = state.accounts.cash_spent.get(&account).copied().unwrap_or(Money::ZERO);
     let cash = state.accounts.cash.get(&account).copied();
-    // Negative when cash is returned.
-    let more_spent = if after < before { cash.unwrap_or(before) - after } else { -spent.min(after - before) };
-    if more_spent == Money::ZERO || after < before && more_spent.is_negative() {
+    let other_spent = state.accounts.other_spent.get(&account).copied().unwrap_or(Money::ZERO);
+    // Both are negative for a return.
+    let more_other = (before - after).clamp(-other_spent, (before - cash.unwrap_or(before)).max(Money::ZERO));
+    let more_spent = (before - after - more_other).max(-spent);
+    if more_other != Money::ZERO {
+        state.entry.digest.feed(&(account, more_other));
+        state.accounts.other_spent.insert(account, other_spent + more_other);
+    }
+    if more_spent == Money::ZERO {
         return;
     }
     let (spent, cash) = (spent + more_spent, cash.map(|cash| cash - more_spent));

@@ -25,6 +25,8 @@ pub(super) struct Wallet {
     pub(super) cash: Option<Money>,
     /// Cash that was spent and not returned.
     cash_spent: Money,
+    /// Other money that was spent and not returned.
+    other_spent: Money,
     opened_at: LogTime,
     last_record: Option<RecordPosition>,
     moved: Vec<WalletChange>,
@@ -80,6 +82,7 @@ impl Wallet {
             daily_limit: limits.1,
             cash: None,
             cash_spent: Money::ZERO,
+            other_spent: Money::ZERO,
             opened_at: at,
             last_record: None,
             moved: Vec::new(),
@@ -100,13 +103,17 @@ impl Wallet {
         self.moved.iter().filter(|moved| moved.day == day).map(|moved| moved.use_of_limit).sum()
     }
 
-    /// Cash is spent last and returned first.
+    /// Cash is spent last and returned last.
     fn spend_other_money_first(&mut self, change: Money) {
         let balance = self.balance();
         let cash = self.cash.unwrap_or(balance);
-        let cash_after =
-            if change.is_negative() { cash.min(balance + change) } else { cash + change.min(self.cash_spent) };
+        let cash_after = if change.is_negative() {
+            cash.min(balance + change)
+        } else {
+            cash + (change - self.other_spent).clamp(Money::ZERO, self.cash_spent)
+        };
         self.cash_spent += cash - cash_after;
+        self.other_spent = (self.other_spent - change + cash_after - cash).max(Money::ZERO);
         self.cash = self.cash.map(|_| cash_after);
     }
 
