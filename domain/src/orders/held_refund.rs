@@ -2,24 +2,25 @@
 //!
 //! ```text
 //!  held ─┬─ the SP has funds again, or finance approves ─▶ refunded, like any other
-//!        └─ finance rejects ─▶ declined
+//!        ├─ finance rejects ─▶ declined
+//!        └─ the period for refunds ends ─▶ declined, and disputed for the buyer
 //! ```
-//!
-//! A held refund does not expire, because its buyer cannot dispute the amount while it waits.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::accounting::balancing::chargebacks;
 use crate::accounting::exposure;
 use crate::accounting::settlement::withhold::withhold;
-use crate::base::ids::{OrderId, SpId};
+use crate::base::ids::{IssuedId, OrderId, SpId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::controls::{Permit, step};
+use crate::fulfilment::lottery::draws;
 use crate::orders::{HeldRefund, OrderEvent, OrderStatus, progress, refund};
 use crate::staff::{ApprovalStatus, requests};
 use crate::state::State;
 use crate::state::timer::Timer;
+use crate::support::disputes;
 
 /// Pays the held refunds that an SP's funds cover, smallest first.
 pub(crate) fn on_timer(state: &mut State, timer: Timer, sp: SpId) {
@@ -30,10 +31,32 @@ pub(crate) fn on_timer(state: &mut State, timer: Timer, sp: SpId) {
         let order = state.order(held.order).expect("a pending refund keeps its order in memory");
         let permit = step::check_merchant_return(state, order, held.amount).ok();
         let Some(permit) = permit.filter(|_| state.entry.has_capacity()) else {
+            dispute_overdue(state, sp);
             return refund::schedule_release(state, sp);
         };
         requests::remove(state, approval);
         end_hold(state, &held, Ok(permit));
+    }
+}
+
+/// Replaces the held refunds of old orders by disputes. The buyer could not dispute the amount while it waited, and
+/// only a dispute stops another home province from pruning the payment.
+fn dispute_overdue(state: &mut State, sp: SpId) {
+    let orders = exposure::held_refunds_of(state, sp).map(|(held, _)| held.order);
+    let old: BTreeSet<_> = orders.filter(|id| state.now.ms_since(id.issued_at()) > state.policy.retention_ms).collect();
+    for order in old {
+        if !state.entry.has_capacity()
+            || state.has_open_dispute(order)
+            || draws::check_not_at_stake(state, order, state.now).is_err()
+        {
+            continue;
+        }
+        let waiting: Vec<_> = exposure::held_refunds_of(state, sp).filter(|(held, _)| held.order == order).collect();
+        for (held, approval) in &waiting {
+            requests::remove(state, *approval);
+            end_hold(state, held, Err(Refusal::SpFundsInsufficient));
+        }
+        disputes::open::open_for_unpaid_refund(state, order, waiting.iter().map(|(held, _)| held.amount).sum());
     }
 }
 

@@ -304,7 +304,7 @@ fn new_order(state: &mut State, purchase: &Purchase, quote: &Quote) -> Order {
         pin_cards::reservation::reserve_cards(state, &order);
     }
     if let Some(draw) = quote.draw {
-        draws::bet_on(state, order.id, draw);
+        draws::bet_on(state, &order, draw);
     }
     match &purchase.kind {
         PurchaseKind::Plain | PurchaseKind::Confirmed(_) | PurchaseKind::Quoted(_) => {}

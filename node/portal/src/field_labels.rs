@@ -256,6 +256,7 @@ const FIELDS: &[(&str, &str, &str)] = &[
     ("list_due_sp_reviews/due_on", "应复审日期", "Due on"),
     ("delivery_deadline_ms", "发货时限（毫秒）", "Delivery timeout (ms)"),
     ("draw_id", "期号", "Draw"),
+    ("stakes", "最多退还投注额（元）", "Stakes to refund, at most (yuan)"),
     ("closes_at", "截止时间", "Closing time"),
     ("batch_id", "批次号", "Batch ID"),
     ("cards", "卡密", "Cards"),

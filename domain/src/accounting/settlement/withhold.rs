@@ -3,10 +3,11 @@
 
 use crate::accounting::clearing::write;
 use crate::accounting::counterparty::Counterparty;
-use crate::accounting::settlement::{Settlement, expected};
+use crate::accounting::settlement::{Settlement, SettlementStatus, expected};
 use crate::accounting::{exposure, posting};
 use crate::base::ids::SpId;
 use crate::ledger::LedgerAccount;
+use crate::restore::debt;
 use crate::state::State;
 use crate::state::journal::PostingReason;
 
@@ -24,6 +25,15 @@ pub(crate) fn withhold(state: &mut State, sp: SpId) {
         state.accounting.settlements.in_flight -= amount;
         posting::post(state, PostingReason::Settlement(row.id), LedgerAccount::PayoutsInFlight, row.account(), amount);
         expected::store(state, Settlement { payout: row.payout - amount, carried: row.carried + amount, ..row });
+    }
+    // A merchant without new sales could otherwise get a returned or cancelled payout only by paying its debt first.
+    if shortfall.is_positive() {
+        let rows = state.settlements_of(&merchant).filter(|row| {
+            matches!(row.status, SettlementStatus::Approved | SettlementStatus::Returned) && row.payout.is_positive()
+        });
+        for row in rows.cloned().collect::<Vec<_>>() {
+            debt::deduct(state, row);
+        }
     }
 }
 

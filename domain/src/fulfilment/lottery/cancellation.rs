@@ -9,6 +9,7 @@
 //!                       awarded: unchanged
 //! ```
 
+use crate::accounting::counterparty::Counterparty;
 use crate::accounting::settlement::withhold::withhold;
 use crate::base::ids::{DrawId, IssuedId, OrderId, ProductId, ReversalId};
 use crate::base::money::Money;
@@ -43,7 +44,16 @@ pub struct CancelDraw {
 
 impl StaffCommand for CancelDraw {
     fn case(&self, state: &State) -> Case {
-        Case::of_product(state, Permission::DrawCancel, self.product).after(json!({ "draw_id": self.draw.to_string() }))
+        let case = Case::of_product(state, Permission::DrawCancel, self.product);
+        let sp = case.sp;
+        // The approval refunds the stakes even if the merchant has been paid for them.
+        case.after(json!({
+            "draw_id": self.draw.to_string(),
+            "stakes": state.draw_record(self.product, self.draw).map(|row| row.stakes.to_string()),
+            "exposure": sp.map(|sp| state.exposure(&Counterparty::Sp(sp)).to_string()),
+            "exposure_limit": sp.and_then(|sp| state.exposure_limit(&Counterparty::Sp(sp))).map(|limit| limit.to_string()),
+            "suspended": sp.and_then(|sp| state.sp(sp)).is_some_and(|sp| sp.suspended),
+        }))
     }
 }
 
@@ -57,7 +67,7 @@ pub(crate) fn cancel_draw(state: &mut State, CancelDraw { product, draw }: &Canc
     let row = state.draw_record(product, draw).cloned().or_else(|| {
         // The draw was opened before draw records were introduced.
         let known = state.draw_of_product(product).filter(|known| known.id == draw)?;
-        Some(DrawRecord { opened_at: LogTime(0), closes_at: known.closes_at, cancelled: None })
+        Some(DrawRecord { opened_at: LogTime(0), closes_at: known.closes_at, stakes: Money::ZERO, cancelled: None })
     });
     let mut row = row.ok_or(Refusal::DrawUnknown)?;
     if row.cancelled.is_some() {

@@ -16,6 +16,7 @@ use crate::base::ids::{DrawId, OrderId, ProductId};
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
 use crate::fulfilment::lottery::{Draw, DrawRecord};
+use crate::orders::Order;
 use crate::products::{Application, Terms};
 use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
@@ -97,7 +98,8 @@ fn note_draw(state: &mut State, product: ProductId, draw: Draw) {
     let is_older = state.draw_of_product(product).is_some_and(|open| open.id == draw.id);
     let opened_at = if is_older { LogTime(0) } else { state.now };
     let opened_at = state.draw_record(product, draw.id).map_or(opened_at, |known| known.opened_at);
-    let row = DrawRecord { opened_at, closes_at: draw.closes_at, cancelled: None };
+    let stakes = state.draw_record(product, draw.id).map(|known| known.stakes).unwrap_or_default();
+    let row = DrawRecord { opened_at, stakes, closes_at: draw.closes_at, cancelled: None };
     state.entry.digest.feed(&row);
     state.lottery.draw_records.rows.insert((product, draw.id), row);
 }
@@ -166,9 +168,12 @@ pub(crate) fn open_draw(state: &State, product: ProductId, terms: &Terms) -> Res
     }
 }
 
-pub(crate) fn bet_on(state: &mut State, order: OrderId, draw: Draw) {
-    state.entry.digest.feed(&(order, &draw));
-    state.lottery.draws.of_order.insert(order, draw);
+pub(crate) fn bet_on(state: &mut State, order: &Order, draw: Draw) {
+    state.entry.digest.feed(&(order.id, &draw));
+    state.lottery.draws.of_order.insert(order.id, draw);
+    if let Some(row) = state.lottery.draw_records.rows.get_mut(&(order.product.id, draw.id)) {
+        row.stakes += order.amount;
+    }
 }
 
 /// Checks that bets were ordered and are due before their draw closes, for [`State::check_all`].

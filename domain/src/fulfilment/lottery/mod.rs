@@ -7,6 +7,7 @@ pub(crate) mod draws;
 use serde::{Deserialize, Serialize};
 
 use crate::base::ids::{DrawId, OrderId, ProductId, ReversalId};
+use crate::base::money::Money;
 use crate::base::table::Table;
 use crate::base::time::LogTime;
 
@@ -36,6 +37,8 @@ pub struct DrawRecord {
     pub opened_at: LogTime,
     /// Log time from which bets are refused.
     pub closes_at: LogTime,
+    /// The sum of all bets, including unpaid and returned ones, in fen. A cancellation refunds at most this.
+    pub stakes: Money,
     /// The draw's cancellation, if any.
     pub cancelled: Option<DrawCancellation>,
 }

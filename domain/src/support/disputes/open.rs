@@ -93,6 +93,20 @@ pub(crate) fn open_dispute(state: &mut State, command: &OpenDispute) -> Result<O
     Ok(begin(state, row, Some(DisputeParty::Customer), &command.text))
 }
 
+/// Disputes `amount` fen, which the SP has promised to refund and could not pay, unless the buyer has it by now.
+pub(crate) fn open_for_unpaid_refund(state: &mut State, id: OrderId, amount: Money) {
+    let order = state.order(id).expect("the caller has found it");
+    if let Ok(most) = amounts::refundable(state, order) {
+        let row = draft(state, order, DisputeReason::Other, amount.min(most));
+        let _ = begin(
+            state,
+            row,
+            None,
+            "商户已同意退款，但资金不足 / The merchant has agreed to a refund, but lacks the funds",
+        );
+    }
+}
+
 /// Returns a dispute that has no id and no history yet.
 pub(super) fn draft(state: &State, order: &Order, reason: DisputeReason, amount: Money) -> Dispute {
     let (policy, calendar) = (state.service_policy(), state.accounting_policy());

@@ -76,6 +76,12 @@ async fn cancelled_draw_refunds_every_bet() {
     let cancel = json!({"draw_id": "26130"});
     let unknown = json!({"draw_id": "26131"});
     api.post(&format!("{path}/cancel"), "unknown", unknown).await.problem(404, "draw_unknown");
+    let pending =
+        api.post_as("dev-reviewer", &format!("{path}/cancel"), "request", cancel.clone()).await.is(202).json();
+    let request = TestRequest::get(format!("/v1/approvals/{}", pending["approval_id"].as_str().unwrap()));
+    let shown = api.execute(request.token("dev-finance")).await.is(200).json();
+    let stakes = shown["changes"].as_array().unwrap().iter().find(|change| change["field"] == "stakes").unwrap();
+    assert_eq!(stakes["after"], "2.00");
     let response = api.post(&format!("{path}/cancel"), "cancel", cancel.clone()).await.is(200);
     assert_eq!((&response.json()["product_id"], &response.json()["draw_id"]), (&json!(product), &json!("26130")));
     assert_eq!(api.post(&format!("{path}/cancel"), "cancel", cancel).await.is(200).bytes, response.bytes);
