@@ -6,7 +6,7 @@ use crate::accounting::settlement::instruct::{SetPayoutAccount, set_payout_accou
 use crate::accounting::settlement::{PayoutAccount, SettlementKind, settle};
 use crate::accounts::movement::{self, Movement, OpenOrders, Step};
 use crate::accounts::withdrawal::{LIMIT_PERIOD_MS, Withdrawal, WithdrawalProof, WithdrawalStatus, credit};
-use crate::accounts::{Account, untraced};
+use crate::accounts::{Account, AccountKind, untraced};
 use crate::base::ids::{AccountId, IssuedId, Msisdn, WithdrawalId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
@@ -142,6 +142,9 @@ impl Payout {
         // The owner may have been paid already, by a payout that a restore lost or that the bank executed twice.
         let row = state.settlement(id).expect("just stored").clone();
         debt::deduct(state, row);
+        let sms =
+            SmsContent::Withdrawal { amount: self.amount, kind: AccountKind::Bank, status: WithdrawalStatus::Paying };
+        notify::notify_owner(state, self.wallet, sms);
     }
 
     fn start_credit(&self, state: &mut State, destination: AccountId) {
