@@ -126,7 +126,7 @@ fn obstacle(control: Control, side: Side, party: &str) -> Option<&'static str> {
              persons.spending.basic_yearly=99.99 persons.spending.full_yearly=99.99"
         }
         (Control::Funds, "shop") => "fund-pool shop amount=0.01 out=yes",
-        (Control::Funds, "left") => "file bank day=0; their c1 new kind=chargeback our_id=1 amount=1.00; import-file",
+        (Control::Funds, "left") => "file bank day=0; their c1 new kind=chargeback our_id=1 amount=100.00; import-file",
         (Control::Funds, _) => "pay all payer=ann serving=11 amount=800.00",
         (Control::Recovery, _) => {
             "policy-set service.reset_payment_max=99.99; request-code ann code=222222; \

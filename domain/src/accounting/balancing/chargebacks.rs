@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::accounting::balancing::queries::wallet_of;
+use crate::accounting::balancing::queries::wallets_of_top_up;
 use crate::accounting::balancing::{
     AdjustmentStatus, Decision, Difference, Resolution, Side, refunds, related, suspense,
 };
@@ -148,9 +148,10 @@ fn index(state: &mut State, id: DifferenceId) {
     for key in state.difference(id).map(keys_of).unwrap_or_default() {
         state.accounting.balancing.disputes.insert((key, id), ());
     }
-    if let Some(row) = state.difference(id).filter(|row| is_of_top_up(row) && !exceeds_debit(state, row))
-        && let Some(wallet) = wallet_of(state, row).map(|wallet| wallet.id)
-    {
+    let row = state.difference(id).filter(|row| is_of_top_up(row) && !exceeds_debit(state, row));
+    let wallets: Vec<_> =
+        row.into_iter().flat_map(|row| wallets_of_top_up(state, row)).map(|wallet| wallet.id).collect();
+    for wallet in wallets {
         state.accounting.balancing.top_up_chargebacks.insert((wallet, id), ());
     }
 }

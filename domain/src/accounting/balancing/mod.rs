@@ -21,7 +21,9 @@ use serde::{Deserialize, Serialize};
 use crate::accounting::counterparty::Counterparty;
 use crate::accounting::named_enum::named_enum;
 use crate::accounting::reconciliation::Class;
-use crate::base::ids::{AccountId, AdjustmentId, ApprovalId, CallId, DifferenceId, Msisdn, OrderId, RunId, SpId};
+use crate::base::ids::{
+    AccountId, AdjustmentId, ApprovalId, CallId, DifferenceId, IssuedId, Msisdn, OrderId, RunId, SpId,
+};
 use crate::base::money::Money;
 use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
@@ -309,4 +311,14 @@ pub(crate) struct BalancingRows {
     pub(crate) items: Money,
     /// Sum of the credit items other than those of custody statements, in fen.
     pub(crate) trade_credits: i128,
+}
+
+impl BalancingRows {
+    /// Extends the chargebacks of a wallet's top-ups to the wallet that receives its balance.
+    pub(crate) fn follow_balance(&mut self, from: AccountId, to: AccountId) {
+        let keys = self.top_up_chargebacks.iter_from((from, DifferenceId::from_bits(0))).map(|(key, ())| *key);
+        for (_, id) in keys.take_while(|key| key.0 == from).collect::<Vec<_>>() {
+            self.top_up_chargebacks.insert((to, id), ());
+        }
+    }
 }

@@ -89,3 +89,15 @@ pub(crate) fn charged_back_top_ups(state: &State, wallet: AccountId) -> Money {
     let rows = keys.take_while(|((of, _), ())| *of == wallet).filter_map(|((_, id), ())| state.difference(*id));
     rows.filter_map(|row| Some((-row.item).clamp(Money::ZERO, row.case.as_ref()?.call.amount))).sum()
 }
+
+/// Returns the wallets that may have the money of a charged-back top-up: the one that received it, which may be closed
+/// and still gets refunds, the one that it has been consolidated into, and the subscriber's current one.
+pub(super) fn wallets_of_top_up<'a>(state: &'a State, row: &Difference) -> Vec<&'a Account> {
+    let credited = row.case.as_ref().and_then(|case| match case.subject {
+        Subject::BankTopUp(id) => Some(state.bank_top_up(id)?.account),
+        Subject::Recharge(_) => Some(case.call.account),
+        _ => None,
+    });
+    let successor = credited.and_then(|id| state.former_owner_of(id)).map(|owner| owner.wallet);
+    credited.into_iter().chain(successor).filter_map(|id| state.account(id)).chain(wallet_of(state, row)).collect()
+}

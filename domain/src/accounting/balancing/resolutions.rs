@@ -1,6 +1,6 @@
 //! Resolutions of a difference (accounting 4.3, 4.4): the preconditions, postings and reversal of each.
 
-use crate::accounting::balancing::queries::wallet_of;
+use crate::accounting::balancing::queries::{wallet_of, wallets_of_top_up};
 use crate::accounting::balancing::{
     CallCase, Decision, Difference, DifferenceStatus, DoubtOutcome, Resolution, chargebacks, refunds, related, suspense,
 };
@@ -169,7 +169,11 @@ fn is_unexecuted_credit(state: &State, row: &Difference) -> bool {
 pub(super) fn wallet_part(state: &State, row: &Difference) -> Option<(AccountId, Money)> {
     let case =
         row.case.as_deref().filter(|_| chargebacks::is_of_top_up(row) && !chargebacks::exceeds_debit(state, row))?;
-    let wallet = wallet_of(state, row)?;
+    let wallet = if row.item.is_negative() {
+        wallets_of_top_up(state, row).into_iter().max_by_key(|wallet| wallet.available)?
+    } else {
+        wallet_of(state, row)?
+    };
     let recovered = chargebacks::recovered(state, row).clamp(Money::ZERO, case.call.amount);
     let part = row.item.clamp(-wallet.available.min(case.call.amount - recovered), recovered);
     (part != Money::ZERO).then_some((wallet.id, part))

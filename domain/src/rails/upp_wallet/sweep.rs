@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::accounting::balancing::queries::charged_back_top_ups;
 use crate::accounting::cdrs::CdrKind;
 use crate::accounting::events as accounting;
 use crate::accounts::movement::{Movement, OpenOrders, Step};
@@ -44,7 +45,10 @@ impl State {
 pub(crate) fn on_timer(state: &mut State, timer: Timer, account: AccountId) {
     state.timers.remove(&timer);
     let row = state.account(account).expect("an account is never removed");
-    let (msisdn, amount) = (row.msisdn, row.available.min(Money::REQUEST_MAX));
+    let msisdn = row.msisdn;
+    // A charged-back top-up waits without delaying other money.
+    let free = row.available - charged_back_top_ups(state, account);
+    let amount = Money::REQUEST_MAX.min(if free.is_positive() { free } else { row.available });
     if !amount.is_positive() {
         return;
     }
@@ -73,6 +77,7 @@ pub(crate) fn on_timer(state: &mut State, timer: Timer, account: AccountId) {
             counterparty: None,
             open_orders: OpenOrders::Same,
         };
+        state.accounting.balancing.follow_balance(account, wallet);
         movement::move_money(state, account, pay_out);
         movement::credit_from_wallet(state, wallet, amount, reason, msisdn);
         return;
