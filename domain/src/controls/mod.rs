@@ -102,7 +102,8 @@ movements! {
     Sweep "Sweep of a wallet to the UPP" [Payer: AccountFreeze, Blocklist, RestoreHold, Spending, Funds];
     Withdrawal "Withdrawal to a bank card or phone bill"
         [Payer: AccountFreeze, Recovery, Funds, Blocklist, RestoreHold; Payee: AccountFreeze, Blocklist];
-    QueuedWithdrawal "First transmission of a withdrawal" [Payer: AccountFreeze, Blocklist];
+    QueuedWithdrawal "First transmission of a withdrawal"
+        [Payer: AccountFreeze, Blocklist; Payee: AccountFreeze, Blocklist];
     CounterPayout "Payout at an agent, in cash or to the owner's new wallet"
         [Payer: AccountFreeze, Recovery, Funds, Blocklist];
     Claim "Claim to a balance, paid into another wallet"

@@ -10,6 +10,7 @@
 //! results. If the leader crashes in between, the row shows that the call may have taken effect, and the next leader
 //! continues from there.
 
+use crate::accounting::balancing::queries::{charged_back_top_ups, failed_capture};
 use crate::accounting::balancing::{chargebacks, refunds};
 use crate::accounting::events as accounting;
 use crate::base::ids::{CallId, RailName};
@@ -115,8 +116,8 @@ fn send_first(state: &mut State, id: CallId) {
     });
     if let Err(refusal) = checked {
         record_result(state, id, &CallResult::Declined(refusal));
-        if let Some(capture) = state.call(id).and_then(|call| declined_capture(state, call)) {
-            refunds::offset_declined_capture(state, id, capture);
+        if let Some(capture) = state.call(id).and_then(|call| failed_capture(state, call)) {
+            refunds::offset_failed_capture(state, id, capture);
         }
     }
 }
@@ -128,13 +129,16 @@ fn check_unsent(state: &State, call: &Call) -> Result<(), Refusal> {
             Err(Refusal::LineNotInService)
         }
         _ if has_lost_number(state, call) => Err(Refusal::LineNotInService),
-        _ if declined_capture(state, call).is_some() => Err(Refusal::RefundExceedsPaid),
+        _ if failed_capture(state, call).is_some() => Err(Refusal::RefundExceedsPaid),
         Subject::Withdrawal(id) => {
             let wallet = state.withdrawal(id).expect("a withdrawal is retained while its call is open").wallet;
+            if state.account(wallet).is_some_and(|row| row.available < charged_back_top_ups(state, wallet)) {
+                return Err(Refusal::InsufficientFunds);
+            }
             MovementRequest {
                 kind: MovementKind::QueuedWithdrawal,
                 payer: Party::of_account(state, wallet),
-                payee: Party::Other,
+                payee: Party::of_account(state, call.account),
                 amount: call.amount,
             }
             .check(state)
@@ -142,13 +146,6 @@ fn check_unsent(state: &State, call: &Call) -> Result<(), Refusal> {
         }
         _ => Ok(()),
     }
-}
-
-/// Returns the capture that a payment's void or refund would return, if the provider has declined that capture.
-fn declined_capture(state: &State, call: &Call) -> Option<CallId> {
-    let is_return = matches!(call.step, CallStep::Void | CallStep::Refund) && call.subject.payment().is_some();
-    let original = state.call(call.original.as_ref().filter(|_| is_return)?.call)?;
-    matches!((original.step, original.phase), (CallStep::Capture, Phase::Declined(_))).then_some(original.id)
 }
 
 /// Returns `true` if a call would debit or credit a number that its subscriber no longer has.

@@ -53,7 +53,7 @@ fn examples(kind: MovementKind) -> Vec<Example> {
             ("ann", "card", "claim ann amount=100.00 to=card"),
             ("ann", "card", "withdraw-balance ann amount=100.00 -> refused sms_code_needed"),
         ],
-        QueuedWithdrawal => &[("ann", "", "claim ann amount=100.00 to=card | send; account ann refund=paying")],
+        QueuedWithdrawal => &[("ann", "card", "claim ann amount=100.00 to=card | send; account ann refund=paying")],
         CounterPayout => &[(
             "ann",
             "",

@@ -1,10 +1,10 @@
 //! Queries for differences and adjustments.
 
-use crate::accounting::balancing::{Adjustment, Difference};
+use crate::accounting::balancing::{Adjustment, Difference, DoubtOutcome};
 use crate::accounts::{Account, AccountKind, AccountSelector};
 use crate::base::ids::{AccountId, AdjustmentId, CallId, DifferenceId, IssuedId, RunId};
 use crate::base::money::Money;
-use crate::rails::call::{Call, CallStep, Subject};
+use crate::rails::call::{Call, CallStep, Phase, Subject};
 use crate::state::State;
 
 impl State {
@@ -100,4 +100,13 @@ pub(super) fn wallets_of_top_up<'a>(state: &'a State, row: &Difference) -> Vec<&
     });
     let successor = credited.and_then(|id| state.former_owner_of(id)).map(|owner| owner.wallet);
     credited.into_iter().chain(successor).filter_map(|id| state.account(id)).chain(wallet_of(state, row)).collect()
+}
+
+/// Returns the capture that a payment's void or refund would return, if that capture is known to have taken no money.
+pub(crate) fn failed_capture(state: &State, call: &Call) -> Option<CallId> {
+    let is_return = matches!(call.step, CallStep::Void | CallStep::Refund) && call.subject.payment().is_some();
+    let original = state.call(call.original.as_ref().filter(|_| is_return)?.call)?;
+    let has_failed = matches!(original.phase, Phase::Declined(_))
+        || state.doubt_of(original.id).is_some_and(|row| row.doubt_outcome == DoubtOutcome::NotDone);
+    (original.step == CallStep::Capture && has_failed).then_some(original.id)
 }

@@ -111,8 +111,8 @@ pub(super) fn correction(
     }
 }
 
-/// Sets a refund that was not sent against the declined capture of its payment, which the subscriber never paid.
-pub(crate) fn offset_declined_capture(state: &mut State, refund: CallId, capture: CallId) {
+/// Sets a refund that was not sent against the failed capture of its payment, which the subscriber never paid.
+pub(crate) fn offset_failed_capture(state: &mut State, refund: CallId, capture: CallId) {
     let item = |call| state.doubt_of(call).map(|row| row.id);
     let Some((credit, debit)) = item(refund).zip(item(capture)) else { return };
     suspense::offset(state, credit, debit);

@@ -1,6 +1,6 @@
 //! Resolutions of a difference (accounting 4.3, 4.4): the preconditions, postings and reversal of each.
 
-use crate::accounting::balancing::queries::{wallet_of, wallets_of_top_up};
+use crate::accounting::balancing::queries::{failed_capture, wallet_of, wallets_of_top_up};
 use crate::accounting::balancing::{
     CallCase, Decision, Difference, DifferenceStatus, DoubtOutcome, Resolution, chargebacks, refunds, related, suspense,
 };
@@ -85,6 +85,7 @@ fn move_of(state: &State, row: &Difference, resolution: Resolution, sp: Option<S
             && row.item.is_positive()
             && row.item <= Money::REQUEST_MAX
             && case.call.rail.has_accounts()
+            && failed_capture(state, &case.call).is_none()
             && !related::may_be_booked(row)
             && (!case.is_correction || !related::has_loss(state, &case.call))
             && !chargebacks::would_pay_twice(state, &case.call, row.item)
