@@ -11,7 +11,11 @@
 use crate::accounts::Account;
 use crate::base::ids::AccountId;
 use crate::base::money::Money;
+use crate::base::time::LogTime;
 use crate::state::State;
+
+/// The time by which the clock of an order's province may be ahead of this one's, in ms.
+const CLOCK_MARGIN_MS: u64 = 3_600_000;
 
 impl State {
     /// Returns the part of the available balance that may be paid out in cash, in fen.
@@ -24,8 +28,10 @@ impl State {
 /// The effect of a movement on the cash share of its account.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum CashFlow {
-    /// Money was spent, or spent money is returned.
+    /// Money was spent, or spent money other than an order's is returned.
     Unchanged,
+    /// Money of an order that was placed at this time is returned.
+    Returned(LogTime),
     /// Cash was paid in, or paid out if negative; in fen.
     Cash(Money),
     /// Non-cash money was credited.
@@ -36,7 +42,8 @@ impl CashFlow {
     /// Updates the cash share of an account whose balance, including holds, went from `before` to `after`.
     pub(crate) fn apply(self, state: &mut State, account: AccountId, before: Money, after: Money) {
         match self {
-            Self::Unchanged => track_spending(state, account, before, after),
+            Self::Unchanged => track_spending(state, account, before, after, LogTime(0)),
+            Self::Returned(placed_at) => track_spending(state, account, before, after, placed_at),
             Self::Cash(amount) => {
                 if let Some(cash) = state.accounts.cash.get_mut(&account) {
                     *cash += amount;
@@ -54,17 +61,19 @@ impl CashFlow {
 }
 
 /// Tracks spending and returns. Non-cash money is spent first and returned first, so that a purchase and its refund
-/// turn none of it into cash.
-fn track_spending(state: &mut State, account: AccountId, before: Money, after: Money) {
+/// turn none of it into cash. An order that was placed after the last non-cash spending has spent only cash.
+fn track_spending(state: &mut State, account: AccountId, before: Money, after: Money, placed_at: LogTime) {
     let spent = state.accounts.cash_spent.get(&account).copied().unwrap_or(Money::ZERO);
     let cash = state.accounts.cash.get(&account).copied();
-    let other_spent = state.accounts.other_spent.get(&account).copied().unwrap_or(Money::ZERO);
+    let (other_spent, last_at) = state.accounts.other_spent.get(&account).copied().unwrap_or_default();
+    let returnable = if placed_at > last_at.plus_ms(CLOCK_MARGIN_MS) { Money::ZERO } else { other_spent };
     // Both are negative for a return.
-    let more_other = (before - after).clamp(-other_spent, (before - cash.unwrap_or(before)).max(Money::ZERO));
+    let more_other = (before - after).clamp(-returnable, (before - cash.unwrap_or(before)).max(Money::ZERO));
     let more_spent = (before - after - more_other).max(-spent);
     if more_other != Money::ZERO {
         state.entry.digest.feed(&(account, more_other));
-        state.accounts.other_spent.insert(account, other_spent + more_other);
+        let at = if more_other.is_positive() { state.now } else { last_at };
+        state.accounts.other_spent.insert(account, (other_spent + more_other, at));
     }
     if more_spent == Money::ZERO {
         return;

@@ -57,8 +57,8 @@ pub(crate) struct AccountRows {
     pub(crate) cash: Table<AccountId, Money, 64>,
     /// Cash that was spent from a stored-value account and not refunded, in fen.
     pub(crate) cash_spent: Table<AccountId, Money, 64>,
-    /// Likewise, money that is not cash.
-    pub(crate) other_spent: Table<AccountId, Money, 64>,
+    /// Likewise, money that is not cash, with the time at which some was last spent.
+    pub(crate) other_spent: Table<AccountId, (Money, LogTime), 64>,
     /// Each wallet's money from recharge cards and transfers. A wallet without a row has had none.
     pub(crate) untraced: Table<AccountId, UntracedShare, 64>,
     /// Accounts frozen by the bank or customer service, with the name of the party that froze each.

@@ -4,7 +4,7 @@
 use crate::accounts::Account;
 use crate::accounts::cash::CashFlow;
 use crate::accounts::untraced::UntracedFlow;
-use crate::base::ids::{AccountId, Msisdn, TopUpId};
+use crate::base::ids::{AccountId, IssuedId, Msisdn, TopUpId};
 use crate::base::money::Money;
 #[cfg(feature = "mutants")]
 use crate::base::mutant::Mutant;
@@ -98,6 +98,9 @@ impl Movement {
                 | PostingReason::Adjustment(_),
             )
             | (Step::PayBack, _) => CashFlow::OtherMoney,
+            (_, PostingReason::Reversal(order) | PostingReason::Refund(order, _)) => {
+                CashFlow::Returned(order.issued_at())
+            }
             _ => CashFlow::Unchanged,
         }
     }

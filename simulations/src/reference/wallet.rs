@@ -2,6 +2,7 @@
 //! postings.
 
 use mpss_domain::Account;
+use mpss_domain::base::ids::IssuedId;
 use mpss_domain::state::journal::{JournalBody, PostingReason, StatementLine};
 use mpss_domain::{
     AccountId, AccountKind, AccountStatus, BusinessDay, LedgerAccount, LogTime, Money, Msisdn, RecordPosition,
@@ -27,6 +28,7 @@ pub(super) struct Wallet {
     cash_spent: Money,
     /// Other money that was spent and not returned.
     other_spent: Money,
+    other_spent_at: LogTime,
     opened_at: LogTime,
     last_record: Option<RecordPosition>,
     moved: Vec<WalletChange>,
@@ -83,6 +85,7 @@ impl Wallet {
             cash: None,
             cash_spent: Money::ZERO,
             other_spent: Money::ZERO,
+            other_spent_at: LogTime(0),
             opened_at: at,
             last_record: None,
             moved: Vec::new(),
@@ -103,17 +106,26 @@ impl Wallet {
         self.moved.iter().filter(|moved| moved.day == day).map(|moved| moved.use_of_limit).sum()
     }
 
-    /// Cash is spent last and returned last.
-    fn spend_other_money_first(&mut self, change: Money) {
+    /// Cash is spent last and returned last, unless its order is an hour younger than all spending of other money.
+    fn spend_other_money_first(&mut self, movement: &Movement, now: LogTime) {
+        let change = movement.change;
         let balance = self.balance();
         let cash = self.cash.unwrap_or(balance);
+        let is_all_cash = matches!(movement.reason, PostingReason::Reversal(order) | PostingReason::Refund(order, _)
+            if order.issued_at().ms_since(self.other_spent_at) > 3_600_000);
         let cash_after = if change.is_negative() {
+            let other = (balance - cash).min(-change);
+            if other.is_positive() {
+                self.other_spent += other;
+                self.other_spent_at = now;
+            }
             cash.min(balance + change)
         } else {
-            cash + (change - self.other_spent).clamp(Money::ZERO, self.cash_spent)
+            let other = if is_all_cash { Money::ZERO } else { change.min(self.other_spent) };
+            self.other_spent -= other;
+            cash + (change - other).min(self.cash_spent)
         };
         self.cash_spent += cash - cash_after;
-        self.other_spent = (self.other_spent - change + cash_after - cash).max(Money::ZERO);
         self.cash = self.cash.map(|_| cash_after);
     }
 
@@ -221,7 +233,7 @@ impl Reference {
         } else if new && movement.change.is_positive() {
             self.receive_non_cash(id);
         } else {
-            wallet.spend_other_money_first(movement.change);
+            wallet.spend_other_money_first(movement, self.now);
         }
     }
 
