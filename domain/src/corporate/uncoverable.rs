@@ -5,6 +5,7 @@
 //! phone bill at all.
 
 use crate::accounting::cdrs::{Cdr, CdrKind};
+use crate::base::ids::Msisdn;
 use crate::base::ids::RailName;
 use crate::base::money::Money;
 use crate::base::month::Month;
@@ -27,25 +28,43 @@ pub(crate) fn count(state: &mut State, call: &Call, cdr: &Cdr) {
     if call.rail != RailName::Communication || is_coverable(cdr) {
         return;
     }
+    // A capture names the number of its hold, but the bill may name the subscriber's new one.
+    let new = state.account(call.account).map(|account| account.msisdn).filter(|msisdn| *msisdn != cdr.msisdn);
+    for msisdn in new.into_iter().chain([cdr.msisdn]) {
+        count_for(state, call, cdr, msisdn);
+    }
+}
+
+fn count_for(state: &mut State, call: &Call, cdr: &Cdr, msisdn: Msisdn) {
     let (first, last) = (Month::at(call.first_sent_at), Month::at(state.now));
     match cdr.kind {
         CdrKind::Charge => {
-            add(state, last, cdr, cdr.amount);
+            add(state, last, msisdn, cdr.amount);
             // Billing may have put a call that spans the end of a month on either bill.
             if first != last {
-                add(state, first, cdr, cdr.amount);
+                add(state, first, msisdn, cdr.amount);
             }
         }
         // The refund of an earlier month's purchase must not make this month's purchases coverable.
         CdrKind::Reversal | CdrKind::Refund if Month::at(cdr.requested_at) == last => {
-            add(state, last, cdr, -cdr.amount)
+            add(state, last, msisdn, -cdr.amount)
         }
         _ => {}
     }
 }
 
-fn add(state: &mut State, period: Month, cdr: &Cdr, amount: Money) {
-    let sum = state.corporate.bills.uncoverable.get_or_insert_with((period, cdr.msisdn), Money::default);
+/// Copies a subscriber's charges of this month and the last to a new number, under which billing may report them.
+pub(crate) fn follow_number(state: &mut State, old: Msisdn, new: Msisdn) {
+    let month = Month::at(state.now);
+    for period in [month.minus(1), month] {
+        if let Some(&amount) = state.corporate.bills.uncoverable.get(&(period, old)) {
+            add(state, period, new, amount);
+        }
+    }
+}
+
+fn add(state: &mut State, period: Month, msisdn: Msisdn, amount: Money) {
+    let sum = state.corporate.bills.uncoverable.get_or_insert_with((period, msisdn), Money::default);
     *sum = (*sum + amount).max(Money::ZERO);
     state.entry.digest.feed(&(period, *sum));
 }

@@ -16,8 +16,8 @@ use crate::base::time::LogTime;
 use crate::compliance::persons;
 use crate::compliance::step_up;
 use crate::compliance::{automatic_limits, blocklist};
-use crate::corporate::coverage_ends;
 use crate::corporate::coverages::EndReason;
+use crate::corporate::{coverage_ends, uncoverable};
 use crate::fulfilment::lottery::awards::credit;
 use crate::fulfilment::payment_codes;
 use crate::number_plan::home_check;
@@ -176,6 +176,7 @@ fn change_number(state: &mut State, old: Msisdn, new: Msisdn, sequence: u64) {
     }
     automatic_limits::hooks::leave_number(state, old, Some(new));
     blocklist::hooks::follow_number(state, old, new);
+    uncoverable::follow_number(state, old, new);
     notify::notify(state, new, SmsContent::NumberChanged { old });
 }
 
