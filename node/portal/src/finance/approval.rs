@@ -8,9 +8,10 @@ use mpss_domain::accounting::cash::StatementEntry;
 use mpss_domain::accounting::cash::manual::ApplyCash;
 use mpss_domain::accounting::reconciliation::ImportedFile;
 use mpss_domain::accounting::settlement::Settlement;
-use mpss_domain::command::{CancelPayouts, ImportFile, InstructPayouts, ReleasePayouts, ReturnReceipt};
+use mpss_domain::command::{CancelDraw, CancelPayouts, ImportFile, InstructPayouts, ReleasePayouts, ReturnReceipt};
+use mpss_domain::compliance::blocklist::Flow;
 use mpss_domain::staff::Permission;
-use mpss_domain::{Command, Money};
+use mpss_domain::{Command, Money, SpId};
 use mpss_portal_base::approval::Description;
 
 use super::console::Console;
@@ -51,6 +52,7 @@ pub(crate) fn describe(console: &Console<'_>, approval: &ApprovalResponse) -> Op
         }
         Command::ApplyCash(command) => cash_application(console, &command)?,
         Command::ReturnReceipt(command) => receipt_return(console, approval, &command)?,
+        Command::CancelDraw(command) => draw_cancellation(console, &command)?,
         Command::CancelPayouts(command) => cancellation(console, &command),
         Command::InstructPayouts(command) => instruction(console, &command),
         Command::ImportFile(command) => replacement(console, approval, &command),
@@ -108,37 +110,69 @@ fn pending_row(console: &Console<'_>, approval: &ApprovalResponse) -> Option<Des
     }
 }
 
-/// Describes a held refund, with the state of its merchant.
+/// Describes a held refund.
 fn held_refund(console: &Console<'_>, approval: &ApprovalResponse) -> Option<Description> {
     let [order, sp, ..] = approval.about.as_slice() else { return None };
-    let value = |field: &str| {
-        approval.changes.iter().find(|change| change.field == field).map_or("", |change| change.after.as_str())
+    let amount = &approval.changes.iter().find(|change| change.field == "amount")?.after;
+    let author = console.t("商户填写，未经核实", "The merchant; not verified");
+    let facts = vec![
+        (console.t("事由来源", "Source of the reason"), Cell::text(author)),
+        (console.t("退款金额", "Refund"), Cell::yuan(amount)),
+    ];
+    merchant_return(console, sp.parse().ok()?, order, facts)
+}
+
+/// Describes the cancellation of a draw, which refunds the stakes regardless of the merchant's funds.
+fn draw_cancellation(console: &Console<'_>, command: &CancelDraw) -> Option<Description> {
+    let terms = console.state.product(command.product)?.terms();
+    let draw = console.state.draw_record(command.product, command.draw)?;
+    let status = if console.state.now() < draw.closes_at {
+        console.t("投注中", "Open for bets")
+    } else {
+        console.t("已截止", "Closed")
     };
-    let status = if value("compliance_hold") == "true" {
+    let facts = vec![
+        (console.t("期号", "Draw"), Cell::text(command.draw).caption(status)),
+        (console.t("最多退还投注额", "Stakes to refund, at most"), Cell::money(draw.stakes)),
+    ];
+    merchant_return(console, terms.sp, &terms.title, facts)
+}
+
+/// Describes a return of a merchant's money: `facts`, then the merchant's current status and funds.
+fn merchant_return(
+    console: &Console<'_>,
+    sp: SpId,
+    caption: &str,
+    mut facts: Vec<(&'static str, Cell)>,
+) -> Option<Description> {
+    let state = &console.state;
+    // A merchant sees its own requests, and must not learn that it is listed.
+    let is_staff = console.request.principal.as_ref().is_some_and(|user| !user.is_external());
+    let status = if is_staff && (state.is_suspended_for_risk(sp) || state.sp_block(sp, Flow::Debit).is_some()) {
         let warning = console.t("已被列入黑名单或因风险暂停", "Blocklisted, or suspended for risk");
         let advice = console.t("批准前请先征询合规人员意见", "Consult a compliance officer before you approve");
         Cell::text(warning).highlighted(true).caption(advice)
-    } else if value("suspended") == "true" {
+    } else if state.sp(sp)?.suspended {
         Cell::text(console.t("已暂停", "Suspended")).highlighted(true)
     } else {
         Cell::text(console.t("正常", "Active"))
     };
-    let balance = match value("exposure").strip_prefix('-') {
-        Some(funds) => (console.t("商户可用资金", "Merchant's funds"), Cell::yuan(funds)),
-        None => (console.t("商户欠款", "Merchant's debt"), Cell::yuan(value("exposure"))),
+    let debt = state.exposure(&Counterparty::Sp(sp));
+    let balance = if debt.is_positive() {
+        console.t("商户欠款", "Merchant's debt")
+    } else {
+        console.t("商户可用资金", "Merchant's funds")
     };
-    let author = console.t("商户填写，未经核实", "The merchant; not verified");
+    facts.extend([
+        (console.t("商户状态", "Merchant's status"), status),
+        (balance, Cell::money(debt.abs())),
+        (console.t("敞口限额", "Exposure limit"), Cell::money(state.exposure_limit(&Counterparty::Sp(sp))?)),
+    ]);
     Some(Description {
-        subject: Cell::text(console.sp_name(sp.parse().ok()?)).caption(order),
-        facts: vec![
-            (console.t("事由来源", "Source of the reason"), Cell::text(author)),
-            (console.t("商户状态", "Merchant's status"), status),
-            (console.t("退款金额", "Refund"), Cell::yuan(value("amount"))),
-            balance,
-            (console.t("敞口限额", "Exposure limit"), Cell::yuan(value("exposure_limit"))),
-        ],
+        subject: Cell::text(console.sp_name(sp)).caption(caption),
+        facts,
         tables: Vec::new(),
-        covered: &["amount", "compliance_hold", "exposure", "exposure_limit", "suspended"],
+        covered: &["amount", "compliance_hold", "draw_id", "exposure", "exposure_limit", "stakes", "suspended"],
     })
 }
 

@@ -4,6 +4,8 @@ use mpss_core::supervision::Tree;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::reconciliation::{Class, RunStatus};
 use mpss_domain::accounting::terms::{Agreement, Authority};
+use mpss_domain::compliance::blocklist::{BlocklistMode, BlocklistTarget};
+use mpss_domain::fulfilment::lottery::Draw;
 use mpss_domain::staff::{Actor, ApprovalStatus};
 use mpss_domain::{BusinessDay, DifferenceId, OrderId};
 
@@ -462,4 +464,31 @@ async fn finance_pages_are_read_only_for_auditors_and_hidden_from_others() {
         reviewer.get(page).await.assert_error(404, "not_found");
         merchant.get(page).await.assert_error(404, "not_found");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn held_refund_and_draw_cancellation_warn_their_checker_of_a_listed_merchant() {
+    let fixture = Fixture::open().await;
+    let node = &fixture.site.node;
+    let order = node.order(fixture.orders[0]);
+    let entry = command::AddBlocklistEntry {
+        target: BlocklistTarget::Sp(order.sp),
+        mode: BlocklistMode::Both,
+        days: 1,
+        reason: "fraud".into(),
+        case: None,
+    };
+    node.propose(Command::AddBlocklistEntry(entry.into())).await;
+    let refund = command::RefundOrder { order: order.id, amount: Money::fen(70), note: String::new() };
+    node.propose(Command::RefundOrder(refund)).await;
+
+    let product = order.product.id;
+    let draw = Draw { id: "26130".parse().unwrap(), closes_at: fixture.read(State::now).plus_ms(3_600_000) };
+    node.propose(Command::SetDraw(command::SetDraw { product, draw })).await;
+    let cancel = Command::CancelDraw(command::CancelDraw { product, draw: draw.id });
+    node.propose(mpss_domain::CommandEnvelope::staff(Actor::User("zhu".parse().unwrap()), cancel)).await;
+
+    let page = fixture.site.staff_user("jin").await.get(QUEUE).await.text;
+    assert_eq!(page.matches("Blocklisted, or suspended for risk").count(), 2, "{page}");
+    assert!(page.contains("¥0.70") && page.contains("Stakes to refund"), "{page}");
 }
