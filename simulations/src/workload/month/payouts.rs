@@ -46,6 +46,11 @@ pub(super) async fn pay(client: &Client, random: &SeededRandom) -> Result<(), Fa
     // A theft can look like a payout, which then waits until staff have resolved it.
     let debits = UnappliedDebits::of(&state);
     for row in state.settlements() {
+        // A repeated payout waits for the dispute of a chargeback. No other cause may block one.
+        let is_disputed = matches!(row.counterparty, Counterparty::Sp(sp) if state.disputed_amount(sp).is_positive());
+        if is_disputed && state.is_payout_blocked(row) {
+            continue;
+        }
         if matches!(row.status, SettlementStatus::Approved | SettlementStatus::Returned)
             && row.payout.is_positive()
             && debits.candidate_for(row).is_none()
