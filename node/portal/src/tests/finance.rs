@@ -468,9 +468,11 @@ async fn finance_pages_are_read_only_for_auditors_and_hidden_from_others() {
 
 #[tokio::test(start_paused = true)]
 async fn held_refund_and_draw_cancellation_warn_their_checker_of_a_listed_merchant() {
-    let fixture = Fixture::open().await;
+    let fixture = Box::pin(Fixture::open()).await;
     let node = &fixture.site.node;
-    let order = node.order(fixture.orders[0]);
+    let id = fixture.orders[0];
+    let order =
+        node.context.replica.read_with_cold(&[id.into()], |state| state.order(id).cloned()).await.unwrap().unwrap();
     let entry = command::AddBlocklistEntry {
         target: BlocklistTarget::Sp(order.sp),
         mode: BlocklistMode::Both,
