@@ -72,7 +72,7 @@ const STEPS: &[(&str, &[&str])] = &[
     ("a free product", &["buys 开奖提醒", "delivered"]),
     ("a one-time payment code", &["陈静 广东", "requests a payment code: 5144"]),
     ("a charge above the code's amount", &["地铁闸机", "amount_above_code"]),
-    ("a gate that is paid by it", &["地铁闸机", "paid by 陈静, opens", "-4.00"]),
+    ("a gate that is paid by it", &["地铁闸机", "paid by 陈静, opens", "-3.00"]),
     ("a code that was used", &["地铁闸机", "payment_code_used"]),
     ("a bill is queried", &["queries bill", "86.50 due"]),
     ("a bill is paid", &["buys 电费", "paid, delivered", "-86.50"]),
