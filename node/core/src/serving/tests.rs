@@ -323,7 +323,8 @@ async fn bike(node: &TestNode) -> ProductId {
 async fn visitor_code_is_resolved_and_debited_at_home_once() {
     let node = TestNode::start().await;
     let product = bike(&node).await;
-    let (request, params) = (node.request(), by_code(&node, product).await);
+    let request = node.request();
+    let params = by_code(&node, product).await;
     let first = node.serving.place_by_code(request.clone(), params.clone()).await.unwrap();
     let order = node.order(order_of(&first));
     assert_eq!((order.status, order.msisdn, order.home), (OrderStatus::Delivered, visitor(1), sichuan()));
