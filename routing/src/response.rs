@@ -115,7 +115,7 @@ pub(crate) fn is_pending(response: &PeerResponse) -> bool {
     matches!(response.result, PeerResult::Status { status: RemotePaymentStatus::Unknown, .. })
 }
 
-/// Returns the status of a payment and, if it was declined, the refusal.
+/// Returns the status of a payment and, if it was declined or may not be charged, the refusal.
 pub(crate) fn status_of(
     response: PeerResponse,
     province: ProvinceId,
@@ -123,7 +123,8 @@ pub(crate) fn status_of(
     let PeerResult::Status { status, refusal, detail } = response.result else {
         return Err(PeerError::Unknown(province));
     };
-    let reason = refusal.and_then(|number| refusal_from_wire(number, detail.as_deref()));
+    // A refusal that only a newer release knows must not read as consent.
+    let reason = refusal.map(|number| refusal_from_wire(number, detail.as_deref()).unwrap_or(Refusal::Unresolved));
     Ok((status, reason))
 }
 
@@ -216,6 +217,8 @@ mod tests {
         assert!(code_owner(owner("A20260101120000000-51-00001"), province).is_ok_and(|owner| owner.is_ok()));
         assert_eq!(code_owner(owner("A1"), province), Err(unknown.clone()));
         assert_eq!(done_or_refused(owner("A20260101120000000-51-00001"), province), Err(unknown));
+        let newer = PeerResult::Status { status: RemotePaymentStatus::Held, refusal: Some(u16::MAX), detail: None };
+        assert_eq!(status_of(response(newer), province), Ok((RemotePaymentStatus::Held, Some(Refusal::Unresolved))));
         let declined = response(PeerResult::status(RemotePaymentStatus::Declined, Some(Refusal::InsufficientFunds)));
         assert_eq!(decode::<PeerResponse>(&encode(&declined)).as_ref(), Ok(&declined));
         assert_eq!(

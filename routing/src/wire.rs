@@ -196,7 +196,7 @@ pub enum PeerResult {
     Status {
         /// The payment's status.
         status: RemotePaymentStatus,
-        /// Number of the refusal, if the payment was declined.
+        /// Number of the refusal, if the payment was declined, or is held and may not be charged now.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         refusal: Option<u16>,
         /// The refusal's data, if any.
@@ -267,7 +267,7 @@ impl PeerResult {
         Self::Refused { number, detail }
     }
 
-    /// Creates a `Status` result, with the refusal if the payment was declined.
+    /// Creates a `Status` result, with the refusal if the payment was declined or may not be charged.
     #[must_use]
     pub fn status(status: RemotePaymentStatus, declined: Option<Refusal>) -> Self {
         let (refusal, detail) = match declined.map(refusal_to_wire) {

@@ -87,7 +87,7 @@ macro_rules! movements {
 // Step-up is last in its rows, so that no code is sent for a debit that would fail.
 movements! {
     Sale "Sale" [Payee: Status, Blocklist];
-    ReservationCharge "Charge of a reservation; only the home province can check the payer"
+    ReservationCharge "Charge of a reservation"
         [Payee: Status, Blocklist; Payer: AccountFreeze, Blocklist];
     RoamingSale "Sale to another province's subscriber" [Payer: Connection, Exposure];
     Purchase "Payment of an order, in the home province"

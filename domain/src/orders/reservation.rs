@@ -9,7 +9,7 @@
 //! other hold.
 
 use crate::accounting::events as accounting;
-use crate::base::ids::{EffectId, OrderId};
+use crate::base::ids::{EffectId, OrderId, PaymentId};
 use crate::base::refusal::Refusal;
 use crate::compliance::merchants::limits;
 use crate::controls::MovementKind;
@@ -28,6 +28,28 @@ impl State {
     pub fn is_reservation(&self, id: OrderId) -> bool {
         self.orders.reservations.get(&id).is_some()
     }
+
+    /// Checks that the payer's side allows the charge of a held payment. Runs in the home province.
+    ///
+    /// # Errors
+    /// [`Refusal::PaymentNotFound`]; [`Refusal::AccountClosed`] if the line has ended; [`Refusal::AccountFrozen`];
+    /// [`Refusal::TransactionNotAllowed`].
+    pub fn check_chargeable(&self, id: PaymentId) -> Result<(), Refusal> {
+        let payment = self.payment(id).ok_or(Refusal::PaymentNotFound)?;
+        let account = payment.account.ok_or(Refusal::PaymentNotFound)?;
+        // The end of a line also ends its loss report.
+        if self.former_owner_of(account).is_some() {
+            return Err(Refusal::AccountClosed);
+        }
+        MovementRequest {
+            kind: MovementKind::ReservationCharge,
+            payer: Party::of_account(self, account),
+            payee: Party::Other,
+            amount: payment.amount,
+        }
+        .check(self)
+        .map(drop)
+    }
 }
 
 /// Charges all or part of an SP's reservation and releases the rest. Runs in the serving province.
@@ -37,6 +59,9 @@ pub struct ChargeReservation {
     pub order: OrderId,
     /// Number of units to charge; at least 1.
     pub quantity: u32,
+    /// Result of [`State::check_chargeable`] in another home province. `None` if the order is local, or was not
+    /// reserved when the request arrived.
+    pub home_check: Option<Result<(), Refusal>>,
 }
 
 /// Charges `quantity` units of a reservation and releases the rest.
@@ -47,7 +72,7 @@ pub struct ChargeReservation {
 /// [`Refusal::WholeUnitsOnly`] for a partial charge of vault cards.
 pub(crate) fn charge_reservation(
     state: &mut State,
-    &ChargeReservation { order: id, quantity }: &ChargeReservation,
+    &ChargeReservation { order: id, quantity, home_check }: &ChargeReservation,
 ) -> Result<Outcome, Refusal> {
     let order = state.order(id).ok_or(Refusal::OrderNotFound)?;
     match order.status {
@@ -55,14 +80,18 @@ pub(crate) fn charge_reservation(
         OrderStatus::Reversing | OrderStatus::Reversed => return Err(Refusal::AlreadyReversed),
         _ => return Err(Refusal::WrongOrderStatus),
     }
-    let account = state.payment(order.payment).and_then(|payment| payment.account);
     MovementRequest {
         kind: MovementKind::ReservationCharge,
-        payer: account.map_or(Party::Other, |account| Party::of_account(state, account)),
+        payer: Party::Other,
         payee: Party::Merchant(order.sp),
         amount: order.amount,
     }
     .check(state)?;
+    if order.home == state.province {
+        state.check_chargeable(order.payment)?;
+    } else {
+        home_check.unwrap_or(Err(Refusal::WrongOrderStatus))?;
+    }
     if quantity == 0 || quantity > order.quantity {
         return Err(Refusal::AmountOutOfRange);
     }

@@ -240,6 +240,7 @@ impl Fixture {
                 let outcome = self.world.submit(Command::ChargeReservation(command::ChargeReservation {
                     order: requested.order,
                     quantity: pieces,
+                    home_check: None,
                 }));
                 let may =
                     matches!(requested.status, ModelStatus::Held { .. }) && (1..=requested.pieces).contains(&pieces);

@@ -16,7 +16,7 @@ use mpss_domain::orders::confirmation::{ConfirmationRequest, transfer_keys};
 use mpss_domain::orders::pay_request::PayRequest;
 
 use super::Runner;
-use super::step::{ScriptStep, province, same, scope};
+use super::step::{ScriptStep, parse_result, province, same, scope};
 
 impl Runner {
     pub(super) fn confirmation_command(&mut self, step: &ScriptStep<'_>) -> Result<Command, String> {
@@ -67,6 +67,7 @@ impl Runner {
             "charge" => Command::ChargeReservation(command::ChargeReservation {
                 order: self.order(step.name(0)?),
                 quantity: step.get("quantity").map_or(Ok(1), str::parse).map_err(|_| "quantity is a number")?,
+                home_check: step.get("home").map(parse_result).transpose()?,
             }),
             command => Command::Confirm(command::Confirm {
                 msisdn: self.msisdn(step.name(0)?)?,

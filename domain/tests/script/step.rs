@@ -123,6 +123,7 @@ pub(super) fn operator(text: &str) -> Result<Operator, String> {
 /// Parses the code of a refusal that another province can return.
 pub(super) fn refusal(code: &str) -> Result<Refusal, String> {
     let known = [
+        Refusal::AccountFrozen,
         Refusal::InsufficientFunds,
         Refusal::WrongPassword,
         Refusal::AccountNotFound,

@@ -430,27 +430,25 @@ async fn payment_status(State(peer): State<PeerState>, message: Message) -> Hand
     let payment: PaymentId = message.id()?;
     let found = peer.context.replica.read_linearizable_with_cold(payment, |state| {
         let awaits_code = state.confirmation(payment).is_some_and(|row| row.step_up.is_some());
-        let status = state.payment(payment).map(|payment| payment.status);
-        (status, awaits_code, state.index(), Subject::Payment(payment).days(state))
+        let (status, refusal) = match state.payment(payment).map(|payment| payment.status) {
+            None if awaits_code => (RemotePaymentStatus::AwaitingCode, None),
+            // A payment that waits for its rail is as undecided as one that never arrived.
+            None | Some(PaymentStatus::Pending) => (RemotePaymentStatus::Unknown, None),
+            Some(PaymentStatus::Reserved) => (RemotePaymentStatus::Held, state.check_chargeable(payment).err()),
+            Some(PaymentStatus::Declined(refusal)) => (RemotePaymentStatus::Declined, Some(refusal)),
+            Some(PaymentStatus::Released | PaymentStatus::Reversed | PaymentStatus::Reversing) => {
+                (RemotePaymentStatus::Reversed, None)
+            }
+            Some(PaymentStatus::Captured | PaymentStatus::PartlyRefunded | PaymentStatus::Refunded) => {
+                (RemotePaymentStatus::Captured, None)
+            }
+        };
+        DatedResponse {
+            response: PeerResponse { result: PeerResult::status(status, refusal), log_index: state.index() },
+            days: Subject::Payment(payment).days(state),
+        }
     });
-    let (status, awaits_code, log_index, days) = found.await.map_err(RequestError::from)?;
-    let (status_name, declined) = match status {
-        None if awaits_code => (RemotePaymentStatus::AwaitingCode, None),
-        // A payment that waits for its rail is as undecided as one that never arrived.
-        None | Some(PaymentStatus::Pending) => (RemotePaymentStatus::Unknown, None),
-        Some(PaymentStatus::Reserved) => (RemotePaymentStatus::Held, None),
-        Some(PaymentStatus::Declined(refusal)) => (RemotePaymentStatus::Declined, Some(refusal)),
-        Some(PaymentStatus::Released | PaymentStatus::Reversed | PaymentStatus::Reversing) => {
-            (RemotePaymentStatus::Reversed, None)
-        }
-        Some(PaymentStatus::Captured | PaymentStatus::PartlyRefunded | PaymentStatus::Refunded) => {
-            (RemotePaymentStatus::Captured, None)
-        }
-    };
-    Ok(json_response(&DatedResponse {
-        response: PeerResponse { result: PeerResult::status(status_name, declined), log_index },
-        days,
-    }))
+    Ok(json_response(&found.await.map_err(RequestError::from)?))
 }
 
 /// Captures the hold of an order that was delivered in another province.

@@ -13,6 +13,7 @@ use mpss_domain::orders::ReversalReason;
 use mpss_domain::{
     AccountSelector, Channel, Command, Msisdn, OrderId, OrderStatus, ProductId, Refusal, Reply, SpId, State,
 };
+use mpss_routing::wire::RemotePaymentStatus;
 
 use super::{Location, OrderKind, PlaceOrder, Serving};
 use crate::caller::CallerRequest;
@@ -72,15 +73,35 @@ impl Serving {
     /// Charges `quantity` units of a reservation and releases the rest.
     ///
     /// # Errors
-    /// [`RequestError`] if the request is refused or cannot be committed.
+    /// [`RequestError`] if the request is refused or cannot be committed, or the home province does not respond.
     pub async fn charge_reservation(
         &self,
         request: CallerRequest,
         order: OrderId,
         quantity: u32,
     ) -> Result<Reply, RequestError> {
-        let charge = Command::ChargeReservation(command::ChargeReservation { order, quantity });
+        let home_check = self.check_payer_at_home(order).await?;
+        let charge = Command::ChargeReservation(command::ChargeReservation { order, quantity, home_check });
         self.propose(&request, charge).await
+    }
+
+    /// Asks another home province whether a reserved order may be charged. Only that province knows of a freeze, and it
+    /// cannot refuse the later capture, because the SP has delivered by then.
+    async fn check_payer_at_home(&self, id: OrderId) -> Result<Option<Result<(), Refusal>>, RequestError> {
+        let query = |state: &State| {
+            let order = state.order(id).filter(|order| order.status == OrderStatus::Reserved)?;
+            (order.home != state.province()).then_some((order.home, order.payment))
+        };
+        let Some((home, payment)) = self.context.replica.read_linearizable(query).await? else { return Ok(None) };
+        let (status, refusal) = self.context.dispatch.payment_status(home, payment).await?;
+        Ok(Some(match status {
+            RemotePaymentStatus::Held | RemotePaymentStatus::Captured => refusal.map_or(Ok(()), Err),
+            RemotePaymentStatus::Reversed => Err(Refusal::AlreadyReversed),
+            // The home province was restored to a time before the hold.
+            RemotePaymentStatus::Declined | RemotePaymentStatus::Unknown | RemotePaymentStatus::AwaitingCode => {
+                Err(Refusal::PaymentNotFound)
+            }
+        }))
     }
 
     /// Releases a reservation.

@@ -441,6 +441,10 @@ async fn reservation_captures_only_the_charged_amount() {
     let reserved = until(&node, id, status(OrderStatus::Reserved)).await;
     assert_eq!(node.serving.until_decided(id, RAIL_WAIT).await, Some(OrderStatus::Reserved));
     let request = node.request();
+    node.peers.behave(HomeFaults::Unreachable);
+    let unchecked = node.serving.charge_reservation(request.clone(), id, 2).await;
+    assert!(matches!(unchecked, Err(RequestError::Unavailable(_))), "{unchecked:?}");
+    node.peers.behave(HomeFaults::Responds);
     let charged = node.serving.charge_reservation(request.clone(), id, 2).await.unwrap();
     assert_eq!(node.serving.charge_reservation(request, id, 2).await.unwrap(), Reply { replayed: true, ..charged });
     let payment = reserved.payment.to_string();
