@@ -15,7 +15,6 @@ use crate::base::ids::{IssuedId, OrderId, SpId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::controls::{Permit, step};
-use crate::fulfilment::lottery::draws;
 use crate::orders::{HeldRefund, OrderEvent, OrderStatus, progress, refund};
 use crate::staff::{ApprovalStatus, requests};
 use crate::state::State;
@@ -45,10 +44,7 @@ fn dispute_overdue(state: &mut State, sp: SpId) {
     let orders = exposure::held_refunds_of(state, sp).map(|(held, _)| held.order);
     let old: BTreeSet<_> = orders.filter(|id| state.now.ms_since(id.issued_at()) > state.policy.retention_ms).collect();
     for order in old {
-        if !state.entry.has_capacity()
-            || state.has_open_dispute(order)
-            || draws::check_not_at_stake(state, order, state.now).is_err()
-        {
+        if !state.entry.has_capacity() || state.has_open_dispute(order) {
             continue;
         }
         let waiting: Vec<_> = exposure::held_refunds_of(state, sp).filter(|(held, _)| held.order == order).collect();

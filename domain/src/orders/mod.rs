@@ -441,6 +441,13 @@ impl Order {
         self.timeline.iter().any(|entry| entry.event == OrderEvent::Delivered)
     }
 
+    /// Returns `true` if a held refund was still unpaid at the end of the period for refunds.
+    pub(crate) fn has_overdue_refund(&self) -> bool {
+        self.timeline
+            .iter()
+            .any(|entry| matches!(entry.event, OrderEvent::RefundDeclined(_, Refusal::SpFundsInsufficient)))
+    }
+
     /// Returns the log time at which the order's cards were first revealed to the buyer.
     #[must_use]
     pub fn revealed_at(&self) -> Option<LogTime> {

@@ -41,7 +41,10 @@ fn check_delivered(order: &Order) -> Result<(), Refusal> {
 /// [`Refusal::OrderAwarded`], [`Refusal::RefundExceedsPaid`], [`Refusal::TicketUsed`], [`Refusal::ChargedBack`].
 pub(super) fn refundable(state: &State, order: &Order) -> Result<Money, Refusal> {
     check_delivered(order)?;
-    draws::check_not_at_stake(state, order.id, state.now)?;
+    // The SP agreed to an overdue refund before the draw closed.
+    if !order.has_overdue_refund() {
+        draws::check_not_at_stake(state, order.id, state.now)?;
+    }
     awards::request::check_not_awarded(state, order.id)?;
     let mut left = order.refundable();
     if !left.is_positive() {

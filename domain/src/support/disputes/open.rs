@@ -7,6 +7,7 @@ use crate::base::ids::{DisputeId, IssuedId, Msisdn, OrderId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::cold::keys;
+use crate::fulfilment::lottery::draws;
 use crate::orders::Order;
 use crate::sms::disputes::DisputeSms;
 use crate::sms::notify::notify_number;
@@ -60,6 +61,8 @@ impl State {
             return Err(Refusal::DisputeExists);
         }
         let amount = amounts::refundable(self, order)?;
+        // The overdue refund of a part does not make the rest of a lost bet refundable.
+        draws::check_not_at_stake(self, id, self.now)?;
         let is_too_old = order.paid_at().is_none_or(|at| self.now.ms_since(at) > self.policy.retention_ms);
         if is_too_old { Err(Refusal::RequestTooOld) } else { Ok(amount) }
     }

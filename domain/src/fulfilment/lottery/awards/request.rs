@@ -120,7 +120,10 @@ pub(crate) fn request_award(state: &mut State, command: &RequestAward) -> Result
     let order = state.retained_order(command.order).ok_or(Refusal::OrderNotFound)?;
     let terms = state.terms_of(order).expect("a product that was sold is retained");
     let is_bet = terms.application == Application::Lottery && order.sp == command.sp && order.msisdn == command.msisdn;
-    if !is_bet || order.status != OrderStatus::Delivered || order.refund_pending.is_positive() {
+    // A token prize would end the dispute that has replaced a held refund.
+    let is_withdrawn =
+        order.refund_pending.is_positive() || order.has_overdue_refund() && state.has_open_dispute(order.id);
+    if !is_bet || order.status != OrderStatus::Delivered || is_withdrawn {
         return Err(Refusal::NotABet);
     }
     #[cfg(feature = "mutants")]
