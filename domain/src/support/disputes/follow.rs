@@ -13,6 +13,9 @@ use crate::support::disputes::{DisputeNotice, DisputeOutcome, DisputeStatus, Fol
 use crate::support::notes::SystemNote;
 use crate::support::work_orders::{EscalationReason, WorkOrderKind, WorkOrderStatus, automatic};
 
+/// Extra retention, in ms, of an open dispute without a work order. A restored province may never report its end.
+const UNATTENDED_MS: u64 = 365 * 86_400_000;
+
 /// Records another province's notice about a dispute of a subscriber. Idempotent.
 ///
 /// # Errors
@@ -42,14 +45,23 @@ pub(super) fn follow(state: &mut State, msisdn: Msisdn, notice: &DisputeNotice) 
     let known = state.support.disputes.followed.get(&key).copied();
     // The number's next owner must not learn of the order.
     let buyer = state.current_number(msisdn, notice.order);
-    if known.map_or(buyer.is_none(), |known| known.version >= notice.version) {
+    if known.is_some_and(|known| known.version >= notice.version) {
         return;
     }
     let work_order = if let Some(known) = known {
         known.work_order
     } else {
-        let (order, sp, dispute) = (Some(notice.order), Some(notice.sp), Some(notice.dispute));
-        automatic::open(state, WorkOrderKind::Dispute, msisdn, order, sp, dispute, opening_note(notice))
+        buyer.map(|_| {
+            automatic::open(
+                state,
+                WorkOrderKind::Dispute,
+                msisdn,
+                Some(notice.order),
+                Some(notice.sp),
+                Some(notice.dispute),
+                opening_note(notice),
+            )
+        })
     };
     let row = Followed { work_order, version: notice.version, status: notice.status, at: state.now };
     state.entry.digest.feed(&(key, row));
@@ -60,6 +72,7 @@ pub(super) fn follow(state: &mut State, msisdn: Msisdn, notice: &DisputeNotice) 
         chargebacks::report_again(state, notice.payment);
     }
 
+    let Some(work_order) = work_order else { return };
     // The mere end of the time for an appeal or a late answer is no news to the buyer.
     let has_only_expired = !notice.is_chargeback
         && matches!(notice.outcome, Some(DisputeOutcome::Decided | DisputeOutcome::Unanswered))
@@ -159,7 +172,9 @@ fn note_of(notice: &DisputeNotice, sms: &DisputeSms) -> SystemNote {
 /// Forgets up to `rows_max` disputes without a notice since `before` that are closed or have lost their work order.
 pub(crate) fn prune_followed(state: &mut State, before: LogTime, rows_max: usize) {
     let has_ended = |row: &Followed| {
-        row.at < before && (row.status == DisputeStatus::Closed || state.work_order(row.work_order).is_none())
+        row.at < before
+            && (row.status == DisputeStatus::Closed
+                || row.work_order.map_or(row.at.plus_ms(UNATTENDED_MS) < before, |id| state.work_order(id).is_none()))
     };
     let old = state.support.disputes.followed.iter().take_while(|((order, _), _)| order.issued_at() < before);
     let ended: Vec<_> = old.filter(|(_, row)| has_ended(row)).map(|(key, _)| *key).take(rows_max).collect();

@@ -69,7 +69,7 @@ impl State {
     /// Returns the work order that follows a dispute of this province's subscriber.
     #[must_use]
     pub fn work_order_of_dispute(&self, order: OrderId, dispute: DisputeId) -> Option<WorkOrderId> {
-        self.support.disputes.followed.get(&(order, dispute)).map(|row| row.work_order)
+        self.support.disputes.followed.get(&(order, dispute)).and_then(|row| row.work_order)
     }
 
     /// Returns `true` if a dispute needs the order, which is then neither evicted nor pruned.
