@@ -1,11 +1,13 @@
 //! Invariants and pruning of bill files and decisions.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use crate::base::billed_number::BilledNumber;
+use crate::base::ids::{IssuedId, Msisdn};
 use crate::base::money::Money;
 use crate::base::month::Month;
 use crate::base::time::LogTime;
-use crate::corporate::bills::{BillFile, BillStatus, CoveredTotals, OPEN_PERIODS};
+use crate::corporate::bills::{BillFile, BillKey, BillStatus, CoveredTotals, OPEN_PERIODS};
 use crate::rails::call::{Phase, Subject};
 use crate::state::State;
 
@@ -43,23 +45,36 @@ pub(crate) fn prune_bills_due(state: &State) -> Option<LogTime> {
     oldest.into_iter().flatten().min().map(|month| expiry(state, month))
 }
 
-/// Prunes up to `rows_max` expired rows of each table. A bill whose credit is open or in doubt is kept.
+/// Returns the bills up to the period `last` that the refund of a dispute may still correct.
+fn disputed_bills(state: &State, last: Month) -> BTreeSet<BillKey> {
+    let disputes = state.support.disputes.followed.iter();
+    let purchases = disputes.map(|((order, _), row)| (Month::at(order.issued_at()), BilledNumber::Mobile(row.msisdn)));
+    let old = purchases.take_while(|(month, _)| *month <= last);
+    // An order at the end of a month may be charged in the next.
+    old.flat_map(|(month, number)| [(month, number), (month.next(), number)]).collect()
+}
+
+/// Prunes up to `rows_max` expired rows of each table. A bill is kept while its credit is open or in doubt, or one of
+/// its charges is disputed.
 pub(crate) fn prune_bills(state: &mut State, rows_max: usize) {
     let last = Month::at(state.now).minus(kept_months(state));
+    let disputed = disputed_bills(state, last);
     let rows = &mut state.corporate.bills;
-    let old = rows.decisions.iter().take_while(|(key, _)| key.0 <= last);
+    let old = rows.decisions.iter().take_while(|(key, _)| key.0 <= last).filter(|(key, _)| !disputed.contains(key));
     let ended = old.filter(|(_, row)| !matches!(row.status, BillStatus::Crediting | BillStatus::CreditInDoubt));
     for key in ended.map(|(key, _)| *key).take(rows_max).collect::<Vec<_>>() {
         for call in rows.decisions.remove(&key).map(|row| row.calls).unwrap_or_default() {
             state.rails.calls.remove(&call);
         }
     }
-    for _ in 0..rows_max {
-        let Some(key) = rows.uncoverable.first().map(|(key, _)| *key).filter(|key| key.0 <= last) else { break };
+    // A correction splits the bill again, so a decision needs these rows.
+    let has_no_decision = |key: &(Month, Msisdn)| rows.decisions.get(&(key.0, BilledNumber::Mobile(key.1))).is_none();
+    let old = rows.uncoverable.iter().map(|(key, _)| *key).take_while(|key| key.0 <= last);
+    for key in old.take(rows_max + disputed.len()).filter(has_no_decision).collect::<Vec<_>>() {
         rows.uncoverable.remove(&key);
     }
-    for _ in 0..rows_max {
-        let Some(key) = rows.refunds.first().map(|(key, _)| *key).filter(|key| key.0 <= last) else { break };
+    let old = rows.refunds.iter().map(|(key, _)| *key).take_while(|key| key.0 <= last);
+    for key in old.take(rows_max + disputed.len()).filter(has_no_decision).collect::<Vec<_>>() {
         rows.refunds.remove(&key);
     }
     // The totals of a period change as long as it has a decision.

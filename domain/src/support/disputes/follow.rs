@@ -63,7 +63,7 @@ pub(super) fn follow(state: &mut State, msisdn: Msisdn, notice: &DisputeNotice) 
             )
         })
     };
-    let row = Followed { work_order, version: notice.version, status: notice.status, at: state.now };
+    let row = Followed { msisdn, work_order, version: notice.version, status: notice.status, at: state.now };
     state.entry.digest.feed(&(key, row));
     state.support.disputes.followed.insert(key, row);
     let is_roaming = notice.dispute.province() != Some(state.province);

@@ -344,6 +344,8 @@ pub struct DisputeNotice {
 /// What the home province remembers of a dispute.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 pub(crate) struct Followed {
+    /// The number that paid.
+    pub(crate) msisdn: Msisdn,
     /// `None` if the buyer had left before the dispute began.
     pub(crate) work_order: Option<WorkOrderId>,
     pub(crate) version: u32,
