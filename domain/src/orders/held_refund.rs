@@ -3,6 +3,7 @@
 //! ```text
 //!  held ─┬─ the SP has funds again, or finance approves ─▶ refunded, like any other
 //!        ├─ finance rejects ─▶ declined
+//!        ├─ the bank charges the payment back ─▶ declined; any remainder is held again
 //!        └─ the period for refunds ends ─▶ declined, and disputed for the buyer
 //! ```
 
@@ -47,13 +48,34 @@ fn dispute_overdue(state: &mut State, sp: SpId) {
         if !state.entry.has_capacity() || state.has_open_dispute(order) {
             continue;
         }
-        let waiting: Vec<_> = exposure::held_refunds_of(state, sp).filter(|(held, _)| held.order == order).collect();
-        for (held, approval) in &waiting {
-            requests::remove(state, *approval);
-            end_hold(state, held, Err(Refusal::SpFundsInsufficient));
-        }
-        disputes::open::open_for_unpaid_refund(state, order, waiting.iter().map(|(held, _)| held.amount).sum());
+        let amount = decline_all(state, sp, order, Refusal::SpFundsInsufficient);
+        disputes::open::open_for_unpaid_refund(state, order, amount);
     }
+}
+
+/// Lowers a local order's held refunds to what its chargebacks leave. They would otherwise reserve the amount that the
+/// chargeback's dispute must take from the SP.
+pub(crate) fn deduct_chargebacks(state: &mut State, id: OrderId) {
+    let Some(order) = state.order(id) else { return };
+    let excess = state.charged_back_amount(order.payment) - order.refundable();
+    if !excess.is_positive() {
+        return;
+    }
+    let held = decline_all(state, order.sp, id, Refusal::ChargedBack);
+    let rest = disputes::amounts::in_whole_units(state, state.order(id).expect("just found"), held - excess);
+    if rest.is_positive() {
+        refund::hold_refund(state, id, rest, "扣除银行退单后的余额 / The remainder after a chargeback");
+    }
+}
+
+/// Declines the held refunds of an order, and returns their sum.
+fn decline_all(state: &mut State, sp: SpId, order: OrderId, refusal: Refusal) -> Money {
+    let waiting: Vec<_> = exposure::held_refunds_of(state, sp).filter(|(held, _)| held.order == order).collect();
+    for (held, approval) in &waiting {
+        requests::remove(state, *approval);
+        end_hold(state, held, Err(refusal));
+    }
+    waiting.iter().map(|(held, _)| held.amount).sum()
 }
 
 /// Pays the held refunds of an order that must be refunded regardless of its SP's funds.

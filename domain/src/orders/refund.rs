@@ -187,7 +187,7 @@ fn request_refund(state: &mut State, id: OrderId, amount: Money) -> RefundId {
 }
 
 /// Requests a refund, and leaves it to `held_refund.rs`.
-fn hold_refund(state: &mut State, id: OrderId, amount: Money, note: &str) -> RefundId {
+pub(super) fn hold_refund(state: &mut State, id: OrderId, amount: Money, note: &str) -> RefundId {
     let refund = request_refund(state, id, amount);
     let held = orders::progress::change_order(state, id, |state, order| {
         orders::progress::order_event(state, order, OrderEvent::RefundHeld(refund));

@@ -17,7 +17,7 @@ pub(super) fn order_of<'a>(state: &'a State, row: &Dispute) -> &'a Order {
 }
 
 /// Rounds an amount down to whole cards, tickets or bills, if the order consists of them.
-pub(super) fn in_whole_units(state: &State, order: &Order, amount: Money) -> Money {
+pub(crate) fn in_whole_units(state: &State, order: &Order, amount: Money) -> Money {
     let has_units = pin_cards::reservation::is_from_vault(state, order.id)
         || state.tickets_of(order.id).is_some()
         || state.bill_of(order.id).is_some();

@@ -7,6 +7,7 @@ use crate::accounting::clearing::ClearingKind;
 use crate::base::ids::{DifferenceId, IssuedId, OrderId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
+use crate::orders::held_refund;
 use crate::state::State;
 use crate::state::effect::Effect;
 use crate::state::outcome::Outcome;
@@ -43,6 +44,7 @@ pub(crate) fn on_timer(state: &mut State, timer: Timer, difference: DifferenceId
     if let Some(serving) = report.order.province().filter(|serving| *serving != state.province) {
         state.add_effect(Effect::ReportChargeback { difference, serving });
     } else {
+        held_refund::deduct_chargebacks(state, report.order);
         // A payment for the UPP has no order, and an old order may be pruned.
         let _ = record_chargeback(state, &report);
     }
