@@ -7,6 +7,7 @@ use crate::base::ids::{IssuedId, Msisdn};
 use crate::base::money::Money;
 use crate::base::month::Month;
 use crate::base::time::LogTime;
+use crate::corporate::bill_refunds;
 use crate::corporate::bills::{BillFile, BillKey, BillStatus, CoveredTotals, OPEN_PERIODS};
 use crate::rails::call::{Phase, Subject};
 use crate::state::State;
@@ -45,22 +46,35 @@ pub(crate) fn prune_bills_due(state: &State) -> Option<LogTime> {
     oldest.into_iter().flatten().min().map(|month| expiry(state, month))
 }
 
-/// Returns the bills up to the period `last` that the refund of a dispute may still correct.
-fn disputed_bills(state: &State, last: Month) -> BTreeSet<BillKey> {
-    let disputes = state.support.disputes.followed.iter();
-    let purchases = disputes.map(|((order, _), row)| (Month::at(order.issued_at()), BilledNumber::Mobile(row.msisdn)));
-    let old = purchases.take_while(|(month, _)| *month <= last);
-    // An order at the end of a month may be charged in the next.
-    old.flat_map(|(month, number)| [(month, number), (month.next(), number)]).collect()
+/// Returns the bills up to the period `last` that a dispute or an unresolved refund may still correct.
+fn correctable_bills(state: &State, last: Month) -> BTreeSet<BillKey> {
+    let mut bills = BTreeSet::new();
+    if state.corporate.bills.decisions.first().is_none_or(|(key, _)| key.0 > last) {
+        return bills;
+    }
+    let disputes = state.support.disputes.followed.iter().map(|((order, _), row)| (*order, row.msisdn));
+    let refunds = state.open_differences().filter_map(|row| {
+        let case = row.case.as_ref().filter(|case| bill_refunds::is_unresolved(state, &case.call))?;
+        let payment = state.payment(case.subject.payment()?)?;
+        payment.order.zip(payment.msisdn)
+    });
+    for (order, msisdn) in disputes.take_while(|(order, _)| Month::at(order.issued_at()) <= last).chain(refunds) {
+        // The charge may be on the next month's bill, or on that of a new number.
+        let month = Month::at(order.issued_at());
+        for number in state.current_number(msisdn, order).into_iter().chain([msisdn]).map(BilledNumber::Mobile) {
+            bills.extend([(month, number), (month.next(), number)]);
+        }
+    }
+    bills
 }
 
 /// Prunes up to `rows_max` expired rows of each table. A bill is kept while its credit is open or in doubt, or one of
-/// its charges is disputed.
+/// its charges may still be refunded.
 pub(crate) fn prune_bills(state: &mut State, rows_max: usize) {
     let last = Month::at(state.now).minus(kept_months(state));
-    let disputed = disputed_bills(state, last);
+    let correctable = correctable_bills(state, last);
     let rows = &mut state.corporate.bills;
-    let old = rows.decisions.iter().take_while(|(key, _)| key.0 <= last).filter(|(key, _)| !disputed.contains(key));
+    let old = rows.decisions.iter().take_while(|(key, _)| key.0 <= last).filter(|(key, _)| !correctable.contains(key));
     let ended = old.filter(|(_, row)| !matches!(row.status, BillStatus::Crediting | BillStatus::CreditInDoubt));
     for key in ended.map(|(key, _)| *key).take(rows_max).collect::<Vec<_>>() {
         for call in rows.decisions.remove(&key).map(|row| row.calls).unwrap_or_default() {
@@ -70,11 +84,11 @@ pub(crate) fn prune_bills(state: &mut State, rows_max: usize) {
     // A correction splits the bill again, so a decision needs these rows.
     let has_no_decision = |key: &(Month, Msisdn)| rows.decisions.get(&(key.0, BilledNumber::Mobile(key.1))).is_none();
     let old = rows.uncoverable.iter().map(|(key, _)| *key).take_while(|key| key.0 <= last);
-    for key in old.take(rows_max + disputed.len()).filter(has_no_decision).collect::<Vec<_>>() {
+    for key in old.take(rows_max + correctable.len()).filter(has_no_decision).collect::<Vec<_>>() {
         rows.uncoverable.remove(&key);
     }
     let old = rows.refunds.iter().map(|(key, _)| *key).take_while(|key| key.0 <= last);
-    for key in old.take(rows_max + disputed.len()).filter(has_no_decision).collect::<Vec<_>>() {
+    for key in old.take(rows_max + correctable.len()).filter(has_no_decision).collect::<Vec<_>>() {
         rows.refunds.remove(&key);
     }
     // The totals of a period change as long as it has a decision.

@@ -5,10 +5,10 @@
 
 use crate::accounting::cdrs::{Cdr, CdrKind};
 use crate::base::billed_number::BilledNumber;
-use crate::base::ids::RailName;
+use crate::base::ids::{Msisdn, RailName};
 use crate::base::month::Month;
 use crate::corporate::{bill_decision, uncoverable};
-use crate::rails::call::Call;
+use crate::rails::call::{Call, CallStep};
 use crate::state::State;
 
 /// Counts the refund or reversal that `call` has made and `cdr` describes, and corrects the bill if it is decided.
@@ -35,11 +35,28 @@ fn record(state: &mut State, call: &Call, cdr: &Cdr, netted_in: Option<Month>) {
     }
     // The subscriber may have a new number since the charge.
     let msisdn = charge.map_or(cdr.msisdn, |charge| charge.msisdn);
-    let refunds = state.corporate.bills.refunds.get_or_insert_with((period, msisdn), Vec::new);
-    // Reconciliation repeats a refund that the ISMP has approved but not executed.
-    if refunds.iter().all(|(known, _)| *known != subject) {
-        refunds.push((subject, cdr.amount));
-        state.entry.digest.feed(&(period, cdr.amount));
-        bill_decision::apply_refunds(state, (period, BilledNumber::Mobile(msisdn)));
+    // Billing may report the charge under a number that the subscriber took before the bill was made.
+    let current = state.account(call.account).map(|account| account.msisdn);
+    let is_billed = |new: &Msisdn| {
+        let earlier = state.number_history(*new).earlier;
+        *new != msisdn && earlier.last().is_some_and(|old| Month::at(old.until) <= period.next())
+    };
+    let new = current.filter(is_billed);
+    for msisdn in new.into_iter().chain([msisdn]) {
+        let refunds = state.corporate.bills.refunds.get_or_insert_with((period, msisdn), Vec::new);
+        // Reconciliation repeats a refund that the ISMP has approved but not executed.
+        if refunds.iter().all(|(known, _)| *known != subject) {
+            refunds.push((subject, cdr.amount));
+            state.entry.digest.feed(&(period, cdr.amount));
+            bill_decision::apply_refunds(state, (period, BilledNumber::Mobile(msisdn)));
+        }
     }
+}
+
+/// Returns `true` for a refund or reversal to a phone bill that has failed or is in doubt, and awaits finance. Its
+/// resolution may correct a company's bill, and needs the order and the payment for that.
+pub(crate) fn is_unresolved(state: &State, call: &Call) -> bool {
+    call.rail == RailName::Communication
+        && matches!(call.step, CallStep::Void | CallStep::Refund)
+        && state.doubt_of(call.id).is_some_and(|row| !row.status.is_final())
 }

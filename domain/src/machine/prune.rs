@@ -6,6 +6,7 @@ use crate::base::table::Table;
 use crate::base::time::LogTime;
 use crate::cold::evict;
 use crate::compliance::tills::terminals;
+use crate::corporate::bill_refunds;
 use crate::fulfilment::{bills, payment_codes, pin_cards, shipping, tickets};
 use crate::machine::hooks::MODULE_HOOKS;
 use crate::orders::Order;
@@ -76,6 +77,7 @@ pub(crate) fn prune(state: &mut State) {
 
     let mut progress = Retention { due: state.now.plus_ms(SCAN_INTERVAL_MS), ..state.retention.clone() };
     let ended_before = |at: LogTime, before: LogTime| at < before;
+    let awaits_finance = |payment| state.calls_of(payment).any(|call| bill_refunds::is_unresolved(state, call));
     let orders = scan_from(&state.orders.by_id, &mut progress.orders, orders_before, |order: &Order| {
         let last = order.timeline.last().expect("a timeline is never empty").at;
         let captured = state.orders.holds.get(&order.id).is_none_or(|effect| *effect == EffectId(0));
@@ -86,11 +88,12 @@ pub(crate) fn prune(state: &mut State) {
             && !tickets::issue::has_tickets_to_check(state, order)
             && !shipping::order_hooks::is_in_transit(state, order)
             && !state.has_open_dispute(order.id)
+            && !awaits_finance(order.payment)
             && ended_before(last, orders_before)
     });
     let payments = scan_from(&state.orders.payments, &mut progress.payments, before, |payment| {
         let order_kept = payment.serving == state.province && payment.order.is_some_and(|id| state.order(id).is_some());
-        let open = state.calls_of(payment.id).any(|call| !call.phase.is_final());
+        let open = state.calls_of(payment.id).any(|call| !call.phase.is_final()) || awaits_finance(payment.id);
         // An old payment may have been put on hold only recently; it is not final.
         let held = payment.status == PaymentStatus::Reserved;
         ended_before(payment.at, before) && !order_kept && !open && !held && !state.is_disputed_elsewhere(payment)
