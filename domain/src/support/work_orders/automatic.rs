@@ -22,7 +22,10 @@ pub(crate) fn open(
     let mut row = rows::create(state, kind, WorkOrderChannel::System);
     let current = order.map_or(Some(msisdn), |order| state.current_number(msisdn, order));
     row.customer = current.filter(|_| kind != WorkOrderKind::RiskCase).map(Customer::Subscriber);
-    (row.msisdn, row.order, row.sp, row.dispute) = (current.or(Some(msisdn)), order, sp, dispute);
+    row.msisdn = current.or(Some(msisdn));
+    row.order = order;
+    row.sp = sp;
+    row.dispute = dispute;
     row.replied_at = Some(state.now);
     append_note(state, &mut row, EntryKind::Opened, note);
     let id = row.id;
