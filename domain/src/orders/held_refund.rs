@@ -57,14 +57,8 @@ fn dispute_overdue(state: &mut State, sp: SpId) {
 /// chargeback's dispute must take from the SP.
 pub(crate) fn deduct_chargebacks(state: &mut State, id: OrderId) {
     let Some(order) = state.order(id) else { return };
-    let excess = state.charged_back_amount(order.payment) - order.refundable();
-    if !excess.is_positive() {
-        return;
-    }
-    let held = decline_all(state, order.sp, id, Refusal::ChargedBack);
-    let rest = disputes::amounts::in_whole_units(state, state.order(id).expect("just found"), held - excess);
-    if rest.is_positive() {
-        refund::hold_refund(state, id, rest, "扣除银行退单后的余额 / The remainder after a chargeback");
+    if state.charged_back_amount(order.payment) > order.refundable() {
+        decline_all(state, order.sp, id, Refusal::ChargedBack);
     }
 }
 
@@ -98,11 +92,21 @@ fn end_hold(state: &mut State, held: &HeldRefund, decision: Result<Permit, Refus
     }
     let payment = state.order(held.order).expect("a pending refund keeps its order in memory").payment;
     // The buyer's bank may have returned the money while the refund waited.
-    match chargebacks::check_refundable(state, payment, held.amount).and(decision) {
+    let decision =
+        decision.and_then(|permit| chargebacks::check_refundable(state, payment, held.amount).map(|()| permit));
+    match decision {
         Ok(permit) => refund::send_refund(state, permit, held.order, held.refund, held.amount),
         Err(refusal) => progress::change_order(state, held.order, |state, order| {
             progress::order_event(state, order, OrderEvent::RefundDeclined(held.refund, refusal));
         }),
+    }
+    if matches!(decision, Err(Refusal::ChargedBack)) {
+        let order = state.order(held.order).expect("just found");
+        let uncharged = order.refundable() - state.charged_back_amount(payment);
+        let rest = disputes::amounts::in_whole_units(state, order, held.amount.min(uncharged));
+        if rest.is_positive() {
+            refund::hold_refund(state, held.order, rest, "扣除银行退单后的余额 / The remainder after a chargeback");
+        }
     }
     withhold(state, held.sp);
 }
