@@ -8,7 +8,7 @@ use crate::base::billed_number::BilledNumber;
 use crate::base::ids::{Msisdn, RailName};
 use crate::base::month::Month;
 use crate::corporate::{bill_decision, uncoverable};
-use crate::rails::call::{Call, CallStep};
+use crate::rails::call::{Call, CallStep, Subject};
 use crate::state::State;
 
 /// Counts the refund or reversal that `call` has made and `cdr` describes, and corrects the bill if it is decided.
@@ -53,10 +53,13 @@ fn record(state: &mut State, call: &Call, cdr: &Cdr, netted_in: Option<Month>) {
     }
 }
 
-/// Returns `true` for a refund or reversal to a phone bill that has failed or is in doubt, and awaits finance. Its
-/// resolution may correct a company's bill, and needs the order and the payment for that.
+/// Returns `true` for a refund or reversal to a phone bill that has failed or is in doubt, and awaits finance or
+/// its repetition. The result may correct a company's bill, and needs the order and the payment for that.
 pub(crate) fn is_unresolved(state: &State, call: &Call) -> bool {
     call.rail == RailName::Communication
         && matches!(call.step, CallStep::Void | CallStep::Refund)
-        && state.doubt_of(call.id).is_some_and(|row| !row.status.is_final())
+        && state.doubt_of(call.id).is_some_and(|row| {
+            let mut resent = state.calls_about(Subject::AdjustmentRefund(row.id));
+            !row.status.is_final() || resent.any(|call| !call.phase.is_final() || is_unresolved(state, call))
+        })
 }
