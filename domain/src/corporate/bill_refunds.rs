@@ -7,6 +7,7 @@ use crate::accounting::cdrs::{Cdr, CdrKind};
 use crate::base::billed_number::BilledNumber;
 use crate::base::ids::{Msisdn, RailName};
 use crate::base::month::Month;
+use crate::corporate::coverages::FeeItem;
 use crate::corporate::{bill_decision, uncoverable};
 use crate::rails::call::{Call, CallStep, Subject};
 use crate::state::State;
@@ -41,7 +42,9 @@ fn record(state: &mut State, call: &Call, cdr: &Cdr, netted_in: Option<Month>) {
         let earlier = state.number_history(*new).earlier;
         *new != msisdn && earlier.last().is_some_and(|old| Month::at(old.until) <= period.next())
     };
-    let new = current.filter(is_billed);
+    let old_bill = state.bill_decision(period, BilledNumber::Mobile(msisdn));
+    let is_on_old_bill = old_bill.is_some_and(|row| row.bill.fees[FeeItem::ValueAdded as usize] >= cdr.amount);
+    let new = current.filter(|new| !is_on_old_bill && is_billed(new));
     for msisdn in new.into_iter().chain([msisdn]) {
         let refunds = state.corporate.bills.refunds.get_or_insert_with((period, msisdn), Vec::new);
         // Reconciliation repeats a refund that the ISMP has approved but not executed.
