@@ -70,10 +70,8 @@ impl Adjustments {
         use SettlementStatus::*;
         let old = self.settlements.insert(row.id, row.clone());
         let before = old.as_ref().map(|old| old.status);
-        let is_withheld = old.is_some_and(|old| {
-            row.payout < old.payout
-                && row.payout + row.carried - row.carried_in == old.payout + old.carried - old.carried_in
-        });
+        let is_withheld =
+            old.is_some_and(|old| row.payout < old.payout && row.payout + row.carried == old.payout + old.carried);
         match (before, row.status) {
             (None, Approved) | (Some(Returned), Instructed) => {}
             (Some(Drawn), Approved) if are_different_users(&row.by, &row.decided_by) => {}
@@ -81,8 +79,8 @@ impl Adjustments {
             (Some(Paid), Approved | Instructed) => {}
             // A cancelled payout stays in flight.
             (Some(Instructed), Approved) if row.payout_reference.is_none() => return None,
-            // A part of an unsent payout is carried forward, or set against a debt.
-            (Some(Approved | Returned), Approved) if is_withheld => return None,
+            // A part of an unsent payout is carried forward.
+            (Some(Approved), Approved) if is_withheld => return None,
             (_, Approved) => return Some(format!("a settlement that was {before:?} is {row:?}")),
             _ => return None,
         }
