@@ -53,9 +53,12 @@ fn correctable_bills(state: &State, last: Month) -> BTreeSet<BillKey> {
         return bills;
     }
     let disputes = state.support.disputes.followed.iter().map(|((order, _), row)| (*order, row.msisdn));
-    let old = state.orders.payments.iter().take_while(|(id, _)| Month::at(id.issued_at()) <= last);
-    let unresolved = old.filter(|(id, _)| state.calls_of(**id).any(|call| bill_refunds::is_unresolved(state, call)));
-    let refunds = unresolved.filter_map(|(_, payment)| payment.order.zip(payment.msisdn));
+    let doubted = state.accounting.balancing.doubts.iter().filter_map(|(call, _)| state.call(*call));
+    let refunds = doubted.filter(|call| bill_refunds::is_unresolved(state, call)).filter_map(|call| {
+        let id = call.subject.payment()?;
+        let payment = state.orders.payments.get(&id).filter(|_| Month::at(id.issued_at()) <= last)?;
+        payment.order.zip(payment.msisdn)
+    });
     for (order, msisdn) in disputes.take_while(|(order, _)| Month::at(order.issued_at()) <= last).chain(refunds) {
         // The charge may be on the next month's bill, or on that of a new number.
         let month = Month::at(order.issued_at());
