@@ -461,6 +461,21 @@ async fn reservation_captures_only_the_charged_amount() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn reservation_unknown_to_restored_home_province_is_not_charged() {
+    let node = TestNode::start().await;
+    let product = node.product(Scope::Roaming).await;
+    let reply = node.serving.place_order(node.request(), confirmed_order(product, 1, true)).await.unwrap();
+    let id = order_of(&reply);
+    let _actors = node.actors().await;
+    let reserved = until(&node, id, status(OrderStatus::Reserved)).await;
+    node.peers.insert_payment(&reserved.payment.to_string(), RemotePaymentStatus::Unknown, None);
+    let result = node.serving.charge_reservation(node.request(), id, 1).await;
+    assert!(matches!(result, Err(RequestError::Refused { refusal: Refusal::PaymentNotFound, .. })), "{result:?}");
+    node.serving.release_reservation(node.request(), id).await.unwrap();
+    until(&node, id, status(OrderStatus::Reversed)).await;
+}
+
+#[tokio::test(start_paused = true)]
 async fn sp_can_charge_only_for_its_own_products() {
     let node = TestNode::start().await;
     let product = node.product(Scope::Local).await;
