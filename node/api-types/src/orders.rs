@@ -33,7 +33,8 @@ pub struct PlaceOrderRequest<'a> {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "virtual")]
     pub account_kind: Option<Str<'a>>,
-    /// Payment password, six digits. Optional for a small bill of a customer whose earlier bill was paid with it.
+    /// Payment password, six digits. Optional for a small bill of a customer whose earlier bill was paid with it,
+    /// if the payer's home province gets the request with the payer's session, or from a channel that verifies numbers.
     #[serde(default, borrow, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = Password, pattern = "^[0-9]{6}$")]
     pub payment_password: Option<Secret<'a>>,

@@ -70,7 +70,8 @@ struct LineRequest<'a> {
 
 /// One line of a batch.
 pub(super) struct Line<'a> {
-    batch: &'a ApiRequest,
+    /// The request that contains the line.
+    pub(super) batch: &'a ApiRequest,
     /// The path of the equivalent single request.
     path: &'static str,
     input: &'a LineRequest<'a>,

@@ -59,6 +59,10 @@ pub fn default_token(call: &PeerCall) -> Option<&'static str> {
         // `send` approves stored commands itself, so this is an award, an adjustment or a settlement.
         "decide_approval" => return Some("dev-finance-2"),
         "open_account" => return Some(CHANNEL.token),
+        "place_order" => {
+            let order = body();
+            return (order["bill_number"].is_string() && order["payment_password"].is_null()).then_some(CHANNEL.token);
+        }
         "top_up_account" => return (body()["method"] == "cash").then_some(AGENT.token),
         "close_account" => return (body()["pay_out"] == true).then_some(AGENT.token),
         _ => {}

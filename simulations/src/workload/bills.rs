@@ -49,10 +49,13 @@ impl SubscriberWorkload {
         }
         // Occasionally, a wrong amount.
         let amount = if random.chance(60_000) { due + 1 } else { due };
+        let has_password = !random.chance(NO_PASSWORD_PPM);
+        // Only the home province's channel can vouch for the payer.
+        let requested = if has_password { requested } else { self.me.home };
         let purchase = endpoints::place_order(&PlaceOrderRequest {
             bill_number: Some(number.into()),
             bill_amount: Some(yuan(amount).into()),
-            payment_password: (!random.chance(NO_PASSWORD_PPM)).then(|| self.password.into()),
+            payment_password: has_password.then(|| self.password.into()),
             ..self.order_body(&product)
         });
         // Two concurrent payments of the same bill.

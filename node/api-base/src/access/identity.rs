@@ -264,6 +264,22 @@ impl ApiParts {
         Ok(self.context.replica.read_linearizable(read).await.map_err(RequestError::from)?)
     }
 
+    /// Returns `true` if a request that needs no credential has the subscriber's session, or comes from a caller that
+    /// has verified the number.
+    ///
+    /// # Errors
+    /// [`ErrorCode::CredentialInvalid`] if the session has ended, and [`ErrorCode::NotYourProvince`] if only another
+    /// province can decide. A refusal would tell a client that retries that its first attempt has failed.
+    pub async fn is_sent_by(&self, call: &ApiRequest, msisdn: Msisdn) -> Result<bool, Problem> {
+        if self.has_verified_number(call, msisdn) {
+            self.check_number(call, msisdn)?;
+            return Ok(true);
+        }
+        let Some((issuer, _)) = session(call.headers()).and_then(issuer_of) else { return Ok(false) };
+        self.check_province(Some(issuer))?;
+        Ok(self.session_holder(call).await?.ok_or(INVALID)? == msisdn)
+    }
+
     /// Returns the start, in business time, of the session of this province that came with a request.
     pub fn session_start(&self, call: &ApiRequest) -> Option<LogTime> {
         let of_token = session(call.headers()).and_then(|token| self.staff.open_session(token));

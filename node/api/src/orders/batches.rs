@@ -9,7 +9,7 @@ use mpss_api_types::PlaceOrderRequest;
 use mpss_core::caller::CallerRequest;
 use mpss_core::serving::PlaceOrder;
 use mpss_domain::base::ids::IssuedId;
-use mpss_domain::{Msisdn, OrderStatus, ProvinceId};
+use mpss_domain::{Msisdn, OrderStatus, ProvinceId, Refusal};
 use mpss_http::problem::REPLAYED;
 use mpss_http::validation::field::AsString;
 use mpss_http::{ErrorCode, Problem};
@@ -17,7 +17,7 @@ use mpss_routing::PeerReply;
 use serde::Deserialize;
 
 use super::content::PurchaseContent;
-use super::validate_order;
+use super::{needs_verified_payer, validate_order};
 use crate::batch::{self, AcceptedRequest, BatchKind, BatchResponse, Line, LineOutcome};
 use crate::orders::order_accepted;
 
@@ -62,6 +62,12 @@ impl BatchKind for Orders {
         let input: PlaceOrderRequest<'_> = line.json()?;
         let order = validate_order(&input, api.here())?;
         api.admit(line.source(), order.msisdn.number())?;
+        if needs_verified_payer(&order) {
+            if !api.has_verified_number(line.batch, order.msisdn) {
+                return Err(Refusal::PasswordNeeded.into());
+            }
+            api.check_number(line.batch, order.msisdn)?;
+        }
         if input.confirm_by_sms {
             api.guesses.admit_unverified(line.source())?;
         }

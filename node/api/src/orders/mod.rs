@@ -82,6 +82,12 @@ pub(super) fn validate_order(request: &PlaceOrderRequest<'_>, requested_at: Prov
     })
 }
 
+/// Returns `true` for a bill without the password, which only its payer may order. A biller knows its customers'
+/// numbers and states what they owe, so it could otherwise pay itself from their accounts.
+fn needs_verified_payer(order: &PlaceOrder) -> bool {
+    order.password.is_none() && matches!(order.kind, OrderKind::Bill(_))
+}
+
 fn purchase_kind(request: &PlaceOrderRequest<'_>) -> Result<OrderKind, Problem> {
     let parts = [&request.recipient_name, &request.recipient_phone, &request.recipient_address].map(Option::as_ref);
     let [name, phone, address] = parts;
@@ -179,6 +185,10 @@ pub(crate) async fn place(State(api): State<ApiState>, call: ApiRequest) -> Hand
     // the same at every node.
     let order = validate_order(&input, call.forwarded_by().unwrap_or_else(|| api.here()))?;
     api.admit(call.source(), order.msisdn.number())?;
+    // Only the forwarding province knows its sessions and channels, and it has made this check.
+    if needs_verified_payer(&order) && !call.is_forwarded() && !Box::pin(api.is_sent_by(&call, order.msisdn)).await? {
+        return Err(Refusal::PasswordNeeded.into());
+    }
     if input.confirm_by_sms {
         api.guesses.admit_unverified(call.source())?;
     }

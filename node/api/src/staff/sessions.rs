@@ -40,7 +40,8 @@ impl NewSession {
 /// Create a subscriber session.
 ///
 /// The session can read the subscriber's own accounts, orders, PINs and tickets in any province. Moving money still
-/// requires the payment password. Each request counts as a new attempt, even with the same idempotency key.
+/// requires the payment password, except for small bills and password-free payment codes.
+/// Each request counts as a new attempt, even with the same idempotency key.
 #[utoipa::path(
     post, path = "/v1/sessions", tag = "accounts", operation_id = "create_session", request_body = SessionRequest<'_>,
     responses((status = 200, description = "The session", body = NewSession)),

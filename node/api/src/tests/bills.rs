@@ -182,7 +182,9 @@ async fn later_bill_of_same_customer_needs_no_password() {
     let first = api.execute(created()).await.is(201);
     assert_eq!(api.execute(created()).await.is(201).bytes, first.bytes, "the response is replayed");
     // With the password it is a different request, and without the bill it needs one.
-    order("o3", bill_order(1, &product, "B-2", "200.00")).await.problem(422, "duplicate_request");
+    let with_password = TestRequest::post("/v1/orders", "o3", &bill_order(1, &product, "B-2", "200.00"))
+        .header("authorization", format!("Bearer {}", mpss_core::staff::built_in::CHANNEL.token));
+    api.execute(with_password).await.problem(422, "duplicate_request");
     let mut body = purchase(1, &product);
     body.as_object_mut().unwrap().remove("payment_password");
     assert_eq!(order("o4", body).await.problem(400, "missing_field").as_deref(), Some("payment_password"));
@@ -198,6 +200,55 @@ async fn later_bill_of_same_customer_needs_no_password() {
     }
     let shown = api.get(&format!("/v1/accounts/{account}")).await.is(200).json();
     assert_eq!((&shown["balance"], &shown["used_today"]), (&json!("480.00"), &json!("0.00")));
+}
+
+#[tokio::test(start_paused = true)]
+async fn bill_without_password_is_refused_unless_its_payer_orders_it() {
+    let api = TestApi::open().await;
+    let account = api.account(1, 1_000).await;
+    let product = api.bill_product().await;
+    for number in ["B-1", "B-2", "B-3"] {
+        let bill = BillResponse { customer: Some("flat 7".to_owned()), ..due("200.00") };
+        api.node.sps.bills.lock().insert(number.to_owned(), bill);
+    }
+    api.post("/v1/orders", "first", bill_order(1, &product, "B-1", "200.00")).await.is(201);
+    let body = |number| without_password(1, &product, number, "200.00");
+    let order = |number| TestRequest::post("/v1/orders", number, &body(number));
+    let sign_in = async |last| {
+        let body = json!({"msisdn": local(last).to_string(), "payment_password": TEST_PASSWORD});
+        api.post("/v1/sessions", "sign-in", body).await.is(200).json()["token"].as_str().unwrap().to_owned()
+    };
+    let in_session = |token: &str| order("B-2").anonymous().header("mpss-session", token);
+    api.account(2, 1).await;
+    let remote = without_password(1, "G20260101120000000-51-00001", "B-2", "200.00");
+    let agent = format!("Bearer {}", mpss_core::staff::built_in::AGENT.token);
+    for request in [
+        order("B-2").anonymous(),
+        order("B-2").subscriber(local(2)),
+        order("B-2").header("authorization", &agent),
+        in_session(&sign_in(2).await),
+        // The other province would trust the forwarded request.
+        TestRequest::post("/v1/orders", "remote", &remote).header("authorization", &agent),
+    ] {
+        api.execute(request).await.problem(422, "password_needed");
+    }
+    let lines = batches::batch([("local", body("B-2")), ("remote", remote)]);
+    let response = api.execute(TestRequest::post("/v1/order-batches", "batch", &lines).anonymous()).await.is(200);
+    assert_eq!(batches::outcomes(&response), ["password_needed"; 2]);
+
+    // A channel verifies only the numbers of its own province.
+    let mut visiting = body("B-2");
+    visiting["msisdn"] = json!(mpss_test_province::visitor(1).to_string());
+    api.post("/v1/orders", "visitor", visiting.clone()).await.problem(403, "not_your_province");
+    let by_channel = TestRequest::post("/v1/order-batches", "batch", &batches::batch([("visitor", visiting)]))
+        .header("authorization", format!("Bearer {}", mpss_core::staff::built_in::CHANNEL.token));
+    assert_eq!(batches::outcomes(&api.execute(by_channel).await), ["not_your_province"]);
+
+    let session = sign_in(1).await;
+    api.execute(in_session(&session)).await.is(201);
+    api.execute(in_session(&format!("{session}AAAA"))).await.problem(401, "credential_invalid");
+    api.execute(order("B-3").anonymous().header("mpss-forwarded", "51")).await.is(201);
+    assert_eq!(api.get(&format!("/v1/accounts/{account}")).await.is(200).json()["balance"], "400.00");
 }
 
 #[tokio::test(start_paused = true)]
