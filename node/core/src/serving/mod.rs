@@ -252,7 +252,9 @@ impl Serving {
         let placed = self.propose(request, build(None)).await?;
         let proof = match (input.password.take(), home_key) {
             (Some(password), Some(key)) => PayerCredential::Password(password, key, home),
-            _ => PayerCredential::Bill,
+            (_, None) => PayerCredential::Bill,
+            // An earlier attempt has sent the password, and the leader resolves its payment.
+            (None, Some(_)) => return Ok(placed),
         };
         match placed.outcome {
             Outcome::Order(order) => self.request_payment(order, placed, proof, presence, slot).await,
