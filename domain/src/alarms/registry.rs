@@ -1,4 +1,4 @@
-//! The table of all alarms. Each also needs a section in both files of `node/alarms/runbooks/`.
+//! The table of all alarms. Each also needs a section in both files of `node/libs/alarms/runbooks/`.
 //!
 //! The log identifies an alarm by its position in the table, so new ones go at the end.
 

@@ -63,7 +63,7 @@ pub(super) fn mt940(bytes: &[u8]) -> bool {
 
 /// Returns the golden files of `mpss-formats` whose names contain one of `parts`.
 pub(super) fn golden(parts: &[&str]) -> Vec<Seed> {
-    let mut files = files_in(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../node/formats/golden"));
+    let mut files = files_in(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../node/libs/formats/golden"));
     files.retain(|(name, _)| parts.iter().any(|part| name.contains(*part)));
     // The output of the writers may be for another day.
     files.into_iter().map(|(name, bytes)| (name.replace("written", "any"), bytes)).collect()

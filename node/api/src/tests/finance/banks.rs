@@ -121,8 +121,8 @@ async fn bill_of_wechat_or_alipay_is_read_with_the_agreed_layout() {
     let api = TestApi::open().await;
     let day: BusinessDay = "2026-11-23".parse().unwrap();
     let bills: [(&str, &[u8]); 2] = [
-        ("wechat", include_bytes!("../../../../formats/golden/wechat_trade.csv")),
-        ("alipay", include_bytes!("../../../../formats/golden/alipay_trade.zip")),
+        ("wechat", include_bytes!("../../../../libs/formats/golden/wechat_trade.csv")),
+        ("alipay", include_bytes!("../../../../libs/formats/golden/alipay_trade.zip")),
     ];
     for (name, bill) in bills {
         api.agree(&format!("/v1/agreements/{name}"), json!({"layout": format!("{name}_trade")})).await;
@@ -139,7 +139,7 @@ async fn zip_in_the_inbox_is_imported() {
     api.agree("/v1/agreements/alipay", json!({"layout": "alipay_trade"})).await;
     let (inbox, name) = (api.node.dir.path().join("inbox"), "RECON-alipay-2026-11-23-1.zip");
     std::fs::create_dir_all(&inbox).unwrap();
-    std::fs::write(inbox.join(name), include_bytes!("../../../../formats/golden/alipay_trade.zip")).unwrap();
+    std::fs::write(inbox.join(name), include_bytes!("../../../../libs/formats/golden/alipay_trade.zip")).unwrap();
     std::fs::write(inbox.join(format!("{name}.ok")), "").unwrap();
     let _actors = api.node.actors().await;
     assert_eq!(api.node.until("the import", |state| state.runs().find_map(|run| Some(run.file()?.lines))).await, 2);

@@ -6,7 +6,7 @@ use super::*;
 
 /// Compares a file with `expected`, or writes it if `MPSS_UPDATE_GOLDEN` is set.
 fn check_golden(file: &str, expected: impl FnOnce(&str) -> String) {
-    let path = format!("{}/../../{file}", env!("CARGO_MANIFEST_DIR"));
+    let path = format!("{}/../../../{file}", env!("CARGO_MANIFEST_DIR"));
     let actual = std::fs::read_to_string(&path).unwrap_or_default();
     let expected = expected(&actual);
     if std::env::var_os("MPSS_UPDATE_GOLDEN").is_some() {

@@ -21,7 +21,7 @@ pub(crate) enum Format {
 }
 
 macro_rules! built_in {
-    ($($name:literal),*) => { &[$(($name, include_str!(concat!("../../../config/layouts/", $name, ".toml")))),*] };
+    ($($name:literal),*) => { &[$(($name, include_str!(concat!("../../../../config/layouts/", $name, ".toml")))),*] };
 }
 
 impl Layout {

@@ -116,7 +116,7 @@ fn alipay_bill_is_read_from_zip_archive() {
 
 /// Returns the example layout from `docs/reference/layouts.md`.
 fn example() -> &'static str {
-    let document = include_str!("../../../../docs/reference/layouts.md");
+    let document = include_str!("../../../../../docs/reference/layouts.md");
     document.split("```toml\n").nth(1).and_then(|rest| rest.split("```").next()).expect("an example")
 }
 

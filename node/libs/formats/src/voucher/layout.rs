@@ -104,10 +104,10 @@ pub(super) enum Field {
 impl VoucherLayout {
     /// Name and TOML source of each built-in layout. The first is the default.
     pub const BUILT_IN: &[(&str, &str)] = &[
-        ("standard", include_str!("../../../../config/vouchers/standard.toml")),
-        ("chinese", include_str!("../../../../config/vouchers/chinese.toml")),
-        ("chinese_gbk", include_str!("../../../../config/vouchers/chinese_gbk.toml")),
-        ("beancount", include_str!("../../../../config/vouchers/beancount.toml")),
+        ("standard", include_str!("../../../../../config/vouchers/standard.toml")),
+        ("chinese", include_str!("../../../../../config/vouchers/chinese.toml")),
+        ("chinese_gbk", include_str!("../../../../../config/vouchers/chinese_gbk.toml")),
+        ("beancount", include_str!("../../../../../config/vouchers/beancount.toml")),
     ];
 
     /// Parses a layout from TOML.
