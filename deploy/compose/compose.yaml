@@ -1,7 +1,7 @@
 # A nation on one machine: the national platform (cn), Guangdong (gd) and Beijing (bj), three nodes each, with
 # production security and simulated partners. See docs/tutorials/compose.md.
 #
-# `mpss trial` knows the names of the nodes and simulators, and the published ports (node/devtools/src/trial/nation.rs).
+# `mpss trial` knows the names of the nodes and simulators, and the published ports (simulations/tools/src/trial/nation.rs).
 name: mpss
 
 x-confined: &confined

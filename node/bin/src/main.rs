@@ -2,10 +2,10 @@
 
 use std::process::ExitCode;
 
-#[cfg(feature = "devtools")]
-use mpss_devtools::run;
 #[cfg(not(feature = "devtools"))]
 use mpss_node::command_line::run;
+#[cfg(feature = "devtools")]
+use mpss_tools::run;
 
 /// Small allocations from many threads dominate under load.
 #[global_allocator]

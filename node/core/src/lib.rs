@@ -51,6 +51,6 @@ extern crate self as mpss_core;
 /// The test fixture shared with dependent crates. Included by path, because unit tests cannot use a crate that depends
 /// on this one.
 #[cfg(test)]
-#[path = "../../test-province/src/lib.rs"]
+#[path = "../../../simulations/test-province/src/lib.rs"]
 #[allow(unreachable_pub, dead_code, reason = "other crates use the rest")]
 mod test_province;

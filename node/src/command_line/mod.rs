@@ -1,6 +1,6 @@
 //! The server and operator subcommands of `mpss`.
 //!
-//! The public items other than [`run`] are for `mpss-devtools`, which adds its own subcommands to these.
+//! The public items other than [`run`] are for `mpss-tools`, which adds its own subcommands to these.
 
 #![expect(clippy::disallowed_methods, reason = "the command line does not run in the simulator")]
 

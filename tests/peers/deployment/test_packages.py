@@ -115,7 +115,7 @@ def test_sbom_conforms_to_the_cyclonedx_schema(dist):
 def test_sbom_has_no_crate_of_tools_tests_or_macros(dist):
     names = {component["name"] for component in json.loads(only(dist, "*.cdx.json").read_text())["components"]}
     assert {"mpss-domain", "openraft", "aws-lc-sys", "libmimalloc-sys"} <= names
-    assert not names & {"mpss-devtools", "mpss-simulators", "proptest", "turmoil", "serde_derive", "syn", "cc"}
+    assert not names & {"mpss-tools", "mpss-partners", "proptest", "turmoil", "serde_derive", "syn", "cc"}
 
 
 def test_sbom_has_every_crate_whose_source_the_binary_names(dist, unpacked):

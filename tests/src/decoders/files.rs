@@ -104,7 +104,7 @@ pub(super) fn cdr_receipt(bytes: &[u8]) -> bool {
 
 /// Reads a payout file as the simulated bank does.
 pub(super) fn payout_file(bytes: &[u8]) -> bool {
-    mpss_simulators::bank::Instruction::read(&String::from_utf8_lossy(bytes)).is_ok()
+    mpss_partners::bank::Instruction::read(&String::from_utf8_lossy(bytes)).is_ok()
 }
 
 /// Reads a hand-edited CSV file with both readers.

@@ -7,24 +7,23 @@ use futures::FutureExt;
 use futures::executor::block_on;
 use mpss_domain::accounts::{Language, Tier};
 use mpss_domain::base::ids::IssuedId;
-use mpss_domain::command;
 use mpss_domain::orders::pay_request::PayRequest;
 use mpss_domain::rails::call::{CallReport, CallResult, CallStep, Phase};
 use mpss_domain::rails::funding::{Billing, Card, FundingSource};
 use mpss_domain::{
     AccountId, AccountKind, AccountSelector, Batch, BindingId, CallId, Command, CommandEnvelope, Effect, EffectId,
     LogTime, Money, Msisdn, OrderId, Outcome, PasswordCheck, PasswordVerifier, PaymentId, PaymentStatus, ProvinceId,
-    RefundId, Refusal, ReversalId, Scope, State,
+    RefundId, Refusal, ReversalId, Scope, State, command,
 };
 use mpss_gateways::bank::iso8583::{Institution, SwitchFailure};
 use mpss_gateways::bank::rail::{Acquirer, BankRail};
 use mpss_gateways::ismp::IsmpRail;
 use mpss_gateways::rail::{RailGateway, RailRequest};
 use mpss_gateways::upp_account::UppRail;
-use mpss_simulators::bank::{BankSimulator, CardState};
-use mpss_simulators::faults::{FaultProfile, ScriptedFault};
-use mpss_simulators::ismp::{IsmpSimulator, Line};
-use mpss_simulators::upp_accounts::{UppAccounts, VirtualAccount};
+use mpss_partners::bank::{BankSimulator, CardState};
+use mpss_partners::faults::{FaultProfile, ScriptedFault};
+use mpss_partners::ismp::{IsmpSimulator, Line};
+use mpss_partners::upp_accounts::{UppAccounts, VirtualAccount};
 
 use crate::broken::{BrokenGateway, GatewayBug};
 use crate::switchable_link::SwitchableLink;

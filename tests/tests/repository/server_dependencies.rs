@@ -29,9 +29,12 @@ fn server_without_default_features_links_no_tools_or_simulators() -> cargo_metad
     let (server, with_tools) = (linked_crates(&workspace, false), linked_crates(&workspace, true));
 
     assert!(server.contains("mpss-core"), "{server:?}");
-    for tool in ["mpss-devtools", "mpss-simulators"] {
+    for tool in ["mpss-tools", "mpss-partners"] {
         assert!(with_tools.contains(tool), "{tool} is not in the default build");
-        assert!(!server.contains(tool), "the server depends on {tool}: move the code that uses it to node/devtools");
+        assert!(
+            !server.contains(tool),
+            "the server depends on {tool}: move the code that uses it to simulations/tools"
+        );
     }
     Ok(())
 }

@@ -6,8 +6,8 @@
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
-use mpss_simulations::chaos::fault::FaultCategory;
-use mpss_simulations::chaos::{ChaosPlan, run};
+use mpss_sim::chaos::fault::FaultCategory;
+use mpss_sim::chaos::{ChaosPlan, run};
 use mpss_tests::binary;
 use mpss_tests::fixture::TestDir;
 use mpss_tests::seeded::SeededRng;

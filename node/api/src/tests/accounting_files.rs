@@ -170,7 +170,7 @@ async fn cdr_files_are_pushed_signed_and_in_order_until_accepted() {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}/cdr", listener.local_addr().unwrap());
     let (_end, ended) = tokio::sync::watch::channel(false);
-    tokio::spawn(mpss_simulators::serve(listener, billing, ended));
+    tokio::spawn(mpss_partners::serve(listener, billing, ended));
     let (api, _actors) = with_three_top_ups(|settings| {
         (settings.accounting.cdr_push_url, settings.accounting.cdr_push_key) = (url, "5b".repeat(32));
     })
@@ -385,7 +385,7 @@ async fn cdr_file_with_lost_records_is_pushed_as_incomplete() {
 
     mpss_runtime::testing::advance_in_steps();
     let (_end, ended) = tokio::sync::watch::channel(false);
-    tokio::spawn(mpss_simulators::serve(listener, billing, ended));
+    tokio::spawn(mpss_partners::serve(listener, billing, ended));
     let _actors = node.actors().await;
     node.until("the push", |state| (state.last_cdr_file_pushed() > 0).then_some(())).await;
     assert!(pushed.try_recv().unwrap().ends_with("1.incomplete.txt"));

@@ -3,7 +3,7 @@
 use mpss_core::supervision::Tree;
 use mpss_domain::accounts::withdrawal::WithdrawalStatus;
 use mpss_gateways::bank::rail::BankRail;
-use mpss_simulators::bank::{BankSimulator, CardState};
+use mpss_partners::bank::{BankSimulator, CardState};
 
 use super::bank_balance::{TOKEN, acquirer, bound};
 use super::*;

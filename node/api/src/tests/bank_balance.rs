@@ -2,13 +2,12 @@
 
 use std::sync::Arc;
 
-use mpss_domain::command;
 use mpss_domain::rails::funding::Card;
-use mpss_domain::{Command, CommandEnvelope};
+use mpss_domain::{Command, CommandEnvelope, command};
 use mpss_gateways::bank::iso8583::{Institution, SwitchFailure};
 use mpss_gateways::bank::rail::{Acquirer, BankRail};
-use mpss_simulators::bank::{BankSimulator, CardState};
-use mpss_simulators::faults::FaultProfile;
+use mpss_partners::bank::{BankSimulator, CardState};
+use mpss_partners::faults::FaultProfile;
 
 use super::*;
 

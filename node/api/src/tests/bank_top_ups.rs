@@ -5,8 +5,8 @@ use mpss_domain::rails::call::{CallStep, Phase};
 use mpss_domain::state::journal::{JournalBody, TopUpSource};
 use mpss_domain::{AccountId, Command, CommandEnvelope, Money, RecordPosition, command};
 use mpss_gateways::bank::rail::BankRail;
-use mpss_simulators::bank::{BankSimulator, CardState};
-use mpss_simulators::faults::{FaultProfile, ScriptedFault};
+use mpss_partners::bank::{BankSimulator, CardState};
+use mpss_partners::faults::{FaultProfile, ScriptedFault};
 
 use super::bank_balance::{TOKEN, acquirer, bound};
 use super::*;

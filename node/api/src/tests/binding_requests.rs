@@ -3,7 +3,7 @@
 
 use mpss_core::supervision::Tree;
 use mpss_gateways::bank::webhooks::HttpBankWebhooks;
-use mpss_simulators::bank::{
+use mpss_partners::bank::{
     BindingDecision, BindingRequestScenario, BindingRequestSimulator, ReceivedBindingRequest, token_of,
 };
 use mpss_test_province::{eventually, visitor};
@@ -37,8 +37,8 @@ impl BindingFixture {
             BindingRequestSimulator::new(&node_url, KEY.to_vec()).with_clock(test_node.context.env.clock.clone());
         let api = TestApi::with_node(test_node, |_| {});
         let (end, ended) = tokio::sync::watch::channel(false);
-        tokio::spawn(mpss_simulators::serve(node, api.router.clone(), ended.clone()));
-        tokio::spawn(mpss_simulators::serve(here, bank.router(), ended));
+        tokio::spawn(mpss_partners::serve(node, api.router.clone(), ended.clone()));
+        tokio::spawn(mpss_partners::serve(here, bank.router(), ended));
         Self { api, bank, _end: end, _actors: actors }
     }
 

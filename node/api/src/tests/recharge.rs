@@ -4,8 +4,8 @@ use mpss_core::sms::SmsCommands;
 use mpss_core::supervision::Tree;
 use mpss_domain::{Effect, EffectId};
 use mpss_gateways::recharge::RechargeRail;
-use mpss_simulators::faults::{FaultProfile, ScriptedFault};
-use mpss_simulators::recharge::{Card, CardStatus, RechargeSimulator};
+use mpss_partners::faults::{FaultProfile, ScriptedFault};
+use mpss_partners::recharge::{Card, CardStatus, RechargeSimulator};
 
 use super::*;
 

@@ -6,10 +6,10 @@ use mpss_domain::{AccountKind, Command, Operator, command};
 use mpss_gateways::ismp::IsmpRail;
 use mpss_gateways::upp::HttpUppWebhooks;
 use mpss_gateways::upp_account::{HttpUppAccounts, UppRail};
-use mpss_simulators::faults::{FaultProfile, ScriptedFault};
-use mpss_simulators::ismp::IsmpSimulator;
-use mpss_simulators::upp::{Delivery, Fulfilment, NodeResponse, UppJob, UppOrderRecord, UppSimulator};
-use mpss_simulators::upp_accounts::VirtualAccount;
+use mpss_partners::faults::{FaultProfile, ScriptedFault};
+use mpss_partners::ismp::IsmpSimulator;
+use mpss_partners::upp::{Delivery, Fulfilment, NodeResponse, UppJob, UppOrderRecord, UppSimulator};
+use mpss_partners::upp_accounts::VirtualAccount;
 use mpss_test_province::{eventually, password, range, visitor};
 
 use super::*;
@@ -52,8 +52,8 @@ impl UppFixture {
         let upp = UppSimulator::new(1, &[node_url], KEY.to_vec()).with_clock(test_node.context.env.clock.clone());
         let api = TestApi::with_node(test_node, |_| {});
         let (end, ended) = tokio::sync::watch::channel(false);
-        tokio::spawn(mpss_simulators::serve(node, api.router.clone(), ended.clone()));
-        tokio::spawn(mpss_simulators::serve(here, upp.router(), ended));
+        tokio::spawn(mpss_partners::serve(node, api.router.clone(), ended.clone()));
+        tokio::spawn(mpss_partners::serve(here, upp.router(), ended));
         Self { api, upp, ismp, tester: reqwest::Client::new(), url, _end: end, _actors: actors }
     }
 

@@ -12,8 +12,8 @@ use mpss_gateways::NoResponse;
 use mpss_gateways::retry_after::RetryAfter;
 use mpss_gateways::smsc::{OutboundSms, SmsGateway};
 use mpss_gateways::sp::{BillQuery, BillResponse, SpGateway, Webhook, WebhookKind, WebhookResult};
+use mpss_partners::sms::{Behaviour, Mode};
 use mpss_runtime::BoxFuture;
-use mpss_simulators::sms::{Behaviour, Mode};
 use parking_lot::Mutex;
 
 use super::webhook_log::{AttemptResult, RETRY_INTERVAL, WebhookAttempt};

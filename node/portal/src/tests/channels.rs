@@ -14,12 +14,12 @@ use mpss_gateways::bank::iso8583::{Institution, SwitchFailure};
 use mpss_gateways::bank::rail::{Acquirer, BankRail};
 use mpss_gateways::ismp::IsmpRail;
 use mpss_gateways::recharge::RechargeRail;
+use mpss_partners::bank::{BankSimulator, CardState};
+use mpss_partners::ismp::IsmpSimulator;
+use mpss_partners::recharge::{Card as RechargeCard, CardStatus, RechargeSimulator};
+use mpss_partners::voice::{Call, Dial, Submission, VoiceTransport};
 use mpss_runtime::BoxFuture;
 use mpss_secrets::shared_key_signature::{signed, with_request_id};
-use mpss_simulators::bank::{BankSimulator, CardState};
-use mpss_simulators::ismp::IsmpSimulator;
-use mpss_simulators::recharge::{Card as RechargeCard, CardStatus, RechargeSimulator};
-use mpss_simulators::voice::{Call, Dial, Submission, VoiceTransport};
 use mpss_test_province::{eventually, opening, password};
 use serde_json::{Value, json};
 

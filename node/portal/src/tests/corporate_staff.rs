@@ -6,8 +6,8 @@ use mpss_domain::{CorporateId, LogTime, Month, PayerId};
 use mpss_gateways::bank::iso8583::{Institution, SwitchFailure};
 use mpss_gateways::bank::rail::{Acquirer, BankRail};
 use mpss_gateways::ismp::IsmpRail;
-use mpss_simulators::bank::{BankSimulator, CardState};
-use mpss_simulators::ismp::IsmpSimulator;
+use mpss_partners::bank::{BankSimulator, CardState};
+use mpss_partners::ismp::IsmpSimulator;
 
 use super::*;
 

@@ -2,7 +2,7 @@
 
 use mpss_domain::sms::recovery::RecoverySms;
 use mpss_domain::{Effect, EffectId, SmsContent};
-use mpss_simulators::identity::Citizen;
+use mpss_partners::identity::Citizen;
 
 use super::*;
 

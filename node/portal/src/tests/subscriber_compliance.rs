@@ -7,8 +7,8 @@ use mpss_domain::compliance::tills::{TerminalKind, TerminalTerms};
 use mpss_domain::policy::ApplyPolicy;
 use mpss_domain::rails::funding::Card;
 use mpss_domain::{Effect, EffectId, SmsContent};
+use mpss_partners::identity::Citizen;
 use mpss_secrets::code_digits::CodeDigits;
-use mpss_simulators::identity::Citizen;
 
 use super::*;
 

@@ -2,7 +2,7 @@
 
 use mpss_core::home::Home;
 use mpss_gateways::upp_account::UppRail;
-use mpss_simulators::upp_accounts::{UppAccounts, VirtualAccount};
+use mpss_partners::upp_accounts::{UppAccounts, VirtualAccount};
 
 use super::*;
 

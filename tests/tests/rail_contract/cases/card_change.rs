@@ -2,7 +2,7 @@
 
 use mpss_domain::rails::call::CallStep;
 use mpss_domain::{Money, PaymentStatus};
-use mpss_simulators::faults::ScriptedFault;
+use mpss_partners::faults::ScriptedFault;
 
 use super::{is, spendable};
 use crate::fixture::{Check, Fixture, Rail, ensure};

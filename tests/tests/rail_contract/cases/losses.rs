@@ -1,9 +1,8 @@
 //! Lost, late and duplicated requests and responses.
 
-use mpss_domain::command;
 use mpss_domain::rails::call::{CallReport, CallResult, CallStep, Phase};
-use mpss_domain::{Command, PaymentStatus};
-use mpss_simulators::faults::ScriptedFault;
+use mpss_domain::{Command, PaymentStatus, command};
+use mpss_partners::faults::ScriptedFault;
 
 use super::{is, paid, set_aside, spendable};
 use crate::fixture::{Check, Fixture, Rail, ensure};

@@ -2,7 +2,7 @@
 
 use mpss_domain::rails::call::{CallStep, Phase};
 use mpss_domain::{PaymentStatus, Refusal};
-use mpss_simulators::faults::ScriptedFault;
+use mpss_partners::faults::ScriptedFault;
 
 use super::{is, paid, spendable};
 use crate::fixture::{Check, Fixture, ensure};

@@ -1,9 +1,8 @@
 //! Rules other than balances: limits, account status, SMS, and the keys and order of calls.
 
-use mpss_domain::command;
 use mpss_domain::rails::call::{CallReport, CallResult, CallStep, Phase};
-use mpss_domain::{Command, Money, Outcome, PaymentStatus, Refusal};
-use mpss_simulators::faults::ScriptedFault;
+use mpss_domain::{Command, Money, Outcome, PaymentStatus, Refusal, command};
+use mpss_partners::faults::ScriptedFault;
 
 use super::{is, paid, refused, spendable};
 use crate::fixture::{Check, Fixture, MONEY, Rail, ensure};

@@ -2,7 +2,7 @@
 
 use mpss_domain::rails::call::{CallResult, CallStep, Phase};
 use mpss_domain::{Outcome, PaymentStatus, Refusal};
-use mpss_simulators::faults::ScriptedFault;
+use mpss_partners::faults::ScriptedFault;
 
 use super::{is, paid, refused, spendable};
 use crate::fixture::{Check, Fixture, Rail, ensure};

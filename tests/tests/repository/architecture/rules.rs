@@ -18,7 +18,7 @@ impl Limit {
         match (self, package) {
             (Self::CycleFiles, "mpss-domain") => 1,
             (Self::CycleFiles, _) => 10,
-            (Self::Lines, "mpss-domain" | "mpss-simulations") => usize::MAX,
+            (Self::Lines, "mpss-domain" | "mpss-sim") => usize::MAX,
             (Self::Lines, _) => 20_000,
         }
     }

@@ -1,8 +1,8 @@
 //! Real-name verification through the API, with the simulated identity service.
 
 use mpss_domain::compliance::persons::PersonKey;
-use mpss_simulators::faults::{FaultProfile, ScriptedFault};
-use mpss_simulators::identity::Citizen;
+use mpss_partners::faults::{FaultProfile, ScriptedFault};
+use mpss_partners::identity::Citizen;
 
 use crate::tests::*;
 

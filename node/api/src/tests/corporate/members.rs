@@ -4,7 +4,7 @@ use mpss_core::caller::CallerRequest;
 use mpss_core::sms::SmsCommands;
 use mpss_domain::base::billed_number::BilledNumber;
 use mpss_domain::{Effect, EffectId};
-use mpss_simulators::faults::FaultProfile;
+use mpss_partners::faults::FaultProfile;
 use mpss_test_province::{sichuan, visitor};
 
 use super::*;

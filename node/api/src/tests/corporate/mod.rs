@@ -10,9 +10,9 @@ use mpss_domain::staff::{CreateToken, Holder, Role};
 use mpss_domain::{BusinessDay, Command, LogTime, Outcome, State};
 use mpss_gateways::bank::rail::BankRail;
 use mpss_gateways::ismp::IsmpRail;
+use mpss_partners::bank::BankSimulator;
+use mpss_partners::ismp::IsmpSimulator;
 use mpss_secrets::staff_keys::{digest, draw_token};
-use mpss_simulators::bank::BankSimulator;
-use mpss_simulators::ismp::IsmpSimulator;
 
 use super::bank_balance::acquirer;
 use super::*;

@@ -2,7 +2,7 @@
 
 use mpss_domain::corporate::payers::{CollectionStatus, collection_time};
 use mpss_domain::{Month, PayerId};
-use mpss_simulators::bank::CardState;
+use mpss_partners::bank::CardState;
 
 use super::*;
 

@@ -4,8 +4,8 @@ use mpss_core::external::{BankClients, Rails};
 use mpss_core::supervision::Tree;
 use mpss_domain::LedgerAccount;
 use mpss_gateways::bank::rail::BankRail;
-use mpss_simulators::bank::BankSimulator;
-use mpss_simulators::faults::{FaultProfile, ScriptedFault};
+use mpss_partners::bank::BankSimulator;
+use mpss_partners::faults::{FaultProfile, ScriptedFault};
 
 use super::super::bank_balance::{TOKEN, acquirer};
 use super::*;

@@ -5,7 +5,7 @@ use std::cell::Cell;
 use mpss_domain::command::{LineEvent, RecordLineEvent};
 use mpss_domain::sms::recovery::RecoverySms;
 use mpss_domain::{Command, Effect, EffectId, SmsContent};
-use mpss_simulators::identity::Citizen;
+use mpss_partners::identity::Citizen;
 
 use crate::tests::*;
 

@@ -7,7 +7,7 @@ use mpss_core::staff::built_in::add_sp_user;
 use mpss_domain::rails::call::{CallStep, Phase};
 use mpss_domain::sps::keys::SpKeyAlgorithm;
 use mpss_domain::{OrderId, OrderStatus};
-use mpss_simulators::faults::FaultProfile;
+use mpss_partners::faults::FaultProfile;
 use mpss_test_province::{SpMode, eventually};
 
 use self::provinces::{Link, Provinces, of_beijing};

@@ -14,8 +14,8 @@ use mpss_gateways::rail::ExchangeError;
 use mpss_gateways::smsc_client::{
     CancelResult, InboundEvent, SmscClient, SmscEvent, Submission, SubmissionFormat, SubmitResult,
 };
+use mpss_partners::sms::SmscAccount;
 use mpss_runtime::{BoxFuture, Clock};
-use mpss_simulators::sms::SmscAccount;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use zeroize::Zeroizing;

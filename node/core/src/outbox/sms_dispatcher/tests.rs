@@ -4,12 +4,11 @@
 
 use std::sync::Arc;
 
-use mpss_domain::command;
 use mpss_domain::sms::SmsStatus;
 use mpss_domain::sms::receipt::{Receipt, ReceiptStatus};
-use mpss_domain::{Command, Effect, EffectId, Money, State};
+use mpss_domain::{Command, Effect, EffectId, Money, State, command};
 use mpss_gateways::smsc_client::{SmscEvent, Submission, SubmissionFormat, parse_message_name};
-use mpss_simulators::sms::{Message, SmscAccount, SubmitFault};
+use mpss_partners::sms::{Message, SmscAccount, SubmitFault};
 use zeroize::Zeroizing;
 
 use crate::supervision::Tree;

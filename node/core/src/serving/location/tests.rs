@@ -8,8 +8,8 @@ use mpss_config::AuthMode;
 use mpss_domain::staff::{Actor, CallerType, Principal};
 use mpss_domain::{HiddenReason, Money, Reply};
 use mpss_gateways::ismp::IsmpRail;
-use mpss_simulators::faults::FaultProfile;
-use mpss_simulators::ismp::IsmpSimulator;
+use mpss_partners::faults::FaultProfile;
+use mpss_partners::ismp::IsmpSimulator;
 
 use super::*;
 use crate::caller::{AuthMethod, Caller};

@@ -2,7 +2,7 @@
 
 use mpss_core::supervision::Tree;
 use mpss_gateways::bank::rail::BankRail;
-use mpss_simulators::bank::{BankSimulator, CardState};
+use mpss_partners::bank::{BankSimulator, CardState};
 use mpss_test_province::range;
 
 use crate::tests::bank_balance::{TOKEN, acquirer};

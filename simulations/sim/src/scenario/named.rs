@@ -1,0 +1,56 @@
+//! Built-in scenarios.
+
+use mpss_steps::FLOWS;
+
+use super::{Scenario, ScenarioError};
+
+/// Name and TOML source of each built-in scenario, except the flows.
+pub const NAMED: &[(&str, &str)] = &[
+    ("calm", include_str!("../../../scenarios/calm.toml")),
+    ("first-steps", include_str!("../../../scenarios/first-steps.toml")),
+    ("closing", include_str!("../../../scenarios/closing.toml")),
+    ("upp-wallet", include_str!("../../../scenarios/upp-wallet.toml")),
+    ("by-phone", include_str!("../../../scenarios/by-phone.toml")),
+    ("free-products", include_str!("../../../scenarios/free-products.toml")),
+    ("sp-requests", include_str!("../../../scenarios/sp-requests.toml")),
+    ("roaming-partition", include_str!("../../../scenarios/roaming-partition.toml")),
+    ("leader-deaths", include_str!("../../../scenarios/leader-deaths.toml")),
+    ("bad-disks", include_str!("../../../scenarios/bad-disks.toml")),
+    ("disks", include_str!("../../../scenarios/disks.toml")),
+    ("lost-index", include_str!("../../../scenarios/lost-index.toml")),
+    ("whole-nation", include_str!("../../../scenarios/whole-nation.toml")),
+    ("country", include_str!("../../../scenarios/country.toml")),
+    ("one-replica", include_str!("../../../scenarios/one-replica.toml")),
+    ("five-replicas", include_str!("../../../scenarios/five-replicas.toml")),
+    ("national-platform-down", include_str!("../../../scenarios/national-platform-down.toml")),
+    ("rails", include_str!("../../../scenarios/rails.toml")),
+    ("all-parties", include_str!("../../../scenarios/all-parties.toml")),
+    ("accounting", include_str!("../../../scenarios/accounting.toml")),
+    ("month", include_str!("../../../scenarios/month.toml")),
+    ("products", include_str!("../../../scenarios/products.toml")),
+    ("cold-rows", include_str!("../../../scenarios/cold-rows.toml")),
+    ("one-wrong-machine", include_str!("../../../scenarios/one-wrong-machine.toml")),
+    ("rush", include_str!("../../../scenarios/rush.toml")),
+    ("hot-sp", include_str!("../../../scenarios/hot-sp.toml")),
+    ("interrupted-replacement", include_str!("../../../scenarios/interrupted-replacement.toml")),
+    ("lying-province", include_str!("../../../scenarios/lying-province.toml")),
+    ("stolen-certificate", include_str!("../../../scenarios/stolen-certificate.toml")),
+    ("attackers", include_str!("../../../scenarios/attackers.toml")),
+    ("takeover", include_str!("../../../scenarios/takeover.toml")),
+    ("customer-service", include_str!("../../../scenarios/customer-service.toml")),
+    ("corporate", include_str!("../../../scenarios/corporate.toml")),
+    ("compliance", include_str!("../../../scenarios/compliance.toml")),
+    ("compliance-month", include_str!("../../../scenarios/compliance-month.toml")),
+];
+
+/// Returns the name and TOML source of each built-in scenario. A flow's name is its number.
+pub fn built_in() -> impl Iterator<Item = (&'static str, &'static str)> {
+    NAMED.iter().copied().chain(FLOWS.iter().map(|flow| (flow.number, flow.file)))
+}
+
+/// Parses the built-in scenario `name`. Returns `None` if there is none.
+#[must_use]
+pub fn named(name: &str) -> Option<Result<Scenario, ScenarioError>> {
+    let (_, text) = built_in().find(|(known, _)| *known == name)?;
+    Some(Scenario::parse(text))
+}

@@ -1,0 +1,199 @@
+//! The command line of `mpss-sim`: runs, reports and errors.
+
+#![allow(clippy::expect_used, reason = "a test")]
+
+use mpss_sim::record::Record;
+
+use crate::simulator::{count, passes, simulate};
+
+#[test]
+fn run_without_faults_completes_every_request() {
+    let report = passes(&["run", "calm", "--seed", "1", "--seconds", "20"]);
+    assert_eq!(count(&report, "crashes"), 0, "{report}");
+    assert!(count(&report, "local") > 50 && count(&report, "roaming") > 5, "{report}");
+    assert_eq!(count(&report, "requests with unknown outcome"), 0, "{report}");
+    assert_eq!(count(&report, "SMS resent over HTTP"), 0, "{report}");
+    assert_eq!(count(&report, "SMS duplicated over SMPP"), 0, "{report}");
+    assert_eq!(count(&report, "nodes that refused development tokens"), 4 * 3, "{report}");
+    // A command that the model does not implement would stop it early.
+    assert_eq!(count(&report, "provinces replayed to the end"), 4, "{report}");
+}
+
+#[test]
+fn run_writes_record_and_report() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let file = |name: &str| dir.path().join(name).display().to_string();
+    let (record, page, xml) = (file("run.json"), file("run.html"), file("junit.xml"));
+    passes(&[
+        "run",
+        "leader-deaths",
+        "--seconds=20",
+        "--seed=3",
+        "--record",
+        &record,
+        "--html",
+        &page,
+        "--junit",
+        &xml,
+    ]);
+    assert!(std::fs::read_to_string(&xml).expect("the XML was written").contains("tests=\"1\" failures=\"0\""));
+    let page = std::fs::read_to_string(page).expect("the page was written");
+    assert!(page.contains("<svg") && page.contains("leader-deaths"));
+    let reported = passes(&["explain", &record]);
+    assert!(reported.contains("crash"), "{reported}");
+    let record: serde_json::Value =
+        serde_json::from_str(&std::fs::read_to_string(record).expect("the record was written")).expect("JSON");
+    assert!(record["stories"].as_array().is_some_and(|stories| !stories.is_empty()));
+    let order = record["stories"][0]["order"].as_str().expect("a story is of an order");
+    let (json, html) = (file("sweep.json"), file("sweep.html"));
+    passes(&[
+        "sweep",
+        "calm",
+        "--seeds",
+        "1..2",
+        "--seconds",
+        "5",
+        "--require",
+        "nothing",
+        "--json",
+        &json,
+        "--html",
+        &html,
+        "--junit",
+        &xml,
+    ]);
+    assert!(std::fs::read_to_string(&xml).expect("the XML was written").contains("tests=\"2\" failures=\"0\""));
+    assert!(std::fs::read_to_string(html).expect("the page was written").contains("calm"));
+    let reported = passes(&["explain", &file("run.json"), "--order", order]);
+    assert!(reported.contains(order), "{reported}");
+}
+
+#[test]
+fn sweep_without_required_coverage_exits_2() {
+    let output = simulate(&["sweep", "calm", "--seeds", "1..1", "--seconds", "1", "--provinces", "44"]);
+    assert_eq!(output.status.code(), Some(2));
+    assert!(String::from_utf8_lossy(&output.stdout).contains("inconclusive  not covered"));
+}
+
+#[test]
+fn scenario_is_read_from_a_file() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let file = dir.path().join("mine.toml").display().to_string();
+    std::fs::write(&file, "name = \"mine\"\n[topology]\nprovinces = [\"31\"]\n[workload]\nseconds = 5\n")
+        .expect("written");
+    let report = passes(&["run", &file]);
+    assert!(report.contains("mine, seed 1"), "{report}");
+    std::fs::write(&file, "[workload]\nseconds = 5\npeple = 3\n").expect("written");
+    let output = simulate(&["run", &file]);
+    assert_eq!(output.status.code(), Some(2));
+    assert!(String::from_utf8_lossy(&output.stderr).contains("peple"));
+}
+
+#[test]
+fn scenarios_faults_and_properties_are_listed() {
+    assert!(passes(&["scenarios"]).contains("roaming-partition"));
+    assert!(passes(&["scenarios", "roaming-partition"]).contains("province_cut"));
+    assert!(passes(&["scenarios", "products"]).contains("tickets = 420"));
+    assert!(passes(&["scenarios"]).contains("\n6.3.3 "));
+    assert!(passes(&["scenarios", "6.3.3"]).contains("scope=roaming"));
+    assert!(passes(&["faults"]).contains("bit_flip_snapshot"));
+    let properties = passes(&["properties"]);
+    for property in [
+        "clearing nets to zero",
+        "a card has one buyer",
+        "stock is never oversold",
+        "a ticket is checked once",
+        "used products are not refunded",
+        "a UPP order is paid once and reported",
+        "a payment code pays once",
+        "each charge has one CDR",
+        "a day is closed once",
+    ] {
+        assert!(properties.contains(property), "{property}: {properties}");
+    }
+}
+
+#[test]
+fn invalid_option_is_named_and_exits_2() {
+    for (arguments, named) in [
+        (vec!["run", "--provinces", "11,xx"], "topology.provinces[1]"),
+        (vec!["run", "--provinces", "11,11"], "topology.provinces[1]: 11 is there twice"),
+        (vec!["run", "--replicas", "2"], "topology.replicas: 2"),
+        (vec!["run", "no-such-scenario"], "no-such-scenario"),
+        (vec!["sweep", "--seeds", "9..1"], "\"9..1\""),
+        (vec!["run", "--record", "/nowhere/run.json"], "--record /nowhere/run.json"),
+        (vec!["sweep", "--html", "/"], "--html /"),
+        (vec!["shrink", "--seed", "1", "--to", "/"], "--to /"),
+        (vec!["run", "--mutant", "no-such-fault"], "--mutant"),
+    ] {
+        let output = simulate(&arguments);
+        assert_eq!(output.status.code(), Some(2), "{arguments:?}");
+        let reported = String::from_utf8_lossy(&output.stderr).into_owned();
+        assert!(reported.contains(named), "{reported}");
+    }
+}
+
+#[test]
+fn steps_inject_faults_and_record_messages_postings_and_cdrs() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let path = dir.path().join("run.json").display().to_string();
+    let report = passes(&["run", "first-steps", "--record", &path]);
+    assert_eq!(count(&report, "steps as expected"), 36, "{report}");
+    let record: Record =
+        serde_json::from_str(&std::fs::read_to_string(path).expect("the record was written")).expect("a record");
+    let faults: Vec<_> = record.faults.iter().map(|fault| fault.kind.as_str()).collect();
+    assert_eq!(faults, ["province_cut", "crash"]);
+    let purchases = &record.steps.as_ref().expect("the results of the steps").cases[1];
+    for text in ["POST /v1/orders", "POST /peer/v1/payments", "deliver", "submit_sm"] {
+        assert!(
+            purchases.messages.iter().any(|message| message.text.starts_with(text)),
+            "{text}: {:#?}",
+            purchases.messages
+        );
+    }
+    assert!(!purchases.postings.is_empty() && !purchases.cdrs.is_empty(), "{purchases:#?}");
+}
+
+#[test]
+fn failed_step_exits_1_and_invalid_step_exits_2_with_the_line_of_the_file() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let path = dir.path().join("mine.toml").display().to_string();
+    let run = |steps: &str| {
+        let text =
+            format!("name = \"mine\"\nsteps = '''\n{steps}'''\n[topology]\nprovinces = [\"44\"]\nreplicas = 1\n");
+        std::fs::write(&path, text).expect("written");
+        let output = simulate(&["run", &path]);
+        (output.status.code(), String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
+    };
+    let (code, reported) = run("open alice in=44\ntop-up alice amount=5.00\naccount alice balance=6.00 within=2s\n");
+    assert_eq!(code, Some(1), "{reported}");
+    assert!(reported.contains("line 5: account alice") && reported.contains("balance=5.00"), "{reported}");
+
+    // The step fails regardless of the random faults, so shrinking removes them.
+    let smaller = dir.path().join("smaller.toml").display().to_string();
+    let shrunk = passes(&["shrink", &path, "--step-faults=2", "--seed=1", "--runs=4", "--jobs=1", "--to", &smaller]);
+    assert!(shrunk.contains("0 faults, 1 provinces, 0 subscribers each"), "{shrunk}");
+
+    let (code, reported) = run("open alice in=44\nbuy alice\naccount alice status=cancelled\n");
+    assert_eq!(code, Some(2), "{reported}");
+    for mistake in ["line 4: unknown keyword buy", "line 5: status=cancelled: use one of: pending, active"] {
+        assert!(reported.contains(mistake) && !reported.contains("VIOLATED"), "{reported}");
+    }
+}
+
+#[test]
+fn scenarios_in_the_documents_pass() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let path = dir.path().join("example.toml").display().to_string();
+    let documents =
+        [include_str!("../../../docs/how-to/simulating.md"), include_str!("../../../docs/reference/steps.md")];
+    let blocks = documents.into_iter().flat_map(|document| document.split("```toml\n").skip(1));
+    let examples: Vec<&str> =
+        blocks.filter_map(|block| block.split("```").next()).filter(|block| block.starts_with("name = ")).collect();
+    assert_eq!(examples.len(), 4);
+    for example in examples {
+        std::fs::write(&path, example).expect("written");
+        // Shortens a random workload. Steps run to their end regardless.
+        passes(&["run", &path, "--seconds=2"]);
+    }
+}

@@ -1,0 +1,122 @@
+//! The faults that the steps of a scenario inject into real nodes and their simulators.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use mpss_domain::ProvinceId;
+use mpss_partners::faults::{FaultInjector, FaultProfile};
+use mpss_runtime::Clock;
+use mpss_steps::{Fault, FaultPeriod, NodeTarget, Partner};
+use parking_lot::Mutex;
+
+use crate::launcher::{Cluster, Node};
+
+/// The component that a fault has stopped.
+#[derive(Clone)]
+enum Target {
+    Province(ProvinceId),
+    Node(Arc<Node>),
+    Partner(Vec<Arc<FaultInjector>>),
+}
+
+/// The faults of one run. Cheap to clone.
+#[derive(Clone)]
+pub(super) struct Faults {
+    cluster: Arc<Cluster>,
+    started: Arc<Mutex<Vec<(FaultPeriod, Target)>>>,
+}
+
+impl Faults {
+    pub(super) fn new(cluster: Arc<Cluster>) -> Self {
+        Self { cluster, started: Arc::default() }
+    }
+
+    /// Starts a fault, which ends after `lasts` or at [`Faults::end_all`].
+    pub(super) fn start(&self, fault: Fault, lasts: Option<Duration>) -> Result<(), String> {
+        let (text, target) = self.target_of(fault)?;
+        match &target {
+            Target::Province(province) => self.cluster.taps.cut_off.lock().extend([*province]),
+            Target::Node(node) => node.kill(),
+            Target::Partner(injectors) => set_dead(injectors, true),
+        }
+        let mut started = self.started.lock();
+        let (faults, index) = (self.clone(), started.len());
+        started.push((FaultPeriod { from_ms: self.now_ms(), to_ms: None, text }, target));
+        if let Some(lasts) = lasts {
+            tokio::spawn(async move {
+                tokio::time::sleep(lasts).await;
+                // `end_all` starts a node that is still down, and reports the error.
+                let _ = Box::pin(faults.end(index)).await;
+            });
+        }
+        Ok(())
+    }
+
+    /// Ends every fault.
+    pub(super) async fn end_all(&self) -> Result<(), String> {
+        let count = self.started.lock().len();
+        for index in 0..count {
+            self.end(index).await?;
+        }
+        Ok(())
+    }
+
+    pub(super) fn periods(&self) -> Vec<FaultPeriod> {
+        self.started.lock().iter().map(|(period, _)| period.clone()).collect()
+    }
+
+    async fn end(&self, index: usize) -> Result<(), String> {
+        let target = {
+            let mut started = self.started.lock();
+            let (period, target) = &mut started[index];
+            if period.to_ms.is_some() {
+                return Ok(());
+            }
+            period.to_ms = Some(self.now_ms());
+            target.clone()
+        };
+        match target {
+            Target::Province(province) => self.cluster.taps.cut_off.lock().retain(|other| *other != province),
+            Target::Partner(injectors) => set_dead(&injectors, false),
+            Target::Node(node) => {
+                if let Err(failure) = Box::pin(self.cluster.start_node(&node)).await {
+                    self.started.lock()[index].0.to_ms = None;
+                    return Err(failure.message);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn target_of(&self, fault: Fault) -> Result<(String, Target), String> {
+        let rails = self.cluster.simulators.rails.as_ref();
+        let outage = |name: &str, injectors| Ok((format!("outage of the {name}"), Target::Partner(injectors)));
+        match (fault, rails) {
+            (Fault::Cut(province), _) => Ok((format!("cut {province}"), Target::Province(province))),
+            (Fault::Crash(target), _) => {
+                let node = self.cluster.nodes().into_iter().find(|node| match target {
+                    NodeTarget::Leader(province) => node.province_id() == province && node.leads(),
+                    NodeTarget::Replica(province, number) => node.province_id() == province && node.number == number,
+                });
+                let node = node.ok_or_else(|| format!("no node is {target} now"))?;
+                Ok((format!("crash {}", node.name()), Target::Node(node)))
+            }
+            (Fault::Outage(Partner::Bank), Some(rails)) => outage("bank", vec![rails.bank.faults.clone()]),
+            (Fault::Outage(Partner::Ismp), Some(rails)) => outage("ISMP", vec![rails.ismp.faults.clone()]),
+            (Fault::Outage(Partner::Upp), Some(rails)) => {
+                outage("UPP", vec![rails.upp.faults.clone(), rails.upp.accounts.faults.clone()])
+            }
+            _ => Err("the demo cannot inject this fault; run the scenario with mpss-sim".to_owned()),
+        }
+    }
+
+    fn now_ms(&self) -> u64 {
+        self.cluster.clocks.external.monotonic().as_millis() as u64
+    }
+}
+
+fn set_dead(injectors: &[Arc<FaultInjector>], dead: bool) {
+    for injector in injectors {
+        injector.set_profile(FaultProfile { dead, ..FaultProfile::default() });
+    }
+}
