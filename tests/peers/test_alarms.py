@@ -333,7 +333,7 @@ def trade(site):
 
 @pytest.mark.parametrize("traffic", [None, *full(trade)])
 def test_dashboard_queries_run_and_name_real_metrics(site, traffic):
-    described = (DEPLOY.parent / "node/src/telemetry.rs").read_text()
+    described = (DEPLOY.parent / "node/server/src/telemetry.rs").read_text()
     # These appear only with traffic.
     needs_traffic = r"mpss_(alarm|purchases|webhooks|sms|calls|ledger)|/v1/orders"
     keep_up = traffic and traffic(site)

@@ -3,7 +3,7 @@
 use std::process::ExitCode;
 
 #[cfg(not(feature = "devtools"))]
-use mpss_node::command_line::run;
+use mpss_cli::run;
 #[cfg(feature = "devtools")]
 use mpss_tools::run;
 
@@ -12,6 +12,6 @@ use mpss_tools::run;
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
-    mpss_node::build::set_commit(env!("MPSS_COMMIT"));
+    mpss_server::build::set_commit(env!("MPSS_COMMIT"));
     run()
 }

@@ -2,8 +2,8 @@
 
 use std::sync::LazyLock;
 
+use mpss_cli::{verify_audit_export, verify_close};
 use mpss_domain::audit::tree::{Tree, leaf};
-use mpss_node::command_line::{verify_audit_export, verify_close};
 use mpss_secrets::certificate::{AccountingKey, Certificate};
 use mpss_secrets::checkpoint::{AuditKey, Head};
 use mpss_test_province::guangdong;

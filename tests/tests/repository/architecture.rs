@@ -104,7 +104,7 @@ const MUST_NOT_USE: &[(&str, &[&str], &str)] = &[
     ("mpss-support", &["openraft", "sled", "bincode", "ractor"], "request handling stores nothing"),
     ("mpss-corporate", &["openraft", "sled", "bincode", "ractor"], "request handling stores nothing"),
     ("mpss-api", &["openraft", "sled", "bincode", "ractor"], "request handling stores nothing"),
-    ("mpss-node", &["openraft", "sled", "bincode"], "only through the cluster's types"),
+    ("mpss-server", &["openraft", "sled", "bincode"], "only through the cluster's types"),
     ("mpss-tools", &["openraft", "sled", "bincode"], "only through the cluster's types"),
     ("mpss-formats", &["tokio", "rand", "tracing"], "the same bytes must give the same lines on every replica"),
     ("mpss-config", &["tokio", "openraft", "ractor", "axum"], "settings are plain data"),

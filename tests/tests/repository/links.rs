@@ -125,10 +125,10 @@ fn every_page_is_in_the_summary_of_its_book() {
 #[test]
 fn anchors_links_and_paths_are_found_outside_code_blocks() {
     let document = parse(
-        "# 1 `mpss init`, 初始化\n## A\n## A\n[a](b.md#c) ![](d.png) [e](https://f) `node/src/g.rs:7` `docs/*.md` `log/vote`\n\
+        "# 1 `mpss init`, 初始化\n## A\n## A\n[a](b.md#c) ![](d.png) [e](https://f) `node/server/src/g.rs:7` `docs/*.md` `log/vote`\n\
          ```\n# h [i](j.md)\n```\n",
     );
     assert_eq!(Vec::from_iter(document.anchors), ["1-mpss-init-初始化", "a", "a-1"]);
     assert_eq!(document.links, ["b.md#c", "d.png"]);
-    assert_eq!(document.paths, ["node/src/g.rs"]);
+    assert_eq!(document.paths, ["node/server/src/g.rs"]);
 }

@@ -3,7 +3,7 @@
 use std::os::unix::net::UnixDatagram;
 use std::path::Path;
 
-use mpss_node::command_line::secret_files::write_private;
+use mpss_cli::secret_files::write_private;
 use mpss_tests::fixture::TIMEOUT;
 use mpss_tests::process::Process;
 use mpss_tests::{binary, ports};

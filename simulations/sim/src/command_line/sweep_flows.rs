@@ -1,6 +1,6 @@
 //! `sweep flows`: sweeps every flow of the specification under random faults, and prints one row for each.
 
-use mpss_node::command_line::{Align, Printer, Table};
+use mpss_cli::{Align, Printer, Table};
 use mpss_steps::{FLOWS, Flow};
 
 use super::arguments::SweepArguments;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use mpss_node::command_line::{Align, Printer, Table};
+use mpss_cli::{Align, Printer, Table};
 use mpss_steps::report::step_lines;
 
 use super::exit_code::PASSED;

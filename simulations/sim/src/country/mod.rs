@@ -7,12 +7,13 @@ use std::sync::Arc;
 use mpss_api::Listener;
 use mpss_cluster::scrub::DataKind;
 use mpss_config::Settings;
-use mpss_core::{context::Context, external::ExternalSystems};
+use mpss_core::context::Context;
+use mpss_core::external::ExternalSystems;
 use mpss_domain::{NumberPlan, ProvinceId, State, StateVersion};
-use mpss_node::node::Node;
 use mpss_routing::HttpPeers;
 use mpss_runtime::memory::{Crash, Device};
 use mpss_runtime::{Env, NodeName, Random};
+use mpss_server::node::Node;
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
 

@@ -5,11 +5,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 
-use mpss_node::command_line::pad;
+use mpss_cli::pad;
 use unicode_width::UnicodeWidthStr;
 
-use super::labels;
-use super::numbers;
+use super::{labels, numbers};
 use crate::record::{Operation, Record, RequestOutcome, RunResult, Violation};
 
 /// Filters and formatting of an explanation.

@@ -12,8 +12,8 @@ use std::time::{Duration, Instant};
 use mpss_api_types::Client;
 use mpss_core::staff::built_in::{AUDITOR, CHANNEL};
 use mpss_domain::ProvinceId;
-use mpss_node::telemetry::ProcessUsage;
 use mpss_partners::sms::{Behaviour, Mode as SmsMode};
+use mpss_server::telemetry::ProcessUsage;
 
 use super::http1::{Endpoint, client_tls};
 use crate::command_line::{BenchArguments, BenchTarget, Failure};
@@ -74,7 +74,7 @@ impl Province {
         let runner = Runner::Processes(vec![binary.display().to_string(), "bench-node".to_owned()]);
         let ids: Vec<_> = PROVINCES[..=usize::from(has_visitors)].iter().copied().filter_map(ProvinceId::new).collect();
         let plan = Plan { has_smpp: true, ..Plan::new(runner, &ids, replicas) };
-        let webhook_key = mpss_node::command_line::secret_files::pepper();
+        let webhook_key = mpss_cli::secret_files::pepper();
         let plan = plan.mode(Mode::Production).set(format!("sp.webhook_key = {webhook_key:?}"));
         let plan = plan.set(format!("backup.dir = {:?}", dir.join("backups").display().to_string()));
         let settings = SETTINGS.iter().chain(settings).copied().chain(arguments.set.iter().map(String::as_str));

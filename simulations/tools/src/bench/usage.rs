@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use mpss_node::telemetry::ProcessUsage;
+use mpss_server::telemetry::ProcessUsage;
 use serde::Serialize;
 
 use super::processes::{Province, usage_of};

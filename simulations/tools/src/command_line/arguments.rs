@@ -4,8 +4,9 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use clap::{Args, CommandFactory, Parser, ValueEnum};
+use mpss_cli as server;
+use mpss_cli::{EXIT_CODES, ServeArguments};
 use mpss_domain::LogTime;
-use mpss_node::command_line::{self as server, EXIT_CODES, ServeArguments};
 
 mod bench;
 mod trial;
@@ -15,7 +16,7 @@ pub(crate) use trial::{TrialArguments, TrialStep};
 
 /// Mobile payment service system: a node, a demo cluster, a benchmark, and simulators of external systems.
 #[derive(Debug, Parser)]
-#[command(name = "mpss", version = mpss_node::build::version(), propagate_version = true)]
+#[command(name = "mpss", version = mpss_server::build::version(), propagate_version = true)]
 #[command(max_term_width = 100, after_help = EXIT_CODES)]
 pub(super) struct Arguments {
     /// The subcommand

@@ -3,7 +3,8 @@
 use std::process::ExitCode;
 
 use clap::FromArgMatches;
-use mpss_node::command_line::{self as server, Printer};
+use mpss_cli as server;
+use mpss_cli::Printer;
 
 use super::arguments::{self, Arguments, Subcommand};
 use super::{serve, simulate};

@@ -1,7 +1,7 @@
-//! Adds the subcommands of the development tools to those of [`mpss_node::command_line`].
+//! Adds the subcommands of the development tools to those of [`mpss_cli`].
 
-pub(crate) use mpss_node::command_line::secret_files::pepper;
-pub(crate) use mpss_node::command_line::{
+pub(crate) use mpss_cli::secret_files::pepper;
+pub(crate) use mpss_cli::{
     Align, Failure, Paint, Printer, Table, client_runtime, error_chain, pad, ready_file, stop_signal, verify_close,
     wrap,
 };

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
+use mpss_cli::serve::Extension;
 use mpss_core::context::Context;
-use mpss_node::command_line::serve::Extension;
 use mpss_runtime::{Clock, MovableClock};
 
 use super::Failure;

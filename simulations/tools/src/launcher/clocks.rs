@@ -7,9 +7,9 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use mpss_cli::Failure;
+use mpss_cli::secret_files::write_private;
 use mpss_domain::{LogTime, ProvinceId};
-use mpss_node::command_line::Failure;
-use mpss_node::command_line::secret_files::write_private;
 use mpss_runtime::real::TokioClock;
 use mpss_runtime::{Clock, MovableClock};
 use serde::{Deserialize, Serialize};

@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use mpss_api::development::UNLIMITED_CALLERS;
+use mpss_cli::Failure;
+use mpss_cli::secret_files::{pepper, write_private};
 use mpss_domain::ProvinceId;
-use mpss_node::command_line::Failure;
-use mpss_node::command_line::secret_files::{pepper, write_private};
 use mpss_partners::recorder::path_prefix;
 use mpss_secrets::staff_keys::digest;
 use mpss_tls::directory::{TlsDir, write};

@@ -2,8 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use mpss_node::command_line::Failure;
-use mpss_node::telemetry::{LogTarget, start_logs};
+use mpss_cli::Failure;
+use mpss_server::telemetry::{LogTarget, start_logs};
 
 /// The directory of `--data-dir`, or a temporary one that is removed on drop.
 #[derive(Debug)]

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use mpss_api_types::{endpoints, yuan};
+use mpss_cli::TrialBalance;
 use mpss_domain::ProvinceId;
-use mpss_node::command_line::TrialBalance;
 
 use super::cluster::Cluster;
 use super::poll::Backoff;

@@ -34,7 +34,7 @@ pub use config::{Routes, Secret, Simulator};
 pub(crate) use config::{institution, smpp_system_id};
 pub(crate) use data_dir::DataDir;
 pub use ledgers::Ledgers;
-pub use mpss_node::command_line::TrialBalance;
+pub use mpss_cli::TrialBalance;
 pub use node::{Addresses, Node};
 pub use plan::{Mode, Plan, Runner};
 pub(crate) use simulators::RailSimulators;

@@ -6,9 +6,9 @@ use std::path::Path;
 use std::sync::Arc;
 
 use axum::serve::Listener as _;
+use mpss_cli::Failure;
 use mpss_config::Partner;
 use mpss_domain::ProvinceId;
-use mpss_node::command_line::Failure;
 use mpss_runtime::BoxFuture;
 use mpss_runtime::real::handshake::{AcceptedConnection, Acceptor, Handshake, HandshakeLimits, Stream};
 use mpss_tls::ServerCa;

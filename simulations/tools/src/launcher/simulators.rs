@@ -3,9 +3,9 @@
 use std::net::TcpListener;
 use std::sync::Arc;
 
+use mpss_cli::Failure;
 use mpss_domain::ProvinceId;
 use mpss_gateways::bank::wire::Wire;
-use mpss_node::command_line::Failure;
 use mpss_partners::bank::{BankHost, BankSimulator, BindingRequestSimulator, CustodySimulator, TopUpSimulator};
 use mpss_partners::identity::IdentitySimulator;
 use mpss_partners::isag::IsagSimulator;

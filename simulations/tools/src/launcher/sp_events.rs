@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use mpss_cli::error_chain;
 use mpss_core::context::Context;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::fulfilment::lottery::awards::AwardStatus;
@@ -10,7 +11,6 @@ use mpss_domain::orders::OrderEvent;
 use mpss_domain::sps::events::SpEvent;
 use mpss_domain::state::journal::JournalBody;
 use mpss_domain::{JournalRecord, SpId};
-use mpss_node::command_line::error_chain;
 use mpss_partners::sp::{EventFeed, EventPage, MoneyEvent, MoneyEventKind};
 use mpss_runtime::BoxFuture;
 

@@ -6,15 +6,15 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
+use mpss_cli::{Failure, error_chain, start_backup};
 use mpss_config::Settings;
 use mpss_core::env::real_env_over;
 use mpss_core::external::ExternalSystems;
 use mpss_domain::ProvinceId;
-use mpss_node::command_line::{Failure, error_chain, start_backup};
-use mpss_node::node::{Listeners, Node, NodeError};
-use mpss_node::telemetry::NodeMetrics;
 use mpss_runtime::real::{TcpTransport, TokioSpawner};
 use mpss_runtime::{Env, MovableClock};
+use mpss_server::node::{Listeners, Node, NodeError};
+use mpss_server::telemetry::NodeMetrics;
 use tokio::sync::{oneshot, watch};
 
 use super::peer_tap::{PeerTap, Taps};

@@ -7,7 +7,7 @@ use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use mpss_node::command_line::secret_files::write_private;
+use mpss_cli::secret_files::write_private;
 
 use super::nation::{GROUPS, GroupPlan, NATIONAL, NODES};
 use crate::command_line::{Failure, Printer, pepper};

@@ -145,7 +145,7 @@ pub(super) fn restricted_calls(packages: &[Package]) -> Vec<String> {
 
 /// Each metric has a `HELP` text.
 pub(super) fn metric_descriptions(packages: &[Package]) -> Vec<String> {
-    const TELEMETRY: &str = "node/src/telemetry.rs";
+    const TELEMETRY: &str = "node/server/src/telemetry.rs";
     let files = compact_code(packages);
     let (_, descriptions) = files.iter().find(|(file, _)| *file == TELEMETRY).expect(TELEMETRY);
     let mut metrics = Vec::new();

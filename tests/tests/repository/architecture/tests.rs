@@ -104,8 +104,12 @@ fn upward_import_or_mutating_state_method_in_the_domain_is_reported() {
 #[test]
 fn restricted_call_or_undescribed_metric_after_a_test_item_is_reported() {
     let code = "#[cfg(test)]\nmod tests {}\nfn f() { replica\n    .propose(c); counter!(\"a\"); gauge!(\"b\"); }";
-    let telemetry = package("mpss-node", &[("node/src/telemetry.rs", "const HELP: T = [(\"a\", \"Text.\")];")]);
+    let telemetry =
+        package("mpss-server", &[("node/server/src/telemetry.rs", "const HELP: T = [(\"a\", \"Text.\")];")]);
     let packages = [package("mpss-portal", &[("src/lib.rs", code)]), telemetry];
     assert!(rules::restricted_calls(&packages).concat().ends_with("is called in [\"src/lib.rs\"]"));
-    assert_eq!(rules::metric_descriptions(&packages), ["src/lib.rs: add a description of b to node/src/telemetry.rs"]);
+    assert_eq!(
+        rules::metric_descriptions(&packages),
+        ["src/lib.rs: add a description of b to node/server/src/telemetry.rs"]
+    );
 }

@@ -1,7 +1,7 @@
 //! Tests of argument parsing and of the help text.
 
 use clap::{CommandFactory, Parser};
-use mpss_node::command_line as server;
+use mpss_cli as server;
 
 use super::{Arguments, command};
 

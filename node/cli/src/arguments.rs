@@ -1,0 +1,192 @@
+//! Command-line arguments, parsed by clap.
+
+use std::path::PathBuf;
+
+use clap::{Args, Parser};
+use mpss_domain::ProvinceId;
+
+mod backup;
+mod ca;
+mod clearing;
+mod init;
+pub(super) mod machine;
+pub(super) mod operation;
+pub(super) mod policy;
+mod read_file;
+mod recon;
+pub(super) mod risk;
+pub(super) mod sales;
+pub(super) mod staff;
+pub(super) mod storage;
+mod verify_close;
+
+pub use backup::{BackupSubcommand, PointArguments, RestoreArguments, VerifyArguments, VerifyDirectoriesArguments};
+pub use ca::{
+    CaSubcommand, CheckSubcommand, ClientArguments, CrlSubcommand, JoinGroupArguments, JoinSubcommand, KeysSubcommand,
+    RootArguments,
+};
+pub use clearing::ClearingArguments;
+pub(super) use init::{Host, InitArguments, InstallArguments, ServerArguments};
+pub use operation::StatusArguments;
+pub use read_file::ReadFileArguments;
+pub use recon::ReconArguments;
+pub use verify_close::VerifyCloseArguments;
+
+/// The list of exit codes that ends `mpss --help`.
+pub const EXIT_CODES: &str = "\
+Exit codes:
+  0  success; all checks passed
+  1  a check failed: books, digests, health
+  2  invalid command line or configuration
+  3  start failed: a port is in use, a directory is locked or damaged
+  4  fatal error while running: disk error, damage, divergence";
+
+/// Mobile payment service system: the server and its operator commands.
+#[derive(Debug, Parser)]
+#[command(name = "mpss", version = mpss_server::build::version(), propagate_version = true)]
+#[command(max_term_width = 100, after_help = EXIT_CODES)]
+pub struct Arguments {
+    /// The subcommand
+    #[command(subcommand)]
+    pub subcommand: Subcommand,
+}
+
+/// The server and operator subcommands of `mpss`.
+#[derive(Debug, clap::Subcommand)]
+pub enum Subcommand {
+    /// Write the settings, secrets, certificates and first invitations of a new province
+    ///
+    /// For the machines in --hosts, or for three nodes on this machine. Validates all settings first, and prints the next
+    /// steps.
+    Init(InitArguments),
+    /// Install the files from `mpss init` on this machine
+    ///
+    /// Copies one node's settings, the secrets and the certificates to /etc/mpss, and checks them. It can be repeated:
+    /// it updates node.toml and server.pem, and never overwrites a different secret or a newer certificate chain.
+    Install(InstallArguments),
+    /// Create, sign, show and revoke the national and provincial certificate authorities (CAs)
+    #[command(subcommand)]
+    Ca(CaSubcommand),
+    /// Add this machine to a province, or this province to a nation
+    #[command(subcommand)]
+    Join(JoinSubcommand),
+    /// List and rotate the keys of a province
+    #[command(subcommand)]
+    Keys(KeysSubcommand),
+    /// Check connectivity between provinces
+    #[command(subcommand)]
+    Check(CheckSubcommand),
+    /// Staff users, tokens, permissions and the audit log
+    #[command(flatten)]
+    Staff(staff::StaffSubcommand),
+    /// Run a node
+    ///
+    /// Settings are layered: built-in defaults, then --config, then the environment (MPSS__SECTION__KEY=value). Prints
+    /// one line when ready. SIGTERM or SIGINT shuts the node down gracefully: it completes requests in flight and
+    /// rejects new ones. SIGHUP reloads tls.dir and renews the certificate.
+    Serve(ServeArguments),
+    /// Checks of this machine, manual pages and shell completion
+    #[command(flatten)]
+    Machine(machine::MachineSubcommand),
+    /// Show the health of nodes and groups
+    ///
+    /// Needs no quorum. Exits 1 if a node is unreachable or not ready, a province has no leader or lags, the books do
+    /// not balance, replicas at the same log index have different states, a certificate has expired, or a node has an
+    /// unaccepted loss, unrepaired damage, a failing backup or low disk space.
+    Status(StatusArguments),
+    /// Prepare a node for a stop, and wait until it is safe to stop
+    ///
+    /// /readyz fails at once, then the leadership moves, and after http.drain_grace_ms the node refuses clients and
+    /// closes their connections. Exits 1 within seconds if the other nodes would be no majority.
+    Drain(operation::DrainArguments),
+    /// Return a drained node to service, and wait until it is ready
+    Undrain(operation::DrainArguments),
+    /// Test the delivery of alarms
+    #[command(subcommand)]
+    Alarm(AlarmSubcommand),
+    /// Scrubs and losses
+    #[command(flatten)]
+    Storage(storage::StorageSubcommand),
+    /// Maintain the business statistics of a running node
+    #[command(subcommand)]
+    Statistics(storage::StatisticsSubcommand),
+    /// Check every byte of this machine's data, or check and repair the directories of stopped nodes
+    ///
+    /// Without DIR, checks the log, snapshots and journal of this node; a running node does that with a scrub, which
+    /// also repairs. Lists each damaged file and range of records. Exits 1 if damage remains, 2 if a directory is of
+    /// another kind or group, and 3 if one is in use or inaccessible.
+    Verify(VerifyDirectoriesArguments),
+    /// Back up a node now, or verify a backup (setting backup.dir)
+    #[command(subcommand)]
+    Backup(BackupSubcommand),
+    /// Restore a province from a backup after all its replicas are lost
+    ///
+    /// Fills the empty data directory of one initial member of a new group. Run it for each initial member, with the
+    /// same backup and restore point. The members may have new numbers and addresses. The data directory of a stopped replica also serves as a backup.
+    Restore(RestoreArguments),
+    /// Compare a province's clearing accounts with those of the other provinces
+    ///
+    /// Lists each order, transfer and award that two provinces have booked differently, for example after a restore.
+    /// The node asks each province for their common items. Changes nothing. Exits 1 if an item is open or a province is unreachable.
+    Clearing(ClearingArguments),
+    /// Upload a counterparty's file for reconciliation and show the result
+    ///
+    /// Counterparty and day default to those in the file's total line or name. Exits 1 if the file is rejected;
+    /// differences do not count as a failure.
+    Recon(ReconArguments),
+    /// Try other thresholds of the suspicious patterns
+    #[command(subcommand)]
+    Risk(risk::RiskSubcommand),
+    /// Print the content of a counterparty's file, offline
+    ///
+    /// Prints one JSON object for each page of a bank statement or, with --day, for each line. Exits 1 with line, column
+    /// and reason if the file is rejected.
+    ReadFile(ReadFileArguments),
+    /// Verify certificates of the day-end close, offline
+    ///
+    /// Checks signatures, the hash chain between days, sums, and that two provinces have signed the same position.
+    /// Exits 1 and names the file if a check fails.
+    VerifyClose(VerifyCloseArguments),
+}
+
+/// Subcommands of `mpss alarm`.
+#[derive(Debug, clap::Subcommand)]
+pub enum AlarmSubcommand {
+    /// Raise the alarm `test`, and wait until it is sent by webhook and SNMP
+    ///
+    /// The alarm is cleared about a minute later. Exits 1 if it is not sent within 90 s.
+    Test {
+        /// Operator listener of a node; in development mode, its public listener
+        #[arg(long, value_name = "URL", env = "MPSS_URL", hide_env_values = true)]
+        url: String,
+        /// Print the result as JSON
+        #[arg(long)]
+        json: bool,
+    },
+}
+
+fn province(code: &str) -> Result<ProvinceId, String> {
+    code.parse().map_err(|_| "two digits of GB/T 2260, such as 44 for Guangdong".to_owned())
+}
+
+/// Arguments of `mpss serve`.
+#[derive(Debug, Args)]
+#[command(after_help = "\
+Examples:
+  mpss serve --print-defaults > node.toml         every setting, its unit and its default
+  mpss serve --config node.toml                   run the node
+  MPSS__TELEMETRY__LOG=debug mpss serve --config node.toml")]
+pub struct ServeArguments {
+    /// The node's configuration file (TOML)
+    #[arg(long, value_name = "FILE", env = "MPSS_CONFIG", default_value = "/etc/mpss/node.toml")]
+    pub config: PathBuf,
+
+    /// Print every setting with its default and exit
+    #[arg(long)]
+    pub print_defaults: bool,
+
+    /// Write {"pid", "province", "node", "public_url", "peer_url", "raft_address"} to this file once
+    /// the node accepts requests
+    #[arg(long, value_name = "PATH")]
+    pub ready_file: Option<PathBuf>,
+}

@@ -1,0 +1,272 @@
+//! Arguments of the commands for staff users, tokens, channels, permissions and the audit log.
+
+use std::path::PathBuf;
+
+use clap::{Args, Subcommand};
+use jiff::Timestamp;
+use mpss_domain::ProvinceId;
+
+use super::policy::PolicySubcommand;
+use super::sales::{AccountSubcommand, ApprovalSubcommand, ProductSubcommand, SpSubcommand};
+
+/// The CA certificates on a machine that has a node.
+pub(crate) const NODE_CA: &str = "/etc/mpss/ca.pem";
+
+/// The node that a command connects to.
+#[derive(Debug, Args)]
+pub struct OperatorArguments {
+    /// Operator listener of a node, as https://host:port; MPSS_TOKEN holds the session or token, MPSS_CA the path of
+    /// the CA certificate
+    #[arg(long, value_name = "URL", env = "MPSS_URL", hide_env_values = true, global = true)]
+    #[allow(rustdoc::bare_urls, reason = "help text")]
+    pub url: Option<String>,
+}
+
+/// The options of a signed-in user's commands.
+#[derive(Debug, Args)]
+pub struct StaffArguments {
+    /// The node to connect to
+    #[command(flatten)]
+    pub operator: OperatorArguments,
+    /// If a checker must approve, wait for the decision; exit 1 unless it is an approval
+    #[arg(long, global = true)]
+    pub wait: bool,
+    /// Print the result as JSON
+    #[arg(long, global = true)]
+    pub json: bool,
+}
+
+/// Subcommands for staff.
+#[derive(Debug, Subcommand)]
+pub enum StaffSubcommand {
+    /// Print the permission table: the roles that initiate and approve each operation
+    Permissions {
+        /// Only permissions that this role initiates or approves
+        #[arg(long)]
+        role: Option<String>,
+        /// Print JSON
+        #[arg(long)]
+        json: bool,
+    },
+    /// Sign in for 15 minutes: eval "$(mpss login URL --province 44 --name mei)"
+    ///
+    /// Prompts for the password and one-time code, or reads them as two lines from standard input. If
+    /// MPSS_CERTIFICATE is the path of your client certificate, leave the code empty. Prints a shell command that exports
+    /// MPSS_URL, MPSS_CA and MPSS_TOKEN.
+    Login {
+        /// Operator listener of a node
+        url: String,
+        /// The node's province
+        #[arg(long)]
+        province: ProvinceId,
+        /// Your sign-in name
+        #[arg(long)]
+        name: String,
+        /// The CA certificates to trust: ca.pem from `mpss init`, or the nation's root.pem
+        #[arg(long, value_name = "FILE", env = "MPSS_CA", hide_env_values = true, default_value = NODE_CA)]
+        ca: PathBuf,
+        /// Print the result as JSON
+        #[arg(long)]
+        json: bool,
+    },
+    /// Add, list and suspend staff users
+    User {
+        /// The common options
+        #[command(flatten)]
+        options: StaffArguments,
+        /// The action
+        #[command(subcommand)]
+        action: UserSubcommand,
+    },
+    /// Create, list and revoke the tokens of scripts and channels
+    Token {
+        /// The common options
+        #[command(flatten)]
+        options: StaffArguments,
+        /// The action
+        #[command(subcommand)]
+        action: TokenSubcommand,
+    },
+    /// Add, list and suspend service providers (SPs), and add their keys
+    Sp {
+        /// The common options
+        #[command(flatten)]
+        options: StaffArguments,
+        /// The action
+        #[command(subcommand)]
+        action: SpSubcommand,
+    },
+    /// Add, review, publish and withdraw products
+    Product {
+        /// The common options
+        #[command(flatten)]
+        options: StaffArguments,
+        /// The action
+        #[command(subcommand)]
+        action: ProductSubcommand,
+    },
+    /// List, show, approve and reject the requests that await a checker
+    Approval {
+        /// The common options
+        #[command(flatten)]
+        options: StaffArguments,
+        /// The action
+        #[command(subcommand)]
+        action: ApprovalSubcommand,
+    },
+    /// Show, check, compare and apply the policy file
+    Policy {
+        /// The common options
+        #[command(flatten)]
+        options: StaffArguments,
+        /// The action
+        #[command(subcommand)]
+        action: PolicySubcommand,
+    },
+    /// As a channel: open and top up a subscriber's account, and buy
+    #[command(subcommand)]
+    Account(AccountSubcommand),
+    /// Export, verify and search the audit log
+    Audit {
+        /// The node to connect to
+        #[command(flatten)]
+        operator: OperatorArguments,
+        /// The action
+        #[command(subcommand)]
+        action: AuditSubcommand,
+    },
+}
+
+/// A staff user and their roles.
+#[derive(Debug, Args)]
+pub struct GrantArguments {
+    /// The sign-in name
+    pub name: String,
+    /// A role; may be repeated
+    #[arg(long, required = true)]
+    pub role: Vec<String>,
+    /// The user's SP, for the role sp
+    #[arg(long, value_name = "ID")]
+    pub sp: Option<String>,
+    /// The user's corporate customer, for the role corporate
+    #[arg(long, value_name = "ID")]
+    pub corporate: Option<String>,
+    /// The user's own phone number; the user cannot decide requests about it
+    #[arg(long)]
+    pub msisdn: Option<String>,
+    /// Subject (sub) of the user's single sign-on account
+    #[arg(long, value_name = "SUB")]
+    pub company_account: Option<String>,
+}
+
+/// Subcommands of `mpss user`.
+#[derive(Debug, Subcommand)]
+pub enum UserSubcommand {
+    /// Add a staff user and print their invitation
+    Add(GrantArguments),
+    /// Replace a user's roles, phone number and single sign-on account
+    Role(GrantArguments),
+    /// Reset a user's credentials or lift their suspension, and print a new invitation
+    Invite {
+        /// The sign-in name
+        name: String,
+    },
+    /// Revoke all permissions of a user immediately
+    Suspend {
+        /// The sign-in name
+        name: String,
+    },
+    /// List all staff users
+    List,
+    /// On a node, without signing in: invite one of the first two security officers, or a locked-out user
+    ///
+    /// The first officers are invited like this only in a province without the initial users of `mpss init`.
+    /// If run on two nodes within ten minutes, it issues a new invitation for any user who is locked out.
+    #[command(visible_alias = "first")]
+    Recover {
+        /// The sign-in name
+        name: String,
+        /// This node's configuration file
+        #[arg(long, value_name = "FILE", env = "MPSS_CONFIG", default_value = "/etc/mpss/node.toml")]
+        config: PathBuf,
+    },
+}
+
+/// Name and restrictions of a token.
+#[derive(Debug, Args)]
+pub struct TokenArguments {
+    /// Name of the token
+    pub name: String,
+    /// Validity, in days
+    #[arg(long, default_value_t = 90)]
+    pub days: u16,
+    /// An address or network from which the token may be used; may be repeated
+    #[arg(long, value_name = "CIDR")]
+    pub from: Vec<String>,
+}
+
+/// Subcommands of `mpss token`.
+#[derive(Debug, Subcommand)]
+pub enum TokenSubcommand {
+    /// Create a token for a script and print it once
+    Create {
+        /// Name and restrictions
+        #[command(flatten)]
+        token: TokenArguments,
+        /// A role that you hold, or monitor; may be repeated
+        #[arg(long, required = true)]
+        role: Vec<String>,
+    },
+    /// Create or update a channel and print its new token once
+    Channel {
+        /// Name and restrictions
+        #[command(flatten)]
+        token: TokenArguments,
+        /// Make the channel an agent with this daily limit for cash top-ups
+        #[arg(long, value_name = "YUAN")]
+        daily_limit: Option<String>,
+    },
+    /// Revoke a token immediately
+    Revoke {
+        /// Name of the token
+        name: String,
+    },
+    /// List all tokens, with their last use
+    List,
+}
+
+/// Subcommands of `mpss audit`.
+#[derive(Debug, Subcommand)]
+pub enum AuditSubcommand {
+    /// Export audit records, checkpoint, keys and proof to a new directory
+    Export {
+        /// Output directory
+        dir: PathBuf,
+        /// Start at this time, given with its UTC offset; by default at the first record
+        #[arg(long, value_name = "TIME")]
+        from: Option<Timestamp>,
+        /// Stop at the first checkpoint after this time; by default at the newest
+        #[arg(long, value_name = "TIME")]
+        to: Option<Timestamp>,
+    },
+    /// Verify an export, offline
+    Verify {
+        /// Directory of the export
+        dir: PathBuf,
+        /// Key of a province that must have signed, as printed by its `mpss audit key`; may be repeated
+        #[arg(long, value_name = "KEY")]
+        witness: Vec<String>,
+    },
+    /// Print the audit records about one subscriber
+    Find {
+        /// The subscriber's number
+        #[arg(long)]
+        msisdn: mpss_domain::Msisdn,
+    },
+    /// Print the public key with which this province signs and cosigns
+    Key {
+        /// A node's configuration file
+        #[arg(long, value_name = "FILE", env = "MPSS_CONFIG", default_value = "/etc/mpss/node.toml")]
+        config: PathBuf,
+    },
+}

@@ -1,0 +1,265 @@
+//! The requests of `mpss status`.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use futures::future::join_all;
+use mpss_api_types::{
+    AlarmInfo, AlarmState, AlarmsResponse, Client, ClientError, Response, StorageResponse, endpoints,
+};
+use serde::Serialize;
+use serde_json::Value;
+
+use crate::arguments::StatusArguments;
+use crate::check::probe_nodes;
+use crate::target::Target;
+
+/// The result of one round of requests.
+#[derive(Debug, Default)]
+pub(super) struct Report {
+    /// The members of each group, by province and number.
+    pub(super) nodes: Vec<NodeStatus>,
+    /// The other provinces; empty without `--nation`.
+    pub(super) provinces: Vec<ProvinceStatus>,
+    /// The alarms that are not cleared.
+    pub(super) alarms: Vec<AlarmInfo>,
+    /// Failed requests that belong to no row.
+    pub(super) errors: Vec<String>,
+    /// The provinces whose alarms could not be read, each with the reason.
+    pub(super) unread_alarms: Vec<String>,
+}
+
+/// The reported status of one node.
+#[derive(Debug, Clone, Default, Serialize)]
+pub(super) struct NodeStatus {
+    pub(super) province: String,
+    pub(super) node: u64,
+    /// Host and port of its public listener.
+    pub(super) address: String,
+    /// The error, if the node returned no status.
+    pub(super) error: Option<String>,
+    pub(super) role: String,
+    pub(super) term: u64,
+    pub(super) leader: Option<u64>,
+    pub(super) last_log: u64,
+    pub(super) committed: u64,
+    pub(super) applied: u64,
+    pub(super) snapshot: u64,
+    /// The active state version.
+    pub(super) state_version: Option<u64>,
+    /// The oldest and newest state versions that the node's binary supports.
+    pub(super) state_versions: Option<(u64, u64)>,
+    pub(super) healthy: bool,
+    /// `ready`, or the reason why the node is not.
+    pub(super) health: String,
+    pub(super) draining: bool,
+    /// Whether the ledger balances.
+    pub(super) balanced: Option<bool>,
+    pub(super) payouts_held: bool,
+    pub(super) sps_with_failing_webhooks: u64,
+    pub(super) log_index: Option<u64>,
+    pub(super) digest: Option<String>,
+    /// Also has the binary's version and the certificates.
+    pub(super) storage: Option<StorageResponse>,
+    /// The public URL of each replica of the group.
+    #[serde(skip)]
+    pub(super) group: BTreeMap<u64, String>,
+}
+
+impl NodeStatus {
+    /// Returns province and number, such as `44-1`.
+    pub(super) fn name(&self) -> String {
+        format!("{}-{}", self.province, self.node)
+    }
+}
+
+/// Another province.
+#[derive(Debug, Clone, Default, Serialize)]
+pub(super) struct ProvinceStatus {
+    pub(super) province: String,
+    /// Whether it can be reached; `None` if no node has used the link.
+    pub(super) reachable: Option<bool>,
+    /// Each peer URL and whether it responds; empty unless the command runs on a node.
+    pub(super) nodes: Vec<(String, bool)>,
+}
+
+/// Finds the groups of the given nodes, and polls all their members.
+pub(super) async fn poll(arguments: &StatusArguments, target: &Target) -> Report {
+    let timeout = Duration::from_millis(arguments.timeout_ms);
+    let client = &target.client.with_attempt_timeout(timeout);
+    let urls: Vec<&str> = match &target.settings {
+        // If this node is down, an initial member may still know the group.
+        Some(settings) => {
+            let others = settings.initial_members.values().map(|member| member.public_url.as_str());
+            [target.url.as_str()].into_iter().chain(others).collect()
+        }
+        None => arguments.url.iter().map(|url| url.trim_end_matches('/')).collect(),
+    };
+    let views = join_all(urls.iter().map(|url| client.probe(url, endpoints::cluster(), timeout))).await;
+    let (mut report, mut groups) = (Report::default(), BTreeMap::<String, Vec<(&str, NodeStatus)>>::new());
+    for (url, view) in urls.into_iter().zip(views) {
+        match read_status(view) {
+            Ok(view) => groups.entry(view.province.clone()).or_default().push((url, view)),
+            Err(error) => report.errors.push(format!("{url}: {error}")),
+        }
+    }
+    if target.settings.is_some() && !groups.is_empty() {
+        // An initial member may have been replaced, and a member that is down has a row.
+        report.errors.clear();
+    }
+    if let Some(own) = report.errors.first_mut().filter(|_| target.settings.is_some()) {
+        // A wrong key in tls.dir looks the same as a node that is down.
+        own.push_str("; start the node (systemctl status mpss); if it runs, see `mpss config check`");
+    }
+    for (province, mut views) in groups {
+        // The node that has come furthest knows the current members.
+        views.sort_by_key(|(_, view)| std::cmp::Reverse(view.committed));
+        let (via, mut members) = (views[0].0, views[0].1.group.clone());
+        // The command's own node has a row even if it is no member yet.
+        let (own, own_url) = match &target.settings {
+            Some(settings) => (settings.node.number, target.url.as_str()),
+            None => (views[0].1.node, via),
+        };
+        members.entry(own).or_insert_with(|| own_url.to_owned());
+        let nodes = members.iter().map(|(number, public_url)| {
+            let given = views.iter().find(|(_, view)| view.node == *number).map(|(url, _)| *url);
+            // A token is valid only at the operator listeners, which the group does not list. That node forwards.
+            let url = given.unwrap_or(if via.starts_with("https://") { via } else { public_url.as_str() });
+            poll_node(client, url, &province, *number, public_url)
+        });
+        let (nodes, alarms) = tokio::join!(join_all(nodes), open_alarms(client, via, timeout));
+        report.nodes.extend(nodes);
+        match alarms {
+            Ok(alarms) => report.alarms.extend(alarms),
+            Err(error) => report.unread_alarms.push(format!("province {province}: cannot read the alarms: {error}")),
+        }
+    }
+    if arguments.nation {
+        match &target.settings {
+            Some(settings) => match Box::pin(probe_nodes(settings, timeout)).await {
+                Ok(provinces) => report.provinces = provinces.into_iter().map(probed_province).collect(),
+                Err(failure) => report.errors.push(format!("cannot probe the nation: {failure}")),
+            },
+            None => report.provinces = linked_provinces(&report.nodes),
+        }
+    }
+    report
+}
+
+/// Polls replica `node` at `url`, which is its own or that of another node of its group.
+async fn poll_node(client: &Client, url: &str, province: &str, node: u64, public_url: &str) -> NodeStatus {
+    let (cluster, storage) = (endpoints::cluster_of(node), endpoints::storage_of(node));
+    let (cluster, storage) = tokio::join!(client.send_once(url, &cluster), client.send_once(url, &storage));
+    // A member's URL has the scheme `http` even if the connection uses TLS.
+    let cluster = read_status(cluster).map_err(|error| error.replace("http://", ""));
+    let status = cluster.unwrap_or_else(|error| NodeStatus { error: Some(error), ..NodeStatus::default() });
+    NodeStatus {
+        province: province.to_owned(),
+        node,
+        address: public_url.split_once("://").map_or(public_url, |(_, address)| address).to_owned(),
+        storage: storage.ok().and_then(|response| response.parse().ok()),
+        ..status
+    }
+}
+
+async fn open_alarms(client: &Client, url: &str, timeout: Duration) -> Result<Vec<AlarmInfo>, String> {
+    // The node first waits for the replicas that do not respond.
+    let client = client.with_attempt_timeout(timeout * 2);
+    let body = read_body(client.send_once(url, &endpoints::alarms()).await)?;
+    let all: AlarmsResponse = serde_json::from_value(body).map_err(|error| error.to_string())?;
+    Ok(all.alarms.into_iter().filter(|alarm| alarm.state != AlarmState::Cleared).collect())
+}
+
+fn probed_province((province, nodes): (String, Vec<(String, bool)>)) -> ProvinceStatus {
+    ProvinceStatus { province, reachable: Some(nodes.iter().any(|(_, responds)| *responds)), nodes }
+}
+
+/// Returns the provinces that `nodes` have links to. One is unreachable if any node reports that.
+fn linked_provinces(nodes: &[NodeStatus]) -> Vec<ProvinceStatus> {
+    let mut all: BTreeMap<String, Option<bool>> = BTreeMap::new();
+    for link in nodes.iter().filter_map(|node| node.storage.as_ref()).flat_map(|storage| &storage.health.provinces) {
+        let reachable = all.entry(link.name.clone()).or_default();
+        *reachable = [*reachable, link.is_up].into_iter().flatten().min();
+    }
+    all.into_iter().map(|(province, reachable)| ProvinceStatus { province, reachable, nodes: Vec::new() }).collect()
+}
+
+/// Returns the body of a successful response, or else the reason in words.
+fn read_body(result: Result<Response, ClientError>) -> Result<Value, String> {
+    let response = result?;
+    if response.is_success() {
+        return Ok(response.body);
+    }
+    let reason = response.body["detail"].as_str().or(response.body["title"].as_str());
+    Err(reason.map_or_else(|| format!("status {}", response.status), str::to_owned))
+}
+
+fn read_status(cluster: Result<Response, ClientError>) -> Result<NodeStatus, String> {
+    read_body(cluster).map(|body| read_cluster(&body))
+}
+
+pub(super) fn read_cluster(body: &Value) -> NodeStatus {
+    let number = |value: &Value| value.as_u64().unwrap_or_default();
+    let own = number(&body["reported_by"]);
+    let replicas = body["replicas"].as_array().map(Vec::as_slice).unwrap_or_default();
+    let itself = replicas.iter().find(|replica| replica["node"].as_u64() == Some(own));
+    let role = itself.and_then(|replica| replica["role"].as_str()).unwrap_or("not a member");
+    let checks = &body["checks"];
+    NodeStatus {
+        province: body["province"].as_str().unwrap_or_default().to_owned(),
+        node: own,
+        role: role.to_owned(),
+        term: number(&body["term"]),
+        leader: body["leader"].as_u64(),
+        last_log: number(&body["log"]["last"]),
+        committed: number(&body["log"]["committed"]),
+        applied: number(&body["log"]["applied"]),
+        snapshot: number(&body["log"]["snapshot"]),
+        state_version: body["state_version"].as_u64(),
+        state_versions: itself.and_then(|replica| {
+            Some((replica["oldest_state_version"].as_u64()?, replica["newest_state_version"].as_u64()?))
+        }),
+        healthy: checks.is_object() && checks["not_ready"].is_null(),
+        health: checks["not_ready"].as_str().unwrap_or("ready").to_owned(),
+        draining: checks["drain"].is_string(),
+        balanced: checks["balanced"].as_bool(),
+        log_index: checks["log_index"].as_u64(),
+        digest: checks["digest"].as_str().map(str::to_owned),
+        payouts_held: body["payouts_held"] == true,
+        sps_with_failing_webhooks: number(&body["sps_with_failing_webhooks"]),
+        group: replicas
+            .iter()
+            .filter_map(|replica| Some((replica["node"].as_u64()?, replica["http_url"].as_str()?.to_owned())))
+            .collect(),
+        ..NodeStatus::default()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::Parser;
+    use mpss_config::Settings;
+    use mpss_runtime::testing::ReservedPort;
+
+    use super::*;
+    use crate::{Arguments, Subcommand, client_runtime};
+
+    #[test]
+    fn own_node_that_cannot_be_reached_is_reported_with_a_remedy() {
+        let parsed = Arguments::try_parse_from(["mpss", "status"]).expect("valid");
+        let Subcommand::Status(arguments) = parsed.subcommand else { unreachable!("status") };
+        let text = format!(
+            "node.province = '44'\nnode.number = 1\nnode.data_dir = '/x'\npassword.peppers.1 = '{}'",
+            "5a".repeat(32)
+        );
+        let closed = ReservedPort::new().expect("a port");
+        let target = Target {
+            url: format!("http://{}", closed.address()),
+            client: Client::new("test", mpss_routing::http::sockets()),
+            settings: Some(Settings::parse(&text, "test", []).expect("settings")),
+            runtime: client_runtime().expect("a runtime"),
+        };
+        let report = target.runtime.block_on(Box::pin(poll(&arguments, &target)));
+        assert!(report.errors[0].ends_with("see `mpss config check`"), "{:?}", report.errors);
+    }
+}
