@@ -1,12 +1,12 @@
 //! Support for the system tests, and the list of decoders that are fuzzed.
 //!
 //! ```text
-//!  fixture ─▶ test_cluster ─▶ launcher (mpss-tools) ─▶ nodes and simulators
+//!  fixture ─▶ test_cluster ─▶ launcher ─▶ nodes and simulators
 //!    │
 //!    └──────▶ harness ─▶ client ─▶ HTTP ─▶ nodes        reconcile: checks all nodes afterwards
 //! ```
 //!
-//! The process modules are in `mpss_sim::processes`, because `mpss-chaos` uses them too.
+//! The process modules are in `mpss_harness::processes`, because `mpss-chaos` uses them too.
 //!
 //! Each test starts its own [`test_cluster::TestCluster`], so tests can run in parallel. Tests poll for a condition and
 //! never sleep for a fixed time.
@@ -17,6 +17,6 @@ pub mod fixture;
 pub mod rail_table;
 pub mod rolling;
 
-pub use mpss_sim::processes::{
+pub use mpss_harness::processes::{
     clock, deliveries, external, harness, number_table, poll, ports, process, reaper, reconcile, seeded, test_cluster,
 };

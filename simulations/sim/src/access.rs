@@ -8,12 +8,12 @@ use mpss_api::Listener;
 use mpss_api::development::authorization;
 use mpss_core::staff::built_in::{AUDITOR, CHANNEL, NODE_TOKEN_PREFIX};
 use mpss_domain::ProvinceId;
+use mpss_harness::launcher::credentials::Issuer;
 use mpss_http::accept::RemoteAddress;
 use mpss_routing::PeerCall;
 use mpss_routing::http::NodeLink;
 use mpss_runtime::Random;
 use mpss_secrets::password::PasswordChecker;
-use mpss_tools::launcher::credentials::Issuer;
 use xxhash_rust::xxh3::xxh3_64;
 
 /// The password pepper of every province.

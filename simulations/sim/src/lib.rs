@@ -10,7 +10,7 @@
 //! Only the clock, randomness, network, disk and process boundaries are simulated; everything else is production code.
 //! Each run needs its own OS process. The same binary and seed produce the same trace, byte for byte.
 //!
-//! [`processes`] runs a deployment of real processes on real sockets, for behaviour that cannot be simulated.
+//! [`chaos`] runs a deployment of real processes on real sockets, for behaviour that cannot be simulated.
 
 mod access;
 pub mod chaos;
@@ -20,7 +20,6 @@ pub mod external;
 pub mod faults;
 pub mod http_layer;
 pub mod oracle;
-pub mod processes;
 pub mod record;
 pub mod reference;
 pub mod report;

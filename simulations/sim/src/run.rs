@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use mpss_domain::products::Application;
 use mpss_domain::{ProvinceId, State};
+use mpss_harness::launcher::credentials;
 use mpss_runtime::Clock;
-use mpss_tools::launcher::credentials;
 
 use crate::country::{Country, CountryPlan, number_plan};
 use crate::faults::{Faults, Supervisor};

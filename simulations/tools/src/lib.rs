@@ -1,5 +1,5 @@
-//! The development tools of `mpss`: `demo`, `bench`, `sandbox`, `sp-conformance`, `simulate` and `trial`, and their
-//! [`launcher`].
+//! The development tools of `mpss`: `demo`, `bench`, `sandbox`, `sp-conformance`, `simulate` and `trial`.
+//! Each has a module of its name; [`run`] selects it.
 //!
 //! This crate depends on the server, never the reverse. The deployed binary is built without it (`docs/BUILDING.md`).
 
@@ -8,7 +8,7 @@ mod command_line;
 mod conformance;
 mod demo;
 mod factors;
-pub mod launcher;
+
 mod products;
 mod sandbox;
 mod trial;

@@ -3,10 +3,10 @@
 use std::path::{Path, PathBuf};
 
 use clap::Parser;
+use mpss_harness::processes::executable;
 
 use super::fault::FaultCategory;
 use super::run::{ChaosPlan, run};
-use crate::processes::executable;
 
 /// Inject faults into real processes (kills, stops, network faults, full and failing disks) and check the results
 ///

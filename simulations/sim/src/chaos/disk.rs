@@ -4,9 +4,8 @@ use std::fs::{self, File};
 use std::io::{ErrorKind, Write};
 use std::path::{Path, PathBuf};
 
+use mpss_harness::processes::reaper;
 use rustix::mount::{MountFlags, UnmountFlags};
-
-use crate::processes::reaper;
 
 /// Block sizes for writing ballast, in bytes: large blocks first, then small ones for the remainder.
 const BLOCKS_BYTES: [usize; 2] = [1 << 20, 4 << 10];

@@ -5,10 +5,10 @@ use std::time::{Duration, Instant};
 
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
+use mpss_harness::processes::harness::{Harness, Job, Kind};
 use serde::{Deserialize, Serialize};
 
 use super::workload::Market;
-use crate::processes::harness::{Harness, Job, Kind};
 
 /// Interval between the probe's purchases.
 const PROBE_INTERVAL: Duration = Duration::from_millis(20);

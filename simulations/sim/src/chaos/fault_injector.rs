@@ -7,6 +7,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use mpss_api_types::Request;
+use mpss_harness::processes::harness::Harness;
+use mpss_harness::processes::poll;
+use mpss_harness::processes::test_cluster::{Node, TestCluster};
 use serde::{Deserialize, Serialize};
 
 use super::disk::SmallDisk;
@@ -19,9 +22,6 @@ use super::schedule::{Links, Schedule, ScheduledFault};
 use super::sync_errors::Injection;
 use super::watch::{Watch, tail};
 use super::workload::Market;
-use crate::processes::harness::Harness;
-use crate::processes::poll;
-use crate::processes::test_cluster::{Node, TestCluster};
 use crate::record::{FaultSpan, Violation};
 
 /// Timeout for a full disk to take effect.

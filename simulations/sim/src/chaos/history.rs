@@ -5,9 +5,9 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use mpss_api_types::Response;
+use mpss_harness::processes::harness::province_of;
 use serde_json::Value;
 
-use crate::processes::harness::province_of;
 use crate::record::Line;
 
 /// Maximum number of events shown around a violation.

@@ -19,14 +19,14 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use mpss_harness::processes::ports;
+use mpss_harness::processes::seeded::SeededRng;
+use mpss_harness::processes::test_cluster::{Addresses, Node};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::AbortHandle;
 
 use super::caller;
 use super::proxy::{Link, LinkCondition, LinkTotals};
-use crate::processes::ports;
-use crate::processes::seeded::SeededRng;
-use crate::processes::test_cluster::{Addresses, Node};
 
 /// Backoff after a failed `accept`.
 const ACCEPT_BACKOFF: Duration = Duration::from_millis(10);

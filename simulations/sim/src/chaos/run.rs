@@ -10,6 +10,10 @@ use std::time::{Duration, Instant, SystemTime};
 use futures::FutureExt;
 use indicatif::{ProgressBar, ProgressStyle};
 use mpss_api_types::Request;
+use mpss_harness::processes::harness::{Harness, Record};
+use mpss_harness::processes::seeded::SeededRng;
+use mpss_harness::processes::test_cluster::{Plan, TestCluster, UNLIMITED_SUBSCRIBERS, production_plan};
+use mpss_harness::processes::{deliveries, poll, reconcile};
 
 use super::disk::SmallDisk;
 use super::failover::Failover;
@@ -22,10 +26,6 @@ use super::schedule::Schedule;
 use super::watch::Watch;
 use super::workload::{self, Market, Worker, sp_of};
 use super::{positions, sync_errors};
-use crate::processes::harness::{Harness, Record};
-use crate::processes::seeded::SeededRng;
-use crate::processes::test_cluster::{Plan, TestCluster, UNLIMITED_SUBSCRIBERS, production_plan};
-use crate::processes::{deliveries, poll, reconcile};
 use crate::record::{Line, Violation};
 
 /// Number of concurrent clients.

@@ -1,9 +1,10 @@
 //! Fault schedule: the order, targets and durations of faults, determined by the seed alone. Only how far a run gets,
 //! and which replica is the leader at the time, depend on the machine.
 
+use mpss_harness::processes::seeded::SeededRng;
+use mpss_harness::processes::test_cluster::NATIONAL;
+
 use super::fault::{FaultKind, Injector};
-use crate::processes::seeded::SeededRng;
-use crate::processes::test_cluster::NATIONAL;
 
 /// Minimum and maximum delay before a fault, in ms.
 const DELAY_MS: (u64, u64) = (300, 1_500);

@@ -6,9 +6,8 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
+use mpss_harness::processes::{poll, reaper};
 use rustix::process::{Pid, Signal};
-
-use crate::processes::{poll, reaper};
 
 /// System calls that make files durable. The log and small files use `fdatasync`; directories use `fsync`.
 const SYNCS: &str = "fsync,fdatasync";

@@ -6,8 +6,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use mpss_harness::processes::test_cluster::TestCluster;
+
 use super::history::History;
-use crate::processes::test_cluster::TestCluster;
 use crate::record::{Line, Violation};
 
 /// Polling interval.

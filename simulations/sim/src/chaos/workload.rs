@@ -6,13 +6,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use mpss_api_types::{Client, Request, Response, endpoints, yuan};
+use mpss_harness::processes::harness::{Harness, Job, Kind, NewProduct, PASSWORD, purchase};
+use mpss_harness::processes::number_table;
+use mpss_harness::processes::seeded::SeededRng;
+use mpss_harness::processes::test_cluster::{NATIONAL, TestCluster};
 use serde_json::{Value, json};
 
 use super::history::{Event, History, Outcome};
-use crate::processes::harness::{Harness, Job, Kind, NewProduct, PASSWORD, purchase};
-use crate::processes::number_table;
-use crate::processes::seeded::SeededRng;
-use crate::processes::test_cluster::{NATIONAL, TestCluster};
 use crate::record::Violation;
 
 /// Number of subscribers per province.

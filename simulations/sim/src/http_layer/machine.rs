@@ -15,6 +15,7 @@ use mpss_core::context::Context;
 use mpss_core::external::ExternalSystems;
 use mpss_domain::cold::ColdRef;
 use mpss_domain::{OrderId, PaymentId, ProvinceId, State};
+use mpss_harness::launcher::credentials;
 use mpss_http::{ServeOptions, serve_on};
 use mpss_routing::HttpPeers;
 use mpss_routing::http::ProvinceUrls;
@@ -22,7 +23,6 @@ use mpss_runtime::memory::Device;
 use mpss_runtime::transport::ServeGuard;
 use mpss_runtime::{BoxFuture, CallError, Env, Handler, NodeName, Spawner, Transport};
 use mpss_server::node::{Node, Services};
-use mpss_tools::launcher::credentials;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 

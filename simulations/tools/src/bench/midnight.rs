@@ -6,6 +6,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use mpss_domain::LogTime;
+use mpss_harness::launcher::clocks::ahead_ms;
 use mpss_runtime::Clock;
 use mpss_runtime::real::TokioClock;
 use serde::Serialize;
@@ -18,7 +19,6 @@ use super::proposer::{micros, millis};
 use super::reconcile::AcknowledgedPurchases;
 use super::{PRICE, shop};
 use crate::command_line::{BenchArguments, Failure, Printer};
-use crate::launcher::clocks::ahead_ms;
 
 /// Duration of the baseline before the cut.
 const BEFORE: Duration = Duration::from_secs(10);

@@ -12,8 +12,9 @@
 use std::path::Path;
 use std::time::Duration;
 
+use mpss_harness::launcher::DataDir;
+
 use crate::command_line::{BenchArguments, BenchMeasurement as Only, Failure, Printer};
-use crate::launcher::DataDir;
 
 mod count;
 mod disk;

@@ -12,12 +12,12 @@ use std::time::{Duration, Instant};
 use mpss_api_types::Client;
 use mpss_core::staff::built_in::{AUDITOR, CHANNEL};
 use mpss_domain::ProvinceId;
+use mpss_harness::launcher::{Cluster, Mode, Node, Plan, Runner, Simulator, smpp_system_id};
 use mpss_partners::sms::{Behaviour, Mode as SmsMode};
 use mpss_server::telemetry::ProcessUsage;
 
 use super::http1::{Endpoint, client_tls};
 use crate::command_line::{BenchArguments, BenchTarget, Failure};
-use crate::launcher::{Cluster, Mode, Node, Plan, Runner, Simulator, smpp_system_id};
 
 /// Timeout for a clean shutdown, and for the leader to notice a stopped node.
 const STOP_TIMEOUT: Duration = Duration::from_secs(30);

@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use mpss_api_types::yuan;
+use mpss_harness::launcher::{Ledgers, TrialBalance};
 
 use super::http_load;
 use super::http1::ID_BYTES;
@@ -12,7 +13,6 @@ use super::processes::Province;
 use super::proposer::RunResult;
 use super::shop::Shop;
 use crate::command_line::{Failure, Paint, Printer};
-use crate::launcher::{Ledgers, TrialBalance};
 
 /// Number of connections that read the orders.
 const READERS: usize = 192;

@@ -5,19 +5,18 @@ use std::path::Path;
 use std::time::Instant;
 
 use mpss_cluster::scrub::ScrubOptions;
+use mpss_harness::launcher::Node;
 use serde::Serialize;
 use serde_json::json;
 
-use super::http_load;
 use super::latency::{figure, per_second, ratio};
 use super::measure::{Bench, read, wait_for_eviction_policy};
 use super::processes::{Province, bench_url};
 use super::proposer::{Purchases, RunResult, ScrubRequest, millis};
 use super::reconcile::AcknowledgedPurchases;
 use super::scale::{follower, fresh_start};
-use super::{PRICE, shop};
+use super::{PRICE, http_load, shop};
 use crate::command_line::{BenchArguments, Failure, Printer};
-use crate::launcher::Node;
 
 /// Whether the scrub runs in each round. The order is symmetric, so that the journal's growth favours neither side.
 const ROUNDS: [bool; 8] = [false, true, true, false, true, false, false, true];

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use mpss_harness::launcher::Node;
 use tokio::time::Instant;
 
 use super::http_load::{HttpLoad, Pace};
@@ -9,7 +10,6 @@ use super::latency::Second;
 use super::processes::Province;
 use super::spikes::{self, NodeScrapes, Scrape, Spike};
 use crate::command_line::Failure;
-use crate::launcher::Node;
 
 /// The scrapes of all running nodes during one workload.
 pub(super) struct Watch(Vec<NodeScrapes>);

@@ -131,7 +131,7 @@ pub(crate) struct DemoArguments {
 
     /// Business time at the start (RFC 3339), past or future; PUT /simulator/clock at simulators.clock of the ready
     /// file sets it forward
-    #[arg(long, value_name = "TIME", value_parser = crate::launcher::clocks::parse_time)]
+    #[arg(long, value_name = "TIME", value_parser = mpss_harness::launcher::clocks::parse_time)]
     pub starts_at: Option<LogTime>,
     /// Keep state (and ports) in this directory; without it a temporary directory is used and removed
     #[arg(long, value_name = "DIR")]
@@ -184,7 +184,7 @@ pub(crate) struct SandboxArguments {
 
     /// Business time at the start (RFC 3339), past or future; PUT /simulator/clock at simulators.clock of the ready
     /// file sets it forward
-    #[arg(long, value_name = "TIME", value_parser = crate::launcher::clocks::parse_time)]
+    #[arg(long, value_name = "TIME", value_parser = mpss_harness::launcher::clocks::parse_time)]
     pub starts_at: Option<LogTime>,
     /// Random seed of the fault rates
     #[arg(long, value_name = "N", default_value_t = 1)]

@@ -28,7 +28,7 @@ impl Extension for TestNode {
 
     fn on_start(&mut self, context: &Context) -> Result<(), Failure> {
         if !context.settings.auth.is_development() {
-            tokio::spawn(crate::launcher::credentials::provision(context.clone()));
+            tokio::spawn(mpss_harness::launcher::credentials::provision(context.clone()));
         }
         Ok(())
     }

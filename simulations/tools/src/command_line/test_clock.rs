@@ -2,9 +2,8 @@
 
 use std::sync::Arc;
 
+use mpss_harness::launcher::process::CLOCK_OFFSET_VARIABLE;
 use mpss_runtime::{Clock, MovableClock};
-
-use crate::launcher::process::CLOCK_OFFSET_VARIABLE;
 
 /// Returns `system` with business time shifted by `MPSS_TEST_CLOCK_OFFSET_MS`.
 ///

@@ -13,13 +13,13 @@ use mpss_api_types::endpoints;
 use mpss_cli::secret_files::write_private;
 use mpss_core::staff::built_in;
 use mpss_domain::{LogTime, ProvinceId};
+use mpss_harness::launcher::{Cluster, Mode, Node, Plan, Secret, Simulator, credentials};
 use mpss_runtime::Clock;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use tokio::sync::watch;
 
 use crate::command_line::{Failure, Printer};
-use crate::launcher::{Cluster, Mode, Node, Plan, Secret, Simulator, credentials};
 
 /// Provinces of the demo, by code; the national platform first.
 pub(crate) const PROVINCES: [u8; 4] = [0, 11, 44, 51];

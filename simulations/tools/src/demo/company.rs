@@ -9,6 +9,8 @@ use mpss_api_types::corporate::{members, payers, phone_bills};
 use mpss_api_types::{Request, yuan};
 use mpss_domain::corporate::payers::{collection_time, cycle_of};
 use mpss_domain::{BusinessDay, Month, Msisdn};
+use mpss_harness::launcher::Cluster;
+use mpss_harness::launcher::poll::try_until;
 use mpss_routing::{national_plan, subscribers_of};
 use serde_json::json;
 
@@ -16,8 +18,6 @@ use super::cluster::{SP_PROVINCE, province};
 use super::office::{Office, Report, text};
 use super::payout_account::BANK;
 use crate::command_line::Failure;
-use crate::launcher::Cluster;
-use crate::launcher::poll::try_until;
 
 /// The registered name.
 pub(super) const NAME: &str = "广州示例物流有限公司";

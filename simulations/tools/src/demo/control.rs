@@ -15,13 +15,13 @@ use axum::http::StatusCode;
 use axum::routing::{get, post};
 use axum::{Json, Router};
 use mpss_domain::{Command, CommandEnvelope, LogTime, ProvinceId};
+use mpss_harness::launcher::clocks::parse_time;
+use mpss_harness::launcher::{Cluster, Node};
 use mpss_runtime::{Clock, MovableClock};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
 use crate::command_line::Failure;
-use crate::launcher::clocks::parse_time;
-use crate::launcher::{Cluster, Node};
 
 /// Timeout for timers that a clock change made due, and for the listener of a stopped node to close.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(5);

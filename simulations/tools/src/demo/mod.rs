@@ -9,10 +9,10 @@
 use std::time::{Duration, Instant};
 
 use mpss_domain::ProvinceId;
+use mpss_harness::launcher::{DataDir, Mode, Plan, Runner};
 
 use crate::command_line::stop_signal::StopSignal;
 use crate::command_line::{Breakage, DemoArguments, Failure, Paint, Printer, client_runtime, ready_file};
-use crate::launcher::{DataDir, Mode, Plan, Runner};
 
 pub(crate) mod cluster;
 mod company;

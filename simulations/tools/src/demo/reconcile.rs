@@ -6,11 +6,11 @@ use std::time::{Duration, Instant};
 
 use mpss_api_types::{endpoints, fen, yuan};
 use mpss_domain::ProvinceId;
+use mpss_harness::launcher::{Ledgers, TrialBalance};
 
 use super::cluster::POLL_INTERVAL;
 use super::runner::DayRunner;
 use crate::command_line::{Align, Failure, Paint, Table};
-use crate::launcher::{Ledgers, TrialBalance};
 
 /// Timeout for pending work to complete: queued reversals, SMS and webhooks.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(20);

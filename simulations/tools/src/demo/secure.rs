@@ -9,12 +9,12 @@ use mpss_core::staff::built_in::{AGENT, CHANNEL, USERS, User, name as named};
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::settlement::PayoutAccount;
 use mpss_domain::accounting::terms::AccountingPolicy;
-use mpss_domain::command::SetPayoutAccount;
-use mpss_domain::command::{AdmitCorporate, AdmitSp, CreateToken};
+use mpss_domain::command::{AdmitCorporate, AdmitSp, CreateToken, SetPayoutAccount};
 use mpss_domain::corporate::customers::{CustomerKind, MandateTerms};
 use mpss_domain::sps::admission::{Document, DocumentKind, SettlementAccount};
 use mpss_domain::staff::{Grant, Holder, Role};
 use mpss_domain::{Command, CommandEnvelope, Money, Outcome};
+use mpss_harness::launcher::Node;
 use mpss_runtime::real::OsRandom;
 use mpss_secrets::staff_keys::{digest, draw, draw_token};
 use serde_json::{Value, json};
@@ -22,7 +22,6 @@ use serde_json::{Value, json};
 use super::cluster::{DemoCluster, SP_PROVINCE, provinces};
 use super::{company, payout_account};
 use crate::command_line::{Failure, Printer, ready_file};
-use crate::launcher::Node;
 
 /// The SP of the built-in SP user.
 const SP_NAME: &str = "珠江商户";

@@ -15,6 +15,7 @@ use axum::extract::State;
 use axum::routing::{get, post, put};
 use axum::{Json, Router};
 use mpss_api::development;
+use mpss_harness::launcher::DataDir;
 use mpss_partners::faults::FaultInjector;
 use parking_lot::Mutex;
 use serde::Deserialize;
@@ -24,7 +25,6 @@ use tokio::sync::{mpsc, watch};
 use crate::command_line::stop_signal::StopSignal;
 use crate::command_line::{Failure, Printer, SandboxArguments, client_runtime, ready_file};
 use crate::demo::cluster::DemoCluster;
-use crate::launcher::DataDir;
 
 mod proxy;
 mod relay;

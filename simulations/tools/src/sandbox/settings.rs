@@ -4,12 +4,12 @@ use std::path::Path;
 
 use mpss_config::{Settings, SpSettings};
 use mpss_domain::LogTime;
+use mpss_harness::launcher::{Plan, Runner};
 use mpss_secrets::message_signature::Signer;
 use mpss_secrets::platform_keys;
 
 use super::test_data;
 use crate::command_line::{Failure, pepper};
-use crate::launcher::{Plan, Runner};
 
 /// Returns the plan of a sandbox: three replicas of one province, with new keys for signing webhooks.
 pub(super) fn plan(starts_at: Option<LogTime>) -> Plan {

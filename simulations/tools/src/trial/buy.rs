@@ -8,13 +8,13 @@ use futures::StreamExt;
 use futures::future::try_join_all;
 use futures::stream::FuturesUnordered;
 use mpss_api_types::{Client, PlaceOrderRequest, Request, Response, StatementResponse, endpoints};
+use mpss_harness::launcher::poll::ticker;
+use mpss_harness::launcher::{Ledgers, TrialBalance};
 
 use super::nation::{GROUPS, Group, HOME, NATIONAL, SERVING, wait_for};
 use super::state::{SeedState, Wallet};
 use crate::command_line::{Failure, Printer};
 use crate::demo::subscribers::PASSWORD;
-use crate::launcher::poll::ticker;
-use crate::launcher::{Ledgers, TrialBalance};
 
 /// Number of subscribers who share the load. By default, each may send 20 requests a second.
 pub(super) const BUYERS: usize = 20;

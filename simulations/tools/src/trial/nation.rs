@@ -7,10 +7,10 @@ use std::time::Duration;
 use futures::future::join_all;
 use mpss_api_types::{Client, Request};
 use mpss_domain::ProvinceId;
+use mpss_harness::launcher::poll::{Backoff, try_until_with};
 use serde_json::Value;
 
 use crate::command_line::{Failure, error_chain, pepper};
-use crate::launcher::poll::{Backoff, try_until_with};
 
 /// The national platform.
 pub(super) const NATIONAL: GroupPlan = GroupPlan { name: "cn", code: 0 };

@@ -8,10 +8,10 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use mpss_cli::secret_files::write_private;
+use mpss_harness::launcher::institution;
 
 use super::nation::{GROUPS, GroupPlan, NATIONAL, NODES};
 use crate::command_line::{Failure, Printer, pepper};
-use crate::launcher::institution;
 
 /// The options of the commands that use the root CA, relative to the volume `admin`.
 const ROOT: &str = "--dir root --passphrase-file root/passphrase";

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
+use mpss_harness::processes::{poll, ports};
 use tokio::net::TcpListener;
 use tokio::sync::mpsc::UnboundedReceiver;
 
 use super::*;
-use crate::processes::{poll, ports};
 
 const TIMEOUT: Duration = Duration::from_secs(20);
 

@@ -3,6 +3,7 @@
 use mpss_api_types::compliance::blocklist::{self, AddBlocklistEntryRequest};
 use mpss_api_types::{BankBindRequest, Request, WithdrawRequest, endpoints, yuan};
 use mpss_core::staff::built_in::SP_USER;
+use mpss_harness::launcher::Secret;
 use serde_json::json;
 
 use super::merchant::{NAME, TEA_PRICE};
@@ -10,7 +11,6 @@ use super::{FINANCE, OFFICER, Payer, Story, order, with_token};
 use crate::command_line::Failure;
 use crate::demo::office::rows;
 use crate::demo::subscribers::PASSWORD;
-use crate::launcher::Secret;
 
 /// The amount of the withdrawal, in fen. It is more than closing a wallet pays.
 const WITHDRAWN: i64 = 15_000;

@@ -4,6 +4,7 @@ use mpss_api_types::compliance::merchants::{self, SpGradeRequest};
 use mpss_api_types::compliance::tills::{self, SignPaymentRequest, TerminalRequest};
 use mpss_api_types::{ProductRequest, Request, Response, endpoints, yuan};
 use mpss_core::staff::built_in::{self, SP_USER};
+use mpss_harness::launcher::Cluster;
 use serde_json::json;
 
 use super::{OPERATOR, OPERATOR_DETAILS, Payer, Story, apply_policy, order, with_token};
@@ -11,7 +12,6 @@ use crate::command_line::Failure;
 use crate::demo::office::Office;
 use crate::demo::payout_account::{BANK, number_of};
 use crate::demo::subscribers::PASSWORD;
-use crate::launcher::Cluster;
 
 pub(super) const NAME: &str = "岭南茶行";
 const TILL: &str = "岭南茶行 收银机";

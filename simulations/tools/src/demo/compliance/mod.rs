@@ -10,6 +10,8 @@ use futures::future::try_join_all;
 use mpss_api_types::compliance::policy::{self, PolicyFileRequest};
 use mpss_api_types::{OpenAccountRequest, PlaceOrderRequest, Request, Response, endpoints, yuan};
 use mpss_domain::LogTime;
+use mpss_harness::launcher::Cluster;
+use mpss_harness::launcher::poll::try_until;
 use mpss_routing::{national_plan, subscribers_of};
 use mpss_runtime::Clock;
 use serde_json::{Value, json};
@@ -17,8 +19,6 @@ use serde_json::{Value, json};
 use super::office::{Office, Report, has_values, rows};
 use super::subscribers::PASSWORD;
 use crate::command_line::Failure;
-use crate::launcher::Cluster;
-use crate::launcher::poll::try_until;
 
 mod controls;
 mod merchant;

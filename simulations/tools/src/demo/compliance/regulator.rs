@@ -4,13 +4,13 @@ use std::time::Duration;
 
 use mpss_api_types::compliance::{disclosures, reports};
 use mpss_domain::Month;
+use mpss_harness::launcher::Ledgers;
 use serde_json::json;
 use sha2::{Digest, Sha256};
 
 use super::{OFFICER, Payer, Story, with_token};
 use crate::command_line::Failure;
 use crate::demo::office::{rows, text};
-use crate::launcher::Ledgers;
 
 /// Timeout for the replicas to reach one log position.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(20);

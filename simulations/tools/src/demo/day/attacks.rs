@@ -3,12 +3,12 @@
 use std::time::{Instant, SystemTime};
 
 use mpss_api_types::{PlaceOrderRequest, Request, endpoints, yuan};
+use mpss_harness::launcher::{Secret, Simulator};
 use serde_json::json;
 
 use super::demo_products::DemoProducts;
 use crate::command_line::Failure;
 use crate::demo::runner::DayRunner;
-use crate::launcher::{Secret, Simulator};
 
 const ATTACKER: &str = "攻击者";
 /// Number of wrong codes that an order allows.

@@ -4,6 +4,7 @@ use std::time::{Duration, Instant};
 
 use mpss_api_types::{ProductResponse, Request, yuan};
 use mpss_domain::LogTime;
+use mpss_harness::launcher::Secret;
 use mpss_partners::voice::{Dial, HttpTransport, place_call};
 use mpss_runtime::Clock;
 use mpss_runtime::real::TokioClock;
@@ -14,7 +15,6 @@ use crate::command_line::Failure;
 use crate::demo::cluster::POLL_INTERVAL;
 use crate::demo::runner::{DayRunner, PlacedOrder, Product};
 use crate::demo::subscribers::{DemoSubscriber, PASSWORD};
-use crate::launcher::Secret;
 
 /// Timeout for an SMS to arrive.
 const TIMEOUT: Duration = Duration::from_secs(10);

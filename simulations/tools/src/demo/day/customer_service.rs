@@ -4,12 +4,12 @@ use std::time::{Duration, Instant};
 
 use mpss_api_types::support::why::{Explanation, explain_order};
 use mpss_api_types::support::work_orders::{self, OpenWorkOrderRequest};
+use mpss_harness::launcher::poll::try_until;
 
 use super::demo_products::DemoProducts;
 use crate::command_line::Failure;
 use crate::demo::runner::{DayRunner, Purchase};
 use crate::demo::subscribers::DemoSubscriber;
-use crate::launcher::poll::try_until;
 
 /// The first line of the traveller's home province.
 const AGENT: &str = "客服 北京";

@@ -3,13 +3,13 @@
 use std::time::{Duration, Instant};
 
 use mpss_api_types::{BankBindRequest, OpenAccountRequest, Response, endpoints, yuan};
+use mpss_harness::launcher::Secret;
 
 use super::demo_products::{DemoProducts, province};
 use crate::command_line::Failure;
 use crate::demo::cluster::POLL_INTERVAL;
 use crate::demo::runner::{DayRunner, Purchase};
 use crate::demo::subscribers::{DemoSubscriber, PASSWORD};
-use crate::launcher::Secret;
 
 /// Timeout for an SMS.
 const SMS_TIMEOUT: Duration = Duration::from_secs(20);

@@ -1,12 +1,12 @@
 //! A number changes its owner. The former owner loses access, and staff pay out the balance.
 
 use mpss_api_types::{Request, endpoints, yuan};
+use mpss_harness::launcher::Secret;
 use serde_json::json;
 
 use super::demo_products::DemoProducts;
 use crate::command_line::Failure;
 use crate::demo::runner::{DayRunner, Purchase};
-use crate::launcher::Secret;
 
 /// The former owner's balance, in fen.
 const BALANCE: i128 = 6_000;

@@ -4,12 +4,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use mpss_domain::ProvinceId;
+use mpss_harness::launcher::{Cluster, Node};
 use mpss_partners::faults::{FaultInjector, FaultProfile};
 use mpss_runtime::Clock;
 use mpss_steps::{Fault, FaultPeriod, NodeTarget, Partner};
 use parking_lot::Mutex;
-
-use crate::launcher::{Cluster, Node};
 
 /// The component that a fault has stopped.
 #[derive(Clone)]

@@ -7,13 +7,13 @@
 use std::path::Path;
 use std::time::{Duration, Instant};
 
+use mpss_harness::launcher::{Ledgers, Plan};
 use mpss_steps::report::{self, Report, junit};
 use mpss_steps::{CaseKind, FLOWS, Mistakes, RunResult, Script, StepStatus, Title, flow};
 
 use crate::command_line::stop_signal::StopSignal;
 use crate::command_line::{DemoArguments, Failure, Paint, Printer, pad};
 use crate::demo::cluster::start_with_bar;
-use crate::launcher::{Ledgers, Plan};
 
 mod faults;
 mod nation;

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use mpss_api_types::{endpoints, yuan};
 use mpss_domain::{EffectId, Msisdn, ProvinceId};
+use mpss_harness::launcher::{Cluster, Ledgers, Plan, Runner};
 use mpss_routing::{Subscribers, national_plan, subscribers_of};
 use mpss_steps::{IsagLogin, RunResult, Script, Sp};
 use parking_lot::Mutex;
@@ -15,7 +16,6 @@ use super::test_bed::DemoTestBed;
 use crate::command_line::{Failure, pepper};
 use crate::demo::cluster::{DemoCluster, production};
 use crate::demo::office::Office;
-use crate::launcher::{Cluster, Ledgers, Plan, Runner};
 
 /// Timeout for the work that a flow has left to end. It exceeds a request timeout and the longest backoff of the outbox.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(15);

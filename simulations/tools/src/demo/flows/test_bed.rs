@@ -10,6 +10,8 @@ use mpss_api::development;
 use mpss_api_types::Request;
 use mpss_core::accounting::journal;
 use mpss_domain::{JournalRecord, LogTime, Money, Msisdn, ProvinceId};
+use mpss_harness::launcher::credentials::tls_url;
+use mpss_harness::launcher::{Cluster, Node, RailSimulators, Secret};
 use mpss_partners::bank::CardState;
 use mpss_partners::ismp::Line;
 use mpss_partners::recharge::{Card, CardStatus};
@@ -31,8 +33,6 @@ use serde_json::json;
 
 use super::faults::Faults;
 use super::nation::{FlowNation, wait_until_idle};
-use crate::launcher::credentials::tls_url;
-use crate::launcher::{Cluster, Node, RailSimulators, Secret};
 
 const TIMING: Timing = Timing { step_timeout: Duration::from_secs(30), poll_interval: Duration::from_millis(25) };
 /// Timeout of one request. It exceeds a node's request timeout, so that the node's 504 is received.

@@ -2,6 +2,7 @@
 
 use mpss_api_types::compliance::reports;
 use mpss_domain::{BusinessDay, Month};
+use mpss_harness::launcher::Cluster;
 
 use super::nation::Nation;
 use super::shop::Shop;
@@ -9,7 +10,6 @@ use super::subscribers::{LOCAL, Subscriber};
 use crate::command_line::Failure;
 use crate::demo::compliance::{self, Ending, OPERATOR_DETAILS};
 use crate::demo::office::Office;
-use crate::launcher::Cluster;
 
 /// The fictitious ID number of the subscriber of Guangdong whom the user can sign in as.
 pub(super) const ID_NUMBER: &str = "44010419920518002X";

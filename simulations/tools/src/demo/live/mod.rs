@@ -13,6 +13,7 @@ use std::net::{Ipv4Addr, TcpListener};
 use std::path::Path;
 use std::sync::Arc;
 
+use mpss_harness::launcher::Plan;
 use tokio::sync::watch as signal;
 
 use super::cluster::{DemoCluster, SP_PROVINCE, production, province};
@@ -20,7 +21,6 @@ use super::company;
 use super::office::Office;
 use crate::command_line::stop_signal::StopSignal;
 use crate::command_line::{Failure, Printer};
-use crate::launcher::Plan;
 
 mod compliance;
 mod days;

@@ -11,6 +11,7 @@ use axum::response::{Html, IntoResponse, Redirect, Response};
 use axum::routing::{get, post};
 use mpss_api_types::{Request, encoded, yuan};
 use mpss_domain::{BusinessDay, ProvinceId};
+use mpss_harness::launcher::Node;
 use mpss_portal::Lang;
 use mpss_portal::embed::{amount, province_map};
 
@@ -22,7 +23,6 @@ use super::watch::RECHARGE_FEN;
 use super::web::{self, RoleLink};
 use crate::demo::cluster::{SP_PROVINCE, province, provinces};
 use crate::demo::subscribers::PASSWORD;
-use crate::launcher::Node;
 
 /// A card number with a valid check digit. The simulated bank accepts any such number.
 const TEST_CARD: &str = "6222020200112230";

@@ -25,6 +25,7 @@ use mpss_domain::command::ChangeUser;
 use mpss_domain::staff::users::UserChange;
 use mpss_domain::staff::{Grant, Role};
 use mpss_domain::{Command, CommandEnvelope, CorporateId, SpId};
+use mpss_harness::launcher::credentials::tls_url;
 use mpss_portal::Lang;
 use mpss_runtime::real::OsRandom;
 use mpss_secrets::staff_keys::{digest, draw};
@@ -39,7 +40,6 @@ use crate::demo::cluster::province;
 use crate::demo::company;
 use crate::demo::subscribers::PASSWORD;
 use crate::factors::Factors;
-use crate::launcher::credentials::tls_url;
 
 /// Maximum size of a request, in bytes.
 const BODY_BYTES_MAX: usize = 64 << 20;

@@ -5,6 +5,7 @@ use mpss_api_types::support::recovery::report_loss;
 use mpss_api_types::support::work_orders::{self, EscalateRequest, LinkRequest, OpenWorkOrderRequest};
 use mpss_api_types::{OpenAccountRequest, Request, endpoints};
 use mpss_domain::LogTime;
+use mpss_harness::launcher::Secret;
 use mpss_partners::voice::{Dial, HttpTransport, place_call};
 use mpss_routing::{national_plan, subscribers_of};
 use mpss_runtime::Clock;
@@ -18,7 +19,6 @@ use crate::command_line::Failure;
 use crate::demo::cluster::{SP_PROVINCE, province};
 use crate::demo::office::Office;
 use crate::demo::subscribers::PASSWORD;
-use crate::launcher::Secret;
 
 /// The number of the call centre. It makes the voice menu offer key 0.
 pub(super) const CALL_CENTRE: &str = "10000";

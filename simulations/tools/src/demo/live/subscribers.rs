@@ -5,14 +5,14 @@ use std::time::Duration;
 use futures::future::try_join_all;
 use mpss_api_types::{BankBindRequest, Client, OpenAccountRequest, Request, endpoints};
 use mpss_domain::ProvinceId;
+use mpss_harness::launcher::poll::try_until;
+use mpss_harness::launcher::{Secret, Simulator};
 use mpss_routing::{national_plan, subscribers_of};
 use serde_json::json;
 
 use crate::command_line::Failure;
 use crate::demo::cluster::{DemoCluster, SP_PROVINCE, province};
 use crate::demo::subscribers::PASSWORD;
-use crate::launcher::poll::try_until;
-use crate::launcher::{Secret, Simulator};
 
 /// Index of the subscriber of Guangdong whom the user can sign in as.
 pub(super) const LOCAL: usize = 0;

@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use mpss_api_types::{Request, endpoints, fen};
 use mpss_domain::ProvinceId;
+use mpss_harness::launcher::Ledgers;
 use serde_json::json;
 
 use super::nation::{Nation, Phase};
-use crate::launcher::Ledgers;
 
 /// Value of the test recharge card, in fen.
 pub(super) const RECHARGE_FEN: i64 = 10_000;

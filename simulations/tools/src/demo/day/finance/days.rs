@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use mpss_api_types::{Request, endpoints, yuan};
 use mpss_domain::BusinessDay;
+use mpss_harness::launcher::Ledgers;
 use mpss_partners::bank::CustodyProfile;
 use serde_json::{Value, json};
 
@@ -16,7 +17,6 @@ use crate::demo::day::demo_products::DemoProducts;
 use crate::demo::office::{Office, fen, rows, text};
 use crate::demo::payout_account::{BANK, number_of};
 use crate::demo::runner::{DayRunner, Purchase};
-use crate::launcher::Ledgers;
 
 const MAKER: &str = "财务";
 const CUSTODY_BANK: &str = "备付金银行";

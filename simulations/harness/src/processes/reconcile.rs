@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use futures::StreamExt;
 use mpss_api_types::{endpoints, expect_fen, yuan};
-use mpss_tools::launcher::Ledgers;
 use serde_json::Value;
 
 use super::harness::{self, Harness, RecordedOrder, Rows, is_final};
 use super::poll;
+use crate::launcher::Ledgers;
 
 /// Timeout for the platform to become idle.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(120);

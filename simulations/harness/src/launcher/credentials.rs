@@ -151,6 +151,6 @@ impl NodeLink for ProductionLink {
 }
 
 /// Returns the URL of a listener under the name in its certificate.
-pub(crate) fn tls_url(province: ProvinceId, port: u16) -> String {
+pub fn tls_url(province: ProvinceId, port: u16) -> String {
     format!("https://{province}.mpss.internal:{port}")
 }

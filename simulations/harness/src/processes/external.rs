@@ -3,9 +3,9 @@
 
 use std::time::Duration;
 
+use crate::launcher::{Cluster, Simulator};
 use mpss_api_types::{Client, Request};
 pub use mpss_partners::upp::NodeResponse;
-use mpss_tools::launcher::{Cluster, Simulator};
 use serde_json::{Value, json};
 
 use super::poll;

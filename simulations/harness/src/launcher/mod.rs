@@ -11,7 +11,7 @@
 //! ```
 
 mod agent_cash;
-pub(crate) mod clocks;
+pub mod clocks;
 mod cluster;
 mod config;
 pub mod credentials;
@@ -31,10 +31,10 @@ mod threads;
 
 pub use cluster::Cluster;
 pub use config::{Routes, Secret, Simulator};
-pub(crate) use config::{institution, smpp_system_id};
-pub(crate) use data_dir::DataDir;
+pub use config::{institution, smpp_system_id};
+pub use data_dir::DataDir;
 pub use ledgers::Ledgers;
 pub use mpss_cli::TrialBalance;
 pub use node::{Addresses, Node};
 pub use plan::{Mode, Plan, Runner};
-pub(crate) use simulators::RailSimulators;
+pub use simulators::RailSimulators;

@@ -71,7 +71,7 @@ impl Ledgers {
     }
 
     /// Checks the trial balances of `replicas`, each given with its province and number.
-    pub(crate) fn check(
+    pub fn check(
         provinces: &[ProvinceId],
         replicas: impl IntoIterator<Item = (ProvinceId, u64, Result<TrialBalance, String>)>,
     ) -> Self {

@@ -234,12 +234,12 @@ impl Layout {
 }
 
 /// Returns the name of a province at the SMSC.
-pub(crate) fn smpp_system_id(province: ProvinceId) -> String {
+pub fn smpp_system_id(province: ProvinceId) -> String {
     format!("mpss{province}")
 }
 
 /// Returns the institution code of a province at the banks.
-pub(crate) fn institution(province: ProvinceId) -> String {
+pub fn institution(province: ProvinceId) -> String {
     format!("4802{province}00")
 }
 

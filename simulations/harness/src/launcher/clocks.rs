@@ -17,11 +17,11 @@ use serde::{Deserialize, Serialize};
 const FILE: &str = "clocks.json";
 
 /// The clocks of one cluster.
-pub(crate) struct Clocks {
+pub struct Clocks {
     file: PathBuf,
     /// The simulators' clock. No province's clock is behind it.
-    pub(crate) external: Arc<MovableClock>,
-    pub(crate) provinces: BTreeMap<ProvinceId, Arc<MovableClock>>,
+    pub external: Arc<MovableClock>,
+    pub provinces: BTreeMap<ProvinceId, Arc<MovableClock>>,
 }
 
 /// Offsets from the system clock, in ms.
@@ -33,7 +33,7 @@ struct StoredOffsets {
 
 impl Clocks {
     /// Returns clocks set to `starts_at` or the system time, or to the times saved in `dir` if those are later.
-    pub(crate) fn open(dir: &Path, provinces: &[ProvinceId], starts_at: Option<LogTime>) -> Result<Self, Failure> {
+    pub fn open(dir: &Path, provinces: &[ProvinceId], starts_at: Option<LogTime>) -> Result<Self, Failure> {
         let file = dir.join(FILE);
         let refuse = |reason: String| Failure::start(format!("{}: {reason}", file.display()));
         let kept: Option<StoredOffsets> = match std::fs::read(&file) {
@@ -54,12 +54,12 @@ impl Clocks {
     }
 
     /// Returns the clock of a province, or the simulators' clock for an unknown province.
-    pub(crate) fn of(&self, province: ProvinceId) -> Arc<MovableClock> {
+    pub fn of(&self, province: ProvinceId) -> Arc<MovableClock> {
         self.provinces.get(&province).unwrap_or(&self.external).clone()
     }
 
     /// Advances the clock of one province, or all clocks, to `at`. A clock that is already later is unchanged.
-    pub(crate) fn advance(&self, only: Option<ProvinceId>, at: LogTime) -> Result<(), Failure> {
+    pub fn advance(&self, only: Option<ProvinceId>, at: LogTime) -> Result<(), Failure> {
         let ahead_ms = ahead_ms(at, &*self.external);
         match only {
             Some(province) => self.of(province).advance(ahead_ms),
@@ -76,12 +76,12 @@ impl Clocks {
 }
 
 /// Returns the offset at which a clock shows `at` now, in ms.
-pub(crate) fn ahead_ms(at: LogTime, clock: &dyn Clock) -> i64 {
+pub fn ahead_ms(at: LogTime, clock: &dyn Clock) -> i64 {
     at.0.cast_signed() - clock.real_ms().cast_signed()
 }
 
 /// Parses a time to which a clock may be set.
-pub(crate) fn parse_time(text: &str) -> Result<LogTime, String> {
+pub fn parse_time(text: &str) -> Result<LogTime, String> {
     /// From 2020-01-01 to 2080-01-01. Ids contain their time, and no test needs more.
     const SPAN_MS: std::ops::Range<u64> = 1_577_836_800_000..3_471_292_800_000;
     let at = mpss_http::validation::field::time("at", text).ok().filter(|at| SPAN_MS.contains(&at.0));

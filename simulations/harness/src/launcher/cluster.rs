@@ -48,12 +48,12 @@ pub struct Cluster {
     layout: Layout,
     nodes: Arc<Mutex<Vec<Arc<Node>>>>,
     /// Selects the listener and the credential of a request.
-    pub(crate) link: Arc<dyn NodeLink>,
+    pub link: Arc<dyn NodeLink>,
     probes: Client,
-    pub(crate) clocks: Clocks,
+    pub clocks: Clocks,
     fatal: Fatal,
-    pub(crate) simulators: Simulators,
-    pub(crate) taps: Taps,
+    pub simulators: Simulators,
+    pub taps: Taps,
     /// The simulators have their own threads, so that a caller that blocks does not stall them.
     threads: Threads,
 }
@@ -352,13 +352,13 @@ impl Cluster {
         format!("http://{}", self.simulator_address(simulator))
     }
 
-    pub(crate) fn simulator_address(&self, simulator: Simulator) -> std::net::SocketAddr {
+    pub fn simulator_address(&self, simulator: Simulator) -> std::net::SocketAddr {
         self.layout.simulator(simulator)
     }
 
     /// Serves the simulated SPs and SMSC over TLS too, and returns the SPs' base URL and the SMSC's address. Call it
     /// before [`Cluster::start`].
-    pub(crate) fn serve_partners_over_tls(&self) -> Result<(String, String), Failure> {
+    pub fn serve_partners_over_tls(&self) -> Result<(String, String), Failure> {
         let (handle, province) = (self.threads.handle(), self.plan.provinces[0].0);
         let _runtime = handle.enter();
         Ok((
@@ -385,21 +385,21 @@ impl Cluster {
         &self.dir
     }
 
-    pub(crate) const fn plan(&self) -> &Plan {
+    pub const fn plan(&self) -> &Plan {
         &self.plan
     }
 
-    pub(crate) const fn sms(&self) -> &SmsSimulator {
+    pub const fn sms(&self) -> &SmsSimulator {
         &self.simulators.sms
     }
 
     /// Returns the fatal error of a node on threads, if there has been one.
-    pub(crate) fn fatal(&self) -> Option<String> {
+    pub fn fatal(&self) -> Option<String> {
         self.fatal.borrow().clone()
     }
 
     /// Waits for a fatal error of a node on threads.
-    pub(crate) fn wait_fatal(&self) -> impl Future<Output = String> + use<> {
+    pub fn wait_fatal(&self) -> impl Future<Output = String> + use<> {
         let mut fatal = self.fatal.subscribe();
         async move {
             match fatal.wait_for(Option::is_some).await {

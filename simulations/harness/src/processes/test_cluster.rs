@@ -4,10 +4,10 @@ use std::ops::Deref;
 use std::path::Path;
 use std::sync::Arc;
 
+pub use crate::launcher::{Addresses, Ledgers, Mode, Node, Plan, Secret, Simulator};
+use crate::launcher::{Cluster, Runner};
 use mpss_api_types::{Client, Request};
 use mpss_domain::{LogTime, ProvinceId};
-pub use mpss_tools::launcher::{Addresses, Ledgers, Mode, Node, Plan, Secret, Simulator};
-use mpss_tools::launcher::{Cluster, Runner};
 use serde_json::Value;
 
 use super::external::ExternalSystems;

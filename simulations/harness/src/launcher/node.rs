@@ -170,17 +170,17 @@ impl Node {
     }
 
     /// Returns the context of a node that is running on threads.
-    pub(crate) fn context(&self) -> Option<Context> {
+    pub fn context(&self) -> Option<Context> {
         self.threads.lock().as_ref().map(|threads| threads.context.clone())
     }
 
     /// Returns `true` if it runs on threads and considers itself the leader.
-    pub(crate) fn leads(&self) -> bool {
+    pub fn leads(&self) -> bool {
         self.context().is_some_and(|context| context.replica.watch().borrow().role == Role::Leader)
     }
 
     /// Returns the contexts of the running nodes of `province` among `nodes`, if they are a majority.
-    pub(crate) fn quorum(nodes: &[Arc<Self>], province: ProvinceId) -> Option<Vec<Context>> {
+    pub fn quorum(nodes: &[Arc<Self>], province: ProvinceId) -> Option<Vec<Context>> {
         let group = nodes.iter().filter(|node| node.province_id() == province);
         let running: Vec<_> = group.clone().filter_map(|node| node.context()).collect();
         (running.len() * 2 > group.count()).then_some(running)

@@ -11,7 +11,7 @@ use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, waitid};
 use super::{poll, reaper};
 
 /// Environment variable from which a build with the `mutants` feature reads the offset of business time, in ms.
-pub(crate) const CLOCK_OFFSET_VARIABLE: &str = "MPSS_TEST_CLOCK_OFFSET_MS";
+pub const CLOCK_OFFSET_VARIABLE: &str = "MPSS_TEST_CLOCK_OFFSET_MS";
 /// Number of log lines in a failure message.
 const LOG_LINES_SHOWN: usize = 40;
 
@@ -64,7 +64,7 @@ impl Process {
     }
 
     /// Like [`Process::start`], as the last arguments of the command `wrapper`.
-    pub(crate) fn start_inside(&self, wrapper: &[String]) {
+    pub fn start_inside(&self, wrapper: &[String]) {
         let mut child = self.lock();
         assert!(child.is_none(), "{} is already running", self.name);
         let log = self.open_log();

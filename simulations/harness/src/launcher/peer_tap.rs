@@ -18,10 +18,10 @@ const BUSINESS_PATHS: [&str; 4] =
 
 /// The state that the taps of a cluster share. Cheap to clone.
 #[derive(Clone)]
-pub(crate) struct Taps {
-    pub(crate) recorder: Recorder,
+pub struct Taps {
+    pub recorder: Recorder,
     /// The provinces that can neither call others nor be called.
-    pub(crate) cut_off: Arc<Mutex<BTreeSet<ProvinceId>>>,
+    pub cut_off: Arc<Mutex<BTreeSet<ProvinceId>>>,
 }
 
 /// A transport that records business calls and forwarded changes.

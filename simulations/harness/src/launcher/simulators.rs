@@ -29,23 +29,23 @@ use super::sp_events::SpEvents;
 const INBOUND_SMS_PROVINCE: u8 = 44;
 
 /// The running simulators. They stop on drop.
-pub(crate) struct Simulators {
+pub struct Simulators {
     pub(super) sms: SmsSimulator,
-    pub(crate) sps: SpSimulator,
-    pub(crate) isag: IsagSimulator,
+    pub sps: SpSimulator,
+    pub isag: IsagSimulator,
     /// `None` unless the plan has rails.
-    pub(crate) rails: Option<RailSimulators>,
+    pub rails: Option<RailSimulators>,
     pub(super) recorder: Recorder,
     _shutdown: watch::Sender<bool>,
 }
 
 /// The simulators that keep subscribers' money.
-pub(crate) struct RailSimulators {
-    pub(crate) ismp: IsmpSimulator,
+pub struct RailSimulators {
+    pub ismp: IsmpSimulator,
     /// The first bank.
-    pub(crate) bank: BankSimulator,
-    pub(crate) recharge: RechargeSimulator,
-    pub(crate) upp: UppSimulator,
+    pub bank: BankSimulator,
+    pub recharge: RechargeSimulator,
+    pub upp: UppSimulator,
 }
 
 impl Simulators {

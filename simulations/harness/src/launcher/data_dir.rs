@@ -7,14 +7,14 @@ use mpss_server::telemetry::{LogTarget, start_logs};
 
 /// The directory of `--data-dir`, or a temporary one that is removed on drop.
 #[derive(Debug)]
-pub(crate) struct DataDir {
+pub struct DataDir {
     path: PathBuf,
     is_temporary: bool,
 }
 
 impl DataDir {
     /// Creates the directory `named`, or a temporary one for `tool`.
-    pub(crate) fn open(named: Option<&Path>, tool: &str) -> Result<Self, Failure> {
+    pub fn open(named: Option<&Path>, tool: &str) -> Result<Self, Failure> {
         let temporary = || std::env::temp_dir().join(format!("mpss-{tool}-{}", std::process::id()));
         let path = named.map_or_else(temporary, Path::to_owned);
         let created = std::fs::create_dir_all(&path).and_then(|()| path.canonicalize());
@@ -22,12 +22,12 @@ impl DataDir {
         Ok(Self { path, is_temporary: named.is_none() })
     }
 
-    pub(crate) fn path(&self) -> &Path {
+    pub fn path(&self) -> &Path {
         &self.path
     }
 
     /// Writes the log of this process, and so of nodes that run on its threads, to `mpss.log`.
-    pub(crate) fn start_logs(&self, filter: &str) -> Result<(), Failure> {
+    pub fn start_logs(&self, filter: &str) -> Result<(), Failure> {
         let path = self.path.join("mpss.log");
         let file = std::fs::OpenOptions::new().create(true).append(true).open(&path);
         let file = file.map_err(|error| Failure::start(format!("{}: {error}", path.display())))?;
@@ -36,7 +36,7 @@ impl DataDir {
     }
 
     /// Keeps the directory, whose logs explain `failure`, and adds its path to the message.
-    pub(crate) fn keep_on_failure(&mut self, failure: Failure) -> Failure {
+    pub fn keep_on_failure(&mut self, failure: Failure) -> Failure {
         self.is_temporary = false;
         Failure {
             message: format!("{}\nlogs and data are kept in {}", failure.message, self.path.display()),

@@ -1,13 +1,13 @@
 //! Test harness for a cluster of real processes, shared by the system tests and `mpss-chaos`.
 //!
 //! ```text
-//!  test_cluster, external ─▶ launcher (mpss-tools) ─▶ nodes and simulators
+//!  test_cluster, external ─▶ launcher ─▶ nodes and simulators
 //!
 //!  harness ─▶ API client ─▶ nodes        reconcile: compares what was acknowledged with all nodes afterwards
 //! ```
 //!
 //! Nothing here waits for a fixed time: everything polls with a backoff until a condition holds or a timeout expires.
-//! Unlike the rest of this crate it uses real clocks, apart from the fixed start of business time in [`clock`].
+//! It uses real clocks, apart from the fixed start of business time in [`clock`].
 
 pub mod clock;
 pub mod deliveries;
@@ -19,4 +19,4 @@ pub mod reconcile;
 pub mod seeded;
 pub mod test_cluster;
 
-pub use mpss_tools::launcher::{poll, ports, process, reaper};
+pub use crate::launcher::{poll, ports, process, reaper};
