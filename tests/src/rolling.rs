@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use mpss_api_types::{Client, Request, Response};
+use mpss_client::{Client, Request, Response};
 
 use crate::fixture::TIMEOUT;
 use crate::harness::{Harness, Job, Kind, NewProduct, purchase};

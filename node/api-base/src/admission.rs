@@ -1,6 +1,6 @@
 //! Documents and bank accounts, which SPs and corporate customers submit in the same form.
 
-use mpss_api_types::{SpDocument, Text};
+use mpss_client::{SpDocument, Text};
 use mpss_domain::BusinessDay;
 use mpss_domain::sps::admission::{Document, DocumentKind, SettlementAccount};
 use mpss_http::validation::{field, text};

@@ -6,12 +6,13 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use mpss_api_types::LastChange;
+use mpss_client::LastChange;
 use mpss_core::context::Context;
 use mpss_core::request_error::RequestError;
 use mpss_core::streams;
 use mpss_domain::audit::RECORDS;
-use mpss_domain::staff::Permission::{self, *};
+use mpss_domain::staff::Permission;
+use mpss_domain::staff::Permission::*;
 use mpss_domain::state::journal::JournalBody;
 use mpss_domain::{JournalRecord, ProductId, SpId};
 use parking_lot::Mutex;

@@ -12,7 +12,7 @@ use axum::response::Response;
 use bytes::Bytes;
 use futures::StreamExt as _;
 use futures::stream::BoxStream;
-use mpss_api_types::{FileLineCounts, FileLineError};
+use mpss_client::{FileLineCounts, FileLineError};
 use mpss_core::caller::CallerRequest;
 use mpss_core::request_error::{RequestError, accepted};
 use mpss_domain::{Command, Refusal, Reply};

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use mpss_api_types::CatalogueProduct;
+use mpss_client::CatalogueProduct;
 use mpss_core::national_products::{ProductChangeMessage, ProductChangesResponse};
 use mpss_domain::products::national_products::{NationalProduct, NationalSp, ProductChange};
 use mpss_domain::{Msisdn, ProvinceId, State};

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use mpss_api_base::access::operations::Operation;
-use mpss_api_types::Client;
+use mpss_client::Client;
 use mpss_core::staff::built_in::{AGENT, CHANNEL, USERS};
 use mpss_domain::staff::{CallerType, Permission, Role};
 use mpss_routing::http::{NoReply, NodeLink, client_builder, sockets_of};

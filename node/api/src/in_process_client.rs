@@ -12,7 +12,7 @@ use http_body_util::BodyExt;
 use mpss_api_base::access::guesses::{Secret, Source};
 use mpss_api_base::api_state::ApiState;
 use mpss_api_base::delegation::UNMASK;
-use mpss_api_types::{OpenAccountRequest, Request};
+use mpss_client::{OpenAccountRequest, Request};
 use mpss_core::caller::{Caller, CallerRequest};
 use mpss_core::request_error::RequestError;
 use mpss_core::staff::StaffAuth;

@@ -5,7 +5,7 @@ use axum::http::StatusCode;
 use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
-use mpss_api_types::{NumberLookupResponse, PortNumberRequest};
+use mpss_client::{NumberLookupResponse, PortNumberRequest};
 use mpss_core::request_error::RequestError;
 use mpss_domain::{Command, LogTime, Msisdn, Operator, Refusal, command};
 use mpss_http::validation::field::{self, AsString};

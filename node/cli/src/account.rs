@@ -1,6 +1,6 @@
 //! `mpss account`: the requests of a channel, such as a counter, on behalf of a subscriber.
 
-use mpss_api_types::{OpenAccountRequest, PlaceOrderRequest, Request, endpoints};
+use mpss_client::{OpenAccountRequest, PlaceOrderRequest, Request, endpoints};
 use mpss_domain::{Msisdn, ProductId};
 use mpss_secrets::staff_keys::{digest, is_token, issuer_of};
 use serde_json::Value;

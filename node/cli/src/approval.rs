@@ -1,7 +1,7 @@
 //! `mpss approval`, and the wait of other commands for a checker.
 
 use mpss_api::ApprovalResponse;
-use mpss_api_types::{ApprovalDecision, Request};
+use mpss_client::{ApprovalDecision, Request};
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::staff::Permission;
 use mpss_domain::{ApprovalId, ProductId};

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use mpss_api_types::{StorageResponse, endpoints};
+use mpss_client::{StorageResponse, endpoints};
 use mpss_cluster::scrub::DataKind;
 
 use super::arguments::operation::NodeArguments;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use mpss_api_types::{fen, yuan};
+use mpss_client::{fen, yuan};
 use mpss_domain::ProvinceId;
 use serde_json::Value;
 

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use mpss_api_types::endpoints;
+use mpss_client::endpoints;
 
 use super::arguments::operation::DrainArguments;
 use super::target::Target;

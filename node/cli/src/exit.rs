@@ -3,7 +3,7 @@
 use std::fmt;
 use std::process::ExitCode;
 
-use mpss_api_types::ClientError;
+use mpss_client::ClientError;
 
 /// Exit code of a subcommand. Scripts rely on the numbers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use mpss_api_types::{Client, Request, Response, endpoints};
+use mpss_client::{Client, Request, Response, endpoints};
 use mpss_config::{Settings, local_address};
 use mpss_server::node::NodeTls;
 use serde_json::Value;

@@ -1,6 +1,6 @@
 //! `mpss health`: asks the node on this machine, for a container image that has no other HTTP client.
 
-use mpss_api_types::endpoints;
+use mpss_client::endpoints;
 use mpss_config::local_address;
 
 use super::arguments::machine::HealthArguments;

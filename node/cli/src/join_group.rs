@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 
-use mpss_api_types::endpoints;
+use mpss_client::endpoints;
 use mpss_config::{MemberSettings, SECRETS_FILE, Settings};
 use mpss_tls::Certificate;
 use mpss_tls::directory::read;

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use mpss_api_types::endpoints;
+use mpss_client::endpoints;
 use serde::{Deserialize, Serialize};
 
 use super::arguments::KeysSubcommand;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use mpss_api_types::{Client, endpoints};
+use mpss_client::{Client, endpoints};
 use mpss_cluster::Replica;
 use mpss_config::Settings;
 

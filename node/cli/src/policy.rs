@@ -2,9 +2,9 @@
 
 use std::path::Path;
 
-use mpss_api_types::Request;
-use mpss_api_types::compliance::policy as endpoints;
-use mpss_api_types::compliance::policy::{PolicyFileCheck, PolicyFileRequest};
+use mpss_client::Request;
+use mpss_client::compliance::policy as endpoints;
+use mpss_client::compliance::policy::{PolicyFileCheck, PolicyFileRequest};
 use mpss_compliance::policy::file::{self, FileProblem};
 use mpss_domain::policy::Policies;
 

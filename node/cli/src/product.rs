@@ -1,6 +1,6 @@
 //! `mpss product`.
 
-use mpss_api_types::{ProductRequest, Request, endpoints};
+use mpss_client::{ProductRequest, Request, endpoints};
 use mpss_domain::ProductId;
 use serde_json::Value;
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use indicatif::{ProgressBar, ProgressStyle};
-use mpss_api_types::{Client, Request, endpoints, yuan};
+use mpss_client::{Client, Request, endpoints, yuan};
 use mpss_core::accounting::inbox::parse_name;
 use mpss_domain::BusinessDay;
 use mpss_domain::accounting::Counterparty;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use indicatif::{ProgressBar, ProgressStyle};
-use mpss_api_types::compliance::risk::{self, RiskBacktestRequest, RiskBacktestResponse};
+use mpss_client::compliance::risk::{self, RiskBacktestRequest, RiskBacktestResponse};
 
 use super::arguments::risk::RiskSubcommand;
 use super::exit::Failure;

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use mpss_api_types::{Client, endpoints};
+use mpss_client::{Client, endpoints};
 use mpss_config::{Settings, VersionedKey};
 use mpss_core::context::Context;
 use mpss_secrets::fingerprints;

@@ -4,7 +4,7 @@ use std::net::{SocketAddr, TcpListener};
 use std::sync::Arc;
 use std::time::Duration;
 
-use mpss_api_types::Client;
+use mpss_client::Client;
 use mpss_config::Settings;
 use mpss_core::context::Context;
 use mpss_core::env::real_env;

@@ -1,6 +1,6 @@
 //! `mpss sp`.
 
-use mpss_api_types::{Request, SetKeyRequest, endpoints};
+use mpss_client::{Request, SetKeyRequest, endpoints};
 use mpss_domain::SpId;
 use mpss_domain::staff::Permission;
 use serde_json::Value;

@@ -4,7 +4,7 @@ use std::io::IsTerminal;
 use std::path::Path;
 use std::time::Duration;
 
-use mpss_api_types::{ChannelTerms, Client, Request, Response, TokenTerms, UserRoles, endpoints};
+use mpss_client::{ChannelTerms, Client, Request, Response, TokenTerms, UserRoles, endpoints};
 use mpss_config::{AuthMode, Settings};
 use mpss_domain::ProvinceId;
 use mpss_domain::staff::{Permission, Role};

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use mpss_api::development::{authorization, default_token};
-use mpss_api_types::Client;
+use mpss_client::Client;
 use mpss_domain::ProvinceId;
 use mpss_routing::http::{NoReply, NodeLink, client_builder, sockets_of};
 use mpss_routing::{PeerCall, PeerReply};
@@ -143,7 +143,7 @@ mod tests {
     use std::io::{Read, Write};
     use std::net::TcpListener;
 
-    use mpss_api_types::endpoints;
+    use mpss_client::endpoints;
 
     use super::*;
 

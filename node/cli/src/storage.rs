@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use mpss_api_types::{AcceptLossesRequest, OffsetRange, StorageResponse, byte_size, endpoints};
+use mpss_client::{AcceptLossesRequest, OffsetRange, StorageResponse, byte_size, endpoints};
 use serde_json::json;
 
 use super::arguments::storage::{StatisticsSubcommand, StorageSubcommand};

@@ -4,7 +4,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use mpss_api_types::{Client, Request, Response};
+use mpss_client::{Client, Request, Response};
 use mpss_config::Settings;
 use mpss_server::node::NodeTls;
 use serde::de::DeserializeOwned;

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use mpss_api_types::endpoints;
+use mpss_client::endpoints;
 use mpss_cluster::backup::BackupError;
 use mpss_cluster::verify::{check, merge};
 use mpss_config::Settings;

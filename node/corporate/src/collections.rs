@@ -5,7 +5,7 @@ use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
 use mpss_api_base::submit::submit;
-use mpss_api_types::corporate::payers::{CollectionListResponse, CollectionResponse, ReleaseCollectionRequest};
+use mpss_client::corporate::payers::{CollectionListResponse, CollectionResponse, ReleaseCollectionRequest};
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::command::{ReleaseCollection, RetryCollection};
 use mpss_domain::corporate::payers::{Collection, CollectionStatus};

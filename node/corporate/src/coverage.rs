@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use mpss_api_base::api_request::HandlerResult;
 use mpss_api_base::api_state::ApiState;
-use mpss_api_types::corporate::members::{CorporateCoverage, CorporateCoveredItem, CorporateItemUse, CorporateUse};
+use mpss_client::corporate::members::{CorporateCoverage, CorporateCoveredItem, CorporateItemUse, CorporateUse};
 use mpss_core::caller::CallerRequest;
 use mpss_core::request_error::RequestError;
 use mpss_domain::base::billed_number::BilledNumber;

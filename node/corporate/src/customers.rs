@@ -8,7 +8,7 @@ use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
 use mpss_api_base::errors::unexpected;
 use mpss_api_base::submit::submit;
-use mpss_api_types::corporate::customers::{
+use mpss_client::corporate::customers::{
     CorporateAdmissionRequest, CorporateAdmissionResponse, CorporateContactRequest, CorporateCustomerListResponse,
     CorporateCustomerResponse, CorporateDocumentRequest, CorporateMandateRequest, CorporateMandateResponse,
 };

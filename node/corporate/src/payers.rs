@@ -6,7 +6,7 @@ use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
 use mpss_api_base::errors::unexpected;
 use mpss_api_base::submit::submit;
-use mpss_api_types::corporate::payers::{
+use mpss_client::corporate::payers::{
     ChangePayerRequest, LostPrepaymentRequest, OpenPayerRequest, PayerBonus, PayerListResponse, PayerReceipt,
     PayerResponse, PrepayRequest, PrepaymentListResponse, PrepaymentReceipt, PrepaymentResponse,
 };

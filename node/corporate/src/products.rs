@@ -4,7 +4,7 @@ use axum::extract::State;
 use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
-use mpss_api_types::corporate::members::{
+use mpss_client::corporate::members::{
     CorporateProductCoverageRequest, CorporateProductListResponse, CorporateProductRemovalRequest,
     CorporateProductRequest, CorporateProductResponse,
 };

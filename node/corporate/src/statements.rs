@@ -9,7 +9,7 @@ use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
 use mpss_api_base::download;
-use mpss_api_types::corporate::statements::{
+use mpss_client::corporate::statements::{
     PayerStatementItems, PayerStatementLine, PayerStatementList, PayerStatementResponse, PayerStatementSummary,
 };
 use mpss_core::accounting::journal;

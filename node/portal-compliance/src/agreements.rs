@@ -2,12 +2,12 @@
 
 use axum::routing::get;
 use mpss_api::ApiProblem;
-use mpss_api_types::compliance::disclosures::{self, DisclosureText, ServiceAgreementDraft, ServiceAgreementResponse};
+use mpss_client::compliance::disclosures::{self, DisclosureText, ServiceAgreementDraft, ServiceAgreementResponse};
 use mpss_domain::staff::Permission;
-use mpss_portal_base::builder::{Cell, Field, Form, PageBuilder, Table, Tone};
-use mpss_portal_base::lang::Lang;
-use mpss_portal_base::request::{PageRequest, PageResult};
-use mpss_portal_base::routes::{BOTH, GET, Pages, SERVICE_AGREEMENTS};
+use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Table, Tone};
+use mpss_pages::lang::Lang;
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::{BOTH, GET, Pages, SERVICE_AGREEMENTS};
 
 use crate::forms;
 

@@ -1,15 +1,15 @@
 //! Describes the requests of compliance to their checker.
 
 use mpss_api::{ApprovalChange, ApprovalResponse};
-use mpss_api_types::compliance::policy::PolicyFileChange;
+use mpss_client::compliance::policy::PolicyFileChange;
 use mpss_domain::staff::Permission;
 use mpss_domain::{Command, SpId, State, WorkOrderId};
-use mpss_portal_base::approval::Description;
-use mpss_portal_base::builder::{Cell, Table, Tone};
-use mpss_portal_base::lang::Lang;
-use mpss_portal_base::request::PageRequest;
-use mpss_portal_base::routes::{MERCHANTS, POLICY_FILE, RISK_CASES, SERVICE_AGREEMENTS};
-use mpss_portal_base::work_orders::Names;
+use mpss_pages::approval::Description;
+use mpss_pages::builder::{Cell, Table, Tone};
+use mpss_pages::lang::Lang;
+use mpss_pages::request::PageRequest;
+use mpss_pages::routes::{MERCHANTS, POLICY_FILE, RISK_CASES, SERVICE_AGREEMENTS};
+use mpss_pages::work_orders::Names;
 
 use crate::labels::{CASE_STATUSES, ENTRY_STATUSES, MODES, PARTIES, name};
 use crate::policy;

@@ -2,17 +2,17 @@
 
 use axum::routing::get;
 use mpss_api::ApiProblem;
-use mpss_api_types::compliance::risk::{self, RiskBacktestRequest, RiskBacktestResponse};
+use mpss_client::compliance::risk::{self, RiskBacktestRequest, RiskBacktestResponse};
 use mpss_core::amount::parse_amount;
 use mpss_domain::policy::PolicyKey;
 use mpss_domain::staff::Permission;
 use mpss_domain::{BusinessDay, LogTime, State};
 use mpss_http::{ErrorCode, Problem};
-use mpss_portal_base::builder::{Cell, Field, Form, PageBuilder, Table, Tone};
-use mpss_portal_base::lang::Lang;
-use mpss_portal_base::orders::in_language;
-use mpss_portal_base::request::{PageRequest, PageResult};
-use mpss_portal_base::routes::{BACKTESTS, BOTH, GET, Pages, RISK_CASES};
+use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Table, Tone};
+use mpss_pages::lang::Lang;
+use mpss_pages::orders::in_language;
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::{BACKTESTS, BOTH, GET, Pages, RISK_CASES};
 
 use crate::labels::{PATTERNS, case_status};
 use crate::rules::{self, MINUTE_MS, THRESHOLDS};

@@ -2,16 +2,16 @@
 
 use axum::routing::{get, post};
 use mpss_api::ApiProblem;
-use mpss_api_types::compliance::blocklist::{
+use mpss_client::compliance::blocklist::{
     self, AddBlocklistEntryRequest, BlocklistDecisionResponse, BlocklistEntryResponse,
 };
 use mpss_domain::staff::Permission;
-use mpss_portal_base::builder::{Cell, Field, Form, PageBuilder, Tab, Table, Tone};
-use mpss_portal_base::lang::Lang;
-use mpss_portal_base::layout::china_time;
-use mpss_portal_base::request::{PageRequest, PageResult};
-use mpss_portal_base::routes::{BLOCKLIST, BOTH, GET, POST, Pages, RISK_CASES};
-use mpss_portal_base::work_orders::entered;
+use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Tab, Table, Tone};
+use mpss_pages::lang::Lang;
+use mpss_pages::layout::china_time;
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::{BLOCKLIST, BOTH, GET, POST, Pages, RISK_CASES};
+use mpss_pages::work_orders::entered;
 
 use crate::labels::{ENTRY_STATUSES, MODES, PARTIES};
 use crate::{cases, forms};

@@ -2,21 +2,21 @@
 
 use axum::routing::{get, post};
 use mpss_api::ApiProblem;
-use mpss_api_types::Request;
-use mpss_api_types::compliance::blocklist::{self, AddBlocklistEntryRequest};
-use mpss_api_types::compliance::risk::{self, RiskCaseResponse, RiskEvidence};
-use mpss_api_types::support::work_orders::{WorkOrderResponse, work_order};
+use mpss_client::Request;
+use mpss_client::compliance::blocklist::{self, AddBlocklistEntryRequest};
+use mpss_client::compliance::risk::{self, RiskCaseResponse, RiskEvidence};
+use mpss_client::support::work_orders::{WorkOrderResponse, work_order};
 use mpss_domain::compliance::blocklist::{BlocklistEntry, BlocklistMode, BlocklistStatus, BlocklistTarget};
 use mpss_domain::compliance::risk::RiskSubject;
 use mpss_domain::staff::Permission;
 use mpss_domain::{OrderId, State};
-use mpss_portal_base::builder::{Cell, Field, Form, PageBuilder, Table, Tone};
-use mpss_portal_base::orders::in_language;
-use mpss_portal_base::request::{PageRequest, PageResult};
-use mpss_portal_base::routes::{
+use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Table, Tone};
+use mpss_pages::orders::in_language;
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::{
     BLOCKLIST, BOTH, GET, ORDERS, POST, Pages, REGULATOR_REPORTS, RISK_CASES, RISK_RULES, SEARCH, SUBSCRIBERS,
 };
-use mpss_portal_base::work_orders::{self, Names, OPERATION, allows};
+use mpss_pages::work_orders::{self, Names, OPERATION, allows};
 
 use crate::labels::{MODES, PATTERNS, case_status};
 use crate::{cases, forms};

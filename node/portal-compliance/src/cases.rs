@@ -1,14 +1,14 @@
 //! The list of risk cases.
 
 use axum::routing::get;
-use mpss_api_types::compliance::risk::{self, RiskCaseResponse, RiskSubjectInfo};
+use mpss_client::compliance::risk::{self, RiskCaseResponse, RiskSubjectInfo};
 use mpss_domain::staff::Permission;
-use mpss_portal_base::builder::{Cell, Field, Form, PageBuilder, Tab, Table, Tone};
-use mpss_portal_base::layout::china_time;
-use mpss_portal_base::orders::in_language;
-use mpss_portal_base::request::{PageRequest, PageResult};
-use mpss_portal_base::routes::{GET, MERCHANTS, Pages, RISK_CASES};
-use mpss_portal_base::work_orders::Names;
+use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Tab, Table, Tone};
+use mpss_pages::layout::china_time;
+use mpss_pages::orders::in_language;
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::{GET, MERCHANTS, Pages, RISK_CASES};
+use mpss_pages::work_orders::Names;
 
 use crate::labels::{PATTERNS, case_status};
 

@@ -2,14 +2,14 @@
 
 use axum::response::Response;
 use mpss_api::{ApiProblem, ApprovalResponse};
-use mpss_api_types::Request;
+use mpss_client::Request;
 use mpss_domain::staff::Permission;
 use mpss_http::ErrorCode;
 use mpss_http::validation::text;
-use mpss_portal_base::builder::{Cell, Field, PageBuilder, Tone};
-use mpss_portal_base::notice;
-use mpss_portal_base::request::PageRequest;
-use mpss_portal_base::routes::PENDING_APPROVALS;
+use mpss_pages::builder::{Cell, Field, PageBuilder, Tone};
+use mpss_pages::notice;
+use mpss_pages::request::PageRequest;
+use mpss_pages::routes::PENDING_APPROVALS;
 
 /// The field with the reason for the checker, in a form whose API request has none.
 const PURPOSE: &str = "purpose";

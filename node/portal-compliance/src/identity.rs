@@ -2,12 +2,12 @@
 
 use axum::routing::get;
 use mpss_api::ApiProblem;
-use mpss_api_types::compliance::persons;
+use mpss_client::compliance::persons;
 use mpss_domain::State;
 use mpss_domain::staff::Permission;
-use mpss_portal_base::builder::{Cell, Field, Form, PageBuilder};
-use mpss_portal_base::request::{PageRequest, PageResult};
-use mpss_portal_base::routes::{BOTH, Pages};
+use mpss_pages::builder::{Cell, Field, Form, PageBuilder};
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::{BOTH, Pages};
 
 use crate::forms;
 

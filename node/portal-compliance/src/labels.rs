@@ -1,8 +1,8 @@
 //! Chinese and English names for the values of the compliance API.
 
-use mpss_portal_base::builder::{Cell, Tone};
-use mpss_portal_base::lang::Lang;
-use mpss_portal_base::work_orders::Names;
+use mpss_pages::builder::{Cell, Tone};
+use mpss_pages::lang::Lang;
+use mpss_pages::work_orders::Names;
 
 /// The names are short enough for the axis of a chart.
 pub(crate) const PATTERNS: Names = Names(&[

@@ -2,9 +2,9 @@
 //! supervision of merchants and their tills.
 //!
 //! Handlers contain no business rules: they call the API in process, as the session's user. The request extractor, the
-//! layout and the page builder are in `mpss-portal-base`; the router and the tests of these pages are in `mpss-portal`.
+//! layout and the page builder are in `mpss-pages`; the router and the tests of these pages are in `mpss-portal`.
 
-use mpss_portal_base::routes::Pages;
+use mpss_pages::routes::Pages;
 
 mod agreements;
 mod approval;

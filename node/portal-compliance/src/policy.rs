@@ -5,18 +5,18 @@ use axum::http::header::CONTENT_TYPE;
 use axum::response::IntoResponse;
 use axum::routing::{get, post};
 use mpss_api::ApiProblem;
-use mpss_api_types::compliance::policy::{
+use mpss_client::compliance::policy::{
     self, PolicyFileChange, PolicyFileError, PolicyFileRequest, PolicyFileResponse, PolicyFileScheduled,
 };
 use mpss_domain::Refusal;
 use mpss_domain::policy::{PolicyKey, is_accounting_key};
 use mpss_domain::staff::Permission;
 use mpss_http::ErrorCode;
-use mpss_portal_base::builder::{Cell, Field, Form, PageBuilder, Tab, Table, Tone};
-use mpss_portal_base::lang::Lang;
-use mpss_portal_base::layout::{FormError, china_time};
-use mpss_portal_base::request::{PageRequest, PageResult};
-use mpss_portal_base::routes::{GET, POLICY_FILE, POST, Pages};
+use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Tab, Table, Tone};
+use mpss_pages::lang::Lang;
+use mpss_pages::layout::{FormError, china_time};
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::{GET, POLICY_FILE, POST, Pages};
 
 use crate::forms;
 

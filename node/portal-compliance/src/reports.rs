@@ -2,14 +2,14 @@
 
 use axum::routing::get;
 use mpss_api::ApiProblem;
-use mpss_api_types::compliance::reports::{self, RegulatorReportResponse, RegulatorReportSummary};
+use mpss_client::compliance::reports::{self, RegulatorReportResponse, RegulatorReportSummary};
 use mpss_domain::State;
 use mpss_domain::staff::Permission;
-use mpss_portal_base::builder::{Cell, Form, PageBuilder, Table, Tone};
-use mpss_portal_base::lang::Lang;
-use mpss_portal_base::request::{PageRequest, PageResult};
-use mpss_portal_base::routes::{BOTH, GET, Pages, REGULATOR_REPORTS};
-use mpss_portal_base::work_orders::Names;
+use mpss_pages::builder::{Cell, Form, PageBuilder, Table, Tone};
+use mpss_pages::lang::Lang;
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::{BOTH, GET, Pages, REGULATOR_REPORTS};
+use mpss_pages::work_orders::Names;
 
 use crate::forms;
 use crate::labels::name;

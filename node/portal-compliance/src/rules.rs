@@ -1,13 +1,13 @@
 //! The rules that open risk cases, with their thresholds, hits and false-alarm rates.
 
 use axum::routing::get;
-use mpss_api_types::compliance::risk::{self, RiskRuleInfo};
+use mpss_client::compliance::risk::{self, RiskRuleInfo};
 use mpss_domain::policy::{PolicyKey, PolicyValue};
 use mpss_domain::staff::Permission;
-use mpss_portal_base::builder::{Cell, Chart, PageBuilder, Series, Table, Tone, Unit};
-use mpss_portal_base::lang::Lang;
-use mpss_portal_base::request::{PageRequest, PageResult};
-use mpss_portal_base::routes::{BACKTESTS, GET, POLICY_FILE, Pages, RISK_CASES, RISK_RULES};
+use mpss_pages::builder::{Cell, Chart, PageBuilder, Series, Table, Tone, Unit};
+use mpss_pages::lang::Lang;
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::{BACKTESTS, GET, POLICY_FILE, Pages, RISK_CASES, RISK_RULES};
 
 use crate::labels::{CASE_STATUSES, PATTERNS};
 

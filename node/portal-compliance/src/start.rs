@@ -1,12 +1,12 @@
 //! The start page of a compliance officer: the work that is due.
 
 use axum::routing::get;
-use mpss_api_types::compliance::automatic_limits::{self, AutomaticLimitSummary};
-use mpss_api_types::compliance::{reports, risk};
+use mpss_client::compliance::automatic_limits::{self, AutomaticLimitSummary};
+use mpss_client::compliance::{reports, risk};
 use mpss_domain::staff::Permission;
-use mpss_portal_base::builder::{Cell, PageBuilder, Table};
-use mpss_portal_base::request::{PageRequest, PageResult};
-use mpss_portal_base::routes::{COMPLIANCE, GET, PENDING_APPROVALS, POLICY_FILE, Pages, REGULATOR_REPORTS, RISK_CASES};
+use mpss_pages::builder::{Cell, PageBuilder, Table};
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::{COMPLIANCE, GET, PENDING_APPROVALS, POLICY_FILE, Pages, REGULATOR_REPORTS, RISK_CASES};
 
 use crate::{cases, forms, rules};
 

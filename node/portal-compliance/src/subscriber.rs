@@ -1,15 +1,15 @@
 //! The sections of compliance on the staff's page of a subscriber.
 
-use mpss_api_types::compliance::automatic_limits::{self, AutomaticLimitResponse};
-use mpss_api_types::compliance::persons::{self, PersonInfo, PersonStatusResponse};
-use mpss_api_types::compliance::{blocklist, risk};
+use mpss_client::compliance::automatic_limits::{self, AutomaticLimitResponse};
+use mpss_client::compliance::persons::{self, PersonInfo, PersonStatusResponse};
+use mpss_client::compliance::{blocklist, risk};
 use mpss_domain::staff::Permission;
-use mpss_portal_base::builder::{Cell, PageBuilder, Table, Tone};
-use mpss_portal_base::labels::label;
-use mpss_portal_base::lang::Lang;
-use mpss_portal_base::layout::{china_time, yuan};
-use mpss_portal_base::orders::in_language;
-use mpss_portal_base::work_orders::Names;
+use mpss_pages::builder::{Cell, PageBuilder, Table, Tone};
+use mpss_pages::labels::label;
+use mpss_pages::lang::Lang;
+use mpss_pages::layout::{china_time, yuan};
+use mpss_pages::orders::in_language;
+use mpss_pages::work_orders::Names;
 
 use crate::cases;
 use crate::labels::name;

@@ -3,9 +3,9 @@
 use askama::Template;
 use mpss_domain::ProvinceId;
 
-pub use crate::assets::CONSOLE_CSS;
-use crate::builder::{Cell, Flow, LinkState, ProvinceMap};
-use crate::lang::Lang;
+pub use mpss_pages::assets::CONSOLE_CSS;
+use mpss_pages::builder::{Cell, Flow, LinkState, ProvinceMap};
+use mpss_pages::lang::Lang;
 
 /// Formats an amount in fen as the console does: `¥1,277.00`.
 #[must_use]

@@ -1,9 +1,9 @@
 //! Chinese and English labels of the API's fields.
 
 use mpss_domain::accounting::clearing::ClearingKind;
+use mpss_pages::lang::Lang;
 
 use crate::finance::labels::Labelled;
-use crate::lang::Lang;
 
 /// Returns the label that the table has under `key`.
 pub(crate) fn find(lang: Lang, key: &str) -> Option<&'static str> {

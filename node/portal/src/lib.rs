@@ -9,13 +9,7 @@
 //! Handlers contain no business rules: they call the API in process, as the session's user, and show only that user's
 //! records. See `docs/decisions/0406-portals.md` for the design and its limits.
 //!
-//! The request extractor, the layout and the page builder are in `mpss-portal-base`. Its modules are imported here, so
-//! pages name them as `crate::builder` and so on.
-
-use mpss_portal_base::{
-    assets, builder, disputes, form, headers, help, labels, lang, layout, notice, operation_links, orders, paging,
-    portal, products, request, routes, session, upload, webhook_log, work_orders,
-};
+//! The request extractor, the layout and the page builder are in `mpss-pages`.
 
 mod console;
 mod corporate;
@@ -34,5 +28,4 @@ mod terms;
 #[cfg(test)]
 mod tests;
 
-pub use lang::Lang;
 pub use routers::{router, with_staff_pages};

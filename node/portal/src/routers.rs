@@ -18,17 +18,16 @@ use mpss_http::in_flight::InFlight;
 use mpss_http::rate_limit::RateLimiter;
 use mpss_http::route_metrics::RouteMetrics;
 use mpss_http::trace::RequestSampler;
+use mpss_pages::assets::{Asset, CONSOLE_SCRIPT, CONSOLE_STYLE, ICONS, MANIFEST, STYLE};
+use mpss_pages::headers::with_headers;
+use mpss_pages::portal::{Portal, PortalParts, Site};
+use mpss_pages::routes::{GET, Pages};
+use mpss_pages::session::SessionKeys;
+use mpss_pages::{help, request, upload};
 use mpss_support::help::KnowledgeBase;
 use tower::ServiceExt;
 
-use crate::assets::{Asset, CONSOLE_SCRIPT, CONSOLE_STYLE, ICONS, MANIFEST, STYLE};
-use crate::headers::with_headers;
-use crate::portal::{Portal, PortalParts, Site};
-use crate::routes::{GET, Pages};
-use crate::session::SessionKeys;
-use crate::{
-    console, corporate, finance, help, merchant, operations, operator, request, reviewer, service, subscriber, upload,
-};
+use crate::{console, corporate, finance, merchant, operations, operator, reviewer, service, subscriber};
 
 pub(crate) fn pages(site: Site) -> Pages {
     let groups = match site {

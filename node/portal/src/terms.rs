@@ -2,14 +2,14 @@
 
 use mpss_api::ApprovalChange;
 use mpss_domain::staff::Permission;
+use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Table};
+use mpss_pages::labels::label;
+use mpss_pages::lang::Lang;
 use serde_json::Value;
 
-use crate::builder::{Cell, Field, Form, PageBuilder, Table};
 use crate::corporate::staff::approval as corporate;
 use crate::field_labels;
-use crate::labels::label;
-use crate::lang::Lang;
-pub(crate) use crate::layout::per_cent;
+pub(crate) use mpss_pages::layout::per_cent;
 
 /// Endings of the names of amounts.
 const AMOUNTS: [&str; 13] = [

@@ -12,17 +12,16 @@ use http_body_util::BodyExt;
 use mpss_api::{HttpOptions, STYLE, api};
 use mpss_config::{AuthMode, Settings};
 use mpss_core::context::Context;
-use mpss_domain::command;
 use mpss_domain::products::{Application, Terms};
-use mpss_domain::{Command, Money, Msisdn, Outcome, ProductId, Scope, SpId, State};
+use mpss_domain::{Command, Money, Msisdn, Outcome, ProductId, Scope, SpId, State, command};
 use mpss_http::percent::encoded;
+use mpss_pages::session::{Identity, Session, SessionKeys};
 use mpss_runtime::real::OsRandom;
 use mpss_support::help::KnowledgeBase;
 use mpss_test_province::{TEST_PASSWORD, TestNode, local, visitor};
 use tower::ServiceExt;
 
 use super::routers::STAFF_SECTIONS;
-use super::session::{Identity, Session, SessionKeys};
 use super::{router, with_staff_pages};
 
 mod alarms;

@@ -17,7 +17,7 @@ use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{post, put};
 use axum::{Json, Router};
-use mpss_api_types::{Client, Request};
+use mpss_client::{Client, Request};
 use mpss_domain::{LogTime, ProvinceId};
 use mpss_gateways::parlay_x::names::{CTCC_COMMON, Family, Interface, Namespaces};
 use mpss_gateways::parlay_x::{REQUEST_HEADER, sp_password, time_stamp};

@@ -2,7 +2,7 @@
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use mpss_api_types::{Client, Request};
+use mpss_client::{Client, Request};
 use mpss_secrets::shared_key_signature::{signed_by_all, with_request_id};
 use serde::Serialize;
 use serde_json::Value;

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use mpss_api_types::{Client, Request};
+use mpss_client::{Client, Request};
 use mpss_domain::{LogTime, Msisdn};
 use mpss_runtime::BoxFuture;
 use mpss_secrets::shared_key_signature::{signed, with_request_id};

@@ -1,7 +1,7 @@
 //! Requests that SPs sign with their own keys (HTTP Message Signatures, RFC 9421).
 
 use http::{HeaderMap, HeaderName};
-use mpss_api_types::{Request, endpoints};
+use mpss_client::{Request, endpoints};
 use mpss_domain::sps::keys::SpKeyAlgorithm;
 use mpss_routing::PeerCall;
 use mpss_secrets::message_signature::{CONTENT_DIGEST, Message, SignKey, Signature, Signer, content_digest};

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::time::Duration;
 
-use mpss_api_types::Request;
+use mpss_client::Request;
 use mpss_core::accounting::journal;
 use mpss_core::context::Context;
 use mpss_domain::{JournalRecord, LogTime, Money, Msisdn, ProvinceId};

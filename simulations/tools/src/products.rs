@@ -1,6 +1,6 @@
 //! Products for the demo, the bench, the sandbox and the trial nation.
 
-use mpss_api_types::{Client, ClientError, ProductRequest, endpoints};
+use mpss_client::{Client, ClientError, ProductRequest, endpoints};
 
 /// Uploads, approves and publishes a product as the built-in users, and returns its id.
 pub(crate) async fn put_on_sale(

@@ -15,7 +15,7 @@ use axum::Router;
 use axum::body::{Body, to_bytes};
 use axum::http::{self, HeaderMap, HeaderName, HeaderValue, Uri};
 use mpss_api::{HttpOptions, Listener, development};
-use mpss_api_types::{Request, encoded};
+use mpss_client::{Request, encoded};
 use mpss_core::caller::{AuthMethod, Caller, CallerIdentity};
 use mpss_domain::sps::keys::SpKeyAlgorithm;
 use mpss_domain::{LogTime, Money, Scope};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use mpss_api_types::encoded;
+use mpss_client::encoded;
 use mpss_test_province::{TEST_PASSWORD, local};
 use serde_json::Value;
 

@@ -33,7 +33,7 @@ fn api_operations() -> Vec<String> {
 
 /// Returns the first segment of each path in the portal's route tables.
 fn portal_sections() -> Vec<String> {
-    let files = ["node/portal-base/src", "node/portal-compliance/src", "node/portal/src"].map(sources).concat();
+    let files = ["node/web/pages/src", "node/portal-compliance/src", "node/portal/src"].map(sources).concat();
     let tables = files.iter().filter_map(|source| item(source, "fn pages() -> Pages"));
     let paths = tables.flat_map(|table| table.split('"').skip(1).step_by(2));
     paths.filter_map(|path| path.split('/').nth(1)).map(|segment| format!("/{segment}")).collect()

@@ -9,7 +9,7 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::{Arc, Mutex};
 
-use mpss_api_types::{OpenAccountRequest, Request, Response, endpoints, yuan};
+use mpss_client::{OpenAccountRequest, Request, Response, endpoints, yuan};
 use mpss_tests::fixture::{TIMEOUT, TestDir, plan, prepare};
 use mpss_tests::harness::{Harness, Job, Kind, NewProduct, Record};
 use mpss_tests::seeded::SeededRng;

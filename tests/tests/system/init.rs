@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::{Command, Output};
 
 use mpss_api::development::BuiltInUsers;
-use mpss_api_types::Request;
+use mpss_client::Request;
 use mpss_routing::http::{NodeLink, sockets};
 use mpss_tests::fixture::TIMEOUT;
 use mpss_tests::process::Process;

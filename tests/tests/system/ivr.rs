@@ -5,7 +5,7 @@
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use mpss_api_types::{Request, Response, yuan};
+use mpss_client::{Request, Response, yuan};
 use mpss_tests::fixture::{TIMEOUT, plan, with_cluster};
 use mpss_tests::harness::{Harness, Job, Kind, NewProduct, PASSWORD, purchase};
 use mpss_tests::seeded::SeededRng;

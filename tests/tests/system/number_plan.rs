@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use futures::StreamExt;
-use mpss_api_types::{OpenAccountRequest, Request, Response, endpoints};
+use mpss_client::{OpenAccountRequest, Request, Response, endpoints};
 use mpss_tests::fixture::{plan, with_cluster};
 use mpss_tests::harness::{Harness, NewProduct};
 use mpss_tests::number_table::{self, Row};

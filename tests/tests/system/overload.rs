@@ -1,6 +1,6 @@
 //! Overload: excess requests are rejected early with a retryable error and have no effect.
 
-use mpss_api_types::{Client, Request};
+use mpss_client::{Client, Request};
 use mpss_tests::fixture::{plan, with_cluster};
 use mpss_tests::harness::{Job, Kind, NewProduct, purchase};
 use mpss_tests::seeded::SeededRng;

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use mpss_api_types::Client;
+use mpss_client::Client;
 use mpss_tests::fixture::{LOST_PAYMENT_TIMEOUT_MS, TIMEOUT, plan, with_cluster};
 use mpss_tests::harness::{Harness, Job, Kind, NewProduct, purchase};
 use mpss_tests::seeded::SeededRng;

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use mpss_api_types::{Client, Request, Response, endpoints, yuan};
+use mpss_client::{Client, Request, Response, endpoints, yuan};
 use mpss_tests::fixture::{TIMEOUT, plan, with_cluster};
 use mpss_tests::harness::{Harness, Job, Kind, NewProduct, PASSWORD, purchase};
 use mpss_tests::seeded::SeededRng;

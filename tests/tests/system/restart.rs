@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use mpss_api_types::{Request, endpoints};
+use mpss_client::{Request, endpoints};
 use mpss_cluster::inspect::{is_segment, used_bytes};
 use mpss_tests::fixture::{TIMEOUT, plan, with_cluster};
 use mpss_tests::harness::{Harness, Kind, purchase};

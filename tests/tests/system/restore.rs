@@ -5,7 +5,7 @@ use std::process::{Command, Output};
 use std::time::SystemTime;
 
 use mpss_api::development::BuiltInUsers;
-use mpss_api_types::{Request, endpoints};
+use mpss_client::{Request, endpoints};
 use mpss_domain::sps::keys::SpKeyAlgorithm;
 use mpss_routing::http::{NodeLink, sockets};
 use mpss_secrets::message_signature::{Message, SignKey, Signature, Signer};

@@ -3,7 +3,7 @@
 
 #![allow(clippy::print_stdout, reason = "the test prints a summary")]
 
-use mpss_api_types::{Request, Response, yuan};
+use mpss_client::{Request, Response, yuan};
 use mpss_tests::fixture::{TIMEOUT, plan, with_cluster};
 use mpss_tests::harness::{Harness, Job, Kind, NewProduct};
 use mpss_tests::seeded::SeededRng;

@@ -1,6 +1,6 @@
 //! Service levels across the loss of the leader and a stop of the whole province.
 
-use mpss_api_types::{ServiceLevelsResponse, endpoints};
+use mpss_client::{ServiceLevelsResponse, endpoints};
 use mpss_domain::LogTime;
 use mpss_tests::fixture::{TIMEOUT, plan, with_cluster};
 use mpss_tests::harness::{Harness, NewProduct};

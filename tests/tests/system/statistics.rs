@@ -3,7 +3,7 @@
 use std::process::Command;
 
 use futures::StreamExt;
-use mpss_api_types::{StatisticsResponse, endpoints, expect_fen};
+use mpss_client::{StatisticsResponse, endpoints, expect_fen};
 use mpss_domain::LogTime;
 use mpss_tests::fixture::{TIMEOUT, plan, with_cluster};
 use mpss_tests::harness::{Harness, NewProduct};

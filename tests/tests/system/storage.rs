@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures::StreamExt;
-use mpss_api_types::{OffsetRange, PlaceOrderRequest, ProductRequest, Request, StorageResponse, endpoints};
+use mpss_client::{OffsetRange, PlaceOrderRequest, ProductRequest, Request, StorageResponse, endpoints};
 use mpss_cluster::journal::{RECORDS_DIR, file_name, file_range};
 use mpss_tests::fixture::{TIMEOUT, TestDir, plan, with_cluster};
 use mpss_tests::harness::{Harness, NewProduct, PASSWORD};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use mpss_api_types::{Topology, TopologyLinkKind, TopologyState, endpoints};
+use mpss_client::{Topology, TopologyLinkKind, TopologyState, endpoints};
 use mpss_tests::fixture::{TIMEOUT, plan, with_cluster};
 use mpss_tests::harness::Harness;
 use mpss_tests::poll;

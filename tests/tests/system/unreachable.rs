@@ -1,7 +1,7 @@
 //! Unreachable provinces: pending work completes exactly once after recovery, and unaffected requests continue to
 //! succeed.
 
-use mpss_api_types::{Response, endpoints, yuan};
+use mpss_client::{Response, endpoints, yuan};
 use mpss_tests::fixture::{LOST_PAYMENT_TIMEOUT_MS, PAYMENT_TIMEOUT_MS, TIMEOUT, plan, with_cluster};
 use mpss_tests::harness::{Harness, Job, Kind, NewProduct, purchase};
 use mpss_tests::seeded::SeededRng;

@@ -3,7 +3,7 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use mpss_api_types::Request;
+use mpss_client::Request;
 use mpss_tests::fixture::{TIMEOUT, plan, with_cluster};
 use mpss_tests::harness::Harness;
 use mpss_tests::rolling::{self, open_shop, wait_for_purchases};

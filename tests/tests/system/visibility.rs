@@ -1,7 +1,7 @@
 //! Product visibility (source §4.2): every combination of home province, location and scope, in the catalogue and
 //! in orders, against an independent statement of the rule.
 
-use mpss_api_types::{Request, Response};
+use mpss_client::{Request, Response};
 use mpss_tests::fixture::{TIMEOUT, plan, with_cluster};
 use mpss_tests::harness::{Harness, NewProduct, purchase};
 use mpss_tests::seeded::SeededRng;

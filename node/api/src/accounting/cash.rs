@@ -6,7 +6,7 @@ use axum::extract::State;
 use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
-use mpss_api_types::ReturnReceiptRequest;
+use mpss_client::ReturnReceiptRequest;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::cash::{ALLOCATION_AMOUNT_MAX, ALLOCATIONS_MAX, StatementEntry};
 use mpss_domain::command::{ApplyCash, ReturnReceipt};

@@ -6,7 +6,7 @@ use axum::extract::State;
 use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
-use mpss_api_types::MatchProgress;
+use mpss_client::MatchProgress;
 use mpss_core::accounting::local_state::Phase;
 use mpss_core::request_error::RequestError;
 use mpss_core::wait_for_state::wait_for_state;

@@ -8,7 +8,7 @@ use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
 use mpss_api_base::download;
-use mpss_api_types::{Figures, LedgerCheck, StatisticsGroup, StatisticsResponse, StatisticsStatusResponse, yuan};
+use mpss_client::{Figures, LedgerCheck, StatisticsGroup, StatisticsResponse, StatisticsStatusResponse, yuan};
 use mpss_core::statistics::query::{DayCheck, Dimension, Query, Summary};
 use mpss_core::statistics::{self, Status};
 use mpss_domain::statistics::{Measure, Measures};

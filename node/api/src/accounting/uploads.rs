@@ -9,7 +9,7 @@ use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
 use mpss_api_base::upload;
-use mpss_api_types::{FileCheckResponse, FileImportResponse, FileParseError, FileSums};
+use mpss_client::{FileCheckResponse, FileImportResponse, FileParseError, FileSums};
 use mpss_core::accounting::import::{FileMetadata, ImportError, PendingImport};
 use mpss_core::caller::CallerRequest;
 use mpss_domain::accounting::Counterparty;

@@ -1,6 +1,6 @@
 //! Conversion of an account to its API response.
 
-use mpss_api_types::AccountResponse;
+use mpss_client::AccountResponse;
 use mpss_core::balance::wallet_balance;
 use mpss_core::context::Context;
 use mpss_domain::base::ids::IssuedId;

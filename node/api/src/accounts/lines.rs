@@ -5,7 +5,7 @@ use mpss_api_base::access::credential::Credential;
 use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
-use mpss_api_types::Secret;
+use mpss_client::Secret;
 use mpss_core::request_error::RequestError;
 use mpss_domain::accounts::lines::FormerOwner;
 use mpss_domain::command::{ClaimBalance, ClaimPayee, LineEvent, RecordLineEvent};

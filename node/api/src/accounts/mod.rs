@@ -6,7 +6,7 @@ use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
 use mpss_api_base::errors::{of_path, unexpected};
-use mpss_api_types::{
+use mpss_client::{
     AccountResponse, ChangeAccountRequest, CloseAccountRequest, FreezeAccountRequest, OpenAccountRequest,
     SetDefaultAccountRequest, UnfreezeAccountRequest, WithdrawRequest,
 };

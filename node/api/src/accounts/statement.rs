@@ -6,7 +6,7 @@ use axum::extract::State;
 use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::{ApiParts, ApiState};
-use mpss_api_types::{AccountMonthResponse, AccountMonthTotal, StatementEntry, StatementResponse};
+use mpss_client::{AccountMonthResponse, AccountMonthTotal, StatementEntry, StatementResponse};
 use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::state::journal::{JournalBody, PostingReason, StatementLine};

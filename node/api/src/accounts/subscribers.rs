@@ -5,7 +5,7 @@ use axum::http::StatusCode;
 use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
-use mpss_api_types::SubscriberResponse;
+use mpss_client::SubscriberResponse;
 use mpss_core::request_error::RequestError;
 use mpss_domain::accounts::Tier;
 use mpss_domain::{Command, Msisdn, NumberPlan, Refusal, command};

@@ -6,7 +6,7 @@ use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::{ApiParts, ApiState};
 use mpss_api_base::errors::{of_path, unexpected};
-use mpss_api_types::{CardTopUpResponse, TopUpRequest};
+use mpss_client::{CardTopUpResponse, TopUpRequest};
 use mpss_core::amount::Yuan;
 use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::IssuedId;
@@ -26,9 +26,8 @@ use mpss_secrets::password::PaymentPassword;
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use crate::orders::now_or_final;
 use crate::orders::order_response::call_info;
-use crate::orders::preference_applied;
+use crate::orders::{now_or_final, preference_applied};
 use crate::rails::{bank_top_up, recharge};
 
 pub(crate) fn routes() -> Vec<Route> {

@@ -5,7 +5,7 @@ use axum::http::StatusCode;
 use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
-use mpss_api_types::{AccountResponse, MigrateWalletRequest};
+use mpss_client::{AccountResponse, MigrateWalletRequest};
 use mpss_core::balance::balance_at_upp;
 use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::IssuedId;

@@ -1,6 +1,6 @@
 //! Conversion of a withdrawal to its part of an account's response.
 
-use mpss_api_types::WithdrawalInfo;
+use mpss_client::WithdrawalInfo;
 use mpss_domain::accounts::withdrawal::{Withdrawal, WithdrawalStatus};
 use mpss_domain::{Account, State};
 

@@ -5,7 +5,7 @@ use axum::extract::State;
 use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
-use mpss_api_types::BillResponse;
+use mpss_client::BillResponse;
 use mpss_core::serving::BillDetails;
 use mpss_domain::ProductId;
 use mpss_gateways::sp::BillStatus;

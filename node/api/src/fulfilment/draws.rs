@@ -5,7 +5,7 @@ use axum::http::StatusCode;
 use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
-use mpss_api_types::DrawRequest;
+use mpss_client::DrawRequest;
 use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::DrawId;
 use mpss_domain::fulfilment::lottery::Draw;

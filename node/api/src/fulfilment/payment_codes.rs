@@ -7,7 +7,7 @@ use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
 use mpss_api_base::errors::{of_path, unexpected};
-use mpss_api_types::{PaymentCodeRequest, PaymentCodeResponse};
+use mpss_client::{PaymentCodeRequest, PaymentCodeResponse};
 use mpss_core::home::IssueCode;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::{AccountId, Outcome};

@@ -8,7 +8,7 @@ use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::{ApiParts, ApiState};
 use mpss_api_base::errors::unexpected;
-use mpss_api_types::{CardToLoad, CardsResponse, LoadCardsRequest, RevealCardsRequest, RevealedCard};
+use mpss_client::{CardToLoad, CardsResponse, LoadCardsRequest, RevealCardsRequest, RevealedCard};
 use mpss_core::request_error::RequestError;
 use mpss_domain::fulfilment::pin_cards::card::{CardLine, CardNumber, CardResult, NewCard};
 use mpss_domain::{Command, OrderId, Outcome, ProductId, Refusal, State as ProvinceState, command};

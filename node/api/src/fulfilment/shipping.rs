@@ -5,14 +5,12 @@ use axum::extract::State;
 use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
-use mpss_api_types::{OrderResponse, OrderShipment, ReceiptRequest, ShipmentRequest};
+use mpss_client::{OrderResponse, OrderShipment, ReceiptRequest, ShipmentRequest};
 use mpss_domain::base::ids::TrackingNumber;
-use mpss_domain::fulfilment::shipping;
-use mpss_domain::fulfilment::shipping::{Dispatch, Recipient, Shipment};
+use mpss_domain::fulfilment::shipping::{self, Dispatch, Recipient, Shipment};
 use mpss_domain::{Command, OrderId, command};
-use mpss_http::validation::field;
 use mpss_http::validation::json::Str;
-use mpss_http::validation::text;
+use mpss_http::validation::{field, text};
 use mpss_http::{ErrorCode, Problem};
 
 use crate::orders::order_changed;

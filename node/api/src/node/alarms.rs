@@ -5,7 +5,7 @@ use mpss_alarms::Report;
 use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
-use mpss_api_types::{AcknowledgeAlarmRequest, AlarmsResponse, TestAlarmResponse};
+use mpss_client::{AcknowledgeAlarmRequest, AlarmsResponse, TestAlarmResponse};
 use mpss_core::alarms;
 use mpss_core::caller::CallerIdentity;
 use mpss_core::request_error::RequestError;

@@ -8,7 +8,7 @@ use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
 use mpss_api_base::leader::{TO_LEADER, remote_leader};
-use mpss_api_types::{MembersRequest, Topology};
+use mpss_client::{MembersRequest, Topology};
 use mpss_cluster::{Contact, Member, MembershipError, ReplicaStatus, Role};
 use mpss_core::request_error::{RequestError, accepted};
 use mpss_core::topology;

@@ -7,7 +7,7 @@ use axum::extract::State;
 use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
-use mpss_api_types::{
+use mpss_client::{
     PurchasePeriod, RecentPurchasesResponse, ServiceIndicator, ServiceLevelDay, ServiceLevelsResponse, ServiceOutage,
     yuan,
 };

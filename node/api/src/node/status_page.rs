@@ -12,7 +12,7 @@ use axum::response::{IntoResponse, Response};
 use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_state::ApiState;
 use mpss_api_base::daily_sales::DailySales;
-use mpss_api_types::{StorageResponse, byte_size};
+use mpss_client::{StorageResponse, byte_size};
 use mpss_core::amount::YuanSum;
 use mpss_domain::{RowCounts, State as ProvinceState};
 

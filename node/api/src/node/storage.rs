@@ -6,7 +6,7 @@ use axum::extract::State;
 use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
-use mpss_api_types::{
+use mpss_client::{
     AcceptLossesRequest, AcceptedLossInfo, BackupInfo, BackupResponse, DiskInfo, JournalInfo, LossInfo, OffsetRange,
     ScrubInfo, ScrubResponse, StorageAlarm, StorageResponse,
 };

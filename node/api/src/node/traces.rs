@@ -4,7 +4,7 @@ use axum::extract::State;
 use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
-use mpss_api_types::TraceResponse;
+use mpss_client::TraceResponse;
 use mpss_core::traces;
 use mpss_http::{ErrorCode, Problem, response};
 use mpss_traces::{Origin, Subject, TraceContext, TraceParent, parse_trace_id};

@@ -5,7 +5,7 @@ use mpss_api_base::access::guesses::Secret;
 use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
-use mpss_api_types::PlaceOrderRequest;
+use mpss_client::PlaceOrderRequest;
 use mpss_core::caller::CallerRequest;
 use mpss_core::serving::PlaceOrder;
 use mpss_domain::base::ids::IssuedId;

@@ -7,7 +7,7 @@ use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
 use mpss_api_base::errors::unexpected;
-use mpss_api_types::{ConfirmOrderRequest, ConfirmationResponse};
+use mpss_client::{ConfirmOrderRequest, ConfirmationResponse};
 use mpss_domain::orders::confirmation::transfer_keys;
 use mpss_domain::{OrderId, Outcome, TransferId};
 use mpss_http::validation::field;

@@ -1,6 +1,6 @@
 //! The content of a purchase, for the digest in its request id. Writing the fields is cheaper than writing JSON.
 
-use mpss_api_types::{PlaceOrderRequest, Str};
+use mpss_client::{PlaceOrderRequest, Str};
 use mpss_http::validation::request_id::RequestContent;
 
 /// The fields of a purchase, without the password.

@@ -9,15 +9,16 @@ use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::{ApiParts, ApiState};
 use mpss_api_base::errors::{of_path, unexpected};
-use mpss_api_types::{OrderResponse, PlaceOrderRequest, RefundOrderRequest, ReverseOrderRequest};
+use mpss_client::{OrderResponse, PlaceOrderRequest, RefundOrderRequest, ReverseOrderRequest};
 use mpss_core::request_error::RequestError;
 use mpss_core::serving::{Location, OrderKind, PlaceOrder};
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::cold::ColdRef;
-use mpss_domain::command;
 use mpss_domain::fulfilment::bills::Bill;
 use mpss_domain::orders::ReversalReason;
-use mpss_domain::{AccountSelector, Channel, Command, OrderId, Outcome, ProductId, ProvinceId, Refusal, Reply};
+use mpss_domain::{
+    AccountSelector, Channel, Command, OrderId, Outcome, ProductId, ProvinceId, Refusal, Reply, command,
+};
 use mpss_http::prefer::{preferences, requested_wait};
 use mpss_http::validation::amount::amount;
 use mpss_http::validation::field::{self, QUANTITY_MAX};

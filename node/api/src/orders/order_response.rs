@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use mpss_api_types::{OrderApproval, OrderResponse, OrderedProduct, RailCallInfo, Text, TimelineItem};
+use mpss_client::{OrderApproval, OrderResponse, OrderedProduct, RailCallInfo, Text, TimelineItem};
 use mpss_core::amount::Yuan;
 use mpss_domain::base::ids::TerminalId;
 use mpss_domain::fulfilment::bills::Bill;

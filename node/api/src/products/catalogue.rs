@@ -5,7 +5,7 @@ use axum::extract::State;
 use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
-use mpss_api_types::{CatalogueProduct, CatalogueResponse, HiddenProduct};
+use mpss_client::{CatalogueProduct, CatalogueResponse, HiddenProduct};
 use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::number_plan::visibility::visible;

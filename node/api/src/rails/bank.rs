@@ -8,7 +8,7 @@ use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
 use mpss_api_base::errors::{of_path, unexpected};
-use mpss_api_types::{BankBindRequest, ConfirmBindingRequest};
+use mpss_client::{BankBindRequest, ConfirmBindingRequest};
 use mpss_core::amount::Yuan;
 use mpss_core::home::ConfirmBinding;
 use mpss_core::request_error::RequestError;
@@ -291,7 +291,7 @@ pub(crate) struct BankFreezeRequest<'a> {
         ("id" = String, Path, description = "The binding", example = "B20260101120000000-44-00001"),
     ),
     request_body = BankFreezeRequest<'_>,
-    responses((status = 200, description = "Frozen", body = mpss_api_types::AccountResponse)),
+    responses((status = 200, description = "Frozen", body = mpss_client::AccountResponse)),
 )]
 pub(crate) async fn freeze(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, id): (_, BindingId) = (call.key()?, call.id()?);
@@ -311,7 +311,7 @@ pub(crate) async fn freeze(State(api): State<ApiState>, call: ApiRequest) -> Han
     params(
         ("id" = String, Path, description = "The binding", example = "B20260101120000000-44-00001"),
     ),
-    responses((status = 200, description = "Unfrozen", body = mpss_api_types::AccountResponse)),
+    responses((status = 200, description = "Unfrozen", body = mpss_client::AccountResponse)),
 )]
 pub(crate) async fn unfreeze(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, id): (_, BindingId) = (call.key()?, call.id()?);
@@ -337,7 +337,7 @@ async fn account_on(api: &ApiState, call: &ApiRequest, binding: BindingId) -> Re
 #[utoipa::path(
     post, path = "/v1/bindings/confirm", tag = "accounts", operation_id = "confirm_binding",
     request_body = ConfirmBindingRequest<'_>,
-    responses((status = 201, description = "The account is open", body = mpss_api_types::AccountResponse)),
+    responses((status = 201, description = "The account is open", body = mpss_client::AccountResponse)),
 )]
 pub(crate) async fn confirm(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let key = call.key()?;

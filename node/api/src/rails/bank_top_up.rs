@@ -4,7 +4,7 @@
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
 use mpss_api_base::errors::of_path;
-use mpss_api_types::TopUpRequest;
+use mpss_client::TopUpRequest;
 use mpss_domain::{AccountId, Money};
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem};

@@ -9,7 +9,7 @@ use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
 use mpss_api_base::errors::{of_path, unexpected};
-use mpss_api_types::{BindCardRequest, BindingRequestResponse};
+use mpss_client::{BindCardRequest, BindingRequestResponse};
 use mpss_core::home::RequestedCard;
 use mpss_core::request_error::RequestError;
 use mpss_domain::rails::binding_request::{BindingRequest, BindingRequestRefusal, BindingRequestStatus};

@@ -7,7 +7,7 @@ use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
 use mpss_api_base::errors::of_path;
-use mpss_api_types::ChangeCardRequest;
+use mpss_client::ChangeCardRequest;
 use mpss_domain::BindingId;
 use mpss_http::response;
 use mpss_http::validation::field::AsString;

@@ -3,7 +3,7 @@
 
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
-use mpss_api_types::TopUpRequest;
+use mpss_client::TopUpRequest;
 use mpss_domain::AccountId;
 use mpss_domain::base::ids::IssuedId;
 use mpss_http::validation::field;

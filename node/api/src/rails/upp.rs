@@ -17,7 +17,7 @@ use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::{ApiParts, ApiState};
 use mpss_api_base::errors::unexpected;
-use mpss_api_types::{ConfirmUppRequest, PayUppRequest, RefundUppRequest, ReverseUppRequest};
+use mpss_client::{ConfirmUppRequest, PayUppRequest, RefundUppRequest, ReverseUppRequest};
 use mpss_core::caller::CallerRequest;
 use mpss_core::request_error::RequestError;
 use mpss_domain::rails::upp::{PayUpp, UppView};

@@ -4,7 +4,7 @@ use axum::extract::State;
 use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
-use mpss_api_types::{SmsDelivery, SmsListResponse, SmsPart, SmsTotals};
+use mpss_client::{SmsDelivery, SmsListResponse, SmsPart, SmsTotals};
 use mpss_core::request_error::RequestError;
 use mpss_domain::sms::{PartStatus, SmsRecord, SmsStatus};
 use mpss_domain::{Effect, EffectId, LogTime, Msisdn, State as ProvinceState};

@@ -6,7 +6,7 @@ use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
 use mpss_api_base::errors::unexpected;
-use mpss_api_types::SpChargeRequest;
+use mpss_client::SpChargeRequest;
 use mpss_core::caller::CallerRequest;
 use mpss_core::serving::ChargeRequest;
 use mpss_domain::{Command, Msisdn, Outcome, command};

@@ -8,7 +8,7 @@ use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
 use mpss_api_base::errors::{of_path, unexpected};
-use mpss_api_types::SpChargeRequest;
+use mpss_client::SpChargeRequest;
 use mpss_core::serving::ChargeRequest;
 use mpss_domain::{AccountSelector, Channel, Outcome, SpId};
 use mpss_http::validation::field::{self, QUANTITY_MAX};

@@ -7,10 +7,9 @@ use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::{ApiParts, ApiState};
 use mpss_api_base::errors::{of_path, unexpected};
-use mpss_api_types::{RefundOrderRequest, SpReversalRequest};
+use mpss_client::{RefundOrderRequest, SpReversalRequest};
 use mpss_domain::orders::ReversalReason;
-use mpss_domain::{Command, Outcome, Refusal, command};
-use mpss_domain::{OrderId, Reply};
+use mpss_domain::{Command, OrderId, Outcome, Refusal, Reply, command};
 use mpss_http::prefer::requested_wait;
 use mpss_http::validation::amount::amount;
 use mpss_http::validation::{field, text};
@@ -20,11 +19,8 @@ use utoipa::ToSchema;
 
 use super::order_response::{SpOrderResponse, SpOrderSnapshot};
 use super::own_key;
-use crate::orders::after_reply;
-use crate::orders::now_or_final;
-use crate::orders::order_of;
 use crate::orders::order_response::RefundSummary;
-use crate::orders::{DeliveryRequest, preference_applied};
+use crate::orders::{DeliveryRequest, after_reply, now_or_final, order_of, preference_applied};
 use crate::sp_api::own_order;
 
 pub(crate) fn routes() -> Vec<Route> {

@@ -7,7 +7,7 @@ use mpss_api_base::access::credential::Credential;
 use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
-use mpss_api_types::{ProductRequest, ProductResponse};
+use mpss_client::{ProductRequest, ProductResponse};
 use mpss_http::validation::json::Str;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;

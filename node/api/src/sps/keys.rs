@@ -9,7 +9,7 @@ use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::{ApiParts, ApiState};
 use mpss_api_base::errors::unexpected;
-use mpss_api_types::{SetKeyRequest, SpKeyInfo, SpKeysResponse};
+use mpss_client::{SetKeyRequest, SpKeyInfo, SpKeysResponse};
 use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::SpKeyId;
 use mpss_domain::sps::keys::{SetSpKey, SpKey, SpKeyAlgorithm, SpKeyMaterial};

@@ -7,7 +7,7 @@ use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
 use mpss_api_base::leader::remote_leader;
-use mpss_api_types::{PendingWebhook, WebhookAttemptInfo, WebhookLogResponse, WebhookRetryResponse};
+use mpss_client::{PendingWebhook, WebhookAttemptInfo, WebhookLogResponse, WebhookRetryResponse};
 use mpss_core::caller::CallerIdentity;
 use mpss_core::outbox::webhook_log::{ATTEMPTS_MAX, AttemptResult, WebhookAttempt};
 use mpss_core::request_error::RequestError;

@@ -9,7 +9,7 @@ use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
 use mpss_api_base::delegation::MISSING_PROVINCES;
 use mpss_api_base::merged_page::merged_page;
-use mpss_api_types::{ApprovalDecision, OrderApproval};
+use mpss_client::{ApprovalDecision, OrderApproval};
 use mpss_core::caller::CallerRequest;
 use mpss_core::request_error::{RequestError, accepted};
 use mpss_domain::base::ids::IssuedId;

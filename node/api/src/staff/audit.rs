@@ -5,7 +5,7 @@ use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
 use mpss_api_base::change_index::{Changes, ObjectKind, line_of};
-use mpss_api_types::{AuditChanges, AuditCheckpoint, AuditPage};
+use mpss_client::{AuditChanges, AuditCheckpoint, AuditPage};
 use mpss_core::accounting::journal;
 use mpss_core::request_error::RequestError;
 use mpss_core::streams;

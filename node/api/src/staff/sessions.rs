@@ -5,7 +5,7 @@ use axum::http::StatusCode;
 use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
-use mpss_api_types::{SessionRequest, SignIn};
+use mpss_client::{SessionRequest, SignIn};
 use mpss_core::caller::{CallerIdentity, CallerRequest};
 use mpss_core::staff::{Session, SessionHolder};
 use mpss_domain::Command;

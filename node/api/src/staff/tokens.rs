@@ -7,7 +7,7 @@ use ipnet::IpNet;
 use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
-use mpss_api_types::{ChannelTerms, TokenTerms};
+use mpss_client::{ChannelTerms, TokenTerms};
 use mpss_core::caller::CallerRequest;
 use mpss_core::request_error::RequestError;
 use mpss_domain::staff::tokens::RevokeToken;

@@ -4,7 +4,7 @@ use axum::extract::State;
 use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
-use mpss_api_types::UserRoles;
+use mpss_client::UserRoles;
 use mpss_core::caller::{CallerIdentity, CallerRequest};
 use mpss_core::request_error::RequestError;
 use mpss_core::staff::NEEDS_APPROVER;

@@ -14,7 +14,7 @@ async fn start() -> TestApi {
 /// Sends an event of the first local number, signed with a key of 32 equal bytes.
 async fn report(api: &TestApi, key_byte: u8, mut event: Value) -> TestResponse {
     event["msisdn"] = json!(local(1).to_string());
-    let request = mpss_api_types::Request::post(EVENTS, &event).with_key(format!("event-{}", event["sequence"]));
+    let request = mpss_client::Request::post(EVENTS, &event).with_key(format!("event-{}", event["sequence"]));
     let call = request.signed(&[key_byte; 32]).message(api.node.context.env.clock.real_ms());
     let reply = send_once(&api.router, call, None).await;
     TestResponse { status: StatusCode::from_u16(reply.status).unwrap(), headers: HeaderMap::new(), bytes: reply.body }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use axum::extract::State;
-use mpss_api_types::{ClearingPosting, PostingPage, ProvinceClaim, yuan};
+use mpss_client::{ClearingPosting, PostingPage, ProvinceClaim, yuan};
 use mpss_core::accounting::close::REQUESTER_HEADER;
 use mpss_core::accounting::journal;
 use mpss_core::context::Context;

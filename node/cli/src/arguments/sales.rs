@@ -8,7 +8,7 @@ use mpss_formats::amount::parse_yuan;
 
 /// Parses an amount in yuan, and returns it with two decimals.
 fn yuan(text: &str) -> Result<String, &'static str> {
-    parse_yuan(text).map(mpss_api_types::yuan).ok_or("an amount in yuan, such as 3.50")
+    parse_yuan(text).map(mpss_client::yuan).ok_or("an amount in yuan, such as 3.50")
 }
 
 /// Subcommands of `mpss sp`.

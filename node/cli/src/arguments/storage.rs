@@ -1,7 +1,7 @@
 //! Arguments of `mpss scrub`, `mpss accept-loss` and `mpss statistics`.
 
 use clap::Subcommand;
-use mpss_api_types::OffsetRange;
+use mpss_client::OffsetRange;
 
 /// Subcommands for the data of a running node.
 #[derive(Debug, Subcommand)]

@@ -14,7 +14,7 @@ use std::path::Path;
 use hex::FromHex;
 use indicatif::ProgressBar;
 use jiff::Timestamp;
-use mpss_api_types::{AuditCheckpoint, endpoints};
+use mpss_client::{AuditCheckpoint, endpoints};
 use mpss_domain::audit::tree::{Hash, Tree, leaf};
 use mpss_secrets::checkpoint::{AuditKey, Head, VerifierKey};
 

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use jiff::Timestamp;
-use mpss_api_types::endpoints;
+use mpss_client::endpoints;
 use mpss_tls::{Certificate, ClientKind, DAY, TlsError, directory};
 
 use super::arguments::staff::OperatorArguments;

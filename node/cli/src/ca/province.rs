@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use mpss_api_types::endpoints;
+use mpss_client::endpoints;
 use mpss_config::Settings;
 use mpss_domain::ProvinceId;
 use mpss_tls::directory::{TlsDir, read, write};

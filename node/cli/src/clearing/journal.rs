@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
-use mpss_api_types::{ClearingPosting, Client, PostingPage, ProvinceClaim, endpoints, fen};
+use mpss_client::{ClearingPosting, Client, PostingPage, ProvinceClaim, endpoints, fen};
 use mpss_domain::{OrderId, ProvinceId};
 
 use super::items::Posting;

@@ -7,16 +7,16 @@ mod journal;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use items::{Items, Side};
 use jiff::{SignedDuration, Timestamp};
-use mpss_api_types::{endpoints, yuan};
+use journal::Journal;
+use mpss_client::{endpoints, yuan};
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::{OrderId, ProvinceId};
 use serde_json::{Value, json};
 
 use super::arguments::ClearingArguments;
 use super::{Align, Failure, Printer, Table};
-use items::{Items, Side};
-use journal::Journal;
 
 /// Postings are read from this long before `--since`, because the two halves of an item are booked at different times.
 const LOOK_BACK: SignedDuration = SignedDuration::from_hours(1);

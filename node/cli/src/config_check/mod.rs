@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use mpss_api_types::Client;
+use mpss_client::Client;
 use serde::Serialize;
 
 use super::staff::settings_of;

@@ -6,8 +6,8 @@ use std::io::{self, ErrorKind};
 use std::time::{Duration, Instant, SystemTime};
 
 use futures::future::join_all;
-use mpss_api_types::{Client, endpoints};
 use mpss_channels::peer::directory::{PROBE_PATH, Probe};
+use mpss_client::{Client, endpoints};
 use mpss_cluster::{Member, slow_link_remedy};
 use mpss_config::{Partner, Settings, local_address};
 use mpss_routing::PeerCall;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use mpss_api_types::CertificateHealth;
+use mpss_client::CertificateHealth;
 
 use super::poll::{NodeStatus, Report};
 
@@ -109,7 +109,7 @@ pub(super) fn warnings(report: &Report) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
-    use mpss_api_types::{BackupInfo, StorageAlarm, StorageResponse};
+    use mpss_client::{BackupInfo, StorageAlarm, StorageResponse};
     use serde_json::json;
 
     use super::super::poll::{ProvinceStatus, read_cluster};

@@ -4,9 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures::future::join_all;
-use mpss_api_types::{
-    AlarmInfo, AlarmState, AlarmsResponse, Client, ClientError, Response, StorageResponse, endpoints,
-};
+use mpss_client::{AlarmInfo, AlarmState, AlarmsResponse, Client, ClientError, Response, StorageResponse, endpoints};
 use serde::Serialize;
 use serde_json::Value;
 

@@ -1,6 +1,6 @@
 //! The text that `mpss status` prints. A cell has a few words; the details follow the tables.
 
-use mpss_api_types::{AlarmState, StorageResponse, byte_size};
+use mpss_client::{AlarmState, StorageResponse, byte_size};
 
 use super::findings::{CERTIFICATE_WARNING_DAYS, first_expiring};
 use super::poll::{NodeStatus, ProvinceStatus, Report};

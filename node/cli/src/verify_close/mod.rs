@@ -6,13 +6,13 @@ mod tests;
 
 use std::path::Path;
 
-use mpss_api_types::yuan;
+use closed_day::ClosedDay;
+use mpss_client::yuan;
 use mpss_secrets::certificate::PublicKey;
 use serde_json::Value;
 
 use super::arguments::VerifyCloseArguments;
 use super::{Failure, Printer};
-use closed_day::ClosedDay;
 
 /// Prints one line per file, and fails if any file is invalid.
 pub(super) fn run(arguments: &VerifyCloseArguments, printer: &mut Printer) -> Result<(), Failure> {

@@ -4,10 +4,10 @@ use axum::extract::State;
 use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
-use mpss_api_types::compliance::automatic_limits::{
+use mpss_client::compliance::automatic_limits::{
     AccountDailyLimits, AutomaticLimitResponse, AutomaticLimitSummary, LimitAssessment, LimitGradeCount, LimitScore,
 };
-use mpss_api_types::support::Bilingual;
+use mpss_client::support::Bilingual;
 use mpss_core::request_error::RequestError;
 use mpss_domain::compliance::automatic_limits::{Assessment, LimitGrade};
 use mpss_domain::{Account, AccountStatus, State as ProvinceState};

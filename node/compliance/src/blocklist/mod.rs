@@ -6,7 +6,7 @@ use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
 use mpss_api_base::submit::submit;
-use mpss_api_types::compliance::blocklist::{
+use mpss_client::compliance::blocklist::{
     AddBlocklistEntryRequest, BlocklistDecisionResponse, BlocklistEntryResponse, BlocklistResponse,
     RemoveBlocklistEntryRequest,
 };

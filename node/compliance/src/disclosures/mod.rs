@@ -7,7 +7,7 @@ use axum::extract::State;
 use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
-use mpss_api_types::compliance::disclosures::{
+use mpss_client::compliance::disclosures::{
     DisclosureCustody, DisclosureFee, DisclosureLimit, DisclosureOperator, DisclosureText, DisclosuresResponse,
 };
 use mpss_domain::accounts::Tier;

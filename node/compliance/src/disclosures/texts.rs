@@ -1,6 +1,6 @@
 //! The texts of the disclosures. A `{{name}}` is a placeholder of the help articles, and shows a figure of the policy.
 
-use mpss_api_types::compliance::disclosures::{DisclosureSection, DisclosureText};
+use mpss_client::compliance::disclosures::{DisclosureSection, DisclosureText};
 use mpss_domain::State;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::terms::Period;

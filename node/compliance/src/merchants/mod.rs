@@ -8,7 +8,7 @@ use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
 use mpss_api_base::submit::submit;
-use mpss_api_types::compliance::merchants::{
+use mpss_client::compliance::merchants::{
     REVIEW_DAYS_AHEAD, SpGradeRequest, SpLicence, SpReviewRequest, SpReviewTask, SpReviewTaskListResponse, SpRiskTerms,
     SpStandingResponse, SpSupervisionEntry, SpSupervisionResponse,
 };

@@ -1,6 +1,6 @@
 //! The business profile in an SP's application.
 
-use mpss_api_types::compliance::merchants::SpProfile;
+use mpss_client::compliance::merchants::SpProfile;
 use mpss_domain::base::credit_code::CreditCode;
 use mpss_domain::base::time::IdError;
 use mpss_domain::sps::admission::BusinessProfile;

@@ -6,7 +6,7 @@ use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
 use mpss_api_base::submit::submit;
-use mpss_api_types::compliance::persons::{FullIdentityResponse, IdentityAccessRequest};
+use mpss_client::compliance::persons::{FullIdentityResponse, IdentityAccessRequest};
 use mpss_core::request_error::RequestError;
 use mpss_domain::command::GrantIdentityAccess;
 use mpss_domain::{Command, CustomerCode, Refusal};

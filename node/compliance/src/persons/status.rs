@@ -4,7 +4,7 @@ use axum::extract::State;
 use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
-use mpss_api_types::compliance::persons::{PersonCheckInfo, PersonInfo, PersonSpendingInfo, PersonStatusResponse};
+use mpss_client::compliance::persons::{PersonCheckInfo, PersonInfo, PersonSpendingInfo, PersonStatusResponse};
 use mpss_core::request_error::RequestError;
 use mpss_domain::accounts::Tier;
 use mpss_domain::compliance::persons::{Person, PersonPolicy};

@@ -11,7 +11,7 @@
 use std::collections::BTreeSet;
 use std::fmt::Write;
 
-pub use mpss_api_types::compliance::policy::PolicyFileError as FileProblem;
+pub use mpss_client::compliance::policy::PolicyFileError as FileProblem;
 use mpss_domain::LogTime;
 use mpss_domain::policy::{KeyProblem, Policies, PolicyKey, PolicySetting, PolicyValue, is_accounting_key};
 use mpss_http::validation::{field, text};

@@ -5,7 +5,7 @@ use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
 use mpss_api_base::submit::submit;
-use mpss_api_types::compliance::policy::{
+use mpss_client::compliance::policy::{
     PolicyFileActivation, PolicyFileCancellation, PolicyFileChange, PolicyFileCheck, PolicyFileProvince,
     PolicyFileRequest, PolicyFileResponse, PolicyFileScheduled,
 };

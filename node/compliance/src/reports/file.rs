@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use mpss_api_types::compliance::reports::RegulatorReportTotal;
-use mpss_api_types::yuan;
+use mpss_client::compliance::reports::RegulatorReportTotal;
+use mpss_client::yuan;
 use mpss_core::statistics::query::Summary;
 use mpss_domain::accounting::days::custody::Coverage;
 use mpss_domain::accounts::Tier;

@@ -5,7 +5,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use mpss_api_types::compliance::reports::RegulatorReportSummary;
+use mpss_client::compliance::reports::RegulatorReportSummary;
 use mpss_core::accounting::import::not_stored;
 use mpss_core::accounting::worker::Changes;
 use mpss_core::context::Context;

@@ -11,7 +11,7 @@ use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
 use mpss_api_base::download;
 use mpss_api_base::submit::submit;
-use mpss_api_types::compliance::reports::{
+use mpss_client::compliance::reports::{
     RegulatorReportEdition, RegulatorReportPage, RegulatorReportRequest, RegulatorReportResponse,
     RegulatorReportSummary,
 };

@@ -6,7 +6,7 @@ use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
 use mpss_api_base::submit::submit;
-use mpss_api_types::compliance::risk::{RiskDecisionRequest, RiskIgnoreRequest, RiskMeasureRequest, RiskReportRequest};
+use mpss_client::compliance::risk::{RiskDecisionRequest, RiskIgnoreRequest, RiskMeasureRequest, RiskReportRequest};
 use mpss_domain::command::{CaseChange, ChangeRiskCase};
 use mpss_domain::{Command, Refusal, WorkOrderId};
 use mpss_http::Problem;

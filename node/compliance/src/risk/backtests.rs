@@ -5,7 +5,7 @@ use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
 use mpss_api_base::errors::unexpected;
-use mpss_api_types::compliance::risk::{
+use mpss_client::compliance::risk::{
     RiskBacktestCase, RiskBacktestListResponse, RiskBacktestReceipt, RiskBacktestRequest, RiskBacktestResponse,
     RiskBacktestRule,
 };

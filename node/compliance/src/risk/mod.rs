@@ -3,8 +3,8 @@
 use mpss_api_base::access::Route;
 use mpss_api_base::api_request::ApiRequest;
 use mpss_api_base::api_state::ApiState;
-use mpss_api_types::compliance::risk::RiskSubjectInfo;
-use mpss_api_types::support::Bilingual;
+use mpss_client::compliance::risk::RiskSubjectInfo;
+use mpss_client::support::Bilingual;
 use mpss_core::request_error::RequestError;
 use mpss_core::supervision::LeaderJob;
 use mpss_domain::compliance::risk::RiskSubject;

@@ -13,7 +13,7 @@ use axum::http::StatusCode;
 use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
-use mpss_api_types::compliance::tills::{TillSaleListResponse, TillSaleRequest, TillSaleResponse};
+use mpss_client::compliance::tills::{TillSaleListResponse, TillSaleRequest, TillSaleResponse};
 use mpss_core::caller::{Caller, CallerIdentity, CallerRequest};
 use mpss_core::request_error::RequestError;
 use mpss_core::serving::OrderByCode;

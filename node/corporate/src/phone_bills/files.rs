@@ -6,7 +6,7 @@ use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
 use mpss_api_base::upload;
-use mpss_api_types::corporate::phone_bills::{PhoneBillFilePage, PhoneBillFileResponse};
+use mpss_client::corporate::phone_bills::{PhoneBillFilePage, PhoneBillFileResponse};
 use mpss_cluster::blobs::StagedBlob;
 use mpss_core::accounting::import::not_stored;
 use mpss_core::caller::CallerRequest;

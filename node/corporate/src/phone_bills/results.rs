@@ -7,7 +7,7 @@ use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
 use mpss_api_base::download;
-use mpss_api_types::corporate::phone_bills::{PhoneBillLineResult, PhoneBillResultPage};
+use mpss_client::corporate::phone_bills::{PhoneBillLineResult, PhoneBillResultPage};
 use mpss_core::request_error::RequestError;
 use mpss_domain::Month;
 use mpss_domain::base::billed_number::BilledNumber;

@@ -2,16 +2,16 @@
 //! pages for applications and products show.
 
 use axum::routing::get;
-use mpss_api_types::compliance::merchants::{SpProfile, SpStandingResponse};
+use mpss_client::compliance::merchants::{SpProfile, SpStandingResponse};
 pub use mpss_compliance::merchants::words::WordList;
 use mpss_domain::sps::admission::RiskGrade;
 use mpss_domain::{BusinessDay, LogTime, Money, SpId, State};
-use mpss_portal_base::builder::{Cell, PageBuilder, Table, Tone};
-use mpss_portal_base::labels::label;
-use mpss_portal_base::lang::Lang;
-use mpss_portal_base::layout::per_cent;
-use mpss_portal_base::request::PageRequest;
-use mpss_portal_base::routes::{GET, MERCHANT_REVIEWS, Pages, SP_STANDING};
+use mpss_pages::builder::{Cell, PageBuilder, Table, Tone};
+use mpss_pages::labels::label;
+use mpss_pages::lang::Lang;
+use mpss_pages::layout::per_cent;
+use mpss_pages::request::PageRequest;
+use mpss_pages::routes::{GET, MERCHANT_REVIEWS, Pages, SP_STANDING};
 
 mod standing;
 mod supervision;
@@ -126,7 +126,7 @@ fn add_standing(page: &mut PageBuilder<'_>, standing: &SpStandingResponse) {
         (lang.t("每日收款限额", "Daily limit"), limit(standing.daily_limit.as_deref())),
     ];
     if let (Some(sales), Some(daily)) = (&standing.sales_today, &standing.daily_limit) {
-        let [part, whole] = [sales, daily].map(|amount| mpss_api_types::fen(amount).unwrap_or(0));
+        let [part, whole] = [sales, daily].map(|amount| mpss_client::fen(amount).unwrap_or(0));
         figures.push((lang.t("今日已用额度", "Used today"), Cell::yuan(sales).share(part, whole)));
     }
     page.figures(figures);

@@ -1,14 +1,14 @@
 //! A merchant's own licence, grade, limits and notices. The page shows no finding, reason or risk case.
 
-use mpss_api_types::compliance::merchants;
+use mpss_client::compliance::merchants;
 use mpss_domain::compliance::merchants::{HISTORY_MAX, SupervisionEvent};
 use mpss_domain::sps::admission::AdmissionStatus;
 use mpss_domain::{SpId, State};
-use mpss_portal_base::builder::{Cell, PageBuilder, Table};
-use mpss_portal_base::labels::label;
-use mpss_portal_base::lang::Lang;
-use mpss_portal_base::request::{PageRequest, PageResult};
-use mpss_portal_base::routes::{SP_STANDING, SP_SUPPORT};
+use mpss_pages::builder::{Cell, PageBuilder, Table};
+use mpss_pages::labels::label;
+use mpss_pages::lang::Lang;
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::{SP_STANDING, SP_SUPPORT};
 
 use super::{add_licence_notice, add_standing, event_name, grade};
 

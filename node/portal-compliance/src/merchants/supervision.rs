@@ -1,14 +1,14 @@
 //! The staff's pages: the periodic reviews that are due, and the supervision of one merchant.
 
-use mpss_api_types::compliance::merchants::{self, REVIEW_DAYS_AHEAD, SpRiskTerms, SpSupervisionResponse};
-use mpss_api_types::{ApplicationResponse, Request};
+use mpss_client::compliance::merchants::{self, REVIEW_DAYS_AHEAD, SpRiskTerms, SpSupervisionResponse};
+use mpss_client::{ApplicationResponse, Request};
 use mpss_domain::sps::admission::RiskGrade;
 use mpss_domain::staff::Permission;
 use mpss_domain::{SpId, State};
-use mpss_portal_base::builder::{Cell, Field, PageBuilder, Table, Tone};
-use mpss_portal_base::labels::label;
-use mpss_portal_base::request::{PageRequest, PageResult};
-use mpss_portal_base::routes::{MERCHANT_REVIEWS, MERCHANTS};
+use mpss_pages::builder::{Cell, Field, PageBuilder, Table, Tone};
+use mpss_pages::labels::label;
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::{MERCHANT_REVIEWS, MERCHANTS};
 
 use super::{add_licence_notice, add_profile, add_standing, event_name, grade, grade_table, term_names, term_values};
 use crate::forms;

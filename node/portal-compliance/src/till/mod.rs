@@ -1,10 +1,10 @@
 //! A merchant's till page, terminals and printed signs (compliance 5). Terminals of other merchants return 404.
 
 use axum::routing::{get, post};
-use mpss_api_types::compliance::tills::{self, TerminalResponse, TillSaleResponse};
-use mpss_portal_base::builder::{Cell, PageBuilder, Table, Tone};
-use mpss_portal_base::request::{ErrorPage, PageRequest};
-use mpss_portal_base::routes::{BOTH, GET, POST, Pages, SP_TERMINALS, SP_TILL};
+use mpss_client::compliance::tills::{self, TerminalResponse, TillSaleResponse};
+use mpss_pages::builder::{Cell, PageBuilder, Table, Tone};
+use mpss_pages::request::{ErrorPage, PageRequest};
+use mpss_pages::routes::{BOTH, GET, POST, Pages, SP_TERMINALS, SP_TILL};
 
 mod sale;
 mod sign;

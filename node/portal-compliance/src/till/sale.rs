@@ -13,17 +13,17 @@
 //! the result, and only a new result is shown as a success.
 
 use mpss_api::ApiProblem;
-use mpss_api_types::compliance::tills::{self, TerminalResponse, TillSaleResponse};
-use mpss_api_types::{endpoints, fen, yuan};
+use mpss_client::compliance::tills::{self, TerminalResponse, TillSaleResponse};
+use mpss_client::{endpoints, fen, yuan};
 use mpss_domain::compliance::tills::TerminalKind;
 use mpss_domain::{LogTime, State};
 use mpss_formats::amount::parse_yuan;
-use mpss_portal_base::builder::{Cell, Field, Form, PageBuilder};
-use mpss_portal_base::layout::{self, Layout, ResultBanner};
-use mpss_portal_base::notice;
-use mpss_portal_base::request::{ErrorPage, PageRequest, PageResult};
-use mpss_portal_base::routes::{SP_TERMINALS, SP_TILL};
-use mpss_portal_base::session::random_id;
+use mpss_pages::builder::{Cell, Field, Form, PageBuilder};
+use mpss_pages::layout::{self, Layout, ResultBanner};
+use mpss_pages::notice;
+use mpss_pages::request::{ErrorPage, PageRequest, PageResult};
+use mpss_pages::routes::{SP_TERMINALS, SP_TILL};
+use mpss_pages::session::random_id;
 
 use super::{add_sales, own_terminal, title_and_price};
 
@@ -48,7 +48,7 @@ const RECENT: &str = "10";
 
 /// Returns the URL of `action` of the till in the path, with exactly these references.
 fn url(request: &PageRequest, action: &str, sale: &str, next: &str) -> String {
-    let path = format!("{SP_TILL}/{}{action}", mpss_api_types::encoded(request.id()));
+    let path = format!("{SP_TILL}/{}{action}", mpss_client::encoded(request.id()));
     request.link(&path, &[(FAILED, ""), (AMOUNT, ""), (SHOWN, ""), (SALE, sale), (NEXT, next)])
 }
 

@@ -1,10 +1,10 @@
 //! The printable QR sign (收款码).
 
-use mpss_api_types::compliance::tills;
-use mpss_portal_base::builder::PageBuilder;
-use mpss_portal_base::layout::yuan;
-use mpss_portal_base::request::{PageRequest, PageResult};
-use mpss_portal_base::routes::SP_TERMINALS;
+use mpss_client::compliance::tills;
+use mpss_pages::builder::PageBuilder;
+use mpss_pages::layout::yuan;
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::SP_TERMINALS;
 
 use super::own_terminal;
 

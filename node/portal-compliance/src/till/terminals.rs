@@ -2,15 +2,15 @@
 
 use axum::response::Response;
 use mpss_api::ApiProblem;
-use mpss_api_types::compliance::tills::{self, TerminalListResponse, TerminalRequest, TerminalResponse};
+use mpss_client::compliance::tills::{self, TerminalListResponse, TerminalRequest, TerminalResponse};
 use mpss_domain::products::Application;
-use mpss_portal_base::builder::{Cell, Field, Form, PageBuilder, Table, Tone};
-use mpss_portal_base::labels::label;
-use mpss_portal_base::lang::Lang;
-use mpss_portal_base::layout::{china_time, yuan};
-use mpss_portal_base::request::{ErrorPage, PageRequest, PageResult};
-use mpss_portal_base::routes::{SP_TERMINALS, SP_TILL};
-use mpss_portal_base::{notice, products};
+use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Table, Tone};
+use mpss_pages::labels::label;
+use mpss_pages::lang::Lang;
+use mpss_pages::layout::{china_time, yuan};
+use mpss_pages::request::{ErrorPage, PageRequest, PageResult};
+use mpss_pages::routes::{SP_TERMINALS, SP_TILL};
+use mpss_pages::{notice, products};
 
 use super::{add_sales, own_terminal, title_and_price};
 

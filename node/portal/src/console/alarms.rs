@@ -2,14 +2,13 @@
 
 use mpss_alarms::runbook;
 use mpss_api::ApiProblem;
-use mpss_api_types::{AcknowledgeAlarmRequest, AlarmInfo, AlarmState, endpoints};
+use mpss_client::{AcknowledgeAlarmRequest, AlarmInfo, AlarmState, endpoints};
 use mpss_domain::alarms::{AlarmCode, Severity};
 use mpss_domain::staff::Permission;
-
-use crate::builder::{Cell, Field, Form, PageBuilder, Tab, Table, Tone};
-use crate::lang::Lang;
-use crate::request::{ErrorPage, PageRequest, PageResult};
-use crate::routes::ALARMS;
+use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Tab, Table, Tone};
+use mpss_pages::lang::Lang;
+use mpss_pages::request::{ErrorPage, PageRequest, PageResult};
+use mpss_pages::routes::ALARMS;
 
 /// The tabs: state, value of `tab` in the query, Chinese and English label.
 const TABS: [(AlarmState, &str, &str, &str); 3] = [

@@ -4,20 +4,20 @@ use std::collections::BTreeMap;
 
 use axum::http::StatusCode;
 use mpss_api::{ApiProblem, ApprovalChange};
-use mpss_api_types::{AuditCheckpoint, endpoints};
+use mpss_client::{AuditCheckpoint, endpoints};
 use mpss_domain::audit::RECORDS;
 use mpss_domain::staff::Permission;
 use mpss_domain::{LogTime, Refusal};
 use mpss_http::validation::field;
+use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Table, Tone};
+use mpss_pages::lang::Lang;
+use mpss_pages::layout::FormError;
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::AUDIT;
 use serde::Deserialize;
 use serde_json::Value;
 
-use crate::builder::{Cell, Field, Form, PageBuilder, Table, Tone};
 use crate::finance::console::Console;
-use crate::lang::Lang;
-use crate::layout::FormError;
-use crate::request::{PageRequest, PageResult};
-use crate::routes::AUDIT;
 use crate::terms;
 
 /// Number of records that one request of the API reads.

@@ -3,18 +3,18 @@
 use std::collections::BTreeMap;
 
 use mpss_api::ApprovalChange;
-use mpss_api_types::{AuditChanges, LastChange, encoded, endpoints};
+use mpss_client::{AuditChanges, LastChange, encoded, endpoints};
 use mpss_domain::staff::Permission;
+use mpss_pages::builder::{Cell, PageBuilder, Table};
+use mpss_pages::lang::Lang;
+use mpss_pages::layout::FormError;
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::{AUDIT, CHANGES};
 use serde_json::Value;
 
 use super::audit::{Record, action_title};
-use crate::builder::{Cell, PageBuilder, Table};
 use crate::finance::agreements;
 use crate::finance::console::Console;
-use crate::lang::Lang;
-use crate::layout::FormError;
-use crate::request::{PageRequest, PageResult};
-use crate::routes::{AUDIT, CHANGES};
 use crate::terms;
 
 /// Returns the changes if the user may read them and they are up to date. Otherwise the page says what is wrong.

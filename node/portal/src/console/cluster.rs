@@ -1,15 +1,15 @@
 //! The province's replicas, queues and external links (source §11). The page works without a leader.
 
-use mpss_api_types::{NodeHealth, StorageResponse, TopologyNode, TopologyState, byte_size, endpoints};
+use mpss_client::{NodeHealth, StorageResponse, TopologyNode, TopologyState, byte_size, endpoints};
 use mpss_domain::LogTime;
 use mpss_domain::staff::Permission;
+use mpss_pages::builder::{Cell, PageBuilder, Table, Tone};
+use mpss_pages::labels::label;
+use mpss_pages::lang::Lang;
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::CLUSTER;
 
 use super::health::{Group, Replica, days_left, link_status, since, since_caption};
-use crate::builder::{Cell, PageBuilder, Table, Tone};
-use crate::labels::label;
-use crate::lang::Lang;
-use crate::request::{PageRequest, PageResult};
-use crate::routes::CLUSTER;
 
 /// An item that has waited this long in a queue is highlighted, in ms.
 const OLD_ITEM_MS: u64 = 300_000;

@@ -2,18 +2,18 @@
 
 use std::collections::BTreeMap;
 
-use mpss_api_types::{UserRoles, encoded, endpoints};
+use mpss_client::{UserRoles, encoded, endpoints};
 use mpss_domain::LogTime;
 use mpss_domain::staff::{Permission, Role};
+use mpss_pages::builder::{Cell, Form, PageBuilder, Table, Tone};
+use mpss_pages::labels::role_name;
+use mpss_pages::lang::Lang;
+use mpss_pages::request::{ErrorPage, PageRequest, PageResult};
+use mpss_pages::routes::{AUDIT, KEYS, MERCHANTS, TOKENS, USERS};
 use serde::Deserialize;
 
 use super::changes::{self, LastChanges};
 use super::health;
-use crate::builder::{Cell, Form, PageBuilder, Table, Tone};
-use crate::labels::role_name;
-use crate::lang::Lang;
-use crate::request::{ErrorPage, PageRequest, PageResult};
-use crate::routes::{AUDIT, KEYS, MERCHANTS, TOKENS, USERS};
 
 #[derive(Deserialize)]
 struct User {

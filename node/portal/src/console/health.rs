@@ -4,13 +4,12 @@ use std::time::Duration;
 
 use futures::future::{Either, join_all, select};
 use mpss_api::ApiProblem;
-use mpss_api_types::{LinkHealth, NodeHealth, StorageResponse, TopologyNode, TopologyState, endpoints};
+use mpss_client::{LinkHealth, NodeHealth, StorageResponse, TopologyNode, TopologyState, endpoints};
+use mpss_pages::builder::{Cell, Table, Tone};
+use mpss_pages::labels::label;
+use mpss_pages::lang::Lang;
+use mpss_pages::request::PageRequest;
 use serde::Deserialize;
-
-use crate::builder::{Cell, Table, Tone};
-use crate::labels::label;
-use crate::lang::Lang;
-use crate::request::PageRequest;
 
 /// Time for which a page waits for another replica.
 const TIMEOUT: Duration = Duration::from_secs(2);

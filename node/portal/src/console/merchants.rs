@@ -2,20 +2,20 @@
 
 use std::collections::BTreeMap;
 
-use mpss_api_types::endpoints;
+use mpss_client::endpoints;
 use mpss_domain::products::ProductStatus;
 use mpss_domain::sps::Sp;
 use mpss_domain::staff::Permission;
 use mpss_domain::{SpId, State};
+use mpss_pages::builder::{Cell, Form, PageBuilder, Table};
+use mpss_pages::labels::label;
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::{AGREEMENTS, BALANCES, MERCHANTS, ORDERS, PRODUCTS};
+use mpss_pages::{products, webhook_log};
 
 use super::changes::{self, LastChanges};
 use super::sales;
-use crate::builder::{Cell, Form, PageBuilder, Table};
 use crate::finance::console::Console;
-use crate::labels::label;
-use crate::request::{PageRequest, PageResult};
-use crate::routes::{AGREEMENTS, BALANCES, MERCHANTS, ORDERS, PRODUCTS};
-use crate::{products, webhook_log};
 
 pub(super) async fn list(request: PageRequest) -> PageResult {
     request.require_staff(Permission::ProductRead)?;

@@ -3,8 +3,7 @@
 //! Apart from acknowledging alarms, these pages only read. Their buttons lead to the forms in [`crate::operations`].
 
 use axum::routing::get;
-
-use crate::routes::{
+use mpss_pages::routes::{
     ALARMS, AUDIT, BOTH, CLUSTER, GET, HOME, KEYS, MERCHANTS, NATION, NUMBER_PLAN, POLICIES, PRODUCTS, Pages, SEARCH,
     SERVICE_LEVELS, STATISTICS, TOKENS, USERS,
 };
@@ -53,6 +52,6 @@ pub(crate) fn pages() -> Pages {
         (NUMBER_PLAN, get(rules::number_plan), GET),
         (POLICIES, get(rules::policies), GET),
         (AUDIT, get(audit::show), GET),
-        (crate::routes::CHANGES, get(changes::show), GET),
+        (mpss_pages::routes::CHANGES, get(changes::show), GET),
     ]
 }

@@ -5,18 +5,18 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use mpss_api::ApprovalResponse;
-use mpss_api_types::{LinkHealth, Request, TopologyDisconnection};
+use mpss_client::{LinkHealth, Request, TopologyDisconnection};
 use mpss_domain::staff::Permission;
 use mpss_domain::{BusinessDay, LogTime, Money, ProvinceId};
+use mpss_pages::builder::{Cell, Field, Flow, LinkState, PageBuilder, ProvinceMap, Tab, Table, Tone};
+use mpss_pages::labels::province_name;
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::{DAYS, NATION, PENDING_APPROVALS};
 
 use super::health::{Group, link_status};
 use super::sales;
-use crate::builder::{Cell, Field, Flow, LinkState, PageBuilder, ProvinceMap, Tab, Table, Tone};
 use crate::finance::console::Console;
 use crate::finance::{days, positions};
-use crate::labels::province_name;
-use crate::request::{PageRequest, PageResult};
-use crate::routes::{DAYS, NATION, PENDING_APPROVALS};
 
 /// Number of flows in the table beside the map.
 const FLOWS_MAX: usize = 10;

@@ -3,22 +3,22 @@
 
 use axum::http::StatusCode;
 use axum::response::Response;
-use mpss_api_types::support::order_actions::order_actions;
-use mpss_api_types::support::why::{OrderSummary, TimelineStep, WhyResponse, explain_order};
-use mpss_api_types::{OrderResponse, endpoints};
+use mpss_client::support::order_actions::order_actions;
+use mpss_client::support::why::{OrderSummary, TimelineStep, WhyResponse, explain_order};
+use mpss_client::{OrderResponse, endpoints};
 use mpss_diagrams::sequence::{Arrow, Banner, Diagram, Event, Lifeline};
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::staff::Permission;
 use mpss_domain::{OrderId, PaymentId, State};
 use mpss_http::percent::encoded;
 use mpss_http::validation::field;
+use mpss_pages::builder::{Cell, PageBuilder, Table, Tone};
+use mpss_pages::labels::label;
+use mpss_pages::orders::{add_events, add_facts, in_language, start};
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::{MERCHANTS, ORDERS};
 use mpss_portal_compliance::decision_facts;
 
-use crate::builder::{Cell, PageBuilder, Table, Tone};
-use crate::labels::label;
-use crate::orders::{add_events, add_facts, in_language, start};
-use crate::request::{PageRequest, PageResult};
-use crate::routes::{MERCHANTS, ORDERS};
 use crate::service::{disputes, recovery};
 
 /// Shows the order. If a province does not respond, the page has the records of the other.

@@ -1,10 +1,9 @@
 //! Links to the statistics that answer common questions.
 
 use mpss_domain::BusinessDay;
-
-use crate::builder::Cell;
-use crate::request::PageRequest;
-use crate::routes::STATISTICS;
+use mpss_pages::builder::Cell;
+use mpss_pages::request::PageRequest;
+use mpss_pages::routes::STATISTICS;
 
 /// Returns a link to the statistics of `query` for the `days` days that end with `last`.
 fn link(label: &str, query: &str, last: BusinessDay, days: u32) -> Cell {

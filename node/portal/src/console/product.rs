@@ -4,16 +4,16 @@ use mpss_core::amount::Yuan;
 use mpss_domain::products::{Application, Terms};
 use mpss_domain::staff::Permission;
 use mpss_domain::{ProductId, State};
+use mpss_pages::builder::{Cell, Form, PageBuilder};
+use mpss_pages::labels::label;
+use mpss_pages::products::{self, ProductRow};
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::{MERCHANTS, PRODUCTS};
 use mpss_portal_compliance::merchants::{WordList, flag};
 use serde_json::{Value, json};
 
 use super::changes::{self, LastChanges};
-use crate::builder::{Cell, Form, PageBuilder};
 use crate::finance::console::Console;
-use crate::labels::label;
-use crate::products::{self, ProductRow};
-use crate::request::{PageRequest, PageResult};
-use crate::routes::{MERCHANTS, PRODUCTS};
 use crate::terms;
 
 fn to_json(terms: &Terms) -> Value {

@@ -1,15 +1,15 @@
 //! The number plan and the policies.
 
-use mpss_api_types::Request;
+use mpss_client::Request;
 use mpss_domain::staff::Permission;
+use mpss_pages::builder::{Cell, Form, PageBuilder, Tab, Table};
+use mpss_pages::labels::{label, province_name};
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::{NUMBER_PLAN, POLICIES, POLICY_FILE};
 use mpss_routing::plan_file::operator_name;
 
 use super::changes;
-use crate::builder::{Cell, Form, PageBuilder, Tab, Table};
 use crate::finance::console::Console;
-use crate::labels::{label, province_name};
-use crate::request::{PageRequest, PageResult};
-use crate::routes::{NUMBER_PLAN, POLICIES, POLICY_FILE};
 use crate::terms;
 
 /// Each policy's path below `/v1/`, the operation that changes it, and its Chinese and English name.

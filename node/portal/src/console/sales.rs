@@ -2,16 +2,16 @@
 
 use std::cmp::Reverse;
 
-use mpss_api_types::{Figures, PurchasePeriod, StatisticsGroup, StatisticsResponse, endpoints, fen};
+use mpss_client::{Figures, PurchasePeriod, StatisticsGroup, StatisticsResponse, endpoints, fen};
 use mpss_domain::staff::Permission;
 use mpss_domain::{BusinessDay, LogTime, SpId};
+use mpss_pages::builder::{Cell, Chart, PageBuilder, Series, Table, Unit};
+use mpss_pages::labels::result_name;
+use mpss_pages::lang::Lang;
+use mpss_pages::layout::FormError;
+use mpss_pages::routes::{MERCHANTS, STATISTICS};
 
 use super::{presets, service_levels};
-use crate::builder::{Cell, Chart, PageBuilder, Series, Table, Unit};
-use crate::labels::result_name;
-use crate::lang::Lang;
-use crate::layout::FormError;
-use crate::routes::{MERCHANTS, STATISTICS};
 
 /// Number of days in a merchant's charts.
 const DAYS: u32 = 30;

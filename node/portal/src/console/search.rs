@@ -1,7 +1,7 @@
 //! The console's search field: an id of any kind, a phone number, a name, or a merchant's own request id.
 
 use mpss_api::ApiProblem;
-use mpss_api_types::endpoints;
+use mpss_client::endpoints;
 use mpss_core::request_error::RequestError;
 use mpss_domain::base::credit_code::CreditCode;
 use mpss_domain::base::ids::IssuedId;
@@ -14,18 +14,18 @@ use mpss_domain::{
     AnyId, BindingId, CallId, Msisdn, OrderId, Outcome, PayerId, PaymentId, Refusal, SpId, State, half_width,
 };
 use mpss_http::validation::request_id::RequestKey;
-
-use super::changes::LastChanges;
-use super::merchants;
-use crate::builder::{Cell, PageBuilder, ROWS, Table};
-use crate::corporate::staff::{customers, payer_link};
-use crate::labels::{label, province_name, result_name};
-use crate::products;
-use crate::request::{PageRequest, PageResult};
-use crate::routes::{
+use mpss_pages::builder::{Cell, PageBuilder, ROWS, Table};
+use mpss_pages::labels::{label, province_name, result_name};
+use mpss_pages::products;
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::{
     ADJUSTMENTS, CORPORATE, DIFFERENCES, DISPUTES, MERCHANTS, ORDERS, PRODUCTS, RUNS, SEARCH, SETTLEMENTS, SUBSCRIBERS,
     WORK_ORDERS,
 };
+
+use super::changes::LastChanges;
+use super::merchants;
+use crate::corporate::staff::{customers, payer_link};
 
 /// The place that shows a record.
 #[derive(Clone, Copy)]

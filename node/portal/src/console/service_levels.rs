@@ -1,15 +1,14 @@
 //! The monthly report on the service levels, and the overview's figures of the last hour and day
 //! (`docs/how-to/statistics.md`).
 
-use mpss_api_types::{PurchasePeriod, ServiceIndicator, ServiceLevelsResponse, endpoints, fen};
+use mpss_client::{PurchasePeriod, ServiceIndicator, ServiceLevelsResponse, endpoints, fen};
 use mpss_domain::LogTime;
 use mpss_domain::staff::Permission;
-
-use crate::builder::{Cell, Chart, Field, Form, PageBuilder, Series, Tab, Table, Tone, Unit};
-use crate::lang::Lang;
-use crate::layout::{FormError, china_time};
-use crate::request::{PageRequest, PageResult};
-use crate::routes::{HOME, SERVICE_LEVELS};
+use mpss_pages::builder::{Cell, Chart, Field, Form, PageBuilder, Series, Tab, Table, Tone, Unit};
+use mpss_pages::lang::Lang;
+use mpss_pages::layout::{FormError, china_time};
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::{HOME, SERVICE_LEVELS};
 
 /// Number of months that the user can choose from.
 const MONTHS: usize = 13;

@@ -3,18 +3,18 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use mpss_api_types::{Figures, StatisticsGroup, StatisticsResponse, endpoints, fen};
+use mpss_client::{Figures, StatisticsGroup, StatisticsResponse, endpoints, fen};
 use mpss_core::statistics::query::Dimension;
 use mpss_domain::alarms::AlarmCode;
 use mpss_domain::staff::Permission;
 use mpss_domain::{BusinessDay, SpId};
+use mpss_pages::builder::{COLOURS, Cell, Chart, Field, Form, PageBuilder, Table, Unit};
+use mpss_pages::labels::result_name;
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::{MERCHANTS, STATISTICS};
 
 use super::presets;
-use crate::builder::{COLOURS, Cell, Chart, Field, Form, PageBuilder, Table, Unit};
 use crate::finance::console::Console;
-use crate::labels::result_name;
-use crate::request::{PageRequest, PageResult};
-use crate::routes::{MERCHANTS, STATISTICS};
 
 /// Maximum number of columns on the page. The file has all of them.
 const COLUMNS_MAX: usize = 31;

@@ -1,10 +1,9 @@
 //! The result of a search for a trace id.
 
 use mpss_api::ApiProblem;
-use mpss_api_types::endpoints;
-
-use crate::builder::{Cell, PageBuilder};
-use crate::routes::SEARCH;
+use mpss_client::endpoints;
+use mpss_pages::builder::{Cell, PageBuilder};
+use mpss_pages::routes::SEARCH;
 
 /// Adds the orders of a trace, each with a link that searches for it.
 pub(super) async fn add_orders(page: &mut PageBuilder<'_>, trace_id: &str) -> Result<(), ApiProblem> {

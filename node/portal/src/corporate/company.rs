@@ -2,21 +2,21 @@
 
 use axum::response::Response;
 use mpss_api::ApiProblem;
-use mpss_api_types::Request;
-use mpss_api_types::corporate::customers::{self, CorporateCustomerResponse};
-use mpss_api_types::corporate::payers::{self, PayerResponse};
+use mpss_client::Request;
+use mpss_client::corporate::customers::{self, CorporateCustomerResponse};
+use mpss_client::corporate::payers::{self, PayerResponse};
 use mpss_domain::corporate::payer_accounts::PAYERS_PER_CUSTOMER_MAX;
 use mpss_domain::staff::Permission;
 use mpss_http::ErrorCode;
+use mpss_pages::builder::{Cell, Field, PageBuilder, Tab};
+use mpss_pages::lang::Lang;
+use mpss_pages::layout::status_of;
+use mpss_pages::notice;
+use mpss_pages::request::{ErrorPage, PageRequest};
+use mpss_pages::routes::{COMPANY, CORPORATE};
 use serde::de::DeserializeOwned;
 
 use super::labels;
-use crate::builder::{Cell, Field, PageBuilder, Tab};
-use crate::lang::Lang;
-use crate::layout::status_of;
-use crate::notice;
-use crate::request::{ErrorPage, PageRequest};
-use crate::routes::{COMPANY, CORPORATE};
 
 /// The tabs that staff see in place of the administrator's sidebar: path, permission, Chinese and English name.
 const TABS: [(&str, Permission, &str, &str); 6] = [

@@ -1,15 +1,14 @@
 //! Chinese and English words for the values and errors of corporate pay.
 
 use mpss_api::ApiProblem;
-use mpss_api_types::corporate::members::{CorporateCoverage, CorporateCoveredItem};
-use mpss_api_types::corporate::statements::PayerStatementItems;
+use mpss_client::corporate::members::{CorporateCoverage, CorporateCoveredItem};
+use mpss_client::corporate::statements::PayerStatementItems;
 use mpss_http::ErrorCode;
-
-use crate::builder::Tone::{Bad, Good, Plain, Warn};
-use crate::builder::{Cell, Tone};
-use crate::labels::result_name;
-use crate::lang::Lang;
-use crate::layout::{FormError, yuan};
+use mpss_pages::builder::Cell;
+use mpss_pages::builder::Tone::{self, Bad, Good, Plain, Warn};
+use mpss_pages::labels::result_name;
+use mpss_pages::lang::Lang;
+use mpss_pages::layout::{FormError, yuan};
 
 /// The value in the API, its colour, Chinese and English.
 const STATUSES: &[(&str, Tone, &str, &str)] = &[

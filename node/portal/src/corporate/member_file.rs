@@ -5,20 +5,20 @@ use axum::http::StatusCode;
 use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse, Response};
 use mpss_api::ApiProblem;
-use mpss_api_types::corporate::members::{self, CorporateMemberFileLine, CorporateMemberLine};
-use mpss_api_types::{FileLineCounts, FileLineError};
+use mpss_client::corporate::members::{self, CorporateMemberFileLine, CorporateMemberLine};
+use mpss_client::{FileLineCounts, FileLineError};
 use mpss_domain::corporate::coverages::FeeItem;
 use mpss_domain::staff::Permission;
 use mpss_http::ErrorCode;
+use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Table};
+use mpss_pages::lang::Lang;
+use mpss_pages::layout::{FormError, status_of};
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::upload::Upload;
 
 use super::company::Company;
 use super::labels;
 use super::members::{consent_field, since_field};
-use crate::builder::{Cell, Field, Form, PageBuilder, Table};
-use crate::lang::Lang;
-use crate::layout::{FormError, status_of};
-use crate::request::{PageRequest, PageResult};
-use crate::upload::Upload;
 
 const PATH: &str = "/member-file";
 /// Maximum size of a file, in bytes, as in the API.

@@ -2,19 +2,19 @@
 
 use axum::response::Response;
 use mpss_api::ApiProblem;
-use mpss_api_types::corporate::members::{
+use mpss_client::corporate::members::{
     self, CorporateCoverage, CorporateCoveredItem, CorporateMemberRequest, CorporateMemberResponse, CorporateUse,
 };
 use mpss_domain::staff::Permission;
 use mpss_domain::{LogTime, Month};
+use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Tab, Table};
+use mpss_pages::form::Fields;
+use mpss_pages::lang::Lang;
+use mpss_pages::layout::yuan;
+use mpss_pages::request::{ErrorPage, PageRequest, PageResult};
 
 use super::company::{Company, read};
 use super::labels;
-use crate::builder::{Cell, Field, Form, PageBuilder, Tab, Table};
-use crate::form::Fields;
-use crate::lang::Lang;
-use crate::layout::yuan;
-use crate::request::{ErrorPage, PageRequest, PageResult};
 
 const MEMBERS: &str = "/members";
 const ENDED: &str = "/members/ended";

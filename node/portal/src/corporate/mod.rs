@@ -5,8 +5,7 @@
 //! pages that only staff see are in [`staff`].
 
 use axum::routing::{get, post};
-
-use crate::routes::{BOTH, GET, POST, Pages};
+use mpss_pages::routes::{BOTH, GET, POST, Pages};
 
 mod company;
 pub(crate) mod labels;

@@ -1,16 +1,16 @@
 //! A customer's start page: what needs attention, and the totals of each payer account.
 
-use mpss_api_types::corporate::payers::PayerResponse;
-use mpss_api_types::corporate::statements::{self, PayerStatementSummary};
-use mpss_api_types::fen;
+use mpss_client::corporate::payers::PayerResponse;
+use mpss_client::corporate::statements::{self, PayerStatementSummary};
+use mpss_client::fen;
 use mpss_domain::staff::Permission;
+use mpss_pages::builder::{Cell, Chart, PageBuilder, Series, Unit};
+use mpss_pages::lang::Lang;
+use mpss_pages::paging::ListPage;
+use mpss_pages::request::{PageRequest, PageResult};
 
 use super::company::{Company, payer_path, read};
 use super::{labels, payer};
-use crate::builder::{Cell, Chart, PageBuilder, Series, Unit};
-use crate::lang::Lang;
-use crate::paging::ListPage;
-use crate::request::{PageRequest, PageResult};
 
 /// Number of payer accounts on a page. Each takes two requests to the API.
 const PAYERS_PER_PAGE: usize = 5;

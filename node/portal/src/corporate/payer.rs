@@ -1,19 +1,19 @@
 //! A payer account: its funds, prepayments and collections.
 
 use mpss_api::ApiProblem;
-use mpss_api_types::corporate::payers::{self, CollectionResponse, PayerBonus, PayerResponse, PrepaymentResponse};
-use mpss_api_types::fen;
+use mpss_client::corporate::payers::{self, CollectionResponse, PayerBonus, PayerResponse, PrepaymentResponse};
+use mpss_client::fen;
 use mpss_core::amount::parse_amount;
 use mpss_domain::corporate::payers::bonus_for;
 use mpss_domain::staff::Permission;
 use mpss_http::{ErrorCode, Problem};
+use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Table};
+use mpss_pages::lang::Lang;
+use mpss_pages::layout::{china_time, yuan};
+use mpss_pages::request::{ErrorPage, PageRequest, PageResult};
 
 use super::company::{Company, payer_path, read};
 use super::labels;
-use crate::builder::{Cell, Field, Form, PageBuilder, Table};
-use crate::lang::Lang;
-use crate::layout::{china_time, yuan};
-use crate::request::{ErrorPage, PageRequest, PageResult};
 
 const PREPAYMENT: &str = "/prepayment";
 

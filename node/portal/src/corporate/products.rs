@@ -1,14 +1,14 @@
 //! A customer's corporate products (集团产品), and the start and end of their coverage.
 
 use mpss_api::ApiProblem;
-use mpss_api_types::corporate::members::{self, CorporateProductRemovalRequest, CorporateProductResponse};
+use mpss_client::corporate::members::{self, CorporateProductRemovalRequest, CorporateProductResponse};
 use mpss_domain::staff::Permission;
+use mpss_pages::builder::{Cell, Field, Form, Table};
+use mpss_pages::request::{PageRequest, PageResult};
 
 use super::company::{Company, read};
 use super::labels;
 use super::members::latest_use;
-use crate::builder::{Cell, Field, Form, Table};
-use crate::request::{PageRequest, PageResult};
 
 const PATH: &str = "/products";
 

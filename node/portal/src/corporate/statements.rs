@@ -1,14 +1,14 @@
 //! The statements (对账单) of a customer's payer accounts. They hold covered sums by fee item, and no purchases.
 
-use mpss_api_types::corporate::statements::{self, PayerStatementResponse, PayerStatementSummary};
-use mpss_api_types::fen;
+use mpss_client::corporate::statements::{self, PayerStatementResponse, PayerStatementSummary};
+use mpss_client::fen;
 use mpss_domain::staff::Permission;
+use mpss_pages::builder::{Cell, Field, Form, Table};
+use mpss_pages::lang::Lang;
+use mpss_pages::request::{PageRequest, PageResult};
 
 use super::company::{Company, payer_path, read};
 use super::labels;
-use crate::builder::{Cell, Field, Form, Table};
-use crate::lang::Lang;
-use crate::request::{PageRequest, PageResult};
 
 const PATH: &str = "/statements";
 

@@ -3,16 +3,16 @@
 use std::collections::BTreeSet;
 
 use mpss_api::ApiProblem;
-use mpss_api_types::AdjustmentSummary;
+use mpss_client::AdjustmentSummary;
 use mpss_domain::accounting::balancing::{Adjustment, AdjustmentStatus};
 use mpss_domain::staff::Permission;
+use mpss_pages::builder::{Cell, Field, Form, Table};
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::{ADJUSTMENTS, DIFFERENCES};
 use serde_json::json;
 
 use super::console::Console;
 use super::labels::Labelled;
-use crate::builder::{Cell, Field, Form, Table};
-use crate::request::{PageRequest, PageResult};
-use crate::routes::{ADJUSTMENTS, DIFFERENCES};
 
 /// Summarizes the resolutions in an adjustment.
 pub(super) fn title(console: &Console<'_>, row: &Adjustment) -> String {

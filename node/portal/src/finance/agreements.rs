@@ -9,14 +9,14 @@ use mpss_domain::accounting::reconciliation::Class;
 use mpss_domain::accounting::terms::{Authority, Period};
 use mpss_domain::staff::Permission;
 use mpss_domain::{Money, SpId};
+use mpss_pages::builder::{Cell, PageBuilder, Table};
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::AGREEMENTS;
 use serde_json::Value;
 
 use super::console::Console;
 use super::labels::Labelled;
-use crate::builder::{Cell, PageBuilder, Table};
 use crate::field_labels;
-use crate::request::{PageRequest, PageResult};
-use crate::routes::AGREEMENTS;
 use crate::terms::{add_comparison, per_cent, quantity, quantity_label};
 
 /// Returns the label of a field, falling back to its API name.
@@ -204,7 +204,7 @@ fn add_fee_plan(console: &Console<'_>, page: &mut PageBuilder<'_>, plan: &FeePla
             .product
             .map(|id| console.state.product(id).map_or(id.to_string(), |product| product.terms().title.clone()));
         let application =
-            rule.application.map(|application| crate::labels::label(console.lang, application.name()).to_owned());
+            rule.application.map(|application| mpss_pages::labels::label(console.lang, application.name()).to_owned());
         table.row([
             Cell::text(product.or(application).unwrap_or_else(|| console.t("全部商品", "All products").to_owned())),
             Cell::text(rate(console, rule)),

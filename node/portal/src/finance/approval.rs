@@ -12,12 +12,12 @@ use mpss_domain::command::{CancelDraw, CancelPayouts, ImportFile, InstructPayout
 use mpss_domain::compliance::blocklist::Flow;
 use mpss_domain::staff::Permission;
 use mpss_domain::{Command, Money, SpId};
-use mpss_portal_base::approval::Description;
+use mpss_pages::approval::Description;
+use mpss_pages::builder::{Cell, Table};
+use mpss_pages::routes::{ADJUSTMENTS, CASH};
 
 use super::console::Console;
 use super::{adjustment, agreements, cash, days, payouts, statement};
-use crate::builder::{Cell, Table};
-use crate::routes::{ADJUSTMENTS, CASH};
 
 /// Returns `None` for a request that is not about accounting, or whose subject no longer exists.
 pub(crate) fn describe(console: &Console<'_>, approval: &ApprovalResponse) -> Option<Description> {

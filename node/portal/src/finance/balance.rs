@@ -8,15 +8,15 @@ use mpss_domain::accounting::settlement::{Settlement, SettlementStatus};
 use mpss_domain::staff::Permission;
 use mpss_domain::{BusinessDay, Money};
 use mpss_http::percent::encoded;
+use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Table};
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::{AGREEMENTS, BALANCES, SETTLEMENTS};
 use serde::Deserialize;
 use serde_json::json;
 
 use super::console::Console;
 use super::{monthly_statement, settlements, statement};
-use crate::builder::{Cell, Field, Form, PageBuilder, Table};
 use crate::corporate::staff::payer_link;
-use crate::request::{PageRequest, PageResult};
-use crate::routes::{AGREEMENTS, BALANCES, SETTLEMENTS};
 
 #[derive(Deserialize)]
 struct SettlementResponse {

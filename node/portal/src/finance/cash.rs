@@ -6,14 +6,14 @@ use mpss_domain::Money;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::cash::{Allocation, CashTarget, OpenItem, StatementEntry};
 use mpss_domain::staff::Permission;
+use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Table};
+use mpss_pages::form::Fields;
+use mpss_pages::request::{ErrorPage, PageRequest, PageResult};
+use mpss_pages::routes::{CASH, PENDING_APPROVALS, RUNS, SETTLEMENTS};
 use serde::de::IgnoredAny;
 use serde_json::{Value, json};
 
 use super::console::Console;
-use crate::builder::{Cell, Field, Form, PageBuilder, Table};
-use crate::form::Fields;
-use crate::request::{ErrorPage, PageRequest, PageResult};
-use crate::routes::{CASH, PENDING_APPROVALS, RUNS, SETTLEMENTS};
 
 /// Maximum number of open items, and of counterparties, that the form offers.
 const OFFERED_MAX: usize = 100;

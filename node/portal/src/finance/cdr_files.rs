@@ -4,13 +4,13 @@ use axum::response::Response;
 use mpss_api::ApiProblem;
 use mpss_domain::accounting::cdrs::CdrFileRow;
 use mpss_domain::staff::Permission;
+use mpss_pages::builder::{Cell, Form, Table, Tone};
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::{CDR_FILES, DIFFERENCES};
 use serde::de::IgnoredAny;
 
 use super::console::Console;
 use super::labels::Labelled;
-use crate::builder::{Cell, Form, Table, Tone};
-use crate::request::{PageRequest, PageResult};
-use crate::routes::{CDR_FILES, DIFFERENCES};
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
     Ok(render(&Console::open(&request, Permission::CdrRead).await?, None))

@@ -3,18 +3,17 @@
 use std::str::FromStr;
 
 use mpss_api::ApiProblem;
-use mpss_api_types::Request;
+use mpss_client::Request;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::staff::{ApprovalStatus, Permission};
 use mpss_domain::{ApprovalId, BusinessDay, LogTime, SpId, State};
 use mpss_http::percent::encoded;
+use mpss_pages::builder::{Cell, PageBuilder};
+use mpss_pages::lang::Lang;
+use mpss_pages::request::{ErrorPage, PageRequest, PageResult};
+use mpss_pages::routes::PENDING_APPROVALS;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
-
-use crate::builder::{Cell, PageBuilder};
-use crate::lang::Lang;
-use crate::request::{ErrorPage, PageRequest, PageResult};
-use crate::routes::PENDING_APPROVALS;
 
 /// Context of one request for an accounting page.
 pub(crate) struct Console<'a> {

@@ -4,12 +4,12 @@ use mpss_domain::BusinessDay;
 use mpss_domain::accounting::days::custody::Custody;
 use mpss_domain::accounting::reconciliation::bank_statements::BalanceStatus;
 use mpss_domain::staff::Permission;
+use mpss_pages::builder::{Cell, Chart, PageBuilder, ROWS, Table};
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::{CASH, CUSTODY, DIFFERENCES};
 
 use super::console::Console;
 use super::labels::Labelled;
-use crate::builder::{Cell, Chart, PageBuilder, ROWS, Table};
-use crate::request::{PageRequest, PageResult};
-use crate::routes::{CASH, CUSTODY, DIFFERENCES};
 
 /// Number of days shown.
 const DAYS: u32 = 30;

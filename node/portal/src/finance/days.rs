@@ -8,13 +8,13 @@ use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::days::{Check, Day, DayStatus};
 use mpss_domain::ledger::TrialBalanceLine;
 use mpss_domain::staff::Permission;
+use mpss_pages::builder::{Cell, PageBuilder, Table, Tone};
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::DAYS;
 
 use super::console::Console;
 use super::labels::{self, Labelled};
 use super::{positions, suspense};
-use crate::builder::{Cell, PageBuilder, Table, Tone};
-use crate::request::{PageRequest, PageResult};
-use crate::routes::DAYS;
 
 /// Labels of checks K1 to K9 (accounting 6.2).
 const CHECKS: [(&str, &str); 9] = [

@@ -7,13 +7,13 @@ use mpss_domain::accounting::clearing::ClearingKind;
 use mpss_domain::accounting::reconciliation::Class;
 use mpss_domain::staff::Permission;
 use mpss_domain::{Money, Msisdn};
+use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Table};
+use mpss_pages::request::{ErrorPage, PageRequest, PageResult};
+use mpss_pages::routes::{CASH, DIFFERENCES, ORDERS, RUNS};
 
 use super::console::Console;
 use super::labels::{Labelled, consequence};
 use super::{adjustment, differences, suspense};
-use crate::builder::{Cell, Field, Form, PageBuilder, Table};
-use crate::request::{ErrorPage, PageRequest, PageResult};
-use crate::routes::{CASH, DIFFERENCES, ORDERS, RUNS};
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
     render(&Console::open(&request, Permission::AccountingRead).await?, None)

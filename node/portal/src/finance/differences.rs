@@ -4,21 +4,21 @@ use std::collections::BTreeSet;
 
 use axum::response::Response;
 use mpss_api::ApiProblem;
-use mpss_api_types::{AdjustmentSummary, DifferenceFileResult};
+use mpss_client::{AdjustmentSummary, DifferenceFileResult};
 use mpss_core::accounting::differences::{Filter, resolutions_of};
 use mpss_domain::Money;
 use mpss_domain::accounting::balancing::{Difference, DifferenceStatus, Resolution, Side};
 use mpss_domain::accounting::reconciliation::Class;
 use mpss_domain::staff::Permission;
 use mpss_http::percent::encoded;
+use mpss_pages::builder::{Cell, Field, Form, Table, Tone};
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::{ADJUSTMENTS, DIFFERENCES};
 use serde_json::json;
 
 use super::console::{Console, selected_ids};
 use super::labels::Labelled;
 use super::{difference, upload};
-use crate::builder::{Cell, Field, Form, Table, Tone};
-use crate::request::{PageRequest, PageResult};
-use crate::routes::{ADJUSTMENTS, DIFFERENCES};
 
 /// Query parameters of the filter; the API uses the same names.
 const FILTER: [&str; 5] = ["run_id", "counterparty", "day", "class", "status"];

@@ -1,16 +1,16 @@
 //! Imports or validates an uploaded reconciliation file (accounting 3.4).
 
-use mpss_api_types::{FileCheckResponse, FileImportResponse, FileParseError};
+use mpss_client::{FileCheckResponse, FileImportResponse, FileParseError};
 use mpss_domain::staff::Permission;
 use mpss_http::ErrorCode;
-use mpss_portal_base::notice;
+use mpss_pages::builder::{Cell, Table};
+use mpss_pages::notice;
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::{OVERVIEW, RUNS};
 
 use super::console::Console;
 use super::overview;
 use super::upload::{form, forward};
-use crate::builder::{Cell, Table};
-use crate::request::{PageRequest, PageResult};
-use crate::routes::{OVERVIEW, RUNS};
 
 pub(super) async fn upload(mut request: PageRequest) -> PageResult {
     let upload = request.upload.take();

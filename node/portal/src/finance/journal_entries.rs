@@ -8,15 +8,15 @@ use mpss_domain::staff::Permission;
 use mpss_domain::{LedgerAccount, Money};
 use mpss_formats::amount::parse_yuan;
 use mpss_http::ErrorCode;
+use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Table};
+use mpss_pages::form::Fields;
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::PENDING_APPROVALS;
 use serde::de::IgnoredAny;
 use serde_json::{Value, json};
 
 use super::console::Console;
 use super::days;
-use crate::builder::{Cell, Field, Form, PageBuilder, Table};
-use crate::form::Fields;
-use crate::request::{PageRequest, PageResult};
-use crate::routes::PENDING_APPROVALS;
 
 pub(super) const ENTRIES: &str = "/finance/ledger/entries";
 

@@ -9,9 +9,8 @@ use mpss_domain::accounting::reconciliation::bank_statements::BalanceStatus;
 use mpss_domain::accounting::reconciliation::{Class, RunStatus};
 use mpss_domain::accounting::settlement::SettlementStatus;
 use mpss_domain::accounting::terms::Authority;
-
-use crate::builder::{Cell, Tone};
-use crate::lang::Lang;
+use mpss_pages::builder::{Cell, Tone};
+use mpss_pages::lang::Lang;
 
 /// An enum with Chinese and English labels.
 pub(crate) trait Labelled: Copy {

@@ -3,22 +3,22 @@
 
 use axum::response::Response;
 use mpss_api::ApiProblem;
-use mpss_api_types::Request;
+use mpss_client::Request;
 use mpss_core::accounting::ledger::balances::{self, PeriodLine};
 use mpss_core::accounting::ledger::period::Period;
 use mpss_core::accounting::ledger::vouchers;
 use mpss_domain::LedgerAccount;
 use mpss_domain::staff::Permission;
 use mpss_http::ErrorCode;
+use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Table};
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::{LEDGER, PENDING_APPROVALS, REPORTS};
 use serde::de::IgnoredAny;
 use serde_json::json;
 
 use super::console::Console;
 use super::days;
 use super::journal_entries::ENTRIES;
-use crate::builder::{Cell, Field, Form, PageBuilder, Table};
-use crate::request::{PageRequest, PageResult};
-use crate::routes::{LEDGER, PENDING_APPROVALS, REPORTS};
 
 pub(super) const VOUCHERS: &str = "/finance/ledger/vouchers";
 pub(super) const CHART: &str = "/finance/ledger/chart";

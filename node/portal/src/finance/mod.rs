@@ -5,8 +5,7 @@
 //! and auditing apply as for any API client. The permission table determines which pages and forms a user sees.
 
 use axum::routing::{get, post};
-
-use crate::routes::{
+use mpss_pages::routes::{
     ADJUSTMENTS, AGREEMENTS, BOTH, CASH, CDR_FILES, CUSTODY, DAYS, DIFFERENCES, GET, LEDGER, OVERVIEW, POST, Pages,
     REPORTS, SETTLEMENTS, SUSPENSE,
 };

@@ -2,10 +2,10 @@
 
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::staff::Permission;
+use mpss_pages::builder::{Field, Form, PageBuilder};
+use mpss_pages::request::{PageRequest, PageResult};
 
 use super::console::Console;
-use crate::builder::{Field, Form, PageBuilder};
-use crate::request::{PageRequest, PageResult};
 
 /// Number of past months offered.
 const MONTHS: usize = 12;

@@ -3,21 +3,21 @@
 use std::collections::BTreeSet;
 
 use mpss_api::ApiProblem;
-use mpss_api_types::AlarmInfo;
+use mpss_client::AlarmInfo;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::balancing::{Difference, DifferenceStatus};
 use mpss_domain::accounting::reconciliation::RunStatus;
 use mpss_domain::alarms::AlarmCode;
 use mpss_domain::staff::{ApprovalRequest, ApprovalStatus, Permission, Role};
 use mpss_domain::{BusinessDay, Money, State};
+use mpss_pages::builder::{Cell, PageBuilder, Table, Tone};
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::{
+    ALARMS, CASH, CDR_FILES, CUSTODY, DAYS, DIFFERENCES, OVERVIEW, PENDING_APPROVALS, RUNS, SETTLEMENTS, SUSPENSE,
+};
 
 use super::console::Console;
 use super::{days, payouts, run, settlements, upload};
-use crate::builder::{Cell, PageBuilder, Table, Tone};
-use crate::request::{PageRequest, PageResult};
-use crate::routes::{
-    ALARMS, CASH, CDR_FILES, CUSTODY, DAYS, DIFFERENCES, OVERVIEW, PENDING_APPROVALS, RUNS, SETTLEMENTS, SUSPENSE,
-};
 
 /// Number of days in the grid, including the open day.
 const GRID_DAYS: u32 = 7;

@@ -2,11 +2,11 @@
 
 use mpss_domain::restore::release::PARTIAL_RELEASE_MIN;
 use mpss_domain::staff::Permission;
+use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Table};
+use mpss_pages::form::Fields;
 use serde_json::{Value, json};
 
 use super::console::Console;
-use crate::builder::{Cell, Field, Form, PageBuilder, Table};
-use crate::form::Fields;
 
 pub(super) const RELEASE: &str = "/finance/settlements/release";
 

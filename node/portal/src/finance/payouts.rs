@@ -6,6 +6,9 @@ use mpss_domain::accounting::cash::debits::UnappliedDebits;
 use mpss_domain::accounting::settlement::{PayoutFile, PayoutFormat, Settlement, SettlementStatus};
 use mpss_domain::staff::Permission;
 use mpss_domain::{Money, State};
+use mpss_pages::builder::{Cell, Field, Form, PageBuilder, ROWS, Table, Tone};
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::{CASH, PENDING_APPROVALS};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::json;
@@ -13,9 +16,6 @@ use serde_json::json;
 use super::console::{Console, selected_ids};
 use super::labels::Labelled;
 use super::{agreements, settlements, statement};
-use crate::builder::{Cell, Field, Form, PageBuilder, ROWS, Table, Tone};
-use crate::request::{PageRequest, PageResult};
-use crate::routes::{CASH, PENDING_APPROVALS};
 
 pub(super) const PAYOUTS: &str = "/finance/settlements/payouts";
 

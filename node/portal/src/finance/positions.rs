@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use mpss_domain::accounting::days::{Day, Position};
 use mpss_domain::{Money, ProvinceId};
+use mpss_pages::builder::{Cell, PageBuilder, ROWS, Table};
 
 use super::console::Console;
-use crate::builder::{Cell, PageBuilder, ROWS, Table};
 
 /// Returns the net receivable of `province`.
 pub(crate) fn net(pairs: &[Position], province: ProvinceId) -> Money {

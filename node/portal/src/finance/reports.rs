@@ -2,12 +2,12 @@
 
 use mpss_core::accounting::reports::{self, Report};
 use mpss_domain::staff::Permission;
+use mpss_pages::builder::{Field, Form};
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::REPORTS;
 
 use super::console::Console;
 use super::days;
-use crate::builder::{Field, Form};
-use crate::request::{PageRequest, PageResult};
-use crate::routes::REPORTS;
 
 /// The only report that takes an account.
 const JOURNAL: &str = "journal";

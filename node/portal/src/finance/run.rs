@@ -6,18 +6,18 @@ use axum::body::Body;
 use axum::http::header::CONTENT_TYPE;
 use axum::response::IntoResponse;
 use data_encoding::HEXLOWER;
-use mpss_api_types::{MatchProgress, Request};
+use mpss_client::{MatchProgress, Request};
 use mpss_domain::Money;
 use mpss_domain::accounting::reconciliation::{Class, Run, RunStatus};
 use mpss_domain::staff::Permission;
 use mpss_http::ErrorCode;
+use mpss_pages::builder::{Cell, PageBuilder, Table, Tone};
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::{AGREEMENTS, DIFFERENCES, RUNS};
 use serde::Deserialize;
 
 use super::console::Console;
 use super::labels::Labelled;
-use crate::builder::{Cell, PageBuilder, Table, Tone};
-use crate::request::{PageRequest, PageResult};
-use crate::routes::{AGREEMENTS, DIFFERENCES, RUNS};
 
 /// Chunk size for streaming a file, in bytes.
 const CHUNK_BYTES: u64 = 256 << 10;

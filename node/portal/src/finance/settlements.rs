@@ -6,13 +6,13 @@ use mpss_domain::Money;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::settlement::SettlementStatus;
 use mpss_domain::staff::Permission;
+use mpss_pages::builder::{Cell, Form, ROWS, Table, Tone};
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::{BALANCES, PENDING_APPROVALS, SETTLEMENTS};
 use serde::de::IgnoredAny;
 
 use super::console::Console;
 use super::{balance, payout_hold, payouts, statement, sweep};
-use crate::builder::{Cell, Form, ROWS, Table, Tone};
-use crate::request::{PageRequest, PageResult};
-use crate::routes::{BALANCES, PENDING_APPROVALS, SETTLEMENTS};
 
 /// Number of recent settlements and payout files shown.
 const NEWEST: usize = 20;

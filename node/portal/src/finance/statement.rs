@@ -6,20 +6,19 @@ use futures::StreamExt as _;
 use mpss_api::ApiProblem;
 use mpss_core::accounting::journal;
 use mpss_core::accounting::statements::{Statement, StatementRow};
-use mpss_domain::Money;
-use mpss_domain::OrderId;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::clearing::ClearingKind;
 use mpss_domain::accounting::settlement::{Settlement, SettlementKind, SettlementStatus};
 use mpss_domain::staff::Permission;
+use mpss_domain::{Money, OrderId};
+use mpss_pages::builder::{Cell, Form, PageBuilder, ROWS, Table};
+use mpss_pages::request::{ErrorPage, PageRequest, PageResult};
+use mpss_pages::routes::{BALANCES, ORDERS, SETTLEMENT, SETTLEMENTS};
 use serde::de::IgnoredAny;
 use serde_json::json;
 
 use super::console::Console;
 use super::labels::Labelled;
-use crate::builder::{Cell, Form, PageBuilder, ROWS, Table};
-use crate::request::{ErrorPage, PageRequest, PageResult};
-use crate::routes::{BALANCES, ORDERS, SETTLEMENT, SETTLEMENTS};
 
 /// Returns the parent paths of the settlement and order pages for the signed-in user.
 fn parent_paths(console: &Console<'_>) -> (&'static str, &'static str) {

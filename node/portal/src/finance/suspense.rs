@@ -7,11 +7,11 @@ use mpss_domain::accounting::balancing::AGE_BANDS;
 use mpss_domain::staff::Permission;
 use mpss_domain::{BusinessDay, Money};
 use mpss_http::percent::encoded;
+use mpss_pages::builder::{Cell, Chart, Table};
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::{DIFFERENCES, SUSPENSE};
 
 use super::console::Console;
-use crate::builder::{Cell, Chart, Table};
-use crate::request::{PageRequest, PageResult};
-use crate::routes::{DIFFERENCES, SUSPENSE};
 
 /// Number of days in the chart.
 const CHART_DAYS: u32 = 30;

@@ -5,14 +5,14 @@ use mpss_api::ApiProblem;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::staff::Permission;
 use mpss_http::validation::amount;
+use mpss_pages::builder::{Cell, Field, Form, ROWS};
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::PENDING_APPROVALS;
 use serde::de::IgnoredAny;
 use serde_json::json;
 
 use super::console::Console;
 use super::{agreements, statement};
-use crate::builder::{Cell, Field, Form, ROWS};
-use crate::request::{PageRequest, PageResult};
-use crate::routes::PENDING_APPROVALS;
 
 pub(super) const SWEEP: &str = "/finance/settlements/sweep";
 

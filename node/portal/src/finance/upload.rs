@@ -3,16 +3,16 @@
 use std::collections::BTreeSet;
 
 use mpss_api::ApiProblem;
-use mpss_api_types::Request;
+use mpss_client::Request;
 use mpss_domain::accounting::Counterparty;
 use mpss_formats::Layout;
 use mpss_http::ErrorCode;
+use mpss_pages::builder::{Field, Form, PageBuilder};
+use mpss_pages::lang::Lang;
+use mpss_pages::upload::Upload;
 use serde::de::DeserializeOwned;
 
 use super::console::Console;
-use crate::builder::{Field, Form, PageBuilder};
-use crate::lang::Lang;
-use crate::upload::Upload;
 
 pub(super) fn form(console: &Console<'_>) -> Form {
     use Counterparty::{Agent, Bank, Custody, Ismp, NamedBank, NamedCustody, Recharge, Sp, Upp, UppAccounts};

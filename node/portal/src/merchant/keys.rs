@@ -1,12 +1,11 @@
 //! A merchant's request-signing keys. The form accepts public keys only.
 
 use mpss_api::ApiProblem;
-use mpss_api_types::{Request, SpKeyInfo, SpKeysResponse, endpoints};
+use mpss_client::{Request, SpKeyInfo, SpKeysResponse, endpoints};
+use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Table};
+use mpss_pages::request::{PageRequest, PageResult};
 use serde::de::IgnoredAny;
 use serde_json::json;
-
-use crate::builder::{Cell, Field, Form, PageBuilder, Table};
-use crate::request::{PageRequest, PageResult};
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
     render(&request, None).await

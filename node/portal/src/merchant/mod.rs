@@ -1,8 +1,7 @@
 //! Merchant console at `/sp`: sales, products, orders, webhooks, keys and settlement. Records of other merchants return 404.
 
 use axum::routing::{get, post};
-
-use crate::routes::{BOTH, GET, POST, Pages, SETTLEMENT, SP_WEBHOOKS};
+use mpss_pages::routes::{BOTH, GET, POST, Pages, SETTLEMENT, SP_WEBHOOKS};
 
 mod keys;
 mod orders;

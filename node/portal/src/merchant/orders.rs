@@ -4,8 +4,8 @@ use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::http::{HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
 use mpss_api::ApiProblem;
-use mpss_api_types::support::why::explain_order;
-use mpss_api_types::{OrderResponse, endpoints, fen};
+use mpss_client::support::why::explain_order;
+use mpss_client::{OrderResponse, endpoints, fen};
 use mpss_core::amount::Yuan;
 use mpss_core::request_error::RequestError;
 use mpss_core::sp_orders::SpOrders;
@@ -14,11 +14,10 @@ use mpss_domain::{LogTime, OrderId, SpId, State};
 use mpss_formats::csv;
 use mpss_http::percent::encoded;
 use mpss_http::validation::field;
-
-use crate::builder::{Cell, Field, Form, PageBuilder, Table};
-use crate::labels::label;
-use crate::layout::china_time;
-use crate::request::{ErrorPage, PageRequest, PageResult};
+use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Table};
+use mpss_pages::labels::label;
+use mpss_pages::layout::china_time;
+use mpss_pages::request::{ErrorPage, PageRequest, PageResult};
 
 /// Approximate maximum number of orders in an export.
 const FILE_ROWS_MAX: usize = 500_000;
@@ -227,10 +226,10 @@ pub(super) async fn show_one(request: PageRequest) -> PageResult {
 async fn render(request: &PageRequest, order: &OrderResponse, problem: Option<&ApiProblem>) -> Response {
     let why = request.api().call(explain_order(&order.order_id)).await.ok().map(|why| why.explanation);
     let path = format!("/sp/orders/{}", order.order_id);
-    let mut page = crate::orders::start(request, &path, Some(order.product.title.as_str()), why.as_ref());
-    crate::orders::add_facts(&mut page, order, Vec::new());
+    let mut page = mpss_pages::orders::start(request, &path, Some(order.product.title.as_str()), why.as_ref());
+    mpss_pages::orders::add_facts(&mut page, order, Vec::new());
     Box::pin(crate::service::disputes::order_section(request, &mut page, &order.order_id)).await;
-    crate::orders::add_events(&mut page, order);
+    mpss_pages::orders::add_events(&mut page, order);
     page.layout.refresh = order.is_open();
     if let Some(refundable) = order.refundable() {
         let amount = Field::amount("amount", request.t("退款金额（元）", "Refund amount (yuan)"));

@@ -2,15 +2,15 @@
 
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::staff::Permission;
+use mpss_pages::builder::{Cell, PageBuilder};
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::{SP_DISPUTES, SP_HOME, SP_STANDING, SP_WEBHOOKS};
+use mpss_pages::webhook_log;
 use mpss_portal_compliance::merchants;
 
-use crate::builder::{Cell, PageBuilder};
 use crate::console::sales;
 use crate::finance::balance;
 use crate::finance::console::Console;
-use crate::request::{PageRequest, PageResult};
-use crate::routes::{SP_DISPUTES, SP_HOME, SP_STANDING, SP_WEBHOOKS};
-use crate::webhook_log;
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
     let (_, sp) = request.require_merchant()?;

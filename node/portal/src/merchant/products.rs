@@ -2,14 +2,13 @@
 
 use axum::response::Response;
 use mpss_api::ApiProblem;
-use mpss_api_types::{ProductRequest, ProductResponse, endpoints};
+use mpss_client::{ProductRequest, ProductResponse, endpoints};
 use mpss_domain::{SpId, State};
-
-use crate::builder::{Cell, Field, Form, PageBuilder, Table};
-use crate::labels::label;
-use crate::products::{rows, withdraw_form};
-use crate::request::{ErrorPage, PageRequest, PageResult};
-use crate::routes::SP_PRODUCTS;
+use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Table};
+use mpss_pages::labels::label;
+use mpss_pages::products::{rows, withdraw_form};
+use mpss_pages::request::{ErrorPage, PageRequest, PageResult};
+use mpss_pages::routes::SP_PRODUCTS;
 
 const APPLICATIONS: [&str; 6] = ["bill_payment", "lottery", "card_sale", "shopping", "pay_per_use", "ticketing"];
 const SCOPES: [&str; 3] = ["local", "roaming", "national"];

@@ -2,18 +2,18 @@
 
 use axum::response::Response;
 use mpss_api::ApiProblem;
-use mpss_api_types::FileImportResponse;
+use mpss_client::FileImportResponse;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::reconciliation::RunStatus;
 use mpss_domain::accounting::settlement::Settlement;
 use mpss_domain::staff::Permission;
 use mpss_domain::{BusinessDay, OrderId, SpId, State};
+use mpss_pages::builder::{Cell, Chart, Field, Form, PageBuilder, ROWS, Table};
+use mpss_pages::request::{ErrorPage, PageRequest, PageResult};
+use mpss_pages::routes::SETTLEMENT;
 
-use crate::builder::{Cell, Chart, Field, Form, PageBuilder, ROWS, Table};
 use crate::finance::console::Console;
 use crate::finance::{agreements, balance, differences, monthly_statement, run, statement, upload};
-use crate::request::{ErrorPage, PageRequest, PageResult};
-use crate::routes::SETTLEMENT;
 
 /// Number of days in the chart and of files in the list.
 const DAYS: u32 = 14;

@@ -1,11 +1,10 @@
 //! A merchant's own webhook log.
 
-use mpss_api_types::endpoints;
-
-use crate::builder::PageBuilder;
-use crate::request::{PageRequest, PageResult};
-use crate::routes::SP_WEBHOOKS;
-use crate::webhook_log;
+use mpss_client::endpoints;
+use mpss_pages::builder::PageBuilder;
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::SP_WEBHOOKS;
+use mpss_pages::webhook_log;
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
     let (_, sp) = request.require_merchant()?;

@@ -3,11 +3,11 @@
 use std::sync::LazyLock;
 
 use mpss_domain::staff::{Permission, Principal};
+use mpss_pages::lang::Lang;
 use serde_json::Value;
 
 use super::titles;
 use crate::field_labels;
-use crate::lang::Lang;
 
 /// Operations that have no form. A checker decides on the approvals page, which shows what will change. A work
 /// order's page has its files, and only its customer closes it.

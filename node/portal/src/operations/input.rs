@@ -1,17 +1,17 @@
 //! Conversion between a form's text and the values of an API request.
 
 use mpss_api::ApiProblem;
-use mpss_api_types::{Request, encoded, yuan};
+use mpss_client::{Request, encoded, yuan};
 use mpss_core::amount::parse_yuan;
 use mpss_domain::staff::Role;
 use mpss_http::{ErrorCode, Problem};
+use mpss_pages::builder::Field;
+use mpss_pages::form::Fields;
+use mpss_pages::labels::{label, role_name};
+use mpss_pages::lang::Lang;
 use serde_json::{Value, json};
 
 use super::catalogue::{Body, Input, Kind, Operation, Part};
-use crate::builder::Field;
-use crate::form::Fields;
-use crate::labels::{label, role_name};
-use crate::lang::Lang;
 
 /// The hidden field of a form that was filled with the current values. In such a form, an empty input clears its value.
 pub(super) const PREFILLED: &str = "prefilled";

@@ -1,14 +1,14 @@
 //! Shows any JSON response of the API as tables.
 
-use mpss_api_types::support::subscriber_view::RejectedPurchases;
+use mpss_client::support::subscriber_view::RejectedPurchases;
+use mpss_pages::builder::{Cell, PageBuilder, Table};
+use mpss_pages::labels::label;
+use mpss_pages::lang::Lang;
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
 use super::catalogue::Operation;
-use crate::builder::{Cell, PageBuilder, Table};
 use crate::field_labels;
-use crate::labels::label;
-use crate::lang::Lang;
 use crate::service::subscriber::add_rejections;
 
 /// Adds a table of the fields of `response`, and one for each of its lists of objects.

@@ -1,7 +1,7 @@
 //! Chinese titles of the operations that share their permission with others, labels of buttons, and the titles of the
 //! API's tags.
 
-use crate::lang::Lang;
+use mpss_pages::lang::Lang;
 
 /// Tags in display order, with their Chinese and English titles.
 const TAGS: [(&str, &str, &str); 12] = [

@@ -1,23 +1,23 @@
 //! Queue of pending approval requests (maker-checker).
 
 use mpss_api::{ApiProblem, ApprovalResponse, MISSING_PROVINCES};
-use mpss_api_types::Request;
+use mpss_client::Request;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::staff::Permission;
 use mpss_domain::{ApprovalId, Money, State};
 use mpss_http::ErrorCode;
-use mpss_portal_base::approval::Description;
+use mpss_pages::approval::Description;
+use mpss_pages::builder::{Cell, Form, PageBuilder, Table};
+use mpss_pages::labels::label;
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::{PENDING_APPROVALS, WORK_ORDERS};
 use serde::de::IgnoredAny;
 use serde_json::json;
 
-use crate::builder::{Cell, Form, PageBuilder, Table};
 use crate::corporate::staff::approval as corporate;
 use crate::finance::approval::{changed_term, describe};
 use crate::finance::console::{Console, selected_ids};
 use crate::finance::{days, labels};
-use crate::labels::label;
-use crate::request::{PageRequest, PageResult};
-use crate::routes::{PENDING_APPROVALS, WORK_ORDERS};
 use crate::terms;
 
 /// Maximum size of a page of the queue, in bytes.
@@ -189,7 +189,7 @@ fn add_request(
         let link = Cell::text(request.t("查看每笔订单及其结果", "See each order and its result"));
         facts.push((
             request.t("订单", "Orders"),
-            link.link(format!("{}/{}", crate::routes::INCIDENTS, approval.approval_id)),
+            link.link(format!("{}/{}", mpss_pages::routes::INCIDENTS, approval.approval_id)),
         ));
     }
     page.facts(facts);

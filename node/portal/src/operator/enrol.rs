@@ -4,14 +4,13 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use mpss_core::staff::NEEDS_APPROVER;
 use mpss_domain::staff::Name;
+use mpss_pages::builder::{Field, Form, PageBuilder};
+use mpss_pages::form::Fields;
+use mpss_pages::layout::FormError;
+use mpss_pages::request::{ErrorPage, PageRequest, PageResult};
+use mpss_pages::routes::SIGN_IN;
 use mpss_secrets::long_password::{BYTES_MAX, CHARS_MIN};
 use mpss_secrets::staff_keys::{draw, totp_step};
-
-use crate::builder::{Field, Form, PageBuilder};
-use crate::form::Fields;
-use crate::layout::FormError;
-use crate::request::{ErrorPage, PageRequest, PageResult};
-use crate::routes::SIGN_IN;
 
 async fn invited<'a>(request: &PageRequest, fields: &'a Fields) -> Result<(Name, &'a str), ErrorPage> {
     let (name, invitation) = (fields.get("name").parse().map_err(|_| request.not_found())?, fields.get("invitation"));

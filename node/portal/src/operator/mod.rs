@@ -2,9 +2,8 @@
 
 use axum::response::Response;
 use axum::routing::{get, post};
-
-use crate::request::PageRequest;
-use crate::routes::{BOTH, GET, PENDING_APPROVALS, POST, Pages, SIGN_IN};
+use mpss_pages::request::PageRequest;
+use mpss_pages::routes::{BOTH, GET, PENDING_APPROVALS, POST, Pages, SIGN_IN};
 
 mod approvals;
 mod enrol;

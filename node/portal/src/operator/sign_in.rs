@@ -3,18 +3,17 @@
 use axum::Extension;
 use axum::response::Response;
 use mpss_api::ApiProblem;
-use mpss_api_types::Request;
+use mpss_client::Request;
 use mpss_core::request_error::RequestError;
 use mpss_core::staff::built_in::{self, USERS};
 use mpss_domain::staff::Name;
 use mpss_domain::{Refusal, Reply};
+use mpss_pages::builder::{Cell, Field, Form, PageBuilder};
+use mpss_pages::request::{NEXT, PageRequest, PageResult, next_query};
+use mpss_pages::routes::SIGN_IN;
+use mpss_pages::session::Identity;
 use mpss_runtime::real::handshake::Client;
 use serde::de::IgnoredAny;
-
-use crate::builder::{Cell, Field, Form, PageBuilder};
-use crate::request::{NEXT, PageRequest, PageResult, next_query};
-use crate::routes::SIGN_IN;
-use crate::session::Identity;
 
 pub(super) async fn show(request: PageRequest) -> Response {
     render(&request, None)

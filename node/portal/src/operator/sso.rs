@@ -8,11 +8,11 @@ use mpss_api::ApiProblem;
 use mpss_config::Partner;
 use mpss_gateways::oidc::{Attempt, OidcError, Provider};
 use mpss_http::ErrorCode;
+use mpss_pages::form::Fields;
+use mpss_pages::request::{NEXT, PageRequest, PageResult, cookies_of, next_query};
+use mpss_pages::session::random_id;
 
 use super::sign_in::{render, start_session};
-use crate::form::Fields;
-use crate::request::{NEXT, PageRequest, PageResult, cookies_of, next_query};
-use crate::session::random_id;
 
 pub(super) const CALLBACK: &str = "/operator/sso/callback";
 /// Time for which the browser keeps the requested page while the user is at the provider, in seconds.

@@ -1,13 +1,13 @@
 //! Review of merchant applications and their documents.
 
 use mpss_api::ApiProblem;
-use mpss_api_types::{ApplicationResponse, endpoints};
+use mpss_client::{ApplicationResponse, endpoints};
+use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Table};
+use mpss_pages::labels::label;
+use mpss_pages::request::{PageRequest, PageResult};
 use mpss_portal_compliance::merchants;
 
 use super::submit;
-use crate::builder::{Cell, Field, Form, PageBuilder, Table};
-use crate::labels::label;
-use crate::request::{PageRequest, PageResult};
 
 /// Number of applications shown, oldest first.
 const ROWS: &str = "50";

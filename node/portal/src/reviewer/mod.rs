@@ -3,12 +3,11 @@
 
 use axum::routing::{get, post};
 use mpss_api::ApiProblem;
-use mpss_api_types::Request;
+use mpss_client::Request;
+use mpss_pages::request::PageRequest;
+use mpss_pages::routes::{GET, POST, Pages};
 use serde::de::IgnoredAny;
 use serde_json::json;
-
-use crate::request::PageRequest;
-use crate::routes::{GET, POST, Pages};
 
 mod applications;
 mod products;

@@ -2,14 +2,14 @@
 
 use mpss_api::ApiProblem;
 use mpss_domain::State;
+use mpss_pages::builder::{Cell, Form, PageBuilder, Tab, Table};
+use mpss_pages::labels::label;
+use mpss_pages::notice;
+use mpss_pages::products::{ProductRow, rows, withdraw_form};
+use mpss_pages::request::{PageRequest, PageResult};
 use mpss_portal_compliance::merchants::{WordList, flag};
 
 use super::submit;
-use crate::builder::{Cell, Form, PageBuilder, Tab, Table};
-use crate::labels::label;
-use crate::notice;
-use crate::products::{ProductRow, rows, withdraw_form};
-use crate::request::{PageRequest, PageResult};
 
 /// The list of products that are on sale or on their way there, and whose title contains a prohibited word.
 const FLAGGED: &str = "flagged";

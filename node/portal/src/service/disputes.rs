@@ -2,14 +2,13 @@
 
 use axum::routing::{get, post};
 use mpss_api::ApiProblem;
-use mpss_api_types::support::disputes::{self, DisputeDecisionRequest, DisputeResponse};
+use mpss_client::support::disputes::{self, DisputeDecisionRequest, DisputeResponse};
 use mpss_domain::staff::Permission;
 use mpss_http::ErrorCode;
-
-use crate::builder::{Cell, Field, Form, PageBuilder, Tab, Table, Tone};
-use crate::disputes::{REASONS, attach, next_step, open, send_entry, state_of, word};
-use crate::request::{ErrorPage, PageRequest, PageResult};
-use crate::routes::{BOTH, DIFFERENCES, DISPUTES, GET, ORDERS, POST, Pages, SP_DISPUTES, WORK_ORDERS};
+use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Tab, Table, Tone};
+use mpss_pages::disputes::{REASONS, attach, next_step, open, send_entry, state_of, word};
+use mpss_pages::request::{ErrorPage, PageRequest, PageResult};
+use mpss_pages::routes::{BOTH, DIFFERENCES, DISPUTES, GET, ORDERS, POST, Pages, SP_DISPUTES, WORK_ORDERS};
 
 pub(super) fn pages() -> Pages {
     vec![
@@ -306,12 +305,12 @@ async fn decide(request: PageRequest) -> PageResult {
         amount: request.form.get("amount").to_owned(),
         text: request.form.get("text").to_owned(),
     };
-    let key = request.or_error_page(crate::disputes::key(&request, "decision"))?;
+    let key = request.or_error_page(mpss_pages::disputes::key(&request, "decision"))?;
     let result = request.api().call(disputes::decide(request.id(), &body).with_key(key)).await.map(drop);
     finish(&request, result).await
 }
 
 async fn file(request: PageRequest) -> PageResult {
     base(&request)?;
-    crate::disputes::download(&request).await
+    mpss_pages::disputes::download(&request).await
 }

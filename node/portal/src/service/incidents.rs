@@ -3,18 +3,17 @@
 use axum::http::header::LOCATION;
 use axum::routing::get;
 use mpss_api::{ApiProblem, ApprovalResponse, mask_text};
-use mpss_api_types::Request;
-use mpss_api_types::support::order_actions::{RefundIncidentRequest, incident, refund_incident};
+use mpss_client::Request;
+use mpss_client::support::order_actions::{RefundIncidentRequest, incident, refund_incident};
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::staff::Permission;
 use mpss_domain::{Command, OrderId, State, half_width};
 use mpss_http::percent::encoded;
-
-use crate::builder::{Cell, Field, Form, PageBuilder, Table};
-use crate::layout::{FormError, status_of};
-use crate::orders::in_language;
-use crate::request::{PageRequest, PageResult};
-use crate::routes::{BOTH, GET, INCIDENTS, ORDERS, PENDING_APPROVALS, Pages};
+use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Table};
+use mpss_pages::layout::{FormError, status_of};
+use mpss_pages::orders::in_language;
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::{BOTH, GET, INCIDENTS, ORDERS, PENDING_APPROVALS, Pages};
 
 pub(super) fn pages() -> Pages {
     vec![(INCIDENTS, get(new).post(submit), BOTH), ("/service/incidents/{id}", get(show), GET)]

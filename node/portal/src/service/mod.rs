@@ -1,6 +1,6 @@
 //! The console's pages for customer service (source §9.1.3).
 
-use crate::routes::Pages;
+use mpss_pages::routes::Pages;
 
 pub(crate) mod disputes;
 pub(crate) mod incidents;

@@ -3,16 +3,15 @@
 
 use axum::response::Response;
 use mpss_api::ApiProblem;
-use mpss_api_types::support::recovery::{RecoveryResponse, recovery};
+use mpss_client::support::recovery::{RecoveryResponse, recovery};
 use mpss_domain::staff::Permission;
 use mpss_domain::{Msisdn, State};
-
-use crate::builder::{Cell, Field, Form, PageBuilder, Tone};
-use crate::labels::label;
-use crate::lang::Lang;
-use crate::layout::china_time;
-use crate::request::PageRequest;
-use crate::routes::WORK_ORDERS;
+use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Tone};
+use mpss_pages::labels::label;
+use mpss_pages::lang::Lang;
+use mpss_pages::layout::china_time;
+use mpss_pages::request::PageRequest;
+use mpss_pages::routes::WORK_ORDERS;
 
 /// The operation whose refusals [`refused_check`] shows.
 pub(crate) const CHECK_IDENTITY: &str = "check_identity";

@@ -1,10 +1,9 @@
 //! The start page of agents: one search field, their queues, and the first steps for the most common calls.
 
 use mpss_domain::staff::Permission;
-
-use crate::builder::{Cell, Field, Form, PageBuilder, Table};
-use crate::request::{PageRequest, PageResult};
-use crate::routes::{DISPUTES, HELP, PENDING_APPROVALS, SEARCH, SERVICE, WORK_ORDERS};
+use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Table};
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::{DISPUTES, HELP, PENDING_APPROVALS, SEARCH, SERVICE, WORK_ORDERS};
 
 /// The help article of a common call, then the caller's words and the first steps, each in Chinese and English.
 const CALLS: [(&str, [&str; 2], [&str; 2]); 6] = [

@@ -3,25 +3,25 @@
 use axum::routing::get;
 use futures::future::join_all;
 use mpss_api::ApiProblem;
-use mpss_api_types::encoded;
-use mpss_api_types::support::subscriber_view::{
+use mpss_client::encoded;
+use mpss_client::support::subscriber_view::{
     self, AccountOverview, RecentPurchase, RejectedPurchase, RejectedPurchases, SmsOverview, SubscriberOverview,
     SubscriberPurchases,
 };
-use mpss_api_types::support::why::{Explanation, explain_order};
+use mpss_client::support::why::{Explanation, explain_order};
 use mpss_domain::staff::Permission;
 use mpss_domain::{LogTime, Msisdn};
+use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Table, Tone};
+use mpss_pages::labels::label;
+use mpss_pages::lang::Lang;
+use mpss_pages::layout::{china_time, yuan};
+use mpss_pages::orders::in_language;
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::{GET, HELP, ORDERS, Pages, SERVICE, SUBSCRIBERS};
 use mpss_portal_compliance::{decision_facts, subscriber_sections};
 
 use super::{recovery, start, work_orders};
-use crate::builder::{Cell, Field, Form, PageBuilder, Table, Tone};
 use crate::corporate::staff::coverage;
-use crate::labels::label;
-use crate::lang::Lang;
-use crate::layout::{china_time, yuan};
-use crate::orders::in_language;
-use crate::request::{PageRequest, PageResult};
-use crate::routes::{GET, HELP, ORDERS, Pages, SERVICE, SUBSCRIBERS};
 
 /// Age up to which the newest failed purchase is shown at the top, in ms.
 const RECENT_MS: u64 = 3 * 86_400_000;

@@ -1,18 +1,18 @@
 //! The console's page of one work order, for staff and for a merchant. It offers the actions that the API allows.
 
 use mpss_api::ApiProblem;
-use mpss_api_types::support::work_orders::{self as api, WorkOrderHandling, WorkOrderResponse};
+use mpss_client::support::work_orders as api;
+use mpss_client::support::work_orders::{WorkOrderHandling, WorkOrderResponse};
 use mpss_domain::audit::events::AuditEvent;
 use mpss_domain::staff::Permission;
 use mpss_domain::{Msisdn, State, WorkOrderId};
 use mpss_http::validation::text;
-
-use crate::builder::{Cell, Field, Form, PageBuilder};
-use crate::lang::Lang;
-use crate::notice;
-use crate::request::{ErrorPage, PageRequest, PageResult};
-use crate::routes::{DISPUTES, MERCHANTS, ORDERS, RISK_CASES, SP_SUPPORT, SUBSCRIBERS, WORK_ORDERS};
-use crate::work_orders::{self, CHANNELS, DEADLINES, KINDS, OPERATION, QUEUES, RATINGS, REASONS, allows};
+use mpss_pages::builder::{Cell, Field, Form, PageBuilder};
+use mpss_pages::lang::Lang;
+use mpss_pages::notice;
+use mpss_pages::request::{ErrorPage, PageRequest, PageResult};
+use mpss_pages::routes::{DISPUTES, MERCHANTS, ORDERS, RISK_CASES, SP_SUPPORT, SUBSCRIBERS, WORK_ORDERS};
+use mpss_pages::work_orders::{self, CHANNELS, DEADLINES, KINDS, OPERATION, QUEUES, RATINGS, REASONS, allows};
 
 /// The form field with the reason for which the assignee needs the subscriber's number.
 const CONTACT: &str = "contact";

@@ -4,16 +4,17 @@
 use axum::response::Response;
 use axum::routing::{get, post};
 use mpss_api::ApiProblem;
-use mpss_api_types::support::work_orders::{self as api, AvailabilityResponse, WorkOrderResponse};
+use mpss_client::support::work_orders as api;
+use mpss_client::support::work_orders::{AvailabilityResponse, WorkOrderResponse};
 use mpss_domain::staff::Permission;
 use mpss_domain::support::work_orders::WorkOrderKind;
+use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Tab, Table, Tone};
+use mpss_pages::layout::china_time;
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::{BOTH, GET, POST, Pages, SP_SUPPORT, WORK_ORDERS};
+use mpss_pages::work_orders::{self, DEADLINES, KINDS, QUEUES, STATUSES, TOPICS, entered};
 
 use super::work_order::{self, authorize};
-use crate::builder::{Cell, Field, Form, PageBuilder, Tab, Table, Tone};
-use crate::layout::china_time;
-use crate::request::{PageRequest, PageResult};
-use crate::routes::{BOTH, GET, POST, Pages, SP_SUPPORT, WORK_ORDERS};
-use crate::work_orders::{self, DEADLINES, KINDS, QUEUES, STATUSES, TOPICS, entered};
 
 /// The API's views, each with its Chinese and English name.
 const VIEWS: [(&str, &str, &str); 8] = [

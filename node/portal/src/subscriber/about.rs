@@ -2,11 +2,11 @@
 
 use askama::Template;
 use axum::http::StatusCode;
-use mpss_api_types::compliance::disclosures::{self, DisclosureFee, DisclosuresResponse, ServiceAgreementResponse};
+use mpss_client::compliance::disclosures::{self, DisclosureFee, DisclosuresResponse, ServiceAgreementResponse};
+use mpss_pages::layout::{Layout, yuan};
+use mpss_pages::request::{PageRequest, PageResult};
 
 use super::agreement::{in_language, status_name};
-use crate::layout::{Layout, yuan};
-use crate::request::{PageRequest, PageResult};
 use crate::terms::per_cent;
 
 #[derive(Template)]

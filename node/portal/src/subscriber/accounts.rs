@@ -2,13 +2,13 @@
 
 use askama::Template;
 use mpss_api::ApiProblem;
-use mpss_api_types::compliance::automatic_limits::{self, AutomaticLimitResponse};
-use mpss_api_types::{AccountResponse, ChangeAccountRequest, SubscriberResponse, WithdrawRequest, endpoints};
+use mpss_client::compliance::automatic_limits::{self, AutomaticLimitResponse};
+use mpss_client::{AccountResponse, ChangeAccountRequest, SubscriberResponse, WithdrawRequest, endpoints};
 use mpss_domain::Msisdn;
+use mpss_pages::layout::{Layout, yuan};
+use mpss_pages::request::{PageRequest, PageResult};
 
 use crate::corporate::staff::coverage;
-use crate::layout::{Layout, yuan};
-use crate::request::{PageRequest, PageResult};
 
 #[derive(Template)]
 #[template(path = "portal/subscriber/accounts.html")]

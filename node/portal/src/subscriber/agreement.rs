@@ -3,13 +3,12 @@
 use askama::Template;
 use axum::http::StatusCode;
 use mpss_api::ApiProblem;
-use mpss_api_types::compliance::disclosures::{
+use mpss_client::compliance::disclosures::{
     self, DisclosureText, ServiceAgreementAcceptance, ServiceAgreementConsent, ServiceAgreementResponse,
 };
-
-use crate::lang::Lang;
-use crate::layout::Layout;
-use crate::request::{PageRequest, PageResult, next_query};
+use mpss_pages::lang::Lang;
+use mpss_pages::layout::Layout;
+use mpss_pages::request::{PageRequest, PageResult, next_query};
 
 #[derive(Template)]
 #[template(path = "portal/subscriber/agreement.html")]

@@ -1,12 +1,12 @@
 //! The balance of a bound bank card. The bank is queried each time the page is opened.
 
 use axum::http::StatusCode;
-use mpss_api_types::Request;
+use mpss_client::Request;
+use mpss_pages::layout::ResultBanner;
+use mpss_pages::request::{PageRequest, PageResult};
 use serde::Deserialize;
 
 use super::result::ResultPage;
-use crate::layout::ResultBanner;
-use crate::request::{PageRequest, PageResult};
 
 #[derive(Deserialize)]
 struct BankBalance {

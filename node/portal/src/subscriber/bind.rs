@@ -4,13 +4,13 @@ use askama::Template;
 use axum::http::StatusCode;
 use axum::response::Response;
 use mpss_api::ApiProblem;
-use mpss_api_types::{Request, endpoints};
+use mpss_client::{Request, endpoints};
+use mpss_pages::layout::{Layout, ResultBanner};
+use mpss_pages::request::{PageRequest, PageResult};
 use serde::de::IgnoredAny;
 use serde_json::json;
 
 use super::result::ResultPage;
-use crate::layout::{Layout, ResultBanner};
-use crate::request::{PageRequest, PageResult};
 
 /// Banks by the 8-digit card network institution code of their head office.
 const BANKS: [(&str, &str, &str); 6] = [

@@ -2,13 +2,13 @@
 
 use axum::response::Response;
 use mpss_api::ApiProblem;
-use mpss_api_types::{PlaceOrderRequest, Str, endpoints};
+use mpss_client::{PlaceOrderRequest, Str, endpoints};
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem};
+use mpss_pages::request::PageRequest;
+use mpss_pages::session::Identity;
 
 use super::product::{CheckoutInput, render};
-use crate::request::PageRequest;
-use crate::session::Identity;
 
 pub(super) async fn place(mut request: PageRequest) -> Response {
     // A signed-in subscriber's number overrides the form.

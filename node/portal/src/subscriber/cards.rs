@@ -1,10 +1,9 @@
 //! Reveals the card PINs of an order, after which it cannot be reversed or refunded.
 
 use axum::response::Response;
+use mpss_pages::request::PageRequest;
 
-use super::order;
-use super::order::{render, reveal as reveal_cards};
-use crate::request::PageRequest;
+use super::order::{self, render, reveal as reveal_cards};
 
 pub(super) async fn reveal(request: PageRequest) -> Response {
     let own = match order::own_order(&request).await {

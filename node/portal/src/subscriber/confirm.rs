@@ -1,12 +1,11 @@
 //! Purchase confirmation by SMS code.
 
 use axum::response::Response;
-use mpss_api_types::endpoints;
+use mpss_client::endpoints;
+use mpss_pages::request::PageRequest;
+use mpss_pages::session::Identity;
 
-use super::order;
-use super::order::render;
-use crate::request::PageRequest;
-use crate::session::Identity;
+use super::order::{self, render};
 
 pub(super) async fn decide(mut request: PageRequest) -> Response {
     let own = match order::own_order(&request).await {

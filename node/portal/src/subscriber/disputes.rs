@@ -2,11 +2,10 @@
 
 use askama::Template;
 use mpss_api::ApiProblem;
-use mpss_api_types::support::disputes::{self, DisputeResponse, OrderDisputesResponse};
-
-use crate::disputes::{REASONS, attach, download, next_step, open, send_entry, state_of, word};
-use crate::layout::Layout;
-use crate::request::{PageRequest, PageResult};
+use mpss_client::support::disputes::{self, DisputeResponse, OrderDisputesResponse};
+use mpss_pages::disputes::{REASONS, attach, download, next_step, open, send_entry, state_of, word};
+use mpss_pages::layout::Layout;
+use mpss_pages::request::{PageRequest, PageResult};
 
 #[derive(Template)]
 #[template(path = "portal/subscriber/order_disputes.html")]

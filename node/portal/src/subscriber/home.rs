@@ -4,12 +4,12 @@ use askama::Template;
 use axum::http::StatusCode;
 use axum::response::Response;
 use mpss_api::ApiProblem;
-use mpss_api_types::{AccountResponse, CatalogueProduct, CatalogueResponse, endpoints};
+use mpss_client::{AccountResponse, CatalogueProduct, CatalogueResponse, endpoints};
+use mpss_pages::layout::Layout;
+use mpss_pages::paging::ListPage;
+use mpss_pages::request::PageRequest;
 
 use super::{accounts, agreement};
-use crate::layout::Layout;
-use crate::paging::ListPage;
-use crate::request::PageRequest;
 
 /// Products per page. Search is offered when there are more.
 const ROWS: usize = 30;

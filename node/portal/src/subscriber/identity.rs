@@ -2,11 +2,10 @@
 
 use askama::Template;
 use mpss_api::ApiProblem;
-use mpss_api_types::compliance::persons::{self, PersonDocumentRequest, PersonInfo, PersonStatusResponse};
-
-use crate::lang::Lang;
-use crate::layout::{Layout, yuan};
-use crate::request::{PageRequest, PageResult};
+use mpss_client::compliance::persons::{self, PersonDocumentRequest, PersonInfo, PersonStatusResponse};
+use mpss_pages::lang::Lang;
+use mpss_pages::layout::{Layout, yuan};
+use mpss_pages::request::{PageRequest, PageResult};
 
 /// The source of a check at a service outlet.
 const IN_PERSON: &str = "in_person";

@@ -1,8 +1,7 @@
 //! Pages for subscribers, at `/`.
 
 use axum::routing::{get, post};
-
-use crate::routes::{BOTH, GET, POST, Pages};
+use mpss_pages::routes::{BOTH, GET, POST, Pages};
 
 mod about;
 mod accounts;

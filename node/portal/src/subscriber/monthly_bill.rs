@@ -2,13 +2,13 @@
 
 use askama::Template;
 use mpss_api::ApiProblem;
-use mpss_api_types::{AccountMonthResponse, endpoints};
+use mpss_client::{AccountMonthResponse, endpoints};
 use mpss_domain::{LogTime, Msisdn};
+use mpss_pages::layout::Layout;
+use mpss_pages::request::{PageRequest, PageResult};
 
 use super::accounts;
 use super::statement::{Line, with_titles};
-use crate::layout::Layout;
-use crate::request::{PageRequest, PageResult};
 
 #[derive(Template)]
 #[template(path = "portal/subscriber/monthly_bill.html")]

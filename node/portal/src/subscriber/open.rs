@@ -5,14 +5,14 @@ use askama::Template;
 use axum::http::StatusCode;
 use axum::response::Response;
 use mpss_api::ApiProblem;
-use mpss_api_types::{OpenAccountRequest, endpoints};
+use mpss_client::{OpenAccountRequest, endpoints};
 use mpss_domain::Msisdn;
 use mpss_domain::accounts::Language;
+use mpss_pages::layout::{FormError, Layout};
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::session::Identity;
 
 use super::{accounts, agreement};
-use crate::layout::{FormError, Layout};
-use crate::request::{PageRequest, PageResult};
-use crate::session::Identity;
 
 /// Account kinds opened on this page. Bank accounts are opened by binding a card.
 const KINDS: [&str; 2] = ["virtual", "communication"];

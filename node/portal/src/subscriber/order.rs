@@ -4,13 +4,12 @@ use askama::Template;
 use axum::http::StatusCode;
 use axum::response::Response;
 use mpss_api::ApiProblem;
-use mpss_api_types::support::why::{Explanation, explain_order};
-use mpss_api_types::{CardsResponse, IssuedTicket, OrderResponse, RevealedCard, endpoints};
+use mpss_client::support::why::{Explanation, explain_order};
+use mpss_client::{CardsResponse, IssuedTicket, OrderResponse, RevealedCard, endpoints};
 use mpss_domain::{Msisdn, OrderId};
-
-use crate::layout::{FormError, Layout, ResultBanner};
-use crate::orders::terminal_name;
-use crate::request::PageRequest;
+use mpss_pages::layout::{FormError, Layout, ResultBanner};
+use mpss_pages::orders::terminal_name;
+use mpss_pages::request::PageRequest;
 
 #[derive(Template)]
 #[template(path = "portal/subscriber/order.html")]

@@ -7,14 +7,14 @@ use askama::Template;
 use axum::http::StatusCode;
 use futures::future::join_all;
 use mpss_api::ApiProblem;
-use mpss_api_types::support::subscriber_view::{RejectedPurchase, rejections};
-use mpss_api_types::{OrderResponse, StatementEntry, endpoints};
+use mpss_client::support::subscriber_view::{RejectedPurchase, rejections};
+use mpss_client::{OrderResponse, StatementEntry, endpoints};
 use mpss_domain::Msisdn;
 use mpss_http::percent::encoded;
+use mpss_pages::layout::Layout;
+use mpss_pages::request::{PageRequest, PageResult};
 
 use super::accounts;
-use crate::layout::Layout;
-use crate::request::{PageRequest, PageResult};
 
 /// Orders per page.
 const ROWS: usize = 20;

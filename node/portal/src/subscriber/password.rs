@@ -3,12 +3,12 @@
 use askama::Template;
 use axum::http::StatusCode;
 use axum::response::Response;
-use mpss_api_types::{ChangeAccountRequest, endpoints};
+use mpss_client::{ChangeAccountRequest, endpoints};
+use mpss_pages::layout::{FormError, Layout, status_of};
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::session::Identity;
 
 use super::accounts;
-use crate::layout::{FormError, Layout, status_of};
-use crate::request::{PageRequest, PageResult};
-use crate::session::Identity;
 
 #[derive(Template)]
 #[template(path = "portal/subscriber/password.html")]

@@ -7,13 +7,13 @@ use askama::Template;
 use axum::http::StatusCode;
 use axum::response::Response;
 use mpss_api::ApiProblem;
-use mpss_api_types::compliance::tills::{self, TillWalletResponse};
-use mpss_api_types::{PaymentCodeResponse, Request, endpoints};
+use mpss_client::compliance::tills::{self, TillWalletResponse};
+use mpss_client::{PaymentCodeResponse, Request, endpoints};
 use mpss_domain::fulfilment::payment_codes::VALIDITY_MS;
+use mpss_pages::layout::{FormError, Layout, status_of};
+use mpss_pages::request::{ErrorPage, PageRequest, PageResult};
 
 use super::home;
-use crate::layout::{FormError, Layout, status_of};
-use crate::request::{ErrorPage, PageRequest, PageResult};
 
 const PATH: &str = "/pay-code";
 /// Default maximum amount, in yuan.

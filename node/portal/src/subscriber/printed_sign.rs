@@ -4,15 +4,15 @@
 
 use askama::Template;
 use mpss_api::ApiProblem;
-use mpss_api_types::compliance::tills::{self, SignPaymentRequest, SignResponse};
-use mpss_api_types::{Str, endpoints};
+use mpss_client::compliance::tills::{self, SignPaymentRequest, SignResponse};
+use mpss_client::{Str, endpoints};
 use mpss_http::ErrorCode;
 use mpss_http::validation::field;
+use mpss_pages::layout::Layout;
+use mpss_pages::request::{PageRequest, PageResult, next_query};
+use mpss_pages::session::Identity;
 
 use super::accounts;
-use crate::layout::Layout;
-use crate::request::{PageRequest, PageResult, next_query};
-use crate::session::Identity;
 
 #[derive(Template)]
 #[template(path = "portal/subscriber/printed_sign.html")]

@@ -4,11 +4,11 @@ use askama::Template;
 use axum::http::StatusCode;
 use axum::response::Response;
 use mpss_api::ApiProblem;
-use mpss_api_types::{AccountResponse, BillResponse, CatalogueProduct, endpoints, fen};
+use mpss_client::{AccountResponse, BillResponse, CatalogueProduct, endpoints, fen};
+use mpss_pages::layout::{FormError, Layout, status_of};
+use mpss_pages::request::PageRequest;
 
 use super::{accounts, home};
-use crate::layout::{FormError, Layout, status_of};
-use crate::request::PageRequest;
 
 #[derive(Template)]
 #[template(path = "portal/subscriber/product.html")]

@@ -1,11 +1,10 @@
 //! Confirmation of receipt (确认收货).
 
 use axum::response::Response;
-use mpss_api_types::endpoints;
+use mpss_client::endpoints;
+use mpss_pages::request::PageRequest;
 
-use super::order;
-use super::order::render;
-use crate::request::PageRequest;
+use super::order::{self, render};
 
 pub(super) async fn record(request: PageRequest) -> Response {
     let own = match order::own_order(&request).await {

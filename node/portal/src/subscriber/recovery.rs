@@ -4,12 +4,11 @@ use askama::Template;
 use axum::http::StatusCode;
 use axum::response::Response;
 use mpss_api::ApiProblem;
-use mpss_api_types::support::recovery::{self, SetPasswordByCodeRequest, UnlockByCodeRequest};
-use mpss_api_types::{Request, Secret};
+use mpss_client::support::recovery::{self, SetPasswordByCodeRequest, UnlockByCodeRequest};
+use mpss_client::{Request, Secret};
 use mpss_http::validation::field;
-
-use crate::layout::{FormError, Layout};
-use crate::request::PageRequest;
+use mpss_pages::layout::{FormError, Layout};
+use mpss_pages::request::PageRequest;
 
 const FORGOT: &str = "/forgot-password";
 const RESET: &str = "/reset-password";

@@ -3,9 +3,8 @@
 use askama::Template;
 use axum::http::StatusCode;
 use axum::response::Response;
-
-use crate::layout::{Layout, ResultBanner};
-use crate::request::PageRequest;
+use mpss_pages::layout::{Layout, ResultBanner};
+use mpss_pages::request::PageRequest;
 
 #[derive(Template)]
 #[template(path = "portal/subscriber/result.html")]

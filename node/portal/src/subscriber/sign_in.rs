@@ -4,11 +4,11 @@ use askama::Template;
 use axum::http::StatusCode;
 use axum::response::Response;
 use mpss_api::ApiProblem;
+use mpss_pages::layout::{FormError, Layout};
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::session::Identity;
 
 use super::agreement;
-use crate::layout::{FormError, Layout};
-use crate::request::{PageRequest, PageResult};
-use crate::session::Identity;
 
 #[derive(Template)]
 #[template(path = "portal/subscriber/sign_in.html")]

@@ -2,10 +2,9 @@
 
 use askama::Template;
 use axum::http::StatusCode;
-use mpss_api_types::{SmsDelivery, endpoints};
-
-use crate::layout::Layout;
-use crate::request::{PageRequest, PageResult};
+use mpss_client::{SmsDelivery, endpoints};
+use mpss_pages::layout::Layout;
+use mpss_pages::request::{PageRequest, PageResult};
 
 #[derive(Template)]
 #[template(path = "portal/subscriber/sms.html")]

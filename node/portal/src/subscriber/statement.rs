@@ -2,12 +2,12 @@
 
 use askama::Template;
 use mpss_api::ApiProblem;
-use mpss_api_types::{AccountResponse, StatementEntry, StatementResponse, endpoints};
+use mpss_client::{AccountResponse, StatementEntry, StatementResponse, endpoints};
 use mpss_http::percent::encoded;
+use mpss_pages::layout::Layout;
+use mpss_pages::request::{PageRequest, PageResult};
 
 use super::{accounts, orders};
-use crate::layout::Layout;
-use crate::request::{PageRequest, PageResult};
 
 /// Entries per page.
 const LINES: &str = "20";
@@ -66,7 +66,7 @@ pub(super) async fn with_titles(request: &PageRequest, entries: Vec<StatementEnt
     let orders = orders::orders_by_id(request, newest.collect()).await;
     let named = entries.into_iter().rev().map(|entry| {
         let product = entry.order().and_then(|id| orders.get(id)).map(|order| &order.product);
-        let kind = || crate::labels::label(request.lang, &entry.kind).to_owned();
+        let kind = || mpss_pages::labels::label(request.lang, &entry.kind).to_owned();
         let title = product.map_or_else(kind, |product| product.title.to_string());
         let counterparty = product.map(|product| product.sp_name.to_string()).or_else(|| entry.counterparty.clone());
         Line { title, with: counterparty.filter(|counterparty| !counterparty.is_empty()), entry }

@@ -4,13 +4,12 @@ use askama::Template;
 use axum::http::StatusCode;
 use axum::response::Response;
 use mpss_api::ApiProblem;
-use mpss_api_types::support::work_orders as api;
+use mpss_client::support::work_orders as api;
 use mpss_domain::support::work_orders::WorkOrderKind;
-
-use crate::builder::{Cell, History};
-use crate::layout::{Layout, china_time};
-use crate::request::{PageRequest, PageResult};
-use crate::work_orders::{self, KINDS, RATINGS, allows, entered};
+use mpss_pages::builder::{Cell, History};
+use mpss_pages::layout::{Layout, china_time};
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::work_orders::{self, KINDS, RATINGS, allows, entered};
 
 const PATH: &str = "/support";
 

@@ -3,12 +3,12 @@
 use askama::Template;
 use axum::http::StatusCode;
 use mpss_api::ApiProblem;
-use mpss_api_types::{TopUpRequest, endpoints};
+use mpss_client::{TopUpRequest, endpoints};
+use mpss_pages::layout::{Layout, ResultBanner};
+use mpss_pages::request::{PageRequest, PageResult};
 
 use super::result::ResultPage;
 use super::{accounts, home};
-use crate::layout::{Layout, ResultBanner};
-use crate::request::{PageRequest, PageResult};
 
 /// Default amount, in yuan.
 const DEFAULT_AMOUNT: &str = "100.00";

@@ -5,14 +5,14 @@ use askama::Template;
 use axum::http::StatusCode;
 use axum::response::Response;
 use mpss_api::ApiProblem;
-use mpss_api_types::compliance::step_up;
-use mpss_api_types::endpoints;
+use mpss_client::compliance::step_up;
+use mpss_client::endpoints;
 use mpss_core::amount::parse_amount;
 use mpss_http::validation::field;
+use mpss_pages::layout::{FormError, Layout, ResultBanner};
+use mpss_pages::request::{PageRequest, PageResult};
 
 use super::result::ResultPage;
-use crate::layout::{FormError, Layout, ResultBanner};
-use crate::request::{PageRequest, PageResult};
 
 #[derive(Template)]
 #[template(path = "portal/subscriber/transfer.html")]

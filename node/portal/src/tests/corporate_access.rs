@@ -8,7 +8,7 @@ async fn administrator_gets_no_page_of_staff_or_merchants() {
     let site = Site::open().await;
     let mut browser = administrator(&site, admit(&site, OURS).await).await;
     let mut shown = Vec::new();
-    for (path, _, methods) in crate::routers::pages(crate::portal::Site::Staff) {
+    for (path, _, methods) in crate::routers::pages(mpss_pages::portal::Site::Staff) {
         let is_public = path == "/"
             || path.contains('.')
             || ["/operator/sign-in", "/operator/sso", "/operator/enrol"].iter().any(|page| path.starts_with(page));

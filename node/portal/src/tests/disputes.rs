@@ -27,11 +27,11 @@ async fn dispute_goes_from_the_buyer_through_the_merchant_to_the_second_line() {
 
     let (mut merchant, merchants) = (site.staff_user("zhu").await, format!("/sp{own}"));
     merchant.assert_contains("/sp/disputes", &[&merchants, "Faulty or not as described"]).await;
-    merchant.assert_contains(crate::routes::SP_HOME, &["A dispute needs your answer"]).await;
+    merchant.assert_contains(mpss_pages::routes::SP_HOME, &["A dispute needs your answer"]).await;
     let uploaded = merchant.attach_file(&merchants, false, "log", "served hot").await;
     assert_eq!(uploaded.location, merchants, "{}", uploaded.text);
     merchant.submit(&merchants, &format!("{merchants}/entries"), &[("action", "answer"), ("text", "it was hot")]).await;
-    assert!(!merchant.get(crate::routes::SP_HOME).await.text.contains("A dispute needs your answer"));
+    assert!(!merchant.get(mpss_pages::routes::SP_HOME).await.text.contains("A dispute needs your answer"));
     assert_eq!(buyer.get(&format!("{own}/file?number=1")).await.text, "served hot");
 
     let staffs = format!("/service{own}");

@@ -40,7 +40,7 @@ async fn articles_are_shown_on_both_sites_with_the_active_figures() {
 
 #[test]
 fn links_of_articles_lead_to_articles_or_pages_of_the_portal() {
-    let pages = crate::routers::pages(crate::portal::Site::Subscribers);
+    let pages = crate::routers::pages(mpss_pages::portal::Site::Subscribers);
     let is_page = |target: &str| {
         pages.iter().any(|(path, _, methods)| *path == target && methods.contains(&axum::http::Method::GET))
     };

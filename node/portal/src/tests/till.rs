@@ -1,6 +1,6 @@
 //! The merchant's till page, terminals and printed signs.
 
-use mpss_api_types::endpoints;
+use mpss_client::endpoints;
 use mpss_core::caller::{AuthMethod, Caller, CallerIdentity};
 use mpss_core::staff::built_in::add_sp_user;
 use mpss_domain::AccountId;

@@ -5,7 +5,7 @@ use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
 use mpss_api_base::errors::{of_path, unexpected};
 use mpss_api_base::merged_page::merged_page;
-use mpss_api_types::support::disputes::{self, DisputeEntryRequest, DisputeListResponse, DisputeReceiptResponse};
+use mpss_client::support::disputes::{self, DisputeEntryRequest, DisputeListResponse, DisputeReceiptResponse};
 use mpss_core::caller::CallerRequest;
 use mpss_core::request_error::{RequestError, accepted};
 use mpss_domain::base::ids::IssuedId;

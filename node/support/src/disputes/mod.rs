@@ -9,8 +9,8 @@ use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
 use mpss_api_base::submit::submit;
-use mpss_api_types::support::Bilingual;
-use mpss_api_types::support::disputes::{
+use mpss_client::support::Bilingual;
+use mpss_client::support::disputes::{
     DisputeDecisionRequest, DisputeEntryRequest, DisputeListResponse, DisputeReceiptResponse, DisputeResponse,
     OpenDisputeRequest, OrderDisputesResponse,
 };

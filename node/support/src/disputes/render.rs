@@ -2,7 +2,7 @@
 
 use mpss_api_base::access::masking::mask_text;
 use mpss_api_base::api_request::ApiRequest;
-use mpss_api_types::support::disputes::{DisputeEntry, DisputeEvidence, DisputeResponse};
+use mpss_client::support::disputes::{DisputeEntry, DisputeEvidence, DisputeResponse};
 use mpss_core::caller::{Caller, CallerIdentity};
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::staff::{Permission, Principal};

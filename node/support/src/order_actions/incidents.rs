@@ -7,7 +7,7 @@ use mpss_api_base::access::masking::mask_text;
 use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
-use mpss_api_types::support::order_actions::{Incident, IncidentOrder, RefundIncidentRequest};
+use mpss_client::support::order_actions::{Incident, IncidentOrder, RefundIncidentRequest};
 use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::cold::ColdRef;

@@ -1,6 +1,6 @@
 //! The effects of actions on an order, and the reasons for their refusal, in words.
 
-use mpss_api_types::support::Bilingual;
+use mpss_client::support::Bilingual;
 use mpss_domain::rails::funding::FundingSource;
 use mpss_domain::{OrderId, OrderStatus, PaymentId, Refusal, State};
 

@@ -2,8 +2,8 @@
 //! results go only into a command, which counts a failure and does not say which answer was wrong.
 
 use mpss_api_base::api_state::ApiState;
-use mpss_api_types::Secret;
-use mpss_api_types::support::recovery::{CheckIdentityRequest, OrderAnswer, TopUpAnswer};
+use mpss_client::Secret;
+use mpss_client::support::recovery::{CheckIdentityRequest, OrderAnswer, TopUpAnswer};
 use mpss_core::request_error::RequestError;
 use mpss_domain::command::CheckIdentity;
 use mpss_domain::ledger::LedgerAccount;

@@ -5,7 +5,7 @@ use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
 use mpss_api_base::submit::submit;
-use mpss_api_types::support::recovery::{CheckIdentityRequest, ReportLossRequest};
+use mpss_client::support::recovery::{CheckIdentityRequest, ReportLossRequest};
 use mpss_domain::command::{LiftLossReport, ReportLoss, ResetPassword, UnlockPassword};
 use mpss_domain::{Command, Refusal};
 use mpss_http::Problem;

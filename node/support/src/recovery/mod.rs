@@ -4,7 +4,7 @@ use axum::extract::State;
 use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
-use mpss_api_types::support::recovery::{IdentityCheckInfo, LossReportInfo, RecoveryResponse};
+use mpss_client::support::recovery::{IdentityCheckInfo, LossReportInfo, RecoveryResponse};
 use mpss_core::request_error::RequestError;
 use mpss_domain::LogTime;
 use mpss_http::{ErrorCode, response};

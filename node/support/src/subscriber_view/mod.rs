@@ -2,7 +2,7 @@
 
 use mpss_api_base::access::Route;
 use mpss_api_base::api_request::ApiRequest;
-use mpss_api_types::support::why::Explanation;
+use mpss_client::support::why::Explanation;
 use mpss_domain::{LogTime, Msisdn, State};
 
 mod overview;

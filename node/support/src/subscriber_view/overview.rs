@@ -4,7 +4,7 @@ use axum::extract::State;
 use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
-use mpss_api_types::support::subscriber_view::{AccountOverview, SmsOverview, SubscriberOverview};
+use mpss_client::support::subscriber_view::{AccountOverview, SmsOverview, SubscriberOverview};
 use mpss_core::balance::wallet_balance;
 use mpss_core::request_error::RequestError;
 use mpss_domain::accounts::Language;

@@ -9,7 +9,7 @@ use axum::extract::State;
 use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::{ApiParts, ApiState};
-use mpss_api_types::support::subscriber_view::{self, RecentPurchase, SubscriberPurchases};
+use mpss_client::support::subscriber_view::{self, RecentPurchase, SubscriberPurchases};
 use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::cold::ColdRef;

@@ -4,7 +4,7 @@ use axum::extract::State;
 use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
-use mpss_api_types::support::subscriber_view::{self, RecentPurchase, RejectedPurchase, RejectedPurchases};
+use mpss_client::support::subscriber_view::{self, RecentPurchase, RejectedPurchase, RejectedPurchases};
 use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::products::{Product, ProductStatus};

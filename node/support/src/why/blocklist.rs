@@ -1,8 +1,8 @@
 //! The blocklist entry behind a refusal, for the staff who may see it.
 
 use mpss_api_base::api_request::ApiRequest;
-use mpss_api_types::support::Bilingual;
-use mpss_api_types::support::why::Explanation;
+use mpss_client::support::Bilingual;
+use mpss_client::support::why::Explanation;
 use mpss_domain::State;
 use mpss_domain::compliance::blocklist::BlocklistTarget;
 

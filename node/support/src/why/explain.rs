@@ -2,8 +2,8 @@
 //!
 //! A sentence has a cause (`causes`), an ending that names the outcome, and the state of the money (`funds`).
 
-use mpss_api_types::support::Bilingual;
-use mpss_api_types::support::why::Explanation;
+use mpss_client::support::Bilingual;
+use mpss_client::support::why::Explanation;
 use mpss_domain::orders::paid::RESERVED_MS;
 use mpss_domain::orders::{OrderEvent, ReversalReason};
 use mpss_domain::rails::call::{CallStep, Phase};

@@ -11,7 +11,7 @@ use mpss_api_base::access::credential::Credential;
 use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::{ApiParts, ApiState};
-use mpss_api_types::support::why::{OrderSummary, WhyResponse};
+use mpss_client::support::why::{OrderSummary, WhyResponse};
 use mpss_domain::{Msisdn, OrderId};
 use mpss_http::response;
 

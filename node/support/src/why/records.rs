@@ -13,7 +13,7 @@ use mpss_api_base::api_request::ApiRequest;
 use mpss_api_base::api_state::ApiParts;
 use mpss_api_base::delegation::payment_of;
 use mpss_api_base::leader::remote_leader;
-use mpss_api_types::WebhookLogResponse;
+use mpss_client::WebhookLogResponse;
 use mpss_core::caller::Caller;
 use mpss_core::outbox::webhook_log::AttemptResult;
 use mpss_domain::accounting::Counterparty;

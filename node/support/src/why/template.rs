@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Display;
 
-use mpss_api_types::support::Bilingual;
+use mpss_client::support::Bilingual;
 use mpss_domain::{AccountKind, LogTime, ProvinceId, RailName};
 
 /// A template in Chinese and in English.

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use mpss_api_types::support::Bilingual;
+use mpss_client::support::Bilingual;
 use mpss_domain::accounting::balancing::DifferenceStatus;
 use mpss_domain::accounting::days::DayStatus;
 use mpss_domain::accounting::reconciliation::{Class, RunStatus};

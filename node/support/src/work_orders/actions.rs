@@ -5,7 +5,7 @@ use axum::http::StatusCode;
 use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
-use mpss_api_types::support::work_orders::{
+use mpss_client::support::work_orders::{
     AssignRequest, CloseRequest, EscalateRequest, LinkRequest, WorkOrderEntryRequest, WorkOrderReceiptResponse,
 };
 use mpss_core::request_error::RequestError;

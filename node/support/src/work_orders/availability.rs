@@ -5,7 +5,7 @@ use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
 use mpss_api_base::submit::submit;
-use mpss_api_types::support::work_orders::{AvailabilityRequest, AvailabilityResponse};
+use mpss_client::support::work_orders::{AvailabilityRequest, AvailabilityResponse};
 use mpss_core::request_error::RequestError;
 use mpss_domain::command::SetAvailability;
 use mpss_domain::{Command, State as ProvinceState};

@@ -1,7 +1,7 @@
 //! Work orders in responses, reduced to what their reader may see.
 
-use mpss_api_types::support::Bilingual;
-use mpss_api_types::support::work_orders::{
+use mpss_client::support::Bilingual;
+use mpss_client::support::work_orders::{
     WorkOrderEntry as EntryResponse, WorkOrderEscalation, WorkOrderHandling, WorkOrderResponse,
 };
 use mpss_domain::base::ids::IssuedId;

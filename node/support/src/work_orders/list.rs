@@ -5,7 +5,7 @@ use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
 use mpss_api_base::merged_page::merged_page;
-use mpss_api_types::support::work_orders::{WorkOrderListResponse, WorkOrderResponse};
+use mpss_client::support::work_orders::{WorkOrderListResponse, WorkOrderResponse};
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::staff::{Principal, Role};
 use mpss_domain::support::work_orders::{Customer, Participant, Queue, WorkOrder, WorkOrderKind, WorkOrderStatus};

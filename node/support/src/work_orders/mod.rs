@@ -11,7 +11,7 @@ use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
 use mpss_api_base::errors::unexpected;
-use mpss_api_types::support::work_orders::{OpenWorkOrderRequest, WorkOrderReceiptResponse, WorkOrderResponse};
+use mpss_client::support::work_orders::{OpenWorkOrderRequest, WorkOrderReceiptResponse, WorkOrderResponse};
 use mpss_core::caller::{CallerIdentity, CallerRequest};
 use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::IssuedId;

@@ -5,7 +5,7 @@ use mpss_api_base::access::credential::Credential;
 use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
-use mpss_api_types::support::work_orders::{
+use mpss_client::support::work_orders::{
     CloseRequest, OpenWorkOrderRequest, WorkOrderListResponse, WorkOrderReceiptResponse, WorkOrderResponse,
 };
 use mpss_domain::support::work_orders::WorkOrderAction;

@@ -7,8 +7,8 @@ use std::time::{Duration, Instant};
 
 use futures::StreamExt;
 use mpss_api::development::BuiltInUsers;
-use mpss_api_types::{Client, Request, endpoints};
 use mpss_cli::Failure;
+use mpss_client::{Client, Request, endpoints};
 use mpss_core::staff::built_in::AUDITOR;
 use mpss_domain::ProvinceId;
 use mpss_partners::isag::{IsagSp, NOTIFICATIONS_PATH};

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use mpss_api_types::{endpoints, yuan};
 use mpss_cli::TrialBalance;
+use mpss_client::{endpoints, yuan};
 use mpss_domain::ProvinceId;
 
 use super::cluster::Cluster;

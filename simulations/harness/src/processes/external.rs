@@ -3,8 +3,9 @@
 
 use std::time::Duration;
 
+use mpss_client::{Client, Request};
+
 use crate::launcher::{Cluster, Simulator};
-use mpss_api_types::{Client, Request};
 pub use mpss_partners::upp::NodeResponse;
 use serde_json::{Value, json};
 

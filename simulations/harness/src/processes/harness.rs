@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
 
-use mpss_api_types::{
+use mpss_client::{
     Client, OpenAccountRequest, PlaceOrderRequest, PolicyDocument, ProductRequest, Request, Response, endpoints,
     expect_fen, yuan,
 };

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures::StreamExt;
-use mpss_api_types::{endpoints, expect_fen, yuan};
+use mpss_client::{endpoints, expect_fen, yuan};
 use serde_json::Value;
 
 use super::harness::{self, Harness, RecordedOrder, Rows, is_final};

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 pub use crate::launcher::{Addresses, Ledgers, Mode, Node, Plan, Secret, Simulator};
 use crate::launcher::{Cluster, Runner};
-use mpss_api_types::{Client, Request};
+use mpss_client::{Client, Request};
 use mpss_domain::{LogTime, ProvinceId};
 use serde_json::Value;
 

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use mpss_api_types::Request;
+use mpss_client::Request;
 use mpss_harness::processes::harness::Harness;
 use mpss_harness::processes::poll;
 use mpss_harness::processes::test_cluster::{Node, TestCluster};

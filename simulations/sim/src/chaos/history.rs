@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use mpss_api_types::Response;
+use mpss_client::Response;
 use mpss_harness::processes::harness::province_of;
 use serde_json::Value;
 

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant, SystemTime};
 
 use futures::FutureExt;
 use indicatif::{ProgressBar, ProgressStyle};
-use mpss_api_types::Request;
+use mpss_client::Request;
 use mpss_harness::processes::harness::{Harness, Record};
 use mpss_harness::processes::seeded::SeededRng;
 use mpss_harness::processes::test_cluster::{Plan, TestCluster, UNLIMITED_SUBSCRIBERS, production_plan};

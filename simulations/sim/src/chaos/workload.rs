@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use mpss_api_types::{Client, Request, Response, endpoints, yuan};
+use mpss_client::{Client, Request, Response, endpoints, yuan};
 use mpss_harness::processes::harness::{Harness, Job, Kind, NewProduct, PASSWORD, purchase};
 use mpss_harness::processes::number_table;
 use mpss_harness::processes::seeded::SeededRng;

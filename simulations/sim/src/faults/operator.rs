@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use mpss_api_types::{Request, endpoints};
+use mpss_client::{Request, endpoints};
 use mpss_domain::number_plan::NumberRange;
 use mpss_domain::{Msisdn, NumberPlan, ProvinceId, StateVersion};
 use mpss_routing::plan_file::render_plan;

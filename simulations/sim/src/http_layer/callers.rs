@@ -5,9 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use mpss_api_types::{
-    OpenAccountRequest, OrderResponse, PlaceOrderRequest, ProductRequest, Request, Response, endpoints,
-};
+use mpss_client::{OpenAccountRequest, OrderResponse, PlaceOrderRequest, ProductRequest, Request, Response, endpoints};
 use mpss_core::staff::built_in::CHANNEL;
 use mpss_domain::products::Application;
 use mpss_domain::{Money, ProvinceId};

@@ -8,7 +8,7 @@ use http_body_util::{BodyExt, Full, Limited};
 use hyper_util::client::legacy::Client;
 use hyper_util::rt::{TokioExecutor, TokioTimer};
 use mpss_api::development;
-use mpss_api_types::Response;
+use mpss_client::Response;
 use mpss_domain::ProvinceId;
 use mpss_routing::http::{NoReply, NodeLink, REPLY_BYTES_MAX};
 use mpss_routing::{PeerCall, PeerReply};

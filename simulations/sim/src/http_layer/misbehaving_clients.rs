@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use mpss_api_types::Response;
+use mpss_client::Response;
 use mpss_domain::base::ids::IssuedId as _;
 use mpss_domain::{LogTime, OrderId, PaymentId, ProvinceId, ReversalId};
 use mpss_routing::wire::{DEADLINE_HEADER, NOT_DONE_HEADER};

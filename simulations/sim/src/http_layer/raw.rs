@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use mpss_api_types::Response;
+use mpss_client::Response;
 use mpss_routing::PeerReply;
 use serde_json::Value;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};

@@ -1,6 +1,6 @@
 //! Classification of a response as exactly one of: final, not applied and retryable, or unknown.
 
-use mpss_api_types::Response;
+use mpss_client::Response;
 use mpss_routing::http::NoReply;
 use mpss_routing::wire::NOT_DONE_HEADER;
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use mpss_api_types::{Request, endpoints};
+use mpss_client::{Request, endpoints};
 use mpss_domain::sps::keys::SpKeyAlgorithm;
 use mpss_domain::{EffectId, JournalRecord, LogTime, Money, Msisdn, ProvinceId, State};
 use mpss_gateways::isag_sps::IsagSp;

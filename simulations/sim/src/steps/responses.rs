@@ -1,6 +1,6 @@
 //! Records what the callers of steps have learnt, as the random workload does, so that the oracles check it.
 
-use mpss_api_types::endpoints;
+use mpss_client::endpoints;
 use mpss_domain::{Money, ProvinceId};
 use mpss_routing::PeerReply;
 use mpss_runtime::Clock;

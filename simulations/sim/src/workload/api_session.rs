@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use mpss_api::{Listener, development};
-use mpss_api_types::{Request, endpoints};
+use mpss_client::{Request, endpoints};
 use mpss_core::staff::Session;
 use mpss_core::staff::built_in::USERS;
 use mpss_domain::ProvinceId;

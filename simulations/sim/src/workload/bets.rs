@@ -1,7 +1,7 @@
 //! Lottery bets (期次): the SP opens draws that close within seconds and moves their closing times. Subscribers bet
 //! until the close, and slightly after.
 
-use mpss_api_types::endpoints;
+use mpss_client::endpoints;
 use mpss_runtime::Random;
 
 use super::flows::Flow;

@@ -1,7 +1,7 @@
 //! Bill payments: subscribers query the amount due and pay it, sometimes concurrently for the same bill, without a
 //! query, or with a wrong amount. Some payments are reversed or refunded.
 
-use mpss_api_types::{PlaceOrderRequest, endpoints};
+use mpss_client::{PlaceOrderRequest, endpoints};
 use mpss_core::amount::yuan;
 use mpss_domain::products::Application;
 use mpss_partners::sp::amount_due;

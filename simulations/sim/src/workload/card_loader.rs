@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use mpss_api_types::{CardToLoad, Request, endpoints};
+use mpss_client::{CardToLoad, Request, endpoints};
 use mpss_runtime::{Clock, Random};
 
 use super::api_session::{ApiSession, ClientRequest, ClientResponse};

@@ -1,7 +1,7 @@
 //! PIN cards: buyers reveal their cards, sometimes twice or concurrently. Other subscribers try to reveal them too, and
 //! some orders are refunded before or after the reveal.
 
-use mpss_api_types::endpoints;
+use mpss_client::endpoints;
 use mpss_domain::ProvinceId;
 use mpss_domain::products::Application;
 use mpss_runtime::Random;

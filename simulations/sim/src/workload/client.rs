@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use mpss_api_types::{Request, endpoints};
+use mpss_client::{Request, endpoints};
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::reconciliation::Class;
 use mpss_domain::command::DecideApproval;

@@ -4,8 +4,8 @@
 use std::time::Duration;
 
 use mpss_api::development::authorization;
-use mpss_api_types::compliance::tills;
-use mpss_api_types::{Request, endpoints};
+use mpss_client::compliance::tills;
+use mpss_client::{Request, endpoints};
 use mpss_core::amount::yuan;
 use mpss_domain::compliance::tills::{TerminalKind, TerminalTerms};
 use mpss_runtime::{Clock, Random};

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use mpss_api_types::endpoints;
+use mpss_client::endpoints;
 use mpss_domain::{OrderStatus, ProvinceId};
 use mpss_runtime::{Clock, Random};
 

@@ -1,7 +1,7 @@
 //! Payments by phone bill and bank card, and top-ups by bank card. The subscriber first opens the account, or confirms
 //! the card's binding with a code from an SMS.
 
-use mpss_api_types::{BankBindRequest, ChangeCardRequest, OpenAccountRequest, TopUpRequest, endpoints};
+use mpss_client::{BankBindRequest, ChangeCardRequest, OpenAccountRequest, TopUpRequest, endpoints};
 use mpss_core::amount::yuan;
 use mpss_domain::Msisdn;
 use mpss_runtime::Random;

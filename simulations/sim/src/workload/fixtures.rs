@@ -1,6 +1,6 @@
 //! Test data of a run: products on sale, and subscribers by province.
 
-use mpss_api_types::{OpenAccountRequest, ProductRequest, Request, endpoints};
+use mpss_client::{OpenAccountRequest, ProductRequest, Request, endpoints};
 use mpss_core::amount::yuan;
 use mpss_domain::products::Application;
 use mpss_domain::{NumberPlan, ProvinceId};

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use mpss_api_types::{AcceptLossesRequest, OffsetRange, endpoints};
+use mpss_client::{AcceptLossesRequest, OffsetRange, endpoints};
 use mpss_domain::command::CloseCdrFile;
 use mpss_domain::{Command, CommandEnvelope, ProvinceId};
 use mpss_runtime::Clock;

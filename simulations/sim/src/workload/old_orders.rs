@@ -1,6 +1,6 @@
 //! Flows that use evicted rows: repeating an old request, and proposing a wrong proof for an old order.
 
-use mpss_api_types::endpoints;
+use mpss_client::endpoints;
 use mpss_domain::cold::{Proof, Recall};
 use mpss_domain::{Command, CommandEnvelope, OrderId};
 

@@ -1,7 +1,7 @@
 //! Recharge cards (充值卡). Most are new and used once; some are submitted concurrently, reused, taken from another
 //! subscriber, or mistyped.
 
-use mpss_api_types::{TopUpRequest, endpoints};
+use mpss_client::{TopUpRequest, endpoints};
 use mpss_runtime::Random;
 
 use super::flows::Flow;

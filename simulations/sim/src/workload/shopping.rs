@@ -1,7 +1,7 @@
 //! Shipped products (购物). Shipments are reported, sometimes twice or with another carrier. Receipts are confirmed,
 //! sometimes early or by another subscriber. Some orders are returned during or after shipment.
 
-use mpss_api_types::endpoints;
+use mpss_client::endpoints;
 use mpss_domain::products::Application;
 use mpss_runtime::Random;
 

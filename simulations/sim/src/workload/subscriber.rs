@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
-use mpss_api_types::{
+use mpss_client::{
     AwardPolicyDocument, ChangeAccountRequest, CreateAwardRequest, OrderResponse, PlaceOrderRequest, Request, endpoints,
 };
 use mpss_core::amount::yuan;

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use mpss_api_types::{PayUppRequest, Request, endpoints};
+use mpss_client::{PayUppRequest, Request, endpoints};
 use mpss_domain::{Money, ProvinceId};
 use mpss_runtime::{Clock, Random};
 

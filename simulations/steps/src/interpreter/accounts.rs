@@ -1,8 +1,6 @@
 //! Steps that open and use accounts.
 
-use mpss_api_types::{
-    BankBindRequest, ChangeAccountRequest, OpenAccountRequest, Request, Str, TopUpRequest, endpoints,
-};
+use mpss_client::{BankBindRequest, ChangeAccountRequest, OpenAccountRequest, Request, Str, TopUpRequest, endpoints};
 use mpss_core::staff::built_in::CHANNEL;
 use mpss_domain::{ProvinceId, Refusal};
 use serde_json::json;

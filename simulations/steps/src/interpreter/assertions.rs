@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use mpss_api_types::{Request, endpoints};
+use mpss_client::{Request, endpoints};
 use mpss_domain::{Money, OrderStatus, ProvinceId};
 use serde_json::Value;
 

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::time::Duration;
 
-use mpss_api_types::{Request, Response};
+use mpss_client::{Request, Response};
 use mpss_domain::{ProvinceId, Refusal};
 use mpss_runtime::Clock;
 use serde_json::Value;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use futures::future::{Either, select};
-use mpss_api_types::Request;
+use mpss_client::Request;
 use mpss_domain::sms::inbound::DEDUPLICATION_MS;
 use mpss_domain::{LogTime, Msisdn, ProvinceId};
 use serde_json::{Value, json};

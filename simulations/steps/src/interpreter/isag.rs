@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use futures::future::{Either, select};
-use mpss_api_types::Request;
+use mpss_client::Request;
 use mpss_domain::LogTime;
 use mpss_domain::orders::OrderEvent;
 use mpss_domain::state::journal::JournalBody;

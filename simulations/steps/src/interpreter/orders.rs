@@ -1,6 +1,6 @@
 //! Orders of subscribers, requests that SPs sign, and orders of the UPP.
 
-use mpss_api_types::{OrderResponse, PayUppRequest, PlaceOrderRequest, Request, Str, endpoints};
+use mpss_client::{OrderResponse, PayUppRequest, PlaceOrderRequest, Request, Str, endpoints};
 use mpss_domain::{ProvinceId, Refusal};
 use mpss_partners::sms::code_in;
 use serde::Deserialize;

@@ -1,6 +1,6 @@
 //! Steps of staff users: SPs, products, prize pools, reversals and refunds.
 
-use mpss_api_types::{ProductRequest, Request, endpoints};
+use mpss_client::{ProductRequest, Request, endpoints};
 use mpss_core::staff::built_in::USERS;
 
 use super::client::Actual;

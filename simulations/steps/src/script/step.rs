@@ -89,7 +89,7 @@ pub(crate) fn duration(text: &str) -> Option<Duration> {
 
 /// Parses yuan with two decimals.
 pub(crate) fn amount(text: &str) -> Option<Money> {
-    mpss_api_types::fen(text).and_then(|fen| i64::try_from(fen).ok()).map(Money::fen)
+    mpss_client::fen(text).and_then(|fen| i64::try_from(fen).ok()).map(Money::fen)
 }
 
 /// Parses `44-2` or `leader:44`.

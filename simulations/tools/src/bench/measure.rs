@@ -338,7 +338,7 @@ pub(super) async fn query_leader<T: serde::de::DeserializeOwned>(
     read(province.caller.post(&[bench_url(leader)], path, &body).await?)
 }
 
-pub(super) fn read<T: serde::de::DeserializeOwned>(response: mpss_api_types::Response) -> Result<T, Failure> {
+pub(super) fn read<T: serde::de::DeserializeOwned>(response: mpss_client::Response) -> Result<T, Failure> {
     let reported = response.to_string();
     serde_json::from_value(response.body).map_err(|error| Failure::check(format!("{error}: {reported}")))
 }

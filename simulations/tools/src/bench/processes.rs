@@ -9,7 +9,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use mpss_api_types::Client;
+use mpss_client::Client;
 use mpss_core::staff::built_in::{AUDITOR, CHANNEL};
 use mpss_domain::ProvinceId;
 use mpss_harness::launcher::{Cluster, Mode, Node, Plan, Runner, Simulator, smpp_system_id};

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use mpss_api_types::yuan;
+use mpss_client::yuan;
 use mpss_harness::launcher::{Ledgers, TrialBalance};
 
 use super::http_load;

@@ -1,6 +1,6 @@
 //! Products of the benchmark, one per SP.
 
-use mpss_api_types::{ProductRequest, endpoints, yuan};
+use mpss_client::{ProductRequest, endpoints, yuan};
 
 use super::http1::ID_BYTES;
 use super::processes::Province;

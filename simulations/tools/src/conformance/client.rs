@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use mpss_api::development;
-use mpss_api_types::{Client, Request, Response};
+use mpss_client::{Client, Request, Response};
 use serde_json::{Value, json};
 
 use crate::command_line::Failure;

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use mpss_api_types::{PlaceOrderRequest, endpoints};
+use mpss_client::{PlaceOrderRequest, endpoints};
 use serde_json::{Value, json};
 
 use super::cases::{Case, Scenario};

@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use mpss_api::development::UNLIMITED_CALLERS;
-use mpss_api_types::endpoints;
 use mpss_cli::secret_files::write_private;
+use mpss_client::endpoints;
 use mpss_core::staff::built_in;
 use mpss_domain::{LogTime, ProvinceId};
 use mpss_harness::launcher::{Cluster, Mode, Node, Plan, Secret, Simulator, credentials};

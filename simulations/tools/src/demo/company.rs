@@ -5,8 +5,8 @@
 
 use std::time::Duration;
 
-use mpss_api_types::corporate::{members, payers, phone_bills};
-use mpss_api_types::{Request, yuan};
+use mpss_client::corporate::{members, payers, phone_bills};
+use mpss_client::{Request, yuan};
 use mpss_domain::corporate::payers::{collection_time, cycle_of};
 use mpss_domain::{BusinessDay, Month, Msisdn};
 use mpss_harness::launcher::Cluster;

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use mpss_api_types::{Client, ProductRequest, Request, Response, endpoints};
+use mpss_client::{Client, ProductRequest, Request, Response, endpoints};
 use mpss_domain::{BusinessDay, ProvinceId};
 use serde_json::{Value, json};
 

@@ -1,6 +1,6 @@
 //! Bank accounts for the SPs of the demo and the sandbox, which are admitted without an application.
 
-use mpss_api_types::{AccountingPolicyDocument, Client, CustodyAccountDocument, Response, endpoints};
+use mpss_client::{AccountingPolicyDocument, Client, CustodyAccountDocument, Response, endpoints};
 use mpss_domain::ProvinceId;
 use mpss_domain::accounting::terms::CustodyAccount;
 use mpss_partners::bank::custody_account_number;

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use mpss_api_types::{endpoints, fen, yuan};
+use mpss_client::{endpoints, fen, yuan};
 use mpss_domain::ProvinceId;
 use mpss_harness::launcher::{Ledgers, TrialBalance};
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use mpss_api::development;
-use mpss_api_types::{
+use mpss_client::{
     Client, OpenAccountRequest, OrderResponse, PlaceOrderRequest, Request, Response, endpoints, fen, yuan,
 };
 use mpss_domain::{BusinessDay, Msisdn, ProvinceId};

@@ -2,13 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use mpss_api_types::{Client, OpenAccountRequest, ProductRequest, Request, Response, endpoints};
+use mpss_client::{Client, OpenAccountRequest, ProductRequest, Request, Response, endpoints};
 use mpss_domain::ProvinceId;
 use mpss_routing::{national_plan, subscribers_of};
 use serde_json::{Value, json};
 
-use crate::command_line::Failure;
-use crate::command_line::pepper;
+use crate::command_line::{Failure, pepper};
 use crate::demo::payout_account;
 use crate::products::put_on_sale;
 

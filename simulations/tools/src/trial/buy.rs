@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures::StreamExt;
 use futures::future::try_join_all;
 use futures::stream::FuturesUnordered;
-use mpss_api_types::{Client, PlaceOrderRequest, Request, Response, StatementResponse, endpoints};
+use mpss_client::{Client, PlaceOrderRequest, Request, Response, StatementResponse, endpoints};
 use mpss_harness::launcher::poll::ticker;
 use mpss_harness::launcher::{Ledgers, TrialBalance};
 

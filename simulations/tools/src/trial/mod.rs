@@ -2,7 +2,7 @@
 //!
 //! It has no privileged access to the nodes: it runs an administrator's commands, and then calls the API over TLS.
 
-use mpss_api_types::endpoints;
+use mpss_client::endpoints;
 
 use self::nation::{GROUPS, Group, wait_for};
 use crate::command_line::stop_signal::StopSignal;

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use futures::future::join_all;
-use mpss_api_types::{Client, Request};
+use mpss_client::{Client, Request};
 use mpss_domain::ProvinceId;
 use mpss_harness::launcher::poll::{Backoff, try_until_with};
 use serde_json::Value;

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use mpss_api_types::{ChannelTerms, Client, OpenAccountRequest, ProductRequest, Request, endpoints};
+use mpss_client::{ChannelTerms, Client, OpenAccountRequest, ProductRequest, Request, endpoints};
 use mpss_routing::{national_plan, subscribers_of};
 use serde_json::json;
 

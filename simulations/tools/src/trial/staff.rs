@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use mpss_api_types::{Client, Request, endpoints};
+use mpss_client::{Client, Request, endpoints};
 use reqwest::StatusCode;
 use reqwest::header::{COOKIE, SET_COOKIE};
 use serde_json::Value;

@@ -124,7 +124,7 @@ pub(super) fn restricted_calls(packages: &[Package]) -> Vec<String> {
         "mpss-corporate",
         "mpss-compliance",
         "mpss-api",
-        "mpss-portal-base",
+        "mpss-pages",
         "mpss-portal-compliance",
         "mpss-portal",
     ];

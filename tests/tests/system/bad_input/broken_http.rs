@@ -3,13 +3,13 @@
 use std::fmt::Write as _;
 use std::net::SocketAddr;
 
-use super::raw_http::Connection;
 use futures::future::join_all;
-use mpss_api_types::Request;
+use mpss_client::Request;
 use mpss_tests::harness::Harness;
 use mpss_tests::seeded::SeededRng;
 
 use super::defects::request;
+use super::raw_http::Connection;
 
 /// Checks that malformed HTTP gets a 4xx response or a closed connection, and never hangs.
 pub(crate) async fn broken_http(harness: Harness<'_>) {

@@ -1,6 +1,6 @@
 //! Test data that the requests refer to, and the check that it is unchanged.
 
-use mpss_api_types::Request;
+use mpss_client::Request;
 use mpss_tests::fixture::TIMEOUT;
 use mpss_tests::harness::{Harness, NewProduct, PASSWORD};
 use mpss_tests::number_table;

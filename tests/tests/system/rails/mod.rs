@@ -30,16 +30,15 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Instant;
 
+use barrier::StepBarrier;
+use cell::{Cell, CellResult};
 use futures::StreamExt;
-use mpss_api_types::yuan;
+use mpss_client::yuan;
 use mpss_tests::fixture::{LOST_PAYMENT_TIMEOUT_MS, PAYMENT_TIMEOUT_MS, TIMEOUT, plan, with_cluster};
 use mpss_tests::harness::Harness;
 use mpss_tests::rail_table::{Account, CellKey, Flow, Outcome, cells_of};
 use mpss_tests::test_cluster::{Ledgers, NATIONAL, Node, Plan};
 use mpss_tests::{poll, reconcile};
-
-use barrier::StepBarrier;
-use cell::{Cell, CellResult};
 use scenario::Throttle;
 use shop::Shop;
 

@@ -1,6 +1,6 @@
 //! Subscribers with one account each, and their balances according to the system that holds the money.
 
-use mpss_api_types::{OpenAccountRequest, Request, endpoints, yuan};
+use mpss_client::{OpenAccountRequest, Request, endpoints, yuan};
 use mpss_tests::external::{ExternalAccount, ExternalBalance};
 use mpss_tests::fixture::TIMEOUT;
 use mpss_tests::harness::{Harness, PASSWORD};

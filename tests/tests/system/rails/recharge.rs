@@ -1,7 +1,7 @@
 //! Top-ups by recharge card (source §5.2). The card is reserved and then used once, and one account is credited
 //! with its value.
 
-use mpss_api_types::{Request, endpoints};
+use mpss_client::{Request, endpoints};
 use mpss_tests::harness::{Harness, province_of};
 use mpss_tests::rail_table::{Outcome, PRICE};
 use serde_json::json;

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use mpss_api_types::Response;
+use mpss_client::Response;
 use mpss_tests::harness::Harness;
 use mpss_tests::poll::{self, Backoff};
 use mpss_tests::rail_table::{Case, Flow, Operation, Outcome, PRICE, cost};
@@ -11,8 +11,8 @@ use tokio::sync::{Semaphore, watch};
 
 use super::barrier::{BarrierHandle, StepBarrier};
 use super::cell::{Cell, CellResult, FinalState};
-use super::shop::Shop;
-use super::{recharge, shop, upp};
+use super::shop::{self, Shop};
+use super::{recharge, upp};
 
 /// Timeout for a cell. It covers two lost responses: the bank call is retried after 20 s and after 40 s more.
 const CELL_TIMEOUT: Duration = Duration::from_secs(300);

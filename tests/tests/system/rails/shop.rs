@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use mpss_api_types::expect_fen;
+use mpss_client::expect_fen;
 use mpss_tests::harness::{Harness, Job, Kind, NewProduct, is_final, purchase};
 use mpss_tests::rail_table::{Flow, Operation, PRICE, REFUND, Sp};
 use serde_json::{Value, json};

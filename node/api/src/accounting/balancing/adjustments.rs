@@ -5,7 +5,7 @@ use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
 use mpss_api_base::errors::unexpected;
-use mpss_api_types::AdjustmentSummary;
+use mpss_client::AdjustmentSummary;
 use mpss_core::caller::CallerRequest;
 use mpss_domain::accounting::balancing::{Adjustment, AdjustmentStatus, DECISIONS_MAX, Decision, Resolution};
 use mpss_domain::command::{Adjust, ReverseAdjustment};

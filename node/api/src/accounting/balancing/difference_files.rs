@@ -9,7 +9,7 @@ use axum::http::header::CONTENT_TYPE;
 use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
-use mpss_api_types::{AdjustmentSummary, DifferenceFileResult, DifferenceLine};
+use mpss_client::{AdjustmentSummary, DifferenceFileResult, DifferenceLine};
 use mpss_domain::accounting::balancing::{DECISIONS_MAX, Decision, Resolution};
 use mpss_domain::command::Adjust;
 use mpss_domain::{Command, Refusal, State as ProvinceState};

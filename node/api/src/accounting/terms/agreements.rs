@@ -73,7 +73,7 @@ struct AgreementJson {
     #[schema(pattern = "^([01][0-9]|2[0-3]):[0-5][0-9]$", example = "23:00")]
     their_cut: Option<String>,
     /// Time on the next day at which their file is due; null if they send none.
-    #[serde(default, deserialize_with = "mpss_api_types::present", skip_serializing_if = "Option::is_none")]
+    #[serde(default, deserialize_with = "mpss_client::present", skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, pattern = "^([01][0-9]|2[0-3]):[0-5][0-9]$", example = "10:00")]
     file_due: Option<Option<String>>,
     /// Number of later files in which an entry of ours may still appear, 0 to 7.

@@ -6,7 +6,7 @@ use axum::extract::State;
 use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
-use mpss_api_types::{AccountingPolicyDocument, CustodyAccountDocument};
+use mpss_client::{AccountingPolicyDocument, CustodyAccountDocument};
 use mpss_domain::accounting::terms::{AccountingPolicy, CustodyAccount};
 use mpss_domain::{BankName, BusinessDay, Command, Money, State as ProvinceState};
 use mpss_http::Problem;

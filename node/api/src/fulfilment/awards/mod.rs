@@ -8,7 +8,7 @@ use mpss_api_base::access::{Route, route};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
 use mpss_api_base::errors::unexpected;
-use mpss_api_types::CreateAwardRequest;
+use mpss_client::CreateAwardRequest;
 use mpss_core::amount::Yuan;
 use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::IssuedId;

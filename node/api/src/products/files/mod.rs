@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 use axum::extract::State;
 use csv::StringRecord;
 use futures::StreamExt as _;
-use mpss_api_types::{FileLineCounts, FileLineError, ProductRequest};
+use mpss_client::{FileLineCounts, FileLineError, ProductRequest};
 use mpss_core::caller::{Caller, CallerRequest};
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::command::{UploadProduct, UploadTarget};

@@ -6,7 +6,7 @@ use mpss_api_base::access::{Route, route};
 use mpss_api_base::admission::{document_response, validate_document};
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
-use mpss_api_types::SpDocument;
+use mpss_client::SpDocument;
 use mpss_core::request_error::RequestError;
 use mpss_domain::{BusinessDay, Command, SpApplicationId, SpId, command};
 use mpss_http::validation::field::AsString;

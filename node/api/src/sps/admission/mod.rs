@@ -7,8 +7,8 @@ use mpss_api_base::admission::{document_response, encrypt_account, validate_docu
 use mpss_api_base::api_request::{ApiRequest, HandlerResult};
 use mpss_api_base::api_state::ApiState;
 use mpss_api_base::errors::unexpected;
-use mpss_api_types::compliance::merchants::SpProfile;
-use mpss_api_types::{ApplicationListResponse, ApplicationResponse, SpDocument};
+use mpss_client::compliance::merchants::SpProfile;
+use mpss_client::{ApplicationListResponse, ApplicationResponse, SpDocument};
 use mpss_compliance::merchants::profile;
 use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::IssuedId;

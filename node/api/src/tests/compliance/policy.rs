@@ -1,6 +1,6 @@
 //! The policy file, its approval, its schedule and its publication.
 
-use mpss_api_types::compliance::policy::{PolicyFileCheck, PolicyFileResponse};
+use mpss_client::compliance::policy::{PolicyFileCheck, PolicyFileResponse};
 use mpss_domain::policy::{ApplyPolicy, PolicyPublications, PolicyReceipt};
 use mpss_domain::{Command, LogTime, Outcome, Scope, State};
 use mpss_test_province::{TestNode, local};

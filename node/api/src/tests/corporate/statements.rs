@@ -1,6 +1,6 @@
 //! Statements of payer accounts, and the close of the days with their entries.
 
-use mpss_api_types::expect_fen;
+use mpss_client::expect_fen;
 use mpss_domain::accounting::days::DayStatus;
 use mpss_domain::corporate::payers::collection_time;
 use mpss_domain::{Month, PayerId};

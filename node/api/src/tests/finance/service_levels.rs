@@ -1,6 +1,6 @@
 //! The monthly report on the service levels, the recent purchases, and access to both.
 
-use mpss_api_types::{RecentPurchasesResponse, ServiceLevelsResponse};
+use mpss_client::{RecentPurchasesResponse, ServiceLevelsResponse};
 use mpss_domain::staff::Role;
 
 use super::staff::listener_of;

@@ -1,6 +1,6 @@
 //! Business statistics: the table, its file, access, the nation and lost records.
 
-use mpss_api_types::StatisticsResponse;
+use mpss_client::StatisticsResponse;
 use mpss_core::statistics::query::{Dimension, Query};
 use mpss_domain::staff::Role;
 

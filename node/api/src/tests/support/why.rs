@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use mpss_api_types::support::why::WhyResponse;
+use mpss_client::support::why::WhyResponse;
 use mpss_core::staff::built_in::add_sp_user;
 use mpss_domain::rails::call::{CallStep, Phase};
 use mpss_domain::sps::keys::SpKeyAlgorithm;

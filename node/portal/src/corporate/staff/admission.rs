@@ -2,19 +2,19 @@
 
 use axum::response::Response;
 use mpss_api::ApiProblem;
-use mpss_api_types::SpDocument;
-use mpss_api_types::corporate::customers::{self, CorporateAdmissionRequest, CorporateMandateRequest};
+use mpss_client::SpDocument;
+use mpss_client::corporate::customers::{self, CorporateAdmissionRequest, CorporateMandateRequest};
 use mpss_domain::corporate::customers::CustomerKind;
 use mpss_domain::staff::Permission;
+use mpss_pages::builder::{Field, Form, PageBuilder};
+use mpss_pages::lang::Lang;
+use mpss_pages::layout::status_of;
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::CORPORATE;
 
 use super::super::labels;
 use super::customers::normalized;
 use super::{purpose_field, request_approval};
-use crate::builder::{Field, Form, PageBuilder};
-use crate::lang::Lang;
-use crate::layout::status_of;
-use crate::request::{PageRequest, PageResult};
-use crate::routes::CORPORATE;
 
 pub(super) const PATH: &str = "/corporate/new";
 

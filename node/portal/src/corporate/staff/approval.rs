@@ -1,18 +1,18 @@
 //! Describes the requests of corporate pay to their checker, with names instead of ids and amounts in yuan.
 
 use mpss_api::{ApprovalChange, ApprovalResponse};
-use mpss_api_types::corporate::members::{CorporateCoverage, CorporateCoveredItem};
+use mpss_client::corporate::members::{CorporateCoverage, CorporateCoveredItem};
 use mpss_domain::staff::Permission;
 use mpss_domain::{CorporateId, PayerId, State};
-use mpss_portal_base::approval::Description;
+use mpss_pages::approval::Description;
+use mpss_pages::builder::{Cell, Table};
+use mpss_pages::labels::label;
+use mpss_pages::lang::Lang;
+use mpss_pages::request::PageRequest;
+use mpss_pages::routes::CORPORATE;
 
 use super::super::labels;
-use crate::builder::{Cell, Table};
 use crate::field_labels;
-use crate::labels::label;
-use crate::lang::Lang;
-use crate::request::PageRequest;
-use crate::routes::CORPORATE;
 
 /// The fields that hold an amount in yuan.
 const AMOUNTS: [&str; 7] = ["amount", "total", "monthly_limit", "credit_line", "prepaid", "bonus", "bonus_spent"];

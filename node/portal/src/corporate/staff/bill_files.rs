@@ -2,17 +2,17 @@
 
 use axum::response::Response;
 use mpss_api::ApiProblem;
-use mpss_api_types::Request;
-use mpss_api_types::corporate::phone_bills::{self, PhoneBillFilePage, PhoneBillFileResponse};
+use mpss_client::Request;
+use mpss_client::corporate::phone_bills::{self, PhoneBillFilePage, PhoneBillFileResponse};
 use mpss_domain::staff::Permission;
+use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Table, Tone};
+use mpss_pages::lang::Lang;
+use mpss_pages::request::{ErrorPage, PageRequest, PageResult};
+use mpss_pages::routes::BILL_FILES;
+use mpss_pages::upload::Upload;
 
 use super::bill_results::result_name;
 use super::{present, purpose_field, request_approval};
-use crate::builder::{Cell, Field, Form, PageBuilder, Table, Tone};
-use crate::lang::Lang;
-use crate::request::{ErrorPage, PageRequest, PageResult};
-use crate::routes::BILL_FILES;
-use crate::upload::Upload;
 
 pub(super) const UPLOAD: &str = "/corporate/bill-files/upload";
 

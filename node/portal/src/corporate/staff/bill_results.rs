@@ -1,13 +1,13 @@
 //! The result of each line of a phone bill file.
 
-use mpss_api_types::corporate::phone_bills::{self, PhoneBillLineResult};
+use mpss_client::corporate::phone_bills::{self, PhoneBillLineResult};
+use mpss_pages::builder::{Cell, Field, Form, PageBuilder, ROWS, Table, Tone};
+use mpss_pages::lang::Lang;
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::{BILL_FILES, SEARCH};
 
 use super::super::labels;
 use super::{bill_files, present};
-use crate::builder::{Cell, Field, Form, PageBuilder, ROWS, Table, Tone};
-use crate::lang::Lang;
-use crate::request::{PageRequest, PageResult};
-use crate::routes::{BILL_FILES, SEARCH};
 
 /// The results, each with its colour and its Chinese and English name.
 const RESULTS: [(&str, Tone, &str, &str); 12] = [

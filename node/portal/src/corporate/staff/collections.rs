@@ -1,14 +1,14 @@
 //! The collections of all customers, by status.
 
-use mpss_api_types::corporate::payers::{self, CollectionResponse};
+use mpss_client::corporate::payers::{self, CollectionResponse};
 use mpss_domain::staff::Permission;
+use mpss_pages::builder::{Cell, PageBuilder, Tab, Table};
+use mpss_pages::layout::china_time;
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::{COLLECTIONS, SETTLEMENTS};
 
 use super::super::labels;
 use super::{customer_cell, payer_link, present};
-use crate::builder::{Cell, PageBuilder, Tab, Table};
-use crate::layout::china_time;
-use crate::request::{PageRequest, PageResult};
-use crate::routes::{COLLECTIONS, SETTLEMENTS};
 
 const ALL: &str = "all";
 

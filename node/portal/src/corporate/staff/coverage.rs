@@ -1,15 +1,15 @@
 //! The company that pays for a number, as customer service and the subscriber see it.
 
-use mpss_api_types::corporate::members::{self, SubscriberCoverageResponse};
+use mpss_client::corporate::members::{self, SubscriberCoverageResponse};
 use mpss_domain::base::billed_number::BilledNumber;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::{CorporateId, Msisdn, Refusal};
+use mpss_pages::builder::{Cell, PageBuilder};
+use mpss_pages::layout::yuan;
+use mpss_pages::request::PageRequest;
+use mpss_pages::routes::{CORPORATE, HELP};
 
 use super::super::labels;
-use crate::builder::{Cell, PageBuilder};
-use crate::layout::yuan;
-use crate::request::PageRequest;
-use crate::routes::{CORPORATE, HELP};
 
 /// Adds the coverage of `number` to customer service's page of a subscriber, if it has one.
 pub(crate) async fn subscriber_section(request: &PageRequest, page: &mut PageBuilder<'_>, number: &str) {

@@ -1,18 +1,18 @@
 //! The list of corporate customers, and their search by name or credit code.
 
 use mpss_api::ApiProblem;
-use mpss_api_types::corporate::customers::{self, CorporateCustomerListResponse, CorporateCustomerResponse};
+use mpss_client::corporate::customers::{self, CorporateCustomerListResponse, CorporateCustomerResponse};
 use mpss_domain::base::credit_code::CreditCode;
 use mpss_domain::corporate::customers::CustomerStatus;
 use mpss_domain::staff::Permission;
 use mpss_domain::{CorporateId, half_width};
+use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Table};
+use mpss_pages::lang::Lang;
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::CORPORATE;
 
 use super::super::labels;
 use super::{admission, customer_cell, present};
-use crate::builder::{Cell, Field, Form, PageBuilder, Table};
-use crate::lang::Lang;
-use crate::request::{PageRequest, PageResult};
-use crate::routes::CORPORATE;
 
 /// Returns an id or a credit code as the API spells it.
 pub(super) fn normalized(text: &str) -> String {

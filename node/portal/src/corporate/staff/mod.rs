@@ -3,16 +3,15 @@
 use axum::body::Body;
 use axum::routing::{get, post};
 use mpss_api::ApiProblem;
-use mpss_api_types::Request;
+use mpss_client::Request;
 use mpss_http::ErrorCode;
 use mpss_http::validation::text;
+use mpss_pages::builder::{Cell, Field};
+use mpss_pages::form::Fields;
+use mpss_pages::lang::Lang;
+use mpss_pages::request::PageRequest;
+use mpss_pages::routes::{BILL_FILES, BOTH, COLLECTIONS, CORPORATE, GET, PENDING_APPROVALS, POST, Pages};
 use serde_json::Value;
-
-use crate::builder::{Cell, Field};
-use crate::form::Fields;
-use crate::lang::Lang;
-use crate::request::PageRequest;
-use crate::routes::{BILL_FILES, BOTH, COLLECTIONS, CORPORATE, GET, PENDING_APPROVALS, POST, Pages};
 
 mod admission;
 pub(crate) mod approval;

@@ -1,19 +1,19 @@
 //! A customer's master data, with the changes that staff can request.
 
-use mpss_api_types::corporate::customers::{CorporateCustomerResponse, CorporateMandateResponse};
-use mpss_api_types::corporate::payers::PayerResponse;
+use mpss_client::corporate::customers::{CorporateCustomerResponse, CorporateMandateResponse};
+use mpss_client::corporate::payers::PayerResponse;
 use mpss_domain::State;
 use mpss_domain::staff::{Permission, Role};
+use mpss_pages::builder::{Cell, PageBuilder, Table};
+use mpss_pages::labels::label;
+use mpss_pages::lang::Lang;
+use mpss_pages::layout::china_time;
+use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::routes::OPERATIONS;
 
 use super::super::company::Company;
 use super::super::labels;
 use super::payer_link;
-use crate::builder::{Cell, PageBuilder, Table};
-use crate::labels::label;
-use crate::lang::Lang;
-use crate::layout::china_time;
-use crate::request::{PageRequest, PageResult};
-use crate::routes::OPERATIONS;
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
     request.require_staff(Permission::CorporateRead)?;

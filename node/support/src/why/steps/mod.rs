@@ -1,7 +1,7 @@
 //! The lines of a timeline, each with its arrow in the sequence diagram.
 
-use mpss_api_types::support::Bilingual;
-use mpss_api_types::support::why::{TimelineParticipant, TimelineStep};
+use mpss_client::support::Bilingual;
+use mpss_client::support::why::{TimelineParticipant, TimelineStep};
 use mpss_domain::orders::{OrderEvent, ReversalReason};
 use mpss_domain::rails::call::{CallStep, Phase};
 use mpss_domain::sms::SmsStatus;

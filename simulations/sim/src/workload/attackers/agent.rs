@@ -1,6 +1,6 @@
 //! A cash agent who misuses a valid token.
 
-use mpss_api_types::{OpenAccountRequest, Request, endpoints};
+use mpss_client::{OpenAccountRequest, Request, endpoints};
 use mpss_core::staff::built_in::AGENT;
 
 use super::attack::{Attack, WRONG_PASSWORD, code_plus};

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
-use mpss_api_types::{OpenAccountRequest, PlaceOrderRequest, Request, endpoints};
+use mpss_client::{OpenAccountRequest, PlaceOrderRequest, Request, endpoints};
 use mpss_domain::{Money, Msisdn, ProvinceId};
 use mpss_runtime::Clock;
 use parking_lot::Mutex;

@@ -1,6 +1,6 @@
 //! The former owner of a phone number, who still has the password and a session.
 
-use mpss_api_types::{Request, endpoints};
+use mpss_client::{Request, endpoints};
 use serde_json::json;
 
 use super::attack::Attack;

@@ -2,7 +2,7 @@
 //! missing limit shows as a debit.
 
 use futures::future::join_all;
-use mpss_api_types::{Request, endpoints};
+use mpss_client::{Request, endpoints};
 use mpss_core::staff::StaffAuth;
 use mpss_core::staff::built_in::{self, AUDITOR, CHANNEL};
 use mpss_domain::staff::users::{ChangeUser, UserChange};

@@ -1,6 +1,6 @@
 //! One employee who tries to move money to an accomplice. The log shows whether that succeeds.
 
-use mpss_api_types::{AwardPolicyDocument, CreateAwardRequest, Request, endpoints};
+use mpss_client::{AwardPolicyDocument, CreateAwardRequest, Request, endpoints};
 
 use super::attack::Attack;
 use crate::workload::api_session::ClientResponse;

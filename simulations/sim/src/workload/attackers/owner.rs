@@ -1,6 +1,6 @@
 //! Honest subscribers who recover their accounts. They show that the steps which stop an attacker can be passed.
 
-use mpss_api_types::endpoints;
+use mpss_client::endpoints;
 
 use super::attack::Attack;
 use super::recovery::{AGENT, Holder, ID_DOCUMENT, Presence};

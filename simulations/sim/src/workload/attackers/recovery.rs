@@ -1,11 +1,11 @@
 //! The steps of account recovery, which both attackers and honest subscribers take.
 
-use mpss_api_types::compliance::persons::{self, PersonDocumentRequest};
-use mpss_api_types::support::recovery::{
+use mpss_client::compliance::persons::{self, PersonDocumentRequest};
+use mpss_client::support::recovery::{
     self, CheckIdentityRequest, SetPasswordByCodeRequest, TopUpAnswer, UnlockByCodeRequest,
 };
-use mpss_api_types::support::{subscriber_view, work_orders};
-use mpss_api_types::{Request, endpoints};
+use mpss_client::support::{subscriber_view, work_orders};
+use mpss_client::{Request, endpoints};
 use mpss_core::staff::built_in::AUDITOR;
 use mpss_domain::ProvinceId;
 use mpss_secrets::card_cipher::identity::IdNumber;

@@ -1,6 +1,6 @@
 //! A caller who has captured requests of others and sends them again.
 
-use mpss_api_types::Request;
+use mpss_client::Request;
 use mpss_domain::Money;
 use mpss_runtime::Clock;
 use serde_json::json;

@@ -1,7 +1,7 @@
 //! Attackers who want to set a subscriber's payment password. The first guess beyond a limit is always right.
 
-use mpss_api_types::support::recovery;
-use mpss_api_types::{Request, endpoints};
+use mpss_client::support::recovery;
+use mpss_client::{Request, endpoints};
 use mpss_domain::{ApprovalId, Command, State};
 
 use super::attack::Attack;

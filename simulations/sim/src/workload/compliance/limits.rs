@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use futures::future::try_join_all;
-use mpss_api_types::compliance::blocklist::{self, AddBlocklistEntryRequest};
+use mpss_client::compliance::blocklist::{self, AddBlocklistEntryRequest};
 use mpss_domain::Money;
 use mpss_runtime::Clock;
 

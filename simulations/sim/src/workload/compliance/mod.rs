@@ -18,7 +18,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::try_join_all;
-use mpss_api_types::compliance::policy::{PolicyFileRequest, publish_policy_file};
+use mpss_client::compliance::policy::{PolicyFileRequest, publish_policy_file};
 use mpss_domain::{LogTime, ProvinceId, State};
 use mpss_runtime::{BoxFuture, Clock};
 use parking_lot::Mutex;

@@ -1,8 +1,8 @@
 //! The persons of a round: their accounts, and their verification by the identity service.
 
 use futures::future::try_join_all;
-use mpss_api_types::compliance::persons::{PersonDocumentRequest, identity, verify_identity};
-use mpss_api_types::{ChangeAccountRequest, OpenAccountRequest, Request, endpoints};
+use mpss_client::compliance::persons::{PersonDocumentRequest, identity, verify_identity};
+use mpss_client::{ChangeAccountRequest, OpenAccountRequest, Request, endpoints};
 use mpss_domain::Msisdn;
 use mpss_domain::accounts::Tier;
 use mpss_partners::identity::Citizen;

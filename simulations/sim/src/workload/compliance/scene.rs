@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use mpss_api_types::compliance::step_up::confirm_transfer;
-use mpss_api_types::{PlaceOrderRequest, Request, endpoints};
+use mpss_client::compliance::step_up::confirm_transfer;
+use mpss_client::{PlaceOrderRequest, Request, endpoints};
 use mpss_domain::orders::OrderEvent;
 use mpss_domain::{Money, Msisdn, OrderStatus, State, TransferId, TransferStatus};
 use mpss_runtime::Clock;

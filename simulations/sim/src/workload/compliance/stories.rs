@@ -4,8 +4,8 @@
 use std::time::Duration;
 
 use futures::future::try_join_all;
-use mpss_api_types::compliance::risk;
-use mpss_api_types::endpoints;
+use mpss_client::compliance::risk;
+use mpss_client::endpoints;
 use mpss_domain::compliance::risk::{Pattern, RiskSubject};
 use mpss_domain::{Money, State};
 use mpss_runtime::Clock;

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use futures::future::try_join_all;
 use mpss_api::development::authorization;
-use mpss_api_types::compliance::tills::{self, SignPaymentRequest};
-use mpss_api_types::{ProductRequest, Request, endpoints};
+use mpss_client::compliance::tills::{self, SignPaymentRequest};
+use mpss_client::{ProductRequest, Request, endpoints};
 use mpss_domain::compliance::tills::{TerminalKind, TerminalTerms};
 use mpss_domain::{Money, ProductId, SpId};
 use mpss_secrets::staff_keys::{digest, token_from};

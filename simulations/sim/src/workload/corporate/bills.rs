@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
-use mpss_api_types::corporate::phone_bills::upload;
+use mpss_client::corporate::phone_bills::upload;
 use mpss_domain::{Money, Month, State};
 
 use super::members::PRODUCT;

@@ -1,6 +1,6 @@
 //! Prepayments and collections, and the faults that are aimed at them.
 
-use mpss_api_types::corporate::{payers, statements};
+use mpss_client::corporate::{payers, statements};
 use mpss_domain::corporate::payers::{CollectionStatus, collection_time};
 use mpss_domain::{BusinessDay, LogTime, Money, Month, State};
 

@@ -2,9 +2,10 @@
 
 use std::fmt::Write as _;
 
-use mpss_api_types::corporate::members::{self as api, CorporateProductRequest};
-use mpss_api_types::corporate::payers::{OpenPayerRequest, open_payer};
-use mpss_api_types::{OpenAccountRequest, PlaceOrderRequest, Request, endpoints};
+use mpss_client::corporate::members as api;
+use mpss_client::corporate::members::CorporateProductRequest;
+use mpss_client::corporate::payers::{OpenPayerRequest, open_payer};
+use mpss_client::{OpenAccountRequest, PlaceOrderRequest, Request, endpoints};
 use mpss_domain::base::billed_number::BilledNumber;
 use mpss_domain::products::Application;
 use mpss_domain::{Money, Msisdn, PayerId, State};

@@ -14,7 +14,7 @@ mod members;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use mpss_api_types::Request;
+use mpss_client::Request;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::{BusinessDay, Money, Month, ProvinceId};
 use mpss_routing::subscribers_of;

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use mpss_api_types::endpoints;
+use mpss_client::endpoints;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::reconciliation::Class;
 use mpss_domain::rails::call::{Call, Phase};

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use mpss_api_types::{Request, endpoints};
+use mpss_client::{Request, endpoints};
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::{BusinessDay, ProvinceId};
 use mpss_partners::bank::{StatementFormat, custody_account_number};

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use mpss_api_types::{
+use mpss_client::{
     BankBindRequest, CreateAwardRequest, OpenAccountRequest, PayUppRequest, PlaceOrderRequest, TopUpRequest, endpoints,
 };
 use mpss_core::amount::yuan;

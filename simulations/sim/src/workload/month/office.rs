@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
-use mpss_api_types::Request;
+use mpss_client::Request;
 use mpss_core::staff::built_in::AGENT;
 use mpss_domain::command::PostJournalEntry;
 use mpss_domain::{BusinessDay, Command, LedgerAccount, Money, State};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use mpss_api_types::Request;
+use mpss_client::Request;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::cash::debits::UnappliedDebits;
 use mpss_domain::accounting::settlement::{PayoutFormat, SettlementKind, SettlementStatus};

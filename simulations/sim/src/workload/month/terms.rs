@@ -1,6 +1,6 @@
 //! The policy, agreements, fee plans and prize pools with which a province starts the month.
 
-use mpss_api_types::endpoints;
+use mpss_client::endpoints;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::fees::channel::ChannelFees;
 use mpss_domain::accounting::fees::{FeeRule, RefundFee};

@@ -1,7 +1,7 @@
 //! A complaint that the home province escalates, and that the national platform answers by delegated requests.
 
-use mpss_api_types::endpoints;
-use mpss_api_types::support::work_orders::{self, EscalateRequest, OpenWorkOrderRequest};
+use mpss_client::endpoints;
+use mpss_client::support::work_orders::{self, EscalateRequest, OpenWorkOrderRequest};
 use mpss_domain::{OrderId, ProvinceId};
 
 use super::desk::{AGENT, Caller, Desk, SUPERVISORS, WORK_ORDER};

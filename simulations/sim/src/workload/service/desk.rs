@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
-use mpss_api_types::{Request, endpoints};
+use mpss_client::{Request, endpoints};
 use mpss_domain::{AnyId, ProvinceId};
 use mpss_runtime::Clock;
 

@@ -1,8 +1,8 @@
 //! The parties of one dispute. Each day they take the step that its status calls for, so a step with an unknown outcome
 //! is repeated on the next day if necessary.
 
-use mpss_api_types::support::disputes::{self, DisputeDecisionRequest, DisputeEntryRequest, OpenDisputeRequest};
-use mpss_api_types::{PlaceOrderRequest, Request, endpoints};
+use mpss_client::support::disputes::{self, DisputeDecisionRequest, DisputeEntryRequest, OpenDisputeRequest};
+use mpss_client::{PlaceOrderRequest, Request, endpoints};
 use mpss_core::amount::yuan;
 use mpss_domain::support::disputes::{Dispute, DisputeEvent, DisputeStatus};
 use mpss_domain::{BusinessDay, OrderId, ProvinceId};

@@ -15,7 +15,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
-use mpss_api_types::Request;
+use mpss_client::Request;
 use mpss_domain::support::disputes::DisputeStatus;
 use mpss_domain::{BusinessDay, ProvinceId};
 use mpss_runtime::Clock;

@@ -1,7 +1,7 @@
 //! The steps about money that leaves: a subscriber's withdrawal, and a merchant's held refund.
 
-use mpss_api_types::compliance::blocklist::{self, AddBlocklistEntryRequest};
-use mpss_api_types::{BankBindRequest, Request, WithdrawRequest, endpoints, yuan};
+use mpss_client::compliance::blocklist::{self, AddBlocklistEntryRequest};
+use mpss_client::{BankBindRequest, Request, WithdrawRequest, endpoints, yuan};
 use mpss_core::staff::built_in::SP_USER;
 use mpss_harness::launcher::Secret;
 use serde_json::json;

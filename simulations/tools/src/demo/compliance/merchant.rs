@@ -1,8 +1,8 @@
 //! The steps about a merchant: its till and its printed sign, a flagged product, and the limits of its risk grade.
 
-use mpss_api_types::compliance::merchants::{self, SpGradeRequest};
-use mpss_api_types::compliance::tills::{self, SignPaymentRequest, TerminalRequest};
-use mpss_api_types::{ProductRequest, Request, Response, endpoints, yuan};
+use mpss_client::compliance::merchants::{self, SpGradeRequest};
+use mpss_client::compliance::tills::{self, SignPaymentRequest, TerminalRequest};
+use mpss_client::{ProductRequest, Request, Response, endpoints, yuan};
 use mpss_core::staff::built_in::{self, SP_USER};
 use mpss_harness::launcher::Cluster;
 use serde_json::json;

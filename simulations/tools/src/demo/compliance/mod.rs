@@ -7,8 +7,8 @@
 use std::time::Duration;
 
 use futures::future::try_join_all;
-use mpss_api_types::compliance::policy::{self, PolicyFileRequest};
-use mpss_api_types::{OpenAccountRequest, PlaceOrderRequest, Request, Response, endpoints, yuan};
+use mpss_client::compliance::policy::{self, PolicyFileRequest};
+use mpss_client::{OpenAccountRequest, PlaceOrderRequest, Request, Response, endpoints, yuan};
 use mpss_domain::LogTime;
 use mpss_harness::launcher::Cluster;
 use mpss_harness::launcher::poll::try_until;

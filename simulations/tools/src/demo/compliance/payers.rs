@@ -1,10 +1,10 @@
 //! The steps about subscribers: step-up authentication, real names, a risk case, the blocklist and automatic limits.
 
-use mpss_api_types::compliance::blocklist::{self, AddBlocklistEntryRequest};
-use mpss_api_types::compliance::persons::{self, PersonDocumentRequest};
-use mpss_api_types::compliance::risk::{self, RiskBacktestRequest};
-use mpss_api_types::compliance::step_up::confirm_transfer;
-use mpss_api_types::{Request, endpoints, yuan};
+use mpss_client::compliance::blocklist::{self, AddBlocklistEntryRequest};
+use mpss_client::compliance::persons::{self, PersonDocumentRequest};
+use mpss_client::compliance::risk::{self, RiskBacktestRequest};
+use mpss_client::compliance::step_up::confirm_transfer;
+use mpss_client::{Request, endpoints, yuan};
 use serde_json::json;
 
 use super::merchant::TEA_PRICE;

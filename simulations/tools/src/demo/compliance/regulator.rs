@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use mpss_api_types::compliance::{disclosures, reports};
+use mpss_client::compliance::{disclosures, reports};
 use mpss_domain::Month;
 use mpss_harness::launcher::Ledgers;
 use serde_json::json;

@@ -1,7 +1,7 @@
 //! Applications with their own rules: bills, PIN cards, payment codes and tickets.
 
-use mpss_api_types::compliance::tills;
-use mpss_api_types::{CardToLoad, Response, endpoints, fen, yuan};
+use mpss_client::compliance::tills;
+use mpss_client::{CardToLoad, Response, endpoints, fen, yuan};
 use serde_json::Value;
 
 use super::demo_products::DemoProducts;

@@ -2,7 +2,7 @@
 
 use std::time::{Instant, SystemTime};
 
-use mpss_api_types::{PlaceOrderRequest, Request, endpoints, yuan};
+use mpss_client::{PlaceOrderRequest, Request, endpoints, yuan};
 use mpss_harness::launcher::{Secret, Simulator};
 use serde_json::json;
 

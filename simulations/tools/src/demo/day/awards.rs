@@ -1,6 +1,6 @@
 //! A winning bet is paid once from the SP's prize pool.
 
-use mpss_api_types::{CreateAwardRequest, endpoints, yuan};
+use mpss_client::{CreateAwardRequest, endpoints, yuan};
 
 use super::demo_products::DemoProducts;
 use crate::command_line::Failure;

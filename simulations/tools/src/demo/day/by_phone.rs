@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use mpss_api_types::{ProductResponse, Request, yuan};
+use mpss_client::{ProductResponse, Request, yuan};
 use mpss_domain::LogTime;
 use mpss_harness::launcher::Secret;
 use mpss_partners::voice::{Dial, HttpTransport, place_call};

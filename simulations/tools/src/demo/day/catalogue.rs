@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use mpss_api_types::{ProductRequest, endpoints, yuan};
+use mpss_client::{ProductRequest, endpoints, yuan};
 use mpss_domain::ProvinceId;
 use serde_json::json;
 

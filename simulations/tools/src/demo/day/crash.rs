@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use futures::stream::{FuturesUnordered, StreamExt};
-use mpss_api_types::{Client, OrderResponse, Request, Response, endpoints};
+use mpss_client::{Client, OrderResponse, Request, Response, endpoints};
 use tokio::sync::watch;
 
 use super::demo_products::{DemoProducts, province};

@@ -2,8 +2,8 @@
 
 use std::time::{Duration, Instant};
 
-use mpss_api_types::support::why::{Explanation, explain_order};
-use mpss_api_types::support::work_orders::{self, OpenWorkOrderRequest};
+use mpss_client::support::why::{Explanation, explain_order};
+use mpss_client::support::work_orders::{self, OpenWorkOrderRequest};
 use mpss_harness::launcher::poll::try_until;
 
 use super::demo_products::DemoProducts;

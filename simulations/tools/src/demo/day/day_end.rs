@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use mpss_api_types::{endpoints, yuan};
+use mpss_client::{endpoints, yuan};
 use mpss_domain::{BusinessDay, ProvinceId};
 use serde_json::Value;
 

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use mpss_api_types::{BankBindRequest, OpenAccountRequest, Response, endpoints, yuan};
+use mpss_client::{BankBindRequest, OpenAccountRequest, Response, endpoints, yuan};
 use mpss_harness::launcher::Secret;
 
 use super::demo_products::{DemoProducts, province};

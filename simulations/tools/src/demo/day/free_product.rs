@@ -1,6 +1,6 @@
 //! A product of price 0.
 
-use mpss_api_types::{ProductRequest, endpoints};
+use mpss_client::{ProductRequest, endpoints};
 
 use super::demo_products::DemoProducts;
 use crate::command_line::Failure;

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use mpss_api_types::{endpoints, yuan};
+use mpss_client::{endpoints, yuan};
 use mpss_domain::ProvinceId;
 
 use super::demo_products::{DemoProducts, province};

@@ -1,6 +1,6 @@
 //! A number changes its owner. The former owner loses access, and staff pay out the balance.
 
-use mpss_api_types::{Request, endpoints, yuan};
+use mpss_client::{Request, endpoints, yuan};
 use mpss_harness::launcher::Secret;
 use serde_json::json;
 

@@ -1,6 +1,6 @@
 //! One refusal for each common reason. None moves money, which the final reconciliation confirms.
 
-use mpss_api_types::endpoints;
+use mpss_client::endpoints;
 
 use super::demo_products::{DemoProducts, province};
 use crate::command_line::Failure;

@@ -1,6 +1,6 @@
 //! Reversals and refunds: undelivered products, a partial refund, and a refund to a frozen account.
 
-use mpss_api_types::{endpoints, yuan};
+use mpss_client::{endpoints, yuan};
 use serde_json::json;
 
 use super::demo_products::{DemoProducts, province};

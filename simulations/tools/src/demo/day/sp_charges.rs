@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use mpss_api_types::{Request, Response, endpoints, yuan};
+use mpss_client::{Request, Response, endpoints, yuan};
 use mpss_partners::sms::code_in;
 use serde_json::{Value, json};
 

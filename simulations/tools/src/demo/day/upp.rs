@@ -3,7 +3,7 @@
 
 use std::time::{Duration, Instant};
 
-use mpss_api_types::Response;
+use mpss_client::Response;
 use mpss_domain::Msisdn;
 use serde_json::{Value, json};
 

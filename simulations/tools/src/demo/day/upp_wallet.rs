@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use mpss_api_types::{Response, endpoints, fen, yuan};
+use mpss_client::{Response, endpoints, fen, yuan};
 use serde_json::json;
 
 use crate::command_line::Failure;

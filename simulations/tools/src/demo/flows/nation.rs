@@ -5,7 +5,7 @@ use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use mpss_api_types::{endpoints, yuan};
+use mpss_client::{endpoints, yuan};
 use mpss_domain::{EffectId, Msisdn, ProvinceId};
 use mpss_harness::launcher::{Cluster, Ledgers, Plan, Runner};
 use mpss_routing::{Subscribers, national_plan, subscribers_of};

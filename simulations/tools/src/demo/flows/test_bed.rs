@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use mpss_api::development;
-use mpss_api_types::Request;
+use mpss_client::Request;
 use mpss_core::accounting::journal;
 use mpss_domain::{JournalRecord, LogTime, Money, Msisdn, ProvinceId};
 use mpss_harness::launcher::credentials::tls_url;

@@ -1,6 +1,6 @@
 //! What the live demo has for compliance: the results of its story, a till and a sign to try, and a citizen to verify.
 
-use mpss_api_types::compliance::reports;
+use mpss_client::compliance::reports;
 use mpss_domain::{BusinessDay, Month};
 use mpss_harness::launcher::Cluster;
 

@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use futures::future::join_all;
-use mpss_api_types::{PlaceOrderRequest, Request, Response, endpoints};
+use mpss_client::{PlaceOrderRequest, Request, Response, endpoints};
 use mpss_domain::{BusinessDay, LogTime};
 use serde_json::json;
 

@@ -1,7 +1,7 @@
 //! The finance work of all provinces in the live demo: the terms, and the routine around each midnight.
 
 use futures::future::try_join_all;
-use mpss_api_types::{Client, Request};
+use mpss_client::{Client, Request};
 use mpss_domain::accounting::terms::CustodyAccount;
 use mpss_domain::{BusinessDay, ProvinceId};
 use mpss_partners::bank::{CardProfile, CustodyProfile, PayerProfile, custody_account_number};

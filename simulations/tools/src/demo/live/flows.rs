@@ -14,7 +14,7 @@ use axum::http::header::CONTENT_TYPE;
 use axum::http::{HeaderMap, StatusCode, Uri};
 use axum::response::{Html, IntoResponse, Redirect, Response};
 use axum::routing::get;
-use mpss_portal::Lang;
+use mpss_pages::lang::Lang;
 use mpss_steps::{FLOWS, Flow, RunResult, flow, report};
 use parking_lot::Mutex;
 use tokio::sync::{mpsc, oneshot};

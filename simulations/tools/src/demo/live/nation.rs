@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::time::Instant;
 
-use mpss_api_types::{Client, Request, Response};
+use mpss_client::{Client, Request, Response};
 use mpss_domain::{BusinessDay, LogTime, ProvinceId};
 use parking_lot::Mutex;
 use serde_json::json;

@@ -9,10 +9,10 @@ use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::http::{HeaderMap, StatusCode, Uri};
 use axum::response::{Html, IntoResponse, Redirect, Response};
 use axum::routing::{get, post};
-use mpss_api_types::{Request, encoded, yuan};
+use mpss_client::{Request, encoded, yuan};
 use mpss_domain::{BusinessDay, ProvinceId};
 use mpss_harness::launcher::Node;
-use mpss_portal::Lang;
+use mpss_pages::lang::Lang;
 use mpss_portal::embed::{amount, province_map};
 
 use super::compliance::ID_NUMBER;

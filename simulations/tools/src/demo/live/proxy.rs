@@ -18,7 +18,7 @@ use axum::http::header::{
 use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, Uri};
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::get;
-use mpss_api_types::encoded;
+use mpss_client::encoded;
 use mpss_core::request_error::accepted;
 use mpss_core::staff::{StaffAuth, built_in};
 use mpss_domain::command::ChangeUser;
@@ -26,7 +26,7 @@ use mpss_domain::staff::users::UserChange;
 use mpss_domain::staff::{Grant, Role};
 use mpss_domain::{Command, CommandEnvelope, CorporateId, SpId};
 use mpss_harness::launcher::credentials::tls_url;
-use mpss_portal::Lang;
+use mpss_pages::lang::Lang;
 use mpss_runtime::real::OsRandom;
 use mpss_secrets::staff_keys::{digest, draw};
 use parking_lot::Mutex;

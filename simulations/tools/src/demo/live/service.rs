@@ -1,9 +1,9 @@
 //! The cases that await customer service in the live demo: a failed roaming purchase, work orders and a dispute.
 
-use mpss_api_types::support::disputes::{OpenDisputeRequest, open_dispute};
-use mpss_api_types::support::recovery::report_loss;
-use mpss_api_types::support::work_orders::{self, EscalateRequest, LinkRequest, OpenWorkOrderRequest};
-use mpss_api_types::{OpenAccountRequest, Request, endpoints};
+use mpss_client::support::disputes::{OpenDisputeRequest, open_dispute};
+use mpss_client::support::recovery::report_loss;
+use mpss_client::support::work_orders::{self, EscalateRequest, LinkRequest, OpenWorkOrderRequest};
+use mpss_client::{OpenAccountRequest, Request, endpoints};
 use mpss_domain::LogTime;
 use mpss_harness::launcher::Secret;
 use mpss_partners::voice::{Dial, HttpTransport, place_call};

@@ -1,7 +1,7 @@
 //! The merchants of the live demo and their products.
 
 use futures::future::try_join_all;
-use mpss_api_types::{Client, ProductRequest, Request, endpoints, yuan};
+use mpss_client::{Client, ProductRequest, Request, endpoints, yuan};
 use mpss_domain::ProvinceId;
 use serde_json::json;
 

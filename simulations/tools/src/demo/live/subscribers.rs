@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use futures::future::try_join_all;
-use mpss_api_types::{BankBindRequest, Client, OpenAccountRequest, Request, endpoints};
+use mpss_client::{BankBindRequest, Client, OpenAccountRequest, Request, endpoints};
 use mpss_domain::ProvinceId;
 use mpss_harness::launcher::poll::try_until;
 use mpss_harness::launcher::{Secret, Simulator};

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::time::Duration;
 
-use mpss_api_types::{Request, endpoints, fen};
+use mpss_client::{Request, endpoints, fen};
 use mpss_domain::ProvinceId;
 use mpss_harness::launcher::Ledgers;
 use serde_json::json;

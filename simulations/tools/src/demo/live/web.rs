@@ -7,7 +7,7 @@ use axum::http::{HeaderMap, HeaderValue, StatusCode, Uri};
 use axum::middleware::{Next, from_fn};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
-use mpss_portal::Lang;
+use mpss_pages::lang::Lang;
 use mpss_portal::embed::CONSOLE_CSS;
 
 /// The cookie with the language. Cookies ignore ports, so all roles share it.

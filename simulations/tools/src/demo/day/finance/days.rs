@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use mpss_api_types::{Request, endpoints, yuan};
+use mpss_client::{Request, endpoints, yuan};
 use mpss_domain::BusinessDay;
 use mpss_harness::launcher::Ledgers;
 use mpss_partners::bank::CustodyProfile;

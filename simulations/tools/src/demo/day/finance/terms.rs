@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use mpss_api_types::Request;
+use mpss_client::Request;
 use mpss_domain::BusinessDay;
 use mpss_partners::bank::{CardProfile, CustodyProfile, PayerProfile, custody_account_number};
 use serde_json::json;

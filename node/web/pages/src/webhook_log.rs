@@ -1,7 +1,7 @@
 //! A merchant's webhook log, as staff and the merchant see it.
 
 use futures::future::BoxFuture;
-use mpss_api_types::{WebhookAttemptInfo, WebhookLogResponse, endpoints};
+use mpss_client::{WebhookAttemptInfo, WebhookLogResponse, endpoints};
 use mpss_domain::SpId;
 
 use crate::builder::{Cell, PageBuilder, Table, Tone};

@@ -1,8 +1,8 @@
 //! The parts of an order's page that staff and merchants share.
 
-use mpss_api_types::OrderResponse;
-use mpss_api_types::support::Bilingual;
-use mpss_api_types::support::why::Explanation;
+use mpss_client::OrderResponse;
+use mpss_client::support::Bilingual;
+use mpss_client::support::why::Explanation;
 use mpss_domain::base::ids::TerminalId;
 
 use crate::builder::{Cell, PageBuilder, Table};

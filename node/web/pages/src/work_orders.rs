@@ -3,8 +3,9 @@
 use axum::body::Bytes;
 use futures::future::BoxFuture;
 use mpss_api::ApiProblem;
-use mpss_api_types::support::work_orders::{
-    self as api, EscalateRequest, LinkRequest, OpenWorkOrderRequest, WorkOrderEntry, WorkOrderResponse,
+use mpss_client::support::work_orders as api;
+use mpss_client::support::work_orders::{
+    EscalateRequest, LinkRequest, OpenWorkOrderRequest, WorkOrderEntry, WorkOrderResponse,
 };
 use mpss_http::ErrorCode;
 

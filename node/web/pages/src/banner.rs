@@ -1,6 +1,6 @@
 //! The banner above every staff page: the alarms that need attention now.
 
-use mpss_api_types::{AlarmInfo, AlarmState};
+use mpss_client::{AlarmInfo, AlarmState};
 use mpss_core::context::Context;
 use mpss_domain::alarms::Severity;
 use mpss_domain::staff::{Permission, Principal};

@@ -2,7 +2,7 @@
 
 use futures::future::BoxFuture;
 use mpss_api::ApiProblem;
-use mpss_api_types::support::disputes::{self, DisputeResponse, OpenDisputeRequest};
+use mpss_client::support::disputes::{self, DisputeResponse, OpenDisputeRequest};
 use mpss_http::ErrorCode;
 
 use crate::lang::Lang;

@@ -1,6 +1,6 @@
 //! Strict JSON parsing: unknown fields, duplicate fields and trailing data are rejected, and errors name the field.
 
-pub use mpss_api_types::{Secret, Str};
+pub use mpss_client::{Secret, Str};
 use serde::Deserialize;
 
 use crate::{ErrorCode, Problem};

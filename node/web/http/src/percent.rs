@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-pub use mpss_api_types::encoded;
+pub use mpss_client::encoded;
 use percent_encoding::percent_decode_str;
 
 /// Percent-decodes `text`, leaving `+` unchanged.
