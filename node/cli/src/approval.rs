@@ -1,6 +1,6 @@
 //! `mpss approval`, and the wait of other commands for a checker.
 
-use mpss_api::ApprovalResponse;
+use mpss_client::approvals::ApprovalResponse;
 use mpss_client::{ApprovalDecision, Request};
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::staff::Permission;

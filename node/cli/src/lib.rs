@@ -22,7 +22,7 @@ mod books;
 mod ca;
 mod check;
 mod clearing;
-mod client_runtime;
+pub mod client_runtime;
 mod config_check;
 mod drain;
 mod exit;

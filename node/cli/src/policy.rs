@@ -5,7 +5,7 @@ use std::path::Path;
 use mpss_client::Request;
 use mpss_client::compliance::policy as endpoints;
 use mpss_client::compliance::policy::{PolicyFileCheck, PolicyFileRequest};
-use mpss_compliance::policy::file::{self, FileProblem};
+use mpss_compliance::api::policy::file::{self, FileProblem};
 use mpss_domain::policy::Policies;
 
 use super::arguments::policy::PolicySubcommand;

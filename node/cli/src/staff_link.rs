@@ -4,13 +4,13 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use mpss_api::development::{authorization, default_token};
 use mpss_client::Client;
 use mpss_domain::ProvinceId;
 use mpss_routing::http::{NoReply, NodeLink, client_builder, sockets_of};
 use mpss_routing::{PeerCall, PeerReply};
 use mpss_runtime::BoxFuture;
 use mpss_secrets::staff_keys::issuer_of;
+use mpss_server::development::{authorization, default_token};
 use parking_lot::Mutex;
 use serde_json::json;
 

@@ -1,5 +1,5 @@
-//! Web pages: the subscriber portal, and the console for staff and merchants. They need no JavaScript and fit screens
-//! from 240 pixels up.
+//! The subscriber's wallet, the merchant's site, and the console's pages that span capabilities. They need no JavaScript
+//! and fit screens from 240 pixels up. Start at [`pages`].
 //!
 //! ```text
 //!  guard ─▶ route ─▶ PageRequest (language, session, form, CSRF check) ─▶ handler ─▶ API, in process
@@ -11,21 +11,39 @@
 //!
 //! The request extractor, the layout and the page builder are in `mpss-pages`.
 
+use mpss_pages::capability::{Capability, FormLabels};
+use mpss_pages::page::Page;
+
+mod change_cells;
 mod console;
-mod corporate;
 pub mod embed;
-mod field_labels;
-mod finance;
 mod merchant;
+mod navigation;
 mod operations;
 mod operator;
 mod reviewer;
 mod routers;
-mod service;
 mod subscriber;
-mod terms;
 
-#[cfg(test)]
-mod tests;
+pub use routers::{pages, router, staff_sections, with_staff_pages};
 
-pub use routers::{router, with_staff_pages};
+/// The console's pages that belong to no single capability.
+pub const PORTAL: Capability = Capability {
+    routes: Vec::new,
+    pages: console_pages,
+    navigation: navigation::LINKS,
+    labels: FormLabels { titles: &[], buttons: &[], fields: &[] },
+    jobs: &[],
+};
+
+fn console_pages() -> Vec<Page> {
+    let groups = [
+        operator::pages(),
+        console::pages(),
+        console::subscriber::pages(),
+        operations::pages(),
+        reviewer::pages(),
+        merchant::pages(),
+    ];
+    groups.into_iter().flatten().collect()
+}

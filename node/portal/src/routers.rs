@@ -1,7 +1,7 @@
 //! The route tables of the two sites, and their routers.
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, LazyLock};
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
@@ -9,8 +9,8 @@ use axum::extract::Request;
 use axum::http::header::AUTHORIZATION;
 use axum::http::{Method, Uri};
 use axum::response::Response;
-use axum::routing::get;
-use mpss_api::{InProcessClient, with_browser_headers};
+use mpss_api::InProcessClient;
+use mpss_api::access::with_browser_headers;
 use mpss_core::context::Context;
 use mpss_http::body::BodyLimits;
 use mpss_http::guard::{Guard, GuardConfig};
@@ -18,75 +18,85 @@ use mpss_http::in_flight::InFlight;
 use mpss_http::rate_limit::RateLimiter;
 use mpss_http::route_metrics::RouteMetrics;
 use mpss_http::trace::RequestSampler;
-use mpss_pages::assets::{Asset, CONSOLE_SCRIPT, CONSOLE_STYLE, ICONS, MANIFEST, STYLE};
+use mpss_pages::assets::{CONSOLE_SCRIPT, CONSOLE_STYLE, ICONS, MANIFEST, STYLE};
 use mpss_pages::headers::with_headers;
-use mpss_pages::portal::{Portal, PortalParts, Site};
-use mpss_pages::routes::{GET, Pages};
+use mpss_pages::knowledge_base::KnowledgeBase;
+use mpss_pages::page::Page;
+use mpss_pages::portal::{Portal, PortalParts, Site, SiteMap};
 use mpss_pages::session::SessionKeys;
 use mpss_pages::{help, request, upload};
-use mpss_support::help::KnowledgeBase;
 use tower::ServiceExt;
 
-use crate::{console, corporate, finance, merchant, operations, operator, reviewer, service, subscriber};
+use crate::subscriber;
 
-pub(crate) fn pages(site: Site) -> Pages {
-    let groups = match site {
-        Site::Subscribers => vec![subscriber::pages(), files(&[&STYLE, &MANIFEST, &ICONS[0], &ICONS[1]])],
-        Site::Staff => vec![
-            operator::pages(),
-            console::pages(),
-            service::pages(),
-            operations::pages(),
-            reviewer::pages(),
-            merchant::pages(),
-            finance::pages(),
-            corporate::pages(),
-            mpss_portal_compliance::pages(),
-            files(&[&STYLE, &CONSOLE_STYLE, &CONSOLE_SCRIPT]),
-        ],
+/// Returns all pages of a site.
+pub fn pages(map: &SiteMap, site: Site) -> Vec<Page> {
+    let (mut pages, assets) = match site {
+        Site::Subscribers => (subscriber::pages(), vec![&STYLE, &MANIFEST, &ICONS[0], &ICONS[1]]),
+        Site::Staff => {
+            let pages = map.capabilities.iter().flat_map(|capability| (capability.pages)());
+            (pages.collect(), vec![&STYLE, &CONSOLE_STYLE, &CONSOLE_SCRIPT])
+        }
     };
-    groups.into_iter().flatten().chain(help::pages()).collect()
+    pages.extend(assets.into_iter().map(Page::asset).chain(help::pages()));
+    pages
 }
 
-fn files(assets: &[&'static Asset]) -> Pages {
-    assets.iter().map(|&asset| (asset.path, get(move || std::future::ready(asset.response())), GET)).collect()
+/// Returns the first path segment of every staff page.
+pub fn staff_sections(map: &SiteMap) -> BTreeSet<&'static str> {
+    pages(map, Site::Staff).into_iter().map(|page| first_segment(page.path)).collect()
 }
-
-/// The first path segment of every staff page.
-pub(crate) static STAFF_SECTIONS: LazyLock<BTreeSet<&str>> =
-    LazyLock::new(|| pages(Site::Staff).into_iter().map(|(path, ..)| first_segment(path)).collect());
 
 fn first_segment(path: &str) -> &str {
     path.split('/').nth(1).unwrap_or_default()
 }
 
 /// Builds the router for `portal.listen` and its in-flight counter. Returns `None` if no session key is configured.
-pub fn router(context: Context, api: InProcessClient, help: KnowledgeBase) -> Option<(Router, InFlight)> {
-    router_of(Site::Subscribers, context, api, help)
+pub fn router(
+    map: &'static SiteMap,
+    context: Context,
+    api: InProcessClient,
+    help: KnowledgeBase,
+) -> Option<(Router, InFlight)> {
+    router_of(Site::Subscribers, map, context, api, help)
 }
 
 /// Adds the staff pages to the API router of a listener, if a session key is configured.
-pub fn with_staff_pages(listener: Router, context: Context, api: InProcessClient, help: KnowledgeBase) -> Router {
-    let Some((pages, _)) = router_of(Site::Staff, context, api, help) else { return listener };
+pub fn with_staff_pages(
+    listener: Router,
+    map: &'static SiteMap,
+    context: Context,
+    api: InProcessClient,
+    help: KnowledgeBase,
+) -> Router {
+    let Some((pages, _)) = router_of(Site::Staff, map, context, api, help) else { return listener };
+    let sections = Arc::new(staff_sections(map));
     Router::new().fallback(async move |request: Request| {
         let is_page = match first_segment(request.uri().path()) {
             "" => {
                 matches!(*request.method(), Method::GET | Method::HEAD)
                     && !request.headers().contains_key(AUTHORIZATION)
             }
-            first => STAFF_SECTIONS.contains(first),
+            first => sections.contains(first),
         };
         if is_page { pages } else { listener }.oneshot(request).await
     })
 }
 
-fn router_of(site: Site, context: Context, api: InProcessClient, help: KnowledgeBase) -> Option<(Router, InFlight)> {
+fn router_of(
+    site: Site,
+    map: &'static SiteMap,
+    context: Context,
+    api: InProcessClient,
+    help: KnowledgeBase,
+) -> Option<(Router, InFlight)> {
     let (settings, listener) = (&context.settings.portal, &context.settings.http);
     let session_keys = SessionKeys::of(&context.settings)?;
     let body_timeout = Duration::from_millis(listener.header_timeout_ms);
     let in_flight = InFlight::new(settings.requests_in_flight_max);
-    let all = pages(site);
-    let metrics = all.iter().flat_map(|(path, _, methods)| methods.iter().map(|method| (*path, method.clone())));
+    let all = pages(map, site);
+    let upload_routes: Vec<_> = all.iter().filter(|page| page.accepts_file).map(|page| page.path).collect();
+    let metrics = all.iter().flat_map(|page| page.methods.iter().map(|method| (page.path, method.clone())));
     let guard = Guard(Arc::new(GuardConfig {
         clock: Arc::clone(&context.env.clock),
         in_flight: in_flight.clone(),
@@ -96,7 +106,7 @@ fn router_of(site: Site, context: Context, api: InProcessClient, help: Knowledge
         metrics: RouteMetrics::new(metrics),
         sampler: RequestSampler::of(&context),
         timeout_header: None,
-        timeout_of_path: |path| path.ends_with(upload::PATH_END).then_some(upload::TIMEOUT),
+        upload_timeouts: upload_routes.iter().map(|route| (*route, upload::TIMEOUT)).collect(),
     }));
     let parts = PortalParts {
         api,
@@ -105,10 +115,11 @@ fn router_of(site: Site, context: Context, api: InProcessClient, help: Knowledge
         addresses: RateLimiter::new(settings.address_requests_per_second, &*context.env.random),
         site,
         help,
-        operation: operations::summary,
+        map,
+        upload_routes,
         context,
     };
-    let routed = all.into_iter().fold(Router::new(), |router, (path, page, _)| router.route(path, page));
+    let routed = all.into_iter().fold(Router::new(), |router, page| router.route(page.path, page.router));
     let router = routed
         .fallback(not_found)
         .method_not_allowed_fallback(redirect_to_form)

@@ -17,15 +17,16 @@ use mpss_core::actors::tasks::Task;
 use mpss_core::context::{Context, StartupError, context};
 use mpss_core::external::ExternalSystems;
 use mpss_core::home::Home;
-use mpss_core::service_levels;
 use mpss_core::serving::Serving;
 use mpss_core::staff::built_in;
 use mpss_core::supervision::Tree;
-use mpss_core::topology;
+use mpss_core::{service_levels, topology};
+use mpss_pages::knowledge_base::{KnowledgeBase, LoadError};
 use mpss_routing::PlanFileError;
 use mpss_runtime::Env;
-use mpss_support::help::{KnowledgeBase, LoadError};
 use tokio::sync::watch;
+
+use crate::capabilities::CAPABILITIES;
 
 mod alarm_delivery;
 mod development_link;
@@ -107,7 +108,7 @@ pub enum NodeError {
 ///
 /// # Errors
 /// The error with which the start would fail.
-pub(crate) async fn read_inputs(settings: &Settings) -> Result<NodeTls, NodeError> {
+pub async fn read_inputs(settings: &Settings) -> Result<NodeTls, NodeError> {
     listeners::check_auth_mode(settings)?;
     let tls = NodeTls::open(settings)?;
     tls.with_partners(settings)?;
@@ -217,13 +218,7 @@ impl Node {
         } else {
             initial_staff::start_creating(&context);
         }
-        let jobs = [
-            mpss_corporate::phone_bills::JOBS,
-            mpss_compliance::risk::JOBS,
-            mpss_compliance::policy::publisher::JOBS,
-            mpss_compliance::reports::JOBS,
-        ]
-        .concat();
+        let jobs: Vec<_> = CAPABILITIES.iter().flat_map(|capability| capability.jobs).copied().collect();
         let actors = Tree::start(&context, &external, &jobs, hook).await?;
         let services = Services::new(&context, home, serving, &help);
         let gauges = gauges::start(&context);

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use mpss_api::Listener;
-use mpss_api::development::authorization;
 use mpss_core::staff::built_in::{AUDITOR, CHANNEL, NODE_TOKEN_PREFIX};
 use mpss_domain::ProvinceId;
 use mpss_harness::launcher::credentials::Issuer;
@@ -14,6 +13,7 @@ use mpss_routing::PeerCall;
 use mpss_routing::http::NodeLink;
 use mpss_runtime::Random;
 use mpss_secrets::password::PasswordChecker;
+use mpss_server::development::authorization;
 use xxhash_rust::xxh3::xxh3_64;
 
 /// The password pepper of every province.

@@ -109,7 +109,7 @@ pub enum Caller {
     /// A subscriber, on the public listener. The request has the `Authorization` header that it needs, if any: a session,
     /// or the development token of the built-in channel, which the test bed replaces with the real one.
     Subscriber(Msisdn),
-    /// A built-in user or channel. The test bed sends the request with `mpss_api::development::send`, and replaces each
+    /// A built-in user or channel. The test bed sends the request with `mpss_server::development::send`, and replaces each
     /// development token with the real credential.
     Staff,
     /// The SP with this id. The test bed signs the request with [`sp_signing::sign`](crate::sp_signing::sign).

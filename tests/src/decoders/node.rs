@@ -14,7 +14,8 @@ use std::time::Duration;
 use axum::Router;
 use axum::body::{Body, to_bytes};
 use axum::http::{self, HeaderMap, HeaderName, HeaderValue, Uri};
-use mpss_api::{HttpOptions, Listener, development};
+use mpss_api::Listener;
+use mpss_api::api_state::HttpOptions;
 use mpss_client::{Request, encoded};
 use mpss_core::caller::{AuthMethod, Caller, CallerIdentity};
 use mpss_domain::sps::keys::SpKeyAlgorithm;
@@ -23,6 +24,8 @@ use mpss_routing::http::{NoReply, NodeLink};
 use mpss_routing::{PeerCall, PeerReply};
 use mpss_runtime::BoxFuture;
 use mpss_secrets::message_signature::{CONTENT_DIGEST, Message, SignKey, Signature, Signer, content_digest};
+use mpss_server::capabilities::SITE_MAP;
+use mpss_server::development;
 use mpss_test_province::{TEST_PASSWORD, TestNode, local, purchase};
 use serde_json::{Value, json};
 use tokio::runtime::Runtime;
@@ -162,7 +165,8 @@ impl Node {
         context.rails.upp_inbound_key = Some(KEY.as_slice().into());
         let mut options = HttpOptions::new(&context.settings.http, Arc::new(String::new));
         options.subscriber_requests_per_second = 0;
-        let client = mpss_api::api(context.clone(), province.home.clone(), province.serving.clone(), options);
+        let client =
+            mpss_server::capabilities::api(context.clone(), province.home.clone(), province.serving.clone(), options);
         let api = client.router_for(Listener::Development);
 
         let body = json!({"key_id": "k", "algorithm": "hmac-sha256", "secret": hex::encode(KEY)});
@@ -173,10 +177,10 @@ impl Node {
         Self {
             api,
             peer: mpss_channels::peer::router(context.clone(), province.home.clone()).0,
-            subscriber_pages: mpss_portal::router(context.clone(), client.clone(), Default::default())
+            subscriber_pages: mpss_portal::router(&SITE_MAP, context.clone(), client.clone(), Default::default())
                 .expect("a session key")
                 .0,
-            staff_pages: mpss_portal::with_staff_pages(Router::new(), context, client, Default::default()),
+            staff_pages: mpss_portal::with_staff_pages(Router::new(), &SITE_MAP, context, client, Default::default()),
             sp_signer: Signer { key_id: format!("{sp}/k"), key },
             ids: [
                 ("$account", account.to_string()),

@@ -11,7 +11,8 @@ use super::node::{quoted_after, with_node};
 
 /// Returns the examples of the OpenAPI document, each without and with its optional parameters and fields.
 pub(super) fn of_api() -> Vec<Seed> {
-    let document = serde_json::to_value(mpss_api::document()).expect("the document is JSON");
+    let document =
+        serde_json::to_value(mpss_server::capabilities::ROUTES.document.clone()).expect("the document is JSON");
     let mut requests = BTreeSet::new();
     for (path, operations) in document["paths"].as_object().expect("paths") {
         for (method, operation) in operations.as_object().expect("operations") {
@@ -30,7 +31,7 @@ pub(super) fn of_api() -> Vec<Seed> {
 /// Returns a request without its method.
 fn example(document: &Value, path: &str, operation: &Value, is_full: bool) -> String {
     let text_of = |item: &Value| {
-        let derived = mpss_api::examples(document, &item["schema"]);
+        let derived = mpss_api::samples::examples(document, &item["schema"]);
         let value = item.get("example").unwrap_or(&derived[usize::from(is_full)]);
         value.as_str().map_or_else(|| value.to_string(), str::to_owned)
     };

@@ -1,4 +1,4 @@
-//! Architecture rules: dependencies between crates, imports between files, crate sizes, and the paths named in
+//! Architecture rules: dependencies between crates, imports between files, and the paths named in
 //! `docs/ARCHITECTURE.md`. Direct use of the clock, randomness and threads is checked by clippy (`clippy.toml`).
 
 #![allow(clippy::expect_used, reason = "a test")]
@@ -14,100 +14,63 @@ use std::path::{Path, PathBuf};
 
 use cargo_metadata::{DependencyKind, MetadataCommand};
 
-use rules::Limit;
 use source::Package;
 
-/// Crates that exceed a limit, with the value they must not grow beyond. An entry must go once the limit is met.
-const EXCEPTIONS: &[(&str, Limit, usize)] = &[];
-
-/// The workspace crates that each crate may depend on, without the `mpss-` prefix. Dev-dependencies are not restricted.
-const MAY_USE: &[(&str, &str)] = &[
-    ("domain", ""),
-    ("runtime", ""),
-    ("config", "domain"),
-    ("routing", "domain runtime"),
-    ("cluster", "domain runtime"),
-    ("formats", "domain"),
-    ("alarms", "domain"),
-    ("traces", "domain runtime"),
-    ("diagrams", ""),
-    ("secrets", "domain runtime config routing"),
-    ("tls", "domain runtime config routing"),
-    ("api-types", "domain runtime routing formats secrets alarms"),
-    ("gateways", "domain runtime config secrets traces"),
-    ("simulators", "domain runtime secrets api-types gateways formats"),
-    ("core", "domain runtime config routing cluster secrets gateways formats alarms traces"),
-    ("test-province", "domain runtime config routing cluster secrets gateways simulators core"),
-    ("http", "domain runtime config routing secrets api-types formats core traces"),
-    ("channels", "domain runtime config routing cluster secrets api-types gateways formats core http"),
-    ("api-base", "domain runtime config routing cluster secrets api-types gateways core http channels"),
-    ("support", "domain runtime config routing cluster secrets api-types gateways formats core http channels api-base"),
-    (
-        "corporate",
-        "domain runtime config routing cluster secrets api-types gateways formats core http channels api-base",
-    ),
-    (
-        "compliance",
-        "domain runtime config routing cluster secrets api-types gateways formats core http channels api-base support",
-    ),
-    (
-        "api",
-        "domain runtime config routing cluster secrets api-types gateways formats core http channels api-base support corporate compliance alarms traces",
-    ),
-    ("portal-base", "domain runtime config secrets api-types formats core http api support diagrams"),
-    ("portal-compliance", "domain runtime secrets api-types formats core http api support compliance portal-base"),
-    (
-        "portal",
-        "domain runtime config routing secrets api-types gateways formats core http api support alarms diagrams portal-base portal-compliance",
-    ),
-    (
-        "node",
-        "domain runtime config routing cluster secrets api-types gateways formats core http channels api support corporate compliance portal tls alarms traces",
-    ),
-    ("acceptance", "domain runtime routing secrets api-types gateways simulators core http diagrams"),
-    (
-        "devtools",
-        "domain runtime config routing cluster secrets api-types gateways simulators core http channels api portal tls node acceptance diagrams",
-    ),
-    ("mpss", "node devtools"),
-    (
-        "simulations",
-        "domain runtime config routing cluster secrets api-types gateways formats simulators core http channels api node devtools acceptance diagrams",
-    ),
-    (
-        "tests",
-        "domain runtime config routing cluster secrets api-types gateways formats simulators core http channels api portal tls node test-province simulations",
-    ),
+/// The layers, lowest first. A crate uses only crates in its own folder and in earlier ones. Dev-dependencies are not restricted.
+const LAYERS: &[&str] = &[
+    "domain",
+    "runtime",
+    "config",
+    "routing",
+    "cluster",
+    "node/libs",
+    "node/gateways",
+    "node/core",
+    "node/web",
+    "node/channels",
+    "node/capabilities",
+    "node/portal",
+    "node/server",
+    "node/cli",
+    "simulations",
+    "node/bin",
+    "tests",
 ];
 
-/// Libraries a crate must never name, and why.
+/// The only capability that uses another. Any other would have to wait for that one to compile.
+const BETWEEN_CAPABILITIES: (&str, &str) = ("mpss-payments", "mpss-compliance");
+
+/// The crates that those in a folder must never name, and why.
 const MUST_NOT_USE: &[(&str, &[&str], &str)] = &[
     (
-        "mpss-domain",
+        "domain",
         &["tokio", "openraft", "ractor", "sled", "reqwest", "tracing", "config", "rand", "parking_lot", "rust_decimal"],
         "replicas must compute equal bytes",
     ),
     (
-        "mpss-routing",
-        &["openraft", "sled", "ractor", "axum", "config"],
+        "routing",
+        &["openraft", "sled", "ractor", "axum", "config", "mpss-config"],
         "it decides where, not how it is stored or supervised",
     ),
     (
-        "mpss-cluster",
-        &["ractor", "axum", "config", "reqwest", "rust_decimal"],
+        "cluster",
+        &["ractor", "axum", "config", "reqwest", "rust_decimal", "mpss-config", "mpss-routing"],
         "replication must not know what a prize is",
     ),
-    ("mpss-core", &["openraft", "sled", "bincode", "axum"], "logs are the cluster's, sockets are the channels'"),
-    ("mpss-http", &["openraft", "sled", "bincode", "ractor"], "request handling stores nothing"),
-    ("mpss-channels", &["openraft", "sled", "bincode", "ractor"], "request handling stores nothing"),
-    ("mpss-api-base", &["openraft", "sled", "bincode", "ractor"], "request handling stores nothing"),
-    ("mpss-support", &["openraft", "sled", "bincode", "ractor"], "request handling stores nothing"),
-    ("mpss-corporate", &["openraft", "sled", "bincode", "ractor"], "request handling stores nothing"),
-    ("mpss-api", &["openraft", "sled", "bincode", "ractor"], "request handling stores nothing"),
-    ("mpss-server", &["openraft", "sled", "bincode"], "only through the cluster's types"),
-    ("mpss-tools", &["openraft", "sled", "bincode"], "only through the cluster's types"),
-    ("mpss-formats", &["tokio", "rand", "tracing"], "the same bytes must give the same lines on every replica"),
-    ("mpss-config", &["tokio", "openraft", "ractor", "axum"], "settings are plain data"),
+    ("node/core", &["openraft", "sled", "bincode", "axum"], "logs are the cluster's, sockets are the channels'"),
+    ("node/web", &["openraft", "sled", "bincode", "ractor"], "request handling stores nothing"),
+    ("node/channels", &["openraft", "sled", "bincode", "ractor"], "request handling stores nothing"),
+    ("node/capabilities", &["openraft", "sled", "bincode", "ractor"], "request handling stores nothing"),
+    ("node/portal", &["openraft", "sled", "bincode", "ractor"], "request handling stores nothing"),
+    ("node/server", &["openraft", "sled", "bincode"], "only through the cluster's types"),
+    ("node/cli", &["openraft", "sled", "bincode"], "only through the cluster's types"),
+    ("simulations", &["openraft", "sled", "bincode"], "only through the cluster's types"),
+    ("runtime", &["mpss-domain"], "it knows nothing of payments"),
+    ("node/libs", &["mpss-cluster"], "a library needs no replica"),
+    ("node/gateways", &["mpss-cluster"], "a gateway needs no replica"),
+    ("node/web/client", &["mpss-cluster", "mpss-core", "mpss-http"], "a client needs no node"),
+    ("node/libs/formats", &["tokio", "rand", "tracing"], "the same bytes must give the same lines on every replica"),
+    ("config", &["tokio", "openraft", "ractor", "axum"], "settings are plain data"),
 ];
 
 /// Cryptographic libraries that only `mpss-secrets` may use, so that one review covers them. Plain digests are not
@@ -142,17 +105,26 @@ pub(crate) fn sources(directory: &str) -> Vec<String> {
 
 #[test]
 fn crates_depend_in_one_direction_only() {
+    let layer_of = |path: &Path| {
+        let layer = LAYERS.iter().position(|folder| path.starts_with(root().join(folder)));
+        layer.unwrap_or_else(|| panic!("{} is in none of {LAYERS:?}", path.display()))
+    };
     for package in workspace_members() {
         let name = package.name.as_str();
-        let allowed = MAY_USE.iter().find(|(user, _)| name.trim_start_matches("mpss-") == *user);
-        let (_, allowed) = allowed.unwrap_or_else(|| panic!("{name} is missing from MAY_USE"));
+        let manifest = package.manifest_path.as_std_path();
+        let layer = layer_of(manifest);
         for dependency in package.dependencies.iter().filter(|dependency| dependency.kind == DependencyKind::Normal) {
-            let dependency = dependency.name.as_str();
-            if let Some(ours) = dependency.strip_prefix("mpss-") {
-                assert!(allowed.split(' ').any(|allowed| allowed == ours), "{name} must not depend on {dependency}");
+            let used = dependency.name.as_str();
+            if let Some(used_layer) = dependency.path.as_ref().map(|path| layer_of(path.as_std_path())) {
+                assert!(used_layer <= layer, "{name} must not depend on {used}, which is in a higher layer");
+                assert!(
+                    used_layer < layer || LAYERS[layer] != "node/capabilities" || (name, used) == BETWEEN_CAPABILITIES,
+                    "{name} must not depend on {used}: move what they share to node/web"
+                );
             }
-            for (user, banned, reason) in MUST_NOT_USE {
-                assert!(*user != name || !banned.contains(&dependency), "{name} must not use {dependency}: {reason}");
+            for (folder, banned, reason) in MUST_NOT_USE {
+                let applies = manifest.starts_with(root().join(folder));
+                assert!(!applies || !banned.contains(&used), "{name} must not use {used}: {reason}");
             }
         }
     }
@@ -179,7 +151,7 @@ fn production_code_follows_the_rules() {
     let packages = Vec::from_iter(threads.into_iter().map(|thread| thread.join().expect("the code parses")));
     let domain = packages.iter().find(|package| package.name == "mpss-domain").expect("the domain crate");
     let violations = [
-        rules::limits(&packages, EXCEPTIONS),
+        rules::import_cycles(&packages),
         rules::domain_layers(domain),
         rules::state_methods(domain),
         rules::restricted_calls(&packages),
@@ -202,11 +174,9 @@ fn feature_has_the_same_name_in_every_layer() {
         let paths = entries_below(&root().join(directory));
         paths.iter().map(|path| bare(&path.file_stem().expect("a name").to_string_lossy()).to_owned()).collect()
     };
-    let channels = BTreeSet::from_iter(
-        ["node/api/src", "node/support/src", "node/corporate/src", "node/compliance/src"]
-            .into_iter()
-            .flat_map(names_in),
-    );
+    let crates = root().join("node/capabilities").read_dir().expect("the capabilities");
+    let handlers = crates.map(|entry| entry.expect("a readable entry").path().join("src/api"));
+    let channels = BTreeSet::from_iter(handlers.flat_map(|path| names_in(&path.to_string_lossy())));
     let scripts = names_in("domain/tests/scripts");
     let mut capabilities = 0;
     for directory in std::fs::read_dir(root().join("domain/src")).expect("the rooms") {

@@ -17,7 +17,7 @@ fn item<'a>(source: &'a str, start: &str) -> Option<&'a str> {
 
 /// Returns the id of each operation of the public and SP listeners, and the permissions of all other operations.
 fn api_operations() -> Vec<String> {
-    let document = serde_json::to_value(mpss_api::document()).expect("the document is JSON");
+    let document = serde_json::to_value(&mpss_server::capabilities::ROUTES.document).expect("the document is JSON");
     let paths = document["paths"].as_object().expect("paths").values().filter_map(Value::as_object);
     let mut names = Vec::new();
     for operation in paths.flat_map(|methods| methods.values()) {
@@ -33,8 +33,8 @@ fn api_operations() -> Vec<String> {
 
 /// Returns the first segment of each path in the portal's route tables.
 fn portal_sections() -> Vec<String> {
-    let files = ["node/web/pages/src", "node/portal-compliance/src", "node/portal/src"].map(sources).concat();
-    let tables = files.iter().filter_map(|source| item(source, "fn pages() -> Pages"));
+    let files = ["node/web/pages/src", "node/capabilities", "node/portal/src"].map(sources).concat();
+    let tables = files.iter().filter_map(|source| item(source, "fn pages() -> Vec<Page>"));
     let paths = tables.flat_map(|table| table.split('"').skip(1).step_by(2));
     paths.filter_map(|path| path.split('/').nth(1)).map(|segment| format!("/{segment}")).collect()
 }

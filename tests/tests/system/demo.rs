@@ -6,8 +6,8 @@ use std::process::{Command, Output, Stdio};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
-use mpss_api::development;
 use mpss_client::{Client, Request, Response};
+use mpss_server::development;
 use mpss_tests::fixture::{TIMEOUT, TestDir};
 use mpss_tests::poll::until;
 use mpss_tests::process::Process;

@@ -4,9 +4,9 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::process::{Command, Output};
 
-use mpss_api::development::BuiltInUsers;
 use mpss_client::Request;
 use mpss_routing::http::{NodeLink, sockets};
+use mpss_server::development::BuiltInUsers;
 use mpss_tests::fixture::TIMEOUT;
 use mpss_tests::process::Process;
 use mpss_tests::{binary, clock, ports};

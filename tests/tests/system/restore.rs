@@ -4,11 +4,11 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 use std::time::SystemTime;
 
-use mpss_api::development::BuiltInUsers;
 use mpss_client::{Request, endpoints};
 use mpss_domain::sps::keys::SpKeyAlgorithm;
 use mpss_routing::http::{NodeLink, sockets};
 use mpss_secrets::message_signature::{Message, SignKey, Signature, Signer};
+use mpss_server::development::BuiltInUsers;
 use mpss_tests::fixture::{TIMEOUT, TestDir, plan, with_cluster};
 use mpss_tests::harness::{Harness, NewProduct, purchase};
 use mpss_tests::poll::until;

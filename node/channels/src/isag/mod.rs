@@ -12,6 +12,7 @@
 //! request. Success is HTTP 200 and a fault is HTTP 500. This router is separate from the public API's: its requests
 //! wait for subscribers, so they have their own timeout and in-flight limit.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -117,7 +118,7 @@ fn router_with(
         metrics: RouteMetrics::new([(PATH, Method::GET), (PATH, Method::POST)]),
         sampler: RequestSampler::of(&context),
         timeout_header: None,
-        timeout_of_path: |_| None,
+        upload_timeouts: BTreeMap::new(),
     }));
     let sms_rates = RateLimiter::new(isag.sms_requests_per_second, &*context.env.random);
     let failures = RateLimiter::new(http.address_requests_per_second, &*context.env.random);

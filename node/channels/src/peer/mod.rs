@@ -31,6 +31,7 @@
 //! means either not applied (429, 503) or unknown (504). The two must never be confused: the other province uses them
 //! to decide between retrying and reversing.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -53,12 +54,11 @@ use mpss_core::staff::checkpoints;
 use mpss_core::statistics;
 use mpss_domain::base::ids::{AnyId, IssuedId};
 use mpss_domain::base::time::IdError;
-use mpss_domain::command;
 use mpss_domain::fulfilment::bills::BillCustomer;
 use mpss_domain::orders::pay_request::PayRequest;
 use mpss_domain::{
     AccountSelector, AwardId, Money, OrderId, Outcome, PasswordCheck, PaymentId, PaymentStatus, ProvinceId, RefundId,
-    Reply, ReversalId, Scope, TransferId,
+    Reply, ReversalId, Scope, TransferId, command,
 };
 use mpss_http::body::{BodyLimits, read_body};
 use mpss_http::guard::{Guard, GuardConfig};
@@ -162,7 +162,7 @@ pub fn router(context: Context, home: Home) -> (Router, InFlight) {
         metrics: RouteMetrics::new(routes),
         sampler: RequestSampler::of(&context),
         timeout_header: Some(HeaderName::from_static(wire::DEADLINE_HEADER)),
-        timeout_of_path: |_| None,
+        upload_timeouts: BTreeMap::new(),
     }));
     let rates = Arc::new(RateLimiter::new(settings.province_requests_per_second, &*context.env.random));
     let peer = PeerState { context, home, body_timeout, rates, directory_changes: Arc::default() };

@@ -9,7 +9,7 @@ use mpss_domain::State;
 use mpss_domain::alarms::AlarmCode;
 use mpss_domain::support::notes::Attachment;
 
-use super::worker::Changes;
+use crate::actors::worker::Changes;
 use crate::alarms::SCAN_PAUSE_FACTOR;
 use crate::context::Context;
 

@@ -10,9 +10,10 @@ use std::time::Duration;
 
 use mpss_cluster::JournalStore;
 use mpss_cluster::blobs::BlobReader;
+use mpss_domain::accounting::reconciliation::entry_set::EntrySet;
 use mpss_domain::accounting::reconciliation::matching::Matcher;
 use mpss_domain::accounting::reconciliation::their_line::TheirLine;
-use mpss_domain::accounting::reconciliation::{ImportedFile, Run, entry_set::EntrySet};
+use mpss_domain::accounting::reconciliation::{ImportedFile, Run};
 use mpss_domain::alarms::AlarmCode;
 use mpss_domain::base::ids::RunId;
 use mpss_domain::cold::NotOnDisk;
@@ -23,10 +24,10 @@ use parking_lot::Mutex;
 use ractor::ActorProcessingErr;
 
 use super::local_state::{Phase, Progress};
-use super::worker::{Changes, RETRY};
 use super::{import, journal};
 use crate::actors::backoff::Backoff;
 use crate::actors::leadership::LeadershipTerm;
+use crate::actors::worker::{Changes, RETRY};
 use crate::context::Context;
 use crate::request_error::accepted;
 

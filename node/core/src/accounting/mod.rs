@@ -6,8 +6,8 @@
 //!  the leader      cdr_files/leader   matcher   close
 //! ```
 
-use self::worker::worker;
 use crate::actors::leadership::LeadershipTerm;
+use crate::actors::worker::worker;
 use crate::context::Context;
 use crate::supervision::Child;
 
@@ -26,7 +26,6 @@ pub mod monthly_statement;
 pub mod payout_files;
 pub mod reports;
 pub mod statements;
-pub mod worker;
 
 /// Returns the workers that run on every replica.
 pub(crate) fn replica_workers(context: &Context) -> Vec<Child> {

@@ -6,3 +6,4 @@ pub mod leadership;
 pub mod scoped_gauge;
 pub mod tasks;
 pub mod wakeup;
+pub mod worker;

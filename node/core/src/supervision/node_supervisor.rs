@@ -10,9 +10,10 @@ use super::raft_watch::RaftWatch;
 use super::restarts::Restarts;
 use super::supervisor::{Child, Supervisor, ended};
 use super::{LeaderJob, leader_children};
-use crate::accounting::worker::worker;
 use crate::actors::leadership::LeadershipTerm;
-use crate::{context::Context, external::ExternalSystems};
+use crate::actors::worker::worker;
+use crate::context::Context;
+use crate::external::ExternalSystems;
 
 /// Maximum number of restarts of the root's children within [`RESTART_WINDOW`].
 const RESTARTS_MAX: usize = 5;

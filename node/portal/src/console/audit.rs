@@ -3,13 +3,15 @@
 use std::collections::BTreeMap;
 
 use axum::http::StatusCode;
-use mpss_api::{ApiProblem, ApprovalChange};
+use mpss_api::ApiProblem;
+use mpss_client::approvals::ApprovalChange;
 use mpss_client::{AuditCheckpoint, endpoints};
 use mpss_domain::audit::RECORDS;
 use mpss_domain::staff::Permission;
 use mpss_domain::{LogTime, Refusal};
 use mpss_http::validation::field;
 use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Table, Tone};
+use mpss_pages::console::Console;
 use mpss_pages::lang::Lang;
 use mpss_pages::layout::FormError;
 use mpss_pages::request::{PageRequest, PageResult};
@@ -17,8 +19,7 @@ use mpss_pages::routes::AUDIT;
 use serde::Deserialize;
 use serde_json::Value;
 
-use crate::finance::console::Console;
-use crate::terms;
+use crate::change_cells;
 
 /// Number of records that one request of the API reads.
 const RECORDS_PER_READ: u64 = 1_000;
@@ -76,7 +77,7 @@ impl Record {
     fn cells(self, lang: Lang) -> [Cell; 7] {
         let changes = ApprovalChange::between([&self.before, &self.after]);
         let shown = changes.iter().take(CHANGES_MAX).map(|change| {
-            let [name, before, after] = terms::cells(lang, &self.action, change).map(|cell| cell.plain_text());
+            let [name, before, after] = change_cells::cells(lang, &self.action, change).map(|cell| cell.plain_text());
             match (before.is_empty(), after.is_empty()) {
                 (true, _) => format!("{name}: {after}"),
                 (false, true) => format!("{name}: {before} → {}", lang.t("无", "none")),

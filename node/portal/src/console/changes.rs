@@ -2,20 +2,21 @@
 
 use std::collections::BTreeMap;
 
-use mpss_api::ApprovalChange;
+use mpss_accounting::pages::agreements;
+use mpss_client::approvals::ApprovalChange;
 use mpss_client::{AuditChanges, LastChange, encoded, endpoints};
 use mpss_domain::staff::Permission;
 use mpss_pages::builder::{Cell, PageBuilder, Table};
+use mpss_pages::console::Console;
 use mpss_pages::lang::Lang;
 use mpss_pages::layout::FormError;
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{AUDIT, CHANGES};
+use mpss_pages::terms;
 use serde_json::Value;
 
 use super::audit::{Record, action_title};
-use crate::finance::agreements;
-use crate::finance::console::Console;
-use crate::terms;
+use crate::change_cells;
 
 /// Returns the changes if the user may read them and they are up to date. Otherwise the page says what is wrong.
 async fn read(page: &mut PageBuilder<'_>, kind: &str, object: Option<&str>) -> Option<AuditChanges> {
@@ -129,7 +130,7 @@ fn add_record(console: &Console<'_>, page: &mut PageBuilder<'_>, record: &Record
     let is_agreement = record.action == Permission::AgreementSet.rule().name;
     let rows = ApprovalChange::between([&record.before, &record.after]).into_iter().map(|change| {
         if !is_agreement {
-            return terms::cells(lang, &record.action, &change);
+            return change_cells::cells(lang, &record.action, &change);
         }
         let [before, after] =
             [&change.before, &change.after].map(|text| agreements::value(console, &change.field, text));

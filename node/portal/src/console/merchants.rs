@@ -8,6 +8,7 @@ use mpss_domain::sps::Sp;
 use mpss_domain::staff::Permission;
 use mpss_domain::{SpId, State};
 use mpss_pages::builder::{Cell, Form, PageBuilder, Table};
+use mpss_pages::console::Console;
 use mpss_pages::labels::label;
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{AGREEMENTS, BALANCES, MERCHANTS, ORDERS, PRODUCTS};
@@ -15,7 +16,6 @@ use mpss_pages::{products, webhook_log};
 
 use super::changes::{self, LastChanges};
 use super::sales;
-use crate::finance::console::Console;
 
 pub(super) async fn list(request: PageRequest) -> PageResult {
     request.require_staff(Permission::ProductRead)?;

@@ -2,10 +2,10 @@
 //!
 //! Apart from acknowledging alarms, these pages only read. Their buttons lead to the forms in [`crate::operations`].
 
-use axum::routing::get;
+use mpss_pages::page::Page;
 use mpss_pages::routes::{
-    ALARMS, AUDIT, BOTH, CLUSTER, GET, HOME, KEYS, MERCHANTS, NATION, NUMBER_PLAN, POLICIES, PRODUCTS, Pages, SEARCH,
-    SERVICE_LEVELS, STATISTICS, TOKENS, USERS,
+    ALARMS, AUDIT, CLUSTER, HOME, KEYS, MERCHANTS, NATION, NUMBER_PLAN, POLICIES, PRODUCTS, SEARCH, SERVICE_LEVELS,
+    STATISTICS, TOKENS, USERS,
 };
 
 pub(crate) mod alarms;
@@ -25,33 +25,34 @@ pub(crate) mod sales;
 mod search;
 mod service_levels;
 mod statistics;
+pub(crate) mod subscriber;
 mod trace;
 
-pub(crate) fn pages() -> Pages {
+pub(crate) fn pages() -> Vec<Page> {
     vec![
-        (HOME, get(overview::show), GET),
-        (CLUSTER, get(cluster::show), GET),
-        (NATION, get(nation::show), GET),
-        (ALARMS, get(alarms::list).post(alarms::acknowledge), BOTH),
-        ("/alarms/runbooks/{id}", get(alarms::show_runbook), GET),
-        (STATISTICS, get(statistics::show), GET),
-        ("/statistics/file", get(statistics::file), GET),
-        (SERVICE_LEVELS, get(service_levels::show), GET),
-        (SEARCH, get(search::show), GET),
-        ("/operator/orders/{id}", get(order::show).post(order::show), BOTH),
-        (MERCHANTS, get(merchants::list), GET),
-        ("/merchants/{id}", get(merchants::show), GET),
-        ("/merchants/{id}/webhooks", get(merchants::webhooks), GET),
-        (PRODUCTS, get(product::list), GET),
-        ("/merchants/products/{id}", get(product::show), GET),
-        (USERS, get(credentials::users), GET),
-        ("/users/{id}", get(credentials::user), GET),
-        (TOKENS, get(credentials::tokens), GET),
-        ("/tokens/{id}", get(credentials::token), GET),
-        (KEYS, get(credentials::keys), GET),
-        (NUMBER_PLAN, get(rules::number_plan), GET),
-        (POLICIES, get(rules::policies), GET),
-        (AUDIT, get(audit::show), GET),
-        (mpss_pages::routes::CHANGES, get(changes::show), GET),
+        Page::at(HOME).get(overview::show),
+        Page::at(CLUSTER).get(cluster::show),
+        Page::at(NATION).get(nation::show),
+        Page::at(ALARMS).get(alarms::list).post(alarms::acknowledge),
+        Page::at("/alarms/runbooks/{id}").get(alarms::show_runbook),
+        Page::at(STATISTICS).get(statistics::show),
+        Page::at("/statistics/file").get(statistics::file),
+        Page::at(SERVICE_LEVELS).get(service_levels::show),
+        Page::at(SEARCH).get(search::show),
+        Page::at("/operator/orders/{id}").get(order::show).post(order::show),
+        Page::at(MERCHANTS).get(merchants::list),
+        Page::at("/merchants/{id}").get(merchants::show),
+        Page::at("/merchants/{id}/webhooks").get(merchants::webhooks),
+        Page::at(PRODUCTS).get(product::list),
+        Page::at("/merchants/products/{id}").get(product::show),
+        Page::at(USERS).get(credentials::users),
+        Page::at("/users/{id}").get(credentials::user),
+        Page::at(TOKENS).get(credentials::tokens),
+        Page::at("/tokens/{id}").get(credentials::token),
+        Page::at(KEYS).get(credentials::keys),
+        Page::at(NUMBER_PLAN).get(rules::number_plan),
+        Page::at(POLICIES).get(rules::policies),
+        Page::at(AUDIT).get(audit::show),
+        Page::at(mpss_pages::routes::CHANGES).get(changes::show),
     ]
 }

@@ -4,19 +4,19 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use mpss_api::ApprovalResponse;
+use mpss_accounting::pages::{days, positions};
+use mpss_client::approvals::ApprovalResponse;
 use mpss_client::{LinkHealth, Request, TopologyDisconnection};
 use mpss_domain::staff::Permission;
 use mpss_domain::{BusinessDay, LogTime, Money, ProvinceId};
 use mpss_pages::builder::{Cell, Field, Flow, LinkState, PageBuilder, ProvinceMap, Tab, Table, Tone};
+use mpss_pages::console::Console;
 use mpss_pages::labels::province_name;
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{DAYS, NATION, PENDING_APPROVALS};
 
 use super::health::{Group, link_status};
 use super::sales;
-use crate::finance::console::Console;
-use crate::finance::{days, positions};
 
 /// Number of flows in the table beside the map.
 const FLOWS_MAX: usize = 10;

@@ -6,6 +6,7 @@ use axum::response::Response;
 use mpss_client::support::order_actions::order_actions;
 use mpss_client::support::why::{OrderSummary, TimelineStep, WhyResponse, explain_order};
 use mpss_client::{OrderResponse, endpoints};
+use mpss_compliance::pages::decision_facts;
 use mpss_diagrams::sequence::{Arrow, Banner, Diagram, Event, Lifeline};
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::staff::Permission;
@@ -17,9 +18,7 @@ use mpss_pages::labels::label;
 use mpss_pages::orders::{add_events, add_facts, in_language, start};
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{MERCHANTS, ORDERS};
-use mpss_portal_compliance::decision_facts;
-
-use crate::service::{disputes, recovery};
+use mpss_support::pages::{disputes, recovery};
 
 /// Shows the order. If a province does not respond, the page has the records of the other.
 pub(super) async fn show(request: PageRequest) -> PageResult {

@@ -1,12 +1,14 @@
 //! The start page of staff: sales, the user's tasks and the replicas, as far as the user's permissions reach.
 
-use mpss_api::ApprovalResponse;
+use mpss_accounting::pages::overview::tasks;
+use mpss_client::approvals::ApprovalResponse;
 use mpss_client::compliance::merchants::REVIEW_DAYS_AHEAD;
 use mpss_client::{Request, endpoints};
 use mpss_domain::products::ProductStatus;
 use mpss_domain::sps::admission::AdmissionStatus;
 use mpss_domain::staff::Permission;
 use mpss_pages::builder::{Cell, PageBuilder, Tone};
+use mpss_pages::console::Console;
 use mpss_pages::labels::label;
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{APPLICATIONS, CLUSTER, HOME, MERCHANT_REVIEWS, PENDING_APPROVALS, REVIEW};
@@ -14,8 +16,6 @@ use mpss_pages::routes::{APPLICATIONS, CLUSTER, HOME, MERCHANT_REVIEWS, PENDING_
 use super::cluster::node_name;
 use super::health::Group;
 use super::sales;
-use crate::finance::console::Console;
-use crate::finance::overview::tasks;
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
     request.require_staff(Permission::ProductRead)?;

@@ -1,20 +1,20 @@
 //! The products of all merchants, and one product with its terms and the differences between its versions.
 
+use mpss_compliance::pages::merchants::{WordList, flag};
 use mpss_core::amount::Yuan;
 use mpss_domain::products::{Application, Terms};
 use mpss_domain::staff::Permission;
 use mpss_domain::{ProductId, State};
 use mpss_pages::builder::{Cell, Form, PageBuilder};
+use mpss_pages::console::Console;
 use mpss_pages::labels::label;
 use mpss_pages::products::{self, ProductRow};
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{MERCHANTS, PRODUCTS};
-use mpss_portal_compliance::merchants::{WordList, flag};
+use mpss_pages::terms;
 use serde_json::{Value, json};
 
 use super::changes::{self, LastChanges};
-use crate::finance::console::Console;
-use crate::terms;
 
 fn to_json(terms: &Terms) -> Value {
     json!({

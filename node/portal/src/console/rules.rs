@@ -3,14 +3,14 @@
 use mpss_client::Request;
 use mpss_domain::staff::Permission;
 use mpss_pages::builder::{Cell, Form, PageBuilder, Tab, Table};
+use mpss_pages::console::Console;
 use mpss_pages::labels::{label, province_name};
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{NUMBER_PLAN, POLICIES, POLICY_FILE};
+use mpss_pages::terms;
 use mpss_routing::plan_file::operator_name;
 
 use super::changes;
-use crate::finance::console::Console;
-use crate::terms;
 
 /// Each policy's path below `/v1/`, the operation that changes it, and its Chinese and English name.
 const ALL_POLICIES: [(&str, &str, &str, &str); 6] = [

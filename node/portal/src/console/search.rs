@@ -3,6 +3,7 @@
 use mpss_api::ApiProblem;
 use mpss_client::endpoints;
 use mpss_core::request_error::RequestError;
+use mpss_corporate::pages::staff::customers;
 use mpss_domain::base::credit_code::CreditCode;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::cold::ColdRef;
@@ -20,12 +21,11 @@ use mpss_pages::products;
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{
     ADJUSTMENTS, CORPORATE, DIFFERENCES, DISPUTES, MERCHANTS, ORDERS, PRODUCTS, RUNS, SEARCH, SETTLEMENTS, SUBSCRIBERS,
-    WORK_ORDERS,
+    WORK_ORDERS, payer_link,
 };
 
 use super::changes::LastChanges;
 use super::merchants;
-use crate::corporate::staff::{customers, payer_link};
 
 /// The place that shows a record.
 #[derive(Clone, Copy)]

@@ -9,12 +9,12 @@ use mpss_domain::alarms::AlarmCode;
 use mpss_domain::staff::Permission;
 use mpss_domain::{BusinessDay, SpId};
 use mpss_pages::builder::{COLOURS, Cell, Chart, Field, Form, PageBuilder, Table, Unit};
+use mpss_pages::console::Console;
 use mpss_pages::labels::result_name;
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{MERCHANTS, STATISTICS};
 
 use super::presets;
-use crate::finance::console::Console;
 
 /// Maximum number of columns on the page. The file has all of them.
 const COLUMNS_MAX: usize = 31;

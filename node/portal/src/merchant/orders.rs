@@ -228,7 +228,7 @@ async fn render(request: &PageRequest, order: &OrderResponse, problem: Option<&A
     let path = format!("/sp/orders/{}", order.order_id);
     let mut page = mpss_pages::orders::start(request, &path, Some(order.product.title.as_str()), why.as_ref());
     mpss_pages::orders::add_facts(&mut page, order, Vec::new());
-    Box::pin(crate::service::disputes::order_section(request, &mut page, &order.order_id)).await;
+    Box::pin(mpss_support::pages::disputes::order_section(request, &mut page, &order.order_id)).await;
     mpss_pages::orders::add_events(&mut page, order);
     page.layout.refresh = order.is_open();
     if let Some(refundable) = order.refundable() {

@@ -1,16 +1,16 @@
 //! A merchant's start page: sales, failed purchases and the next payout.
 
+use mpss_accounting::pages::balance;
+use mpss_compliance::pages::merchants;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::staff::Permission;
 use mpss_pages::builder::{Cell, PageBuilder};
+use mpss_pages::console::Console;
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{SP_DISPUTES, SP_HOME, SP_STANDING, SP_WEBHOOKS};
 use mpss_pages::webhook_log;
-use mpss_portal_compliance::merchants;
 
 use crate::console::sales;
-use crate::finance::balance;
-use crate::finance::console::Console;
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
     let (_, sp) = request.require_merchant()?;

@@ -1,6 +1,7 @@
 //! A merchant's settlement page: next payout, statements, fees and reconciliation (accounting 5.5).
 
 use axum::response::Response;
+use mpss_accounting::pages::{agreements, balance, differences, monthly_statement, run, statement, upload};
 use mpss_api::ApiProblem;
 use mpss_client::FileImportResponse;
 use mpss_domain::accounting::Counterparty;
@@ -9,11 +10,9 @@ use mpss_domain::accounting::settlement::Settlement;
 use mpss_domain::staff::Permission;
 use mpss_domain::{BusinessDay, OrderId, SpId, State};
 use mpss_pages::builder::{Cell, Chart, Field, Form, PageBuilder, ROWS, Table};
+use mpss_pages::console::Console;
 use mpss_pages::request::{ErrorPage, PageRequest, PageResult};
 use mpss_pages::routes::SETTLEMENT;
-
-use crate::finance::console::Console;
-use crate::finance::{agreements, balance, differences, monthly_statement, run, statement, upload};
 
 /// Number of days in the chart and of files in the list.
 const DAYS: u32 = 14;

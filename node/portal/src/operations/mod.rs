@@ -8,33 +8,27 @@ use std::collections::BTreeMap;
 use axum::http::StatusCode;
 use axum::http::header::CONTENT_TYPE;
 use axum::response::Response;
-use axum::routing::{get, post};
 use mpss_api::ApiProblem;
 use mpss_client::Request;
 use mpss_domain::staff::Principal;
 use mpss_http::ErrorCode;
 use mpss_http::validation::text;
 use mpss_pages::builder::{Cell, Field, Form, PageBuilder};
+use mpss_pages::catalogue::{Body, Operation, Part};
 use mpss_pages::form::Fields;
-use mpss_pages::lang::Lang;
 use mpss_pages::layout::{FormError, status_of};
 use mpss_pages::notice;
+use mpss_pages::operation_input::PREFILLED;
 use mpss_pages::operation_links::{BACK, RUN};
-use mpss_pages::portal::OperationSummary;
+use mpss_pages::page::Page;
 use mpss_pages::request::{ErrorPage, PageRequest, PageResult};
-use mpss_pages::routes::{BOTH, GET, OPERATIONS, PENDING_APPROVALS, POST, Pages};
+use mpss_pages::routes::{OPERATIONS, PENDING_APPROVALS};
 use mpss_pages::upload::Upload;
+use mpss_support::pages::recovery::{self, CHECK_IDENTITY};
 use serde_json::Value;
 
-use crate::service::recovery::{self, CHECK_IDENTITY};
-
-mod catalogue;
-mod input;
 mod result;
 mod titles;
-
-use catalogue::{Body, Operation, Part};
-use input::PREFILLED;
 
 /// The field with the user's reason, for the checker and the audit log.
 const PURPOSE: &str = "purpose";
@@ -43,19 +37,12 @@ const REPEATED: &str = "change_members";
 /// Maximum size of a JSON response, in bytes.
 const RESPONSE_BYTES_MAX: usize = 16 << 20;
 
-pub(crate) fn pages() -> Pages {
+pub(crate) fn pages() -> Vec<Page> {
     vec![
-        (OPERATIONS, get(list), GET),
-        ("/operations/{id}", get(show).post(submit), BOTH),
-        ("/operations/{id}/upload", post(submit), POST),
+        Page::at(OPERATIONS).get(list),
+        Page::at("/operations/{id}").get(show).post(submit),
+        Page::at("/operations/{id}/upload").upload(submit),
     ]
-}
-
-/// Returns the label and kind of the operation `id`, if `user` may request it.
-pub(crate) fn summary(user: &Principal, lang: Lang, id: &str) -> Option<OperationSummary> {
-    let operation = Operation::find(user, id)?;
-    let label = titles::of_button(lang, id).unwrap_or_else(|| operation.title(lang));
-    Some(OperationSummary { label, is_read: operation.is_read() })
 }
 
 fn require_user(request: &PageRequest) -> Result<&Principal, ErrorPage> {
@@ -64,7 +51,8 @@ fn require_user(request: &PageRequest) -> Result<&Principal, ErrorPage> {
 
 /// Returns the operation in the path, or a 404 page if the user may not request it.
 fn require_operation(request: &PageRequest) -> Result<&'static Operation, ErrorPage> {
-    Operation::find(require_user(request)?, request.id()).ok_or_else(|| request.not_found().into())
+    require_user(request)?;
+    request.operation(request.id()).ok_or_else(|| request.not_found().into())
 }
 
 async fn list(request: PageRequest) -> PageResult {
@@ -72,7 +60,7 @@ async fn list(request: PageRequest) -> PageResult {
     page.hint(request.t("以下是您有权执行的全部操作。", "These are all the operations that your roles permit."));
     page.form(Form::search(&request, OPERATIONS, request.t("操作名称", "Operation")));
     let mut groups = BTreeMap::<_, Vec<_>>::new();
-    for operation in catalogue::OPERATIONS.iter().filter(|operation| operation.is_open_to(user)) {
+    for operation in request.portal.map.catalogue.operations.iter().filter(|operation| operation.is_open_to(user)) {
         if request.matches_search(&[operation.title(lang), operation.path, operation.id]) {
             groups.entry(titles::of_tag(lang, operation.tag)).or_default().push(operation);
         }

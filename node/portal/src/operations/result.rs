@@ -2,14 +2,14 @@
 
 use mpss_client::support::subscriber_view::RejectedPurchases;
 use mpss_pages::builder::{Cell, PageBuilder, Table};
+use mpss_pages::catalogue::Operation;
+use mpss_pages::field_labels;
 use mpss_pages::labels::label;
 use mpss_pages::lang::Lang;
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
-use super::catalogue::Operation;
-use crate::field_labels;
-use crate::service::subscriber::add_rejections;
+use crate::console::subscriber::add_rejections;
 
 /// Adds a table of the fields of `response`, and one for each of its lists of objects.
 pub(super) fn add(page: &mut PageBuilder<'_>, operation: &Operation, response: &Value) {

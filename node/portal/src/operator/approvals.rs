@@ -1,24 +1,27 @@
 //! Queue of pending approval requests (maker-checker).
 
-use mpss_api::{ApiProblem, ApprovalResponse, MISSING_PROVINCES};
+use mpss_accounting::pages::approval::{changed_term, describe};
+use mpss_accounting::pages::days;
+use mpss_api::ApiProblem;
+use mpss_api::delegation::MISSING_PROVINCES;
 use mpss_client::Request;
+use mpss_client::approvals::ApprovalResponse;
+use mpss_corporate::pages::staff::approval as corporate;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::staff::Permission;
 use mpss_domain::{ApprovalId, Money, State};
 use mpss_http::ErrorCode;
 use mpss_pages::approval::Description;
 use mpss_pages::builder::{Cell, Form, PageBuilder, Table};
+use mpss_pages::console::{Console, selected_ids};
+use mpss_pages::labelled;
 use mpss_pages::labels::label;
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{PENDING_APPROVALS, WORK_ORDERS};
 use serde::de::IgnoredAny;
 use serde_json::json;
 
-use crate::corporate::staff::approval as corporate;
-use crate::finance::approval::{changed_term, describe};
-use crate::finance::console::{Console, selected_ids};
-use crate::finance::{days, labels};
-use crate::terms;
+use crate::change_cells;
 
 /// Maximum size of a page of the queue, in bytes.
 const PAGE_BYTES_MAX: usize = 16 << 20;
@@ -122,8 +125,8 @@ fn about(approval: &ApprovalResponse) -> String {
 /// Returns the label of a ledger account for a user who may not read accounting data. The owner stays an id.
 fn account_label(request: &PageRequest, name: &str) -> String {
     match name.split_once(':') {
-        Some((kind, owner)) => format!("{} · {owner}", labels::account(kind, request.lang)),
-        None => labels::account(name, request.lang).to_owned(),
+        Some((kind, owner)) => format!("{} · {owner}", labelled::account(kind, request.lang)),
+        None => labelled::account(name, request.lang).to_owned(),
     }
 }
 
@@ -151,7 +154,7 @@ fn add_request(
     page.heading(title(request, approval));
     let plain = || Description { subject: Cell::text(about(approval)), ..Description::default() };
     let complete =
-        corporate::describe(request, approval).or_else(|| mpss_portal_compliance::describe_request(request, approval));
+        corporate::describe(request, approval).or_else(|| mpss_compliance::pages::describe_request(request, approval));
     // Those descriptions have all changes.
     let changes: &[_] = if complete.is_some() { &[] } else { approval.changes.as_slice() };
     let Description { subject, facts: details, tables, covered } =
@@ -203,7 +206,7 @@ fn add_request(
         for change in changes {
             table.row(match console.filter(|_| approval.permission == Permission::AgreementSet.rule().name) {
                 Some(console) => changed_term(console, approval, change),
-                None => terms::cells(request.lang, &approval.permission, change),
+                None => change_cells::cells(request.lang, &approval.permission, change),
             });
         }
         page.table(table);

@@ -1,26 +1,26 @@
 //! Staff pages at `/operator`: enrolment, two-factor sign-in and pending approvals.
 
 use axum::response::Response;
-use axum::routing::{get, post};
+use mpss_pages::page::Page;
 use mpss_pages::request::PageRequest;
-use mpss_pages::routes::{BOTH, GET, PENDING_APPROVALS, POST, Pages, SIGN_IN};
+use mpss_pages::routes::{PENDING_APPROVALS, SIGN_IN};
 
 mod approvals;
 mod enrol;
 mod sign_in;
 mod sso;
 
-pub(crate) fn pages() -> Pages {
+pub(crate) fn pages() -> Vec<Page> {
     vec![
-        ("/", get(start), GET),
-        ("/operator", get(start), GET),
-        ("/operator/sign-out", post(sign_in::sign_out), POST),
-        (SIGN_IN, get(sign_in::show).post(sign_in::submit), BOTH),
-        ("/operator/sso", get(sso::begin), GET),
-        (sso::CALLBACK, get(sso::callback), GET),
-        ("/operator/enrol", get(enrol::show).post(enrol::submit), BOTH),
-        (PENDING_APPROVALS, get(approvals::show).post(approvals::approve_all), BOTH),
-        ("/operator/approvals/{id}", post(approvals::decide), POST),
+        Page::at("/").get(start),
+        Page::at("/operator").get(start),
+        Page::at("/operator/sign-out").post(sign_in::sign_out),
+        Page::at(SIGN_IN).get(sign_in::show).post(sign_in::submit),
+        Page::at("/operator/sso").get(sso::begin),
+        Page::at(sso::CALLBACK).get(sso::callback),
+        Page::at("/operator/enrol").get(enrol::show).post(enrol::submit),
+        Page::at(PENDING_APPROVALS).get(approvals::show).post(approvals::approve_all),
+        Page::at("/operator/approvals/{id}").post(approvals::decide),
     ]
 }
 

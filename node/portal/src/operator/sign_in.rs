@@ -1,6 +1,5 @@
 //! Staff sign-in with password and one-time code, and sign-out on all nodes.
 
-use axum::Extension;
 use axum::response::Response;
 use mpss_api::ApiProblem;
 use mpss_client::Request;
@@ -12,7 +11,6 @@ use mpss_pages::builder::{Cell, Field, Form, PageBuilder};
 use mpss_pages::request::{NEXT, PageRequest, PageResult, next_query};
 use mpss_pages::routes::SIGN_IN;
 use mpss_pages::session::Identity;
-use mpss_runtime::real::handshake::Client;
 use serde::de::IgnoredAny;
 
 pub(super) async fn show(request: PageRequest) -> Response {
@@ -51,7 +49,7 @@ pub(super) fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> Res
     page.render(problem)
 }
 
-pub(super) async fn submit(client: Option<Extension<Client>>, request: PageRequest) -> Response {
+pub(super) async fn submit(request: PageRequest) -> Response {
     let (form, api) = (&request.form, &request.portal.api);
     if let Some(name) = form.non_empty("built_in") {
         let result = api.staff().sign_in_built_in(name, &request.address).await;
@@ -61,7 +59,7 @@ pub(super) async fn submit(client: Option<Extension<Client>>, request: PageReque
         return render(&request, Some(&ApiProblem::from(RequestError::refused(Refusal::SignInRefused))));
     };
     let code = form.get("one_time_code");
-    let result = api.sign_in_staff(name, form.get("password"), code, &request.address, client.as_deref()).await;
+    let result = api.sign_in_staff(name, form.get("password"), code, &request.address, request.client.as_deref()).await;
     start_session(request, result.map(|reply| (name, reply)))
 }
 

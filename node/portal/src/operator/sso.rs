@@ -1,6 +1,8 @@
 //! Single sign-on with OpenID Connect. The nonce and PKCE verifier derive from the browser's cookie, so any node can
 //! complete an attempt but no other browser can.
 
+use std::sync::Arc;
+
 use axum::http::HeaderMap;
 use axum::http::header::HOST;
 use axum::response::Response;
@@ -45,7 +47,8 @@ async fn provider(request: &PageRequest) -> Result<Provider<'_>, ApiProblem> {
     Provider::discover(settings, &request.portal.context.partner_tls.of(Partner::Oidc)).await.map_err(unavailable)
 }
 
-pub(super) async fn begin(headers: HeaderMap, mut request: PageRequest) -> Response {
+pub(super) async fn begin(mut request: PageRequest) -> Response {
+    let headers = Arc::clone(&request.headers);
     // The path may have a phone number, so it does not travel through the provider.
     if let Some(query) = request.next_page().map(next_query) {
         request.set_cookie(NEXT, &query, NEXT_PAGE_S);
@@ -57,7 +60,8 @@ pub(super) async fn begin(headers: HeaderMap, mut request: PageRequest) -> Respo
     }
 }
 
-pub(super) async fn callback(headers: HeaderMap, mut request: PageRequest) -> PageResult {
+pub(super) async fn callback(mut request: PageRequest) -> PageResult {
+    let headers = Arc::clone(&request.headers);
     if let Some((_, query)) = cookies_of(&headers).find(|(name, _)| *name == NEXT) {
         request.form = Fields::read(query);
         request.set_cookie(NEXT, "", 0);

@@ -2,10 +2,10 @@
 
 use mpss_api::ApiProblem;
 use mpss_client::{ApplicationResponse, endpoints};
+use mpss_compliance::pages::merchants;
 use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Table};
 use mpss_pages::labels::label;
 use mpss_pages::request::{PageRequest, PageResult};
-use mpss_portal_compliance::merchants;
 
 use super::submit;
 

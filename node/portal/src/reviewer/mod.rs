@@ -1,25 +1,24 @@
 //! Review console at `/review`: products and merchant applications. The domain rejects a review by the
 //! submitter.
 
-use axum::routing::{get, post};
 use mpss_api::ApiProblem;
 use mpss_client::Request;
+use mpss_pages::page::Page;
 use mpss_pages::request::PageRequest;
-use mpss_pages::routes::{GET, POST, Pages};
 use serde::de::IgnoredAny;
 use serde_json::json;
 
 mod applications;
 mod products;
 
-pub(crate) fn pages() -> Pages {
+pub(crate) fn pages() -> Vec<Page> {
     vec![
-        ("/review", get(products::show), GET),
-        ("/review/products/{id}/review", post(products::review), POST),
-        ("/review/products/{id}/publish", post(products::publish), POST),
-        ("/review/products/{id}/withdraw", post(products::withdraw), POST),
-        ("/review/applications", get(applications::show), GET),
-        ("/review/applications/{id}/review", post(applications::review), POST),
+        Page::at("/review").get(products::show),
+        Page::at("/review/products/{id}/review").post(products::review),
+        Page::at("/review/products/{id}/publish").post(products::publish),
+        Page::at("/review/products/{id}/withdraw").post(products::withdraw),
+        Page::at("/review/applications").get(applications::show),
+        Page::at("/review/applications/{id}/review").post(applications::review),
     ]
 }
 

@@ -1,13 +1,13 @@
 //! Product review lists, by status.
 
 use mpss_api::ApiProblem;
+use mpss_compliance::pages::merchants::{WordList, flag};
 use mpss_domain::State;
 use mpss_pages::builder::{Cell, Form, PageBuilder, Tab, Table};
 use mpss_pages::labels::label;
 use mpss_pages::notice;
 use mpss_pages::products::{ProductRow, rows, withdraw_form};
 use mpss_pages::request::{PageRequest, PageResult};
-use mpss_portal_compliance::merchants::{WordList, flag};
 
 use super::submit;
 

@@ -5,9 +5,9 @@ use axum::http::StatusCode;
 use mpss_client::compliance::disclosures::{self, DisclosureFee, DisclosuresResponse, ServiceAgreementResponse};
 use mpss_pages::layout::{Layout, yuan};
 use mpss_pages::request::{PageRequest, PageResult};
+use mpss_pages::terms::per_cent;
 
 use super::agreement::{in_language, status_name};
-use crate::terms::per_cent;
 
 #[derive(Template)]
 #[template(path = "portal/subscriber/about.html")]

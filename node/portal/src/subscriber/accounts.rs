@@ -4,11 +4,10 @@ use askama::Template;
 use mpss_api::ApiProblem;
 use mpss_client::compliance::automatic_limits::{self, AutomaticLimitResponse};
 use mpss_client::{AccountResponse, ChangeAccountRequest, SubscriberResponse, WithdrawRequest, endpoints};
+use mpss_corporate::pages::staff::coverage;
 use mpss_domain::Msisdn;
 use mpss_pages::layout::{Layout, yuan};
 use mpss_pages::request::{PageRequest, PageResult};
-
-use crate::corporate::staff::coverage;
 
 #[derive(Template)]
 #[template(path = "portal/subscriber/accounts.html")]

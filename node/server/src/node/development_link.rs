@@ -4,13 +4,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use mpss_api::development::authorization;
 use mpss_core::staff::built_in::NODE_TOKEN_PREFIX;
 use mpss_domain::ProvinceId;
 use mpss_routing::http::{BodySink, NoReply, NodeLink};
 use mpss_routing::wire::BatchCall;
 use mpss_routing::{PeerCall, PeerReply};
 use mpss_runtime::BoxFuture;
+
+use crate::development::authorization;
 
 /// Adds the built-in token of a node to its requests within the province.
 pub(super) struct DevelopmentLink {

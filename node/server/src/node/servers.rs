@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use axum::Router;
 use axum::middleware::from_fn_with_state;
-use mpss_api::{HttpOptions, Listener};
+use mpss_api::Listener;
+use mpss_api::api_state::HttpOptions;
 use mpss_channels::{isag, peer};
 use mpss_core::context::Context;
 use mpss_core::home::Home;
@@ -13,11 +14,12 @@ use mpss_core::serving::Serving;
 use mpss_http::accept::OverTls;
 use mpss_http::in_flight::InFlight;
 use mpss_http::{ServeOptions, drain, serve};
+use mpss_pages::knowledge_base::KnowledgeBase;
 use mpss_runtime::TaskHandle;
-use mpss_support::help::KnowledgeBase;
 use tokio::sync::{oneshot, watch};
 
 use super::Listeners;
+use crate::capabilities::SITE_MAP;
 
 /// HTTP services of a node, without sockets.
 #[derive(Debug, Clone)]
@@ -42,16 +44,16 @@ impl Services {
             crate::telemetry::metrics_text(&status, &here.replica.contact(), || super::gauges::record_scraped(&here))
         });
         let options = HttpOptions::new(&context.settings.http, metrics_text);
-        let api_client = mpss_api::api(context.clone(), home.clone(), serving.clone(), options);
+        let api_client = crate::capabilities::api(context.clone(), home.clone(), serving.clone(), options);
         let drained = from_fn_with_state(context.drain.clone(), drain::refuse_clients);
-        let portal = mpss_portal::router(context.clone(), api_client.clone(), help.clone())
+        let portal = mpss_portal::router(&SITE_MAP, context.clone(), api_client.clone(), help.clone())
             .map(|(portal, _)| portal.layer(drained));
         let clock = Arc::clone(&context.env.clock);
         let sps = IsagSpRegistry::new(&context.settings, context.replica.clone(), context.pins.clone(), clock);
         let (at_isag, sps_in_flight) = isag::router(context.clone(), serving, Arc::new(sps));
         let (peer, provinces) = peer::router(context.clone(), home);
         let with_staff_pages =
-            |api| mpss_portal::with_staff_pages(api, context.clone(), api_client.clone(), help.clone());
+            |api| mpss_portal::with_staff_pages(api, &SITE_MAP, context.clone(), api_client.clone(), help.clone());
         let (public, restricted) = if context.settings.auth.is_development() {
             (with_staff_pages(api_client.router_for(Listener::Development).merge(at_isag)), Vec::new())
         } else {

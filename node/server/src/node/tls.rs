@@ -105,11 +105,12 @@ impl NodeTls {
     }
 
     /// Returns a connector with the trusted CAs and the client certificate of the node's connections to `partner`.
-    pub(crate) fn partner_connector(&self, partner: Partner) -> Result<TlsConnector, TlsError> {
+    pub fn partner_connector(&self, partner: Partner) -> Result<TlsConnector, TlsError> {
         Ok(TlsConnector::from(Arc::new(mpss_tls::partner_config(self.credentials.as_deref(), partner)?)))
     }
 
-    pub(crate) fn certificates(&self) -> Option<Arc<dyn Certificates>> {
+    /// Returns the node's certificates, or `None` without TLS.
+    pub fn certificates(&self) -> Option<Arc<dyn Certificates>> {
         Some(Arc::new(OwnCertificates(self.credentials.clone()?)))
     }
 
@@ -119,7 +120,8 @@ impl NodeTls {
         self.credentials.is_some() && self.development_node.is_none()
     }
 
-    pub(crate) fn link(&self) -> Arc<dyn NodeLink> {
+    /// Returns the transport for requests to other nodes.
+    pub fn link(&self) -> Arc<dyn NodeLink> {
         let link = self.credentials.clone().map_or_else(sockets, |credentials| {
             let link = ProvinceLink::new(credentials.clone());
             let link = if self.secures_api() { link.with_tls_to_own_nodes() } else { link };

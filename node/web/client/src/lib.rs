@@ -1,11 +1,12 @@
 //! Request and response types of the public API, its [`endpoints`], and its [`Client`].
 //!
-//! The handlers in `mpss-api` use the same types, and their documentation is published in the OpenAPI document. Types
+//! The handlers in `node/capabilities` use the same types, and their documentation is published in the OpenAPI document. Types
 //! that no Rust client needs stay with their handlers.
 
 mod accounting;
 mod accounts;
 mod amount;
+pub mod approvals;
 mod attempts;
 mod client;
 mod cluster;

@@ -11,6 +11,7 @@
 //!                 └─ timeout ─▶ 504 for a write (it may have been proposed), 503 for a read
 //! ```
 
+use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::panic::AssertUnwindSafe;
 use std::pin::Pin;
@@ -56,8 +57,8 @@ pub struct GuardConfig {
     pub sampler: Option<RequestSampler>,
     /// Header in which a caller may send a shorter timeout, in ms.
     pub timeout_header: Option<HeaderName>,
-    /// Returns the timeout that replaces all others for a path, such as that of a file upload.
-    pub timeout_of_path: fn(&str) -> Option<Duration>,
+    /// The timeout that replaces all others for a write, by the path template of the route.
+    pub upload_timeouts: BTreeMap<&'static str, Duration>,
 }
 
 /// The guard as a [`Layer`].
@@ -106,8 +107,9 @@ where
             return Box::pin(std::future::ready(Ok(response)));
         }
         let lease = slot.map(|slot| Lease::new(slot, &parts.in_flight, request.body_mut()));
-        let path_timeout = (parts.timeout_of_path)(request.uri().path());
-        let deadline = path_timeout.unwrap_or_else(|| parts.timeout_of(request.headers()));
+        let own_timeout = route.as_ref().and_then(|route| parts.upload_timeouts.get(route.as_str()));
+        let deadline =
+            own_timeout.copied().filter(|_| is_write(&method)).unwrap_or_else(|| parts.timeout_of(request.headers()));
         let traced = parts.sampler.as_ref().filter(|_| !exempt).and_then(|sampler| sampler.start(&request, started));
         let current = traced.clone();
         let span = request_span(&method, route.as_ref(), request.headers(), traced.as_ref());
@@ -247,7 +249,7 @@ mod tests {
             metrics: RouteMetrics::new([("/panic", Method::GET)]),
             sampler: None,
             timeout_header: Some(HeaderName::from_static("mpss-deadline-ms")),
-            timeout_of_path: |_| None,
+            upload_timeouts: BTreeMap::new(),
         };
         let router = router
             .route("/panic", get(|| async { panic!("a bug") as &str }).post(|| async { panic!("a bug") as &str }))

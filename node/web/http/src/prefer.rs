@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use axum::http::{HeaderMap, HeaderName};
+use axum::http::{HeaderMap, HeaderName, HeaderValue};
+use axum::response::Response;
 
 /// Name of the header.
 pub const PREFER: HeaderName = HeaderName::from_static("prefer");
@@ -27,6 +28,15 @@ pub fn preferences<'a>(headers: &'a HeaderMap, expected: &'static str) -> impl I
 pub fn requested_wait(headers: &HeaderMap) -> Option<Duration> {
     let seconds = preferences(headers, "wait").find_map(|value| value.parse().ok())?;
     Some(Duration::from_secs(seconds).min(WAIT_MAX))
+}
+
+/// The response header that confirms a `Prefer` preference (RFC 7240).
+pub const PREFERENCE_APPLIED: HeaderName = HeaderName::from_static("preference-applied");
+
+/// Adds the header that confirms `Prefer: wait`.
+pub fn preference_applied(response: &mut Response, wait: Duration) {
+    let applied = HeaderValue::from_str(&format!("wait={}", wait.as_secs())).expect("digits are ASCII");
+    response.headers_mut().insert(PREFERENCE_APPLIED, applied);
 }
 
 #[cfg(test)]

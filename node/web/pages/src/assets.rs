@@ -8,11 +8,11 @@ use data_encoding::HEXLOWER;
 use sha2::{Digest, Sha256};
 
 const CSS: &str = "text/css; charset=utf-8";
-/// The rules that the console adds to [`mpss_api::STYLE`].
+/// The rules that the console adds to [`mpss_api::html::STYLE`].
 pub const CONSOLE_CSS: &str = include_str!("../assets/console.css");
 
 /// The style sheet of all pages.
-pub static STYLE: Asset = Asset::new("/portal.css", CSS, mpss_api::STYLE.as_bytes());
+pub static STYLE: Asset = Asset::new("/portal.css", CSS, mpss_api::html::STYLE.as_bytes());
 /// The additional style sheet of staff pages.
 pub static CONSOLE_STYLE: Asset = Asset::new("/console.css", CSS, CONSOLE_CSS.as_bytes());
 /// The script that refreshes staff pages.

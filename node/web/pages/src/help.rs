@@ -3,18 +3,18 @@
 use askama::Template;
 use axum::http::StatusCode;
 use axum::response::Response;
-use axum::routing::get;
 use mpss_domain::accounts::Language;
-use mpss_support::help::{Article, Figures, LocalLinks, Topic};
 
+use crate::knowledge_base::{Article, Figures, LocalLinks, Topic};
 use crate::lang::Lang;
 use crate::layout::Layout;
+use crate::page::Page;
 use crate::request::{Area, ErrorPage, PageRequest, PageResult};
-use crate::routes::{GET, HELP, Pages};
+use crate::routes::HELP;
 
 /// Returns the routes of the knowledge base.
-pub fn pages() -> Pages {
-    vec![(HELP, get(index), GET), ("/help/{id}", get(show), GET)]
+pub fn pages() -> Vec<Page> {
+    vec![Page::at(HELP).get(index), Page::at("/help/{id}").get(show)]
 }
 
 /// The content that both sites show.

@@ -1,7 +1,7 @@
 //! Links and buttons that lead to the generated form of a staff operation (decision 0418).
 
 use crate::builder::{Form, PageBuilder};
-use crate::portal::OperationSummary;
+use crate::catalogue::Operation;
 use crate::request::{PageRequest, WORK_ORDER};
 use crate::routes::OPERATIONS;
 
@@ -11,24 +11,25 @@ pub const BACK: &str = "back";
 pub const RUN: &str = "run";
 
 impl PageRequest {
-    fn operation_summary(&self, id: &str) -> Option<OperationSummary> {
-        (self.portal.operation)(self.principal.as_deref()?, self.lang, id)
+    /// Returns the operation with this id, if the user may request it.
+    pub fn operation(&self, id: &str) -> Option<&'static Operation> {
+        self.portal.map.catalogue.find(self.principal.as_deref()?, id)
     }
 
     /// Returns the button label and URL of an operation's form, with `values` filled in, if the user may request it. A read
     /// runs at once. The form links `back` to the given path.
     pub fn operation_link(&self, id: &str, back: &str, values: &[(&str, &str)]) -> Option<(&'static str, String)> {
-        let OperationSummary { label, is_read } = self.operation_summary(id)?;
+        let operation = self.operation(id)?;
         let mut query = form_urlencoded::Serializer::new(String::new());
-        query.extend_pairs(values).append_pair(BACK, back).extend_pairs(is_read.then_some((RUN, "1")));
+        query.extend_pairs(values).append_pair(BACK, back).extend_pairs(operation.is_read().then_some((RUN, "1")));
         query.extend_pairs(self.work_order().map(|id| (WORK_ORDER, id.to_string())));
-        Some((label, format!("{OPERATIONS}/{id}?{}", query.finish())))
+        Some((operation.button(self.lang), format!("{OPERATIONS}/{id}?{}", query.finish())))
     }
 
     /// Returns a form without controls that requests an operation with `values` and then returns to the path `back`
     /// with a notice, if the user may request it. The caller adds the button.
     pub fn row_action(&self, id: &str, back: &str, values: &[(&'static str, &str)]) -> Option<Form> {
-        self.operation_summary(id)?;
+        self.operation(id)?;
         let form = Form::post(format!("{OPERATIONS}/{id}")).hidden(BACK, [back]).hidden(WORK_ORDER, self.work_order());
         Some(values.iter().fold(form, |form, (name, value)| form.hidden(name, [value])))
     }
@@ -39,7 +40,7 @@ impl PageBuilder<'_> {
     pub fn operation_buttons(&mut self, ids: &[&str], values: &[(&str, &str)]) {
         for id in ids {
             if let Some((title, link)) = self.request.operation_link(id, &self.layout.here, values) {
-                if self.request.operation_summary(id).is_some_and(|operation| operation.is_read) {
+                if self.request.operation(id).is_some_and(Operation::is_read) {
                     self.quiet_button(title, link);
                 } else {
                     self.button(title, link);

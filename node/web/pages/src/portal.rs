@@ -1,16 +1,17 @@
 //! State shared by all page handlers of one listener.
 
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 use mpss_api::InProcessClient;
 use mpss_config::PortalSettings;
 use mpss_core::context::Context;
-use mpss_domain::staff::Principal;
 use mpss_http::body::BodyLimits;
 use mpss_http::rate_limit::RateLimiter;
-use mpss_support::help::KnowledgeBase;
 
-use crate::lang::Lang;
+use crate::capability::Capability;
+use crate::catalogue::Catalogue;
+use crate::knowledge_base::KnowledgeBase;
+use crate::navigation::Link;
 use crate::session::SessionKeys;
 
 /// Shared state of the portal pages. Cheap to clone.
@@ -33,16 +34,24 @@ pub struct PortalParts {
     pub site: Site,
     /// The help articles.
     pub help: KnowledgeBase,
-    /// Looks up a staff operation by its id. Returns `None` if the user may not request it.
-    pub operation: fn(&Principal, Lang, &str) -> Option<OperationSummary>,
+    /// The sidebar's links and the generated forms.
+    pub map: &'static SiteMap,
+    /// The path templates of the pages that accept a file.
+    pub upload_routes: Vec<&'static str>,
 }
 
-/// What a link to the form of a staff operation shows.
-pub struct OperationSummary {
-    /// The label of the link or button.
-    pub label: &'static str,
-    /// True if the operation changes nothing.
-    pub is_read: bool,
+/// The contents of the console, which are the same for all nodes of a process.
+pub struct SiteMap {
+    /// The capabilities with their pages and links.
+    pub capabilities: &'static [Capability],
+    /// The generated forms. Built on first use, so that a node starts without them.
+    pub catalogue: LazyLock<Catalogue>,
+}
+
+impl SiteMap {
+    pub(crate) fn links(&self) -> impl Iterator<Item = &'static Link> + use<> {
+        self.capabilities.iter().flat_map(|capability| capability.navigation)
+    }
 }
 
 impl std::ops::Deref for Portal {

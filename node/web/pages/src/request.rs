@@ -4,8 +4,9 @@
 //! A POST without the session's CSRF token never becomes a [`PageRequest`], so a handler cannot omit the check.
 
 use std::net::IpAddr;
+use std::sync::Arc;
 
-use axum::extract::{FromRequest, FromRequestParts, RawPathParams, Request};
+use axum::extract::{FromRequest, FromRequestParts, MatchedPath, RawPathParams, Request};
 use axum::http::header::{
     ACCEPT_LANGUAGE, CACHE_CONTROL, CONTENT_DISPOSITION, CONTENT_TYPE, COOKIE, HOST, LOCATION, ORIGIN, SET_COOKIE,
 };
@@ -23,6 +24,7 @@ use mpss_http::ErrorCode;
 use mpss_http::accept::{RemoteAddress, address_key};
 use mpss_http::body::{BodyLimits, read_body};
 use mpss_http::guard::is_write;
+use mpss_runtime::real::handshake::Client;
 
 use super::form::Fields;
 use super::lang::Lang;
@@ -98,6 +100,10 @@ pub struct PageRequest {
     pub upload: Option<Upload>,
     /// The client's IP address, or `unknown`.
     pub address: String,
+    /// The client certificate of the connection.
+    pub client: Option<Box<Client>>,
+    /// The request's headers.
+    pub headers: Arc<HeaderMap>,
     id: String,
     subscriber: Option<Session>,
     buyer: Option<Session>,
@@ -138,6 +144,8 @@ impl PageRequest {
             let mut request =
                 Self::begin(portal, parts.uri.path(), parts.uri.query().unwrap_or_default(), &parts.headers);
             (request.id, request.address) = (id, address);
+            request.client = parts.extensions.get::<Client>().cloned().map(Box::new);
+            request.headers = Arc::new(parts.headers.clone());
             let key = address_key(request.address.parse().ok());
             if portal.addresses.admit(key, portal.context.env.clock.monotonic()).is_err() {
                 return Err(request.message(
@@ -195,6 +203,8 @@ impl PageRequest {
             form: Fields::default(),
             upload: None,
             address: String::new(),
+            client: None,
+            headers: Arc::default(),
             id: String::new(),
             subscriber,
             buyer,
@@ -297,7 +307,8 @@ impl PageRequest {
         let content_type = headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
         let media = content_type.split(';').next().unwrap_or_default().trim();
         let may_upload = self.area == Area::Staff || self.subscriber.is_some();
-        let has_file = may_upload && parts.uri.path().ends_with(upload::PATH_END);
+        let route = parts.extensions.get::<MatchedPath>().map(MatchedPath::as_str);
+        let has_file = may_upload && route.is_some_and(|route| self.portal.upload_routes.contains(&route));
         let wanted = if has_file { "multipart/form-data" } else { "application/x-www-form-urlencoded" };
         if !media.eq_ignore_ascii_case(wanted) || !is_same_origin(headers) {
             return Err(self.csrf_rejection());
@@ -517,7 +528,8 @@ impl PageRequest {
             lang: self.lang,
             title: title.to_owned(),
             province: self.province_name(&self.portal.context.province.to_string()),
-            sections: user.map_or_else(Vec::new, |user| navigation::sections(self.lang, user, back)),
+            sections: user
+                .map_or_else(Vec::new, |user| navigation::sections(self.portal.map.links(), self.lang, user, back)),
             banner: user.map_or_else(Vec::new, |user| banner::notices(&self.portal.context, self.lang, user)),
             search: user.filter(|user| !user.is_external()).map(|_| self.query.get("for").to_owned()),
             display_name,

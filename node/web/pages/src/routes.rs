@@ -1,19 +1,4 @@
-//! Route table types, and the paths that pages link to.
-
-use axum::http::Method;
-use axum::routing::MethodRouter;
-
-use crate::portal::Portal;
-
-/// The methods of a page that only shows data.
-pub const GET: &[Method] = &[Method::GET];
-/// The methods of a form's target.
-pub const POST: &[Method] = &[Method::POST];
-/// The methods of a page that is also the target of its form.
-pub const BOTH: &[Method] = &[Method::GET, Method::POST];
-
-/// Route table: path, handler and allowed methods.
-pub type Pages = Vec<(&'static str, MethodRouter<Portal>, &'static [Method])>;
+//! The paths that pages link to.
 
 /// The sign-in of staff and merchants.
 pub const SIGN_IN: &str = "/operator/sign-in";
@@ -151,3 +136,8 @@ pub const DISPUTES: &str = "/service/disputes";
 pub const INCIDENTS: &str = "/service/incidents";
 /// The knowledge base.
 pub const HELP: &str = "/help";
+
+/// Returns the URL of a payer account's page.
+pub fn payer_link(customer: impl std::fmt::Display, payer: impl std::fmt::Display) -> String {
+    format!("{CORPORATE}/{customer}/payer-accounts/{payer}")
+}

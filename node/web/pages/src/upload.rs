@@ -12,9 +12,7 @@ use crate::form::{FIELDS_MAX, Fields};
 
 /// Name of the file field.
 pub(crate) const FILE: &str = "file";
-/// Suffix of the paths that accept a file.
-pub const PATH_END: &str = "/upload";
-/// Timeout of a request to such a path, which must suffice for a photo from a phone.
+/// Timeout of a request with a file, which must suffice for a photo from a phone.
 pub const TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The stream of an uploaded file.

@@ -21,6 +21,7 @@ pub struct Clocks {
     file: PathBuf,
     /// The simulators' clock. No province's clock is behind it.
     pub external: Arc<MovableClock>,
+    /// The clock of each province.
     pub provinces: BTreeMap<ProvinceId, Arc<MovableClock>>,
 }
 

@@ -6,7 +6,6 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures::StreamExt;
-use mpss_api::development::BuiltInUsers;
 use mpss_cli::Failure;
 use mpss_client::{Client, Request, endpoints};
 use mpss_core::staff::built_in::AUDITOR;
@@ -15,6 +14,7 @@ use mpss_partners::isag::{IsagSp, NOTIFICATIONS_PATH};
 use mpss_partners::sms::SmsSimulator;
 use mpss_routing::http::{NodeLink, client_builder, sockets_of};
 use mpss_runtime::Clock;
+use mpss_server::development::BuiltInUsers;
 use parking_lot::Mutex;
 
 use super::clocks::Clocks;
@@ -50,9 +50,12 @@ pub struct Cluster {
     /// Selects the listener and the credential of a request.
     pub link: Arc<dyn NodeLink>,
     probes: Client,
+    /// The clocks of business time.
     pub clocks: Clocks,
     fatal: Fatal,
+    /// The simulated partners.
     pub simulators: Simulators,
+    /// The recorders of messages between provinces.
     pub taps: Taps,
     /// The simulators have their own threads, so that a caller that blocks does not stall them.
     threads: Threads,
@@ -352,6 +355,7 @@ impl Cluster {
         format!("http://{}", self.simulator_address(simulator))
     }
 
+    /// Returns the address at which a simulated partner listens.
     pub fn simulator_address(&self, simulator: Simulator) -> std::net::SocketAddr {
         self.layout.simulator(simulator)
     }
@@ -385,10 +389,12 @@ impl Cluster {
         &self.dir
     }
 
+    /// Returns the plan from which the cluster was started.
     pub const fn plan(&self) -> &Plan {
         &self.plan
     }
 
+    /// Returns the simulated SMSC.
     pub const fn sms(&self) -> &SmsSimulator {
         &self.simulators.sms
     }

@@ -5,12 +5,12 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use mpss_api::development::UNLIMITED_CALLERS;
 use mpss_cli::Failure;
 use mpss_cli::secret_files::{pepper, write_private};
 use mpss_domain::ProvinceId;
 use mpss_partners::recorder::path_prefix;
 use mpss_secrets::staff_keys::digest;
+use mpss_server::development::UNLIMITED_CALLERS;
 use mpss_tls::directory::{TlsDir, write};
 use mpss_tls::{CA_DAYS, ProvinceKey, Request, Root, TlsError};
 use serde::{Deserialize, Serialize};

@@ -9,7 +9,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use mpss_api::Listener;
-use mpss_api::development::authorization;
 use mpss_core::context::Context;
 use mpss_core::staff::built_in::{self, AGENT, CHANNEL, Channel, USERS};
 use mpss_core::staff::{Session, SessionHolder};
@@ -19,6 +18,7 @@ use mpss_routing::{PeerCall, PeerReply};
 use mpss_runtime::real::OsRandom;
 use mpss_runtime::{BoxFuture, Random};
 use mpss_secrets::staff_keys::{StaffKeys, digest, token_from};
+use mpss_server::development::authorization;
 use parking_lot::Mutex;
 
 use super::node::Node;

@@ -22,6 +22,7 @@ impl DataDir {
         Ok(Self { path, is_temporary: named.is_none() })
     }
 
+    /// Returns the path of the directory.
     pub fn path(&self) -> &Path {
         &self.path
     }

@@ -41,10 +41,13 @@ pub struct Simulators {
 
 /// The simulators that keep subscribers' money.
 pub struct RailSimulators {
+    /// The simulated ISMP.
     pub ismp: IsmpSimulator,
     /// The first bank.
     pub bank: BankSimulator,
+    /// The simulated recharge platform.
     pub recharge: RechargeSimulator,
+    /// The simulated UPP.
     pub upp: UppSimulator,
 }
 

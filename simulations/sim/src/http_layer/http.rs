@@ -7,12 +7,12 @@ use bytes::Bytes;
 use http_body_util::{BodyExt, Full, Limited};
 use hyper_util::client::legacy::Client;
 use hyper_util::rt::{TokioExecutor, TokioTimer};
-use mpss_api::development;
 use mpss_client::Response;
 use mpss_domain::ProvinceId;
 use mpss_routing::http::{NoReply, NodeLink, REPLY_BYTES_MAX};
 use mpss_routing::{PeerCall, PeerReply};
 use mpss_runtime::BoxFuture;
+use mpss_server::development;
 
 use super::clock::wall_ms;
 use super::context::RunContext;

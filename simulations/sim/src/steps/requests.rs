@@ -3,11 +3,11 @@
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use mpss_api::development;
 use mpss_routing::http::NoReply;
 use mpss_routing::{PeerCall, PeerReply};
 use mpss_runtime::Clock;
 use mpss_secrets::message_signature::Signature;
+use mpss_server::development;
 use mpss_steps::{ApiCall, Caller, sp_signing};
 
 use super::SimTestBed;

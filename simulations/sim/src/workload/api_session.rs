@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use mpss_api::{Listener, development};
+use mpss_api::Listener;
 use mpss_client::{Request, endpoints};
 use mpss_core::staff::Session;
 use mpss_core::staff::built_in::USERS;
@@ -15,6 +15,7 @@ use mpss_routing::http::NoReply;
 use mpss_routing::{PeerCall, PeerReply};
 use mpss_runtime::Clock;
 use mpss_secrets::message_signature::Signature;
+use mpss_server::development;
 use mpss_steps::sp_signing;
 use parking_lot::Mutex;
 use serde_json::Value;

@@ -3,13 +3,13 @@
 
 use std::time::Duration;
 
-use mpss_api::development::authorization;
 use mpss_client::compliance::tills;
 use mpss_client::{Request, endpoints};
 use mpss_core::amount::yuan;
 use mpss_domain::compliance::tills::{TerminalKind, TerminalTerms};
 use mpss_runtime::{Clock, Random};
 use mpss_secrets::staff_keys::{digest, token_from};
+use mpss_server::development::authorization;
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::ClientResponse;

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use mpss_api::development;
 use mpss_client::{Client, Request, Response};
+use mpss_server::development;
 use serde_json::{Value, json};
 
 use crate::command_line::Failure;

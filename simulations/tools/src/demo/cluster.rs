@@ -8,13 +8,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
-use mpss_api::development::UNLIMITED_CALLERS;
 use mpss_cli::secret_files::write_private;
 use mpss_client::endpoints;
 use mpss_core::staff::built_in;
 use mpss_domain::{LogTime, ProvinceId};
 use mpss_harness::launcher::{Cluster, Mode, Node, Plan, Secret, Simulator, credentials};
 use mpss_runtime::Clock;
+use mpss_server::development::UNLIMITED_CALLERS;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use tokio::sync::watch;

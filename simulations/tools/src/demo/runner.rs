@@ -4,11 +4,11 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use mpss_api::development;
 use mpss_client::{
     Client, OpenAccountRequest, OrderResponse, PlaceOrderRequest, Request, Response, endpoints, fen, yuan,
 };
 use mpss_domain::{BusinessDay, Msisdn, ProvinceId};
+use mpss_server::development;
 use serde_json::json;
 
 use super::cluster::DemoCluster;

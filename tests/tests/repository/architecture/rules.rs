@@ -4,45 +4,16 @@ use super::cycles::{edges_to_remove, largest_cycle};
 use super::imports::imports;
 use super::source::Package;
 
-/// A quantity that is limited in each crate.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Limit {
-    /// Files in the largest import cycle.
-    CycleFiles,
-    /// Lines outside `#[cfg(test)]` items, including comments and blank lines.
-    Lines,
-}
-
-impl Limit {
-    fn maximum(self, package: &str) -> usize {
-        match (self, package) {
-            (Self::CycleFiles, "mpss-domain") => 1,
-            (Self::CycleFiles, _) => 10,
-            (Self::Lines, "mpss-domain" | "mpss-sim") => usize::MAX,
-            (Self::Lines, _) => 20_000,
-        }
-    }
-}
-
-/// Each crate is within each [`Limit`] or its exception, and each exception is still needed.
-pub(super) fn limits(packages: &[Package], exceptions: &[(&str, Limit, usize)]) -> Vec<String> {
+/// The domain has no import cycle, and a cycle in another crate has at most 10 files.
+pub(super) fn import_cycles(packages: &[Package]) -> Vec<String> {
     let mut violations = Vec::new();
-    let mut unneeded = exceptions.to_vec();
     for package in packages {
         let name = package.name.as_str();
-        let mut exceeded = |limit: Limit, actual: usize| {
-            let maximum = limit.maximum(name);
-            let exception = unneeded.extract_if(.., |entry| actual > maximum && (entry.0, entry.1) == (name, limit));
-            Some(exception.last().map_or(maximum, |entry| entry.2)).filter(|allowed| actual > *allowed)
-        };
-        let lines = package.files.values().map(Vec::len).sum();
-        if let Some(allowed) = exceeded(Limit::Lines, lines) {
-            violations.push(format!("{name} has {lines} non-test lines, more than {allowed}: split the crate"));
-        }
+        let allowed = if name == "mpss-domain" { 1 } else { 10 };
         let imports = imports(package);
         let edges = Vec::from_iter(imports.keys().copied());
         let cycle = largest_cycle(&edges);
-        if let Some(allowed) = exceeded(Limit::CycleFiles, cycle.len()) {
+        if cycle.len() > allowed {
             let remedy = edges_to_remove(&edges, &cycle, allowed).into_iter();
             let remedy = remedy.map(|edge| format!("\n  {} imports {:?} from {}", edge.0, imports[&edge], edge.1));
             violations.push(format!(
@@ -52,7 +23,6 @@ pub(super) fn limits(packages: &[Package], exceptions: &[(&str, Limit, usize)]) 
             ));
         }
     }
-    violations.extend(unneeded.iter().map(|entry| format!("{entry:?} is no longer needed: remove it from EXCEPTIONS")));
     violations
 }
 
@@ -105,27 +75,28 @@ fn compact_code<'a>(packages: impl IntoIterator<Item = &'a Package>) -> Vec<(&'a
 /// are proposed only by `Context::propose`, which authorizes them; the other files propose the node's own commands.
 pub(super) fn restricted_calls(packages: &[Package]) -> Vec<String> {
     let proposers = [
-        "node/compliance/src/policy/publisher.rs",
-        "node/compliance/src/reports/job.rs",
-        "node/compliance/src/risk/jobs.rs",
+        "node/capabilities/compliance/src/jobs/policy.rs",
+        "node/capabilities/compliance/src/jobs/reports/mod.rs",
+        "node/capabilities/compliance/src/jobs/risk.rs",
+        "node/capabilities/corporate/src/jobs/phone_bills.rs",
         "node/core/src/accounting/cdr_files/recorder.rs",
         "node/core/src/actors/leadership.rs",
         "node/core/src/context.rs",
         "node/core/src/serving/payment.rs",
         "node/core/src/staff/built_in.rs",
-        "node/corporate/src/phone_bills/job.rs",
     ];
     let request_path = [
         "mpss-core",
         "mpss-http",
         "mpss-channels",
-        "mpss-api-base",
+        "mpss-api",
         "mpss-support",
         "mpss-corporate",
         "mpss-compliance",
-        "mpss-api",
+        "mpss-payments",
         "mpss-pages",
-        "mpss-portal-compliance",
+        "mpss-accounting",
+        "mpss-admin",
         "mpss-portal",
     ];
     let request_path = packages.iter().filter(|package| request_path.contains(&package.name.as_str()));

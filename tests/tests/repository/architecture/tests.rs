@@ -1,7 +1,7 @@
 //! Tests of the parser and the rules on small crates.
 
 use super::imports::imports;
-use super::rules::{self, Limit};
+use super::rules;
 use super::source::Package;
 
 /// Parses a crate whose root is the first of `files`.
@@ -51,31 +51,11 @@ fn every_form_of_path_resolves_to_the_defining_file() {
 
 #[test]
 fn cycle_over_the_limit_is_reported_with_its_files_and_one_import_to_remove() {
-    assert_eq!(rules::limits(&ring("x", 10), &[]), [""; 0]);
-    let report = rules::limits(&ring("x", 11), &[]).concat();
+    assert_eq!(rules::import_cycles(&ring("x", 10)), [""; 0]);
+    let report = rules::import_cycles(&ring("x", 11)).concat();
     assert!(report.contains("cycle of 11 files") && (0..11).all(|n| report.contains(&format!("\"src/m{n}.rs\""))));
     assert_eq!(report.matches("imports {\"f\"} from").count(), 1, "{report}");
-    assert!(rules::limits(&ring("mpss-domain", 2), &[]).concat().contains("cycle of 2 files"));
-}
-
-#[test]
-fn crate_over_the_line_limit_is_reported_without_counting_tests() {
-    let report = |name, lines: usize| {
-        let code = format!("/// Tests.\n#[cfg(test)]\nmod tests {{\n}}\n{}", "\n".repeat(lines));
-        rules::limits(&[package(name, &[("src/lib.rs", code)])], &[]).concat()
-    };
-    assert_eq!(report("x", 20_000), "");
-    assert!(report("x", 20_001).contains("20001 non-test lines"));
-    assert_eq!(report("mpss-domain", 20_001), "");
-}
-
-#[test]
-fn exception_is_reported_when_exceeded_or_unneeded() {
-    let report = |name, size| rules::limits(&ring(name, size), &[("x", Limit::CycleFiles, 12)]).concat();
-    assert_eq!(report("x", 12), "");
-    assert!(report("x", 13).contains("13 files, more than 12"));
-    assert!(report("x", 10).contains("no longer needed"));
-    assert!(report("y", 12).contains("12 files, more than 10"));
+    assert!(rules::import_cycles(&ring("mpss-domain", 2)).concat().contains("cycle of 2 files"));
 }
 
 #[test]

@@ -2,8 +2,8 @@
 
 use std::fmt::Write as _;
 
-use mpss_api::development::default_token;
 use mpss_routing::PeerCall;
+use mpss_server::development::default_token;
 use mpss_tests::seeded::SeededRng;
 use serde_json::{Value, json};
 

@@ -9,9 +9,9 @@ use mpss_gateways::NoResponse;
 use mpss_gateways::cdr_push::CdrPush;
 use ractor::ActorProcessingErr;
 
-use crate::accounting::worker::Changes;
 use crate::actors::backoff::Backoff;
 use crate::actors::leadership::LeadershipTerm;
+use crate::actors::worker::Changes;
 use crate::context::Context;
 
 /// Timeout for pushing one file to billing.

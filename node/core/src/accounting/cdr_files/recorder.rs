@@ -10,7 +10,7 @@ use mpss_domain::{Command, State};
 use super::RenderedFile;
 use super::dir::{self, CdrDir};
 use super::file_io::on_disk;
-use crate::accounting::worker::{Changes, RETRY};
+use crate::actors::worker::{Changes, RETRY};
 use crate::context::Context;
 use crate::request_error::{RequestError, accepted};
 

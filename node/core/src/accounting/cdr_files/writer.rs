@@ -15,7 +15,7 @@ use mpss_runtime::Disk;
 
 use super::dir::CdrDir;
 use super::file_io::{self, on_disk};
-use crate::accounting::worker::{Changes, RETRY};
+use crate::actors::worker::{Changes, RETRY};
 use crate::context::Context;
 use crate::request_error::RequestError;
 

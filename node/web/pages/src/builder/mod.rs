@@ -131,7 +131,7 @@ impl<'a> PageBuilder<'a> {
 
     /// Starts the page at `path`, titled as in the sidebar.
     pub fn named(request: &'a PageRequest, path: &str) -> Self {
-        Self::new(request, navigation::name(request.lang, path), path)
+        Self::new(request, navigation::name(request.portal.map.links(), request.lang, path), path)
     }
 
     /// Makes the page refresh its content every five seconds, if the browser runs scripts.

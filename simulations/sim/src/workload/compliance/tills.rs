@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use futures::future::try_join_all;
-use mpss_api::development::authorization;
 use mpss_client::compliance::tills::{self, SignPaymentRequest};
 use mpss_client::{ProductRequest, Request, endpoints};
 use mpss_domain::compliance::tills::{TerminalKind, TerminalTerms};
 use mpss_domain::{Money, ProductId, SpId};
 use mpss_secrets::staff_keys::{digest, token_from};
+use mpss_server::development::authorization;
 
 use super::persons::Role;
 use super::scene::{End, HOME, Scene};

@@ -6,7 +6,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use mpss_api::development;
 use mpss_client::Request;
 use mpss_core::accounting::journal;
 use mpss_domain::{JournalRecord, LogTime, Money, Msisdn, ProvinceId};
@@ -24,6 +23,7 @@ use mpss_runtime::real::OsRandom;
 use mpss_runtime::{BoxFuture, Clock};
 use mpss_secrets::message_signature::Signature;
 use mpss_secrets::shared_key_signature::{signed_by_all, with_request_id};
+use mpss_server::development;
 use mpss_steps::{
     ApiCall, Caller, ExternalAccount, Fault, FaultPeriod, Message, PartnerChange, Sp, SpBehaviour, TestBed, Timing,
     UPP_OPENING_BALANCE, card_token, read_journal, sp_signing,

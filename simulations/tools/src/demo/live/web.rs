@@ -39,7 +39,10 @@ pub(super) fn role_links(role_urls: &[String], lang: Lang) -> Vec<RoleLink> {
 pub(super) fn finish(router: Router) -> Router {
     let router = router
         .route("/demo/style.css", get(async || ([(CONTENT_TYPE, CSS)], DEMO_CSS)))
-        .route("/demo/console.css", get(async || ([(CONTENT_TYPE, CSS)], [mpss_api::STYLE, CONSOLE_CSS].concat())))
+        .route(
+            "/demo/console.css",
+            get(async || ([(CONTENT_TYPE, CSS)], [mpss_api::html::STYLE, CONSOLE_CSS].concat())),
+        )
         .layer(from_fn(guard));
     mpss_http::local_only::restrict(router)
 }

@@ -1,0 +1,280 @@
+//! Cash application (认款, accounting 5.7): entries of custody statements, open items, and allocations by staff.
+
+#![expect(clippy::float_arithmetic, reason = "`ToSchema` negates a literal for a negative minimum")]
+
+use axum::extract::State;
+use mpss_api::access::{Route, route};
+use mpss_api::api_request::{ApiRequest, HandlerResult};
+use mpss_api::api_state::ApiState;
+use mpss_api::payees;
+use mpss_client::ReturnReceiptRequest;
+use mpss_domain::accounting::Counterparty;
+use mpss_domain::accounting::cash::{ALLOCATION_AMOUNT_MAX, ALLOCATIONS_MAX, StatementEntry};
+use mpss_domain::command::{ApplyCash, ReturnReceipt};
+use mpss_domain::{Command, DifferenceId, Money, Refusal, RunId, State as ProvinceState};
+use mpss_http::validation::{field, text};
+use mpss_http::{Problem, response};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::rows;
+
+/// Maximum number of open items in a response.
+const ITEMS_MAX: usize = 5_000;
+
+pub(super) fn routes() -> Vec<Route> {
+    vec![
+        route!(list, AccountingRead).unmasked(),
+        route!(show, AccountingRead).forward_by_id::<DifferenceId>().unmasked(),
+        route!(apply, CashApply).forward_by_id::<DifferenceId>(),
+        route!(return_receipt, CashApply).forward_by_id::<DifferenceId>(),
+        route!(open_items, AccountingRead).unmasked(),
+    ]
+}
+
+/// Part of a statement entry and what it pays.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct CashAllocation {
+    /// `settlement:ID`, `payout:REFERENCE`, `fees:ID`, `movement:NUMBER`, `entry:ID`, `on_account:COUNTERPARTY`,
+    /// `bank_charges`, `interest_income`, `own_funds` or `written_off`.
+    #[schema(example = "settlement:N20260101120000000-44-00001")]
+    target: String,
+    /// Amount in fen; positive for money received, negative for money paid out or withheld.
+    #[schema(minimum = -1000000000000.0, maximum = 1000000000000.0, example = 4000)]
+    amount_fen: i64,
+}
+
+/// An entry of a custody statement.
+#[derive(Debug, Serialize, ToSchema)]
+struct CustodyEntry {
+    /// Id of the entry, and of the difference for its unapplied amount.
+    #[schema(example = "D20260101120000000-44-00001")]
+    entry_id: String,
+    /// The custody account.
+    #[schema(example = "custody")]
+    counterparty: String,
+    /// The run of the statement.
+    #[schema(example = "X20260101120000000-44-00001")]
+    run_id: String,
+    /// The day on which the bank booked it.
+    #[schema(format = Date, example = "2026-11-24")]
+    day: String,
+    /// `payout`, `expected_in`, `charge`, `interest`, or `opening` for the first opening balance.
+    #[schema(example = "expected_in")]
+    kind: String,
+    /// The reference field; may be empty.
+    #[schema(example = "4426112400000001")]
+    our_id: String,
+    /// The bank's reference.
+    #[schema(example = "B70")]
+    their_id: String,
+    /// The other party's name and the remittance text.
+    #[schema(example = "中国银联 清算款")]
+    text: String,
+    /// Effect on the balance in fen; 0 once a corrected statement has withdrawn the entry.
+    #[schema(example = 12000)]
+    amount_fen: i64,
+    /// The part that is in suspense, in fen.
+    #[schema(example = 8000)]
+    unapplied_fen: i64,
+    /// The allocations in effect.
+    allocations: Vec<CashAllocation>,
+    /// Increases whenever the entry is applied.
+    #[schema(example = 1)]
+    version: u32,
+    /// Staff user who last applied it; absent while it is applied automatically.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(example = "cai")]
+    applied_by: Option<String>,
+}
+
+impl CustodyEntry {
+    fn of(state: &ProvinceState, row: &StatementEntry) -> Self {
+        let allocations = row
+            .allocations
+            .iter()
+            .map(|(target, amount)| CashAllocation { target: target.to_string(), amount_fen: amount.as_fen() });
+        Self {
+            entry_id: row.id.to_string(),
+            counterparty: row.custody.to_string(),
+            run_id: row.run.to_string(),
+            day: row.day.to_string(),
+            kind: row.line.kind.clone(),
+            our_id: row.line.our_id.clone(),
+            their_id: row.line.their_id.clone(),
+            text: row.line.note.clone(),
+            amount_fen: row.amount.as_fen(),
+            unapplied_fen: state.unapplied(row.id).as_fen(),
+            allocations: allocations.collect(),
+            version: row.version,
+            applied_by: row.applied_by.clone(),
+        }
+    }
+}
+
+/// A page of custody statement entries.
+#[derive(Debug, Serialize, ToSchema)]
+struct CustodyEntryPage {
+    /// Entries, in order of import.
+    entries: Vec<CustodyEntry>,
+    /// Cursor of the next page; absent on the last one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    next_cursor: Option<String>,
+}
+
+/// List the entries of custody statements.
+#[utoipa::path(
+    get, path = "/v1/statement-entries", tag = "accounting", operation_id = "list_statement_entries",
+    params(
+        ("run_id" = Option<String>, Query, description = "Filter by statement", example = "X20260101120000000-44-00001"),
+        ("status" = Option<String>, Query, description = "Filter by status: `applied` or `unapplied`", example = "unapplied"),
+        ("cursor" = Option<String>, Query, description = "`next_cursor` of the previous page", example = "D20260101120000000-44-00001"),
+        ("limit" = Option<u32>, Query, description = "Page size, 1 to 5000; default 1000", minimum = 1, maximum = 5000, example = 1000),
+    ),
+    responses((status = 200, description = "A page", body = CustodyEntryPage)),
+)]
+async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let query = call.query(&["run_id", "status", "cursor", "limit"])?;
+    let run = rows::optional(&query, "run_id", field::id::<RunId>)?;
+    let is_applied = rows::optional(&query, "status", |name, value| {
+        field::choice(name, value, &[("applied", true), ("unapplied", false)])
+    })?;
+    let state = rows::newest(&api).await?;
+    let wanted = state.statement_entries().filter(|row| {
+        run.is_none_or(|run| row.run == run)
+            && is_applied.is_none_or(|wanted| wanted == (state.unapplied(row.id) == Money::ZERO))
+    });
+    let (page, next_cursor) = rows::page(&query, wanted, |row| row.id)?;
+    let entries = page.into_iter().map(|row| CustodyEntry::of(&state, row)).collect();
+    Ok(response::found(&CustodyEntryPage { entries, next_cursor }))
+}
+
+/// Get an entry of a custody statement.
+#[utoipa::path(
+    get, path = "/v1/statement-entries/{id}", tag = "accounting", operation_id = "get_statement_entry",
+    params(("id" = String, Path, description = "The entry or its difference", example = "D20260101120000000-44-00001")),
+    responses((status = 200, description = "The entry", body = CustodyEntry)),
+)]
+async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let (id, _): (DifferenceId, _) = (call.id()?, call.query(&[])?);
+    let state = rows::newest(&api).await?;
+    let row = state.statement_entry(id).ok_or_else(|| Problem::not_found(Refusal::StatementEntryNotFound))?;
+    Ok(response::found(&CustodyEntry::of(&state, row)))
+}
+
+/// A request to apply a statement entry.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = ApplyCash)]
+struct ApplyCashRequest {
+    /// The new allocations. Their sum must be between zero and the unapplied amount.
+    #[serde(default)]
+    #[schema(max_items = 1050)]
+    allocations: Vec<CashAllocation>,
+    /// True to undo the entry's allocations first.
+    #[serde(default)]
+    #[schema(example = false)]
+    undo: bool,
+    /// The entry's version that the request is based on; by default the current one.
+    #[schema(maximum = 2147483647, example = 0)]
+    version: Option<u32>,
+    /// Reason, shown to the checker and kept for audit.
+    #[schema(min_length = 1, max_length = 200, example = "confirmed with the bank")]
+    note: String,
+}
+
+/// Apply a statement entry, or undo its application.
+///
+/// Always needs approval, which fails if the entry has been applied in the meantime. The custody account does not move.
+#[utoipa::path(
+    post, path = "/v1/statement-entries/{id}/allocations", tag = "accounting", operation_id = "apply_cash",
+    params(("id" = String, Path, description = "The entry or its difference", example = "D20260101120000000-44-00001")),
+    request_body = ApplyCashRequest, responses(),
+)]
+async fn apply(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let (_, key) = (call.staff()?, call.key()?);
+    let (entry, request): (DifferenceId, ApplyCashRequest) = (call.id()?, call.json()?);
+    field::within("allocations", request.allocations.len(), 0..=ALLOCATIONS_MAX)?;
+    let (mut allocations, fen_max) = (Vec::new(), ALLOCATION_AMOUNT_MAX.as_fen());
+    for line in &request.allocations {
+        let amount = Money::fen(field::within("amount_fen", line.amount_fen, -fen_max..=fen_max)?);
+        allocations.push((field::id("target", &line.target)?, amount));
+    }
+    let note = text::text("note", &request.note, text::REASON_CHARS_MAX)?;
+    let version = match request.version {
+        Some(version) => field::within("version", version, 0..=i32::MAX.cast_unsigned())?,
+        None => rows::newest(&api).await?.statement_entry(entry).map_or(0, |row| row.version),
+    };
+    let command = ApplyCash { entry, version, undo: request.undo, allocations, note };
+    mpss_api::submit::submit(&api, call.request(key, &request), Command::ApplyCash(Box::new(command)), None).await
+}
+
+/// Return a stray receipt to its sender.
+///
+/// After approval, the return is a settlement of the counterparty `sender:ID`, and is instructed like any payout.
+#[utoipa::path(
+    post, path = "/v1/statement-entries/{id}/return", tag = "accounting", operation_id = "return_receipt",
+    params(("id" = String, Path, description = "The entry or its difference", example = "D20260101120000000-44-00001")),
+    request_body = ReturnReceiptRequest<'_>, responses(),
+)]
+async fn return_receipt(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let (_, key) = (call.staff()?, call.key()?);
+    let (entry, request): (DifferenceId, ReturnReceiptRequest<'_>) = (call.id()?, call.json()?);
+    let amount = Money::fen(field::within("amount_fen", request.amount_fen, 1..=ALLOCATION_AMOUNT_MAX.as_fen())?);
+    let note = text::text("note", &request.note, text::REASON_CHARS_MAX)?;
+    let bank = text::text("bank", &request.bank, text::NAME_CHARS_MAX)?;
+    let number = field::bank_account("number", request.number.reveal())?;
+    let account = payees::encrypted(&api, &request.name, bank, number.as_str())?;
+    // The keyed digest stands in for the account number, so that a repeated request is recognized.
+    let content = (&request, api.card_cipher()?.digest([entry.to_string().as_str(), number.as_str()]));
+    let command = Command::ReturnReceipt(Box::new(ReturnReceipt { entry, amount, account, note }));
+    mpss_api::submit::submit(&api, call.request(key, &content), command, None).await
+}
+
+/// Money that a custody statement has yet to show.
+#[derive(Debug, Serialize, ToSchema)]
+struct OpenItem {
+    /// The target of the allocation that clears it.
+    #[schema(example = "settlement:N20260101120000000-44-00001")]
+    target: String,
+    /// The payer or payee.
+    #[schema(example = "bank")]
+    counterparty: String,
+    /// Open amount in fen; positive for money to be received.
+    #[schema(example = 8000)]
+    amount_fen: i64,
+    /// First day of the business that is paid.
+    #[schema(format = Date, example = "2026-11-23")]
+    from_day: String,
+}
+
+/// A list of open items.
+#[derive(Debug, Serialize, ToSchema)]
+struct OpenItems {
+    /// Up to 5000 items, receivables first.
+    items: Vec<OpenItem>,
+    /// True if there are more; filter by counterparty to see them.
+    #[schema(example = false)]
+    truncated: bool,
+}
+
+/// List the open items that statement entries can be applied to.
+#[utoipa::path(
+    get, path = "/v1/open-items", tag = "accounting", operation_id = "list_open_items",
+    params(("counterparty" = Option<String>, Query, description = "Filter by counterparty", example = "bank")),
+    responses((status = 200, description = "The items", body = OpenItems)),
+)]
+async fn open_items(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let party = rows::optional(&call.query(&["counterparty"])?, "counterparty", field::id::<Counterparty>)?;
+    let state = rows::newest(&api).await?;
+    let mut wanted = state.open_items().filter(|item| party.as_ref().is_none_or(|party| item.counterparty == *party));
+    let items = wanted.by_ref().take(ITEMS_MAX).map(|item| OpenItem {
+        target: item.target.to_string(),
+        counterparty: item.counterparty.to_string(),
+        amount_fen: item.amount.as_fen(),
+        from_day: item.since.to_string(),
+    });
+    let items = items.collect();
+    Ok(response::found(&OpenItems { items, truncated: wanted.next().is_some() }))
+}

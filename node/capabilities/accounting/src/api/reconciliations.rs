@@ -1,0 +1,228 @@
+//! Reconciliation runs (对账批次, accounting 3.4): the results of matching a counterparty's file for one day.
+
+use std::collections::BTreeMap;
+
+use axum::extract::State;
+use mpss_api::access::{Route, route};
+use mpss_api::api_request::{ApiRequest, HandlerResult};
+use mpss_api::api_state::ApiState;
+use mpss_client::MatchProgress;
+use mpss_core::accounting::local_state::Phase;
+use mpss_core::request_error::RequestError;
+use mpss_core::wait_for_state::wait_for_state;
+use mpss_domain::accounting::Counterparty;
+use mpss_domain::accounting::reconciliation::{ImportedFile, Run, RunStatus};
+use mpss_domain::base::ids::RunId;
+use mpss_domain::{LogTime, Money, Refusal, State as ProvinceState};
+use mpss_http::prefer::{preference_applied, requested_wait};
+use mpss_http::validation::field;
+use mpss_http::{Problem, response};
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use super::uploads::day_of;
+
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(list, AccountingRead).unmasked(), route!(show, AccountingRead).unmasked()]
+}
+
+/// Default and maximum page size.
+const PAGE: (usize, usize) = (200, 1_000);
+
+/// A page of runs.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = ReconciliationPage)]
+struct RunPage {
+    /// Runs, oldest first.
+    runs: Vec<RunResponse>,
+    /// Value of `after` for the next page; null on the last page.
+    next_after: Option<String>,
+}
+
+/// The reconciliation of one counterparty and one day.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = Reconciliation)]
+struct RunResponse {
+    /// Run id.
+    #[schema(example = "X20261124020000000-44-00001")]
+    run_id: String,
+    /// The counterparty.
+    #[schema(example = "bank")]
+    counterparty: String,
+    /// The day of the file.
+    #[schema(format = Date)]
+    day: String,
+    /// Version of the current file; 0 before the first.
+    version: usize,
+    /// `waiting_for_file`, `reading`, `matching`, `matched`, `differs` or `closed`.
+    #[schema(example = "matched")]
+    status: &'static str,
+    /// The current file; null before the first.
+    file: Option<ImportedFileInfo>,
+    /// The current dispute file; null if there is none.
+    dispute_file: Option<ImportedFileInfo>,
+    /// Fees in the files, net of returned fees, in fen.
+    fees_fen: i64,
+    /// Amount by which the fees of matching transactions exceed those agreed, in fen.
+    excess_fees_fen: i64,
+    /// Number of lines in each class, in the newest complete result.
+    #[schema(value_type = BTreeMap<String, u64>)]
+    counts: BTreeMap<&'static str, u64>,
+    /// Sum of each class, in fen.
+    #[schema(value_type = BTreeMap<String, i64>)]
+    sums_fen: BTreeMap<&'static str, i64>,
+    /// Progress of the matching.
+    progress: MatchProgress,
+    /// True when differences of this run were parked in suspense.
+    posted: bool,
+    /// Amount that its differences currently hold in suspense, in fen; positive for a credit.
+    parked_fen: i64,
+    /// True when it was matched without an agreement: nothing is posted.
+    no_agreement: bool,
+    /// True if so many lines differ that the file or layout is probably wrong. Nothing is posted.
+    too_many_differences: bool,
+    /// True if some of our entries are lost, so that their lines appear one-sided and are not posted; otherwise absent.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    incomplete: Option<bool>,
+}
+
+/// An imported file of a counterparty.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = ReconciliationFile)]
+struct ImportedFileInfo {
+    /// SHA-256 of its bytes, in hex.
+    sha256: String,
+    /// Number of its lines, without the total.
+    lines: u64,
+    /// Unsigned sum of its completed lines, in fen.
+    sum_fen: i64,
+    /// The layout with which it is parsed.
+    layout: String,
+    /// The uploader; may be empty.
+    by: String,
+    /// Time of the import.
+    #[schema(format = DateTime)]
+    imported_at: String,
+}
+
+impl ImportedFileInfo {
+    fn of((file, at, by): &(ImportedFile, LogTime, String)) -> Self {
+        Self {
+            sha256: hex::encode(file.sha256),
+            lines: file.lines,
+            sum_fen: file.sum.as_fen(),
+            layout: file.layout.to_string(),
+            by: by.clone(),
+            imported_at: at.to_string(),
+        }
+    }
+}
+
+impl RunResponse {
+    fn of(api: &ApiState, state: &ProvinceState, run: &Run) -> Self {
+        let (status, lines) = (status_of(api, state, run), run.file().map_or(0, |file| file.lines));
+        let progress = match (api.context.accounting.progress_of(run.id), status) {
+            (_, RunStatus::Matched | RunStatus::Differs | RunStatus::Closed) => {
+                MatchProgress { phase: "done".to_owned(), done: lines, of: lines }
+            }
+            (Some(progress), _) => {
+                MatchProgress { phase: progress.phase.name().to_owned(), done: progress.done, of: progress.of }
+            }
+            (None, _) => MatchProgress { phase: "waiting".to_owned(), done: 0, of: lines },
+        };
+        let (counts, result) = (state.run_counts(run), run.result.as_deref());
+        Self {
+            run_id: run.id.to_string(),
+            counterparty: run.counterparty.to_string(),
+            day: run.day.to_string(),
+            version: run.files.len(),
+            status: status.name(),
+            file: run.files.last().map(ImportedFileInfo::of),
+            dispute_file: run.dispute_files.last().map(ImportedFileInfo::of),
+            fees_fen: result.map_or(0, |result| result.fees.as_fen()),
+            excess_fees_fen: result.map_or(0, |result| result.excess_fees.as_fen()),
+            counts: counts.iter().map(|(class, count)| (class.name(), count.lines)).collect(),
+            sums_fen: counts.iter().map(|(class, count)| (class.name(), count.sum.as_fen())).collect(),
+            progress,
+            posted: state.differences_of(run.id).any(|row| row.parked != Money::ZERO),
+            parked_fen: state.differences_of(run.id).map(|row| row.item).sum::<Money>().as_fen(),
+            no_agreement: result.is_some_and(|result| result.no_agreement),
+            too_many_differences: result.is_some_and(|result| result.flooded),
+            incomplete: result.and_then(|result| result.incomplete.then_some(true)),
+        }
+    }
+}
+
+fn status_of(api: &ApiState, state: &ProvinceState, run: &Run) -> RunStatus {
+    let is_read =
+        || api.context.accounting.progress_of(run.id).is_some_and(|progress| progress.phase == Phase::Reading);
+    match state.run_status(run) {
+        RunStatus::Matching if is_read() => RunStatus::Reading,
+        status => status,
+    }
+}
+
+/// List reconciliation runs (对账批次).
+#[utoipa::path(
+    get, path = "/v1/reconciliations", tag = "accounting", operation_id = "list_reconciliations",
+    params(
+        ("day" = Option<String>, Query, format = Date, description = "Filter by day", example = "2026-11-23"),
+        ("counterparty" = Option<String>, Query, description = "Filter by counterparty, such as `bank`", example = "bank"),
+        ("status" = Option<String>, Query, description = "`waiting_for_file`, `reading`, `matching`, `matched`, `differs` or `closed`", example = "differs"),
+        ("after" = Option<String>, Query, description = "Only runs after this one", example = "X20261124020000000-44-00001"),
+        ("limit" = Option<u64>, Query, description = "Page size, 1 to 1000; default 200"),
+    ),
+    responses((status = 200, description = "A page", body = RunPage)),
+)]
+async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let query = call.query(&["day", "counterparty", "status", "after", "limit"])?;
+    let day = query.get("day").map(day_of).transpose()?;
+    let party: Option<Counterparty> =
+        query.get("counterparty").map(|text| field::id("counterparty", text)).transpose()?;
+    let names: Vec<_> = RunStatus::ALL.iter().map(|status| (status.name(), *status)).collect();
+    let status = query.get("status").map(|name| field::choice("status", name, &names)).transpose()?;
+    let after: Option<RunId> = query.get("after").map(|text| field::id("after", text)).transpose()?;
+    let limit = query.limit("limit", PAGE.0, PAGE.1)?;
+
+    // Scan a copy, so that `apply` does not wait.
+    let state = api.context.replica.read_linearizable(ProvinceState::clone).await.map_err(RequestError::from)?;
+    let mut found = state.runs().filter(|run| {
+        after < Some(run.id)
+            && day.is_none_or(|day| day == run.day)
+            && party.as_ref().is_none_or(|party| *party == run.counterparty)
+            && status.is_none_or(|status| status == status_of(&api, &state, run))
+    });
+    let runs: Vec<_> = found.by_ref().take(limit).map(|run| RunResponse::of(&api, &state, run)).collect();
+    let next_after = found.next().and(runs.last()).map(|run| run.run_id.clone());
+    Ok(response::found(&RunPage { runs, next_after }))
+}
+
+/// Get a reconciliation run.
+#[utoipa::path(
+    get, path = "/v1/reconciliations/{run_id}", tag = "accounting", operation_id = "get_reconciliation",
+    params(
+        ("run_id" = String, Path, description = "Run id", example = "X20261124020000000-44-00001"),
+        ("Prefer" = Option<String>, Header, description = "`wait=N`: wait up to N seconds (60 at most) until all runs of its counterparty are matched"),
+    ),
+    responses((status = 200, description = "The run", body = RunResponse)),
+)]
+async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    call.query(&[])?;
+    let (id, context): (RunId, _) = (field::id("run_id", call.param("run_id"))?, &api.context);
+    let missing = || Problem::refused(Refusal::RunNotFound).for_path_resource();
+    let party = context.replica.read_linearizable(|state| Some(state.run(id)?.counterparty.clone())).await;
+    let party = party.map_err(RequestError::from)?.ok_or_else(missing)?;
+    let wait = requested_wait(call.headers()).and_then(|wait| Some((wait, api.waits.try_acquire()?)));
+    if let Some((wait, _)) = wait {
+        // A file changes the results of the adjacent days, which are matched again after it.
+        wait_for_state(context, wait, |state| state.runs_of(&party).all(|run| !state.is_to_match(run)).then_some(()))
+            .await;
+    }
+    let state = context.replica.read(ProvinceState::clone);
+    let run = state.run(id).ok_or_else(missing)?;
+    let mut response = response::found(&RunResponse::of(&api, &state, run));
+    if let Some((wait, _)) = wait {
+        preference_applied(&mut response, wait);
+    }
+    Ok(response)
+}

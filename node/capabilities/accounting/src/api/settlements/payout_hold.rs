@@ -1,0 +1,107 @@
+//! The release of payouts that are held after a restore.
+
+use axum::extract::State;
+use mpss_api::access::{Route, route};
+use mpss_api::api_request::{ApiRequest, HandlerResult};
+use mpss_api::api_state::ApiState;
+use mpss_domain::restore::release::{LostPayout, ReleasePayouts};
+use mpss_domain::restore::sweeps::LostSweep;
+use mpss_domain::{Command, Money};
+use mpss_http::validation::field;
+use mpss_http::{ErrorCode, Problem};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(release, PayoutResume)]
+}
+
+/// A request to end the hold on payouts.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = ReleasePayouts)]
+struct ReleasePayoutsRequest {
+    /// Every payout on the custody statements that the restored province does not know, or at least 20 of them.
+    #[serde(default)]
+    lost_payouts: Vec<LostPayoutLine>,
+    /// Days of the lost period for which the bank issues no statement.
+    #[serde(default)]
+    #[schema(inline, example = json!(["2026-01-01"]))]
+    days_without_statement: Vec<Date>,
+    /// Every credit in the UPP's files that the restored province does not know, or at least 20 of them.
+    #[serde(default)]
+    lost_sweeps: Vec<LostSweepLine>,
+}
+
+/// A sweep to the UPP that was made after the restore point.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct LostSweepLine {
+    /// The difference of the credit in the UPP's file.
+    #[schema(example = "D20260101120000000-44-00001")]
+    difference_id: String,
+    /// The subscriber whose account the UPP credited.
+    #[schema(example = "18912345678")]
+    msisdn: String,
+    /// Amount of the credit, in fen.
+    #[schema(example = 700)]
+    amount_fen: i64,
+}
+
+/// A calendar day.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[schema(format = Date)]
+struct Date(String);
+
+/// A payout that was made after the restore point.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct LostPayoutLine {
+    /// Reference of 16 digits, as on the statement.
+    #[schema(pattern = "^[0-9]{16}$", example = "4426112400000001")]
+    payout_reference: String,
+    /// The payee, such as `sp:` and an SP's id.
+    #[schema(example = "bank")]
+    counterparty: String,
+    /// Amount in fen, as in the alarm: the debit less any return and any amount charged before.
+    #[schema(example = 2559)]
+    amount_fen: i64,
+}
+
+fn parse<T: std::str::FromStr>(name: &'static str, text: &str, expected: &'static str) -> Result<T, Problem> {
+    text.parse().map_err(|_| Problem::field(ErrorCode::InvalidId, name, expected))
+}
+
+/// Release payouts after a restore.
+///
+/// Requires the reconciled custody statements of the lost period. Each lost payout is deducted from what its payee is
+/// owed, and each lost sweep to the UPP from its wallet. The alarm `payouts_held` lists the missing statements and the lost payouts. A large release takes several
+/// requests: repeat it with the remaining payouts while that alarm is active.
+#[utoipa::path(
+    post, path = "/v1/payout-hold/release", tag = "accounting", operation_id = "release_payouts",
+    request_body = ReleasePayoutsRequest, responses(),
+)]
+async fn release(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let (_, key, request) = (call.staff()?, call.key()?, call.json::<ReleasePayoutsRequest>()?);
+    let mut command =
+        ReleasePayouts { lost_payouts: Vec::new(), days_without_statement: Vec::new(), lost_sweeps: Vec::new() };
+    for line in &request.lost_payouts {
+        command.lost_payouts.push(LostPayout {
+            reference: parse("payout_reference", &line.payout_reference, "16 digits")?,
+            payee: parse("counterparty", &line.counterparty, "a counterparty, such as sp:<id>")?,
+            amount: Money::fen(line.amount_fen),
+        });
+    }
+    for line in &request.lost_sweeps {
+        command.lost_sweeps.push(LostSweep {
+            difference: field::id("difference_id", &line.difference_id)?,
+            msisdn: field::msisdn("msisdn", &line.msisdn)?,
+            amount: Money::fen(line.amount_fen),
+        });
+    }
+    for Date(day) in &request.days_without_statement {
+        let invalid = |_| Problem::field(ErrorCode::InvalidTime, "days_without_statement", "a date such as 2026-01-01");
+        command.days_without_statement.push(day.parse().map_err(invalid)?);
+    }
+    mpss_api::submit::submit(&api, call.request(key, &request), Command::ReleasePayouts(Box::new(command)), None).await
+}

@@ -1,0 +1,268 @@
+//! Agreements with counterparties (accounting 4.1).
+
+use std::collections::BTreeMap;
+
+use axum::extract::State;
+use mpss_api::access::{Route, route};
+use mpss_api::api_request::{ApiRequest, HandlerResult};
+use mpss_api::api_state::ApiState;
+use mpss_domain::accounting::Counterparty;
+use mpss_domain::accounting::balancing::Resolution;
+use mpss_domain::accounting::reconciliation::Class;
+use mpss_domain::accounting::terms::{Agreement, Authority, Period, SettleTerms};
+use mpss_domain::{BusinessDay, Command, Money, Refusal, State as ProvinceState};
+use mpss_http::approval::OperationResult;
+use mpss_http::validation::{field, text};
+use mpss_http::{Problem, response};
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use utoipa::{IntoParams, ToSchema};
+
+use super::channel_fees::ChannelFeesJson;
+use super::values::{self, Rate};
+use super::{Terms, layouts};
+use crate::api::rows;
+
+pub(super) fn routes() -> Vec<Route> {
+    vec![
+        route!(list, AccountingRead).unmasked(),
+        route!(show, AccountingRead).forward_by_counterparty().unmasked(),
+        route!(set, AgreementSet).forward_by_counterparty().unmasked(),
+    ]
+}
+
+/// 2020-01-01: a first agreement also covers the files of past days.
+const LONG_AGO: BusinessDay = BusinessDay(18_262);
+
+/// The counterparty that a path names.
+#[derive(IntoParams)]
+#[into_params(parameter_in = Path)]
+pub(super) struct CounterpartyPath {
+    /// The counterparty, such as bank, bank:NAME, wechat, alipay, ismp, recharge, upp, upp_accounts, custody,
+    /// custody:NAME, sp:ID, agent:NAME or province:CODE; sp:* and agent:* apply to all without their own agreement
+    #[param(value_type = String, example = "bank")]
+    pub(super) counterparty: Counterparty,
+}
+
+impl CounterpartyPath {
+    pub(super) fn of(call: &ApiRequest) -> Result<Self, Problem> {
+        Ok(Self { counterparty: field::id("counterparty", call.param("counterparty"))? })
+    }
+}
+
+/// The agreement with a counterparty. Omitted fields get the defaults for that counterparty.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = Agreement, example = json!({"authority": "theirs", "their_cut": "23:00", "settle": {"delay_days": 1}}))]
+struct AgreementJson {
+    /// The counterparty; must match the path.
+    counterparty: Option<String>,
+    /// Version, which must increase with each change. Defaults to the next.
+    #[schema(minimum = 0)]
+    version: Option<u64>,
+    /// First day to which it applies. Defaults to today; a first version applies to all days by default.
+    #[schema(format = Date)]
+    valid_from: Option<String>,
+    /// The side whose books prevail: `theirs`, `ours` or `responder`.
+    #[schema(example = "theirs")]
+    authority: Option<String>,
+    /// Layout of their files.
+    #[schema(example = "canonical")]
+    layout: Option<String>,
+    /// Time of their day cut, in China time.
+    #[schema(pattern = "^([01][0-9]|2[0-3]):[0-5][0-9]$", example = "23:00")]
+    their_cut: Option<String>,
+    /// Time on the next day at which their file is due; null if they send none.
+    #[serde(default, deserialize_with = "mpss_client::present", skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, pattern = "^([01][0-9]|2[0-3]):[0-5][0-9]$", example = "10:00")]
+    file_due: Option<Option<String>>,
+    /// Number of later files in which an entry of ours may still appear, 0 to 7.
+    wait_files: Option<u8>,
+    /// Amounts that differ by no more than this are matched.
+    tolerance_fen: Option<i64>,
+    /// The fee plan of a channel. Without one, the fees in its files are accepted unchecked.
+    channel_fees: Option<ChannelFeesJson>,
+    /// Nothing is posted if a file has over 100 lines and more than this share differs; 0 to 1000000.
+    differences_max_ppm: Option<u32>,
+    /// False leaves differences unposted even when the authority is theirs.
+    park: Option<bool>,
+    /// Automatic resolutions, by class of difference.
+    auto: Option<BTreeMap<String, String>>,
+    /// Largest item that is resolved automatically, in fen.
+    auto_max_fen: Option<i64>,
+    /// Amount at or above which an adjustment or a settlement needs approval, in fen.
+    approval_from_fen: Option<i64>,
+    /// The exposure limit of a merchant, an agent or a province, in fen; null for that of the accounting policy.
+    exposure_limit_fen: Option<i64>,
+    /// Largest item that is written off automatically, in fen.
+    write_off_auto_fen: Option<i64>,
+    /// Days after which an item in suspense raises an alarm, 0 to 65535.
+    suspense_days: Option<u16>,
+    /// True when the contract pays an SP for a sale that it accepted too late.
+    pays_late_acceptance: Option<bool>,
+    /// Their name as a payer in the custody statement; empty matches by amount alone.
+    payer: Option<String>,
+    /// Our merchant number with a channel. A file that names another one is refused; empty accepts any.
+    #[schema(pattern = "^[0-9A-Za-z]{0,32}$")]
+    merchant_number: Option<String>,
+    /// Their legal name on invoices (发票抬头). Not allowed for a class of counterparties.
+    invoice_name: Option<String>,
+    /// Their taxpayer number (纳税人识别号). Not allowed for a class of counterparties.
+    #[schema(pattern = "^[0-9A-Za-z]{0,32}$")]
+    tax_id: Option<String>,
+    /// Settlement terms.
+    settle: Option<SettlementTermsJson>,
+}
+
+/// Settlement terms of a counterparty.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = SettlementTerms)]
+struct SettlementTermsJson {
+    /// `daily`, `weekly` or `monthly`.
+    #[schema(example = "daily")]
+    period: Option<String>,
+    /// Last day of a period, as a day of the week (Monday is 1) or of the month. Defaults to the last.
+    #[schema(maximum = 31)]
+    day: Option<u8>,
+    /// False if only staff draw settlements. By default they are drawn after the day-end close.
+    automatic: Option<bool>,
+    /// Working days from the end of a period to the payment.
+    #[schema(maximum = 366)]
+    delay_days: Option<u16>,
+    /// Share of an SP's net sales that is withheld as a reserve.
+    reserve_ppm: Option<Rate>,
+    /// Days after which a withheld amount is released.
+    #[schema(maximum = 65535)]
+    reserve_days: Option<u16>,
+    /// Minimum payout in fen. A smaller amount is carried forward.
+    payout_min_fen: Option<i64>,
+    /// Days after which a debt raises an alarm.
+    #[schema(maximum = 65535)]
+    debt_days: Option<u16>,
+}
+
+impl AgreementJson {
+    fn validate(&self, state: &ProvinceState, counterparty: Counterparty) -> Result<Agreement, Problem> {
+        values::as_in_path("counterparty", self.counterparty.as_deref(), &counterparty)?;
+        let last = state.agreement_versions(&counterparty).last().map(|last| last.version);
+        let mut new = Agreement::default_for(counterparty, if last.is_some() { state.open_day() } else { LONG_AGO });
+        let version = self.version.unwrap_or(last.unwrap_or(0) + 1);
+        new.version = field::within("version", version, 0..=field::NUMBER_MAX)?;
+        if let Some(day) = &self.valid_from {
+            new.valid_from = rows::day("valid_from", day)?;
+        }
+        if let Some(value) = &self.authority {
+            new.authority = rows::by_name("authority", value, Authority::ALL, Authority::name)?;
+        }
+        if let Some(name) = &self.layout {
+            let known = name.parse().ok().filter(|name| layouts::newest(state, *name).is_some());
+            new.layout = known.ok_or_else(|| Problem::refused(Refusal::LayoutUnknown).with_field("layout"))?;
+        }
+        if let Some(time) = &self.their_cut {
+            new.their_cut = values::minute("their_cut", time)?;
+        }
+        if let Some(time) = &self.file_due {
+            new.file_due = time.as_deref().map(|time| values::minute("file_due", time)).transpose()?;
+        }
+        if let Some(auto) = &self.auto {
+            new.auto.clear();
+            for (class, resolution) in auto {
+                let class = rows::by_name("auto", class, Class::ALL, Class::name)?;
+                new.auto.push((class, rows::by_name("auto", resolution, Resolution::ALL, Resolution::name)?));
+            }
+        }
+        if let Some(payer) = self.payer.as_deref().filter(|payer| !payer.is_empty()) {
+            new.payer = text::text("payer", payer, text::NAME_CHARS_MAX)?;
+        }
+        let new = Agreement {
+            wait_files: self.wait_files.unwrap_or(new.wait_files),
+            tolerance: self.tolerance_fen.map_or(new.tolerance, Money::fen),
+            channel_fees: self.channel_fees.as_ref().map(ChannelFeesJson::validate).transpose()?,
+            differences_max_ppm: self.differences_max_ppm.unwrap_or(new.differences_max_ppm),
+            park: self.park.unwrap_or(new.park),
+            auto_max: self.auto_max_fen.map_or(new.auto_max, Money::fen),
+            approval_from: self.approval_from_fen.map_or(new.approval_from, Money::fen),
+            write_off_auto: self.write_off_auto_fen.map_or(new.write_off_auto, Money::fen),
+            exposure_limit: self.exposure_limit_fen.map(Money::fen),
+            suspense_days: self.suspense_days.unwrap_or(new.suspense_days),
+            pays_late_acceptance: self.pays_late_acceptance.unwrap_or(new.pays_late_acceptance),
+            merchant_number: values::registration_number(
+                "merchant_number",
+                self.merchant_number.as_deref().unwrap_or(""),
+            )?,
+            invoice_name: values::optional_name("invoice_name", self.invoice_name.as_deref().unwrap_or(""))?,
+            tax_id: values::registration_number("tax_id", self.tax_id.as_deref().unwrap_or(""))?,
+            settle: self.settle.as_ref().map_or(Ok(new.settle), |settle| settle.validate(new.settle))?,
+            ..new
+        };
+        values::check_valid(new.invalid_field()).map(|()| new)
+    }
+}
+
+impl SettlementTermsJson {
+    fn validate(&self, defaults: SettleTerms) -> Result<SettleTerms, Problem> {
+        values::check_valid(self.day.filter(|day| *day > 31).map(|_| "settle.period"))?;
+        let periods = [
+            ("daily", Period::Daily),
+            ("weekly", Period::Weekly(self.day.unwrap_or(7))),
+            ("monthly", Period::Monthly(self.day.unwrap_or(31))),
+        ];
+        let period = self.period.as_deref().map(|name| field::choice("settle.period", name, &periods));
+        let reserve = self.reserve_ppm.as_ref().map(|rate| rate.ppm("settle.reserve_ppm"));
+        Ok(SettleTerms {
+            period: period.unwrap_or(Ok(defaults.period))?,
+            automatic: self.automatic.unwrap_or(defaults.automatic),
+            delay_days: self.delay_days.unwrap_or(defaults.delay_days),
+            reserve_ppm: reserve.unwrap_or(Ok(defaults.reserve_ppm))?,
+            reserve_days: self.reserve_days.unwrap_or(defaults.reserve_days),
+            payout_min: self.payout_min_fen.map_or(defaults.payout_min, Money::fen),
+            debt_days: self.debt_days.unwrap_or(defaults.debt_days),
+        })
+    }
+}
+
+/// The agreements of a province.
+#[derive(Debug, Serialize, ToSchema)]
+struct Agreements {
+    /// The newest version of each.
+    #[schema(value_type = Vec<AgreementJson>)]
+    agreements: Vec<Value>,
+}
+
+/// List the agreements.
+#[utoipa::path(
+    get, path = "/v1/agreements", tag = "accounting", operation_id = "list_agreements",
+    responses((status = 200, description = "The agreements of this node's province", body = Agreements)),
+)]
+async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    call.query(&[])?;
+    let agreements = rows::newest(&api).await?.agreements().map(Agreement::to_json).collect();
+    Ok(response::found(&Agreements { agreements }))
+}
+
+/// Get an agreement.
+#[utoipa::path(
+    get, path = "/v1/agreements/{counterparty}", tag = "accounting", operation_id = "get_agreement", params(CounterpartyPath),
+    responses((status = 200, description = "The counterparty's newest approved agreement", body = AgreementJson)),
+)]
+async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let counterparty = CounterpartyPath::of(&call)?.counterparty;
+    let read = |state: &ProvinceState| {
+        state.agreement_versions(&counterparty).last().map(Agreement::to_json).ok_or(Refusal::NoAgreement)
+    };
+    Terms::Agreement(counterparty.clone()).show(&api, &call, read).await
+}
+
+/// Propose a new version of an agreement.
+#[utoipa::path(
+    put, path = "/v1/agreements/{counterparty}", tag = "accounting", operation_id = "set_agreement", params(CounterpartyPath),
+    request_body = AgreementJson,
+    responses((status = 200, description = "Approved; the response to a repeated request", body = OperationResult)),
+)]
+async fn set(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let (counterparty, request) = (CounterpartyPath::of(&call)?.counterparty, call.json::<AgreementJson>()?);
+    let terms = Terms::Agreement(counterparty.clone());
+    let make = |state: &ProvinceState| Ok(Command::SetAgreement(Box::new(request.validate(state, counterparty)?)));
+    terms.change(&api, &call, &request, make).await
+}

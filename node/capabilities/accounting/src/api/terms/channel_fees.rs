@@ -1,0 +1,94 @@
+//! The fee plan in a channel's agreement (accounting 5.8).
+
+use std::collections::BTreeMap;
+
+use mpss_domain::Money;
+use mpss_domain::accounting::clearing::ClearingKind;
+use mpss_domain::accounting::fees::RefundFee;
+use mpss_domain::accounting::fees::channel::{ChannelFees, PRICED_KINDS, Tariff};
+use mpss_http::Problem;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::values::Rate;
+use crate::api::rows;
+
+/// The fees that a channel charges. The tariff applies to `debit`, `capture`, `payment` and `cash_in`.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = ChannelFees, example = json!({"ppm": 6000, "kinds": {"credit": {"fixed_fen": 100}}}))]
+pub(super) struct ChannelFeesJson {
+    /// The rate. Defaults to zero.
+    ppm: Option<Rate>,
+    /// Fixed fee for each transaction, in fen.
+    #[schema(minimum = 0, maximum = 1000000000)]
+    fixed_fen: Option<i64>,
+    /// Minimum fee, in fen.
+    #[schema(minimum = 0, maximum = 1000000000)]
+    min_fen: Option<i64>,
+    /// Maximum fee, in fen; not below the minimum.
+    #[schema(minimum = 0)]
+    max_fen: Option<i64>,
+    /// Treatment of the proportional fee on a refund: `returned` (default) or `kept`.
+    #[schema(example = "returned")]
+    refund_fee: Option<String>,
+    /// Other tariffs, by kind: charged for `debit`, `capture`, `payment`, `cash_in`, `push`, `credit` or `cash_out`;
+    /// returned for `void`, `reversal` or `refund`. That of `chargeback` is its handling fee.
+    #[schema(example = json!({"credit": {"fixed_fen": 100}}))]
+    kinds: Option<BTreeMap<String, TariffJson>>,
+    /// A fee that differs by no more than this is matched, in fen.
+    #[schema(minimum = 0)]
+    tolerance_fen: Option<i64>,
+    /// False if the channel deducts its fees without listing them in its files. Defaults to true.
+    itemized: Option<bool>,
+}
+
+/// The price of one transaction.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = Tariff)]
+struct TariffJson {
+    /// The rate. Defaults to zero.
+    ppm: Option<Rate>,
+    /// Fixed fee for each transaction, in fen.
+    #[schema(minimum = 0, maximum = 1000000000)]
+    fixed_fen: Option<i64>,
+    /// Minimum fee, in fen.
+    #[schema(minimum = 0, maximum = 1000000000)]
+    min_fen: Option<i64>,
+    /// Maximum fee, in fen; not below the minimum.
+    #[schema(minimum = 0)]
+    max_fen: Option<i64>,
+}
+
+impl TariffJson {
+    fn validate(&self) -> Result<Tariff, Problem> {
+        Ok(Tariff {
+            ppm: self.ppm.as_ref().map_or(Ok(0), |rate| rate.ppm("channel_fees.ppm"))?,
+            fixed: self.fixed_fen.map_or(Money::ZERO, Money::fen),
+            min: self.min_fen.map_or(Money::ZERO, Money::fen),
+            max: self.max_fen.map(Money::fen),
+        })
+    }
+}
+
+impl ChannelFeesJson {
+    pub(super) fn validate(&self) -> Result<ChannelFees, Problem> {
+        let Self { fixed_fen, min_fen, max_fen, .. } = *self;
+        let refund_fee = self.refund_fee.as_deref().unwrap_or(RefundFee::Returned.name());
+        let mut kinds = Vec::new();
+        for (kind, tariff) in self.kinds.iter().flatten() {
+            kinds.push((
+                rows::by_name("channel_fees.kinds", kind, PRICED_KINDS, ClearingKind::name)?,
+                tariff.validate()?,
+            ));
+        }
+        Ok(ChannelFees {
+            tariff: TariffJson { ppm: self.ppm.clone(), fixed_fen, min_fen, max_fen }.validate()?,
+            refund_fee: rows::by_name("channel_fees.refund_fee", refund_fee, RefundFee::ALL, RefundFee::name)?,
+            kinds,
+            tolerance: self.tolerance_fen.map_or(Money::ZERO, Money::fen),
+            itemized: self.itemized.unwrap_or(true),
+        })
+    }
+}

@@ -1,0 +1,179 @@
+//! Fee plans of SPs (accounting 5.1).
+
+use axum::extract::State;
+use mpss_api::access::{Route, route};
+use mpss_api::api_request::{ApiRequest, HandlerResult};
+use mpss_api::api_state::ApiState;
+use mpss_domain::accounting::fees::{FeePlan, FeeRule, RefundFee, Tier};
+use mpss_domain::products::Application;
+use mpss_domain::{Command, Money, SpId, State as ProvinceState};
+use mpss_http::Problem;
+use mpss_http::approval::OperationResult;
+use mpss_http::validation::field;
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value, json};
+use utoipa::ToSchema;
+
+use super::Terms;
+use super::values::{self, Rate};
+use crate::api::rows;
+
+pub(super) fn routes() -> Vec<Route> {
+    vec![
+        route!(show, AccountingRead | SpOwn).forward_by_id::<SpId>().unmasked(),
+        route!(set, AgreementSet).forward_by_id::<SpId>().unmasked(),
+    ]
+}
+
+/// An SP's fees and revenue shares.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = FeePlan, example = json!({"rules": [{"ppm": 6000, "min_fen": 1}]}))]
+struct FeePlanJson {
+    /// Id of the SP; must match the path.
+    #[schema(example = "S20260101120000000-44-00001")]
+    sp_id: Option<String>,
+    /// First day to which it applies. Tomorrow is the earliest and the default.
+    #[schema(format = Date)]
+    valid_from: Option<String>,
+    /// Treatment of the fee on a refund: `returned` (default) or `kept`.
+    #[schema(example = "returned")]
+    refund_fee: Option<String>,
+    /// Fee rules. The most specific match applies: product, then application, then general. Without a match there is no
+    /// fee.
+    #[serde(default)]
+    rules: Vec<FeeRuleJson>,
+    /// Shares of the amount after fees: up to eight SPs, whose parts sum to one million.
+    #[serde(default)]
+    shares: Vec<ShareJson>,
+    /// In responses only: the plan that applies today, which may be the standard fees, or null.
+    #[schema(value_type = Option<Object>)]
+    active: Option<Map<String, Value>>,
+    /// In responses only: the plan that begins next, or null.
+    #[schema(value_type = Option<Object>)]
+    next: Option<Map<String, Value>>,
+}
+
+/// The fee for a product, for an application, or for all orders.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = FeeRule)]
+struct FeeRuleJson {
+    /// The product to which it applies.
+    #[schema(example = "G20260101120000000-44-00001")]
+    product_id: Option<String>,
+    /// The application to which it applies: `bill_payment`, `lottery`, `card_sale`, `shopping`, `pay_per_use` or
+    /// `ticketing`.
+    #[schema(example = "lottery")]
+    application: Option<String>,
+    /// The rate. Cannot be combined with `tiers`.
+    ppm: Option<Rate>,
+    /// Rates by the SP's delivered sales in the calendar month, ascending.
+    #[serde(default)]
+    tiers: Vec<FeeTierJson>,
+    /// Fixed fee for each order, in fen.
+    fixed_fen: Option<i64>,
+    /// Minimum fee for an order, in fen.
+    min_fen: Option<i64>,
+    /// Maximum fee for an order, in fen.
+    max_fen: Option<i64>,
+    /// `returned` or `kept`. Defaults to the plan's setting.
+    #[schema(example = "kept")]
+    refund_fee: Option<String>,
+}
+
+/// A rate for the part of a month's sales up to an amount.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = FeeTier)]
+struct FeeTierJson {
+    /// Upper limit of the tier, in fen; absent for the last tier.
+    upto_fen: Option<i64>,
+    /// Its rate.
+    ppm: Rate,
+}
+
+/// An SP's share (分成).
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = RevenueShare)]
+struct ShareJson {
+    /// The SP.
+    #[schema(example = "S20260101120000000-44-00001")]
+    sp_id: String,
+    /// The SP's part.
+    ppm: Rate,
+}
+
+fn refund_fee(name: &'static str, value: Option<&str>) -> Result<Option<RefundFee>, Problem> {
+    value.map(|value| rows::by_name(name, value, RefundFee::ALL, RefundFee::name)).transpose()
+}
+
+impl FeePlanJson {
+    fn validate(&self, state: &ProvinceState, sp: SpId) -> Result<FeePlan, Problem> {
+        values::as_in_path("sp_id", self.sp_id.as_deref(), &sp)?;
+        let share = |share: &ShareJson| Ok((field::id("shares.sp_id", &share.sp_id)?, share.ppm.ppm("shares.ppm")?));
+        let tomorrow = state.open_day().next();
+        Ok(FeePlan {
+            sp,
+            valid_from: self.valid_from.as_deref().map_or(Ok(tomorrow), |day| rows::day("valid_from", day))?,
+            refund_fee: refund_fee("refund_fee", self.refund_fee.as_deref())?.unwrap_or(RefundFee::Returned),
+            rules: self.rules.iter().map(FeeRuleJson::validate).collect::<Result<_, _>>()?,
+            shares: self.shares.iter().map(share).collect::<Result<_, Problem>>()?,
+        })
+    }
+}
+
+impl FeeRuleJson {
+    fn validate(&self) -> Result<FeeRule, Problem> {
+        let tier = |tier: &FeeTierJson| {
+            Ok(Tier { upto: tier.upto_fen.map(Money::fen), ppm: tier.ppm.ppm("rules.tiers.ppm")? })
+        };
+        let application = |name| rows::by_name("rules.application", name, &Application::ALL, Application::name);
+        Ok(FeeRule {
+            product: self.product_id.as_deref().map(|id| field::id("rules.product_id", id)).transpose()?,
+            application: self.application.as_deref().map(application).transpose()?,
+            ppm: self.ppm.as_ref().map_or(Ok(0), |rate| rate.ppm("rules.ppm"))?,
+            tiers: self.tiers.iter().map(tier).collect::<Result<_, Problem>>()?,
+            fixed: self.fixed_fen.map_or(Money::ZERO, Money::fen),
+            min: self.min_fen.map_or(Money::ZERO, Money::fen),
+            max: self.max_fen.map(Money::fen),
+            refund_fee: refund_fee("rules.refund_fee", self.refund_fee.as_deref())?,
+        })
+    }
+}
+
+/// Get an SP's fee plan.
+///
+/// Returns the last approved plan, which has no rules if there is none, with today's plan and the next one.
+#[utoipa::path(
+    get, path = "/v1/sps/{id}/fee-plan", tag = "accounting", operation_id = "get_fee_plan",
+    params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
+    responses((status = 200, description = "The plan", body = FeePlanJson)),
+)]
+async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let sp = call.id()?;
+    let read = |state: &ProvinceState| {
+        let (plans, today) = (state.fee_plans(sp), state.open_day());
+        let next = plans.iter().map(|plan| plan.valid_from).filter(|day| *day > today).min();
+        let on = |day| state.fee_plan_on(sp, day).map(FeePlan::to_json);
+        let none = || json!({ "sp_id": sp.to_string(), "rules": [], "shares": [] });
+        let mut body = plans.last().map_or_else(none, FeePlan::to_json);
+        let active = on(today).or_else(|| state.standard_fee_plan(sp).as_ref().map(FeePlan::to_json));
+        (body["active"], body["next"]) = (active.into(), next.and_then(on).into());
+        Ok(body)
+    };
+    Terms::FeePlan(sp).show(&api, &call, read).await
+}
+
+/// Propose a fee plan.
+#[utoipa::path(
+    put, path = "/v1/sps/{id}/fee-plan", tag = "accounting", operation_id = "set_fee_plan", request_body = FeePlanJson,
+    params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
+    responses((status = 200, description = "Approved; the response to a repeated request", body = OperationResult)),
+)]
+async fn set(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let (sp, request) = (call.id()?, call.json::<FeePlanJson>()?);
+    let make = |state: &ProvinceState| Ok(Command::SetFeePlan(Box::new(request.validate(state, sp)?)));
+    Terms::FeePlan(sp).change(&api, &call, &request, make).await
+}

@@ -1,0 +1,486 @@
+//! Status and membership of the province's Raft group.
+
+use std::collections::BTreeMap;
+
+use axum::extract::State;
+use axum::http::StatusCode;
+use mpss_api::access::{Route, route};
+use mpss_api::api_request::{ApiRequest, HandlerResult};
+use mpss_api::api_state::ApiState;
+use mpss_api::leader::{TO_LEADER, remote_leader};
+use mpss_client::{MembersRequest, Topology};
+use mpss_cluster::{Contact, Member, MembershipError, ReplicaStatus, Role};
+use mpss_core::request_error::{RequestError, accepted};
+use mpss_core::topology;
+use mpss_domain::alarms::AlarmCode;
+use mpss_domain::command::PermitGroupChange;
+use mpss_domain::staff::Permission;
+use mpss_domain::{Command, ProvinceId};
+use mpss_http::validation::field::{self, AsString};
+use mpss_http::validation::json::Str;
+use mpss_http::validation::text;
+use mpss_http::{ErrorCode, Problem, response};
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use super::replicas::{forward_to_node, queried_node};
+use crate::api::staff::approvals::permit_group_change;
+
+pub(crate) fn routes() -> Vec<Route> {
+    // Part of a digest can look like a phone number.
+    vec![
+        route!(show, GroupRead).unmasked(),
+        route!(show_topology, GroupRead),
+        route!(change_members, GroupChange | LeaderTransfer),
+    ]
+}
+
+/// The number of log entries that a replica may lag and still count as up to date.
+const LAG_MAX: u64 = 1_000;
+/// The maximum number of voters.
+const VOTERS_MAX: usize = 9;
+/// The maximum length of an address.
+const ADDRESS_CHARS_MAX: usize = 255;
+
+/// The province's Raft group.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = Cluster)]
+pub(crate) struct ClusterResponse {
+    /// The province.
+    #[schema(value_type = String, example = "44")]
+    province: AsString<ProvinceId>,
+    /// The province's name in English.
+    #[schema(example = "Guangdong")]
+    name: &'static str,
+    /// The province's name in Chinese.
+    #[schema(example = "广东")]
+    name_zh: &'static str,
+    /// The reporting replica. Only the leader knows the progress of the others.
+    reported_by: u64,
+    /// A replica number that has never been used, for a new replica.
+    unused_number: u64,
+    /// Number of the leader; null while there is none.
+    leader: Option<u64>,
+    /// Raft term.
+    term: u64,
+    /// The active state version at the reporting replica, which selects the business rules.
+    #[schema(example = 2)]
+    state_version: u16,
+    /// Every replica of the group.
+    replicas: Vec<ReplicaInfo>,
+    /// Other provinces that this node is connected to, and the national platform (`00`).
+    provinces: Vec<ConnectedProvince>,
+    /// The log positions of the reporting replica.
+    log: LogInfo,
+    /// Number of requests in flight at the reporting node.
+    requests_in_flight: usize,
+    /// Fingerprints of the secrets that all nodes of a province share, by setting. A difference between two nodes is a
+    /// misconfiguration.
+    #[schema(example = json!({ "password.peppers.1": "5f3c09a1" }))]
+    secrets: BTreeMap<String, String>,
+    /// Whether payouts are held after a restore.
+    payouts_held: bool,
+    /// Number of SPs with the alarm `webhook_failing`.
+    sps_with_failing_webhooks: usize,
+    /// Checks of the reporting node; null unless the request has `node`.
+    checks: Option<NodeChecks>,
+}
+
+/// Readiness and state of one node.
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct NodeChecks {
+    /// Why `/readyz` fails; null if the node is ready.
+    not_ready: Option<String>,
+    /// `grace` while a draining node still serves clients, and then `complete`; null if it is not draining.
+    #[schema(example = "complete")]
+    drain: Option<&'static str>,
+    /// Whether the debits of its ledger equal the credits.
+    balanced: bool,
+    /// The log position of the ledger and the digest.
+    log_index: u64,
+    /// Digest of the state, as in the trial balance.
+    digest: String,
+}
+
+impl NodeChecks {
+    async fn run(api: &ApiState) -> Self {
+        let problem = super::health::ready(State(api.clone())).await.err();
+        let books = api.context.replica.view().trial_balance();
+        let drain = &api.context.drain;
+        Self {
+            drain: drain.since_ms().map(|_| if drain.refuses_clients() { "complete" } else { "grace" }),
+            not_ready: problem.map(|problem| problem.detail_text().unwrap_or_default().to_owned()),
+            balanced: books.debits == books.credits,
+            log_index: books.index,
+            digest: format!("{:032x}", books.digest),
+        }
+    }
+}
+
+/// A province that this node is configured to exchange purchases with.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = ConnectedProvince)]
+pub(crate) struct ConnectedProvince {
+    /// The province.
+    #[schema(value_type = String, example = "51")]
+    province: AsString<ProvinceId>,
+}
+
+/// A replica of the group.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = ClusterReplica)]
+pub(crate) struct ReplicaInfo {
+    /// The replica's number.
+    pub(crate) node: u64,
+    /// `leader`, `follower`, `candidate`, `learner`, `stopped`, or `voter` if the role is unknown.
+    #[schema(example = "leader")]
+    pub(crate) role: &'static str,
+    /// Whether it is a voter.
+    pub(crate) votes: bool,
+    /// Raft address: `host:port`.
+    pub(crate) raft_address: String,
+    /// Base URL of its public API.
+    pub(crate) http_url: String,
+    /// The last log index that the replica is known to have; null if unknown.
+    pub(crate) replicated: Option<u64>,
+    /// The number of log entries that the replica is behind; null if unknown.
+    pub(crate) lag: Option<u64>,
+    /// `up_to_date`, `behind`, `unreachable` (no contact with the leader for several election timeouts) or `unknown`.
+    #[schema(example = "up_to_date")]
+    pub(crate) health: &'static str,
+    /// Time since the leader's last contact with the replica, in ms; null if unknown.
+    #[schema(example = 40)]
+    pub(crate) silent_ms: Option<u64>,
+    /// The oldest state version that the replica's binary supports; null if unknown.
+    #[schema(example = 1)]
+    pub(crate) oldest_state_version: Option<u16>,
+    /// The newest state version that the replica's binary supports. The group upgrades to the newest that all replicas
+    /// support.
+    #[schema(example = 2)]
+    pub(crate) newest_state_version: Option<u16>,
+}
+
+/// Log positions of a replica.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = ClusterLog)]
+pub(crate) struct LogInfo {
+    /// Oldest log entry it still has.
+    first: u64,
+    /// Last log entry it has.
+    last: u64,
+    /// Last log entry known to be on a quorum.
+    committed: u64,
+    /// Last log entry applied.
+    applied: u64,
+    /// Last log entry in its newest snapshot.
+    snapshot: u64,
+}
+
+impl ClusterResponse {
+    /// Returns this replica's view of the group.
+    pub(crate) fn new(api: &ApiState) -> Self {
+        let (province, replica, requests_in_flight) = (api.here(), &api.context.replica, api.in_flight.count());
+        let provinces =
+            api.context.peer_urls().into_keys().map(|province| ConnectedProvince { province: AsString(province) });
+        let status = &replica.watch().borrow().clone();
+        let (versions, contact) = (replica.versions(), replica.contact());
+        let replica = |node: &u64, member: &Member, votes: bool| ReplicaInfo {
+            oldest_state_version: versions.supported.get(node).map(|range| range.oldest.0),
+            newest_state_version: versions.supported.get(node).map(|range| range.newest.0),
+            ..self::replica((status, &contact), *node, member, votes)
+        };
+        let voters = status.voters.iter().map(|(node, member)| replica(node, member, true));
+        let learners = status.learners.iter().map(|(node, member)| replica(node, member, false));
+        Self {
+            province: AsString(province),
+            name: province.name_en(),
+            name_zh: province.name_zh(),
+            reported_by: status.node,
+            unused_number: api.context.replica.unused_number(),
+            leader: status.leader,
+            term: status.term,
+            state_version: versions.active.0,
+            replicas: voters.chain(learners).collect(),
+            provinces: provinces.collect(),
+            log: LogInfo {
+                first: status.first_log,
+                last: status.last_log,
+                committed: status.committed,
+                applied: status.applied,
+                snapshot: status.snapshot,
+            },
+            requests_in_flight,
+            secrets: mpss_secrets::fingerprints::of(&api.context.settings),
+            payouts_held: api.context.replica.read(|state| state.check_payouts_released().is_err()),
+            sps_with_failing_webhooks: api
+                .context
+                .alarms
+                .open()
+                .iter()
+                .filter(|alarm| alarm.name == AlarmCode::WebhookFailing.name())
+                .count(),
+            checks: None,
+        }
+    }
+
+    pub(crate) fn replicas(&self) -> &[ReplicaInfo] {
+        &self.replicas
+    }
+}
+
+fn replica((status, contact): (&ReplicaStatus, &Contact), node: u64, member: &Member, votes: bool) -> ReplicaInfo {
+    let itself = node == status.node;
+    let replicated = if itself { Some(status.last_log) } else { status.replicated.get(&node).copied() };
+    // Measure against the commit index, because the leader's last entries may still be in flight.
+    let lag = replicated.map(|replicated| status.committed.saturating_sub(replicated));
+    ReplicaInfo {
+        node,
+        role: match (itself, status.leader == Some(node), votes) {
+            (true, ..) => role_name(status.role),
+            (_, true, _) => "leader",
+            (.., false) => "learner",
+            _ if status.leader.is_some() => "follower",
+            _ => "voter",
+        },
+        votes,
+        raft_address: member.raft_address.clone(),
+        http_url: member.http_url.clone(),
+        replicated,
+        lag,
+        health: match lag {
+            _ if contact.is_connected(node) == Some(false) => "unreachable",
+            Some(lag) if lag <= LAG_MAX => "up_to_date",
+            Some(_) => "behind",
+            None => "unknown",
+        },
+        silent_ms: contact.replicas.get(&node).map(|silent| silent.as_millis() as u64),
+        oldest_state_version: None,
+        newest_state_version: None,
+    }
+}
+
+/// Returns `true` if a leader has at least two other voters, and all of them are reachable and up to date.
+pub(super) fn are_followers_healthy(status: &ReplicaStatus, contact: &Contact) -> bool {
+    let is_healthy =
+        |(node, member): (&u64, &Member)| replica((status, contact), *node, member, true).health == "up_to_date";
+    status.voters.len() > 2 && status.voters.iter().all(is_healthy)
+}
+
+pub(crate) const fn role_name(role: Role) -> &'static str {
+    match role {
+        Role::Leader => "leader",
+        Role::Follower => "follower",
+        Role::Candidate => "candidate",
+        Role::Learner => "learner",
+        Role::Stopped => "stopped",
+    }
+}
+
+/// Get the status of the province's cluster.
+///
+/// Returns the leader's view, or this node's if the leader is unreachable.
+#[utoipa::path(
+    get, path = "/v1/cluster", tag = "operation", operation_id = "get_cluster",
+    params(("node" = Option<u64>, Query, description = "Return the view and the checks of this replica instead", example = 1)),
+    responses((status = 200, description = "The cluster", body = ClusterResponse)),
+)]
+pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    if let Some(node) = queried_node(&call)? {
+        if node != api.context.number {
+            return forward_to_node(&api, &call, node).await;
+        }
+        let checks = Some(NodeChecks::run(&api).await);
+        return Ok(response::found(&ClusterResponse { checks, ..ClusterResponse::new(&api) }));
+    }
+    let status = api.context.replica.watch().borrow().clone();
+    if let Some(leader) = remote_leader(&status)
+        && !call.headers().contains_key(TO_LEADER)
+        && let Ok(response) = api.leader.forward(&call, leader).await
+        && response.status() == StatusCode::OK
+    {
+        return Ok(response);
+    }
+    Ok(response::found(&ClusterResponse::new(&api)))
+}
+
+/// Get the province's topology.
+///
+/// Asks all replicas, and returns the nodes, their sites and their links, each with its state. Needs no leader.
+#[utoipa::path(
+    get, path = "/v1/topology", tag = "operation", operation_id = "get_topology",
+    responses((status = 200, description = "Nodes, sites, links and disconnected provinces", body = Topology)),
+)]
+async fn show_topology(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    call.query(&[])?;
+    Ok(response::found(&topology::describe(&api.context).await))
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum MembersChange {
+    AddLearner,
+    ChangeVoters,
+    RemoveLearner,
+    TransferLeadership,
+    Drain,
+    Undrain,
+}
+
+const CHANGES: [(&str, MembersChange); 6] = [
+    ("add_learner", MembersChange::AddLearner),
+    ("change_voters", MembersChange::ChangeVoters),
+    ("remove_learner", MembersChange::RemoveLearner),
+    ("transfer_leadership", MembersChange::TransferLeadership),
+    ("drain", MembersChange::Drain),
+    ("undrain", MembersChange::Undrain),
+];
+
+/// Change the members of the cluster.
+///
+/// Adds or removes a replica, changes who votes, transfers leadership, or drains a node. Any node accepts the request.
+///
+/// A drained node reports that it is not ready, hands over the leadership and, after a grace period, refuses clients with
+/// 503 and closes their connections. It still votes, and serves staff and other provinces. `undrain` or a restart ends the drain.
+#[utoipa::path(
+    post, path = "/v1/cluster/members", tag = "operation", operation_id = "change_members",
+    request_body = MembersRequest<'_>,
+    responses((status = 200, description = "Done; the cluster as the node that made the change sees it now", body = ClusterResponse)),
+)]
+pub(crate) async fn change_members(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let key = call.key()?;
+    let input: MembersRequest<'_> = call.json()?;
+    let change = field::choice("change", input.change.as_str(), &CHANGES)?;
+    check_fields(&input, change)?;
+    let permit = permit_command(&input, change)?;
+    if !matches!(change, MembersChange::Drain | MembersChange::Undrain) || call.caller.principal().is_none() {
+        return Box::pin(apply_change(&api, &call, &input, change, permit)).await;
+    }
+    // A drain is not in the replicated state, so a second command stores the key. That command follows the change,
+    // because a refused drain must not be replayed as a success.
+    let (request, replica) = (call.request(key, &permit.change), &api.context.replica);
+    let done = format!("{}: done", permit.change);
+    let record = || Command::PermitGroupChange(PermitGroupChange { of_members: false, change: done.clone() });
+    let id = request.command(record()).request;
+    replica.recall_response(id).await.map_err(RequestError::from)?;
+    if let Some(first) = replica.read(|state| id.and_then(|id| state.stored_reply(id))) {
+        return Ok(response::changed(StatusCode::OK, &ClusterResponse::new(&api), &accepted(first)?));
+    }
+    let applied = Box::pin(apply_change(&api, &call, &input, change, permit)).await?;
+    if applied.status() == StatusCode::OK && api.context.propose(&request, record()).await.is_err() {
+        return Err(ErrorCode::OutcomeUnknown.into());
+    }
+    Ok(applied)
+}
+
+/// Authorizes and audits a change, and makes it or forwards it to the node that can.
+async fn apply_change(
+    api: &ApiState,
+    call: &ApiRequest,
+    input: &MembersRequest<'_>,
+    change: MembersChange,
+    permit: PermitGroupChange,
+) -> HandlerResult {
+    if call.caller.principal().is_some() {
+        permit_group_change(api, call, permit).await?;
+    } else {
+        let permission = if permit.of_members { Permission::GroupChange } else { Permission::LeaderTransfer };
+        api.audit_request(call, permission, permit.change, None).await?;
+    }
+    let replica = &api.context.replica;
+    let done = match change {
+        MembersChange::AddLearner => replica.add_learner(requested_node(input)?, requested_member(input)?).await,
+        MembersChange::ChangeVoters => replica.change_voters(requested_voters(input)?).await,
+        MembersChange::RemoveLearner => replica.remove_learner(requested_node(input)?).await,
+        MembersChange::TransferLeadership => topology::transfer_leadership(&api.context, requested_node(input)?).await,
+        MembersChange::Drain | MembersChange::Undrain if requested_node(input)? != api.context.number => {
+            return forward_to_node(api, call, requested_node(input)?).await;
+        }
+        MembersChange::Drain => topology::drain(&api.context).await,
+        MembersChange::Undrain => {
+            api.context.drain.end();
+            Ok(())
+        }
+    };
+    match done {
+        Ok(()) => {
+            tracing::warn!(change = input.change.as_str(), node = input.node, voters = ?input.voters, "the group was changed");
+            Ok(response::found(&ClusterResponse::new(api)))
+        }
+        Err(MembershipError::NotLeader(Some(leader))) => api.leader.forward(call, &leader).await,
+        Err(MembershipError::NotLeader(None)) => {
+            Err(RequestError::Unavailable("the province has no leader now".to_owned()).into())
+        }
+        Err(MembershipError::Refused(reason)) => Err(Problem::detailed(ErrorCode::ClusterChangeRefused, reason)),
+        Err(MembershipError::Unknown) => Err(ErrorCode::OutcomeUnknown.into()),
+    }
+}
+
+/// Returns the command that authorizes this change, with the description that the checker reads.
+fn permit_command(input: &MembersRequest<'_>, change: MembersChange) -> Result<PermitGroupChange, Problem> {
+    let target = match change {
+        MembersChange::AddLearner => {
+            let Member { raft_address, http_url } = requested_member(input)?;
+            format!("{} {raft_address} {http_url}", requested_node(input)?)
+        }
+        MembersChange::ChangeVoters => format!("{:?}", requested_voters(input)?),
+        _ => requested_node(input)?.to_string(),
+    };
+    let of_members =
+        !matches!(change, MembersChange::TransferLeadership | MembersChange::Drain | MembersChange::Undrain);
+    Ok(PermitGroupChange { of_members, change: format!("{} {target}", input.change.as_str()) })
+}
+
+fn check_fields(input: &MembersRequest<'_>, change: MembersChange) -> Result<(), Problem> {
+    let given = BTreeMap::from([
+        ("node", input.node.is_some()),
+        ("raft_address", input.raft_address.is_some()),
+        ("http_url", input.http_url.is_some()),
+        ("voters", input.voters.is_some()),
+    ]);
+    let wanted: &[&str] = match change {
+        MembersChange::AddLearner => &["node", "raft_address", "http_url"],
+        MembersChange::ChangeVoters => &["voters"],
+        _ => &["node"],
+    };
+    for (field, given) in given {
+        match (given, wanted.contains(&field)) {
+            (true, false) => {
+                return Err(Problem::field(ErrorCode::ConflictingFields, field, "not allowed for this change"));
+            }
+            (false, true) => {
+                return Err(Problem::field(ErrorCode::MissingField, field, "required for this change"));
+            }
+            _ => {}
+        }
+    }
+    Ok(())
+}
+
+fn requested_node(input: &MembersRequest<'_>) -> Result<u64, Problem> {
+    field::within("node", input.node.unwrap_or_default(), 1..=field::NUMBER_MAX)
+}
+
+fn requested_member(input: &MembersRequest<'_>) -> Result<Member, Problem> {
+    let raft_address = input.raft_address.as_ref().map_or("", Str::as_str);
+    let http_url = input.http_url.as_ref().map_or("", Str::as_str);
+    let is_address = raft_address.len() <= ADDRESS_CHARS_MAX
+        && raft_address.rsplit_once(':').is_some_and(|(host, port)| {
+            !host.is_empty()
+                && host.bytes().all(|byte| byte.is_ascii_graphic())
+                && port.parse::<u16>().is_ok_and(|port| port > 0)
+        });
+    if !is_address {
+        return Err(Problem::field(ErrorCode::InvalidUrl, "raft_address", "expected host:port"));
+    }
+    Ok(Member { raft_address: raft_address.to_owned(), http_url: text::url("http_url", http_url)? })
+}
+
+fn requested_voters(input: &MembersRequest<'_>) -> Result<Vec<u64>, Problem> {
+    let voters = input.voters.clone().unwrap_or_default();
+    let mut sorted = voters.clone();
+    sorted.sort_unstable();
+    sorted.dedup();
+    if sorted.is_empty() || sorted.len() > VOTERS_MAX || sorted.len() != voters.len() || sorted[0] == 0 {
+        return Err(Problem::field(ErrorCode::OutOfRange, "voters", format!("1 to {VOTERS_MAX} different replicas")));
+    }
+    Ok(voters)
+}

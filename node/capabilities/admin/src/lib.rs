@@ -1,0 +1,12 @@
+//! Administration: staff, tokens, approvals, the audit log, and the operation of a node.
+//!
+//! Start at `api/staff/approvals.rs`, the maker-checker flow of all capabilities. The pages are in `mpss-portal`.
+
+use mpss_pages::capability::Capability;
+
+mod api;
+mod form_labels;
+
+/// The endpoints of administration.
+pub const ADMIN: Capability =
+    Capability { routes: api::routes, pages: Vec::new, navigation: &[], labels: form_labels::LABELS, jobs: &[] };

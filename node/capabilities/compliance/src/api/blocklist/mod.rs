@@ -1,0 +1,235 @@
+//! Endpoints of the blocklist (黑名单).
+
+use axum::extract::State;
+use mpss_api::access::masking::mask_text;
+use mpss_api::access::{Route, route};
+use mpss_api::api_request::{ApiRequest, HandlerResult};
+use mpss_api::api_state::ApiState;
+use mpss_api::submit::submit;
+use mpss_client::compliance::blocklist::{
+    AddBlocklistEntryRequest, BlocklistDecisionResponse, BlocklistEntryResponse, BlocklistResponse,
+    RemoveBlocklistEntryRequest,
+};
+use mpss_core::request_error::RequestError;
+use mpss_domain::command::{AddBlocklistEntry, RemoveBlocklistEntry};
+use mpss_domain::compliance::blocklist::{
+    BlocklistDecision, BlocklistEntry, BlocklistMode, BlocklistStatus, BlocklistTarget, DAYS_MAX,
+};
+use mpss_domain::staff::Principal;
+use mpss_domain::{Command, LogTime, Refusal, State as ProvinceState, WorkOrderId};
+use mpss_http::approval::OperationResult;
+use mpss_http::validation::{field, text};
+use mpss_http::{ErrorCode, Problem, response};
+
+/// The fields that name a party, of which a request has at most one.
+const TARGET_FIELDS: [&str; 4] = ["msisdn", "customer_code", "account_id", "sp_id"];
+
+pub(crate) fn routes() -> Vec<Route> {
+    vec![
+        route!(list, BlocklistRead),
+        route!(add, BlocklistSet),
+        route!(show, BlocklistRead),
+        route!(remove, BlocklistSet),
+    ]
+}
+
+/// Parses the values of [`TARGET_FIELDS`]. Returns `None` if there is none.
+fn parse_target(values: [Option<&str>; 4]) -> Result<Option<BlocklistTarget>, Problem> {
+    let mut given = TARGET_FIELDS.into_iter().zip(values).filter_map(|(name, value)| Some((name, value?)));
+    let Some((name, value)) = given.next() else { return Ok(None) };
+    if let Some((other, _)) = given.next() {
+        return Err(Problem::field(
+            ErrorCode::ConflictingFields,
+            other,
+            format!("name one party; {name} is given too"),
+        ));
+    }
+    Ok(Some(match name {
+        "msisdn" => BlocklistTarget::Number(field::msisdn(name, value)?),
+        "customer_code" => BlocklistTarget::Person(field::id(name, value)?),
+        "account_id" => BlocklistTarget::Card(field::id(name, value)?),
+        _ => BlocklistTarget::Sp(field::id(name, value)?),
+    }))
+}
+
+/// Validates a reason, and masks the phone, card and ID numbers in it before they reach the log.
+fn parse_reason(reason: &str) -> Result<String, Problem> {
+    Ok(mask_text(&text::text("reason", reason, text::REASON_CHARS_MAX)?))
+}
+
+fn not_found() -> Problem {
+    Problem::not_found(Refusal::BlocklistEntryNotFound)
+}
+
+/// Parses an entry's number, which has 1 to 18 digits in the schema.
+fn entry_number(digits: &str) -> Option<u64> {
+    digits.parse().ok().filter(|_| digits.len() <= 18 && !digits.starts_with('+'))
+}
+
+fn entry_in_path(call: &ApiRequest) -> Result<u64, Problem> {
+    entry_number(call.param("entry")).ok_or_else(not_found)
+}
+
+fn reader_of(call: &ApiRequest) -> Result<&Principal, Problem> {
+    call.caller.principal().ok_or_else(|| Problem::refused(Refusal::NotPermitted))
+}
+
+async fn view(api: &ApiState) -> Result<ProvinceState, Problem> {
+    Ok(api.context.replica.read_linearizable(ProvinceState::clone).await.map_err(RequestError::from)?)
+}
+
+fn describe(state: &ProvinceState, reader: &Principal, entry: &BlocklistEntry, now: LogTime) -> BlocklistEntryResponse {
+    let decision = |row: &BlocklistDecision| BlocklistDecisionResponse {
+        at: row.at.to_string(),
+        reason: row.reason.clone(),
+        maker: row.maker.clone(),
+        checker: row.checker.clone(),
+    };
+    let mut body = BlocklistEntryResponse {
+        entry: entry.number,
+        kind: entry.target.kind().to_owned(),
+        msisdn: None,
+        customer_code: None,
+        id_reference: None,
+        account_id: None,
+        card_last_four: entry.last_four.clone(),
+        sp_id: None,
+        sp_name: None,
+        mode: entry.mode.name().to_owned(),
+        status: entry.status(now).name().to_owned(),
+        expires_at: entry.until.to_string(),
+        case_id: entry
+            .case
+            .filter(|case| state.visible_risk_case(reader, *case).is_some())
+            .map(|case| case.to_string()),
+        added: decision(&entry.added),
+        removed: entry.removed.as_ref().map(decision),
+    };
+    match entry.target {
+        BlocklistTarget::Number(msisdn) => body.msisdn = Some(msisdn.to_string()),
+        BlocklistTarget::Person(code) => body.customer_code = Some(code.to_string()),
+        BlocklistTarget::IdNumber(key) => {
+            body.customer_code = state.person(key).map(|person| person.code.to_string());
+            body.id_reference = Some(key.reference());
+        }
+        BlocklistTarget::Card(account) => body.account_id = Some(account.to_string()),
+        BlocklistTarget::Sp(sp) => {
+            (body.sp_id, body.sp_name) = (Some(sp.to_string()), state.sp(sp).map(|sp| sp.name.clone()))
+        }
+    }
+    body
+}
+
+/// List blocklist entries (黑名单).
+///
+/// A filter by number also finds the entries of its person and its card. Users do not get the entries about themselves.
+#[utoipa::path(
+    get, path = "/v1/blocklist", tag = "compliance", operation_id = "list_blocklist_entries",
+    params(
+        ("msisdn" = Option<String>, Query, description = "Only the entries that concern this number", example = "18912345678"),
+        ("customer_code" = Option<String>, Query, description = "Only the entries of this person", pattern = "^[0-9]{13}$"),
+        ("account_id" = Option<String>, Query, description = "Only the entries of this bank account's card", example = "A20260101120000000-44-00001"),
+        ("sp_id" = Option<String>, Query, description = "Only the entries of this SP", example = "S20260101120000000-44-00001"),
+        ("status" = Option<String>, Query, description = "`active`, `expired` or `removed`", example = "active"),
+        ("cursor" = Option<String>, Query, description = "The cursor from the previous page", pattern = "^[0-9]{1,18}$", example = "51"),
+        ("limit" = Option<u32>, Query, description = "Maximum number of entries, 1 to 500; default 50"),
+    ),
+    responses((status = 200, description = "A page of entries, oldest first", body = BlocklistResponse)),
+)]
+async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let query = call.query(&["msisdn", "customer_code", "account_id", "sp_id", "status", "cursor", "limit"])?;
+    let target = parse_target(TARGET_FIELDS.map(|name| query.get(name)))?;
+    let statuses: Vec<_> = BlocklistStatus::ALL.iter().map(|status| (status.name(), *status)).collect();
+    let status = query.get("status").map(|name| field::choice("status", name, &statuses)).transpose()?;
+    let invalid_cursor =
+        || Problem::field(ErrorCode::InvalidCursor, "cursor", "use the next_cursor of the previous page");
+    let from = query.get("cursor").map_or(Some(0), entry_number).ok_or_else(invalid_cursor)?;
+    let (limit, reader, state) = (query.limit("limit", 50, 500)?, reader_of(&call)?, view(&api).await?);
+    let now = state.now().max(api.wall_time());
+    let is_listed = |entry: &&BlocklistEntry| {
+        entry.number >= from
+            && status.is_none_or(|status| entry.status(now) == status)
+            && state.may_see_blocklist_entry(reader, entry)
+    };
+    let rows: Vec<&BlocklistEntry> = match target {
+        Some(target) => state.blocklist_of(target).into_iter().filter(is_listed).collect(),
+        None => state.blocklist_from(from).filter(is_listed).take(limit + 1).collect(),
+    };
+    Ok(response::found(&BlocklistResponse {
+        entries: rows.iter().take(limit).map(|entry| describe(&state, reader, entry, now)).collect(),
+        next_cursor: rows.get(limit).map(|entry| entry.number.to_string()),
+    }))
+}
+
+/// Add a blocklist entry (加入黑名单).
+///
+/// The entry applies from its approval. Refunds and reversals still reach the party, which is not notified. A party of
+/// another province is listed there.
+#[utoipa::path(
+    post, path = "/v1/blocklist", tag = "compliance", operation_id = "add_blocklist_entry",
+    request_body = AddBlocklistEntryRequest,
+    responses((status = 200, description = "Approved and added", body = OperationResult)),
+)]
+async fn add(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let (key, body) = (call.key()?, call.json::<AddBlocklistEntryRequest>()?);
+    let values = [&body.msisdn, &body.customer_code, &body.account_id, &body.sp_id].map(|value| value.as_deref());
+    let missing = || {
+        Problem::field(ErrorCode::MissingField, "msisdn", "give msisdn, customer_code, id_number, account_id or sp_id")
+    };
+    let modes: Vec<_> = BlocklistMode::ALL.iter().map(|mode| (mode.name(), *mode)).collect();
+    let target = match (parse_target(values)?, body.id_number.as_deref()) {
+        (Some(_), Some(_)) => return Err(Problem::field(ErrorCode::ConflictingFields, "id_number", "name one party")),
+        (None, Some(number)) => BlocklistTarget::IdNumber(crate::api::persons::search::person_key(&api, number)?),
+        (target, None) => target.ok_or_else(missing)?,
+    };
+    let entry = AddBlocklistEntry {
+        target,
+        mode: field::choice("mode", &body.mode, &modes)?,
+        days: field::within("days", body.days, 1..=DAYS_MAX)?,
+        reason: parse_reason(&body.reason)?,
+        case: body.case_id.as_deref().map(|id| field::id::<WorkOrderId>("case_id", id)).transpose()?,
+    };
+    if let Some(case) = entry.case {
+        let state = view(&api).await?;
+        if state.visible_risk_case(reader_of(&call)?, case).is_none() {
+            return Err(Problem::refused(Refusal::RiskCaseNotFound).with_field("case_id"));
+        }
+    }
+    // The request id covers the keyed reference, because a digest of the ID number would let a reader test guesses.
+    let id_number = if let BlocklistTarget::IdNumber(person) = target { Some(person.reference()) } else { None };
+    let body = AddBlocklistEntryRequest { id_number, ..body };
+    submit(&api, call.request(key, &body), Command::AddBlocklistEntry(Box::new(entry)), None).await
+}
+
+/// Get a blocklist entry.
+#[utoipa::path(
+    get, path = "/v1/blocklist/{entry}", tag = "compliance", operation_id = "get_blocklist_entry",
+    params(("entry" = String, Path, description = "The entry's number", pattern = "^[0-9]{1,18}$", example = "1")),
+    responses((status = 200, description = "The entry", body = BlocklistEntryResponse)),
+)]
+async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    call.query(&[])?;
+    let (number, reader, state) = (entry_in_path(&call)?, reader_of(&call)?, view(&api).await?);
+    let entry = state.blocklist_entry(number).filter(|entry| state.may_see_blocklist_entry(reader, entry));
+    Ok(response::found(&describe(&state, reader, entry.ok_or_else(not_found)?, state.now().max(api.wall_time()))))
+}
+
+/// Remove a blocklist entry (移出黑名单).
+///
+/// The entry stops applying with the approval, and stays readable.
+#[utoipa::path(
+    post, path = "/v1/blocklist/{entry}/removal", tag = "compliance", operation_id = "remove_blocklist_entry",
+    params(("entry" = String, Path, description = "The entry's number", pattern = "^[0-9]{1,18}$", example = "1")),
+    request_body = RemoveBlocklistEntryRequest,
+    responses((status = 200, description = "Approved and removed", body = OperationResult)),
+)]
+async fn remove(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let (key, body) = (call.key()?, call.json::<RemoveBlocklistEntryRequest>()?);
+    let removal = RemoveBlocklistEntry { entry: entry_in_path(&call)?, reason: parse_reason(&body.reason)? };
+    // The state machine would refuse the listed user with a conflict of interest, which reveals the entry.
+    let (reader, state) = (reader_of(&call)?, view(&api).await?);
+    if state.blocklist_entry(removal.entry).is_some_and(|entry| !state.may_see_blocklist_entry(reader, entry)) {
+        return Err(not_found());
+    }
+    submit(&api, call.request(key, &body), Command::RemoveBlocklistEntry(removal), None).await
+}

@@ -1,0 +1,205 @@
+//! The supervision of merchants: their standing, periodic reviews and risk grades.
+
+pub mod profile;
+pub mod words;
+
+use axum::extract::State;
+use mpss_api::access::{Route, route};
+use mpss_api::api_request::{ApiRequest, HandlerResult};
+use mpss_api::api_state::ApiState;
+use mpss_api::submit::submit;
+use mpss_client::compliance::merchants::{
+    REVIEW_DAYS_AHEAD, SpGradeRequest, SpLicence, SpReviewRequest, SpReviewTask, SpReviewTaskListResponse, SpRiskTerms,
+    SpStandingResponse, SpSupervisionEntry, SpSupervisionResponse,
+};
+use mpss_core::request_error::RequestError;
+use mpss_domain::accounting::Counterparty;
+use mpss_domain::command::{ReviewSp, SetSpGrade};
+use mpss_domain::compliance::merchants::{SupervisionEntry, SupervisionEvent};
+use mpss_domain::compliance::risk::RiskSubject;
+use mpss_domain::sps::Sp;
+use mpss_domain::sps::admission::RiskGrade;
+use mpss_domain::{BusinessDay, Command, Refusal, SpId, State as ProvinceState};
+use mpss_http::approval::OperationResult;
+use mpss_http::validation::{field, text};
+use mpss_http::{Problem, response};
+
+pub(crate) fn routes() -> Vec<Route> {
+    vec![
+        route!(standing, SpRead).forward_by_id::<SpId>().unmasked(),
+        route!(supervision, ApplicationRead).forward_by_id::<SpId>(),
+        route!(due_reviews, ApplicationRead).unmasked(),
+        route!(record_review, SpReview).forward_by_id::<SpId>(),
+        route!(set_grade, SpGrade).forward_by_id::<SpId>(),
+    ]
+}
+
+const PAGE_DEFAULT: usize = 100;
+const PAGE_MAX: usize = 500;
+/// The default and the maximum look-ahead for reviews, in days.
+const DAYS_DEFAULT: usize = REVIEW_DAYS_AHEAD as usize;
+const DAYS_MAX: usize = 3_650;
+
+async fn view(api: &ApiState) -> Result<ProvinceState, Problem> {
+    Ok(api.context.replica.read_linearizable(ProvinceState::clone).await.map_err(RequestError::from)?)
+}
+
+fn find(state: &ProvinceState, id: SpId) -> Result<&Sp, Problem> {
+    state.sp(id).ok_or_else(|| Problem::refused(Refusal::SpNotFound).for_path_resource())
+}
+
+fn grade_name(grade: Option<RiskGrade>) -> Option<String> {
+    grade.map(|grade| grade.name().to_owned())
+}
+
+fn standing_response(state: &ProvinceState, sp: &Sp, today: BusinessDay) -> SpStandingResponse {
+    let (grade, daily_limit) = (state.grade_of(sp.id), state.sp_daily_limit(sp.id));
+    SpStandingResponse {
+        sp_id: sp.id.to_string(),
+        status: if sp.suspended { "suspended" } else { "active" }.to_owned(),
+        suspended_for_licence: state.is_suspended_for_licence(sp.id),
+        risk_grade: grade_name(grade),
+        price_max: grade.and_then(|grade| state.admission_policy().price_max(grade)).map(|max| max.to_string()),
+        daily_limit: daily_limit.map(|limit| limit.to_string()),
+        sales_today: daily_limit.map(|_| state.sp_sales_on(sp.id, today).to_string()),
+        licence: state.licence_of(sp.id).map(|licence| SpLicence {
+            kind: licence.kind.name().to_owned(),
+            valid_until: licence.valid_until.to_string(),
+            expired: licence.valid_until < today,
+            suspension_on: licence.suspension_on.map(|day| day.to_string()),
+        }),
+        log_index: state.index(),
+    }
+}
+
+/// Describes an entry of the history. A risk case is revealed only `with_cases`.
+fn entry_response(entry: &SupervisionEntry, with_cases: bool) -> SpSupervisionEntry {
+    let is_hidden = matches!(entry.event, SupervisionEvent::CaseConfirmed) && !with_cases;
+    let (by, note) = entry.note.clone().unzip();
+    SpSupervisionEntry {
+        at: entry.at.to_string(),
+        event: if is_hidden { "risk_control" } else { entry.event.name() }.to_owned(),
+        risk_grade: grade_name(entry.grade),
+        by,
+        note,
+        work_order_id: entry.case.filter(|_| with_cases).map(|id| id.to_string()),
+    }
+}
+
+/// Get the limits and the licence of an SP.
+///
+/// Includes today's sales, and the day on which an expired licence suspends the SP.
+#[utoipa::path(
+    get, path = "/v1/sps/{id}/standing", tag = "catalogue", operation_id = "get_sp_standing",
+    params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
+    responses((status = 200, description = "The SP's standing", body = SpStandingResponse)),
+)]
+async fn standing(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    call.query(&[])?;
+    let id: SpId = call.id()?;
+    let state = view(&api).await?;
+    Ok(response::found(&standing_response(&state, find(&state, id)?, api.wall_time().business_day())))
+}
+
+/// Get the supervision of an SP.
+///
+/// Returns its reviews and changes of grade, and the reserve and payout delay that its grade proposes.
+#[utoipa::path(
+    get, path = "/v1/sps/{id}/supervision", tag = "catalogue", operation_id = "get_sp_supervision",
+    params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
+    responses((status = 200, description = "The SP's supervision", body = SpSupervisionResponse)),
+)]
+async fn supervision(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    call.query(&[])?;
+    let id: SpId = call.id()?;
+    let state = view(&api).await?;
+    let today = api.wall_time().business_day();
+    let proposed = &state.compliance_policy().merchants.proposed_terms;
+    let agreed = state.terms_on(&Counterparty::Sp(id), today).settle;
+    let with_cases =
+        call.caller.principal().is_some_and(|reader| state.may_see_risk_subject(reader, RiskSubject::Sp(id)));
+    Ok(response::found(&SpSupervisionResponse {
+        standing: standing_response(&state, find(&state, id)?, today),
+        application_id: state.application_of(id).map(|row| row.id.to_string()),
+        reviewed_on: state.sp_reviewed_on(id).map(|day| day.to_string()),
+        review_due_on: state.sp_review_due(id).map(|day| day.to_string()),
+        proposed_terms: state.grade_of(id).map(|grade| SpRiskTerms {
+            reserve_ppm: proposed.reserve_ppm[grade as usize],
+            reserve_days: proposed.reserve_days[grade as usize],
+            delay_days: proposed.delay_days[grade as usize],
+        }),
+        agreed_terms: SpRiskTerms {
+            reserve_ppm: agreed.reserve_ppm,
+            reserve_days: agreed.reserve_days,
+            delay_days: agreed.delay_days,
+        },
+        history: state.supervision_history(id).iter().rev().map(|entry| entry_response(entry, with_cases)).collect(),
+    }))
+}
+
+/// List the periodic reviews of SPs that are due.
+///
+/// Covers this province, and includes overdue reviews. The list is empty unless the policy `merchants.reviews.enabled`
+/// is set.
+#[utoipa::path(
+    get, path = "/v1/sp-reviews", tag = "catalogue", operation_id = "list_due_sp_reviews",
+    params(
+        ("due_within_days" = Option<u32>, Query, description = "Days ahead, 1 to 3650; default 14"),
+        ("cursor" = Option<String>, Query, description = "`next_cursor` of the previous page", example = "S20260101120000000-44-00001"),
+        ("limit" = Option<u32>, Query, description = "Reviews on the page, 1 to 500; default 100"),
+    ),
+    responses((status = 200, description = "A page", body = SpReviewTaskListResponse)),
+)]
+async fn due_reviews(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let query = call.query(&["due_within_days", "cursor", "limit"])?;
+    let days = query.limit("due_within_days", DAYS_DEFAULT, DAYS_MAX)?;
+    let limit = query.limit("limit", PAGE_DEFAULT, PAGE_MAX)?;
+    let after: Option<SpId> = query.get("cursor").map(|text| field::id("cursor", text)).transpose()?;
+    let state = view(&api).await?;
+    let today = api.wall_time().business_day();
+    let is_due = |due: &BusinessDay| due.0 as usize <= today.0 as usize + days;
+    let due: Vec<_> = state.sps().filter_map(|sp| Some((sp, state.sp_review_due(sp.id).filter(is_due)?))).collect();
+    let rest = &due[due.partition_point(|(sp, _)| Some(sp.id) <= after)..];
+    let reviews = rest.iter().take(limit).map(|(sp, due)| SpReviewTask {
+        sp_id: sp.id.to_string(),
+        name: sp.name.clone(),
+        risk_grade: grade_name(state.grade_of(sp.id)),
+        due_on: due.to_string(),
+        overdue: *due < today,
+    });
+    let reviews: Vec<_> = reviews.collect();
+    let next_cursor = reviews.last().filter(|_| rest.len() > limit).map(|last| last.sp_id.clone());
+    Ok(response::found(&SpReviewTaskListResponse { reviews, total: due.len(), next_cursor, log_index: state.index() }))
+}
+
+/// Record a periodic review of an SP.
+///
+/// The grade stays as it is, and the next review is counted from today. To change the grade, set it instead.
+#[utoipa::path(
+    post, path = "/v1/sps/{id}/reviews", tag = "catalogue", operation_id = "record_sp_review",
+    params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
+    request_body = SpReviewRequest,
+    responses((status = 200, description = "Recorded", body = OperationResult)),
+)]
+async fn record_review(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let (key, sp, input): (_, SpId, SpReviewRequest) = (call.key()?, call.id()?, call.json()?);
+    let finding = text::text("finding", &input.finding, profile::ASSESSMENT_CHARS_MAX)?;
+    submit(&api, call.request(key, &input), Command::ReviewSp(Box::new(ReviewSp { sp, finding })), None).await
+}
+
+/// Change an SP's risk grade.
+///
+/// Takes effect once another user approves, and counts as the SP's periodic review. The SP is told the grade, but not
+/// the reason. Its agreement does not change.
+#[utoipa::path(
+    put, path = "/v1/sps/{id}/grade", tag = "catalogue", operation_id = "set_sp_grade",
+    params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
+    request_body = SpGradeRequest,
+    responses((status = 200, description = "Approved; the response to a repeated request", body = OperationResult)),
+)]
+async fn set_grade(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let (key, sp, input): (_, SpId, SpGradeRequest) = (call.key()?, call.id()?, call.json()?);
+    let grade = field::choice("risk_grade", &input.risk_grade, &RiskGrade::ALL.map(|grade| (grade.name(), grade)))?;
+    let reason = text::text("reason", &input.reason, text::REASON_CHARS_MAX)?;
+    submit(&api, call.request(key, &input), Command::SetSpGrade(Box::new(SetSpGrade { sp, grade, reason })), None).await
+}

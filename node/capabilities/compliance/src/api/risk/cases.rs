@@ -1,0 +1,189 @@
+//! Reads of risk cases, and of the results of each rule.
+
+use axum::extract::State;
+use mpss_api::access::{Route, route};
+use mpss_api::api_request::{ApiRequest, HandlerResult};
+use mpss_api::api_state::ApiState;
+use mpss_client::compliance::risk::{
+    RiskCaseListResponse, RiskCaseResponse, RiskEvidence, RiskRuleInfo, RiskRuleListResponse,
+};
+use mpss_domain::base::ids::IssuedId;
+use mpss_domain::command::CaseChange;
+use mpss_domain::compliance::risk::hit::Transaction;
+use mpss_domain::compliance::risk::{CaseStatus, Pattern, RiskCase, RiskSubject};
+use mpss_domain::staff::Permission;
+use mpss_domain::{LogTime, Refusal, SpId, State as ProvinceState, WorkOrderId};
+use mpss_http::validation::field;
+use mpss_http::{Problem, response};
+
+use super::{reader, subject_info, summary, view};
+
+/// Maximum number of the subject's other cases that a case lists.
+const OTHER_CASES_MAX: usize = 20;
+
+pub(super) fn routes() -> Vec<Route> {
+    vec![
+        route!(list, RiskCaseRead),
+        route!(show, RiskCaseRead).forward_by_id::<WorkOrderId>(),
+        route!(rules, RiskCaseRead),
+    ]
+}
+
+fn is_overdue(state: &ProvinceState, case: &RiskCase, now: LogTime) -> bool {
+    state.work_order(case.id).is_some_and(|row| row.overdue(now).next().is_some())
+}
+
+/// Returns a case as a list shows it.
+fn document(state: &ProvinceState, case: &RiskCase, now: LogTime) -> RiskCaseResponse {
+    let work_order = state.work_order(case.id);
+    RiskCaseResponse {
+        case_id: case.id.to_string(),
+        pattern: case.pattern.name().to_owned(),
+        status: case.status.name().to_owned(),
+        subject: subject_info(state, case.subject, &state.risk_numbers(case)),
+        summary: summary(&case.finding),
+        hits: case.hits,
+        first_hit_at: case.first_hit_at.to_string(),
+        last_hit_at: case.last_hit_at.to_string(),
+        opened_at: case.id.issued_at().to_string(),
+        due: work_order.map(|row| row.resolution_due.to_string()).unwrap_or_default(),
+        is_overdue: is_overdue(state, case, now),
+        assignee: work_order.and_then(|row| row.assignee).map(|name| name.to_string()),
+        decided_at: case.decided_at.map(|at| at.to_string()),
+        receipt_number: case.receipt.clone(),
+        ignored_until: state.ignored_until(case.subject, now).map(|at| at.to_string()),
+        ..RiskCaseResponse::default()
+    }
+}
+
+fn evidence(transaction: &Transaction) -> RiskEvidence {
+    RiskEvidence {
+        at: transaction.at.to_string(),
+        kind: transaction.kind.name().to_owned(),
+        reference: transaction.id.map(|id| id.to_string()),
+        amount: transaction.amount.to_string(),
+        msisdn: transaction.msisdn.map(|msisdn| msisdn.to_string()),
+        other_msisdn: transaction.other.map(|msisdn| msisdn.to_string()),
+        sp_id: transaction.sp.map(|sp| sp.to_string()),
+    }
+}
+
+/// List risk cases (风险事件).
+///
+/// Open cases come oldest first, and all other selections newest first. A user never sees a case about their own number.
+#[utoipa::path(
+    get, path = "/v1/risk-cases", tag = "compliance", operation_id = "list_risk_cases",
+    params(
+        ("status" = Option<String>, Query, description = "`open`, `false_alarm`, `confirmed` or `reported`", example = "open"),
+        ("pattern" = Option<String>, Query, description = "`structuring`, `pass_through`, `many_to_one`, `merchant_refunds`, `merchant_spike`, `fake_trade` or `blocklist_alert`", example = "structuring"),
+        ("msisdn" = Option<String>, Query, description = "Only those about this number or its person", example = "18912345678"),
+        ("sp" = Option<String>, Query, description = "Only those about this SP", example = "S20260101120000000-44-00001"),
+        ("overdue" = Option<bool>, Query, description = "Only those that are open after their deadline"),
+        ("cursor" = Option<String>, Query, description = "The next_cursor of the previous page", example = "K20260101120000000-44-00001"),
+        ("limit" = Option<u32>, Query, description = "Maximum number of cases, 1 to 200; default 50"),
+    ),
+    responses((status = 200, description = "A page of risk cases", body = RiskCaseListResponse)),
+)]
+async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let query = call.query(&["status", "pattern", "msisdn", "sp", "overdue", "cursor", "limit"])?;
+    let statuses: Vec<_> = CaseStatus::ALL.iter().map(|status| (status.name(), *status)).collect();
+    let patterns: Vec<_> = Pattern::ALL.iter().map(|pattern| (pattern.name(), *pattern)).collect();
+    let status = query.get("status").map(|text| field::choice("status", text, &statuses)).transpose()?;
+    let pattern = query.get("pattern").map(|text| field::choice("pattern", text, &patterns)).transpose()?;
+    let msisdn = query.get("msisdn").map(|text| field::msisdn("msisdn", text)).transpose()?;
+    let sp = query.get("sp").map(|text| field::id::<SpId>("sp", text)).transpose()?;
+    let cursor = query.get("cursor").map(|text| field::id::<WorkOrderId>("cursor", text)).transpose()?;
+    let (wants_overdue, limit) = (query.flag("overdue")?, query.limit("limit", 50, 200)?);
+    let (reader, state) = (reader(&call)?, view(&api).await?);
+    let now = api.wall_time().max(state.now());
+    let of_number = msisdn.map(|msisdn| [RiskSubject::Number(msisdn), state.risk_subject_of(msisdn)]);
+    let matches = |case: &&RiskCase| {
+        status.is_none_or(|status| case.status == status)
+            && pattern.is_none_or(|pattern| case.pattern == pattern)
+            && of_number.is_none_or(|subjects| subjects.contains(&case.subject))
+            && sp.is_none_or(|sp| case.subject == RiskSubject::Sp(sp))
+            && (!wants_overdue || is_overdue(&state, case, now))
+            && state.may_see_risk_subject(reader, case.subject)
+    };
+    let mut rows: Vec<&RiskCase> = state.risk_cases().filter(matches).collect();
+    let (total, is_oldest_first) = (rows.len() as u64, status == Some(CaseStatus::Open) || wants_overdue);
+    if !is_oldest_first {
+        rows.reverse();
+    }
+    rows.retain(|case| cursor.is_none_or(|cursor| if is_oldest_first { case.id > cursor } else { case.id < cursor }));
+    let cases: Vec<_> = rows.iter().take(limit).map(|case| document(&state, case, now)).collect();
+    let next_cursor = cases.last().filter(|_| rows.len() > limit).map(|case| case.case_id.clone());
+    Ok(response::found(&RiskCaseListResponse { cases, total, next_cursor }))
+}
+
+/// Get a risk case with its evidence.
+///
+/// The work order with the same id has the history, and takes notes, attachments and an assignee.
+#[utoipa::path(
+    get, path = "/v1/risk-cases/{id}", tag = "compliance", operation_id = "get_risk_case",
+    params(("id" = String, Path, description = "The risk case", example = "K20260101120000000-44-00001")),
+    responses((status = 200, description = "The risk case", body = RiskCaseResponse)),
+)]
+async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let (reader, id, _) = (reader(&call)?, call.id::<WorkOrderId>()?, call.query(&[])?);
+    let state = view(&api).await?;
+    let case = state.visible_risk_case(reader, id).ok_or_else(|| Problem::not_found(Refusal::RiskCaseNotFound))?;
+    let changes = [
+        ("false_alarm", CaseChange::FalseAlarm),
+        ("confirm", CaseChange::Confirm),
+        ("report", CaseChange::Report(String::new())),
+        ("freeze", CaseChange::Freeze),
+        ("unfreeze", CaseChange::Unfreeze),
+        ("suspend", CaseChange::Suspend),
+        ("ignore", CaseChange::Ignore(1)),
+        ("stop_ignoring", CaseChange::Ignore(0)),
+    ];
+    let may_handle = reader.may_initiate(Permission::RiskCaseHandle);
+    let possible =
+        changes.iter().filter(|(_, change)| may_handle && state.check_risk_case_change(case, change).is_ok());
+    let others: Vec<_> = state.risk_cases_of(case.subject).map(|other| other.id).filter(|other| *other != id).collect();
+    Ok(response::found(&RiskCaseResponse {
+        evidence: case.evidence.iter().map(evidence).collect(),
+        actions: possible.map(|(name, _)| (*name).to_owned()).collect(),
+        other_case_ids: others.iter().rev().take(OTHER_CASES_MAX).map(WorkOrderId::to_string).collect(),
+        ..document(&state, case, api.wall_time().max(state.now()))
+    }))
+}
+
+/// List the rules that open risk cases, with their hits and false-alarm rates.
+///
+/// The thresholds are in the section `risk` of the policy.
+#[utoipa::path(
+    get, path = "/v1/risk-rules", tag = "compliance", operation_id = "list_risk_rules",
+    responses((status = 200, description = "The rules", body = RiskRuleListResponse)),
+)]
+async fn rules(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    call.query(&[])?;
+    let state = view(&api).await?;
+    let policy = &state.compliance_policy().risk;
+    let rules = Pattern::ALL.iter().map(|&pattern| {
+        let counts = state.risk_rule_counts(pattern);
+        let [open, false_alarms, confirmed, reported] = counts.cases;
+        let is_searched = match pattern {
+            Pattern::Structuring => policy.structuring.enabled,
+            Pattern::PassThrough => policy.pass_through.enabled,
+            Pattern::ManyToOne => policy.many_to_one.enabled,
+            Pattern::MerchantRefunds => policy.merchant_refunds.enabled,
+            Pattern::MerchantSpike => policy.merchant_spike.enabled,
+            Pattern::FakeTrade => policy.fake_trade.enabled,
+            Pattern::BlocklistAlert => false,
+        };
+        RiskRuleInfo {
+            pattern: pattern.name().to_owned(),
+            is_enabled: policy.enabled && is_searched || pattern == Pattern::BlocklistAlert,
+            hits: counts.hits,
+            open,
+            false_alarms,
+            confirmed,
+            reported,
+            false_alarm_percent: counts.false_alarm_percent(),
+        }
+    });
+    let checked_until = state.risk_checked_until().map(|at| at.to_string());
+    Ok(response::found(&RiskRuleListResponse { rules: rules.collect(), checked_until }))
+}

@@ -1,0 +1,14 @@
+//! The jobs that a province's leader runs.
+
+use mpss_core::supervision::LeaderJob;
+
+mod policy;
+pub(crate) mod reports;
+mod risk;
+
+pub(crate) const JOBS: &[LeaderJob] = &[
+    ("risk patterns", risk::start_search),
+    ("risk backtests", risk::start_backtests),
+    ("policy publisher", policy::start),
+    ("regulator reports", reports::start),
+];

@@ -1,0 +1,131 @@
+//! Describes the requests of corporate pay to their checker, with names instead of ids and amounts in yuan.
+
+use mpss_client::approvals::{ApprovalChange, ApprovalResponse};
+use mpss_client::corporate::members::{CorporateCoverage, CorporateCoveredItem};
+use mpss_domain::staff::Permission;
+use mpss_domain::{CorporateId, PayerId, State};
+use mpss_pages::approval::Description;
+use mpss_pages::builder::{Cell, Table};
+use mpss_pages::field_labels;
+use mpss_pages::labels::label;
+use mpss_pages::lang::Lang;
+use mpss_pages::request::PageRequest;
+use mpss_pages::routes::CORPORATE;
+
+use super::super::labels;
+
+/// The fields that hold an amount in yuan.
+const AMOUNTS: [&str; 7] = ["amount", "total", "monthly_limit", "credit_line", "prepaid", "bonus", "bonus_spent"];
+/// The fields that cannot be cleared. A request that gives no new value keeps them.
+const KEPT: [&str; 3] = ["name", "amount", "paid.settlement_method"];
+
+/// Returns `true` if all commands with this permission belong to corporate pay.
+pub fn is_corporate(permission: Permission) -> bool {
+    matches!(
+        permission,
+        Permission::CorporateAdmit
+            | Permission::CorporateChange
+            | Permission::CorporateSuspend
+            | Permission::PayerSet
+            | Permission::PayerPrepay
+            | Permission::CollectionRetry
+            | Permission::MemberSet
+            | Permission::MemberRemove
+            | Permission::CorporateProductSet
+            | Permission::PhoneBillImport
+    )
+}
+
+/// Returns the customer that a request changes. An admission begins with a name that the maker chose instead.
+fn customer_of(approval: &ApprovalResponse) -> Option<CorporateId> {
+    approval.about.first().filter(|_| approval.permission != Permission::CorporateAdmit.rule().name)?.parse().ok()
+}
+
+/// Returns the title of a request that repairs a payer account after a restore. Its permission is that of the release
+/// of payouts, whose title does not fit.
+pub fn repair_title(lang: Lang, approval: &ApprovalResponse) -> Option<&'static str> {
+    customer_of(approval).filter(|_| approval.permission == Permission::PayoutResume.rule().name)?;
+    Some(match approval.about.as_slice() {
+        [_customer, _payer, _cycle] => lang.t("放行暂缓的托收", "Release a held collection"),
+        _ => lang.t("补记丢失的预存或退款", "Book a lost prepayment or return"),
+    })
+}
+
+/// Returns the subject and all changes of a request; `None` if it is not about corporate pay.
+pub fn describe(request: &PageRequest, approval: &ApprovalResponse) -> Option<Description> {
+    let lang = request.lang;
+    if !is_corporate(Permission::from_name(&approval.permission)?) && repair_title(lang, approval).is_none() {
+        return None;
+    }
+    let state = request.portal.context.replica.view();
+    let subject = match customer_of(approval).and_then(|id| state.corporate_customer(id)) {
+        Some(customer) => {
+            let rest = approval.about[1..].iter().filter(|word| **word != customer.name);
+            let names = [customer.name.as_str()].into_iter().chain(rest.map(|word| payer_name(Some(&state), word)));
+            let name = Cell::text(names.collect::<Vec<_>>().join(" · "));
+            name.link(format!("{CORPORATE}/{}", customer.id)).caption(customer.id)
+        }
+        None => Cell::text(approval.about.join(" · ")),
+    };
+    let headings = lang.t(["字段", "变更前", "变更后"], ["Field", "Current", "Proposed"]);
+    let rows = approval.changes.iter().map(|change| cells(lang, Some(&state), &approval.permission, change));
+    let table = Table::new(headings).side_by_side().with_rows(rows);
+    Some(Description { subject, tables: vec![(lang.t("申请内容", "Request"), table)], ..Description::default() })
+}
+
+/// Returns the name of the payer account with the id `word`, or else `word`.
+fn payer_name<'a>(state: Option<&'a State>, word: &'a str) -> &'a str {
+    let payer = state.zip(word.parse::<PayerId>().ok()).and_then(|(state, id)| state.payer(id));
+    payer.map_or(word, |payer| payer.name.as_str())
+}
+
+/// Puts terms such as `H… by_item monthly data:15.00 since 2026-11` into words; `None` for any other text.
+fn terms(lang: Lang, state: Option<&State>, text: &str) -> Option<Cell> {
+    let (text, since) = text.split_once(" since ").map_or((text, None), |(text, month)| (text, Some(month)));
+    let mut words = text.split(' ');
+    let (payer, rule) = (words.next().filter(|id| id.parse::<PayerId>().is_ok())?, words.next()?);
+    let amount = if rule == "fixed" { words.next().map(str::to_owned) } else { None };
+    let items = words.map(|word| match word.split_once(':') {
+        Some((item, cap)) => CorporateCoveredItem { item: item.to_owned(), cap: Some(cap.to_owned()) },
+        None => CorporateCoveredItem { item: word.to_owned(), cap: None },
+    });
+    let coverage = CorporateCoverage {
+        payer_id: payer.to_owned(),
+        rule: rule.to_owned(),
+        amount,
+        items: items.collect(),
+        since: String::new(),
+        awaits_consent: false,
+        paused: false,
+        used: Vec::new(),
+    };
+    let since = since.map(|month| lang.t(format!(" · 自 {month} 起"), format!(" · from {month}"))).unwrap_or_default();
+    Some(Cell::text(format!("{} · {}{since}", payer_name(state, payer), labels::rule(lang, &coverage))))
+}
+
+/// Returns the label, the old value and the new value of a change that needs the permission called `action`. Without a
+/// `state`, payer accounts are shown by id.
+pub fn cells(lang: Lang, state: Option<&State>, action: &str, change: &ApprovalChange) -> [Cell; 3] {
+    let ApprovalChange { field, before, after } = change;
+    // The field of a change of members is their terms, and its values are their numbers.
+    if let Some(terms) = terms(lang, state, field) {
+        let numbers = |list: &str| match list.split(", ").count() {
+            1 => Cell::text(list),
+            count => Cell::text(list).caption(lang.t(format!("共 {count} 个号码"), format!("{count} numbers"))),
+        };
+        return [terms, numbers(before), numbers(after)];
+    }
+    let value = |text: &str| match field.rsplit('.').next().unwrap_or_default() {
+        _ if text.is_empty() => Cell::default(),
+        "" => terms(lang, state, text).unwrap_or_else(|| Cell::text(text)),
+        "kind" | "status" | "settlement_method" => Cell::text(label(lang, labels::name(lang, text))),
+        "payer_id" => Cell::text(payer_name(state, text)),
+        "terminated" => Cell::text(lang.t("是", "Yes")),
+        last if AMOUNTS.contains(&last) => Cell::yuan(text),
+        _ => Cell::text(text),
+    };
+    let name = field_labels::find(lang, &format!("{action}/{field}"))
+        .map_or_else(|| field_labels::label(lang, field).replace(lang.t("（元）", " (yuan)"), ""), str::to_owned);
+    let is_kept = after.is_empty() && KEPT.contains(&field.as_str());
+    [Cell::text(name), value(before), value(if is_kept { before } else { after })]
+}

@@ -1,0 +1,110 @@
+//! Batches of purchases.
+
+use axum::extract::State;
+use mpss_api::access::guesses::Secret;
+use mpss_api::access::{MIB, Route, route};
+use mpss_api::api_request::{ApiRequest, HandlerResult};
+use mpss_api::api_state::ApiState;
+use mpss_client::PlaceOrderRequest;
+use mpss_core::caller::CallerRequest;
+use mpss_core::serving::PlaceOrder;
+use mpss_domain::base::ids::IssuedId;
+use mpss_domain::{Msisdn, OrderStatus, ProvinceId, Refusal};
+use mpss_http::problem::REPLAYED;
+use mpss_http::validation::field::AsString;
+use mpss_http::{ErrorCode, Problem};
+use mpss_routing::PeerReply;
+use serde::Deserialize;
+
+use super::content::PurchaseContent;
+use super::{needs_verified_payer, validate_order};
+use crate::api::batch::{self, AcceptedRequest, BatchKind, BatchResponse, Line, LineOutcome};
+use crate::api::orders::order_accepted;
+
+pub(crate) fn routes() -> Vec<Route> {
+    vec![route!(place, AccountUse).confirmed_in_log().body_limit(MIB)]
+}
+
+batch::define_schema!(OrderBatch of OrderBatchRequest with PlaceOrderRequest);
+
+/// Place up to 1 000 orders.
+///
+/// Each entry is processed like `POST /v1/orders` with its `request_id` as idempotency key, and counts as one request
+/// against the caller's rate limit. A refused entry does not affect the others.
+#[utoipa::path(
+    post, path = "/v1/order-batches", tag = "orders", operation_id = "place_orders",
+    request_body = OrderBatch<'_>,
+    responses((status = 200, description = "A result for each request", body = BatchResponse<'_>)),
+)]
+async fn place(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    // Nodes forward single lines, never a batch.
+    if call.is_forwarded() {
+        return Err(ErrorCode::UnknownRoute.into());
+    }
+    batch::handle::<Orders>(&api, &call).await
+}
+
+struct Orders;
+
+#[expect(clippy::large_enum_variant, reason = "nearly every line is the large one")]
+enum Order {
+    Local(CallerRequest, PlaceOrder),
+    /// A purchase of another province's product.
+    Remote(Box<ApiRequest>, ProvinceId),
+}
+
+impl BatchKind for Orders {
+    const PATH: &'static str = "/v1/orders";
+    const SECRET: Option<Secret> = Some(Secret::Password);
+    type Input = Order;
+
+    fn read(api: &ApiState, line: &Line<'_>) -> Result<(Msisdn, Order), Problem> {
+        let input: PlaceOrderRequest<'_> = line.json()?;
+        let order = validate_order(&input, api.here())?;
+        api.admit(line.source(), order.msisdn.number())?;
+        if needs_verified_payer(&order) {
+            if !api.has_verified_number(line.batch, order.msisdn) {
+                return Err(Refusal::PasswordNeeded.into());
+            }
+            api.check_number(line.batch, order.msisdn)?;
+        }
+        if input.confirm_by_sms {
+            api.guesses.admit_unverified(line.source())?;
+        }
+        Ok(match api.remote_province(order.product.province()) {
+            Some(province) => (order.msisdn, Order::Remote(Box::new(line.to_single_request()), province)),
+            None => (order.msisdn, Order::Local(line.request(&PurchaseContent(&input)), order)),
+        })
+    }
+
+    async fn execute(api: &ApiState, input: Order) -> Result<LineOutcome, Problem> {
+        match input {
+            Order::Local(request, order) => {
+                let reply = api.serving.place_order(request, order).await?;
+                Ok(LineOutcome::accepted(order_accepted(api, &reply).await?, &reply))
+            }
+            Order::Remote(call, province) => {
+                let reply = Box::pin(api.send_to_province(&call, province, None)).await?;
+                let invalid_response =
+                    || Problem::detailed(ErrorCode::OutcomeUnknown, "the other province's response is invalid");
+                remote_outcome(&reply).ok_or_else(invalid_response)
+            }
+        }
+    }
+}
+
+fn remote_outcome(reply: &PeerReply) -> Option<LineOutcome> {
+    #[derive(Deserialize)]
+    struct RemoteOrder {
+        order_id: String,
+        status: String,
+        log_index: u64,
+    }
+    if reply.status != 201 {
+        return serde_json::from_slice(&reply.body).ok().map(LineOutcome::RefusedRemotely);
+    }
+    let RemoteOrder { order_id, status, log_index } = serde_json::from_slice(&reply.body).ok()?;
+    let status = OrderStatus::ALL.map(OrderStatus::name).into_iter().find(|known| *known == status)?;
+    let accepted = AcceptedRequest { order_id: AsString(order_id.parse().ok()?), award_id: None, status, log_index };
+    Some(LineOutcome::Accepted(accepted, reply.headers.iter().any(|(name, _)| name == REPLAYED.as_str())))
+}

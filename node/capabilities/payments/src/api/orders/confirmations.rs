@@ -1,0 +1,70 @@
+//! Purchase confirmation (二次确认) with the code from an SMS, entered on a page, in an app or by voice
+//! (source §6.3.1). A reply by SMS arrives at the inbound SMS endpoint instead.
+
+use axum::extract::State;
+use axum::http::StatusCode;
+use mpss_api::access::{Route, route};
+use mpss_api::api_request::{ApiRequest, HandlerResult};
+use mpss_api::api_state::ApiState;
+use mpss_api::errors::unexpected;
+use mpss_client::{ConfirmOrderRequest, ConfirmationResponse};
+use mpss_domain::orders::confirmation::transfer_keys;
+use mpss_domain::{OrderId, Outcome, TransferId};
+use mpss_http::validation::field;
+use mpss_http::{ErrorCode, Problem, response};
+
+pub(crate) fn routes() -> Vec<Route> {
+    vec![route!(confirm, AccountUse)]
+}
+
+const DECISIONS: [(&str, bool); 2] = [("agree", true), ("refuse", false)];
+
+/// Confirm or decline a purchase (二次确认).
+///
+/// Requires the code from the confirmation SMS. This is also the second step of an order or a transfer that is
+/// `awaiting_confirmation` although it had the password. Three wrong codes decline the order. After ten in a day,
+/// the number's orders can be confirmed only by SMS, by voice or through a channel.
+#[utoipa::path(
+    post, path = "/v1/confirmations", tag = "orders", operation_id = "confirm_purchase",
+    request_body = ConfirmOrderRequest<'_>,
+    responses((status = 201, description = "Recorded", body = ConfirmationResponse)),
+)]
+pub(crate) async fn confirm(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let key = call.key()?;
+    let input: ConfirmOrderRequest<'_> = call.json()?;
+    let msisdn = field::msisdn("msisdn", input.msisdn.as_str())?;
+    let code = field::sms_code("code", input.code.reveal())?;
+    let agreed = field::choice("decision", input.decision.as_str(), &DECISIONS)?;
+    let order = input.order_id.as_ref().map(|id| field::id::<OrderId>("order_id", id.as_str())).transpose()?;
+    let order = match &input.transfer_id {
+        None => order,
+        Some(id) if order.is_none() => Some(transfer_keys(field::id::<TransferId>("transfer_id", id.as_str())?).1),
+        Some(_) => {
+            return Err(Problem::field(
+                ErrorCode::ConflictingFields,
+                "transfer_id",
+                "cannot be combined with order_id",
+            ));
+        }
+    };
+    // A wrong code without an order counts against all orders of the number. A forwarding node has made this check.
+    if order.is_none() && call.caller.principal().is_none() && !call.is_forwarded() {
+        return Err(Problem::field(ErrorCode::MissingField, "order_id", "required without a channel's token"));
+    }
+    api.admit(call.source(), msisdn.number())?;
+    if let Some(owner) = api.remote_home(msisdn)? {
+        return api.forward(&call, owner).await;
+    }
+    // The request id covers the code, so that another code under the same key is a different request.
+    let reply = api.home.confirm(call.request(key, &(&input, code)), msisdn, order, code, agreed).await?;
+    let Outcome::ConfirmationReply(choice) = &reply.outcome else { return Err(unexpected(&reply)) };
+    let body = ConfirmationResponse {
+        order_id: choice.transfer.is_none().then(|| choice.order.to_string()),
+        transfer_id: choice.transfer.map(|transfer| transfer.to_string()),
+        title: choice.title.clone(),
+        amount: choice.amount.to_string(),
+        decision: if choice.agreed { "agree" } else { "refuse" }.to_owned(),
+        log_index: reply.index,
+    };
+    Ok(response::changed(StatusCode::CREATED, &body, &reply))
+}

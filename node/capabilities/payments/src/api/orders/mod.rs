@@ -1,0 +1,424 @@
+//! Orders: purchase, query, reversal, refund, and the SP's delivery result.
+
+use std::time::Duration;
+
+use axum::extract::State;
+use axum::http::{HeaderValue, StatusCode};
+use mpss_api::access::{Route, route};
+use mpss_api::api_request::{ApiRequest, HandlerResult};
+use mpss_api::api_state::{ApiParts, ApiState};
+use mpss_api::errors::{of_path, unexpected};
+use mpss_client::{OrderResponse, PlaceOrderRequest, RefundOrderRequest, ReverseOrderRequest};
+use mpss_core::request_error::RequestError;
+use mpss_core::serving::{Location, OrderKind, PlaceOrder};
+use mpss_domain::base::ids::IssuedId;
+use mpss_domain::cold::ColdRef;
+use mpss_domain::fulfilment::bills::Bill;
+use mpss_domain::orders::ReversalReason;
+use mpss_domain::{
+    AccountSelector, Channel, Command, OrderId, Outcome, ProductId, ProvinceId, Refusal, Reply, command,
+};
+use mpss_http::prefer::{PREFERENCE_APPLIED, preference_applied, preferences, requested_wait};
+use mpss_http::validation::amount::amount;
+use mpss_http::validation::field::{self, QUANTITY_MAX};
+use mpss_http::validation::json::Str;
+use mpss_http::validation::text;
+use mpss_http::{ErrorCode, Problem, response};
+use mpss_secrets::password::PaymentPassword;
+use serde::{Deserialize, Serialize};
+use utoipa::openapi::schema::{AnyOfBuilder, Schema};
+use utoipa::openapi::{Ref, RefOr};
+use utoipa::{PartialSchema, ToSchema};
+
+use self::content::PurchaseContent;
+use self::order_response::{OrderSnapshot, RefundSummary};
+use crate::api::batch::AcceptedRequest;
+use crate::api::fulfilment::shipping;
+
+pub(crate) mod batches;
+pub(crate) mod confirmations;
+mod content;
+pub(crate) mod order_response;
+
+pub(super) fn routes() -> Vec<Route> {
+    vec![
+        route!(place, AccountUse).confirmed_in_log(),
+        route!(show, OrderRead).forward_by_id::<OrderId>().delegated(),
+        route!(reverse, OrderReverse | OwnOrder).forward_by_id::<OrderId>().delegated(),
+        route!(refund, OrderRefund | OwnOrder).forward_by_id::<OrderId>().delegated(),
+        route!(deliver, OrderSettleDelivery | OwnOrder).forward_by_id::<OrderId>(),
+    ]
+}
+
+/// Validates the `location` field of a request that the province `received_in` received first.
+pub(crate) fn validate_location(claimed: Option<&Str<'_>>, received_in: ProvinceId) -> Result<Location, Problem> {
+    let claimed = claimed.map(|province| field::province("location", province.as_str())).transpose()?;
+    Ok(Location { received_in, claimed })
+}
+
+/// Validates a purchase that the province `requested_at` received first.
+pub(super) fn validate_order(request: &PlaceOrderRequest<'_>, requested_at: ProvinceId) -> Result<PlaceOrder, Problem> {
+    let account = match (&request.account_id, &request.account_kind) {
+        (Some(_), Some(_)) => {
+            let detail = "name the account by account_id or by account_kind, not both";
+            return Err(Problem::field(ErrorCode::ConflictingFields, "account_kind", detail));
+        }
+        (Some(id), None) => AccountSelector::Id(field::id("account_id", id.as_str())?),
+        (None, Some(kind)) => AccountSelector::Kind(field::account_kind("account_kind", kind.as_str())?),
+        (None, None) => AccountSelector::Default,
+    };
+    Ok(PlaceOrder {
+        msisdn: field::msisdn("msisdn", request.msisdn.as_str())?,
+        product: field::id::<ProductId>("product_id", request.product_id.as_str())?,
+        quantity: field::within("quantity", request.quantity, 1..=QUANTITY_MAX)?,
+        account,
+        password: payment_password(request)?,
+        channel: field::choice("channel", request.channel.as_str(), &CHANNELS)?,
+        location: validate_location(request.location.as_ref(), requested_at)?,
+        kind: purchase_kind(request)?,
+    })
+}
+
+/// Returns `true` for a bill without the password, which only its payer may order. A biller knows its customers'
+/// numbers and states what they owe, so it could otherwise pay itself from their accounts.
+fn needs_verified_payer(order: &PlaceOrder) -> bool {
+    order.password.is_none() && matches!(order.kind, OrderKind::Bill(_))
+}
+
+fn purchase_kind(request: &PlaceOrderRequest<'_>) -> Result<OrderKind, Problem> {
+    let parts = [&request.recipient_name, &request.recipient_phone, &request.recipient_address].map(Option::as_ref);
+    let [name, phone, address] = parts;
+    match (bill_of(request)?, shipping::recipient(name, phone, address)?) {
+        (None, None) if request.confirm_by_sms => Ok(OrderKind::Consent { reserve: false }),
+        (_, _) if request.confirm_by_sms => {
+            let detail = "cannot be combined with a bill or a recipient";
+            Err(Problem::field(ErrorCode::ConflictingFields, "confirm_by_sms", detail))
+        }
+        (None, None) => Ok(OrderKind::Plain),
+        (Some(bill), None) => Ok(OrderKind::Bill(bill)),
+        (None, Some(to)) => Ok(OrderKind::Recipient(to)),
+        (Some(_), Some(_)) => {
+            let detail = "a bill cannot have a recipient";
+            Err(Problem::field(ErrorCode::ConflictingFields, "recipient_name", detail))
+        }
+    }
+}
+
+fn payment_password(request: &PlaceOrderRequest<'_>) -> Result<Option<PaymentPassword>, Problem> {
+    match &request.payment_password {
+        Some(_) if request.confirm_by_sms => {
+            let detail = "provide payment_password or confirm_by_sms, not both";
+            Err(Problem::field(ErrorCode::ConflictingFields, "confirm_by_sms", detail))
+        }
+        None if request.confirm_by_sms => Ok(None),
+        Some(password) => field::password("payment_password", password.reveal()).map(Some),
+        None if request.bill_number.is_some() => Ok(None),
+        None => {
+            let detail = "required unless the order pays a bill";
+            Err(Problem::field(ErrorCode::MissingField, "payment_password", detail))
+        }
+    }
+}
+
+fn bill_of(request: &PlaceOrderRequest<'_>) -> Result<Option<Bill>, Problem> {
+    let missing =
+        |field| Problem::field(ErrorCode::MissingField, field, "a bill needs both bill_number and bill_amount");
+    match (&request.bill_number, &request.bill_amount) {
+        (None, None) => Ok(None),
+        (Some(_), None) => Err(missing("bill_amount")),
+        (None, Some(_)) => Err(missing("bill_number")),
+        (Some(number), Some(due)) => {
+            let number = field::id("bill_number", number.as_str())?;
+            // Only the SP can identify the bill's customer.
+            Ok(Some(Bill { number, amount: amount("bill_amount", due.as_str())?, customer: None }))
+        }
+    }
+}
+
+const CHANNELS: [(&str, Channel); 5] = [
+    (Channel::Web.name(), Channel::Web),
+    (Channel::Wap.name(), Channel::Wap),
+    (Channel::Sms.name(), Channel::Sms),
+    (Channel::Ivr.name(), Channel::Ivr),
+    (Channel::App.name(), Channel::App),
+];
+
+/// The response to a purchase.
+#[derive(Serialize)]
+#[serde(untagged)]
+pub(crate) enum PlacedOrder {
+    Whole(Box<OrderResponse>),
+    Short(AcceptedRequest),
+}
+
+// A derived schema would be `oneOf`, but a whole order also matches the short form.
+impl PartialSchema for PlacedOrder {
+    fn schema() -> RefOr<Schema> {
+        let forms = AnyOfBuilder::new().description(Some("The whole order, or only its id and status."));
+        forms.item(Ref::from_schema_name("Order")).item(Ref::from_schema_name("AcceptedRequest")).into()
+    }
+}
+
+impl ToSchema for PlacedOrder {}
+
+/// Place an order (购买).
+///
+/// The buyer's home province debits the account. The response may be sent before the payment or the delivery is final:
+/// 201 means that the order exists, and only its `status` says whether it is paid. A channel gets an `AcceptedRequest`,
+/// which has only the order's id and status and is cheaper for both sides. Other callers get the whole `Order`. The
+/// header `Prefer` selects either.
+#[utoipa::path(
+    post, path = "/v1/orders", tag = "orders", operation_id = "place_order",
+    params(
+        ("Prefer" = Option<String>, Header, description = "With return=representation the response is the whole order, and with return=minimal only its id and status", example = "return=representation"),
+    ),
+    request_body = PlaceOrderRequest<'_>,
+    responses((status = 201, description = "Accepted", body = PlacedOrder)),
+)]
+pub(crate) async fn place(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let key = call.key()?;
+    let input: PlaceOrderRequest<'_> = call.json()?;
+    // The forwarding province is the default location. It travels in a header, so that the body and the request id are
+    // the same at every node.
+    let order = validate_order(&input, call.forwarded_by().unwrap_or_else(|| api.here()))?;
+    api.admit(call.source(), order.msisdn.number())?;
+    // Only the forwarding province knows its sessions and channels, and it has made this check.
+    if needs_verified_payer(&order) && !call.is_forwarded() && !Box::pin(api.is_sent_by(&call, order.msisdn)).await? {
+        return Err(Refusal::PasswordNeeded.into());
+    }
+    if input.confirm_by_sms {
+        api.guesses.admit_unverified(call.source())?;
+    }
+    if let Some(owner) = api.remote_province(order.product.province()) {
+        return api.forward(&call, owner).await;
+    }
+    let request = call.request(key, &PurchaseContent(&input));
+    let reply = api.serving.place_order(request, order).await?;
+    let Outcome::Order(id) = reply.outcome else { return Err(unexpected(&reply)) };
+    let is_short = match preferences(call.headers(), "return").next() {
+        Some(wanted) if wanted.eq_ignore_ascii_case("minimal") => true,
+        Some(wanted) if wanted.eq_ignore_ascii_case("representation") => false,
+        _ => call.is_from_channel(),
+    };
+    let body = if is_short {
+        PlacedOrder::Short(order_accepted(&api, &reply).await?)
+    } else {
+        PlacedOrder::Whole(Box::new(order_of(&api, &reply, id).await?.as_of(reply.index)))
+    };
+    let mut response = response::created(&body, &reply, &format!("/v1/orders/{id}"));
+    if is_short {
+        response.headers_mut().insert(PREFERENCE_APPLIED, HeaderValue::from_static("return=minimal"));
+    }
+    Ok(response)
+}
+
+/// Get an order.
+///
+/// With `Prefer: wait=N` the request waits up to N seconds for a final status.
+#[utoipa::path(
+    get, path = "/v1/orders/{id}", tag = "orders", operation_id = "get_order",
+    params(
+        ("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001"),
+        ("Prefer" = Option<String>, Header, description = "`wait=N`: wait up to N (at most 60) seconds for a final status", example = "wait=10"),
+    ),
+    responses((status = 200, description = "The order", body = OrderResponse)),
+)]
+pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    call.query(&[])?;
+    let id: OrderId = call.id()?;
+    let wait = requested_wait(call.headers());
+    let (found, index) = order_now(&api, id, wait.unwrap_or_default()).await?;
+    let mut body = found.now(index);
+    // Only the operator's own staff may learn sign-in names.
+    if call.caller.principal().is_none_or(|principal| principal.sp.is_some()) {
+        for name in body.approvals.iter_mut().flat_map(|approval| [&mut approval.maker, &mut approval.checker]) {
+            let number = api.context.replica.read(|state| name.parse().map_or(0, |name| state.staff_number(name)));
+            *name = number.to_string();
+        }
+    }
+    let mut response = response::found(&body);
+    if let Some(wait) = wait {
+        preference_applied(&mut response, wait);
+    }
+    Ok(response)
+}
+
+/// Reverse an order (冲正).
+///
+/// Returns the money as if it had never been debited.
+#[utoipa::path(
+    post, path = "/v1/orders/{id}/reversal", tag = "orders", operation_id = "reverse_order",
+    params(("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001")),
+    request_body = ReverseOrderRequest<'_>,
+    responses((status = 200, description = "Reversed, or in progress (`reversing`)", body = OrderResponse)),
+)]
+pub(crate) async fn reverse(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let (key, id): (_, OrderId) = (call.key()?, call.id()?);
+    let input: ReverseOrderRequest<'_> = call.json()?;
+    let note = text::text("reason", input.reason.as_str(), text::REASON_CHARS_MAX)?;
+    let reason = if call.staff()?.sp.is_some() { ReversalReason::SpRequested } else { ReversalReason::Requested };
+    let reply = api.serving.reverse_order(call.request(key, &input), id, reason, note).await.map_err(of_path)?;
+    order_changed(&api, &reply, id).await
+}
+
+/// A refund and its order.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = Refund)]
+pub(crate) struct RefundResponse {
+    /// The refund.
+    #[serde(flatten)]
+    refund: RefundSummary,
+    /// The order.
+    order: OrderResponse,
+    /// Position in the serving province's log.
+    log_index: u64,
+}
+
+/// Refund an order (退款).
+///
+/// Refunds all or part of the amount to the account that paid.
+#[utoipa::path(
+    post, path = "/v1/orders/{id}/refunds", tag = "orders", operation_id = "refund_order",
+    params(("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001")),
+    request_body = RefundOrderRequest<'_>,
+    responses((status = 201, description = "Refunded, in progress (`pending`) or `held`", body = RefundResponse)),
+)]
+pub(crate) async fn refund(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let (key, id): (_, OrderId) = (call.key()?, call.id()?);
+    let input: RefundOrderRequest<'_> = call.json()?;
+    let money = amount("amount", input.amount.as_str())?;
+    let note = text::text("reason", input.reason.as_str(), text::REASON_CHARS_MAX)?;
+    let reply = api.serving.refund_order(call.request(key, &input), id, money, note).await.map_err(of_path)?;
+    let Outcome::Refund(_, refund) = reply.outcome else { return Err(unexpected(&reply)) };
+    let found = order_of(&api, &reply, id).await?;
+    let refund = found.refund(refund, reply.index).ok_or_else(|| unexpected(&reply))?;
+    let body = RefundResponse { refund, order: found.as_of(reply.index), log_index: reply.index };
+    Ok(response::changed(StatusCode::CREATED, &body, &reply))
+}
+
+/// An SP's delivery result.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = RecordDelivery)]
+pub(crate) struct DeliveryRequest<'a> {
+    /// `accepted` or `refused`.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "accepted")]
+    pub(super) result: Str<'a>,
+    /// Reason for refusing to deliver.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, max_length = 200)]
+    pub(super) reason: Option<Str<'a>>,
+}
+
+/// Report the delivery result of an order.
+///
+/// For an SP that reports the result after the delivery webhook. A late result has no effect.
+#[utoipa::path(
+    post, path = "/v1/orders/{id}/delivery", tag = "orders", operation_id = "record_delivery",
+    params(("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001")),
+    request_body = DeliveryRequest<'_>,
+    responses((status = 200, description = "Recorded; `status` has the result", body = OrderResponse)),
+)]
+pub(crate) async fn deliver(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let (key, id): (_, OrderId) = (call.key()?, call.id()?);
+    let input: DeliveryRequest<'_> = call.json()?;
+    let accepted = field::choice("result", input.result.as_str(), &[("accepted", true), ("refused", false)])?;
+    if let Some(reason) = &input.reason {
+        text::text("reason", reason.as_str(), text::REASON_CHARS_MAX)?;
+    }
+    // The command ignores unknown orders, so check first rather than create a pointless approval request.
+    let is_known = api.context.replica.read_linearizable_with_cold(id, |state| state.order(id).is_some()).await;
+    if !is_known.map_err(RequestError::from)? {
+        return Err(Problem::refused(Refusal::OrderNotFound).for_path_resource());
+    }
+    let results = vec![(id, accepted)];
+    let reply = api
+        .propose(call.request(key, &input), Command::RecordDeliveries(command::RecordDeliveries { responses: results }))
+        .await?;
+    order_changed(&api, &reply, id).await
+}
+
+/// Returns the order that `reply` changed. If this replica cannot read it in time, the outcome is reported as
+/// unknown.
+pub(super) async fn order_of(api: &ApiParts, reply: &Reply, id: OrderId) -> Result<OrderSnapshot, Problem> {
+    after_reply(api, reply, id, |state| OrderSnapshot::find(state, id)).await
+}
+
+/// Reads the order that `reply` changed with `read`, loading it from the journal if it was evicted.
+pub(super) async fn after_reply<R>(
+    api: &ApiParts,
+    reply: &Reply,
+    id: OrderId,
+    read: impl Fn(&mpss_domain::State) -> Option<R>,
+) -> Result<R, Problem> {
+    let replica = &api.context.replica;
+    let found = match replica.read_at(reply.index, &read).await {
+        Ok(None) => replica.read_with_cold(&[id.into()], read).await,
+        found => found,
+    };
+    found
+        .map_err(|error| match error {
+            mpss_cluster::ReadError::RecordLost => ErrorCode::RecordLost,
+            _ => ErrorCode::OutcomeUnknown,
+        })?
+        .ok_or_else(|| Problem::refused(Refusal::OrderNotFound).for_path_resource())
+}
+
+/// Returns the id and status of the order that `reply` created.
+pub(super) async fn order_accepted(api: &ApiParts, reply: &Reply) -> Result<AcceptedRequest, Problem> {
+    let Outcome::Order(id) = reply.outcome else { return Err(unexpected(reply)) };
+    let read = |state: &mpss_domain::State| Some(state.order(id)?.as_of(reply.index).status.name());
+    let status = after_reply(api, reply, id, read).await?;
+    Ok(AcceptedRequest { order_id: field::AsString(id), award_id: None, status, log_index: reply.index })
+}
+
+/// Returns the response for an order that `reply` changed.
+pub(super) async fn order_changed(api: &ApiParts, reply: &Reply, id: OrderId) -> HandlerResult {
+    let found = order_of(api, reply, id).await?;
+    Ok(response::changed(StatusCode::OK, &found.as_of(reply.index), reply))
+}
+
+/// Returns the order once it is final, or as it is after `wait`.
+async fn order_now(api: &ApiParts, id: OrderId, wait: Duration) -> Result<(OrderSnapshot, u64), Problem> {
+    let read = |state: &mpss_domain::State| OrderSnapshot::find(state, id);
+    let found = now_or_final(api, id, wait, read, OrderSnapshot::is_final).await?;
+    found.ok_or_else(|| Problem::refused(Refusal::OrderNotFound).for_path_resource())
+}
+
+/// Returns the result of `read` once it is final, or as it is after `wait`, with the log index of the read.
+pub(super) async fn now_or_final<F: Clone + Send>(
+    api: &ApiParts,
+    id: impl Into<ColdRef>,
+    wait: Duration,
+    read: impl Fn(&mpss_domain::State) -> Option<F> + Send + Sync,
+    is_final: impl Fn(&F) -> bool,
+) -> Result<Option<(F, u64)>, Problem> {
+    let replica = &api.context.replica;
+    let read = |state: &mpss_domain::State| read(state).map(|found| (found, state.index()));
+    let found = replica.read_linearizable_with_cold(id, read).await.map_err(RequestError::from)?;
+    let Some((mut found, mut index)) = found else { return Ok(None) };
+    if wait.is_zero() || is_final(&found) {
+        return Ok(Some((found, index)));
+    }
+    // `Prefer: wait` is optional, so respond immediately if too many requests are waiting.
+    let Some(_slot) = api.waits.try_acquire() else { return Ok(Some((found, index))) };
+    let mut changes = replica.watch();
+    let mut timeout = api.context.env.clock.sleep(wait);
+    loop {
+        changes.borrow_and_update();
+        match replica.read(read) {
+            // The record was evicted or pruned.
+            None => return Ok(Some((found, index))),
+            Some(newer) => (found, index) = newer,
+        }
+        if is_final(&found) {
+            return Ok(Some((found, index)));
+        }
+        tokio::select! {
+            biased;
+            changed = changes.changed() => if changed.is_err() { return Ok(Some((found, index))) },
+            () = &mut timeout => return Ok(Some((found, index))),
+        }
+    }
+}

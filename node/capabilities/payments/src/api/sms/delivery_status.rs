@@ -1,0 +1,126 @@
+//! Delivery status of SMS to subscribers (source §5.4: every account change is notified).
+
+use axum::extract::State;
+use mpss_api::access::{Route, route};
+use mpss_api::api_request::{ApiRequest, HandlerResult};
+use mpss_api::api_state::ApiState;
+use mpss_client::{SmsDelivery, SmsListResponse, SmsPart, SmsTotals};
+use mpss_core::request_error::RequestError;
+use mpss_domain::sms::{PartStatus, SmsRecord, SmsStatus};
+use mpss_domain::{Effect, EffectId, LogTime, Msisdn, State as ProvinceState};
+use mpss_http::response;
+use mpss_http::validation::field;
+
+pub(crate) fn routes() -> Vec<Route> {
+    vec![route!(show, SubscriberRead).delegated()]
+}
+
+/// The default and maximum number of SMS in a response.
+const SMS_DEFAULT: usize = 100;
+const SMS_MAX: usize = 500;
+
+fn delivery(state: &ProvinceState, text: &SmsRecord) -> SmsDelivery {
+    let message = |part: &mpss_domain::sms::Part| SmsPart {
+        message_id: part.message.clone(),
+        status: match part.status {
+            PartStatus::Waiting => "waiting",
+            PartStatus::Submitted(_) => "submitted",
+            PartStatus::Accepted(_) => "accepted",
+            PartStatus::Delivered => "delivered",
+            PartStatus::Failed => "failed",
+            PartStatus::Unknown => "unknown",
+        }
+        .to_owned(),
+    };
+    SmsDelivery {
+        sms_id: format!("{}-{}", state.province(), text.id.0),
+        msisdn: text.to.to_string(),
+        status: text.status.name().to_owned(),
+        at: text.at.to_string(),
+        final_at: text.final_at.as_ref().map(ToString::to_string),
+        reason: text.reason.clone(),
+        attempts: text.attempts,
+        messages: text.parts.iter().map(message).collect(),
+    }
+}
+
+fn waiting_delivery(state: &ProvinceState, id: EffectId, msisdn: Msisdn, at: LogTime) -> SmsDelivery {
+    SmsDelivery {
+        sms_id: format!("{}-{}", state.province(), id.0),
+        msisdn: msisdn.to_string(),
+        status: "waiting".to_owned(),
+        at: at.to_string(),
+        final_at: None,
+        reason: None,
+        attempts: 0,
+        messages: Vec::new(),
+    }
+}
+
+/// Get the delivery status of SMS.
+///
+/// Returns totals by status, and the newest SMS to one number.
+#[utoipa::path(
+    get, path = "/v1/sms", tag = "operation", operation_id = "list_sms",
+    params(
+        ("msisdn" = Option<String>, Query, description = "List the SMS to this number", example = "18912345678"),
+        ("limit" = Option<u32>, Query, description = "Maximum number of SMS, 1 to 500; default 100"),
+    ),
+    responses((status = 200, description = "Delivery status", body = SmsListResponse)),
+)]
+pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let query = call.query(&["msisdn", "limit"])?;
+    let msisdn = query.get("msisdn").map(|text| field::msisdn("msisdn", text)).transpose()?;
+    let limit = query.limit("limit", SMS_DEFAULT, SMS_MAX)?;
+    // A province lists the SMS that it has sent itself, also to visitors.
+    if let Some(msisdn) = msisdn.filter(|_| api.here().is_national() && call.may_delegate())
+        && let Some(home) = api.remote_home(msisdn)?
+    {
+        return api.forward(&call, home).await;
+    }
+    // Cloning the state is cheap, and the scan then blocks no other request.
+    let state = api.context.replica.read_linearizable(ProvinceState::clone).await.map_err(RequestError::from)?;
+    // Only staff see the SMS to a number's former owners.
+    let own = msisdn.filter(|_| call.caller.principal().is_none());
+    let since = own.map_or(LogTime(0), |msisdn| api.number_history(&call.caller, msisdn).since);
+    let mut list = sms_list(&state, msisdn, since, limit);
+    if call.caller.principal().is_none() || call.is_forwarded() {
+        // The totals would show whether an order for another number has caused an SMS.
+        list.totals = None;
+    }
+    Ok(response::found(&list))
+}
+
+fn sms_list(state: &ProvinceState, msisdn: Option<Msisdn>, since: LogTime, limit: usize) -> SmsListResponse {
+    let mut waiting = 0;
+    let mut messages: Vec<SmsDelivery> = Vec::new();
+    if let Some(msisdn) = msisdn {
+        messages.extend(state.sms_records_of(msisdn).filter(|text| text.at >= since).map(|text| delivery(state, text)));
+    }
+    for row in state.effects_from(EffectId(0)) {
+        let Effect::Sms { to, .. } = row.effect else { continue };
+        if state.sms_record(row.id).is_some() {
+            continue;
+        }
+        waiting += 1;
+        if msisdn == Some(to) && row.at >= since {
+            messages.push(waiting_delivery(state, row.id, to, row.at));
+        }
+    }
+    messages.drain(..messages.len().saturating_sub(limit));
+    let totals = state.sms_totals();
+    SmsListResponse {
+        totals: Some(SmsTotals {
+            waiting,
+            sending: totals.of(SmsStatus::Sending),
+            sent: totals.of(SmsStatus::Sent),
+            delivered: totals.of(SmsStatus::Delivered),
+            failed: totals.of(SmsStatus::Failed),
+            superseded: totals.of(SmsStatus::Superseded),
+            unknown: totals.of(SmsStatus::Unknown),
+            unmatched_receipts: totals.unmatched,
+        }),
+        sms: messages,
+        log_index: state.index(),
+    }
+}

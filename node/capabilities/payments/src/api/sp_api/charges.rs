@@ -1,0 +1,89 @@
+//! SP-initiated purchases (source §6.3.2 with step 1 of 6.3.1). The subscriber confirms by SMS, and the SP reads
+//! the result from the order or the event feed. The amount can also be reserved first and captured later.
+
+use axum::extract::State;
+use axum::http::StatusCode;
+use mpss_api::access::credential::Credential;
+use mpss_api::access::{Route, route};
+use mpss_api::api_request::{ApiRequest, HandlerResult};
+use mpss_api::api_state::ApiState;
+use mpss_api::errors::{of_path, unexpected};
+use mpss_client::SpChargeRequest;
+use mpss_core::serving::ChargeRequest;
+use mpss_domain::{AccountSelector, Channel, Outcome, SpId};
+use mpss_http::validation::field::{self, QUANTITY_MAX};
+use mpss_http::{Problem, response};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::order_response::SpOrderResponse;
+use super::own_key;
+use crate::api::sp_api::orders::sp_order_of;
+use crate::api::sp_api::own_order;
+
+pub(crate) fn routes() -> Vec<Route> {
+    vec![route!(create, Credential::Sp).confirmed_in_log(), route!(charge, Credential::Sp)]
+}
+
+pub(super) fn validate(input: &SpChargeRequest<'_>, sp: SpId) -> Result<ChargeRequest, Problem> {
+    Ok(ChargeRequest {
+        sp,
+        product: field::id("product_id", input.product_id.as_str())?,
+        msisdn: field::msisdn("msisdn", input.msisdn.as_str())?,
+        quantity: field::within("quantity", input.quantity, 1..=QUANTITY_MAX)?,
+        account: AccountSelector::Default,
+        channel: Channel::Web,
+        reserve: input.reserve,
+    })
+}
+
+/// Request a payment from a subscriber (二次确认).
+///
+/// The subscriber receives an SMS to confirm the purchase of one of the SP's products. The order starts as
+/// `awaiting_confirmation`. Get the result from the order with `Prefer: wait=N`, or from the event feed. Signed.
+#[utoipa::path(
+    post, path = "/v1/sp/charges", tag = "sp", operation_id = "sp_request_charge",
+    request_body = SpChargeRequest<'_>,
+    responses((status = 201, description = "Confirmation was requested from the subscriber", body = SpOrderResponse)),
+)]
+pub(crate) async fn create(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let sp = call.sp()?;
+    let key = own_key(sp, &call)?;
+    let input: SpChargeRequest<'_> = call.json()?;
+    let charge = validate(&input, sp)?;
+    api.admit(call.source(), charge.msisdn.number())?;
+    let reply = api.serving.request_charge(call.request(key, &input), charge).await?;
+    let Outcome::Order(id) = reply.outcome else { return Err(unexpected(&reply)) };
+    let found = sp_order_of(&api, &reply, id).await?;
+    Ok(response::created(&found.as_requested(reply.index, input.quantity), &reply, &format!("/v1/sp/orders/{id}")))
+}
+
+/// A request to capture all or part of a held payment.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = SpChargeReservation)]
+pub(crate) struct ChargeReservationRequest {
+    /// Quantity to charge; the rest of the hold is released.
+    #[schema(minimum = 1, maximum = 1000, example = 1)]
+    quantity: u32,
+}
+
+/// Capture a held payment.
+///
+/// Charges all or part of the amount reserved for one of the SP's orders. Signed.
+#[utoipa::path(
+    post, path = "/v1/sp/orders/{id}/charge", tag = "sp", operation_id = "sp_charge_reservation",
+    params(("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001")),
+    request_body = ChargeReservationRequest,
+    responses((status = 200, description = "Charged, or in progress", body = SpOrderResponse)),
+)]
+pub(crate) async fn charge(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let sp = call.sp()?;
+    let key = own_key(sp, &call)?;
+    let input: ChargeReservationRequest = call.json()?;
+    let quantity = field::within("quantity", input.quantity, 1..=QUANTITY_MAX)?;
+    let id = own_order(&api, sp, &call).await?;
+    let reply = api.serving.charge_reservation(call.request(key, &input), id, quantity).await.map_err(of_path)?;
+    let found = sp_order_of(&api, &reply, id).await?;
+    Ok(response::changed(StatusCode::OK, &found.as_of(reply.index), &reply))
+}

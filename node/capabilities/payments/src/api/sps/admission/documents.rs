@@ -1,0 +1,128 @@
+//! Documents of SPs: renewal and upcoming expiry.
+
+use axum::extract::State;
+use axum::http::StatusCode;
+use mpss_api::access::{Route, route};
+use mpss_api::admission::{document_response, validate_document};
+use mpss_api::api_request::{ApiRequest, HandlerResult};
+use mpss_api::api_state::ApiState;
+use mpss_client::SpDocument;
+use mpss_core::request_error::RequestError;
+use mpss_domain::{BusinessDay, Command, SpApplicationId, SpId, command};
+use mpss_http::validation::field::AsString;
+use mpss_http::{Problem, response};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+pub(crate) fn routes() -> Vec<Route> {
+    vec![
+        route!(renew, SpDocument).forward_by_id::<SpApplicationId>().unmasked(),
+        route!(due, ApplicationRead).unmasked(),
+    ]
+}
+
+/// Default look-ahead, in days.
+const DAYS_DEFAULT: usize = 30;
+/// Largest look-ahead for documents that expire, in days.
+const DAYS_MAX: usize = 3_650;
+/// The maximum number of documents in a response.
+const LISTED_MAX: usize = 1_000;
+
+/// A new document of an SP.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = RenewSpDocument)]
+pub(crate) struct RenewDocumentRequest {
+    /// The document.
+    document: SpDocument,
+}
+
+/// The result of renewing a document.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = SpDocumentRenewed)]
+pub(crate) struct RenewDocumentResponse {
+    /// Id of the application.
+    #[schema(value_type = String, example = "L20260101120000000-44-00001")]
+    application_id: AsString<SpApplicationId>,
+    /// Kind of the document that was renewed.
+    #[schema(example = "business_licence")]
+    kind: &'static str,
+    /// Position in the province's log.
+    log_index: u64,
+}
+
+/// Add or replace a document of an SP.
+///
+/// The document replaces any existing one of the same kind.
+#[utoipa::path(
+    post, path = "/v1/sp-applications/{id}/documents", tag = "catalogue", operation_id = "renew_sp_document",
+    params(("id" = String, Path, description = "The application", example = "L20260101120000000-44-00001")),
+    request_body = RenewDocumentRequest,
+    responses((status = 200, description = "The document is stored", body = RenewDocumentResponse)),
+)]
+pub(crate) async fn renew(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let (key, application): (_, SpApplicationId) = (call.key()?, call.id()?);
+    let input: RenewDocumentRequest = call.json()?;
+    let document = Box::new(validate_document(&input.document)?);
+    let kind = document.kind.name();
+    let command = Command::RenewDocument(command::RenewDocument { application, document });
+    let reply = api.propose(call.request(key, &input), command).await.map_err(Problem::for_path_resource)?;
+    let body = RenewDocumentResponse { application_id: AsString(application), kind, log_index: reply.index };
+    Ok(response::changed(StatusCode::OK, &body, &reply))
+}
+
+/// A document that has expired or expires soon.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = DueSpDocument)]
+pub(crate) struct DueDocument {
+    /// The SP.
+    #[schema(value_type = String, example = "S20260101120000000-44-00001")]
+    sp_id: AsString<SpId>,
+    /// The SP's name.
+    name: String,
+    /// The SP's application.
+    #[schema(value_type = String, example = "L20260101120000000-44-00001")]
+    application_id: AsString<SpApplicationId>,
+    /// The document.
+    document: SpDocument,
+    /// True if the document has expired.
+    expired: bool,
+}
+
+/// Documents that expire soon.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = DueSpDocuments)]
+pub(crate) struct DueList {
+    /// At most 1000 documents, earliest expiry first.
+    documents: Vec<DueDocument>,
+    /// The log index at which this was read.
+    log_index: u64,
+}
+
+/// List SP documents that expire soon.
+///
+/// Covers this province, and includes documents that have already expired.
+#[utoipa::path(
+    get, path = "/v1/sp-documents", tag = "catalogue", operation_id = "list_due_sp_documents",
+    params(("due_within_days" = Option<u32>, Query, description = "Days ahead, 1 to 3650; default 30")),
+    responses((status = 200, description = "Documents that expire soon", body = DueList)),
+)]
+pub(crate) async fn due(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let query = call.query(&["due_within_days"])?;
+    let days = query.limit("due_within_days", DAYS_DEFAULT, DAYS_MAX)?;
+    let today = api.wall_time().business_day();
+    let upto = BusinessDay(today.0 + u32::try_from(days).unwrap_or(u32::MAX - today.0));
+    let read = |state: &mpss_domain::State| {
+        let mut due: Vec<_> = state.documents_due(upto).collect();
+        due.sort_by_key(|due| (due.document.valid_until, due.sp));
+        let documents = due.into_iter().take(LISTED_MAX).map(|due| DueDocument {
+            sp_id: AsString(due.sp),
+            name: due.application.name.clone(),
+            application_id: AsString(due.application.id),
+            document: document_response(due.document),
+            expired: due.document.valid_until < today,
+        });
+        DueList { documents: documents.collect(), log_index: state.index() }
+    };
+    Ok(response::found(&api.context.replica.read_linearizable(read).await.map_err(RequestError::from)?))
+}

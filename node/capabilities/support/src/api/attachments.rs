@@ -1,0 +1,128 @@
+//! Attachments of work orders and disputes: their validation, storage in the blob store, and download.
+
+use axum::body::Body;
+use axum::http::header::{CONTENT_DISPOSITION, CONTENT_ENCODING, CONTENT_TYPE, X_CONTENT_TYPE_OPTIONS};
+use axum::response::Response;
+use bytes::Bytes;
+use mpss_api::api_request::{ApiRequest, HandlerResult};
+use mpss_api::api_state::ApiState;
+use mpss_client::encoded;
+use mpss_client::support::work_orders::AttachmentInfo;
+use mpss_cluster::blobs::BlobError;
+use mpss_core::accounting::import::not_stored;
+use mpss_domain::support::notes::Attachment;
+use mpss_http::validation::text;
+use mpss_http::{ErrorCode, Problem};
+use sha2::{Digest, Sha256};
+
+/// Length of the random salt after a blob's header, in bytes. It gives each upload a blob of its own, so that replicas
+/// that delete an unused blob never delete that of a later upload of the same file.
+const SALT_BYTES: usize = 16;
+
+/// Returns the media type of an accepted file and its extensions, the usual one first.
+fn detect(file: &[u8]) -> Option<(&'static str, &'static [&'static str])> {
+    let is_text = || {
+        let is_printable = |letter: char| !letter.is_control() || letter.is_ascii_whitespace();
+        std::str::from_utf8(file).is_ok_and(|text| !text.is_empty() && text.chars().all(is_printable))
+    };
+    Some(match file {
+        [0x89, b'P', b'N', b'G', b'\r', b'\n', 0x1a, b'\n', ..] => ("image/png", &["png"][..]),
+        [0xff, 0xd8, 0xff, ..] => ("image/jpeg", &["jpg", "jpeg"][..]),
+        [b'G', b'I', b'F', b'8', b'7' | b'9', b'a', ..] => ("image/gif", &["gif"][..]),
+        [b'R', b'I', b'F', b'F', _, _, _, _, b'W', b'E', b'B', b'P', ..] => ("image/webp", &["webp"][..]),
+        [b'%', b'P', b'D', b'F', b'-', ..] => ("application/pdf", &["pdf"][..]),
+        // Not `csv`: a spreadsheet would evaluate a stranger's formulas.
+        _ if is_text() => ("text/plain", &["txt"][..]),
+        _ => return None,
+    })
+}
+
+/// Returns the name without directories, and with an extension under which the reader's system opens the file as what it
+/// is.
+fn file_name(given: &str, extensions: &[&str]) -> String {
+    let name = given.rsplit(['/', '\\']).next().unwrap_or(given);
+    let extension = name.rsplit_once('.').map(|(_, extension)| extension.to_ascii_lowercase());
+    if extension.is_some_and(|extension| extensions.contains(&extension.as_str())) {
+        name.to_owned()
+    } else {
+        format!("{name}.{}", extensions[0])
+    }
+}
+
+/// Validates an upload, whose body is the file and whose query has its `name`. Stores nothing: `blob` is the
+/// digest of the file, by which a repeated request is recognized.
+pub(crate) fn describe(call: &ApiRequest) -> Result<Attachment, Problem> {
+    let own = call.parts.uri.query().unwrap_or_default().split('&').filter(|part| part.starts_with("name="));
+    let query = mpss_http::query::Query::read(&own.collect::<Vec<_>>().join("&"), &["name"])?;
+    let name = text::text("name", query.required("name")?, text::TITLE_CHARS_MAX)?;
+    let encodings = call.headers().get_all(CONTENT_ENCODING);
+    if encodings.iter().any(|encoding| !encoding.as_bytes().eq_ignore_ascii_case(b"identity")) {
+        return Err(Problem::field(ErrorCode::UnsupportedMediaType, "content-encoding", "send the file uncompressed"));
+    }
+    let bytes = u32::try_from(call.body.len()).ok().filter(|bytes| *bytes <= Attachment::BYTES_MAX);
+    let bytes = bytes.ok_or(ErrorCode::BodyTooLarge)?;
+    let (media_type, extensions) = detect(&call.body).ok_or_else(|| {
+        Problem::detailed(
+            ErrorCode::UnsupportedMediaType,
+            "attach a PNG, JPEG, GIF, WebP or PDF file, or text in UTF-8",
+        )
+    })?;
+    let blob = Sha256::digest(&call.body).into();
+    Ok(Attachment { blob, name: file_name(&name, extensions), media_type: media_type.to_owned(), bytes })
+}
+
+/// Validates an upload like [`describe`], and stores it on a majority of the replicas, so that a command may refer to it.
+///
+/// A blob that no command refers to is deleted only after some minutes, so check first that the command will be accepted.
+pub(crate) async fn store(api: &ApiState, call: &ApiRequest) -> Result<Attachment, Problem> {
+    let (attachment, blobs) = (describe(call)?, api.context.replica.blobs());
+    let failed = |error: BlobError| Problem::from(not_stored(&api.context, &error));
+    let mut salt = [0; SALT_BYTES];
+    api.context.env.random.fill(&mut salt);
+    let contents = [Attachment::BLOB_HEADER, &salt[..], &call.body[..]].concat();
+    let id = Box::pin(blobs.put(&contents)).await.map_err(failed)?;
+    api.context.alarms.report_part(mpss_domain::alarms::AlarmCode::DiskFailed, "new blobs", None);
+    Box::pin(blobs.replicate(id)).await.map_err(failed)?;
+    Ok(Attachment { blob: id, ..attachment })
+}
+
+/// Responds with the file as an `application/octet-stream` download, so that no browser renders it in our origin.
+pub(crate) async fn serve(api: &ApiState, attachment: &Attachment) -> HandlerResult {
+    let blob = Box::pin(api.context.replica.blobs().read(attachment.blob)).await;
+    let blob = Bytes::from(blob.map_err(|error| Problem::detailed(ErrorCode::Unavailable, error.to_string()))?);
+    let file = blob.strip_prefix(Attachment::BLOB_HEADER).and_then(|salted| salted.get(SALT_BYTES..));
+    let file = blob.slice_ref(file.ok_or(ErrorCode::Internal)?);
+    let response = Response::builder()
+        .header(CONTENT_TYPE, "application/octet-stream")
+        .header(CONTENT_DISPOSITION, format!("attachment; filename*=UTF-8''{}", encoded(&attachment.name)))
+        .header(X_CONTENT_TYPE_OPTIONS, "nosniff");
+    response.body(Body::from(file)).map_err(|_| ErrorCode::Internal.into())
+}
+
+/// Returns the description of an attachment in a response.
+pub(crate) fn info(attachment: &Attachment) -> AttachmentInfo {
+    let Attachment { name, media_type, bytes, .. } = attachment.clone();
+    AttachmentInfo { name, media_type, bytes }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn type_and_extension_follow_the_contents() {
+        let cases: [(&[u8], &str, Option<&str>); 7] = [
+            (b"\x89PNG\r\n\x1a\n\0", "C:\\Users\\li\\receipt.PNG", Some("image/png receipt.PNG")),
+            (b"\xff\xd8\xff\xe0", "../photo", Some("image/jpeg photo.jpg")),
+            (b"%PDF-1.7", "setup.exe", Some("application/pdf setup.exe.pdf")),
+            (b"<script>\r\n", "page.html", Some("text/plain page.html.txt")),
+            (b"MZ\x90\0", "receipt.png", None),
+            (b"PK\x03\x04", "receipt.txt", None),
+            (b"", "empty.txt", None),
+        ];
+        for (file, name, expected) in cases {
+            let found = detect(file).map(|(media_type, known)| format!("{media_type} {}", file_name(name, known)));
+            assert_eq!(found.as_deref(), expected, "{name}");
+        }
+    }
+}

@@ -1,0 +1,194 @@
+//! Lists of work orders, of this province or of all.
+
+use axum::extract::State;
+use mpss_api::access::{Route, route};
+use mpss_api::api_request::{ApiRequest, HandlerResult};
+use mpss_api::api_state::ApiState;
+use mpss_api::merged_page::merged_page;
+use mpss_client::support::work_orders::{WorkOrderListResponse, WorkOrderResponse};
+use mpss_domain::base::ids::IssuedId;
+use mpss_domain::staff::{Principal, Role};
+use mpss_domain::support::work_orders::{Customer, Participant, Queue, WorkOrder, WorkOrderKind, WorkOrderStatus};
+use mpss_domain::{LogTime, Msisdn, OrderId, SpId, State as ProvinceState, WorkOrderId};
+use mpss_http::query::Query;
+use mpss_http::validation::field;
+use mpss_http::{Problem, response};
+
+use super::{documents, named, participant, view};
+
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(list, WorkOrderRead).delegated().free_text()]
+}
+
+/// A selection of work orders. All but [`View::All`] have only open ones.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum View {
+    All,
+    Open,
+    Mine,
+    Unassigned,
+    SecondLine,
+    Overdue,
+    CallBacks,
+    Reviewers,
+}
+
+const VIEWS: [(&str, View); 8] = [
+    ("all", View::All),
+    ("open", View::Open),
+    ("mine", View::Mine),
+    ("unassigned", View::Unassigned),
+    ("second_line", View::SecondLine),
+    ("overdue", View::Overdue),
+    ("call_backs", View::CallBacks),
+    ("reviewers", View::Reviewers),
+];
+
+struct Filter {
+    view: View,
+    status: Option<WorkOrderStatus>,
+    kind: Option<WorkOrderKind>,
+    msisdn: Option<Msisdn>,
+    order: Option<OrderId>,
+    sp: Option<SpId>,
+    cursor: Option<WorkOrderId>,
+    limit: usize,
+}
+
+impl Filter {
+    fn parse(query: &Query) -> Result<Self, Problem> {
+        let status = query.get("status").map(|text| named("status", text, WorkOrderStatus::ALL, WorkOrderStatus::name));
+        let kind = query.get("kind").map(|text| named("kind", text, WorkOrderKind::ALL, WorkOrderKind::name));
+        Ok(Self {
+            view: field::choice("view", query.get("view").unwrap_or("all"), &VIEWS)?,
+            status: status.transpose()?,
+            kind: kind.transpose()?,
+            msisdn: query.get("msisdn").map(|text| field::msisdn("msisdn", text)).transpose()?,
+            order: query.get("order").map(|text| field::id("order", text)).transpose()?,
+            sp: query.get("sp").map(|text| field::id("sp", text)).transpose()?,
+            cursor: query.get("cursor").map(|text| field::id("cursor", text)).transpose()?,
+            limit: query.limit("limit", 50, 200)?,
+        })
+    }
+
+    /// Returns the key by which a page is sorted. Ids of all provinces sort by time, so one cursor serves them all.
+    fn position(&self, id: WorkOrderId) -> u64 {
+        if self.view == View::All { u64::MAX - id.bits() } else { id.bits() }
+    }
+
+    fn is_after_cursor(&self, id: WorkOrderId) -> bool {
+        self.cursor.is_none_or(|cursor| self.position(id) > self.position(cursor))
+    }
+
+    fn matches(&self, row: &WorkOrder) -> bool {
+        (self.view == View::All || row.status.is_open())
+            && self.status.is_none_or(|status| row.status == status)
+            && self.order.is_none_or(|order| row.order == Some(order))
+            && self.sp.is_none_or(|sp| row.sp == Some(sp))
+            && self.is_after_cursor(row.id)
+    }
+
+    fn is_in_view(&self, state: &ProvinceState, row: &WorkOrder, user: &Principal, now: LogTime) -> bool {
+        let is_local = user.delegating_province().is_none();
+        let is_in_view = match self.view {
+            View::All | View::Open => true,
+            View::Mine => [row.assignee, row.escalation.and_then(|open| open.assignee)].contains(&Some(user.name)),
+            View::Unassigned => {
+                row.assignee.is_none() && (row.queue != Queue::Reviewers || user.has_any(&[Role::Reviewer]))
+            }
+            // The platform's queue omits the provinces that are their own second line.
+            View::SecondLine => row.queue == Queue::SecondLine && (is_local || state.is_second_line(user)),
+            View::Overdue => row.overdue(now).next().is_some(),
+            View::CallBacks => row.call_back_due.is_some(),
+            View::Reviewers => row.queue == Queue::Reviewers,
+        };
+        is_in_view && state.may_delegate_see(user, row.msisdn)
+    }
+
+    /// Returns this province's work orders in the order of the page, with one beyond the limit if there are more.
+    fn select(&self, state: &ProvinceState, reader: &Participant, now: LogTime) -> Vec<(u64, WorkOrderResponse)> {
+        // A customer's own work orders take the place of the number, so that an SP cannot search by its buyers' numbers.
+        let linked = reader.customer().or(self.msisdn.map(Customer::Subscriber)).or(self.sp.map(Customer::Merchant));
+        let mut rows: Vec<&WorkOrder> = match linked {
+            Some(customer) => state.work_orders_linked_to(customer).collect(),
+            None if self.view == View::All => state.work_orders().collect(),
+            None => state.open_work_orders().collect(),
+        };
+        rows.retain(|row| match reader {
+            Participant::Staff(user) => self.matches(row) && self.is_in_view(state, row, user, now),
+            Participant::Customer(_) => self.matches(row),
+        });
+        rows.sort_unstable_by_key(|row| self.position(row.id));
+        let shown = rows.into_iter().filter_map(|row| {
+            let document = documents::summary(state, row, reader, now)?;
+            self.kind.is_none_or(|kind| document.kind == kind.name()).then(|| (self.position(row.id), document))
+        });
+        shown.take(self.limit + 1).collect()
+    }
+}
+
+/// List work orders.
+///
+/// Subscribers and SPs get their own. The view `all` has the newest first; the others have only open work orders, the
+/// oldest first. For a customer, they are all the same.
+#[utoipa::path(
+    get, path = "/v1/work-orders", tag = "support", operation_id = "list_work_orders",
+    params(
+        ("view" = Option<String>, Query, description = "`all` (the default), `open`, `mine`, `unassigned`, `second_line`, `overdue`, `call_backs` or `reviewers`", example = "open"),
+        ("status" = Option<String>, Query, description = "`new`, `in_progress`, `waiting_customer`, `waiting_merchant`, `solved` or `closed`", example = "new"),
+        ("kind" = Option<String>, Query, description = "`question`, `complaint`, `dispute`, `loss_report`, `password`, `refund`, `merchant`, `fault` or `risk_case`", example = "complaint"),
+        ("msisdn" = Option<String>, Query, description = "Only those of this number's current owner; for staff", example = "18912345678"),
+        ("order" = Option<String>, Query, description = "Only those about this order", example = "O20260101120000000-44-00001"),
+        ("sp" = Option<String>, Query, description = "Only those of or about this SP", example = "S20260101120000000-44-00001"),
+        ("everywhere" = Option<bool>, Query, description = "Also ask all provinces; for the national platform's customer service"),
+        ("cursor" = Option<String>, Query, description = "The next_cursor of the previous page", example = "K20260101120000000-44-00001"),
+        ("limit" = Option<u32>, Query, description = "Maximum number of work orders, 1 to 200; default 50"),
+    ),
+    responses((status = 200, description = "A page of work orders", body = WorkOrderListResponse)),
+)]
+async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let query = call.query(&["view", "status", "kind", "msisdn", "order", "sp", "everywhere", "cursor", "limit"])?;
+    Box::pin(page(&api, &call, &query)).await
+}
+
+/// Responds with the page that `query` selects.
+pub(super) async fn page(api: &ApiState, call: &ApiRequest, query: &Query) -> HandlerResult {
+    let (reader, filter, is_everywhere) = (participant(call)?, Filter::parse(query)?, query.flag("everywhere")?);
+    let number = match reader.customer() {
+        Some(Customer::Subscriber(own)) => Some(own),
+        Some(Customer::Merchant(_)) => None,
+        None => filter.msisdn,
+    };
+    if let Some(number) = number
+        && let Some(home) = api.remote_home(number)?
+    {
+        return api.forward(call, home).await;
+    }
+    let mut rows: Vec<_> = {
+        let state = view(api).await?;
+        let own = filter.select(&state, &reader, api.wall_time().max(state.now()));
+        own.into_iter().map(|(position, row)| (position, None, row)).collect()
+    };
+    let (mut missing_provinces, mut has_more) = (Vec::new(), false);
+    // A subscriber's work orders are all at home, so only the platform has any elsewhere.
+    if is_everywhere && api.here().is_national() && call.may_delegate() {
+        let provinces = api.other_provinces();
+        for (province, reply) in api.ask_provinces::<WorkOrderListResponse>(call, &provinces, call.target()).await {
+            let Ok(reply) = reply else {
+                missing_provinces.push(province.to_string());
+                continue;
+            };
+            has_more |= reply.next_cursor.is_some();
+            // A province can list only its own work orders, and cannot move the cursor back.
+            rows.extend(reply.work_orders.into_iter().take(filter.limit).filter_map(|row| {
+                let id = row.work_order_id.parse::<WorkOrderId>().ok()?;
+                (id.province() == Some(province) && filter.is_after_cursor(id))
+                    .then(|| (filter.position(id), Some(province), row))
+            }));
+        }
+    }
+    has_more |= rows.len() > filter.limit;
+    let work_orders = merged_page(rows, filter.limit);
+    let next_cursor = work_orders.last().filter(|_| has_more).map(|row| row.work_order_id.clone());
+    Ok(response::found(&WorkOrderListResponse { work_orders, next_cursor, missing_provinces }))
+}

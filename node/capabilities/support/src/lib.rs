@@ -1,0 +1,19 @@
+//! Customer service (source §9.1.3): explanations of orders, work orders, disputes and account recovery.
+//!
+//! Start at `api/work_orders`. The business rules are in [`mpss_domain::support`].
+
+use mpss_pages::capability::Capability;
+
+mod api;
+mod form_labels;
+mod navigation;
+pub mod pages;
+
+/// The endpoints and pages of customer service.
+pub const SUPPORT: Capability = Capability {
+    routes: api::routes,
+    pages: pages::pages,
+    navigation: navigation::LINKS,
+    labels: form_labels::LABELS,
+    jobs: &[],
+};
