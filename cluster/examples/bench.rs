@@ -22,7 +22,9 @@ use mpss_runtime::real::{FileDisk, OsRandom, TcpTransport, TokioClock, TokioSpaw
 async fn main() {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     let number = |position: usize, default: u64| arguments.get(position).map_or(default, |text| text.parse().unwrap());
-    let (callers, seconds, replicas) = (number(0, 1_024), number(1, 5), number(2, 3));
+    let callers = number(0, 1_024);
+    let seconds = number(1, 5);
+    let replicas = number(2, 3);
     let everywhere = arguments.get(3).is_some_and(|argument| argument == "all");
 
     let dir = tempfile::tempdir_in(std::env::var("BENCH_DIR").unwrap_or_else(|_| ".".to_owned())).unwrap();

@@ -35,7 +35,9 @@ impl ColdReader {
         let mut changes = self.journal_store.watch();
         loop {
             changes.borrow_and_update();
-            let (state, journal_store, read) = (state.clone(), self.journal_store.clone(), read.clone());
+            let state = state.clone();
+            let journal_store = self.journal_store.clone();
+            let read = read.clone();
             let found =
                 self.scope.on_dedicated("cold rows", Box::pin(async move { read(state, &journal_store) })).await;
             match found.ok_or(ReadError::Stopped)? {

@@ -112,7 +112,9 @@ impl FileScrubber {
         if file.len().await? < row.bytes + record::TERMINATOR.len() as u64 {
             return Err(io::Error::other("the file is truncated"));
         }
-        let (mut rest, mut offset, mut sequence) = (Bytes::new(), 0_u64, None);
+        let mut rest = Bytes::new();
+        let mut offset = 0_u64;
+        let mut sequence = None;
         while offset < row.bytes {
             let step = (row.bytes - offset).min(READ_BYTES);
             let mut buffer = rest.to_vec();

@@ -20,8 +20,9 @@ const APPEND_ENTRIES_MAX: u64 = 256;
 /// [`StartError::Raft`] if the heartbeat interval and the election timeouts are inconsistent.
 pub(crate) fn raft_config(options: &ReplicaOptions, is_suspect: bool) -> Result<Config, StartError> {
     let ms = |duration: std::time::Duration| u64::try_from(duration.as_millis()).unwrap_or(u64::MAX);
-    let (heartbeat, election_min, election_max) =
-        (ms(options.heartbeat), ms(options.election_min), ms(options.election_max));
+    let heartbeat = ms(options.heartbeat);
+    let election_min = ms(options.election_min);
+    let election_max = ms(options.election_max);
     if heartbeat == 0 || heartbeat >= election_min / 2 || election_min >= election_max {
         return Err(StartError::Raft(format!(
             "a heartbeat of {heartbeat} ms must be shorter than half of the shortest election time of {election_min} \

@@ -40,7 +40,11 @@ pub(crate) fn follow(
         learners: BTreeMap::new(),
         replicated: BTreeMap::new(),
     });
-    let (raft, log, fatal, queue, closing) = (raft.clone(), log.clone(), fatal.clone(), queue.clone(), closing.clone());
+    let raft = raft.clone();
+    let log = log.clone();
+    let fatal = fatal.clone();
+    let queue = queue.clone();
+    let closing = closing.clone();
     scope.spawn_service("status", async move {
         let mut metrics = raft.metrics();
         let mut membership_at: Option<Option<RaftLogId>> = None;

@@ -274,7 +274,9 @@ async fn until_scrub(group: &MemoryGroup, wanted: impl Fn(&ScrubStatus) -> bool)
 #[tokio::test(start_paused = true)]
 async fn any_damage_to_any_backup_file_is_rejected() {
     let (group, backup) = backed_up_group(1).await;
-    let (backup, group, target) = (backup.copy(), crash_all(group), Device::default());
+    let backup = backup.copy();
+    let group = crash_all(group);
+    let target = Device::default();
     let end = check(&backup, Point::Newest).await.expect("it is intact");
     assert!(files(&backup).len() >= 9, "{:?}", files(&backup));
     for (dir, name, length) in files(&backup) {
@@ -475,7 +477,9 @@ async fn lost_identities_are_rewritten_by_merge() {
 #[tokio::test(start_paused = true)]
 async fn outdated_manifest_does_not_hide_later_entries() {
     let (group, backup) = (MemoryGroup::start(1).await, Device::default());
-    let (mut reached, mut manifests, mut last) = (keep(&group, 1, &backup), Vec::new(), 0);
+    let mut reached = keep(&group, 1, &backup);
+    let mut manifests = Vec::new();
+    let mut last = 0;
     for number in 0..3 {
         last = propose(group.replica(1), open_account(number)).await.index;
         within("the backup", reached.wait_for(|reached| *reached >= last)).await.expect("it is kept");
@@ -497,7 +501,9 @@ async fn record_file_of_another_group_is_rejected() {
         within("the backup", reached.wait_for(|reached| *reached >= index)).await.expect("it is kept");
     }
     let (group, backup) = backed_up_group(1).await;
-    let (backup, group, foreign) = (backup.copy(), crash_all(group), records(&other_backup));
+    let backup = backup.copy();
+    let group = crash_all(group);
+    let foreign = records(&other_backup);
     assert!(foreign.len() >= records(&backup).len() && !foreign.starts_with(&records(&backup)));
     backup.edit(RECORDS_DIR, &file_name(0), |bytes| *bytes = foreign);
     let result = restore_into(&group, &backup, Point::Newest, Tolerance::Loss, &Device::default()).await;

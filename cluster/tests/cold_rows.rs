@@ -69,7 +69,9 @@ async fn purchase_at(replica: &Replica) -> CommandEnvelope {
     let (account, amount) = (buyer.account.id, Money::yuan(1));
     apply(Command::TopUpCash(command::TopUpCash { account, amount })).await;
     let Outcome::Sp(sp) = propose(replica, admit("shop")).await.outcome else { panic!("not admitted") };
-    let (title, application, scope) = ("song".into(), Application::PayPerUse, Scope::Local);
+    let title = "song".into();
+    let application = Application::PayPerUse;
+    let scope = Scope::Local;
     let terms = Terms { sp, title, application, scope, price: amount, delivery_deadline_ms: 60_000 };
     let upload = Command::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms });
     let Outcome::Product(product) = apply(upload).await else { panic!("not uploaded") };

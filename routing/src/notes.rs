@@ -43,7 +43,9 @@ pub struct NamedDays {
 #[must_use]
 pub fn product_note(header: &str, pay: &PayRequest) -> Option<Note> {
     let mut fields = header.split(';').map(str::trim);
-    let (sp, product, quantity) = (fields.next()?, fields.next()?, fields.next()?);
+    let sp = fields.next()?;
+    let product = fields.next()?;
+    let quantity = fields.next()?;
     let (application, channel) = (fields.next()?, fields.next()?);
     let products = ProductDetails {
         sp: sp.parse().ok()?,

@@ -232,7 +232,9 @@ async fn failover_remembers_working_node() {
 
 #[tokio::test]
 async fn not_done_503_fails_over_to_next_node() {
-    let (one, two, three) = (Node::start(busy()).await, Node::start(busy()).await, Node::start(ok_with("three")).await);
+    let one = Node::start(busy()).await;
+    let two = Node::start(busy()).await;
+    let three = Node::start(ok_with("three")).await;
     let peers = peers(&[one.url(), two.url(), three.url()]);
     assert_eq!(body(&peers).await, "three");
     assert_eq!(body(&peers).await, "three");

@@ -53,7 +53,9 @@ fn whole_table_is_loaded() {
 /// Checks province, operator and eligibility of 10 000 numbers from assigned ranges.
 #[test]
 fn assigned_numbers_resolve_to_their_province_and_operator() {
-    let (plan, table, draw) = (national_plan(), table(), SeededRandom::new(2_312));
+    let plan = national_plan();
+    let table = table();
+    let draw = SeededRandom::new(2_312);
     let (mut ours, mut foreign) = (0, 0);
     for _ in 0..10_000 {
         let row = &table[usize::try_from(draw.draw() % table.len() as u64).expect("an index")];
@@ -78,7 +80,9 @@ fn assigned_numbers_resolve_to_their_province_and_operator() {
 /// Checks 10 000 numbers drawn from the whole number space, including the gaps.
 #[test]
 fn unassigned_numbers_are_refused_as_unknown() {
-    let (plan, table, draw) = (national_plan(), table(), SeededRandom::new(7));
+    let plan = national_plan();
+    let table = table();
+    let draw = SeededRandom::new(7);
     let (mut assigned, mut gaps) = (0, 0);
     for _ in 0..10_000 {
         let number = 10_000_000_000 + draw.draw() % 10_000_000_000;

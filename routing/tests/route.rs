@@ -45,7 +45,9 @@ fn local_product_is_sold_to_own_subscribers_anywhere() {
 #[test]
 fn roaming_product_is_sold_only_to_current_visitors() {
     let plan = national_plan();
-    let (mut sold, mut own, mut elsewhere) = (0, 0, 0);
+    let mut sold = 0;
+    let mut own = 0;
+    let mut elsewhere = 0;
     for (home, msisdn) in subscribers(&plan) {
         for serving in provinces() {
             for location in everywhere() {

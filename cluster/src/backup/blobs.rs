@@ -43,7 +43,9 @@ pub(super) async fn lacking(from: &Arc<dyn Disk>, state: &State) -> io::Result<V
 
 /// Copies the intact blobs to the data directory of a new replica. Returns `false` if there are others.
 pub(super) async fn restore(from: &Arc<dyn Disk>, to: &Arc<dyn Disk>) -> io::Result<bool> {
-    let (source, target, mut is_complete) = (BlobDir::to_read(from).await?, BlobDir::open(to, 0).await?, true);
+    let source = BlobDir::to_read(from).await?;
+    let target = BlobDir::open(to, 0).await?;
+    let mut is_complete = true;
     for id in source.list().await? {
         let copy = source.copy_of(id).await?.ok_or(io::ErrorKind::NotFound)?;
         is_complete &= target.copy_in(id, &copy).await.map_err(io::Error::other)?;

@@ -221,7 +221,9 @@ pub fn fuzz_log(bytes: &[u8]) -> bool {
     if let Some(first) = record::claimed_bytes(bytes).and_then(|length| bytes.get(..length)) {
         buffer[4..8].copy_from_slice(&record::checksum(first).to_le_bytes());
     }
-    let (seen, file_bytes, buffer) = (LogFile::empty(1), bytes.len() as u64, Bytes::from(buffer));
+    let seen = LogFile::empty(1);
+    let file_bytes = bytes.len() as u64;
+    let buffer = Bytes::from(buffer);
     let mut reader =
         LogReader { file: None, expected: seen, seen, intact: seen, file_bytes, read_bytes: file_bytes, buffer };
     while reader.next().now_or_never().flatten().is_some() {}

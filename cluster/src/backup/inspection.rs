@@ -141,7 +141,9 @@ fn end_of(set: &RangeSet<u64>) -> u64 {
 
 fn intact_offsets(source: &Source, on_progress: &mut OnProgress<'_>) -> io::Result<(RangeSet<u64>, JournalSum)> {
     let end = end_of(&source.synced).max(source.records.plain_ranges()?.last().map_or(0, |range| range.end));
-    let (mut intact, mut sum, mut offset) = (RangeSet::new(), JournalSum::default(), 0);
+    let mut intact = RangeSet::new();
+    let mut sum = JournalSum::default();
+    let mut offset = 0;
     while offset < end {
         on_progress(&format!("reading the journal: {} %", offset * 100 / end));
         let scan = source.records.scan(offset..end)?;

@@ -191,7 +191,9 @@ impl BackupScrub<'_> {
             manifest.put_log(intact);
         };
         target.commit(split).await?;
-        let (name, first, last) = (log.name(), intact.next, rest.first - 1);
+        let name = log.name();
+        let first = intact.next;
+        let last = rest.first - 1;
         self.pass.repaired(&format!("{name}, by a snapshot; entries {first} to {last} can no longer be replayed"));
         Ok(())
     }

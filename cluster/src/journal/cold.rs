@@ -32,7 +32,9 @@ impl ColdJournal for JournalStore {
     }
 
     fn numbers(&self, stream: u64, range: RangeInclusive<u64>) -> Result<Vec<u64>, NotOnDisk> {
-        let (cursor, mut numbers, mut from) = (Cursor::new(self), Vec::new(), *range.start());
+        let cursor = Cursor::new(self);
+        let mut numbers = Vec::new();
+        let mut from = *range.start();
         loop {
             let slots = cursor.slots(stream, from, READ_SLOTS).map_err(|_| NotOnDisk::Missing)?;
             numbers.extend(slots.iter().map(|slot| slot.number).filter(|number| range.contains(number)));

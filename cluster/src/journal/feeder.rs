@@ -97,7 +97,9 @@ impl Feeder {
     }
 
     async fn feed(&mut self, clock: &dyn Clock) -> io::Result<()> {
-        let (mut items, mut gathered, mut saved_at) = (Vec::new(), 0, clock.monotonic());
+        let mut items = Vec::new();
+        let mut gathered = 0;
+        let mut saved_at = clock.monotonic();
         // Arrival of the oldest entry that is not written, and of the oldest that is not flushed.
         let (mut unwritten_since, mut unflushed_since) = (None::<Duration>, None::<Duration>);
         loop {

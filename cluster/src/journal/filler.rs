@@ -305,7 +305,9 @@ impl Filler {
         if crate::mutant::Mutant::JournalLossNotReported.is_planted() {
             return;
         }
-        let (view, now, earlier) = (self.store.view(), self.clock.monotonic(), std::mem::take(unfilled_since));
+        let view = self.store.view();
+        let now = self.clock.monotonic();
+        let earlier = std::mem::take(unfilled_since);
         let mut losses: Vec<JournalLoss> = Vec::new();
         for gap in round.tried.iter() {
             let since = earlier.get(&(gap.start, gap.end)).copied().unwrap_or(now);

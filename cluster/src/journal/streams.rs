@@ -48,7 +48,9 @@ impl JournalStore {
     /// # Errors
     /// [`JournalError`] if the index or a file is unreadable.
     pub fn first_intact(&self, stream: u64, numbers: Range<u64>) -> Result<Option<(u64, LogTime)>, JournalError> {
-        let (mut cursor, mut next, mut limit) = (Cursor::new(self), numbers.start, 1);
+        let mut cursor = Cursor::new(self);
+        let mut next = numbers.start;
+        let mut limit = 1;
         while next < numbers.end {
             let slots = cursor.slots(stream, next, limit)?;
             (next, limit) = (slots.last().map_or(numbers.end, |slot| slot.number + 1), READ_SLOTS as usize);
@@ -68,7 +70,9 @@ impl JournalStore {
     /// [`JournalError`] if the index or a file is unreadable.
     pub fn stream_part(&self, stream: u64, from: u64, limit: usize) -> Result<StreamPart, JournalError> {
         let mut cursor = Cursor::new(self);
-        let (mut records, mut next, end) = (Vec::new(), from.max(1), cursor.view.progress.end);
+        let mut records = Vec::new();
+        let mut next = from.max(1);
+        let end = cursor.view.progress.end;
         let until = next.saturating_add(limit as u64);
         let mut slots = Vec::new().into_iter();
         let gap = loop {

@@ -454,7 +454,9 @@ async fn archived_files_are_readable_and_repairable() {
     records[1_000].body = JournalBody::Cold(Box::new(ColdRecord::Late { key: 9, index: 4, bytes: vec![5; 70_000] }));
     let (sample, device) = (Sample::of(records), Device::default());
     let (store, peer) = (sample.stored(&device.open()).await, sample.stored(&Device::default().open()).await);
-    let (intact, names, before) = (files(&device), device.names(RECORDS_DIR), LogTime(9 * DAY_MS));
+    let intact = files(&device);
+    let names = device.names(RECORDS_DIR);
+    let before = LogTime(9 * DAY_MS);
     flip(&device, 50, 0);
     store.archive(before, 1).await.unwrap_err();
     assert_eq!(device.names(RECORDS_DIR), names, "a damaged file is not archived");

@@ -97,7 +97,9 @@ impl SledTree {
         // The feeder decides when to flush.
         let db = guarded(|| sled::Config::new().path(path).cache_capacity(CACHE_BYTES).flush_every_ms(None).open())?;
         let tree = Self { db: Some(db), file: File::open(path.join(DATA_FILE))?, writes: Mutex::new(0) };
-        let (mut keys, mut expected, mut found) = (0, 0_u64, 0_u64);
+        let mut keys = 0;
+        let mut expected = 0_u64;
+        let mut found = 0_u64;
         tree.with(|db| {
             for value in db.iter().values().take(CHECKED_KEYS_MAX) {
                 keys += 1;

@@ -77,7 +77,9 @@ impl EntryPool {
         let mut log = SalvagedLog::default();
         // The end of the log, as far back as no record is missing.
         let mut run: Vec<LogIdRow> = Vec::new();
-        let (mut next_sequence, mut durable, mut is_terminated) = (None::<u64>, 0_u64, true);
+        let mut next_sequence = None::<u64>;
+        let mut durable = 0_u64;
+        let mut is_terminated = true;
         let mut holes = Vec::new();
         for name in disk.list().await? {
             let Some(epoch) = segment::segment_epoch(&name) else { continue };

@@ -168,7 +168,9 @@ async fn two_flipped_bits_in_log_are_always_detected() {
     let (suspect_log, original) = outcome(&device.copy()).await.unwrap();
     assert!(!suspect_log && original.len() == 27);
     let names = segments(&device);
-    let (mut refused, mut suspect, mut untouched) = (0, 0, 0);
+    let mut refused = 0;
+    let mut suspect = 0;
+    let mut untouched = 0;
     for name in &names {
         let used = device.edit("log", name, |bytes| *record_ends(bytes).last().unwrap());
         // Flip two bits in every byte, continuing well past the end of the log.

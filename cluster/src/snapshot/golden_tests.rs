@@ -252,7 +252,9 @@ async fn snapshot_bytes_equal_the_golden_file() {
     let (head, content) = bytes.split_at(usize::try_from(HEAD_BYTES).unwrap());
     let used = head.iter().rposition(|byte| *byte != 0).unwrap() + 1;
     if std::env::var_os("MPSS_UPDATE_GOLDEN").is_some() {
-        let (head, content, state) = (hex(&head[..used]), hex(content), sample_state());
+        let head = hex(&head[..used]);
+        let content = hex(content);
+        let state = sample_state();
         let digests =
             format!("running digest: {:032x}\ncontent digest: {:032x}", state.digest(), state.content_digest());
         let path = concat!(env!("CARGO_MANIFEST_DIR"), "/src/snapshot/golden.txt");

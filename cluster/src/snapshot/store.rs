@@ -50,7 +50,9 @@ pub(crate) fn name(last: Option<LogIdRow>) -> String {
 /// Parses the id of a snapshot's last entry from its file name. Returns `None` for other files.
 pub(crate) fn parse_name(name: &str) -> Option<LogIdRow> {
     let mut numbers = name.strip_prefix(PREFIX)?.split('-').map(|hex| u64::from_str_radix(hex, 16).ok());
-    let (index, term, node) = (numbers.next()??, numbers.next()??, numbers.next()??);
+    let index = numbers.next()??;
+    let term = numbers.next()??;
+    let node = numbers.next()??;
     numbers.next().is_none().then_some(LogIdRow { term, node, index })
 }
 

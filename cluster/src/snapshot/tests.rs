@@ -76,7 +76,9 @@ async fn snapshot_round_trips_on_real_and_memory_disks() {
 
 #[tokio::test]
 async fn large_snapshot_is_synced_incrementally() {
-    let (source, target, backup) = (Device::default(), Device::default(), Device::default());
+    let source = Device::default();
+    let target = Device::default();
+    let backup = Device::default();
     let built = open(&source).await.unwrap().0.build(&state(5_000), head(5_000)).await.unwrap();
     file::copy(&backup.open(), "copy", &built, SupportedVersions::everything()).await.unwrap();
     let bytes = source.edit("snapshots", &built.name, |bytes| bytes.clone());

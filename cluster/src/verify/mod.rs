@@ -142,7 +142,9 @@ fn check_group(sources: &[Source]) -> Result<(), BackupError> {
 }
 
 async fn repair_files(target: &Source, sources: &[Source]) -> io::Result<Vec<String>> {
-    let (own, mut peers, mut repairs) = (BlobDir::open(&target.disk, 0).await?, Vec::new(), Vec::new());
+    let own = BlobDir::open(&target.disk, 0).await?;
+    let mut peers = Vec::new();
+    let mut repairs = Vec::new();
     for source in sources {
         if source.is_backup {
             let blobs = BlobDir::to_read(&source.disk).await?;

@@ -197,7 +197,9 @@ pub(crate) async fn repair_identity(dir: &Arc<dyn Disk>, all: &[Arc<dyn Disk>]) 
         return Ok(false);
     }
     let Some(starts) = read::<KnownIncarnations>(dir, incarnations::FILE).await else { return Ok(false) };
-    let (mut owners, mut taken, mut province) = (BTreeSet::<(u64, u64)>::new(), Vec::<Identity>::new(), None);
+    let mut owners = BTreeSet::<(u64, u64)>::new();
+    let mut taken = Vec::<Identity>::new();
+    let mut province = None;
     for peer in all {
         let theirs = read::<Identity>(peer, identity::FILE).await;
         taken.extend(theirs);

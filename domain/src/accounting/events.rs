@@ -345,7 +345,11 @@ pub(crate) fn prize_in_wallet(state: &mut State, id: AwardId, msisdn: Msisdn, am
 /// Serving province: records that the winner's home province accepted an award.
 pub(crate) fn award_accepted(state: &mut State, id: AwardId) {
     let award = state.award(id).expect("the caller has found it");
-    let (sp, home, prize, tax, ours) = (award.sp, award.home, award.prize, award.tax, AnyId::of(id));
+    let sp = award.sp;
+    let home = award.home;
+    let prize = award.prize;
+    let tax = award.tax;
+    let ours = AnyId::of(id);
     let theirs = award.reference.clone();
     write::write(
         state,

@@ -75,7 +75,9 @@ pub(crate) fn prune_with_payments(state: &mut State, before: LogTime, rows_max: 
 /// Prunes one batch of old rows. Returns `true` if more may remain.
 fn prune(state: &mut State) -> bool {
     let days_ago = |days: u32| BusinessDay(state.open_day().0.saturating_sub(days));
-    let (long_ago, final_day, books_day) = (days_ago(DAYS_KEPT), days_ago(FINAL_DAYS), days_ago(BOOKS_DAYS));
+    let long_ago = days_ago(DAYS_KEPT);
+    let final_day = days_ago(FINAL_DAYS);
+    let books_day = days_ago(BOOKS_DAYS);
     let before = final_day.start();
     alarms::raised::prune_old(state);
     // The predicates read a snapshot, so that rows can be removed meanwhile. The clone copies only pointers.

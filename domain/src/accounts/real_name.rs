@@ -49,7 +49,9 @@ impl StaffCommand for RecordTier {
 pub(crate) fn record_tier(state: &mut State, &RecordTier { msisdn, tier }: &RecordTier) -> Result<Outcome, Refusal> {
     home_check::check_home_is_here(state, msisdn)?;
     let subscriber = state.subscriber(msisdn).ok_or(Refusal::AccountNotFound)?;
-    let (code, before, policy) = (subscriber.customer_code, subscriber.tier, &state.compliance.policy.persons);
+    let code = subscriber.customer_code;
+    let before = subscriber.tier;
+    let policy = &state.compliance.policy.persons;
     let person = state.person_with_code(code);
     if tier > Tier::Anonymous && person.is_some_and(|person| person.is_lapsed) {
         return Err(Refusal::IdDocumentExpired);

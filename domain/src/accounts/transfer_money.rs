@@ -165,7 +165,9 @@ fn request_step_up(state: &mut State, command: &TransferOrder) -> Result<Outcome
     let transfer = Transfer { status: TransferStatus::AwaitingConfirmation, ..new_transfer(state, command, wallet) };
     let id = transfer.id;
     state.accounts.transfers.insert(id, transfer);
-    let ((payment, order), serving, title) = (transfer_keys(id), state.province, payee.masked());
+    let (payment, order) = transfer_keys(id);
+    let serving = state.province;
+    let title = payee.masked();
     let pending = PendingDebit { payment, order, serving, msisdn, account: WALLET, amount, epoch, title };
     let subject = StepUpSubject::Transfer(id);
     request::request_confirmation(state, pending, Reason::StepUp { subject, reserve: false });
@@ -180,7 +182,9 @@ pub(crate) fn confirm_transfer(state: &mut State, id: TransferId, payer: &Payer)
     let waiting = state.transfer(id).expect("an open transfer is retained").clone();
     let local_payee = check_payee_again(state, &waiting)?;
     guards::count_transfer(state, waiting.payer, waiting.amount)?;
-    let (status, at, index) = (TransferStatus::Crediting, state.now, state.index);
+    let status = TransferStatus::Crediting;
+    let at = state.now;
+    let index = state.index;
     let policy_version = state.policy_version();
     let transfer = Transfer { payer_account: payer.id, status, at, index, policy_version, ..waiting };
     begin_transfer(state, transfer, payer, local_payee);
@@ -260,7 +264,9 @@ pub(crate) fn resume_transfer(state: &mut State, id: TransferId) -> Result<(), R
 pub(crate) fn fail_transfer(state: &mut State, id: TransferId, reason: Refusal) {
     let row = state.accounts.transfers.get_mut(&id).expect("an open transfer is retained");
     (row.status, row.final_at) = (TransferStatus::Returned(reason), Some((state.now, state.index)));
-    let (payer, at, amount) = (row.payer_account, row.at, row.amount);
+    let payer = row.payer_account;
+    let at = row.at;
+    let amount = row.amount;
     payment_calls::decrement_open_orders(state, payer);
     payment_calls::uncount(state, payer, at.business_day(), amount);
     debit_count::uncount(state, payer, amount, at);

@@ -177,7 +177,9 @@ impl<K: Ord + Copy, V: Clone, const LEAF: usize> Table<K, V, LEAF> {
     /// or between the two.
     #[inline]
     fn find_at_hint(&self, key: &K) -> Option<Result<Slot, Slot>> {
-        let (branch, leaf, row) = (self.hint[0].load(Relaxed), self.hint[1].load(Relaxed), self.hint[2].load(Relaxed));
+        let branch = self.hint[0].load(Relaxed);
+        let leaf = self.hint[1].load(Relaxed);
+        let row = self.hint[2].load(Relaxed);
         let keys = &self.branches.get(usize::from(branch))?.leaves.get(usize::from(leaf))?.rows.keys;
         let slot = |row: u32| Slot { branch: branch.into(), leaf: leaf.into(), row };
         let hinted = keys.get(usize::from(row))?;
@@ -195,7 +197,9 @@ impl<K: Ord + Copy, V: Clone, const LEAF: usize> Table<K, V, LEAF> {
     /// Inserts a new row at the vacant slot that [`Table::find_slot`] returned for its key.
     pub(crate) fn insert_at(&mut self, slot: Slot, key: K, row: V) {
         self.rows += 1;
-        let (at_branch, at_leaf, at) = (slot.branch as usize, slot.leaf as usize, slot.row as usize);
+        let at_branch = slot.branch as usize;
+        let at_leaf = slot.leaf as usize;
+        let at = slot.row as usize;
         let Some(branch) = self.branches.get_mut(at_branch) else {
             let mut leaves = Vec::with_capacity(1);
             leaves.insert(0, Leaf::of_one(key, row, 1));

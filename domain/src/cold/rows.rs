@@ -117,7 +117,10 @@ pub(super) fn append(evicted: &EvictedRow, to: &mut Vec<u8>) {
 /// this row is in it.
 pub(super) fn write(state: &mut State, key: u64, mode: Row, passed: u64, to: &mut Vec<u8>) {
     let ids = Ids::of(state, key);
-    let (mut calls, mut events, mut sales, mut bill) = (Vec::new(), Vec::new(), None, None);
+    let mut calls = Vec::new();
+    let mut events = Vec::new();
+    let mut sales = None;
+    let mut bill = None;
     gather_by_id(state, ids, mode, &mut |evicted| {
         append(&evicted, to);
         match evicted {

@@ -9,7 +9,9 @@ use crate::state::State;
 pub(crate) fn check_customers(state: &State) -> Result<(), String> {
     let (index, mut indexed) = (&state.corporate.customers.by_credit_code, 0);
     for row in state.corporate_customers(None) {
-        let (id, status, mandate) = (row.id, row.status, row.mandate.status);
+        let id = row.id;
+        let status = row.status;
+        let mandate = row.mandate.status;
         if !mandates_fit_status(row) {
             return Err(format!("{id} is {status:?} with a mandate that is {mandate:?}"));
         }

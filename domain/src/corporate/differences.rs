@@ -158,8 +158,9 @@ fn add_to_statement(state: &mut State, id: AdjustmentId, row: &Difference, payer
     };
     let executed = executed_part(row);
     let bonus = bonus.unwrap_or_default().min(item - executed).max(Money::ZERO);
-    let (party, account, owed) =
-        (Counterparty::Corporate(payer), LedgerAccount::CorporateReceivable(payer), item - executed - bonus);
+    let party = Counterparty::Corporate(payer);
+    let account = LedgerAccount::CorporateReceivable(payer);
+    let owed = item - executed - bonus;
     suspense::change(state, row.id, |row| row.assigned += item);
     posting::post(state, PostingReason::Adjustment(id), LedgerAccount::Suspense, LedgerAccount::WrittenOff, executed);
     posting::post(state, PostingReason::Adjustment(id), LedgerAccount::Suspense, LedgerAccount::BonusExpense, bonus);

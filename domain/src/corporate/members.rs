@@ -95,7 +95,9 @@ impl State {
         line: &MemberLine,
         by_administrator: bool,
     ) -> Result<bool, Refusal> {
-        let (rows, number, month) = (&self.corporate.coverages, BilledNumber::Mobile(line.msisdn), Month::at(self.now));
+        let rows = &self.corporate.coverages;
+        let number = BilledNumber::Mobile(line.msisdn);
+        let month = Month::at(self.now);
         let since = line.since.unwrap_or(month);
         let own = self.coverage_by(customer, number);
         if by_administrator && line.consent == Consent::Signed {

@@ -160,11 +160,9 @@ impl Policies {
         };
         let Self { accounts, bills, awards, admission, accounting, compliance, .. } = self;
         for (kind, tier) in KINDS.into_iter().flat_map(|kind| Tier::ALL.map(|tier| (kind, tier))) {
-            let (table, own, bill) = (
-                format!("limits.{}.{}", kind.name(), tier.name()),
-                accounts.limits(kind, tier),
-                bills.limits(kind, tier),
-            );
+            let table = format!("limits.{}.{}", kind.name(), tier.name());
+            let own = accounts.limits(kind, tier);
+            let bill = bills.limits(kind, tier);
             add(&format!("accounts.{table}"), nested(own.per_payment, own.daily));
             add(&format!("bills.{table}"), nested(bill.per_payment, bill.daily));
             let is_positive = bill.per_payment.is_positive();

@@ -27,7 +27,10 @@ pub(crate) fn supersede(state: &mut State, id: CallId) {
         subjects::on_call_final(state, id, CallOutcome::Abandoned);
         return;
     }
-    let (rail, subject, amount, original) = (call.rail, call.subject, call.amount, call.as_original());
+    let rail = call.rail;
+    let subject = call.subject;
+    let amount = call.amount;
+    let original = call.as_original();
     rails::calls::finish_call(state, id, Phase::Superseded, "");
     #[cfg(feature = "mutants")]
     if state.is_mutant(crate::base::mutant::Mutant::UnknownNotReversed) {
@@ -50,7 +53,9 @@ pub(crate) fn reverse_external(state: &mut State, id: PaymentId, reversal: Rever
     let row = state.rails.payments.get(&id).expect("the caller has found it").clone();
     let payment = state.orders.payments.get_mut(&id).expect("an external payment has a row");
     let before = payment.status;
-    let (order, account, amount) = (order_of(payment), account_of(payment), payment.amount);
+    let order = order_of(payment);
+    let account = account_of(payment);
+    let amount = payment.amount;
     let is_paused = before == PaymentStatus::Reserved && row.rail.profile().holds;
     payment.reversal = Some(reversal);
     payment.status = match before {

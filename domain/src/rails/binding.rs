@@ -121,7 +121,10 @@ pub(crate) fn has_bank_account(state: &State, msisdn: Msisdn) -> bool {
 /// Sends the confirmation code to the subscriber by SMS.
 pub(crate) fn send_binding_code(state: &mut State, id: BindingId) {
     let binding = state.binding(id).expect("the caller has found the binding");
-    let (to, last_four, code, until) = (binding.msisdn, binding.card.last_four.clone(), binding.code, binding.until);
+    let to = binding.msisdn;
+    let last_four = binding.card.last_four.clone();
+    let code = binding.code;
+    let until = binding.until;
     sms::notify::notify_number(state, to, SmsContent::ConfirmBinding { last_four, code, until });
 }
 

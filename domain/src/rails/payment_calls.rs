@@ -74,7 +74,9 @@ pub(crate) fn capture_held(state: &mut State, id: PaymentId, amount: Money) {
     let rest = payment.amount - amount;
     payment.status = PaymentStatus::Captured;
     payment.amount = amount;
-    let (order, account, serving) = (order_of(payment), account_of(payment), payment.serving);
+    let order = order_of(payment);
+    let account = account_of(payment);
+    let serving = payment.serving;
     let Some(row) = state.rails.payments.get(&id).cloned() else {
         let against = match state.order(order) {
             Some(order) if serving == state.province => LedgerAccount::SpPayable(order.sp),
@@ -155,7 +157,9 @@ pub(crate) fn release_held(
     let payment = state.orders.payments.get_mut(&id).expect("the caller has found it");
     payment.status = PaymentStatus::Released;
     payment.reversal = Some(reversal);
-    let (order, account, amount) = (order_of(payment), account_of(payment), payment.amount);
+    let order = order_of(payment);
+    let account = account_of(payment);
+    let amount = payment.amount;
     let day = bills::count::counted_day(state, id);
     bills::count::uncount_bill(state, id, amount);
     debit_count::uncount_payment(state, id, amount);

@@ -132,7 +132,9 @@ pub(crate) fn abandoned(state: &mut State, payment: PaymentId, _: &Call) {
     let reversal: ReversalId = state.ids.issue(state.now, state.province);
     row.status = PaymentStatus::Reversed;
     row.reversal = Some(reversal);
-    let (order, account, amount) = (order_of(row), account_of(row), row.amount);
+    let order = order_of(row);
+    let account = account_of(row);
+    let amount = row.amount;
     payment_calls::uncount_payment(state, payment, amount);
     upp::notify::notify_upp(state, payment);
     if here && state.order(order).is_some_and(|order| order.status == OrderStatus::Paying) {
@@ -157,7 +159,9 @@ fn payment_made(state: &mut State, id: PaymentId, status: PaymentStatus, debit: 
     assert!(payment.status == PaymentStatus::Pending, "only a pending payment can be approved: {payment:?}");
     payment.status = status;
     payment.index = state.index;
-    let (order, account, amount) = (order_of(payment), account_of(payment), payment.amount);
+    let order = order_of(payment);
+    let account = account_of(payment);
+    let amount = payment.amount;
     payment_calls::post_with_statement(
         state,
         Permit::COMPLETION,
@@ -198,7 +202,9 @@ fn payment_refused(state: &mut State, id: PaymentId, refusal: Refusal) {
     }
     payment.status = PaymentStatus::Declined(refusal);
     payment.index = state.index;
-    let (order, account, amount) = (order_of(payment), account_of(payment), payment.amount);
+    let order = order_of(payment);
+    let account = account_of(payment);
+    let amount = payment.amount;
     let (payer, serving) = (payment.msisdn, payment.serving);
     payment_calls::uncount_payment(state, id, amount);
     upp::notify::notify_upp(state, id);

@@ -37,12 +37,16 @@ impl LimitReason {
 
 impl AutomaticLimitSms {
     pub(super) fn chinese(self) -> String {
-        let (Self { percent, daily, .. }, kind, reason) = (self, kind_zh(self.kind), self.reason.phrases().0);
+        let Self { percent, daily, .. } = self;
+        let kind = kind_zh(self.kind);
+        let reason = self.reason.phrases().0;
         format!("您的每日限额上限已调整为实名等级限额的{percent}%，原因：{reason}。{kind}每日限额现为{daily}元。")
     }
 
     pub(super) fn english(self) -> String {
-        let (Self { percent, daily, .. }, kind, reason) = (self, kind_en(self.kind), self.reason.phrases().1);
+        let Self { percent, daily, .. } = self;
+        let kind = kind_en(self.kind);
+        let reason = self.reason.phrases().1;
         format!(
             "Your maximum daily limit is now {percent}% of your tier's. Reason: {reason}. Your {kind} can pay {daily} yuan a day."
         )

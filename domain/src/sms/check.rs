@@ -18,7 +18,9 @@ pub(crate) fn check_sms(state: &State) -> Result<(), String> {
         return Err(format!("the outbox holds {queued} SMS, but its count is {}", state.outbox.sms_count));
     }
     let mut counted = [0_u64; 6];
-    let (mut requested, mut awaited, mut ends) = (0, 0, 0);
+    let mut requested = 0;
+    let mut awaited = 0;
+    let mut ends = 0;
     for (id, record) in sms.rows.iter() {
         counted[record.status as usize] += 1;
         let effect = state.outbox.effects.get(id).map(|row| &row.effect);

@@ -156,7 +156,9 @@ impl SmsContent {
                 format!("银行卡充值{amount}元未成功：{}。", reason.message_zh())
             }
             Self::ConfirmPurchase { merchant, title, amount, code, until, reserve, kind, .. } => {
-                let (merchant, title, account) = (name_zh(merchant), title_zh(title), paying_account_zh(*kind));
+                let merchant = name_zh(merchant);
+                let title = title_zh(title);
+                let account = paying_account_zh(*kind);
                 let pay = if *reserve { "预留" } else { "支付" };
                 let until = time_zh(*until);
                 format!(
@@ -368,7 +370,9 @@ impl SmsContent {
                 format!("The top-up of {amount} yuan from your bank card failed: {}.", reason.code().replace('_', " "))
             }
             Self::ConfirmPurchase { merchant, title, amount, code, until, reserve, kind, .. } => {
-                let (merchant, title, account) = (name_en(merchant), title_en(title), paying_account_en(*kind));
+                let merchant = name_en(merchant);
+                let title = title_en(title);
+                let account = paying_account_en(*kind);
                 let pay = if *reserve { "set aside" } else { "pay" };
                 let until = time_en(*until);
                 format!(

@@ -130,7 +130,9 @@ pub(super) fn schedule_removal(state: &mut State, row: &ApprovalRequest) {
 }
 
 fn record_expiry(state: &mut State, row: &ApprovalRequest) {
-    let (action, actor, reason) = (row.permission.clone(), row.maker.to_string(), row.reason.clone());
+    let action = row.permission.clone();
+    let actor = row.maker.to_string();
+    let reason = row.reason.clone();
     let (customer, work_order) = (row.customer, row.work_order);
     record::append(
         state,

@@ -106,7 +106,9 @@ pub(crate) fn charged(state: &mut State, cdr: &Cdr) {
 
 /// Journals the last batch of the open day, with the day's totals in the SPs' subledger.
 pub(crate) fn end_day(state: &mut State) {
-    let (rows, day, mut ledger) = (&state.accounting.clearing, state.open_day(), NetSales::default());
+    let rows = &state.accounting.clearing;
+    let day = state.open_day();
+    let mut ledger = NetSales::default();
     for (key, party) in rows.parties.iter() {
         if let (Counterparty::Sp(_), Some(sums)) = (&party.counterparty, rows.unsettled.get(&(*key, day))) {
             // Revenue shares are a sale of one SP and a return of another, so they cancel out.

@@ -22,8 +22,9 @@ fn id<T: std::str::FromStr<Err: std::fmt::Debug>>(text: &str) -> T {
 
 /// Returns the three records of the documented sample (accounting 1.3).
 fn sample() -> (CdrFile, Vec<(LogTime, Cdr)>) {
-    let (top_up, order, reversal): (AnyId, AnyId, AnyId) =
-        (id("U20261123011500120-44-00000"), id("O20261123074210120-44-00000"), id("V20261123074212003-44-00000"));
+    let top_up: AnyId = id("U20261123011500120-44-00000");
+    let order: AnyId = id("O20261123074210120-44-00000");
+    let reversal: AnyId = id("V20261123074212003-44-00000");
     let cash = Cdr {
         number: 1041,
         kind: CdrKind::TopUp,
@@ -165,7 +166,9 @@ proptest! {
     fn cdr_with_arbitrary_strings_has_28_ascii_fields(reference in ".{0,200}", external in ".{0,200}", reason in ".{0,400}") {
         let (file, mut records) = sample();
         let (source, call) = (Source::Rail(RailName::BankPreFreeze), Some(id("C20261123074210120-44-00000")));
-        let (other, billing, amount) = (Some(id("13300046202")), Some(Billing::Prepaid), Money::REQUEST_MAX);
+        let other = Some(id("13300046202"));
+        let billing = Some(Billing::Prepaid);
+        let amount = Money::REQUEST_MAX;
         records[2].1 = Cdr { reference, external_id: external, reason, source, call, other, billing, amount, tax: amount, ..records[2].1.clone() };
         let text = text_of(&file, &records).expect("whole");
         let record = text.lines().nth(3).expect("the third record");

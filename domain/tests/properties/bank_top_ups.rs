@@ -318,7 +318,11 @@ impl Race {
     /// Compares the bank's debits with the credits, top-up by top-up, and returns a summary.
     fn compare_books(&mut self) -> String {
         assert_eq!(self.replica.state.check_all(), Ok(()));
-        let (mut sum, mut in_suspense, mut credited, mut refused, mut in_doubt) = (Money::ZERO, Money::ZERO, 0, 0, 0);
+        let mut sum = Money::ZERO;
+        let mut in_suspense = Money::ZERO;
+        let mut credited = 0;
+        let mut refused = 0;
+        let mut in_doubt = 0;
         let rows: Vec<BankTopUp> = self.replica.state.bank_top_ups().cloned().collect();
         for row in &rows {
             let debited = self.bank.debited.get(&row.calls[0]);

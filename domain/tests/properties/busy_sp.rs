@@ -31,7 +31,9 @@ fn sp_at_triple_load_delivers_every_accepted_order() {
         terms,
     }));
 
-    let (home, mut queue, mut refused) = (province(44), VecDeque::new(), 0);
+    let home = province(44);
+    let mut queue = VecDeque::new();
+    let mut refused = 0;
     for _ in 0..SECONDS {
         for _ in 0..3 * CAPACITY {
             world.at = world.at.plus_ms(1_000 / (3 * CAPACITY as u64));

@@ -132,7 +132,9 @@ impl Fixture {
         world.open_external(buyer(2), Tier::Full, FundingSource::PhoneBill(Billing::Prepaid));
         let product = world.publish_cards(Scope::Local);
         let (sent, sales) = (Vec::new(), Vec::new());
-        let (loaded, in_stock, seen) = (BTreeMap::new(), Vec::new(), BTreeMap::new());
+        let loaded = BTreeMap::new();
+        let in_stock = Vec::new();
+        let seen = BTreeMap::new();
         Self { world, product, wallets, sent, loaded, in_stock, sales, seen, batches: 0 }
     }
 

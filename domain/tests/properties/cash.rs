@@ -123,7 +123,9 @@ proptest! {
     fn any_order_of_events_books_each_entry_once(
         events in prop::collection::vec((0..6_usize, prop::option::weighted(0.85, 0..ENTRIES.len()), 0..ACTIONS.len(), 0..6_usize), 1..24),
     ) {
-        let (mut script, mut bank, mut balance) = (SETUP.to_owned(), BTreeMap::<usize, (i64, &str)>::new(), 0_i64);
+        let mut script = SETUP.to_owned();
+        let mut bank = BTreeMap::<usize, (i64, &str)>::new();
+        let mut balance = 0_i64;
         for (number, (slot, entry, action, subject)) in events.into_iter().enumerate() {
             bank.remove(&slot);
             bank.extend(entry.map(|index| (slot, ENTRIES[index])));

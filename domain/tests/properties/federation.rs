@@ -228,7 +228,9 @@ impl Federation {
                     }
                     Effect::CreditTransfer { transfer, payee_home } => {
                         let row = world.state.transfer(transfer).expect("retained");
-                        let (payer, payee, amount) = (row.payer, row.payee, row.amount);
+                        let payer = row.payer;
+                        let payee = row.payee;
+                        let amount = row.amount;
                         let command = Command::CreditTransfer(command::CreditTransfer {
                             transfer,
                             payer,

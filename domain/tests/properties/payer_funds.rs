@@ -111,7 +111,9 @@ impl Run {
     fn import_bill(&mut self) {
         let month = Month::at(self.replica.at);
         let number = BilledNumber::Mobile(msisdn(44, self.draw.below(MEMBERS as usize) as u64));
-        let (period, mut fees, mut sha256) = (month.minus(1), [Money::ZERO; 6], [0; 32]);
+        let period = month.minus(1);
+        let mut fees = [Money::ZERO; 6];
+        let mut sha256 = [0; 32];
         fees[0] = Money::fen(1 + self.draw.below(150_000) as i64);
         sha256[..8].copy_from_slice(&self.replica.state.index().to_le_bytes());
         let (periods, total) = (vec![period], fees[0]);

@@ -294,7 +294,9 @@ impl Race {
         assert_eq!(self.replica.state.check_all(), Ok(()));
         let state = &self.replica.state;
         let mut sum = Money::ZERO;
-        let (mut used, mut in_doubt, mut refused) = (0, 0, 0);
+        let mut used = 0;
+        let mut in_doubt = 0;
+        let mut refused = 0;
         for card in 0..self.cards {
             let rows: Vec<_> = state.recharges().filter(|row| row.card == RechargeCard::new(card)).collect();
             let credited: Vec<_> = rows.iter().filter(|row| row.status == RechargeStatus::Credited).collect();

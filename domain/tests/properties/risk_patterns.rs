@@ -151,7 +151,9 @@ impl Trade {
 
     /// Adds a story with its own subscribers and its own SP, exactly at the default thresholds or just below them.
     fn story(&mut self, pattern: Pattern, at: u64, story: u64, is_miss: bool) -> RiskSubject {
-        let (own, seller, short) = (BUYERS + 100 * story, SPS + story, u64::from(is_miss));
+        let own = BUYERS + 100 * story;
+        let seller = SPS + story;
+        let short = u64::from(is_miss);
         match pattern {
             Pattern::Structuring => {
                 self.buy(at, own, seller, 160, 200);

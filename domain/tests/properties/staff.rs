@@ -214,7 +214,9 @@ fn approval_request_expires_after_a_day_and_is_pruned_after_a_week() {
 #[test]
 fn award_approval_request_waits_until_decided_and_is_audited() {
     let mut fixture = Fixture::new();
-    let (sp, winner, prize) = (fixture.sp, msisdn(44, 0), Money::yuan(10_000));
+    let sp = fixture.sp;
+    let winner = msisdn(44, 0);
+    let prize = Money::yuan(10_000);
     fixture.world.top_up(fixture.account, 2);
     let bet = fixture.world.publish_as(sp, Application::Lottery, Scope::Local, Money::yuan(2));
     let Outcome::Order(order) = fixture.world.submit(buying(winner, province(44), province(44), bet, 1)) else {
@@ -406,8 +408,9 @@ fn witness_refuses_diverging_audit_log() {
 #[test]
 fn reencryption_skips_concurrently_changed_secret() {
     let mut fixture = Fixture::new();
-    let (sp, key, material) =
-        (fixture.sp, "k".parse().expect("an id"), SpKeyMaterial::Secret(EncryptedSpSecret::new(vec![1])));
+    let sp = fixture.sp;
+    let key = "k".parse().expect("an id");
+    let material = SpKeyMaterial::Secret(EncryptedSpSecret::new(vec![1]));
     let set =
         SetSpKey { sp, key, algorithm: SpKeyAlgorithm::HmacSha256, material, valid_from: None, valid_until: None };
     fixture.apply(Command::SetSpKey(Box::new(set)));
@@ -439,7 +442,9 @@ proptest! {
                 prop_assert_eq!(fixture.refund(&by, 1) == "waits", may_query((user, is_script)));
                 waiting.resize(fixture.requests.len(), Some((user, is_script)));
             } else {
-                let (position, approves, is_second_line) = (pick % waiting.len(), step > 3, roles[user] == Role::Service2);
+                let position = pick % waiting.len();
+                let approves = step > 3;
+                let is_second_line = roles[user] == Role::Service2;
                 let may = !is_script && waiting[position].is_some_and(|maker| {
                     if approves { is_second_line && maker.0 != user && may_query(maker) } else { is_second_line || maker.0 == user }
                 });
@@ -461,7 +466,9 @@ fn witness_starts_from_an_edge_only_if_it_has_seen_nothing() {
     let adopted = ["abc", "aXcde"].map(|audit_log| {
         let mut tree = Tree::default();
         audit_log.bytes().for_each(|line| tree.push(leaf(&[line])));
-        let (after, edge, head) = (tree.size(), tree.edge().to_vec(), (tree.size(), tree.root()));
+        let after = tree.size();
+        let edge = tree.edge().to_vec();
+        let head = (tree.size(), tree.root());
         let command = WitnessTree { province: province(51), after, edge, leaves: Vec::new(), head };
         fixture.apply(Command::WitnessTree(Box::new(command)));
         fixture.world.state.witnessed_tree(province(51)) == tree

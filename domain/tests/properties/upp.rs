@@ -163,7 +163,10 @@ impl Race {
                 self.wants.push((at, command.clone()));
             }
         }
-        let (pending, paid, reversed, webhooks) = (false, None, false, Vec::new());
+        let pending = false;
+        let paid = None;
+        let reversed = false;
+        let webhooks = Vec::new();
         self.orders.push(UppSide { request, reversal, refunds, pending, paid, reversed, notifications: webhooks });
     }
 

@@ -64,7 +64,9 @@ impl Runner {
     }
 
     pub(super) fn see_would_refuse(&self, step: &ScriptStep<'_>) -> Result<(), String> {
-        let (msisdn, kind, amount) = (self.msisdn(step.name(0)?)?, kind(step.name(1)?)?, money(step.name(2)?)?);
+        let msisdn = self.msisdn(step.name(0)?)?;
+        let kind = kind(step.name(1)?)?;
+        let amount = money(step.name(2)?)?;
         let refusal = self.state.would_refuse(msisdn, kind, amount, self.at);
         same("the refusal", text(refusal.map(|refusal| refusal.code())).as_str(), step.name(3)?)
     }

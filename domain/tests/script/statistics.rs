@@ -13,7 +13,9 @@ use mpss_domain::{Batch, Command, CommandEnvelope, Outcome, ProvinceId, Refusal,
 /// Replays `log`. Each day's sums by SP and product must equal the clearing entries, those of other provinces the CDRs,
 /// and each purchase that has ended must count once.
 pub(super) fn check(province: ProvinceId, log: &[Batch]) -> Result<(), String> {
-    let (mut state, mut batches, mut ended) = (State::new(province), Vec::new(), BTreeSet::new());
+    let mut state = State::new(province);
+    let mut batches = Vec::new();
+    let mut ended = BTreeSet::new();
     let (mut expected, mut refused) = (BTreeMap::<_, Measures>::new(), 0);
     for (index, batch) in (1..).zip(log) {
         let applied = state.apply(index, batch);
@@ -70,7 +72,9 @@ pub(super) fn check(province: ProvinceId, log: &[Batch]) -> Result<(), String> {
     }
 
     batches.push(state.open_statistics_batch());
-    let (mut found, mut purchases, mut of_day) = (BTreeMap::<_, Measures>::new(), 0, Measures::default());
+    let mut found = BTreeMap::<_, Measures>::new();
+    let mut purchases = 0;
+    let mut of_day = Measures::default();
     for batch in batches {
         for (key, cell) in &batch.cells {
             let mut add = |sp, product, measures: &[Measure]| {

@@ -53,7 +53,9 @@ impl<'a> ScriptStep<'a> {
 
 /// Splits at spaces that are not within double quotes.
 fn split_quoted(line: &str) -> Vec<&str> {
-    let (mut step, mut start, mut quoted) = (Vec::new(), 0, false);
+    let mut step = Vec::new();
+    let mut start = 0;
+    let mut quoted = false;
     for (at, c) in line.char_indices() {
         match c {
             '"' => quoted = !quoted,

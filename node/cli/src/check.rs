@@ -103,8 +103,9 @@ pub(super) fn send_revocation_list(settings: &Settings, list: &str) -> Result<Ve
 }
 
 async fn probe_all(settings: &Settings) -> Result<BTreeMap<String, Option<ProbeResults>>, Failure> {
-    let ((link, probes), here, timeout) =
-        (probe_from_here(settings).await?, &settings.node.province, settings.http.request_timeout());
+    let (link, probes) = probe_from_here(settings).await?;
+    let here = &settings.node.province;
+    let timeout = settings.http.request_timeout();
     let others = probes
         .iter()
         .map(async |(code, probe_result)| (code.clone(), probe(&*link, code, &probe_result.urls, true, timeout).await));

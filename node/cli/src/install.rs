@@ -85,7 +85,9 @@ pub(super) fn run(arguments: &InstallArguments, printer: &mut Printer) -> Result
     if !changed.is_empty() {
         printer.line(format!("wrote {}", changed.join(", ")));
     }
-    let (config, province, shown) = (into.join(NODE_FILE), &settings.node.province, into.display());
+    let config = into.join(NODE_FILE);
+    let province = &settings.node.province;
+    let shown = into.display();
     printer.record("dir", &into);
     printer.record("changed", &changed);
     if is_template {
@@ -188,8 +190,9 @@ fn choose_secrets(source: &NodesDir, into: &Path, printer: &mut Printer) -> Resu
 /// Returns the files to write to `dir`. A node may have changed its key or chain since `source` was made.
 fn choose_tls_files(source: &NodesDir, dir: &Path, printer: &mut Printer) -> Result<BTreeMap<String, String>, Failure> {
     let province = source.key.province;
-    let (installed, mut files, chain_name) =
-        (TlsDir::new(dir, province), source.tls.clone(), format!("{province}.chain.pem"));
+    let installed = TlsDir::new(dir, province);
+    let mut files = source.tls.clone();
+    let chain_name = format!("{province}.chain.pem");
     let offered = files.get(&chain_name).map(|text| CaChain::from_pem(text, &source.key)).transpose();
     let offered = offered.map_err(|error| error.in_file(Path::new(&chain_name)))?;
     let installed_key = installed.key.exists().then(|| installed.read_key()).transpose()?;

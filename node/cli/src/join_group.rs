@@ -119,7 +119,9 @@ fn write_settings(
     template: &Path,
     printer: &mut Printer,
 ) -> Result<(), Failure> {
-    let (config, settings, mut file) = (&arguments.config, settings_of(member)?, SettingsFile::read(member)?);
+    let config = &arguments.config;
+    let settings = settings_of(member)?;
+    let mut file = SettingsFile::read(member)?;
     let keeps_host = arguments.number.is_some() || arguments.replace == Some(settings.node.number);
     let host = arguments.host.clone().or_else(|| file.host().filter(|_| keeps_host));
     let host = host.ok_or_else(|| Failure::usage("--host must name the address or DNS name of this machine"))?;

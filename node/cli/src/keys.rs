@@ -43,7 +43,9 @@ type Nodes = BTreeMap<u64, BTreeMap<String, Versions>>;
 pub(super) fn run(command: &KeysSubcommand, printer: &mut Printer) -> Result<(), Failure> {
     let (KeysSubcommand::List { config, json } | KeysSubcommand::Rotate { config, json, .. }) = command;
     printer.set_json(*json);
-    let (group, mut nodes, mut silent) = (Group::of(&settings_of(config)?)?, Nodes::new(), Ok(()));
+    let group = Group::of(&settings_of(config)?)?;
+    let mut nodes = Nodes::new();
+    let mut silent = Ok(());
     for (number, url) in &group.nodes {
         match group.get_once(url, endpoints::node_keys()) {
             Ok(mut body) => {

@@ -118,7 +118,9 @@ fn add_key(
 ) -> Result<String, Failure> {
     let secret = arguments.secret_file.as_deref().map(read_secret).transpose()?;
     let sp = find(operator, &arguments.sp)?;
-    let (id, key_id, public_key) = (text(&sp, "sp_id"), arguments.key_id.as_str(), arguments.public_key.as_deref());
+    let id = text(&sp, "sp_id");
+    let key_id = arguments.key_id.as_str();
+    let public_key = arguments.public_key.as_deref();
     printer.record("signature_key_id", format!("{id}/{key_id}"));
     // A shared secret cannot be compared, so the node refuses its repetition.
     let keys = operator.call(&endpoints::sp_keys(id))?.keys;

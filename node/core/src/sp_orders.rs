@@ -97,7 +97,9 @@ fn newest_order_ids(
 ) -> Result<(BTreeSet<OrderId>, Option<LogTime>, u64), JournalError> {
     let period = range.start..range.end.plus_ms(FIRST_EVENT_WITHIN_MS);
     let Range { start: first, mut end } = journal::numbers_in(journal, sp.bits(), last, &period)?;
-    let (mut ids, mut lost, mut earliest) = (BTreeSet::new(), 0, period.end);
+    let mut ids = BTreeSet::new();
+    let mut lost = 0;
+    let mut earliest = period.end;
     while end > first {
         let begin = end.saturating_sub(CHUNK_EVENTS).max(first);
         lost += journal::for_each_record(journal, sp.bits(), begin..=end - 1, |record| {

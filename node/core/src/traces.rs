@@ -111,7 +111,9 @@ pub(crate) fn share(context: &Context, commit: &Span, envelope: &CommandEnvelope
     };
     let mut to_leader = None;
     for (&node, member) in status.voters.iter().filter(|(node, _)| **node != status.node) {
-        let (nodes, url, call) = (Arc::clone(&context.nodes), member.http_url.clone(), call.clone());
+        let nodes = Arc::clone(&context.nodes);
+        let url = member.http_url.clone();
+        let call = call.clone();
         let send: BoxFuture<'static, ()> = Box::pin(async move {
             // A replica that misses this only leaves its steps out of the trace.
             let _ = nodes.send(&url, &call, SHARE_TIMEOUT).await;

@@ -98,7 +98,9 @@ pub fn parse_message_name(name: &str) -> Option<(ProvinceId, LogTime, EffectId)>
         plain.then(|| u64::from_str_radix(text, 16).ok()).flatten()
     };
     let mut parts = name.split('-');
-    let (province, at, text) = (parts.next()?.parse().ok()?, number(parts.next()?)?, number(parts.next()?)?);
+    let province = parts.next()?.parse().ok()?;
+    let at = number(parts.next()?)?;
+    let text = number(parts.next()?)?;
     parts.next().is_none().then_some((province, LogTime(at), EffectId(text)))
 }
 

@@ -115,7 +115,9 @@ impl FaultInjector {
     /// Creates an injector without faults. The same seed yields the same sequence of draws.
     #[must_use]
     pub fn new(seed: u64) -> Self {
-        let (default_profile, overrides, rng) = (ProfileState::default(), BTreeMap::new(), StdRng::seed_from_u64(seed));
+        let default_profile = ProfileState::default();
+        let overrides = BTreeMap::new();
+        let rng = StdRng::seed_from_u64(seed);
         Self { inner: Mutex::new(Inner { default_profile, overrides, rng }) }
     }
 

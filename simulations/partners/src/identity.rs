@@ -139,7 +139,9 @@ mod tests {
         };
         let link = HttpIdentity::new(&url, &Default::default()).expect("a client");
         let find = async |msisdn: &str, timeout_ms: u64| {
-            let (msisdn, name, id_number) = (msisdn.to_owned(), "张三".to_owned(), "11010519491231002X".to_owned());
+            let msisdn = msisdn.to_owned();
+            let name = "张三".to_owned();
+            let id_number = "11010519491231002X".to_owned();
             let query = IdentityQuery { msisdn, name, id_number, valid_until: None };
             link.check(query, Duration::from_millis(timeout_ms)).await.map(|report| report.finding())
         };

@@ -167,8 +167,9 @@ impl Runner {
         }
         let mut setup_tasks = tokio::task::JoinSet::new();
         for province in self.country.plan().provinces.clone() {
-            let (session, subscribers, weights) =
-                (self.session.clone(), scenario.workload.subscribers, scenario.workload.weights);
+            let session = self.session.clone();
+            let subscribers = scenario.workload.subscribers;
+            let weights = scenario.workload.weights;
             let staff = (!scenario.midnights_ms().is_empty()).then(|| FinanceWorkload::new(&session, province));
             let (all_sps_accept, has_only_steps) = (scenario.has_own_days(), scenario.has_only_steps());
             // The SP's silence does not refund a disputed bet.
@@ -275,7 +276,9 @@ impl Runner {
             workloads.spawn(compliance.run());
         }
         for subscriber in fixtures.subscribers.iter().filter(|_| !plan.scenario.has_own_days()) {
-            let (session, fixtures, rules) = (self.session.clone(), fixtures.clone(), rules.clone());
+            let session = self.session.clone();
+            let fixtures = fixtures.clone();
+            let rules = rules.clone();
             workloads.spawn(run_subscriber(session, subscriber.clone(), fixtures, rules, until));
         }
         for product in fixtures.products.iter().filter(|product| product.application == Application::CardSale) {

@@ -23,7 +23,9 @@ fn run_without_faults_completes_every_request() {
 fn run_writes_record_and_report() {
     let dir = tempfile::tempdir().expect("a directory");
     let file = |name: &str| dir.path().join(name).display().to_string();
-    let (record, page, xml) = (file("run.json"), file("run.html"), file("junit.xml"));
+    let record = file("run.json");
+    let page = file("run.html");
+    let xml = file("junit.xml");
     passes(&[
         "run",
         "leader-deaths",

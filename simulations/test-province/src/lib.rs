@@ -150,8 +150,9 @@ impl TestNode {
             transport,
         };
         let cold_policy = settings.journal.cold_policy();
-        let (peers, smsc, sps) =
-            (Arc::new(FakeHome::default()), Arc::new(SmsSimulator::default()), Arc::new(SpSimulator::default()));
+        let peers = Arc::new(FakeHome::default());
+        let smsc = Arc::new(SmsSimulator::default());
+        let sps = Arc::new(SpSimulator::default());
         let commands = Arc::new(CommandCount::default());
         let mut external =
             ExternalSystems { observer: Some(commands.clone()), ..external_systems(&peers, &smsc, &sps) };

@@ -237,7 +237,9 @@ impl Node {
         // The signer needs short ASCII components. Any other request is sent without a signature.
         let can_sign = |bytes: &[u8]| bytes.is_ascii() && bytes.len() <= 512;
         if can_sign(call.path.as_bytes()) && headers.values().all(|value| can_sign(value.as_bytes())) {
-            let (method, path, query) = (call.method.as_str(), uri.path(), uri.query());
+            let method = call.method.as_str();
+            let path = uri.path();
+            let query = uri.query();
             let message = Message { method, scheme: "http", authority: HOST, path, query, headers: &headers };
             let env = &self.province.context.env;
             let covered = ["@method", "@target-uri", "content-type", CONTENT_DIGEST, "idempotency-key"];

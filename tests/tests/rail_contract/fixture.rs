@@ -177,7 +177,9 @@ impl Fixture {
 
     fn open(&mut self) {
         let verifier = PasswordVerifier { pepper: 1, salt: [7; 16], tag: [9; 32] };
-        let (tier, language, verification) = (Tier::Full, Language::Chinese, VERIFIED);
+        let tier = Tier::Full;
+        let language = Language::Chinese;
+        let verification = VERIFIED;
         let (per_payment_limit, daily_limit) = (None, None);
         let command = match self.rail.funding_source() {
             Some(FundingSource::Card(card)) => {

@@ -90,8 +90,9 @@ fn golden_reference_of_errors_is_current() {
     let mut text = "## Errors of a request\n\n".to_owned();
     text.push_str(&head(&["number", "code", "status", "retryable", "message", "in Chinese"]));
     for error in ErrorCode::ALL {
-        let (number, code, status) =
-            (error.number().to_string(), format!("`{}`", error.code()), error.status().to_string());
+        let number = error.number().to_string();
+        let code = format!("`{}`", error.code());
+        let status = error.status().to_string();
         text.push_str(&row(&[&number, &code, &status, retry(error.retryable()), error.title(), error.message_zh()]));
     }
     text.push_str("\n## Refusals by a business rule\n\n");

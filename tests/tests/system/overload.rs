@@ -28,7 +28,9 @@ fn excess_requests_are_shed_without_effect() {
         }
         let urls = harness.cluster.urls("44");
         let clients: Vec<Client> = (0..CALLERS).map(|_| harness.client.clone()).collect();
-        let (mut done, mut busy, mut unknown) = (0, 0, 0);
+        let mut done = 0;
+        let mut busy = 0;
+        let mut unknown = 0;
         for burst in 0.. {
             if done >= RESPONSES_MIN && busy >= RESPONSES_MIN {
                 break;

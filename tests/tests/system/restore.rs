@@ -94,7 +94,9 @@ impl Province {
     async fn next_event(&self, sp: &str, after: u64) -> u64 {
         let key = SignKey::new(SpKeyAlgorithm::HmacSha256, &[0x5a; 32]).expect("a key");
         let signer = Signer { key_id: format!("{sp}/k1"), key };
-        let (path, query, headers) = ("/v1/sp/events", format!("after={after}"), reqwest::header::HeaderMap::new());
+        let path = "/v1/sp/events";
+        let query = format!("after={after}");
+        let headers = reqwest::header::HeaderMap::new();
         let authority = self.url.trim_start_matches("http://");
         let message =
             Message { method: "GET", scheme: "http", authority, path, query: Some(&query), headers: &headers };

@@ -345,7 +345,9 @@ fn move_wallet(state: &mut State, id: AdjustmentId, row: &Difference, account: A
     } else {
         (Step::PayOut, CdrKind::CorrectionDebit)
     };
-    let (amount, reason, against) = (item.abs(), PostingReason::Adjustment(id), LedgerAccount::Suspense);
+    let amount = item.abs();
+    let reason = PostingReason::Adjustment(id);
+    let against = LedgerAccount::Suspense;
     let balance = movement::move_money(
         state,
         account,

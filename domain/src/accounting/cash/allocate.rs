@@ -118,7 +118,9 @@ pub(super) fn undo_all(state: &mut State, id: DifferenceId) {
 
 fn post(state: &mut State, id: DifferenceId, target: &CashTarget, amount: Money, is_undo: bool) {
     let entry = state.statement_entry(id).expect("the caller has found it");
-    let (day, is_manual, credit) = (entry.day, entry.applied_by.is_some(), if is_undo { -amount } else { amount });
+    let day = entry.day;
+    let is_manual = entry.applied_by.is_some();
+    let credit = if is_undo { -amount } else { amount };
     let settlement = settlement_of(state, target);
     let reason = settlement.map_or(PostingReason::Parked(id), |row| PostingReason::Settlement(row.id));
     let mut party = settlement.map_or(&entry.custody, |row| &row.counterparty).clone();

@@ -391,7 +391,9 @@ impl Group {
 }
 
 fn ranges_with_sum(amounts: impl Iterator<Item = Money>, sum: Money) -> Vec<Range<usize>> {
-    let (mut starts, mut total, mut ranges) = (BTreeMap::new(), Money::ZERO, Vec::new());
+    let mut starts = BTreeMap::new();
+    let mut total = Money::ZERO;
+    let mut ranges = Vec::new();
     for (index, amount) in amounts.enumerate() {
         starts.insert(total, index);
         total += amount;

@@ -51,7 +51,9 @@ pub(crate) fn update(
     payout.evidence.is_duplicate = is_superseded && !payout.is_returned;
     store(state, &before, payout);
 
-    let (old, new, account) = (status_of(&before), status_of(&payout), row.account());
+    let old = status_of(&before);
+    let new = status_of(&payout);
+    let account = row.account();
     let amount_if = |holds: bool| if holds { amount } else { Money::ZERO };
     let (mut owed, mut in_flight) = (Money::ZERO, Money::ZERO);
     if is_superseded {

@@ -57,7 +57,9 @@ impl State {
 /// In this order: [`Refusal::StatementEntryNotFound`], [`Refusal::ReceiptNotReturnable`], [`Refusal::PayoutsHeld`],
 /// [`Refusal::ReturnWithoutReceipt`], [`Refusal::SettlementAccountMissing`] for a number that is not encrypted.
 pub(crate) fn return_receipt(state: &mut State, command: &ReturnReceipt) -> Result<Outcome, Refusal> {
-    let (id, amount, sender) = (command.entry, command.amount, Counterparty::Sender(command.entry));
+    let id = command.entry;
+    let amount = command.amount;
+    let sender = Counterparty::Sender(command.entry);
     let entry = state.statement_entry(id).ok_or(Refusal::StatementEntryNotFound)?;
     if !state.is_returnable(entry) || amount != state.unapplied(id) {
         return Err(Refusal::ReceiptNotReturnable);

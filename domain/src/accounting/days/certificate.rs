@@ -24,7 +24,9 @@ impl State {
         let row = self
             .first_day_before(DayStatus::Certified)
             .filter(|row| (row.cut.day, row.status) == (day, DayStatus::Netted))?;
-        let (cut, report, custody) = (&row.cut, row.report.as_ref()?, self.custody(day)?);
+        let cut = &row.cut;
+        let report = row.report.as_ref()?;
+        let custody = self.custody(day)?;
         let mut accounts = BTreeMap::<String, i128>::new();
         for line in self.books_at(day).unwrap_or_default() {
             let name = line.name.split_once(":S").map_or(line.name.clone(), |(account, _)| format!("{account}:*"));

@@ -36,7 +36,9 @@ impl Debtor {
 
 /// Classifies the ledger at a cut. Returns `None` once the day's checks have passed.
 pub(super) fn at_cut(state: &State, row: &Day) -> Option<CutFunds> {
-    let (day, books, inputs) = (row.cut.day, row.books.as_ref()?, row.check_inputs.as_deref()?);
+    let day = row.cut.day;
+    let books = row.books.as_ref()?;
+    let inputs = row.check_inputs.as_deref()?;
     let mut liabilities =
         BTreeMap::from([(Liability::Wallets, books.wallets_total()), (Liability::Suspense, inputs.trade_credits)]);
     let mut debtors = BTreeMap::<PartyKey, Debtor>::new();

@@ -158,7 +158,9 @@ fn cover_in_transit(state: &State, row: &Day, figures: &Custody) -> Option<(i128
     // Approved payouts need cash.
     let others = figures.money.liabilities.iter().filter(|(liability, _)| *liability != Liability::Payouts);
     let cover_max: i128 = others.map(|(_, amount)| wide(*amount)).sum();
-    let (fees, mut cover, mut best) = (net_fees(state, row.cut.day)?, -wide(figures.unverified_income), (0, 0));
+    let fees = net_fees(state, row.cut.day)?;
+    let mut cover = -wide(figures.unverified_income);
+    let mut best = (0, 0);
     for (since, fen) in by_day.into_iter().rev() {
         let Some(fees_before) = net_fees(state, BusinessDay(since.0.saturating_sub(1))) else { break };
         cover = (cover + fen).min(cover_max);

@@ -108,7 +108,9 @@ pub(crate) fn record_offset(state: &mut State, entries: [DifferenceId; 2], amoun
     if debit.is_positive() && first.custody == last.custody {
         return;
     }
-    let (from, until, party) = (first.day, last.day, last.custody.clone());
+    let from = first.day;
+    let until = last.day;
+    let party = last.custody.clone();
     change_days(state, from, |day, late| {
         if day < until {
             let debtor = late.debtors.get_or_insert_with(party.key(), || Debtor::new(&party, day));

@@ -29,7 +29,9 @@ pub(super) fn match_entries(state: &State, run: &Run, mut entries: Vec<(Clearing
     entries.sort_by_cached_key(|(kind, line)| {
         (line.day, line.status.clone(), *kind, line.their_id.clone(), line.our_id.clone(), line.amount, line.line)
     });
-    let (mut repeats, mut keys, mut booked) = (BTreeMap::new(), BTreeSet::new(), Vec::new());
+    let mut repeats = BTreeMap::new();
+    let mut keys = BTreeSet::new();
+    let mut booked = Vec::new();
     for (kind, line) in entries {
         if line.status == "open" {
             findings.count(Class::Waiting, line.amount);

@@ -68,7 +68,9 @@ impl EntrySet {
 
 impl Serialize for EntrySet {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let (mut bytes, mut bits, mut lowest) = (Vec::<u8>::new(), 0_usize, 0_u64);
+        let mut bytes = Vec::<u8>::new();
+        let mut bits = 0_usize;
+        let mut lowest = 0_u64;
         for &(first, last) in &self.0 {
             for length in [first - lowest + 1, last - first + 1] {
                 // One zero for each binary digit after the first, then the digits.

@@ -590,8 +590,9 @@ impl<'a> Matcher<'a> {
 
     /// Returns `result` with the totals of the fees and of the amounts on which they are charged.
     fn with_fees(&self, result: MatchResult) -> MatchResult {
-        let (fees, accrued_fees, excess_fees) =
-            (self.fees.total(), self.accrued_fees.total(), self.wrong_fees.excess());
+        let fees = self.fees.total();
+        let accrued_fees = self.accrued_fees.total();
+        let excess_fees = self.wrong_fees.excess();
         let (party, fee_plan) = (&self.run.counterparty, self.terms.channel_fees.clone());
         let follows_file = party.is_channel()
             && self.state.agreement_on(party, self.run.day).is_some()
@@ -605,7 +606,9 @@ impl<'a> Matcher<'a> {
     #[must_use]
     pub fn finish(mut self) -> Vec<RecordMatch> {
         self.store_attempts();
-        let (state, run, capacity) = (self.state, self.run, self.capacity());
+        let state = self.state;
+        let run = self.run;
+        let capacity = self.capacity();
         let (mut halves, mut doubts) = (Halves::new(), BTreeSet::new());
         let unmatched = std::mem::take(&mut self.unmatched.0);
         let repeated: Vec<u64> = unmatched
@@ -689,7 +692,9 @@ fn in_parts(state: &State, run: &Run, mut all: Vec<Finding>, result: MatchResult
     all.extend(gone.filter(|row| state.statement_entry(row.id).is_none()).map(|row| Finding::Gone(row.id)));
     let mut digest = ContentDigest::default();
     digest.feed(&(&all, &result));
-    let (digest, flooded, mut all) = (digest.finish(), result.flooded, all.into_iter());
+    let digest = digest.finish();
+    let flooded = result.flooded;
+    let mut all = all.into_iter();
     let part =
         |part, findings, result| RecordMatch { run: run.id, pass: run.pass, digest, part, flooded, findings, result };
     let mut parts = Vec::new();

@@ -197,7 +197,10 @@ fn record_doubt_outcome(
     theirs: Option<Box<Side>>,
 ) -> Option<DifferenceId> {
     let row = state.difference(id)?;
-    let (before, key, is_booked, fen) = (row.run, row.key, row.is_booked(), row.fen);
+    let before = row.run;
+    let key = row.key;
+    let is_booked = row.is_booked();
+    let fen = row.fen;
     let by_run = &mut state.accounting.balancing.by_run;
     before.map(|before| by_run.remove(&(before, key)));
     by_run.insert((run.id, key), id);

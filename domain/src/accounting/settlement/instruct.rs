@@ -154,7 +154,9 @@ pub(super) fn reinstate(state: &mut State, row: &Settlement) {
 }
 
 fn instruct(state: &mut State, permit: Permit, mut row: Settlement, account: u32, file: PayoutFileId) -> u64 {
-    let (settlement, amount, day) = (row.id, row.payout, state.open_day());
+    let settlement = row.id;
+    let amount = row.payout;
+    let day = state.open_day();
     if row.status == SettlementStatus::Returned {
         reinstate(state, &row);
     }

@@ -30,7 +30,9 @@ pub(crate) fn take(state: &mut State, code: CustomerCode) -> Option<Person> {
 
 /// Stores a person, or erases one whose retention period has ended.
 pub(crate) fn store(state: &mut State, mut person: Person) {
-    let (all, now, today) = (Arc::clone(&state.compliance.policy), state.now, state.now.business_day());
+    let all = Arc::clone(&state.compliance.policy);
+    let now = state.now;
+    let today = state.now.business_day();
     let policy = &all.persons;
     let is_open = person.numbers.iter().any(|msisdn| has_open_account(state, *msisdn));
     person.closed_at = if is_open { None } else { person.closed_at.or(Some(now)) };

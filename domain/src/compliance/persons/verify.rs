@@ -168,7 +168,9 @@ fn check_room(state: &State, msisdn: Msisdn, identity: &Identity) -> Result<(), 
 /// [`rows::take`] does.
 fn join(state: &mut State, msisdn: Msisdn, identity: &Identity) -> Person {
     let subscriber = state.subscriber(msisdn).expect("the rule has found the subscriber");
-    let (old_code, tier, today) = (subscriber.customer_code, subscriber.tier, state.now.business_day());
+    let old_code = subscriber.customer_code;
+    let tier = subscriber.tier;
+    let today = state.now.business_day();
     let known = state.person(identity.key).map(|person| person.code);
     let is_verified = state.person_with_code(old_code).is_some();
     // Otherwise one source would preserve a tier that no check has earned.

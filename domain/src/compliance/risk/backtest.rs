@@ -40,7 +40,9 @@ pub(crate) fn start_backtest(state: &mut State, command: &StartBacktest) -> Resu
     if let Some(running) = rows.get_mut(&last).filter(|row| row.status == BacktestStatus::Running) {
         running.status = BacktestStatus::Replaced;
     }
-    let (number, status, result) = (last + 1, BacktestStatus::Running, BacktestResult::default());
+    let number = last + 1;
+    let status = BacktestStatus::Running;
+    let result = BacktestResult::default();
     rows.remove(&number.saturating_sub(BACKTESTS_MAX));
     rows.insert(number, Backtest { number, thresholds, from, to, status, percent: 0, result });
     state.entry.digest.feed(&(number, command));

@@ -123,7 +123,9 @@ fn ignore(state: &mut State, case: &RiskCase, days: u8) {
 }
 
 fn decide(state: &mut State, mut case: RiskCase, status: CaseStatus, text: &str) -> Outcome {
-    let (id, subject, before) = (case.id, case.subject, std::mem::replace(&mut case.status, status));
+    let id = case.id;
+    let subject = case.subject;
+    let before = std::mem::replace(&mut case.status, status);
     (case.closed_at, case.decided_at) = (case.closed_at.or(Some(state.now)), Some(state.now));
     let (zh, en) = match (&case.receipt, status) {
         (Some(receipt), _) => (

@@ -94,7 +94,9 @@ fn of_clearing(record: &JournalRecord, entry: &ClearingEntry) -> Option<Observat
     let (&Counterparty::Sp(sp), Detail::Order { order, sold_on, .. }) = (&entry.counterparty, entry.detail) else {
         return None;
     };
-    let (at, id, amount) = (record.at, AnyId::of(order), entry.amount);
+    let at = record.at;
+    let id = AnyId::of(order);
+    let amount = entry.amount;
     let kind = match entry.kind {
         ClearingKind::Sale => TransactionKind::Sale,
         ClearingKind::Refund => TransactionKind::Refund,

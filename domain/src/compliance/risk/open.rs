@@ -10,7 +10,9 @@ use crate::support::work_orders::automatic;
 
 /// Records that a transaction of `subject` matched a blocklist entry that only alerts.
 pub(crate) fn raise_blocklist_alert(state: &mut State, subject: RiskSubject, entry: u64) {
-    let (at, position, finding) = (state.now, RecordPosition::new(state.index, 0), RiskFinding::BlocklistAlert(entry));
+    let at = state.now;
+    let position = RecordPosition::new(state.index, 0);
+    let finding = RiskFinding::BlocklistAlert(entry);
     raise(state, &Hit { at, position, since: at, subject, finding, evidence: Vec::new(), is_update: false });
 }
 

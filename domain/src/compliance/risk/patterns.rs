@@ -54,7 +54,9 @@ pub(super) fn pass_through(policy: &RiskPolicy, events: &[Event]) -> Option<Matc
     let is_in_window = |event: &Event| is_incoming(event) && last_in.ms_since(event.transaction.at) <= policy.window_ms;
     let events = &events[events.iter().position(is_in_window)?..];
     let (incoming, outgoing): (Vec<Event>, Vec<Event>) = events.iter().copied().partition(is_incoming);
-    let (payers, received, spent) = (payers(&incoming), total(&incoming), total(&outgoing));
+    let payers = payers(&incoming);
+    let received = total(&incoming);
+    let spent = total(&outgoing);
     let is_complete = received >= policy.amount
         && payers >= u32::from(policy.payers)
         && reaches_percent(spent, received, policy.out_percent);

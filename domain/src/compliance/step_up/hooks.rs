@@ -28,7 +28,9 @@ pub(crate) enum Factors {
 /// In this order: [`Refusal::StepAtCounter`]; [`Refusal::TooFrequent`]; [`Refusal::StepUpUnavailable`];
 /// [`Refusal::SimTooNew`]; [`Refusal::SmsCodeNeeded`], after which the caller requests a confirmation.
 pub(crate) fn check_debit(state: &State, facts: &DebitFacts, factors: Factors) -> Result<(), Refusal> {
-    let (policy, amount, now) = (&state.compliance.policy.step_up, facts.amount, state.now);
+    let policy = &state.compliance.policy.step_up;
+    let amount = facts.amount;
+    let now = state.now;
     let velocity = &policy.velocity;
     if !(policy.enabled || velocity.enabled) || !amount.is_positive() {
         return Ok(());

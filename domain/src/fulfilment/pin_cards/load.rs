@@ -87,7 +87,10 @@ pub(crate) fn load_cards(state: &mut State, command: &LoadCards) -> Result<Outco
     let vault = &mut state.pin_cards;
     vault.last_batch += 1;
     vault.batch_numbers.insert((command.product, command.batch), vault.last_batch);
-    let (product, name, content, at) = (command.product, command.batch, command.content, state.now);
+    let product = command.product;
+    let name = command.batch;
+    let content = command.content;
+    let at = state.now;
     vault.batches.insert(vault.last_batch, Batch { product, name, content, at, results: results.clone() });
     Ok(Outcome::CardsLoaded(results))
 }

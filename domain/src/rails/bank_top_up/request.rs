@@ -92,7 +92,10 @@ pub(crate) fn top_up_by_bank(state: &mut State, command: &TopUpByBank) -> Result
 
 /// Handles a top-up call that the bank approved.
 pub(crate) fn approved(state: &mut State, id: TopUpId, call: &Call) {
-    let (step, rail, amount, original) = (call.step, call.rail, call.amount, call.as_original());
+    let step = call.step;
+    let rail = call.rail;
+    let amount = call.amount;
+    let original = call.as_original();
     match step {
         CallStep::Hold => {
             change_bank_top_up(state, id, |row| row.status = BankTopUpStatus::Capturing);
@@ -116,7 +119,9 @@ pub(crate) fn approved(state: &mut State, id: TopUpId, call: &Call) {
 
 /// Handles a top-up call that was declined, never arrived, or was abandoned.
 pub(crate) fn failed(state: &mut State, id: TopUpId, call: &Call) {
-    let (rail, amount, original) = (call.rail, call.amount, call.original.clone());
+    let rail = call.rail;
+    let amount = call.amount;
+    let original = call.original.clone();
     match (call.step, call.phase) {
         (CallStep::Hold | CallStep::Debit, Phase::Declined(refusal)) => refuse_bank_top_up(state, id, refusal),
         (CallStep::Hold | CallStep::Debit, _) => refuse_bank_top_up(state, id, Refusal::RailUnavailable),
@@ -152,7 +157,9 @@ pub(crate) fn abandoned(state: &mut State, id: TopUpId, _: &Call) {
 
 fn credit_bank_top_up(state: &mut State, id: TopUpId, against: LedgerAccount) {
     let row = state.bank_top_up(id).expect("the caller has found it");
-    let (account, bank, amount) = (row.account, row.bank, row.amount);
+    let account = row.account;
+    let bank = row.bank;
+    let amount = row.amount;
     #[cfg(feature = "mutants")]
     if row.status.is_final() {
         return;
@@ -179,7 +186,9 @@ fn credit_bank_top_up(state: &mut State, id: TopUpId, against: LedgerAccount) {
 
 fn refuse_bank_top_up(state: &mut State, id: TopUpId, refusal: Refusal) {
     let row = state.bank_top_up(id).expect("the caller has found it");
-    let (bank, day, amount) = (row.bank, row.day, row.amount);
+    let bank = row.bank;
+    let day = row.day;
+    let amount = row.amount;
     #[cfg(feature = "mutants")]
     if row.status.is_final() {
         return;

@@ -118,7 +118,9 @@ pub(crate) fn top_up_by_card(
 
 /// Handles a top-up call that the platform approved.
 pub(crate) fn approved(state: &mut State, id: TopUpId, call: &Call) {
-    let (step, amount, original) = (call.step, call.amount, call.as_original());
+    let step = call.step;
+    let amount = call.amount;
+    let original = call.as_original();
     match step {
         CallStep::Hold => {
             change_recharge(state, id, |row| {
@@ -244,7 +246,9 @@ fn credit_recharge(state: &mut State, id: TopUpId, against: LedgerAccount) {
 
 fn refuse_recharge(state: &mut State, id: TopUpId, refusal: Refusal) {
     let row = state.recharge(id).expect("the caller has found it");
-    let (account, msisdn, by_owner) = (row.account, row.msisdn, row.by_owner);
+    let account = row.account;
+    let msisdn = row.msisdn;
+    let by_owner = row.by_owner;
     #[cfg(feature = "mutants")]
     if row.status.is_final() {
         return;

@@ -160,7 +160,9 @@ fn note_of(notice: &DisputeNotice, sms: &DisputeSms) -> SystemNote {
         };
         return SystemNote { zh: zh.to_owned(), en: en.to_owned() };
     }
-    let (zh, en, reason) = (sms.chinese(), sms.english(), &notice.reason);
+    let zh = sms.chinese();
+    let en = sms.english();
+    let reason = &notice.reason;
     match sms {
         DisputeSms::Decided { .. } => {
             SystemNote { zh: format!("{zh}理由：{reason}"), en: format!("{en} Reason: {reason}") }

@@ -33,8 +33,12 @@ pub(super) fn record(
     party: Option<DisputeParty>,
     text: &str,
 ) {
-    let (at, index, by) = (state.now, state.index, state.entry.actor_name());
-    let (status, amount, text) = (row.status, row.awarded, text.to_owned());
+    let at = state.now;
+    let index = state.index;
+    let by = state.entry.actor_name();
+    let status = row.status;
+    let amount = row.awarded;
+    let text = text.to_owned();
     row.history.push(DisputeEntry { at, index, event, party, by, status, amount, text });
     if !matches!(event, DisputeEvent::Answered | DisputeEvent::Commented | DisputeEvent::RefundFailed) {
         let amount = if event == DisputeEvent::Opened { row.amount } else { row.awarded };

@@ -115,7 +115,9 @@ fn change_as_staff(
     action: &WorkOrderAction,
 ) -> Result<Option<WorkOrderSms>, Refusal> {
     use WorkOrderAction::*;
-    let (id, name, author) = (row.id, principal.name, Author::Staff(principal.name));
+    let id = row.id;
+    let name = principal.name;
+    let author = Author::Staff(principal.name);
     let is_second_line = row.queue == Queue::SecondLine && state.is_second_line(principal);
     let is_reply = matches!(action, Reply(_) | AskCustomer(_) | RecordCall(_) | Solve(_));
     if row.status == WorkOrderStatus::New {

@@ -10,10 +10,14 @@ use crate::support::work_orders::rows::ENTRIES_MAX;
 /// Checks that the indexes list exactly the rows, and that every solved or closed work order will be removed.
 pub(crate) fn check_work_orders(state: &State) -> Result<(), String> {
     let rows = &state.support.work_orders;
-    let (mut numbers, mut sps, mut unsolved, mut blobs) =
-        (BTreeSet::new(), BTreeSet::new(), Vec::new(), BTreeSet::new());
+    let mut numbers = BTreeSet::new();
+    let mut sps = BTreeSet::new();
+    let mut unsolved = Vec::new();
+    let mut blobs = BTreeSet::new();
     for row in state.work_orders() {
-        let (id, is_open, is_escalated) = (row.id, row.status.is_open(), row.escalation.is_some());
+        let id = row.id;
+        let is_open = row.status.is_open();
+        let is_escalated = row.escalation.is_some();
         let has_timer = row.timer.map(|due| state.timers.get(&Timer::new(due, TimerKind::WorkOrder(id))).is_some());
         if !has_timer.unwrap_or(is_open) {
             return Err(format!("{id} has lost its timer"));

@@ -200,7 +200,9 @@ impl Page<'_> {
     fn interface(&self) -> String {
         let name = self.interface.name();
         let (target, local) = (self.names.wsdl(self.interface, "interface"), self.names.local(self.interface));
-        let (shared, faults, sms_namespace) = (self.names.shared(), self.names.faults(), self.names.sms());
+        let shared = self.names.shared();
+        let faults = self.names.faults();
+        let sms_namespace = self.names.sms();
         let mut namespaces = vec![
             ("xmlns:interface", target.as_str()),
             ("xmlns:local", &local),

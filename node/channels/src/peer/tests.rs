@@ -66,7 +66,9 @@ impl TestPeer {
 
     /// Returns a payment with `digits` encrypted to this province's key. `change` may alter what they are bound to.
     fn payment_with(&self, fen: i64, digits: &str, change: impl FnOnce(&mut Binding)) -> Value {
-        let (context, payment, order) = (&self.node.context, self.id('P'), self.id('O'));
+        let context = &self.node.context;
+        let payment = self.id('P');
+        let order = self.id('O');
         let mut binding = Binding {
             home: context.province,
             serving: sichuan(),

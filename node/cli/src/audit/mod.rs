@@ -123,7 +123,9 @@ fn export(operator: &OperatorClient, dir: &Path, from: Timestamp, to: Option<Tim
     let failed = |error: std::io::Error| Failure::start(format!("{}: {error}", dir.display()));
     std::fs::create_dir_all(dir).map_err(failed)?;
     let create = |name| File::create_new(dir.join(name)).map(BufWriter::new).map_err(failed);
-    let (mut lines, mut proof, mut has_begun) = (create("lines.jsonl")?, create("proof")?, false);
+    let mut lines = create("lines.jsonl")?;
+    let mut proof = create("proof")?;
+    let mut has_begun = false;
     let incomplete = each_record(operator, None, (tree.size(), head.size), |line| {
         if !has_begun && time_of(line.as_bytes()).parse().ok() >= Some(from) {
             has_begun = true;

@@ -110,7 +110,9 @@ pub(super) fn revoke(
         root.revoke(&cas, since.as_second(), now())?;
         write(&list, &root.revoked.to_pem())?;
     }
-    let (more, list, number) = (cas.len(), list.display(), root.revoked.number);
+    let more = cas.len();
+    let list = list.display();
+    let number = root.revoked.number;
     printer.line(format!("{more} more revoked; {list} is list {number}. On a node of 00, or without the directory on every node: mpss ca crl import {LIST}"));
     Ok(())
 }

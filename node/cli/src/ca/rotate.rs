@@ -31,7 +31,9 @@ pub(super) fn run(province: ProvinceId, config: &Path, printer: &mut Printer) ->
         ));
     }
     let dir = directory.key.with_file_name("next");
-    let (next, old, list) = (TlsDir::new(&dir, province), dir.join("old.pem"), dir.join("revoked.crl"));
+    let next = TlsDir::new(&dir, province);
+    let old = dir.join("old.pem");
+    let list = dir.join("revoked.crl");
     if !old.exists() {
         write(&old, &read(&directory.chain, Certificate::all_in)?[0].to_pem())?;
     }

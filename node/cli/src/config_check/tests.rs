@@ -221,7 +221,9 @@ fn address_of_a_partner_has_neither_path_nor_credential() {
 #[test]
 fn network_file_system_suits_only_backups_and_memory_suits_nothing() {
     let risks = |kind| [true, false].map(|is_data| machine::file_system_risk(kind, is_data).is_some());
-    let (ext4, nfs, tmpfs) = (0xef53, 0x6969, 0x0102_1994);
+    let ext4 = 0xef53;
+    let nfs = 0x6969;
+    let tmpfs = 0x0102_1994;
     assert_eq!([ext4, nfs, tmpfs].map(risks), [[false, false], [true, false], [true, true]]);
 }
 

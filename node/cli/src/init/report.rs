@@ -50,7 +50,9 @@ fn print_steps(arguments: &InitArguments, output: &Output, printer: &mut Printer
         printer.line("");
     };
     let first = &output.nodes[0];
-    let (province, console, ca) = (first.settings.node.province_id(), first.console_url(), path(CA_FILE));
+    let province = first.settings.node.province_id();
+    let console = first.console_url();
+    let ca = path(CA_FILE);
 
     if arguments.hosts.is_empty() {
         let serve = |node: &NewNode| format!("mpss serve --config {} &", path(&node.path));

@@ -33,7 +33,9 @@ pub(super) fn check_url(url: &str) -> Result<(), Failure> {
 }
 
 async fn watch(arguments: &StatusArguments, target: &Target, printer: &mut Printer) -> Result<(), Failure> {
-    let (mut stop, started, mut awaited) = (StopSignal::listen()?, Instant::now(), String::new());
+    let mut stop = StopSignal::listen()?;
+    let started = Instant::now();
+    let mut awaited = String::new();
     loop {
         let report = Box::pin(poll::poll(arguments, target)).await;
         let problems = findings::problems(&report, arguments.lag_max);

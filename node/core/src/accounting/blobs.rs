@@ -64,7 +64,9 @@ impl Sweeper {
 }
 
 pub(super) async fn run_blob_sync(context: Context) {
-    let (clock, mut changes, mut present) = (&context.env.clock, Changes::of(&context), BTreeSet::<BlobId>::new());
+    let clock = &context.env.clock;
+    let mut changes = Changes::of(&context);
+    let mut present = BTreeSet::<BlobId>::new();
     let (mut sweeper, mut swept_at) = (Sweeper::default(), clock.monotonic());
     loop {
         if clock.monotonic() >= swept_at + SWEEP_INTERVAL {

@@ -153,7 +153,10 @@ async fn round(context: &Context, listing: &mut Listing) -> io::Result<bool> {
         let name = unclaimed(&entry.name).to_owned();
         let claimed = format!("{CLAIMED_PREFIX}{name}");
         if entry.name != claimed {
-            let (dir, from, to, markers) = (dir.clone(), name.clone(), claimed.clone(), listing.markers_of(&name));
+            let dir = dir.clone();
+            let from = name.clone();
+            let to = claimed.clone();
+            let markers = listing.markers_of(&name);
             on_disk(context, async move {
                 for marker in markers {
                     dir.remove(&marker).await?;

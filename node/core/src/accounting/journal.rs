@@ -227,7 +227,9 @@ pub(super) fn overlaps(loss: &JournalLoss, period: &Range<LogTime>) -> bool {
 
 /// Returns the numbers after the last readable record before `time`, up to the next readable one or `last + 1`.
 fn boundary(journal: &JournalStore, stream: u64, last: u64, time: LogTime) -> Result<Range<u64>, JournalError> {
-    let (mut low, mut high, mut readable) = (1, last + 1, last + 1);
+    let mut low = 1;
+    let mut high = last + 1;
+    let mut readable = last + 1;
     while low < high {
         let middle = low + (high - low) / 2;
         match journal.first_intact(stream, middle..high)? {
@@ -254,7 +256,9 @@ pub async fn next_memos(
     counterparty: &Counterparty,
     numbers: &mut RangeInclusive<u64>,
 ) -> Result<Vec<(LogTime, Memo)>, RequestError> {
-    let (stream, first, end) = (counterparty.memo_stream(), *numbers.start(), *numbers.end());
+    let stream = counterparty.memo_stream();
+    let first = *numbers.start();
+    let end = *numbers.end();
     let last = end.min(first + CHUNK_RECORDS - 1);
     *numbers = last + 1..=end;
     read(context, move |journal| {

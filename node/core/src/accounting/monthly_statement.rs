@@ -32,8 +32,9 @@ pub async fn csv(
     first_day: BusinessDay,
 ) -> Result<Download, RequestError> {
     let month = state.party_month(party, first_day).map_err(RequestError::refused)?;
-    let (stream, last, days) =
-        (party.memo_stream(), state.party(party).map_or(0, |row| row.last_memo), month.days.clone());
+    let stream = party.memo_stream();
+    let last = state.party(party).map_or(0, |row| row.last_memo);
+    let days = month.days.clone();
     let memos = journal::read(context, move |journal| journal::numbers_of_days(journal, stream, last, &days)).await?;
     let statement = Statement::of_days(context, state, party, month.days.clone()).await?;
     let mut writer = Box::new(MonthWriter {
@@ -158,7 +159,9 @@ impl MonthWriter {
 
     /// Writes the remaining movements and the closing balance, and returns the fees among them.
     fn write_closing(&mut self) -> Money {
-        let (opening, closing, day) = (self.month.opening, self.month.closing, *self.month.days.end());
+        let opening = self.month.opening;
+        let closing = self.month.closing;
+        let day = *self.month.days.end();
         let fees = self.oriented(opening.their_fees - closing.their_fees);
         let paid = self.oriented(opening.paid - closing.paid);
         let received = self.oriented(closing.received - opening.received);
@@ -188,7 +191,9 @@ impl MonthWriter {
 
     /// Writes the reconciling items (未达账项) and the balance by the bank's dates. The next month opens without them.
     fn write_reconciliation(&mut self) {
-        let (late, day, mut adjusted) = (self.month.late, *self.month.days.end(), self.balance);
+        let late = self.month.late;
+        let day = *self.month.days.end();
+        let mut adjusted = self.balance;
         let paid = if late.paid.is_negative() {
             "调节：平台已付、银行未付"
         } else {

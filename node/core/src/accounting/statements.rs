@@ -83,7 +83,9 @@ impl Statement {
         with: &Counterparty,
         days: RangeInclusive<BusinessDay>,
     ) -> Result<Self, RequestError> {
-        let (stream, last, day) = (with.key().0, journal::last_entry(state, with), *days.end());
+        let stream = with.key().0;
+        let last = journal::last_entry(state, with);
+        let day = *days.end();
         let numbers =
             journal::read(context, move |journal| journal::numbers_of_days(journal, stream, last, &days)).await?;
         Ok(Self::new(state, with, numbers, day, None))

@@ -97,7 +97,9 @@ pub fn of_state(context: &Context) -> Vec<Alarm> {
 /// Returns the conditions of this node's stored data. Reads neither the state nor the disk.
 #[must_use]
 pub fn of_storage(context: &Context) -> Vec<Alarm> {
-    let (replica, alarms, mut all) = (&context.replica, &context.alarms, Vec::new());
+    let replica = &context.replica;
+    let alarms = &context.alarms;
+    let mut all = Vec::new();
     let mut add = |code, part, found: &mut dyn Iterator<Item = String>| {
         let found = found.take(PER_NAME_MAX).map(|about| alarms.describe_part(part, &about));
         all.extend(found.map(|(object, about)| alarms.condition(code, object, about)));

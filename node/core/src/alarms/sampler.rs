@@ -54,7 +54,9 @@ pub(super) struct Sampler {
 impl Sampler {
     pub(super) async fn sample(&mut self, context: &Context) -> NodeHealth {
         let queues = queues(context).await;
-        let (replica, alarms, clock) = (&context.replica, &context.alarms, &context.env.clock);
+        let replica = &context.replica;
+        let alarms = &context.alarms;
+        let clock = &context.env.clock;
         let (now, timing) = (clock.monotonic(), alarms.0.timing);
         // Separate statements: `contact` locks the status too, and a second read lock deadlocks with a waiting writer.
         let status = replica.watch().borrow().clone();

@@ -346,7 +346,9 @@ impl Step<'_> {
         let Some((transfer, epoch)) = self.context.replica.read(query) else { return Ok(()) };
         let span = tracing::info_span!("transfer", transfer_id = %id, %payee_home);
         async {
-            let (payer, payee, amount) = (transfer.payer, transfer.payee, transfer.amount);
+            let payer = transfer.payer;
+            let payee = transfer.payee;
+            let amount = transfer.amount;
             let response = self.exchange.request().credit_transfer(payee_home, id, payer, payee, amount, epoch).await?;
             let result = match response {
                 // The payee's province remembers its first decision on a transfer, of any kind. The outcome is

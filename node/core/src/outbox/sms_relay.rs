@@ -254,7 +254,9 @@ impl RelayState {
 
     /// Adds new rows to the batch.
     fn fill(&mut self, batch_max: usize) {
-        let (replica, batch, cursor) = (&self.context.replica, &mut self.batch, &mut self.cursor);
+        let replica = &self.context.replica;
+        let batch = &mut self.batch;
+        let cursor = &mut self.cursor;
         while batch.len() < batch_max && replica.read(|state| collect_sms(state, cursor, batch, batch_max)) {}
     }
 

@@ -349,7 +349,9 @@ async fn first_failure(error: fn() -> NoResponse) -> (TestNode, Tree, WebhookAtt
 #[tokio::test(start_paused = true)]
 async fn manual_retry_sends_one_request_and_is_rate_limited() {
     let (node, _actors, first) = Box::pin(first_failure(|| NoResponse::Status(500))).await;
-    let (log, sp, now) = (&node.context.webhooks, node.order(first.order).sp, node.context.env.clock.monotonic());
+    let log = &node.context.webhooks;
+    let sp = node.order(first.order).sp;
+    let now = node.context.env.clock.monotonic();
     assert_eq!((first.number, first.result), (1, AttemptResult::HttpError(500)));
     assert!(log.retry(sp, now));
     eventually("the second attempt", || log.attempts(sp).len() == 2).await;
@@ -363,7 +365,9 @@ async fn manual_retry_sends_one_request_and_is_rate_limited() {
 async fn manual_retry_respects_the_pause_that_the_sp_has_requested() {
     const PAUSE: Duration = Duration::from_secs(25);
     let (node, _actors, first) = Box::pin(first_failure(|| NoResponse::Throttled(429, RetryAfter::Delay(PAUSE)))).await;
-    let (log, sp, now) = (&node.context.webhooks, node.order(first.order).sp, node.context.env.clock.monotonic());
+    let log = &node.context.webhooks;
+    let sp = node.order(first.order).sp;
+    let now = node.context.env.clock.monotonic();
     assert!(log.retry(sp, now));
     let next = log.schedule(sp, vec![first.webhook]).await[&first.webhook];
     assert!(next > now + PAUSE / 2 && next < now + PAUSE + Duration::from_secs(1), "{next:?}");

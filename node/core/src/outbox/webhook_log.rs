@@ -225,7 +225,9 @@ mod tests {
     #[test]
     fn failure_outlasts_any_number_of_successes_and_the_log_stays_bounded() {
         let (at, province) = (LogTime(1_795_437_296_789), ProvinceId::new(44).expect("Guangdong"));
-        let (log, sp, order) = (WebhookLog::default(), SpId::issue(at, province, 1), OrderId::issue(at, province, 2));
+        let log = WebhookLog::default();
+        let sp = SpId::issue(at, province, 1);
+        let order = OrderId::issue(at, province, 2);
         let record = |id: u64, result: AttemptResult| {
             let webhooks = BTreeMap::from([(EffectId(id), (order, WebhookKind::Deliver))]);
             log.record(sp, at.plus_ms(id), &webhooks, |_| result);

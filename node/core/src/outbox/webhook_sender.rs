@@ -438,8 +438,10 @@ impl SenderState {
         let unanswered =
             DeliveryResult { removed: Vec::new(), open: ids.clone(), attempt: Attempt::Failed(Duration::ZERO) };
         let report = CompletionGuard::new(myself.clone(), SenderMessage::Completed(request, unanswered));
-        let (context, gateway, leadership, sp) =
-            (self.context.clone(), self.gateway.clone(), self.leadership.clone(), self.sp);
+        let context = self.context.clone();
+        let gateway = self.gateway.clone();
+        let leadership = self.leadership.clone();
+        let sp = self.sp;
         let work = async move {
             let result = deliver(&context, &*gateway, &leadership, sp, ids).await;
             report.send(SenderMessage::Completed(request, result));

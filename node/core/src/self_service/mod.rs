@@ -139,7 +139,9 @@ impl SelfService {
             }
             Operation::SendOpeningCode { kind } => return self.send_opening_code(by, request, kind).await,
             Operation::Open { kind, code, password } => {
-                let (kind, tier, language) = (kind.unwrap_or(AccountKind::StoredValue), Tier::default(), by.language);
+                let kind = kind.unwrap_or(AccountKind::StoredValue);
+                let tier = Tier::default();
+                let language = by.language;
                 let params =
                     OpenAccount { msisdn, kind, tier, language, password, per_payment_limit: None, daily_limit: None };
                 match code {
@@ -175,7 +177,9 @@ impl SelfService {
             }
             Operation::SetPassword { old: password, new } => {
                 let account = self.own_account(by, &request, None, false, &password).await?;
-                let (new_password, per_payment_limit, daily_limit) = (Some(new), None, None);
+                let new_password = Some(new);
+                let per_payment_limit = None;
+                let daily_limit = None;
                 let params = ChangeAccount { account, password, new_password, per_payment_limit, daily_limit };
                 home.change_account(request, params).await?
             }

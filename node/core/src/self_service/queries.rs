@@ -57,7 +57,9 @@ impl SelfService {
         let account = self.context.replica.read(|state| state.account(id).cloned());
         let account = account.ok_or(RequestError::refused(Refusal::AccountNotFound))?;
         let balance = self.balance(&account).await;
-        let (mut moves, mut scanned, mut next) = (Vec::new(), 0, account.last_record);
+        let mut moves = Vec::new();
+        let mut scanned = 0;
+        let mut next = account.last_record;
         'records: while let Some(position) = next {
             let records = match self.home.records_back_from(position, STATEMENT_LINES_MAX).await {
                 Err(RequestError::RecordLost) => {

@@ -205,7 +205,9 @@ impl History {
     /// Returns the parts of `time` in which no replica was available, in ascending order.
     #[must_use]
     pub fn outages(&self, time: &Range<u64>) -> Vec<Range<u64>> {
-        let (mut available, mut outages, mut covered) = (self.available.clone(), Vec::new(), time.start);
+        let mut available = self.available.clone();
+        let mut outages = Vec::new();
+        let mut covered = time.start;
         available.sort_unstable();
         for (start, end) in available.into_iter().chain([(time.end, time.end)]) {
             if covered < start.min(time.end) {

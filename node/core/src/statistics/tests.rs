@@ -43,7 +43,9 @@ struct Expected {
 
 /// Makes random purchases, refusals, refunds and reversals on three days. The last day stays open.
 async fn trade(node: &TestNode) -> Vec<Expected> {
-    let (random, mut products, mut days) = (TestRandom::default(), Vec::new(), Vec::new());
+    let random = TestRandom::default();
+    let mut products = Vec::new();
+    let mut days = Vec::new();
     let pick = |count: usize| random.below(count as u64) as usize;
     for (application, scope) in [
         (Application::PayPerUse, Scope::Local),

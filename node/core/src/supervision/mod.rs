@@ -95,7 +95,9 @@ fn leader_children(context: &Context, external: &ExternalSystems, leadership: &L
         Child::new("effect worker", move || (EffectWorker, (context.clone(), leadership.clone())))
     };
     let sms = {
-        let (context, external, leadership) = (context.clone(), external.clone(), leadership.clone());
+        let context = context.clone();
+        let external = external.clone();
+        let leadership = leadership.clone();
         match external.smsc {
             Some(open) => Child::new("SMS dispatcher", move || {
                 (SmsDispatcher, (context.clone(), open.clone(), leadership.clone()))

@@ -226,8 +226,12 @@ impl<'a> Reader<'a> {
     }
 
     fn deliver(&mut self) -> Option<Deliver> {
-        let (id, is_report, format) = (self.array()?, self.byte()? != 0, self.byte()?);
-        let (received_at, source, destination) = (self.text(14)?, self.text(NUMBER_BYTES)?, self.text(NUMBER_BYTES)?);
+        let id = self.array()?;
+        let is_report = self.byte()? != 0;
+        let format = self.byte()?;
+        let received_at = self.text(14)?;
+        let source = self.text(NUMBER_BYTES)?;
+        let destination = self.text(NUMBER_BYTES)?;
         Some(Deliver { id, is_report, received_at, source, destination, content: self.content(format)? })
     }
 

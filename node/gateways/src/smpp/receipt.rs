@@ -51,7 +51,9 @@ pub(super) fn parse_segment(deliver: &DeliverSm, prefix: &str) -> Option<Segment
     if u8::from(deliver.esm_class) & KIND != 0 || has_receipt_tlvs(deliver) {
         return None;
     }
-    let (mut reference, mut total, mut place) = (0, 0, 0);
+    let mut reference = 0;
+    let mut total = 0;
+    let mut place = 0;
     for tlv in deliver.tlvs() {
         match tlv.value() {
             Some(TlvValue::SarMsgRefNum(value)) => reference = *value,
@@ -84,7 +86,9 @@ pub(crate) fn number(text: &str, prefix: &str) -> Option<Msisdn> {
 /// Parses a receipt from its optional parameters, falling back to its text:
 /// `id:… sub:001 dlvrd:001 submit date:… done date:… stat:DELIVRD err:000 text:…`.
 fn receipt(deliver: &DeliverSm, to: Msisdn, text: &str) -> Option<Receipt> {
-    let (mut message, mut state, mut reference) = (None, None, None);
+    let mut message = None;
+    let mut state = None;
+    let mut reference = None;
     for tlv in deliver.tlvs() {
         match tlv.value() {
             Some(TlvValue::ReceiptedMessageId(id)) => message = Some(id.as_str().trim_end_matches('\0').to_owned()),

@@ -63,7 +63,9 @@ impl<P: Protocol> Session<P> {
     }
 
     pub(super) async fn run(self) {
-        let (mut failures, mut suspension, mut last_reason) = (0_u32, SUSPENSION, String::new());
+        let mut failures = 0_u32;
+        let mut suspension = SUSPENSION;
+        let mut last_reason = String::new();
         let mut status = self.shared.connected_since.subscribe();
         loop {
             let mut opened_at = None;

@@ -402,7 +402,9 @@ impl Drawing<'_> {
     }
 
     fn arrow(&self, drawing: &mut Svg, row: &Row<'_>, arrow: &Arrow) {
-        let (from, to, y) = (self.x(arrow.from), self.x(arrow.to), row.y);
+        let from = self.x(arrow.from);
+        let to = self.x(arrow.to);
+        let y = row.y;
         let direction = (to - from).signum();
         let transit = arrow.transit_ms;
         let mut label = arrow.text.clone();

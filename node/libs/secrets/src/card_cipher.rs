@@ -103,8 +103,9 @@ impl CardCipher {
     /// Creates a cipher with a single key.
     #[must_use]
     pub fn new(key: &[u8]) -> Self {
-        let (digest_key, recharge_key, code_key) =
-            (derive_key(key, DIGEST), derive_key(key, RECHARGE), derive_key(key, PAYMENT_CODE));
+        let digest_key = derive_key(key, DIGEST);
+        let recharge_key = derive_key(key, RECHARGE);
+        let code_key = derive_key(key, PAYMENT_CODE);
         Self { ciphers: vec![cipher_of(key)], digest_key, recharge_key, code_key }
     }
 

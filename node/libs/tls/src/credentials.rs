@@ -234,7 +234,9 @@ impl Generation {
     ) -> Result<Self, TlsError> {
         let issued = seconds(&**clock);
         let (certificate, secret) = key.issue_to(name, issued)?;
-        let (mut chain, mut anchors, mut lists) = (vec![certificate.der.clone()], RootCertStore::empty(), Vec::new());
+        let mut chain = vec![certificate.der.clone()];
+        let mut anchors = RootCertStore::empty();
+        let mut lists = Vec::new();
         anchors.add(key.anchor(issued)?.der).map_err(TlsError::new)?;
         let mut own_anchors = anchors.clone();
         if let Some(response) = &response {

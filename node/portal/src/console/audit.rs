@@ -113,7 +113,9 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     };
     let is_export = request.wants_csv();
     let reads = if is_export { EXPORT_READS_MAX } else { READS_MAX };
-    let (mut found, mut upto, mut is_incomplete) = (Vec::new(), newest, false);
+    let mut found = Vec::new();
+    let mut upto = newest;
+    let mut is_incomplete = false;
     for _ in 0..reads {
         if upto <= oldest || (!is_export && found.len() as u64 >= RECORDS_PER_READ) {
             break;

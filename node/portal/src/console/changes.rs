@@ -89,7 +89,9 @@ impl LastChanges {
 /// Shows the history of one object, newest first.
 pub(super) async fn show(request: PageRequest) -> PageResult {
     let console = Console::open(&request, Permission::AuditRead).await?;
-    let (lang, kind, object) = (console.lang, request.query.get("kind"), request.query.get("object"));
+    let lang = console.lang;
+    let kind = request.query.get("kind");
+    let object = request.query.get("object");
     if kind.is_empty() || object.is_empty() {
         let mut page = console.page(lang.t("变更记录", "History"), CHANGES);
         page.empty_state(lang.t(

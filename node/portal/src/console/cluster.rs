@@ -80,7 +80,9 @@ fn down_warning(lang: Lang, node: u64, since: Option<String>) -> String {
 }
 
 fn add_replica(page: &mut PageBuilder<'_>, group: &Group, replica: &Replica, place: Option<&TopologyNode>) {
-    let (request, lang, node) = (page.request, page.layout.lang, replica.node.to_string());
+    let request = page.request;
+    let lang = page.layout.lang;
+    let node = replica.node.to_string();
     let (is_down, is_draining) = (replica.is_down(), since(place, TopologyState::Draining).is_some());
     let views = group.leading().map_or(&[][..], |health| &health.replicas[..]);
     let lag_ms = views.iter().find(|view| view.node == replica.node).and_then(|view| view.lag_ms);
@@ -140,7 +142,9 @@ fn add_replica(page: &mut PageBuilder<'_>, group: &Group, replica: &Replica, pla
 
 /// Adds the steps that replace voter `old`, with links to the forms of those that are possible now.
 fn add_replacement(page: &mut PageBuilder<'_>, group: &Group, old: u64) {
-    let (request, lang, new) = (page.request, page.layout.lang, group.unused_number.to_string());
+    let request = page.request;
+    let lang = page.layout.lang;
+    let new = group.unused_number.to_string();
     let back = format!("{CLUSTER}?{REPLACE}={old}");
     let link = |text: String, values: &[(&str, &str)]| {
         request.operation_link("change_members", &back, values).map(|(_, link)| Cell::text(text).link(link))

@@ -26,7 +26,9 @@ const CONNECT: &str = "connect_province";
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
     let console = Console::open(&request, Permission::GroupRead).await?;
-    let (lang, here, mut page) = (console.lang, request.portal.context.province, PageBuilder::named(&request, NATION));
+    let lang = console.lang;
+    let here = request.portal.context.province;
+    let mut page = PageBuilder::named(&request, NATION);
     page.live();
     let day = request.query.get("day").parse().unwrap_or(console.today());
     let tab = |label, other: BusinessDay| Tab {
@@ -100,7 +102,9 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
 
 /// Returns the sales between different provinces on `day`, largest first.
 async fn flows(page: &mut PageBuilder<'_>, day: BusinessDay) -> Vec<Flow> {
-    let (request, day, mut flows) = (page.request, day.to_string(), Vec::new());
+    let request = page.request;
+    let day = day.to_string();
+    let mut flows = Vec::new();
     let areas: &[&str] =
         if request.portal.context.province.is_national() { &["nation"] } else { &["province", "away"] };
     for area in areas {
@@ -152,7 +156,9 @@ fn action(page: &PageBuilder<'_>, operation: &str, province: &str) -> Cell {
 /// Adds the disconnections that this province and the national platform have made, if there are any. `approvals` are
 /// the pending requests that the user may read.
 fn add_disconnections(console: &Console<'_>, page: &mut PageBuilder<'_>, approvals: &[ApprovalResponse]) {
-    let (request, lang, all) = (console.request, console.lang, TopologyDisconnection::all(&console.state));
+    let request = console.request;
+    let lang = console.lang;
+    let all = TopologyDisconnection::all(&console.state);
     let context = &request.portal.context;
     let here = context.province.to_string();
     if all.iter().any(|row| row.province == here) {

@@ -24,7 +24,9 @@ const ALL_POLICIES: [(&str, &str, &str, &str); 6] = [
 
 pub(super) async fn number_plan(request: PageRequest) -> PageResult {
     let console = Console::open(&request, Permission::BooksRead).await?;
-    let (lang, plan, mut page) = (console.lang, console.state.plan(), PageBuilder::named(&request, NUMBER_PLAN));
+    let lang = console.lang;
+    let plan = console.state.plan();
+    let mut page = PageBuilder::named(&request, NUMBER_PLAN);
     page.operation_buttons(&["install_number_plan", "port_number"], &[("epoch", &(plan.epoch + 1).to_string())]);
     page.figures(vec![
         (console.t("版本", "Version"), Cell::count(plan.epoch)),

@@ -53,7 +53,9 @@ pub(super) async fn add_figures_of_province(page: &mut PageBuilder<'_>, now: Log
 
 /// Adds the province's charts, and its rankings of today.
 pub(super) fn add_charts_of_province(page: &mut PageBuilder<'_>, sales: ProvinceSales) {
-    let (lang, to, day) = (page.layout.lang, sales.today.to_string(), sales.day);
+    let lang = page.layout.lang;
+    let to = sales.today.to_string();
+    let day = sales.day;
     if let Some(periods) = sales.periods {
         service_levels::add_charts(page, &periods);
     }
@@ -76,7 +78,10 @@ pub(super) fn add_charts_of_province(page: &mut PageBuilder<'_>, sales: Province
 /// Adds a merchant's sales of today and of the last 30 days.
 pub(crate) async fn add_of_merchant(page: &mut PageBuilder<'_>, sp: SpId, today: BusinessDay) {
     let days: Vec<_> = (today.0.saturating_sub(DAYS - 1)..=today.0).map(|day| BusinessDay(day).to_string()).collect();
-    let (lang, sp, from, to) = (page.layout.lang, sp.to_string(), &days[0], &days[days.len() - 1]);
+    let lang = page.layout.lang;
+    let sp = sp.to_string();
+    let from = &days[0];
+    let to = &days[days.len() - 1];
     let query = [("rows", "day"), ("columns", "result"), ("sp", &sp), ("from", from), ("to", to)];
     let Some(month) = read(page, &query).await else { return };
     let mut all = key_figures(lang, find(&month, to));

@@ -121,7 +121,9 @@ async fn search(request: &PageRequest, sp: SpId, at_least: usize) -> Result<Matc
     let before = request.query.non_empty("before").map(|before| field::time("before", before)).transpose()?;
     let mut period = day.map_or(LogTime(0)..LogTime(u64::MAX), |from| from..from.plus_ms(DAY_MS));
     period.end = period.end.min(before.unwrap_or(period.end));
-    let (context, status, mut rows) = (&request.portal.context, request.query.get("status"), Vec::new());
+    let context = &request.portal.context;
+    let status = request.query.get("status");
+    let mut rows = Vec::new();
     let mut keep = |state: &State, order: &mpss_domain::Order| {
         let row = Row::of(state, order);
         if (status.is_empty() || row.status == status)

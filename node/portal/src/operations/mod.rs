@@ -56,7 +56,9 @@ fn require_operation(request: &PageRequest) -> Result<&'static Operation, ErrorP
 }
 
 async fn list(request: PageRequest) -> PageResult {
-    let (user, lang, mut page) = (require_user(&request)?, request.lang, PageBuilder::named(&request, OPERATIONS));
+    let user = require_user(&request)?;
+    let lang = request.lang;
+    let mut page = PageBuilder::named(&request, OPERATIONS);
     page.hint(request.t("以下是您有权执行的全部操作。", "These are all the operations that your roles permit."));
     page.form(Form::search(&request, OPERATIONS, request.t("操作名称", "Operation")));
     let mut groups = BTreeMap::<_, Vec<_>>::new();

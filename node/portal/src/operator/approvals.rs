@@ -85,7 +85,9 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
         .unzip();
     if ids.len() > 1 {
         let sum = |part: usize| Cell::money(amounts.iter().map(|parts| parts[part]).sum()).plain_text();
-        let (count, total, fees) = (ids.len(), sum(0), sum(1));
+        let count = ids.len();
+        let total = sum(0);
+        let fees = sum(1);
         let label = request.t(
             format!("通过本页全部 {count} 项调账和结算单，合计 {total}，另有手续费 {fees}"),
             format!("Approve all {count} adjustments and settlements on this page: {total}, and {fees} in fees"),

@@ -70,7 +70,9 @@ fn recovery_codes(request: &PageRequest, codes: Vec<String>) -> Response {
 
 pub(super) async fn submit(request: PageRequest) -> PageResult {
     let form = &request.form;
-    let ((name, invitation), password, totp) = (invited(&request, form).await?, form.get("password"), form.get("totp"));
+    let (name, invitation) = invited(&request, form).await?;
+    let password = form.get("password");
+    let totp = form.get("totp");
     let error = if !request.portal.api.staff().is_approver_code(invitation, form.get("approver_code")) {
         FormError::new("approver_code", request.t("激活码错误。", "Incorrect activation code."), "wrong_code")
     } else if password.chars().count() < CHARS_MIN || password.len() > BYTES_MAX {

@@ -145,7 +145,9 @@ async fn change(request: PageRequest, change: Change) -> PageResult {
 }
 
 async fn call_api(request: &PageRequest, msisdn: Msisdn, change: Change) -> Result<AccountResponse, ApiProblem> {
-    let (account, form, password) = (request.id(), &request.form, request.form.get("payment_password"));
+    let account = request.id();
+    let form = &request.form;
+    let password = request.form.get("payment_password");
     let call = match change {
         Change::Limits => {
             let [daily_limit, per_payment_limit] =

@@ -67,7 +67,9 @@ async fn purchases(
     msisdn: Msisdn,
     before: Option<&str>,
 ) -> Result<(Vec<StatementEntry>, Option<String>, bool), ApiProblem> {
-    let (mut found, mut scanned_to, mut incomplete) = (Vec::new(), None::<String>, false);
+    let mut found = Vec::new();
+    let mut scanned_to = None::<String>;
+    let mut incomplete = false;
     for account in accounts::accounts_of(request, msisdn).await? {
         let mut query = vec![("limit", LINES)];
         query.extend(before.map(|before| ("to", before)));

@@ -38,7 +38,9 @@ fn layout(request: &PageRequest, path: &str, problem: Option<&ApiProblem>) -> (L
 }
 
 fn render(request: &PageRequest, step: Step, (p, status): (Layout, StatusCode)) -> Response {
-    let (asks_for_code, is_sent, is_done) = (step != Step::Request, step == Step::Sent, step == Step::Done);
+    let asks_for_code = step != Step::Request;
+    let is_sent = step == Step::Sent;
+    let is_done = step == Step::Done;
     request.render(status, &ResetPage { p, msisdn: request.form.number("msisdn"), asks_for_code, is_sent, is_done })
 }
 

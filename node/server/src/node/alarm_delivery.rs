@@ -153,7 +153,9 @@ impl AlarmDelivery {
             context.alarms.with_table(|table, _| table.set_target(target.name(), false));
         }
         let targets: Arc<[Target]> = targets.into();
-        let (delivering, probing, shared) = (context.clone(), context.clone(), targets.clone());
+        let delivering = context.clone();
+        let probing = context.clone();
+        let shared = targets.clone();
         let tasks = [
             Task::keep_running(env, "alarm delivery", move || run(delivering.clone(), shared.clone())),
             Task::keep_running(env, "province probes", move || probe_provinces(probing.clone())),

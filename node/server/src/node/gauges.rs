@@ -81,7 +81,9 @@ pub(super) fn record_scraped(context: &Context) {
     record_health(&context.alarms.health());
     gauge!("mpss_draining").set(u8::from(context.drain.since_ms().is_some()));
     for alarm in context.alarms.open().iter() {
-        let (name, object, severity) = (&alarm.name, &alarm.object, alarm.severity.name());
+        let name = &alarm.name;
+        let object = &alarm.object;
+        let severity = alarm.severity.name();
         gauge!("mpss_alarm", "name" => name.clone(), "object" => object.clone(), "severity" => severity).set(1);
         gauge!("mpss_alarm_acknowledged", "name" => name.clone(), "object" => object.clone(), "severity" => severity)
             .set(u8::from(alarm.state == AlarmState::Acknowledged));

@@ -160,7 +160,9 @@ impl Client {
     ) -> Result<Response, ClientError> {
         assert!(!nodes.is_empty(), "no node for {request:?}");
         let (request, clock) = (self.keyed(request), TokioClock::new());
-        let (start, mut attempts, mut backoff) = (clock.monotonic(), 0, BACKOFF.0);
+        let start = clock.monotonic();
+        let mut attempts = 0;
+        let mut backoff = BACKOFF.0;
         loop {
             for node in nodes {
                 let result = self.send_once(node, &request).await;

@@ -355,7 +355,9 @@ pub fn suspend_sp(id: &str) -> Request {
 
 /// Adds a signing key of an SP that is a shared secret, valid until it is revoked.
 pub fn set_sp_secret(sp: &str, key_id: &str, algorithm: &str, secret: &str) -> Request {
-    let (key_id, algorithm, secret) = (key_id.into(), algorithm.into(), Some(secret.into()));
+    let key_id = key_id.into();
+    let algorithm = algorithm.into();
+    let secret = Some(secret.into());
     let body = SetKeyRequest { key_id, algorithm, secret, ..SetKeyRequest::default() };
     Request::at("POST", &["sps", sp, "keys"]).json(body)
 }
@@ -398,7 +400,9 @@ pub fn cluster_of(node: u64) -> Request {
 
 /// Adds replica `node` to the Raft group as a learner.
 pub fn add_learner(node: u64, raft_address: &str, http_url: &str) -> Request {
-    let (node, raft_address, http_url) = (Some(node), Some(raft_address.into()), Some(http_url.into()));
+    let node = Some(node);
+    let raft_address = Some(raft_address.into());
+    let http_url = Some(http_url.into());
     change_members(&MembersRequest { change: "add_learner".into(), node, raft_address, http_url, voters: None })
 }
 

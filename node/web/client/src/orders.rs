@@ -77,7 +77,9 @@ impl<'a> PlaceOrderRequest<'a> {
     /// Creates a request for one unit, paid from the stored-value account through the `app` channel.
     #[must_use]
     pub fn new(msisdn: &'a str, product_id: &'a str, password: &'a str) -> Self {
-        let (msisdn, product_id, payment_password) = (msisdn.into(), product_id.into(), Some(password.into()));
+        let msisdn = msisdn.into();
+        let product_id = product_id.into();
+        let payment_password = Some(password.into());
         Self { msisdn, product_id, quantity: 1, payment_password, channel: "app".into(), ..Self::default() }
     }
 }

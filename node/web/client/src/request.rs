@@ -38,7 +38,9 @@ pub struct Request<T = Value> {
 impl Request {
     /// Creates a request without a body.
     pub fn new(method: &'static str, path: impl Into<String>) -> Self {
-        let (path, headers, body) = (path.into(), Vec::new(), Bytes::new());
+        let path = path.into();
+        let headers = Vec::new();
+        let body = Bytes::new();
         Self { method, path, key: None, headers, body, signing_key: None, response: PhantomData }
     }
 
@@ -125,7 +127,10 @@ impl<T> Request<T> {
 
     /// Returns a copy that expects another response type.
     pub fn cast<U>(&self) -> Request<U> {
-        let (path, key, headers, body) = (self.path.clone(), self.key.clone(), self.headers.clone(), self.body.clone());
+        let path = self.path.clone();
+        let key = self.key.clone();
+        let headers = self.headers.clone();
+        let body = self.body.clone();
         let signing_key = self.signing_key.clone();
         Request { method: self.method, path, key, headers, body, signing_key, response: PhantomData }
     }

@@ -344,8 +344,9 @@ mod tests {
         let mut places = node.fill();
         let pause = node.enter(None).await.err();
         assert!(pause.is_some());
-        let (mut paused, mut cancelled, mut later) =
-            (Box::pin(node.enter(pause)), Box::pin(node.enter(None)), Box::pin(node.enter(None)));
+        let mut paused = Box::pin(node.enter(pause));
+        let mut cancelled = Box::pin(node.enter(None));
+        let mut later = Box::pin(node.enter(None));
         for request in [&mut paused, &mut cancelled, &mut later] {
             assert!(futures::poll!(request).is_pending());
         }

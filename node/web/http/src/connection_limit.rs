@@ -262,7 +262,9 @@ mod tests {
     async fn unauthenticated_connections_are_limited_per_address() {
         let limit = ConnectionLimit::new(9, Arc::new(TokioClock::new()));
         let take = async || limit.take(limit.free().await);
-        let (mut one, mut two, mut three) = (take().await, take().await, take().await);
+        let mut one = take().await;
+        let mut two = take().await;
+        let mut three = take().await;
         assert_eq!(
             [
                 one.is_within_address_limit(7, 1),

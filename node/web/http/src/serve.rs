@@ -169,7 +169,9 @@ async fn connection<S: AsyncRead + AsyncWrite + Send + Unpin + 'static>(
         is_ambiguous: Arc::clone(&is_ambiguous),
     };
     let service = {
-        let (progress, clock, drain_timeout) = (Arc::clone(&progress), env.clock.clone(), options.header_timeout);
+        let progress = Arc::clone(&progress);
+        let clock = env.clock.clone();
+        let drain_timeout = options.header_timeout;
         service_fn(move |request: hyper::Request<Incoming>| {
             let active = ActiveRequest::new(&progress);
             let mut request = request;

@@ -188,7 +188,9 @@ async fn only_idle_connections_are_evicted() {
     });
     // The idle timeout is longer than `TIMEOUT`, so only eviction can close these connections.
     let server = open(hello().route("/slow", slow), |options| options.connections_max = 3).await;
-    let (mut busy, mut silent, mut used) = (connect(&server).await, connect(&server).await, connect(&server).await);
+    let mut busy = connect(&server).await;
+    let mut silent = connect(&server).await;
+    let mut used = connect(&server).await;
     busy.write_all(b"GET /slow HTTP/1.1\r\nhost: n\r\n\r\n").await.unwrap();
     started.notified().await;
     used.write_all(GET).await.unwrap();

@@ -184,7 +184,9 @@ impl PageRequest {
             session_expired |= !valid;
             valid.then_some(session)
         };
-        let (subscriber, buyer, staff) = (session(Cookie::Subscriber), session(Cookie::Buyer), session(Cookie::Staff));
+        let subscriber = session(Cookie::Subscriber);
+        let buyer = session(Cookie::Buyer);
+        let staff = session(Cookie::Staff);
         let guest = session(Cookie::Guest);
         let requested = query.non_empty("lang").and_then(Lang::parse);
         let lang = requested

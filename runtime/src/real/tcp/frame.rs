@@ -130,7 +130,9 @@ pub(super) fn take(buffer: &mut BytesMut) -> io::Result<Option<Frame>> {
         2 => Kind::Response,
         other => return Err(io::Error::new(io::ErrorKind::InvalidData, format!("{other} is not a frame kind"))),
     };
-    let (id, checksum, deadline_ms) = (header.get_u32_le(), header.get_u32_le(), header.get_u32_le());
+    let id = header.get_u32_le();
+    let checksum = header.get_u32_le();
+    let deadline_ms = header.get_u32_le();
     if buffer.len() < HEADER_BYTES + length {
         // Reserve the rest up front, so that a large frame needs few reads.
         buffer.reserve(HEADER_BYTES + length - buffer.len());

@@ -126,7 +126,9 @@ fn clearing_violations(provinces: &[ProvinceId], trial_balance: &BTreeMap<Provin
         for (b, of_b) in trial_balance.iter().filter(|(b, _)| *b > a) {
             let (ours, theirs) = (of_a.claims_on(*b), of_b.claims_on(*a));
             if ours + theirs != 0 {
-                let (pair, ours, theirs) = (format!("{} and {}", title(*a), title(*b)), yuan(ours), yuan(theirs));
+                let pair = format!("{} and {}", title(*a), title(*b));
+                let ours = yuan(ours);
+                let theirs = yuan(theirs);
                 violations.push(format!(
                     "clearing between {pair} does not net to zero: {a} books {ours}, {b} books {theirs}"
                 ));

@@ -47,7 +47,9 @@ pub(super) fn serve_smsc(dir: &Path, province: ProvinceId, plain: SocketAddr) ->
 
 /// Opens a listener whose certificate the nodes in `dir` trust for `partner`.
 fn listen(dir: &Path, province: ProvinceId, partner: Partner) -> Result<Listener, Failure> {
-    let (address, tls_dir, now) = (ports::free(), config::tls_dir(dir), jiff::Timestamp::now().as_second());
+    let address = ports::free();
+    let tls_dir = config::tls_dir(dir);
+    let now = jiff::Timestamp::now().as_second();
     let ca = ServerCa::generate(province, now)?;
     let partners = tls_dir.join("partners");
     std::fs::create_dir_all(&partners).map_err(failed)?;

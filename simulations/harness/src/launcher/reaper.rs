@@ -82,7 +82,9 @@ mod tests {
     #[test]
     fn only_registered_processes_are_killed() {
         let sleeper = || Command::new("sleep").arg("60").spawn().expect("sleep starts");
-        let (mut left, mut unregistered, mut also_left) = (sleeper(), sleeper(), sleeper());
+        let mut left = sleeper();
+        let mut unregistered = sleeper();
+        let mut also_left = sleeper();
         let dir = tempfile::tempdir().expect("a directory").keep();
         let mut shell = Command::new("sh").args(["-c", SCRIPT]).stdin(Stdio::piped()).spawn().expect("sh starts");
         let orders = format!(

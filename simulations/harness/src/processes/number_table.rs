@@ -28,7 +28,10 @@ pub fn rows() -> &'static [Row] {
         let row = |line: &str| {
             let mut fields = line.split(',').map(str::trim);
             let mut next = || fields.next().unwrap_or_else(|| panic!("{line:?} has four fields"));
-            let (first, last, province, operator) = (next(), next(), next(), next());
+            let first = next();
+            let last = next();
+            let province = next();
+            let operator = next();
             let number = |text: &str| text.parse().unwrap_or_else(|_| panic!("{line:?}: {text:?} is a prefix"));
             Row { first: number(first), last: number(last), province: province.into(), operator: operator.into() }
         };

@@ -350,7 +350,10 @@ impl BankHost {
             return Ok(None);
         }
         self.reversed += 1;
-        let (card, amount, transaction, hold) = (done.card.clone(), done.amount, done.transaction, done.original);
+        let card = done.card.clone();
+        let amount = done.amount;
+        let transaction = done.transaction;
+        let hold = done.original;
         match transaction {
             Transaction::Purchase => self.card_mut(&card).balance += amount,
             Transaction::PreAuthorization => {

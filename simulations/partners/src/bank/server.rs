@@ -166,7 +166,9 @@ pub async fn serve(
         tokio::select! {
             accepted = listener.accept() => {
                 let (stream, _) = accepted?;
-                let (bank, wire, shutdown) = (bank.clone(), wire.clone(), shutdown.clone());
+                let bank = bank.clone();
+                let wire = wire.clone();
+                let shutdown = shutdown.clone();
                 tokio::spawn(async move {
                     // The client reconnects after a failure.
                     let _ = serve_connection(stream, bank, wire, shutdown).await;

@@ -110,7 +110,9 @@ impl Network {
                     continue;
                 };
                 let Some(network) = network.upgrade() else { return };
-                let (from, callee, group) = (from.clone(), callee.clone(), group.clone());
+                let from = from.clone();
+                let callee = callee.clone();
+                let group = group.clone();
                 tokio::spawn(async move {
                     if let Some(link) = network.link_of(from, &group, caller_at, &callee).await {
                         drop(network);

@@ -126,7 +126,9 @@ async fn execute(plan: &ChaosPlan) -> Result<ChaosReport, String> {
     let market = Market::open(harness, &plan.provinces, &mut seeded.fork("market")).await;
 
     let began_at_ms = SystemTime::UNIX_EPOCH.elapsed().map_or(0, |age| u64::try_from(age.as_millis()).unwrap_or(0));
-    let (history, watch, fault_report) = (History::default(), Watch::default(), Mutex::new(FaultReport::default()));
+    let history = History::default();
+    let watch = Watch::default();
+    let fault_report = Mutex::new(FaultReport::default());
     let contradictions = Mutex::new(Vec::new());
     let workload_client = workload::caller(&cluster);
     let chaos = Chaos { plan, market: &market, network: &network, disks: &disks, history: &history, watch: &watch };
@@ -234,8 +236,9 @@ impl Chaos<'_> {
         bar: &ProgressBar,
     ) -> Result<(), String> {
         let Self { plan, market, network, disks, history, watch } = *self;
-        let (stop_injecting, stop_workload, stop_watching) =
-            (AtomicBool::new(false), AtomicBool::new(false), AtomicBool::new(false));
+        let stop_injecting = AtomicBool::new(false);
+        let stop_workload = AtomicBool::new(false);
+        let stop_watching = AtomicBool::new(false);
         let seeded = SeededRng::new(plan.seed);
         let clients: Vec<_> = (0..CLIENTS).map(|_| harness.client.clone()).collect();
         let subscribers = clients.iter().enumerate().map(|(number, client)| {

@@ -72,7 +72,9 @@ mod tests {
     #[test]
     fn stop_starts_no_new_seed_and_reports_running_ones() {
         for jobs in [1, 3] {
-            let (started, all_are_busy, mut reported) = (Mutex::new(Vec::new()), Barrier::new(jobs), Vec::new());
+            let started = Mutex::new(Vec::new());
+            let all_are_busy = Barrier::new(jobs);
+            let mut reported = Vec::new();
             let first: Vec<u64> = (1..).take(jobs).collect();
             let work = |seed| {
                 started.lock().push(seed);

@@ -213,8 +213,10 @@ impl Country {
             machine.device.set_store_substitute();
         }
         machine.device.set_latency(disks::sync_latency(self.clock(), random, machine.slow_sync_ms.clone()));
-        let (disks, oracles, name, province) =
-            (self.parts.disks.clone(), self.parts.oracles.clone(), name.to_owned(), machine.province);
+        let disks = self.parts.disks.clone();
+        let oracles = self.parts.oracles.clone();
+        let name = name.to_owned();
+        let province = machine.province;
         machine.device.set_observer(Arc::new(move |dir, file, bytes| {
             let entries = disks.on_write(&name, dir, file, bytes);
             if !entries.is_empty() {

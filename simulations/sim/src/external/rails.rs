@@ -89,7 +89,9 @@ impl SimRails {
         // The finance workload chooses which debits are charged back.
         bank.profile.chargeback = 0;
         let custody = Mutex::new(Custody::new(seed, LogTime(clock.wall_ms())));
-        let (ismp, bank, recharge) = (Mutex::default(), Mutex::new(bank), Mutex::default());
+        let ismp = Mutex::default();
+        let bank = Mutex::new(bank);
+        let recharge = Mutex::default();
         let links = std::array::from_fn(|_| Link::new(random.clone()));
         let rails = Self {
             trace,

@@ -108,7 +108,9 @@ impl Session {
 
     /// Accepts a message and schedules its delivery, which does not depend on the node staying alive.
     fn accept(&self, submission: Submission) -> SubmitResult {
-        let (smsc, account, recorder) = (self.smsc.clone(), self.account.clone(), self.recorder.clone());
+        let smsc = self.smsc.clone();
+        let account = self.account.clone();
+        let recorder = self.recorder.clone();
         if let Submission::Message(message) = &submission {
             recorder.sent(host::SMSC, &mpss_partners::recorder::submission_text("submit_sm", message));
         } else {

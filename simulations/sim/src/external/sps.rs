@@ -42,7 +42,9 @@ impl SimSps {
     /// Creates SPs without network faults. `clock` dates the entries of `exchanges`.
     #[must_use]
     pub fn new(clock: SimClock, random: Arc<SeededRandom>, monitor: Monitor, exchanges: Exchanges) -> Arc<Self> {
-        let (link, model, awake) = (Link::new(random), SpSimulator::new(), AtomicBool::new(false));
+        let link = Link::new(random);
+        let model = SpSimulator::new();
+        let awake = AtomicBool::new(false);
         let (behaviours, at_isag) = (Mutex::default(), Mutex::default());
         Arc::new(Self { link, model, awake, behaviours, at_isag, clock, monitor, exchanges })
     }

@@ -22,8 +22,9 @@ impl Injector {
             }
             _ => LinkFaults { refused: ppm, ..LinkFaults::default() },
         };
-        let (sps, smsc, rails) =
-            (self.country.sps().clone(), self.country.smsc().clone(), self.country.rails().clone());
+        let sps = self.country.sps().clone();
+        let smsc = self.country.smsc().clone();
+        let rails = self.country.rails().clone();
         let (link, name) = match injection.kind {
             K::SpLoses | K::SpLate | K::SpBusy | K::SpTwice | K::SpRefuses => (&sps.link, "all SPs"),
             K::IsmpLoses | K::IsmpLate | K::IsmpTwice | K::IsmpRefuses => (rails.link(Peer::Ismp), "ISMP"),

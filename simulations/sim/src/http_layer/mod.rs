@@ -128,7 +128,10 @@ pub fn run(plan: &HttpPlan) -> HttpReport {
         link.inject(LinkFaults { refused: 50_000, ..LinkFaults::default() });
     }
     for machine in &machines {
-        let (machine, provinces, sps, smsc) = (machine.clone(), provinces.clone(), sps.clone(), smsc.clone());
+        let machine = machine.clone();
+        let provinces = provinces.clone();
+        let sps = sps.clone();
+        let smsc = smsc.clone();
         sim.host(machine.name.clone(), move || machine.clone().run(provinces.clone(), sps.clone(), smsc.clone()));
     }
     if let Err((property, what)) = simulate(plan, &mut sim, &context, &machines) {
@@ -170,7 +173,9 @@ fn simulate(plan: &HttpPlan, sim: &mut Sim<'_>, context: &RunContext, machines: 
         faults.fix_latency(sim, MISBEHAVING_HOST);
     }
     let until = begin + Duration::from_secs(plan.seconds);
-    let (mut full, mut next_poll, mut fair) = (BTreeSet::new(), begin, plan.calm);
+    let mut full = BTreeSet::new();
+    let mut next_poll = begin;
+    let mut fair = plan.calm;
     while *ended.lock() < hosts || !faults.are_healed() {
         check_step(sim.step())?;
         oracle::check_limits(machines, &mut full, context);
@@ -230,7 +235,9 @@ fn set_up(
     };
     wait(sim, READY_MAX, "ready", starting)?;
     let fixtures = Arc::new(Mutex::new(None));
-    let (context, outcome_log, done) = (context.clone(), outcome_log.clone(), fixtures.clone());
+    let context = context.clone();
+    let outcome_log = outcome_log.clone();
+    let done = fixtures.clone();
     let provinces: Vec<_> = machines.iter().map(|machine| machine.province).collect();
     sim.client(SETUP_HOST, async move {
         let random = context.random.named("setup");
@@ -276,7 +283,9 @@ fn start_clients(
 ) {
     let subscribers = Arc::new(fixtures.subscribers.clone());
     let products = Arc::new(fixtures.products.clone());
-    let (context, outcome_log, ended) = (context.clone(), outcome_log.clone(), ended.clone());
+    let context = context.clone();
+    let outcome_log = outcome_log.clone();
+    let ended = ended.clone();
     sim.client(host, async move {
         let http = Http::new(context.clone());
         let mine = subscribers.iter().enumerate().filter(|(at, _)| at % CLIENT_HOSTS.len() == number);
@@ -305,8 +314,10 @@ fn start_misbehaving_clients(
     ended: &Arc<Mutex<usize>>,
 ) {
     let machines: Vec<_> = machines.iter().filter(|machine| !machine.province.is_national()).cloned().collect();
-    let (context, identities, outcome_log, ended) =
-        (context.clone(), fixtures.identities.clone(), outcome_log.clone(), ended.clone());
+    let context = context.clone();
+    let identities = fixtures.identities.clone();
+    let outcome_log = outcome_log.clone();
+    let ended = ended.clone();
     sim.client(MISBEHAVING_HOST, async move {
         let http = Http::new(context.clone());
         let crowds = Arc::default();
@@ -314,7 +325,9 @@ fn start_misbehaving_clients(
             .map(|number| {
                 let random = context.random.named(&format!("misbehaving {number}"));
                 let caller = Caller { http: http.clone(), context: context.clone(), random };
-                let (machines, identities, outcome_log) = (machines.clone(), identities.clone(), outcome_log.clone());
+                let machines = machines.clone();
+                let identities = identities.clone();
+                let outcome_log = outcome_log.clone();
                 tokio::spawn(
                     MisbehavingClient {
                         caller,

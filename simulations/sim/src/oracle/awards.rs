@@ -52,7 +52,9 @@ impl Property for Awards {
 
     fn check_final(&mut self, rest: &FinalState<'_>) -> Vec<String> {
         let country = rest.country;
-        let (mut total_awarded, mut total_credited, mut violations) = (Credits::new(), Credits::new(), Vec::new());
+        let mut total_awarded = Credits::new();
+        let mut total_credited = Credits::new();
+        let mut violations = Vec::new();
         for province in &country.plan().provinces {
             let Some(leader) = country.leader(*province) else { continue };
             let seen = country.read(&leader, |state| {

@@ -98,7 +98,9 @@ mod tests {
     }
 
     fn read(sent_ms: u64, responded_ms: u64, index: u64) -> BalanceRead {
-        let (caller, account, balance) = ("a".to_owned(), String::new(), "1.00".to_owned());
+        let caller = "a".to_owned();
+        let account = String::new();
+        let balance = "1.00".to_owned();
         BalanceRead { caller, province: province(), account, balance, index, sent_ms, responded_ms }
     }
 

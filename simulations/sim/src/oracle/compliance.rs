@@ -223,7 +223,9 @@ impl Model {
 
     /// Checks a debit against the rules for one number, and adds it.
     fn add_debit(&self, wallet: &mut Wallet, debit: Debit, tally: &Tally) -> Result<(), Failure> {
-        let (at, amount, has_code) = (debit.at, debit.amount, self.confirmed.contains(&debit.id));
+        let at = debit.at;
+        let amount = debit.amount;
+        let has_code = self.confirmed.contains(&debit.id);
         let (before, is_limited) = (wallet.usage(at), amount > EXEMPT_UP_TO);
         let peak = wallet.peaks.get(&at.business_day()).copied().unwrap_or_default();
         let needs_code = |usage: Usage, daily: Money| {

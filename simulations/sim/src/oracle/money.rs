@@ -49,7 +49,10 @@ impl Property for Money {
     fn check_final(&mut self, rest: &FinalState<'_>) -> Vec<String> {
         let country = rest.country;
         let mut violations = Vec::new();
-        let (mut cash, mut wallets, mut owed, mut in_transit) = (0_i128, 0_i128, 0_i128, 0_i128);
+        let mut cash = 0_i128;
+        let mut wallets = 0_i128;
+        let mut owed = 0_i128;
+        let mut in_transit = 0_i128;
         for province in &country.plan().provinces {
             let Some(leader) = country.leader(*province) else { continue };
             let Some((balance, traded, held, below, crediting)) = country.read(&leader, |state| {

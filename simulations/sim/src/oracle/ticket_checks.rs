@@ -61,7 +61,9 @@ impl Property for TicketChecks {
 
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {
         let Observation::Applied { province, entry, first: true, .. } = seen else { return Vec::new() };
-        let (mut violations, mut moved, mut declined) = (Vec::new(), BTreeSet::new(), BTreeSet::new());
+        let mut violations = Vec::new();
+        let mut moved = BTreeSet::new();
+        let mut declined = BTreeSet::new();
         for record in entry.journal {
             let JournalBody::OrderMoved { order, event } = record.body else { continue };
             moved.insert(order);

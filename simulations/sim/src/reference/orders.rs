@@ -214,7 +214,9 @@ impl Reference {
     /// prevents a later debit. A response after the reversal has started only adds an event.
     pub(super) fn record_payment(&mut self, id: OrderId, result: Result<(), Refusal>) -> Result<Outcome, Refusal> {
         let order = self.sale(id)?;
-        let (home, sp, amount) = (order.home, order.sp, order.amount);
+        let home = order.home;
+        let sp = order.sp;
+        let amount = order.amount;
         match (order.status(), result) {
             (OrderStatus::Paying, Ok(())) => {
                 self.complete_requests(|effect| is_request_for(effect, id));

@@ -234,7 +234,10 @@ impl Reference {
             return CardResult::Duplicate;
         }
         let serial = self.vault.cards.len() as u64;
-        let (number, pin, expires, state) = (*number, pin.clone(), *expires, CardState::InStock);
+        let number = *number;
+        let pin = pin.clone();
+        let expires = *expires;
+        let state = CardState::InStock;
         let row = PinCard { product, number, pin, expires, batch, state };
         let checked_at = Some(first_moment(expires.next()));
         self.vault.cards.insert(serial, Card { sp, row, checked_at, gone: false });

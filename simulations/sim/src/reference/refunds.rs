@@ -35,7 +35,9 @@ impl Reference {
         order.check_whole_units(amount)?;
         order.check_whole_bill(amount)?;
 
-        let (home, sp, payment) = (order.home, order.sp, order.payment);
+        let home = order.home;
+        let sp = order.sp;
+        let payment = order.payment;
         let refund: RefundId = self.ids.next(self.now, self.province);
         self.event(id, OrderEvent::RefundRequested(refund, amount));
         if home == self.province {

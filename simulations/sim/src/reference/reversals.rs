@@ -57,8 +57,11 @@ impl Reference {
     /// Completes a reversal that the home province has acknowledged, and undoes the local postings.
     pub(super) fn record_reversal(&mut self, id: OrderId) -> Result<Outcome, Refusal> {
         let order = self.sale(id)?;
-        let (status, booked, home, sp, amount) =
-            (order.status(), order.is_booked(), order.home, order.sp, order.amount);
+        let status = order.status();
+        let booked = order.is_booked();
+        let home = order.home;
+        let sp = order.sp;
+        let amount = order.amount;
         match status {
             OrderStatus::Reversed => {}
             OrderStatus::Reversing => {
@@ -79,7 +82,9 @@ impl Reference {
     pub(super) fn reverse(&mut self, id: OrderId, reason: ReversalReason) {
         let reversal: ReversalId = self.ids.next(self.now, self.province);
         let order = &self.orders[&id];
-        let (sp, home, payment) = (order.sp, order.home, order.payment);
+        let sp = order.sp;
+        let home = order.home;
+        let payment = order.payment;
         // The SP is never notified of orders from the vault.
         let sp_was_notified = order.has(|event| *event == OrderEvent::DeliveryRequested) && !order.from_vault;
         self.complete_requests(|effect| is_request_for(effect, id));

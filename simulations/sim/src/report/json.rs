@@ -116,7 +116,10 @@ fn pretty_print(compact: &str) -> String {
     let flat = flat_containers(compact.as_bytes());
     let mut text = String::with_capacity(compact.len() + compact.len() / 4);
     // A flat container is copied unchanged; `closed_at` is its end.
-    let (mut depth, mut closed_at, mut quoted, mut escaped) = (0_usize, 0_usize, false, false);
+    let mut depth = 0_usize;
+    let mut closed_at = 0_usize;
+    let mut quoted = false;
+    let mut escaped = false;
     for (offset, character) in compact.char_indices() {
         if offset < closed_at {
             text.push(character);

@@ -132,7 +132,9 @@ fn shade(canvas: &mut Canvas, faults: &[FaultSpan], area: Area) {
         change[begin] += 1;
         change[end.max(begin + 1)] -= 1;
     }
-    let (mut begun, mut depth, mut running) = (0_i64, 0_i64, 0_i64);
+    let mut begun = 0_i64;
+    let mut depth = 0_i64;
+    let mut running = 0_i64;
     for (x, step) in (0_i64..).zip(change) {
         running += step;
         let now = running.min(4);

@@ -57,8 +57,9 @@ impl SimTestBed {
     }
 
     fn record_success(&self, request: ClientRequest, response: &ClientResponse) {
-        let (order, transfer, account) =
-            (response.text("order_id"), response.text("transfer_id"), response.text("account_id"));
+        let order = response.text("order_id");
+        let transfer = response.text("transfer_id");
+        let account = response.text("account_id");
         let path = request.path.as_str();
         if let Some(serving) = issuer_of(&order).filter(|_| path == "/v1/orders") {
             let acknowledged = AcknowledgedOrder { serving, status: response.text("status"), key: request.key };
@@ -73,7 +74,9 @@ impl SimTestBed {
             && response.body["in_transit"].is_null()
             && let Some(index) = response.body["log_index"].as_u64()
         {
-            let (balance, sent_ms, responded_ms) = (response.text("balance"), response.sent_ms, response.responded_ms);
+            let balance = response.text("balance");
+            let sent_ms = response.sent_ms;
+            let responded_ms = response.responded_ms;
             let read = BalanceRead { caller: request.caller, province, account, balance, index, sent_ms, responded_ms };
             self.session.update_log(|log| log.reads.push(read));
         }

@@ -118,7 +118,9 @@ impl Walk {
                 }
                 Effect::CreditTransfer { transfer, payee_home } => {
                     let row = state.transfer(transfer).expect("a transfer that waits is kept");
-                    let (payer, payee, amount) = (row.payer, row.payee, row.amount);
+                    let payer = row.payer;
+                    let payee = row.payee;
+                    let amount = row.amount;
                     let epoch = state.plan().epoch;
                     (
                         payee_home,

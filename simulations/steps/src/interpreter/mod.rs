@@ -103,13 +103,17 @@ pub async fn run(bed: &dyn TestBed, script: &Script) -> RunResult {
         reported: BTreeMap::new(),
     };
     let now_ms = || u64::try_from(bed.clock().monotonic().as_millis()).unwrap_or(u64::MAX);
-    let (mut cases, mut starts_ms, mut has_failed) = (Vec::new(), Vec::new(), false);
+    let mut cases = Vec::new();
+    let mut starts_ms = Vec::new();
+    let mut has_failed = false;
     for case in &script.cases {
         let mut result = CaseResult { kind: case.kind, title: case.title.clone(), ..CaseResult::default() };
         let is_skipped = has_failed;
         starts_ms.push(if is_skipped { u64::MAX } else { now_ms() });
         for step in &case.steps {
-            let (line, text, comment) = (step.line, step.text.clone(), step.comment.clone());
+            let line = step.line;
+            let text = step.text.clone();
+            let comment = step.comment.clone();
             let mut row = StepResult { line, text, comment, expected: expectation(step), ..StepResult::default() };
             if !has_failed {
                 bed.before_step(line);
@@ -212,7 +216,9 @@ impl Interpreter<'_> {
     }
 
     async fn control(&mut self, step: &Step) -> Result<(), String> {
-        let (bed, name, word) = (self.bed, step.name(), step.argument(1));
+        let bed = self.bed;
+        let name = step.name();
+        let word = step.argument(1);
         let (time, lasts) = (step::duration(name).unwrap_or_default(), step.duration("for"));
         let node = || step::node(name).expect("validated");
         match step.keyword() {
@@ -271,7 +277,9 @@ impl Interpreter<'_> {
     fn subscriber_or_new(&mut self, step: &Step) -> Result<Subscriber, String> {
         if !self.subscribers.contains_key(step.name()) {
             let home = step.province("in").expect("validated");
-            let (msisdn, accounts, first_balances) = (self.bed.new_number(home)?, Vec::new(), BTreeMap::new());
+            let msisdn = self.bed.new_number(home)?;
+            let accounts = Vec::new();
+            let first_balances = BTreeMap::new();
             let subscriber = Subscriber { msisdn, home, location: home, accounts, first_balances };
             self.subscribers.insert(step.name().to_owned(), subscriber);
             self.names.insert(msisdn.to_string(), step.name().to_owned());

@@ -91,7 +91,11 @@ pub fn document(suites: &[Suite]) -> String {
 
 /// Formats the attributes that count the test cases of `suites`.
 fn totals(suites: &[Suite]) -> String {
-    let (mut tests, mut failures, mut errors, mut skipped, mut total_ms) = (0, 0, 0, 0, 0);
+    let mut tests = 0;
+    let mut failures = 0;
+    let mut errors = 0;
+    let mut skipped = 0;
+    let mut total_ms = 0;
     for case in suites.iter().flat_map(|suite| &suite.cases) {
         tests += 1;
         total_ms += case.duration_ms;

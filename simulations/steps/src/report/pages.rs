@@ -77,7 +77,9 @@ pub fn page(report: &Report<'_>) -> String {
     let flows: Vec<FlowView> = report.runs.iter().map(flow_view).collect();
     let covered = FLOWS.iter().filter(|flow| report.runs.iter().any(|run| run.name == flow.number)).count();
     let count = |verdict: Verdict| flows.iter().filter(|flow| flow.verdict == verdict).count();
-    let (passed, total, specified) = (count(PASSED), flows.len(), FLOWS.len());
+    let passed = count(PASSED);
+    let total = flows.len();
+    let specified = FLOWS.len();
     let verdict = match (count(FAILED), passed) {
         (0, 0) => NOT_RUN,
         (0, _) => PASSED,

@@ -97,7 +97,9 @@ impl<'a> Parser<'a> {
             Some(arrow) => self.parse_expected(usage.class, &words[arrow + 1..].join(" ")),
             None => vec![Outcome::Accepted],
         };
-        let (text, arguments, values) = (code.to_owned(), Vec::new(), BTreeMap::new());
+        let text = code.to_owned();
+        let arguments = Vec::new();
+        let values = BTreeMap::new();
         let mut step = Step { line, text, comment, usage, arguments, values, expected };
         for word in &words[..arrow.unwrap_or(words.len())] {
             match word.split_once('=').filter(|_| !word.starts_with('"')) {

@@ -33,7 +33,9 @@ pub(super) fn measure(dir: &Path, time: Duration) -> Result<DurableWrites, Failu
     file.write_all(&vec![0; FILE_BYTES]).map_err(failed)?;
     file.sync_all().map_err(failed)?;
     let mut histogram = new_histogram();
-    let (mut count, mut at, mut bytes) = (0_u64, 0_usize, vec![0_u8; WRITE_BYTES]);
+    let mut count = 0_u64;
+    let mut at = 0_usize;
+    let mut bytes = vec![0_u8; WRITE_BYTES];
     let started = Instant::now();
     while started.elapsed() < time {
         bytes[0] = bytes[0].wrapping_add(1);

@@ -58,7 +58,9 @@ impl Endpoint {
 
     /// Returns the request line and the headers that every request has.
     fn head(&self, method: &str, path: &str) -> String {
-        let (host, port, token) = (self.host(), self.address.port(), &self.token);
+        let host = self.host();
+        let port = self.address.port();
+        let token = &self.token;
         format!("{method} {path} HTTP/1.1\r\nhost: {host}:{port}\r\nauthorization: Bearer {token}\r\n")
     }
 

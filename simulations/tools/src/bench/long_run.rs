@@ -71,8 +71,10 @@ pub(super) async fn measure(arguments: &BenchArguments, dir: &Path, printer: &mu
 
     let data = dir.join(province.nodes[0].name());
     let on_disk = || bytes_below(&data).map_err(|error| Failure::check(format!("{}: {error}", data.display())));
-    let (mut proof, mut parts, mut first, disk_before) =
-        (AcknowledgedPurchases::default(), Vec::new(), Vec::new(), on_disk()?);
+    let mut proof = AcknowledgedPurchases::default();
+    let mut parts = Vec::new();
+    let mut first = Vec::new();
+    let disk_before = on_disk()?;
     let usual = Purchases::counted(&shop, arguments.accounts.into(), arguments.purchases.div_ceil(PARTS));
     printer.line("   purchases  day    rate/s  leader µs  resident MiB  orders in memory  cold request ids");
     for part in 1..=PARTS {

@@ -49,12 +49,16 @@ pub(super) async fn measure(
     let buyers =
         [Buyers { local: numbers(province, accounts), ..Buyers::default() }, few.load(FEW_ACCOUNTS, printer).await?];
     let shops = [shop::open(province, arguments.sps).await?, shop::open(&small, arguments.sps).await?];
-    let (mut proof, mut rounds, mut rates) = (AcknowledgedPurchases::default(), Vec::new(), Vec::new());
+    let mut proof = AcknowledgedPurchases::default();
+    let mut rounds = Vec::new();
+    let mut rates = Vec::new();
     for round in 0..ROUNDS {
         let mut costs = [[0; 2]; 2];
         // Alternate the order, so that a machine that slows down favours neither side.
         for side in [round % 2, 1 - round % 2].map(|side| side as usize) {
-            let (bench, shop, buyers) = ([&many, &few][side], &shops[side], &buyers[side]);
+            let bench = [&many, &few][side];
+            let shop = &shops[side];
+            let buyers = &buyers[side];
             bench.wait_until_idle().await?;
             let url = bench.measure_http("", arguments.connections, &bench.workload(buyers, shop), &mut proof).await?;
             let proposer = bench.measure_proposer(shop, buyers.local.len() as u64, 10 + round, &mut proof).await?;

@@ -141,14 +141,19 @@ pub(super) fn time_series(label: &str, seconds: &[Second], spikes: &[Spike]) -> 
     for at in marks {
         svg.text("t middle", (LEFT + time.x(at), MARGIN + HEIGHT + 16), &numbers::mark(at, step));
     }
-    let (mut p50, mut p99, mut command) = (Vec::new(), Vec::new(), 'M');
+    let mut p50 = Vec::new();
+    let mut p99 = Vec::new();
+    let mut command = 'M';
     for (index, second) in seconds.iter().enumerate() {
         // A second without requests leaves a gap.
         if second.count == 0 {
             command = 'M';
             continue;
         }
-        let (left, right, middle, high) = (x(index), x(index + 1), y(second.p50_us), y(second.p99_us));
+        let left = x(index);
+        let right = x(index + 1);
+        let middle = y(second.p50_us);
+        let high = y(second.p99_us);
         let title = format!("second {index}: p50 {} ms, p99 {} ms", ms(second.p50_us), ms(second.p99_us));
         svg.area("spread", Area { x: left, y: high, width: right - left, height: middle - high }, &title);
         p50.push(format!("{command}{left} {middle}H{right}"));

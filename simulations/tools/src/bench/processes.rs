@@ -216,7 +216,9 @@ impl Province {
 
 /// Divides `connections` in proportion to `weights`.
 fn shares(weights: &[u64], connections: u32) -> Vec<usize> {
-    let (total, mut sum, mut assigned) = (weights.iter().sum::<u64>().max(1), 0_u64, 0_usize);
+    let total = weights.iter().sum::<u64>().max(1);
+    let mut sum = 0_u64;
+    let mut assigned = 0_usize;
     let share = |weight: &u64| {
         sum += weight;
         let until = usize::try_from(u64::from(connections) * sum / total).unwrap_or_default();

@@ -341,7 +341,9 @@ async fn purchases(State(context): State<Context>, Json(query): Json<Purchases>)
     let counted = Arc::new(AtomicU64::new(0));
     let mut tasks = JoinSet::new();
     for _ in 0..query.in_flight {
-        let (run, shared, counted) = (run.clone(), shared.clone(), counted.clone());
+        let run = run.clone();
+        let shared = shared.clone();
+        let counted = counted.clone();
         tasks.spawn(async move {
             let (numbers, products, query) = &*shared;
             loop {

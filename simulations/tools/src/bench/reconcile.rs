@@ -84,7 +84,9 @@ impl AcknowledgedPurchases {
         let least = i128::from(self.purchases) * i128::from(price);
         let most = least + i128::from(self.unknown) * i128::from(price);
         (owed < least || owed > most).then(|| {
-            let (owed, least, most) = (yuan(owed), yuan(least), yuan(most));
+            let owed = yuan(owed);
+            let least = yuan(least);
+            let most = yuan(most);
             format!("SPs are owed {owed}; expected {least}, or up to {most} with unknown outcomes")
         })
     }

@@ -126,7 +126,9 @@ impl Office {
     pub(super) async fn acknowledge_cdr_files(&self) -> Result<(), Failure> {
         let listed = self.send(Request::get("/v1/cdr-files?limit=1000")).await?;
         for file in rows(&listed.body["files"]).iter().filter(|file| file["receipt"].is_null()) {
-            let (number, sha256, records) = (&file["number"], text(&file["sha256"]), &file["records"]);
+            let number = &file["number"];
+            let sha256 = text(&file["sha256"]);
+            let records = &file["records"];
             let receipt = format!("H|MPSS-CDR-RECEIPT|1|{}|{number}|{sha256}|{records}|0\nT|0\n", self.province);
             let request = Request::new("POST", format!("/v1/cdr-files/{number}/receipt"));
             self.send(request.body("text/plain", receipt)).await?;

@@ -46,7 +46,9 @@ pub(crate) async fn check(runner: &mut DayRunner<'_>) -> Result<Vec<String>, Fai
     let digests = [ledgers.diverged.as_slice(), ledgers.lagging.as_slice()].concat();
     print_ledgers(runner, &ledgers.trial_balances);
     runner.section("核对", "Reconciliation");
-    let (provinces, wallets, orders) = (ledgers.trial_balances.len(), runner.wallets.len(), runner.orders.len());
+    let provinces = ledgers.trial_balances.len();
+    let wallets = runner.wallets.len();
+    let orders = runner.orders.len();
     let pairs = provinces * provinces.saturating_sub(1) / 2;
     let proofs = [
         (format!("debits equal credits in each of {provinces} books"), &ledgers.unbalanced),

@@ -115,7 +115,9 @@ async fn staff(context: &Context, sps: &str) -> Result<(Value, Value), RequestEr
             propose(Command::SetAccountingPolicy(Box::new(policy))).await?;
         }
     }
-    let (mut users, mut tokens, staff) = (json!({}), json!({}), StaffAuth::new(context.clone()));
+    let mut users = json!({});
+    let mut tokens = json!({});
+    let staff = StaffAuth::new(context.clone());
     let built_in = USERS.into_iter().filter(|user| user.role != Role::National || context.province.is_national());
     for user in built_in.chain(customer.is_some().then_some(ADMINISTRATOR)) {
         let [link, password, totp] = std::array::from_fn(|_| draw::<20>(&OsRandom));

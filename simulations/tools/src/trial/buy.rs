@@ -156,8 +156,9 @@ impl<'a> Shop<'a> {
 /// Makes `rate` purchases a second for `seconds`, then checks them and the books.
 pub(super) async fn run(admin: &Path, rate: u32, seconds: u32, printer: &mut Printer) -> Result<(), Failure> {
     let mut state = SeedState::load(admin)?;
-    let (national, serving, home) =
-        (Group::open(admin, NATIONAL)?, Group::open(admin, SERVING)?, Group::open(admin, HOME)?);
+    let national = Group::open(admin, NATIONAL)?;
+    let serving = Group::open(admin, SERVING)?;
+    let home = Group::open(admin, HOME)?;
     let shop = Shop::new(&serving, &home, &mut state)?;
     // The first wallet is for the portal, where a purchase would count as a debit without an order.
     let buyers = &state.of(HOME).wallets[1..];
@@ -166,7 +167,9 @@ pub(super) async fn run(admin: &Path, rate: u32, seconds: u32, printer: &mut Pri
 
     let attempts = Box::pin(load(&shop, buyers, rate, seconds, printer)).await;
     let count = |is_counted: fn(&Attempt) -> bool| attempts.iter().filter(|attempt| is_counted(attempt)).count();
-    let (sent, acknowledged, retried) = (attempts.len(), count(is_acknowledged), count(|attempt| attempt.is_retried));
+    let sent = attempts.len();
+    let acknowledged = count(is_acknowledged);
+    let retried = count(|attempt| attempt.is_retried);
     let failed = count(|attempt| !attempt.response.as_ref().is_some_and(Response::is_success));
     let unpaid = sent - acknowledged - failed;
     printer.line(format!(
@@ -205,7 +208,9 @@ pub(super) async fn run(admin: &Path, rate: u32, seconds: u32, printer: &mut Pri
 async fn load(shop: &Shop<'_>, buyers: &[Wallet], rate: u32, seconds: u32, printer: &mut Printer) -> Vec<Attempt> {
     let total = (rate * seconds) as usize;
     let (mut pace, mut progress) = (tokio::time::interval(Duration::from_secs(1) / rate), ticker(PROGRESS_INTERVAL));
-    let (mut started, mut running, mut ended) = (0, FuturesUnordered::new(), Vec::<Attempt>::new());
+    let mut started = 0;
+    let mut running = FuturesUnordered::new();
+    let mut ended = Vec::<Attempt>::new();
     while ended.len() < total {
         tokio::select! {
             _ = pace.tick(), if started < total => {

@@ -25,8 +25,9 @@ const TOP_UP: &str = "1000.00";
 /// Creates what is missing, and prints the first order and the credentials.
 pub(super) async fn run(admin: &Path, printer: &mut Printer) -> Result<(), Failure> {
     let mut state = SeedState::load(admin)?;
-    let (national, serving, home) =
-        (Group::open(admin, NATIONAL)?, Group::open(admin, SERVING)?, Group::open(admin, HOME)?);
+    let national = Group::open(admin, NATIONAL)?;
+    let serving = Group::open(admin, SERVING)?;
+    let home = Group::open(admin, HOME)?;
     printer.line("Waiting for the nodes of cn, gd and bj.");
     for group in [&national, &serving, &home] {
         group.wait_until_ready().await?;

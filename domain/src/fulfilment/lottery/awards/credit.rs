@@ -320,7 +320,10 @@ pub(crate) fn requeue_prize(state: &mut State, id: AwardId) {
 
 /// Handles a prize credit that the bank, ISMP or UPP declined, or that was abandoned.
 pub(crate) fn prize_not_credited(state: &mut State, id: AwardId, call: &Call) {
-    let (rail, account, amount, phase) = (call.rail, call.account, call.amount, call.phase);
+    let rail = call.rail;
+    let account = call.account;
+    let amount = call.amount;
+    let phase = call.phase;
     let returning = LedgerAccount::RailReturning(rail);
     let reason = PostingReason::Award(id);
     if phase == Phase::Abandoned {

@@ -278,7 +278,9 @@ pub(crate) fn record_award(
 /// Posts an award that the home province has accepted and now owes to the winner.
 fn award_accepted(state: &mut State, id: AwardId) {
     let award = state.award(id).expect("the caller has found it");
-    let (home, net, tax) = (award.home, award.net(), award.tax);
+    let home = award.home;
+    let net = award.net();
+    let tax = award.tax;
     let pending = LedgerAccount::AwardsPending;
     // For a local winner, `accept_prize` has already posted the net amount.
     if home != state.province {
@@ -294,7 +296,9 @@ fn award_accepted(state: &mut State, id: AwardId) {
 /// Returns the prize to the pool, so that the bet can be awarded again.
 fn return_award_to_pool(state: &mut State, id: AwardId, status: AwardStatus) {
     let award = state.award(id).expect("the caller has found it");
-    let (sp, prize, order) = (award.sp, award.prize, award.order);
+    let sp = award.sp;
+    let prize = award.prize;
+    let order = award.order;
     movement::post(
         state,
         Permit::COMPENSATION,

@@ -139,7 +139,9 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let area = field::choice("area", given.get("area").unwrap_or("province"), &areas)?;
     let is_csv = field::choice("format", given.get("format").unwrap_or("json"), &[("json", false), ("csv", true)])?;
     let [day, from, to] = ["day", "from", "to"].map(|name| rows::optional(&given, name, rows::day));
-    let (day, from, to) = (day?, from?, to?);
+    let day = day?;
+    let from = from?;
+    let to = to?;
     if day.is_some() && from.or(to).is_some() {
         return Err(Problem::field(ErrorCode::ConflictingFields, "day", "give either day, or from and to"));
     }
@@ -184,7 +186,9 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 
 /// Sums the provinces' groups into cells and totals. The first `rows` dimensions are those of the rows.
 fn tabulate(query: &Query, rows: usize, provinces: Vec<(ProvinceId, Option<Summary>)>) -> StatisticsResponse {
-    let (mut table, mut groups, all) = (StatisticsResponse::default(), Vec::new(), query.dimensions.len());
+    let mut table = StatisticsResponse::default();
+    let mut groups = Vec::new();
+    let all = query.dimensions.len();
     for (province, summary) in provinces {
         let Some(summary) = summary else {
             table.missing_provinces.push(province.to_string());

@@ -19,7 +19,9 @@ const OFFERED_MAX: usize = 100;
 
 pub(super) async fn list(request: PageRequest) -> PageResult {
     let console = Console::open(&request, Permission::AccountingRead).await?;
-    let (state, mut page, wanted) = (&console.state, console.nav_page(CASH), request.query.get("q"));
+    let state = &console.state;
+    let mut page = console.nav_page(CASH);
+    let wanted = request.query.get("q");
     page.form(Form::search(&request, CASH, console.t("摘要或参考号", "Text or reference")));
     let mut entries: Vec<_> = state.statement_entries().filter(|row| row.amount != Money::ZERO).collect();
     entries

@@ -15,7 +15,9 @@ const DAYS: u32 = 30;
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
     let console = Console::open(&request, Permission::DayRead).await?;
-    let (lang, first, mut page) = (console.lang, console.days_ago(DAYS), console.nav_page(CUSTODY));
+    let lang = console.lang;
+    let first = console.days_ago(DAYS);
+    let mut page = console.nav_page(CUSTODY);
     let days: Vec<_> =
         (first.0..console.today().0).map(BusinessDay).map(|day| (day, console.state.custody(day))).collect();
     let known: Vec<_> = days.iter().rev().filter_map(|(day, custody)| Some((*day, custody.as_ref()?))).collect();

@@ -104,7 +104,9 @@ fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Response {
 }
 
 fn filter_form(console: &Console<'_>) -> Form {
-    let (lang, query, all) = (console.lang, &console.request.query, console.t("全部", "All"));
+    let lang = console.lang;
+    let query = &console.request.query;
+    let all = console.t("全部", "All");
     let parties: BTreeSet<_> = console.state.differences_after(None).map(|row| &row.counterparty).collect();
     let parties = parties.into_iter().map(|party| (party.to_string(), console.party(party)));
     let classes = Class::ALL.iter().filter(|class| !matches!(class, Class::Matched | Class::Waiting));

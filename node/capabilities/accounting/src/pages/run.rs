@@ -39,7 +39,9 @@ pub fn status(console: &Console<'_>, run: &Run) -> Cell {
 pub(super) async fn show(request: PageRequest) -> PageResult {
     let console = Console::open(&request, Permission::AccountingRead).await?;
     let (state, run) = (&console.state, console.lookup(|state, id| state.run(id))?);
-    let (party, day, here) = (console.party(&run.counterparty), run.day, format!("{RUNS}/{}", run.id));
+    let party = console.party(&run.counterparty);
+    let day = run.day;
+    let here = format!("{RUNS}/{}", run.id);
     let mut page =
         console.page(&console.t(format!("{party} · {day} 对账"), format!("{party} · reconciliation of {day}")), &here);
     if request.query.non_empty("repeated").is_some() {

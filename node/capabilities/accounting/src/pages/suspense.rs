@@ -36,7 +36,9 @@ pub(super) fn signs(console: &Console<'_>) -> &'static str {
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
     let console = Console::open(&request, Permission::AccountingRead).await?;
-    let (state, today, mut page) = (&console.state, console.today(), console.nav_page(SUSPENSE));
+    let state = &console.state;
+    let today = console.today();
+    let mut page = console.nav_page(SUSPENSE);
     let items: Vec<_> = state.suspense_items().collect();
     let sum = |keeps: fn(Money) -> bool| items.iter().map(|row| row.item).filter(|item| keeps(*item)).sum::<Money>();
     let (credit, debit) = (sum(Money::is_positive), sum(Money::is_negative));

@@ -176,7 +176,9 @@ async fn run_backtest(context: &Context, backtest: &Backtest) {
     let (number, period) = (backtest.number, backtest.from.start()..backtest.to.next().start());
     let mut scan = Scan::new(backtest.thresholds.clone(), period.start);
     let length_ms = period.end.min(context.replica.read(State::now)).ms_since(scan.start).max(1);
-    let (mut result, mut subjects, mut recorded) = (BacktestResult::default(), BTreeSet::new(), 0);
+    let mut result = BacktestResult::default();
+    let mut subjects = BTreeSet::new();
+    let mut recorded = 0;
     while context.replica.read(|state| running(state).is_some_and(|row| row.number == number)) {
         let outcome = match Box::pin(scan.step(context)).await {
             Ok(is_at_end) => {

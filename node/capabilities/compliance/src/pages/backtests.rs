@@ -51,7 +51,9 @@ async fn start(request: PageRequest) -> PageResult {
 
 /// Starts a backtest with the submitted thresholds that differ from the active ones, and returns its number.
 async fn send(request: &PageRequest) -> Result<u32, ApiProblem> {
-    let (form, active, mut policy_file) = (&request.form, keys_of(request, None), String::new());
+    let form = &request.form;
+    let active = keys_of(request, None);
+    let mut policy_file = String::new();
     for (key, ..) in THRESHOLDS {
         let Some(text) = form.non_empty(key).filter(|text| *text != rules::value(key, &active)) else { continue };
         let value = match key.ends_with(".amount") {

@@ -202,7 +202,9 @@ async fn render_entry(request: &PageRequest, problem: Option<&ApiProblem>) -> Pa
     let entry = request.or_error_page(request.api_for_display().call(blocklist::entry(request.id())).await)?;
     let path = format!("{BLOCKLIST}/{}", entry.entry);
     let decision = |row: &BlocklistDecisionResponse| {
-        let (at, maker, checker) = (china_time(&row.at, 16), &row.maker, row.checker.as_deref().unwrap_or("—"));
+        let at = china_time(&row.at, 16);
+        let maker = &row.maker;
+        let checker = row.checker.as_deref().unwrap_or("—");
         Cell::text(&row.reason).caption(lang.t(
             format!("{at} · 发起人 {maker} · 复核人 {checker}"),
             format!("{at} · requested by {maker} · approved by {checker}"),

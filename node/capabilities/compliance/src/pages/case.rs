@@ -343,7 +343,9 @@ fn evidence(request: &PageRequest, transactions: &[RiskEvidence]) -> Table {
 
 /// Adds the history of the case's work order, and the forms that extend it.
 fn add_history(page: &mut PageBuilder<'_>, row: &WorkOrderResponse) {
-    let (request, lang, path) = (page.request, page.layout.lang, page.layout.here.clone());
+    let request = page.request;
+    let lang = page.layout.lang;
+    let path = page.layout.here.clone();
     let form = |operation: &str| Form::post(format!("{path}/history")).hidden(OPERATION, [operation]);
     page.history(work_orders::history(lang, row, &path));
     if allows(row, "note") {

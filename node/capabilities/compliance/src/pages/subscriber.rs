@@ -135,7 +135,10 @@ fn add_automatic_limit(page: &mut PageBuilder<'_>, limits: &AutomaticLimitRespon
     let percent = assessment.percent;
     let share = lang.t(format!("实名等级日限额的 {percent}%"), format!("{percent}% of the tier's daily limit"));
     let score = assessment.score.as_ref().map(|score| {
-        let (months, purchases, locks, cases) = (score.months, score.purchases, score.locked_days, score.confirmed_cases);
+        let months = score.months;
+        let purchases = score.purchases;
+        let locks = score.locked_days;
+        let cases = score.confirmed_cases;
         Cell::text(score.points).caption(lang.t(
             format!("开户 {months} 个月 · 消费 {purchases} 笔 · 密码锁定 {locks} 天 · 已确认风险事件 {cases} 个"),
             format!("Months: {months} · purchases: {purchases} · days with a locked password: {locks} · confirmed cases: {cases}"),

@@ -144,7 +144,9 @@ async fn retry(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     responses((status = 200, description = "Approved; the response to a repeated request", body = OperationResult)),
 )]
 async fn release(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let (key, (customer, payer), body) = (call.key()?, payers::ids(&call)?, call.json::<ReleaseCollectionRequest>()?);
+    let key = call.key()?;
+    let (customer, payer) = payers::ids(&call)?;
+    let body = call.json::<ReleaseCollectionRequest>()?;
     let lost_debit = body.difference_id.as_deref().map(|text| field::id("difference_id", text)).transpose()?;
     let command = ReleaseCollection { customer, payer, cycle: field::id("cycle", call.param("cycle"))?, lost_debit };
     submit(&api, call.request(key, &body), Command::ReleaseCollection(command), None).await

@@ -68,8 +68,9 @@ struct Line {
     )),
 )]
 async fn send(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let (key, customer, query) =
-        (call.key()?, call.id::<CorporateId>()?, call.query(&["payer_id", "since", "consent"])?);
+    let key = call.key()?;
+    let customer = call.id::<CorporateId>()?;
+    let query = call.query(&["payer_id", "since", "consent"])?;
     let payer = query.get("payer_id").map(|id| field::id::<PayerId>("payer_id", id)).transpose()?;
     let since = coverage::since(query.get("since"))?;
     let consent = coverage::consent(query.get("consent"))?;

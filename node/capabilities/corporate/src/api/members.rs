@@ -73,7 +73,9 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     responses((status = 200, description = "The member", body = CorporateMemberResponse)),
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let (customer, msisdn, _) = (call.id::<CorporateId>()?, call.msisdn()?, call.query(&[])?);
+    let customer = call.id::<CorporateId>()?;
+    let msisdn = call.msisdn()?;
+    call.query(&[])?;
     let found = member(&coverage::view_of(&api, customer).await?, customer, msisdn);
     Ok(response::found(&found.ok_or_else(|| Problem::not_found(Refusal::CoverageNotFound))?))
 }
@@ -95,7 +97,9 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     responses((status = 200, description = "The number has this coverage, or is invited to it", body = OperationResult)),
 )]
 async fn set(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let (key, customer, body) = (call.key()?, call.id::<CorporateId>()?, call.json::<CorporateMemberRequest>()?);
+    let key = call.key()?;
+    let customer = call.id::<CorporateId>()?;
+    let body = call.json::<CorporateMemberRequest>()?;
     let mut lines = vec![MemberLine {
         msisdn: call.msisdn()?,
         payer: field::id("payer_id", &body.payer_id)?,

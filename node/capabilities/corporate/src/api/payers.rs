@@ -57,8 +57,9 @@ pub(crate) fn find<'a>(state: &'a ProvinceState, call: &ApiRequest) -> Result<&'
 }
 
 fn render(state: &ProvinceState, row: &Payer) -> PayerResponse {
-    let (available, due, period) =
-        (state.available_funds(row), state.payer_debt(row.id), Month::at(state.now()).minus(1));
+    let available = state.available_funds(row);
+    let due = state.payer_debt(row.id);
+    let period = Month::at(state.now()).minus(1);
     let unpaid = || state.unpaid_collections_of(row.id);
     let drawn: Money = unpaid().map(|one| one.amount).sum();
     let overdue: Money = unpaid().filter(|one| one.overdue_since.is_some()).map(|one| one.amount).sum();
@@ -99,7 +100,9 @@ fn render(state: &ProvinceState, row: &Payer) -> PayerResponse {
     responses((status = 201, description = "Opened; the response to a repeated request", body = PayerReceipt)),
 )]
 async fn open(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let (key, customer, body) = (call.key()?, call.id::<CorporateId>()?, call.json::<OpenPayerRequest>()?);
+    let key = call.key()?;
+    let customer = call.id::<CorporateId>()?;
+    let body = call.json::<OpenPayerRequest>()?;
     let command = Command::OpenPayer(Box::new(OpenPayer {
         customer,
         name: text::text("name", &body.name, NAME_CHARS_MAX)?,
@@ -167,7 +170,9 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     responses((status = 200, description = "Approved; the response to a repeated request", body = OperationResult)),
 )]
 async fn change(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let (key, (customer, payer), body) = (call.key()?, ids(&call)?, call.json::<ChangePayerRequest>()?);
+    let key = call.key()?;
+    let (customer, payer) = ids(&call)?;
+    let body = call.json::<ChangePayerRequest>()?;
     let command = Command::ChangePayer(Box::new(ChangePayer {
         customer,
         payer,
@@ -213,7 +218,9 @@ async fn close(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     responses((status = 201, description = "The debit is queued; the list of prepayments shows its result", body = PrepaymentReceipt)),
 )]
 async fn prepay(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let (key, (customer, payer), body) = (call.key()?, ids(&call)?, call.json::<PrepayRequest>()?);
+    let key = call.key()?;
+    let (customer, payer) = ids(&call)?;
+    let body = call.json::<PrepayRequest>()?;
     let amount = amount("amount", &body.amount)?;
     let command = Command::Prepay(Prepay { customer, payer, amount });
     let reply = api.propose(call.request(key, &body), command).await.map_err(Problem::for_path_resource)?;
@@ -274,7 +281,9 @@ async fn list_prepayments(State(api): State<ApiState>, call: ApiRequest) -> Hand
     responses((status = 200, description = "Approved; the response to a repeated request", body = OperationResult)),
 )]
 async fn book_lost(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let (key, (customer, payer), body) = (call.key()?, ids(&call)?, call.json::<LostPrepaymentRequest>()?);
+    let key = call.key()?;
+    let (customer, payer) = ids(&call)?;
+    let body = call.json::<LostPrepaymentRequest>()?;
     let command = BookLostPrepayment { customer, payer, difference: field::id("difference_id", &body.difference_id)? };
     submit(&api, call.request(key, &body), Command::BookLostPrepayment(command), None).await
 }

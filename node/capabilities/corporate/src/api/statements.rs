@@ -236,7 +236,9 @@ impl BillReader {
 
     /// Returns the next `limit` bills, or fewer at the end or after a loss.
     async fn read(&mut self, limit: usize) -> Result<Vec<CoveredBill>, RequestError> {
-        let (payer, first, end) = (self.payer, *self.numbers.start(), *self.numbers.end());
+        let payer = self.payer;
+        let first = *self.numbers.start();
+        let end = *self.numbers.end();
         let last = end.min(first + limit as u64 * BILL_ENTRIES_MAX - 1);
         let (entries, lost) = journal::read_at(&self.context, self.index, move |store| {
             let mut entries = Vec::new();

@@ -135,7 +135,9 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
 
 /// Renders the page of `member`, or of a new one.
 fn render(company: &Company<'_>, member: Option<&CorporateMemberResponse>, problem: Option<&ApiProblem>) -> Response {
-    let (request, lang, here) = (company.request, company.lang, format!("{MEMBERS}/{}", company.segment(1)));
+    let request = company.request;
+    let lang = company.lang;
+    let here = format!("{MEMBERS}/{}", company.segment(1));
     let title = member.map_or(lang.t("添加成员", "Add member"), |member| member.msisdn.as_str());
     let (mut page, current) = (company.page(title, &here), member.map(|member| &member.coverage));
     if let Some(coverage) = current {

@@ -70,7 +70,9 @@ pub(super) fn add_warnings(
         ));
     }
     for row in collections.iter().filter(|row| matches!(row.status.as_str(), "refused" | "overdue")) {
-        let (cycle, amount, reason) = (&row.cycle, yuan(&row.amount), labels::failure(lang, row.failure.as_ref()));
+        let cycle = &row.cycle;
+        let amount = yuan(&row.amount);
+        let reason = labels::failure(lang, row.failure.as_ref());
         let time = china_time(row.next_attempt_at.as_deref().unwrap_or_default(), 16);
         let next = match row.status.as_str() {
             "refused" => lang.t(format!("将于 {time} 再次扣款"), format!("The next attempt is at {time}")),
@@ -127,7 +129,9 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
 }
 
 async fn render(company: &Company<'_>, problem: Option<&ApiProblem>) -> PageResult {
-    let (request, lang, payer) = (company.request, company.lang, company.payer()?);
+    let request = company.request;
+    let lang = company.lang;
+    let payer = company.payer()?;
     let call = payers::prepayments(company.id(), &payer.payer_id, &[]);
     let prepayments = read(request, call.optional_query("cursor", request.query.non_empty("cursor"))).await?;
     let collections = collections(company, payer).await?;
@@ -218,12 +222,16 @@ fn prepayment_table(lang: Lang, rows: &[PrepaymentResponse]) -> Table {
 /// Shows what a prepayment debits and earns, and asks for confirmation.
 pub(super) async fn confirm(request: PageRequest) -> PageResult {
     let company = Company::open(&request, Permission::PayerPrepay).await?;
-    let (lang, payer, mandate) = (company.lang, company.payer()?, &company.customer.mandate);
+    let lang = company.lang;
+    let payer = company.payer()?;
+    let mandate = &company.customer.mandate;
     let Some(amount) = parse_amount(request.query.get("amount")).ok().filter(|amount| amount.is_positive()) else {
         let problem = ApiProblem::from(Problem::new(ErrorCode::InvalidAmount).with_field("amount"));
         return render(&company, Some(&problem)).await;
     };
-    let (here, bank, last_four) = (payer_path(&payer.payer_id, PREPAYMENT), &mandate.bank, &mandate.last_four);
+    let here = payer_path(&payer.payer_id, PREPAYMENT);
+    let bank = &mandate.bank;
+    let last_four = &mandate.last_four;
     let mut page = company.page(lang.t("核对预存信息", "Check the prepayment"), &here);
     page.facts(vec![
         (lang.t("付费账户", "Payer account"), Cell::text(&payer.name)),

@@ -52,7 +52,9 @@ async fn render(company: &Company<'_>, problem: Option<&ApiProblem>) -> PageResu
 
 /// Returns the forms of the changes that the user may make to `product`.
 fn forms(company: &Company<'_>, product: &CorporateProductResponse) -> Vec<Form> {
-    let (request, lang, number) = (company.request, company.lang, product.product_number.as_str());
+    let request = company.request;
+    let lang = company.lang;
+    let number = product.product_number.as_str();
     let (mut form, mut forms) = (Form::post(company.path(&format!("{PATH}/{number}"))), Vec::new());
     if product.coverage.is_none() {
         if request.can(Permission::MemberSet) && !company.usable_payers().is_empty() {

@@ -133,7 +133,9 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 /// Replace the customer-service policy.
 #[utoipa::path(put, path = "/v1/service-policy", tag = "support", operation_id = "set_service_policy", request_body = ServicePolicyDocument, responses())]
 async fn set(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let (_, key, body) = (call.staff()?, call.key()?, call.json::<ServicePolicyDocument>()?);
+    call.staff()?;
+    let key = call.key()?;
+    let body = call.json::<ServicePolicyDocument>()?;
     let policy = ServicePolicy {
         version: field::within("version", body.version, 1..=field::NUMBER_MAX)?,
         second_line: field::choice("second_line", &body.second_line, &PLACES)?,

@@ -146,7 +146,9 @@ fn identity_form(request: &PageRequest, form: Form, status: &RecoveryResponse) -
     };
     let methods = ["", "cash", "recharge_card", "bank_card"].map(|method| (method, label(lang, method)));
     let method = Field::select("last_top_up.method", lang.t("最近一次充值：方式", "Last top-up: method"), methods);
-    let (sum, day, text) = ("class=sum inputmode=decimal autocomplete=off", "type=date", "maxlength=200");
+    let sum = "class=sum inputmode=decimal autocomplete=off";
+    let day = "type=date";
+    let text = "maxlength=200";
     let id_document = status.id_document_recorded.then(|| id_document_field(lang));
     let fields = id_document.into_iter().chain([
         input("opening_month", "开户月份", "Month of opening", "type=month placeholder=2026-01"),

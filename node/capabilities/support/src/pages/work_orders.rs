@@ -69,7 +69,9 @@ fn views(request: &PageRequest) -> &'static [&'static str] {
 }
 
 async fn render_list(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResult {
-    let (lang, (_, path), views) = (request.lang, authorize(request)?, views(request));
+    let lang = request.lang;
+    let (_, path) = authorize(request)?;
+    let views = views(request);
     let is_national = request.portal.context.province.is_national();
     let view = views.iter().copied().find(|view| *view == request.query.get("view")).unwrap_or(views[0]);
     let number = request.query.number("msisdn");
@@ -251,7 +253,9 @@ fn render_form(request: &PageRequest, list: &str, problem: Option<&ApiProblem>) 
     if !request.can(Permission::WorkOrderOpen) {
         return request.not_found();
     }
-    let (lang, path, is_staff) = (request.lang, format!("{list}/new"), request.own_sp().is_none());
+    let lang = request.lang;
+    let path = format!("{list}/new");
+    let is_staff = request.own_sp().is_none();
     let input = |name: &'static str, label| Field::text(name, label).value(entered(request, name));
     let mut page = PageBuilder::new(request, lang.t("新建工单", "New work order"), &path);
     let (kinds, topic) = if is_staff {

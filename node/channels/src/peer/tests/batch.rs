@@ -97,7 +97,9 @@ async fn concurrent_debits_of_another_province_share_one_request() {
     let peers = HttpPeers::over(link.clone(), env.clock.clone(), [(*province, vec!["home".to_owned()])].into());
     let (peers, before) = (peers.with_batches(env.spawner.clone()), peer.balance());
     let debits = (0..10).map(|_| {
-        let (method, path, body) = ("POST".to_owned(), PAYMENTS.to_owned(), peer.payment(10).to_string().into());
+        let method = "POST".to_owned();
+        let path = PAYMENTS.to_owned();
+        let body = peer.payment(10).to_string().into();
         let call = PeerCall { method, path, headers: Vec::new(), body };
         peers.call(*province, PeerApi::Peer, call, Duration::from_secs(60))
     });

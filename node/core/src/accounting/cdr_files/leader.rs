@@ -26,7 +26,9 @@ pub(in crate::accounting) async fn run_pusher(context: Context, term: Leadership
         Ok(billing) => billing,
         Err(error) => return tracing::error!(%error, "cannot create an HTTP client"),
     };
-    let (mut changes, random, mut failures) = (Changes::of(&context), context.env.random.fork("CDR push"), 0);
+    let mut changes = Changes::of(&context);
+    let random = context.env.random.fork("CDR push");
+    let mut failures = 0;
     loop {
         let (pushed, last) = context.replica.read(|state| (state.last_cdr_file_pushed(), state.last_cdr_file()));
         let next = context.replica.read(|state| state.skipped_cdr_files().first_from(pushed + 1));

@@ -20,7 +20,9 @@ const BATCH_MAX: usize = 16;
 const TURN: Duration = Duration::from_secs(10);
 
 pub(in crate::accounting) async fn run_recorder(context: Context) {
-    let (mut changes, mut recorded, mut taken_over) = (Changes::of(&context), 0, 0);
+    let mut changes = Changes::of(&context);
+    let mut recorded = 0;
+    let mut taken_over = 0;
     let mut losses = Vec::new();
     loop {
         // Files with lost records are skipped until a loss is accepted or repaired.
@@ -118,7 +120,9 @@ fn report_copy(context: &Context, failure: Option<String>) {
 
 /// Stores a file in the CDR directory, where it outlives a loss of its records.
 async fn keep_copy(context: &Context, rendered: RenderedFile) -> std::io::Result<()> {
-    let (dir, file, bytes) = (CdrDir::open(context).await?, rendered.file, rendered.bytes);
+    let dir = CdrDir::open(context).await?;
+    let file = rendered.file;
+    let bytes = rendered.bytes;
     on_disk(context, async move { dir.put(&file.name(), file.number, &bytes).await }).await
 }
 

@@ -153,7 +153,9 @@ impl Writer {
             let named = |number: &u64| format!("file {number}");
             context.alarms.report_part(AlarmCode::CdrFileDiffers, "CDR directory", marker.differing.iter().map(named));
             if marker != stored {
-                let (dir, text, before) = (dir.clone(), marker.to_text(), stored.written);
+                let dir = dir.clone();
+                let text = marker.to_text();
+                let before = stored.written;
                 on_disk(&context, async move {
                     // A directory that was emptied in the meantime must not be marked as up to date.
                     if before > 0 {
@@ -211,8 +213,9 @@ impl Writer {
             super::rendered_in_background(&self.context, number).await?;
         #[cfg(feature = "mutants")]
         let bytes = self.with_mutant_fault(file.records, bytes);
-        let (dir, name, suffix) =
-            (dir.clone(), super::name(&file, lost), self.context.settings.accounting.cdr_done_suffix.clone());
+        let dir = dir.clone();
+        let name = super::name(&file, lost);
+        let suffix = self.context.settings.accounting.cdr_done_suffix.clone();
         let written = on_disk(&self.context, async move {
             match dir.read(&name, number, bytes.len() as u64).await? {
                 Some(found) if found != bytes => return Ok(false),

@@ -103,7 +103,9 @@ pub(crate) fn by_unit(
     period: Period,
     unit: Option<PeriodUnit>,
 ) -> BoxStream<'static, Result<(Period, Vec<PeriodLine>), RequestError>> {
-    let (parts, context, state) = (period.split(unit, state.first_ledger_day()), context.clone(), state.clone());
+    let parts = period.split(unit, state.first_ledger_day());
+    let context = context.clone();
+    let state = state.clone();
     let read = move |part: Period| {
         let (context, state) = (context.clone(), state.clone());
         async move {

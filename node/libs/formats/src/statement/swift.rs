@@ -174,7 +174,9 @@ fn balance(at: Position, tag: &str, text: &str) -> Result<Balance, Fault> {
 /// Parses field 13D, such as `2611231400+0800`. The older field 13 has no offset.
 fn creation_time(text: &str) -> Option<LogTime> {
     let (day, rest) = date(text)?;
-    let (hour, minute, offset) = (rest.get(..2)?, rest.get(2..4)?, rest.get(4..)?);
+    let hour = rest.get(..2)?;
+    let minute = rest.get(2..4)?;
+    let offset = rest.get(4..)?;
     time::rfc3339(&format!("{day}T{hour}:{minute}:00{offset}"), Some(time::CHINA_OFFSET_S))
 }
 

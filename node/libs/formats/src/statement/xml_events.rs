@@ -40,7 +40,10 @@ pub(super) fn walk(
         MeteredReader { file: BufReader::new(file), line: 1, consumed: 0, consumed_max: limits.line_bytes_max };
     let mut reader = quick_xml::Reader::from_reader(metered);
     reader.config_mut().expand_empty_elements = true;
-    let (mut buffer, mut path, mut text, mut currency) = (Vec::new(), String::new(), String::new(), String::new());
+    let mut buffer = Vec::new();
+    let mut path = String::new();
+    let mut text = String::new();
+    let mut currency = String::new();
     // For each open element: its line number and the length of its parent's path.
     let mut open = Vec::new();
     let mut rooted = false;

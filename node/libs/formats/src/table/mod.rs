@@ -193,7 +193,9 @@ impl<'a> Detail<'a> {
 
     fn line(&self, number: u64, day: BusinessDay) -> Line<'_> {
         let Self { kind, time, amount_fen, fee_fen, status, .. } = *self;
-        let (our_id, their_id, unreadable) = (&*self.our_id, &*self.their_id, self.unreadable.as_ref());
+        let our_id = &*self.our_id;
+        let their_id = &*self.their_id;
+        let unreadable = self.unreadable.as_ref();
         Line { number, kind, our_id, their_id, time, amount_fen, fee_fen, status, day, party: "", unreadable }
     }
 }

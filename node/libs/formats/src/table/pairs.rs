@@ -48,7 +48,9 @@ fn cancelling_rows(
     file: &mut dyn File,
     limits: FileLimits,
 ) -> Result<BTreeMap<String, Vec<u64>>, ReadError> {
-    let (mut undos, mut bytes, mut last) = (Vec::new(), 0, 0);
+    let mut undos = Vec::new();
+    let mut bytes = 0;
+    let mut last = 0;
     prescan(table, file, limits, &mut |row| {
         if rule.when.iter().any(|when| row.is(when)) {
             let (key, original) = (row.joined(&rule.key), row.joined(&rule.original));

@@ -69,7 +69,9 @@ impl IdNumber {
             return Err(IdNumberError::CheckDigit);
         }
         let number = |digits: &[u8]| digits.iter().fold(0_u32, |sum, digit| sum * 10 + u32::from(digit - b'0'));
-        let (year, month, day) = (number(&bytes[6..10]), number(&bytes[10..12]), number(&bytes[12..14]));
+        let year = number(&bytes[6..10]);
+        let month = number(&bytes[10..12]);
+        let day = number(&bytes[12..14]);
         let days = match month {
             2 if year.is_multiple_of(4) && (!year.is_multiple_of(100) || year.is_multiple_of(400)) => 29,
             2 => 28,
@@ -292,7 +294,9 @@ mod tests {
 
     #[test]
     fn identity_after_key_rotation_needs_only_the_new_key() {
-        let (old, new, random) = (CardCipher::new(&[1; 32]), CardCipher::new(&[2; 32]), TestRandom::default());
+        let old = CardCipher::new(&[1; 32]);
+        let new = CardCipher::new(&[2; 32]);
+        let random = TestRandom::default();
         let (name, number) = (PersonName::parse(" 阿依古丽•买买提 ").unwrap(), parse(NUMBER).unwrap());
         let mut identity = old.encrypt_identity(&name, &number, None, &random);
         assert_eq!(format!("{name:?} {number:?}"), "PersonName(******) IdNumber(******)");

@@ -264,8 +264,9 @@ async fn refused_or_checked_file_is_not_stored() {
 async fn inbox_imports_files_in_order_and_reports_refusals() {
     let (api, actors) = with_three_top_ups(|settings| settings.accounting.inbox = "inbox".into()).await;
     actors.stop().await;
-    let ((day, ours), file, inbox) =
-        (api.agent_entries().await, api.close_file("one").await, api.directory_of("inbox"));
+    let (day, ours) = api.agent_entries().await;
+    let file = api.close_file("one").await;
+    let inbox = api.directory_of("inbox");
     std::fs::create_dir_all(&inbox).unwrap();
     let name = |serial: u8| format!("RECON-agent_agent-{day}-{serial}.csv");
     let corrected = ours.replace(",100,0,done", ",101,0,done").replace(",600,0,done", ",601,0,done");

@@ -60,7 +60,9 @@ async fn request_is_forwarded_unchanged_to_owning_province() {
     test_api.peers.replies(Reply::Responds(201, headers, "{\"told\":\"elsewhere\"}".to_owned()));
     const TRACE: &str = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";
     for (request, province) in foreign_requests() {
-        let (method, path, body) = (request.method, request.path.clone(), request.body.clone());
+        let method = request.method;
+        let path = request.path.clone();
+        let body = request.body.clone();
         let prefer = request.headers.iter().find(|(name, _)| *name == "prefer").map(|(_, value)| value.clone());
         let response = test_api.execute(request.header("traceparent", TRACE).header("cookie", "mine")).await.is(201);
         assert_eq!(response.bytes, "{\"told\":\"elsewhere\"}", "{path}");

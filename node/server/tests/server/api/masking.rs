@@ -44,7 +44,9 @@ const REVIEWED: &[(&str, &str)] = &[
 
 /// Returns the names of the fields in `schema`, at any depth, that look like personal data and reach the caller.
 fn exposed_fields(document: &Value, schema: &Value, is_masked: bool) -> BTreeSet<String> {
-    let (mut exposed, mut visited, mut pending) = (BTreeSet::new(), BTreeSet::new(), vec![schema]);
+    let mut exposed = BTreeSet::new();
+    let mut visited = BTreeSet::new();
+    let mut pending = vec![schema];
     while let Some(schema) = pending.pop() {
         if let Some(reference) = schema["$ref"].as_str().filter(|reference| visited.insert(*reference)) {
             pending.push(document.pointer(&reference[1..]).unwrap());

@@ -338,7 +338,9 @@ async fn statement_is_paged_backwards_without_gap_and_filtered_by_time() {
         api.post(&format!("/v1/accounts/{account}/top-ups"), &format!("t{n}"), top_up).await.is(201);
     }
     let path = format!("/v1/accounts/{account}/statement");
-    let (mut amounts, mut cursor, mut pages) = (Vec::new(), String::new(), 0);
+    let mut amounts = Vec::new();
+    let mut cursor = String::new();
+    let mut pages = 0;
     loop {
         let page = api.get(&format!("{path}?limit=3{cursor}")).await.is(200).json();
         let entries = page["entries"].as_array().unwrap().clone();

@@ -261,8 +261,9 @@ async fn each_signature_error_is_named_and_has_no_effect() {
     };
     let valid = || api.sign(&partner.signer, reversal());
     let before = api.node.commands();
-    let (own, unknown, theirs) =
-        (format!("{}/k1", partner.sp), format!("{}/k2", partner.sp), format!("{}/k1", other.sp));
+    let own = format!("{}/k1", partner.sp);
+    let unknown = format!("{}/k2", partner.sp);
+    let theirs = format!("{}/k1", other.sp);
     let input = valid().headers.iter().find(|(name, _)| *name == "signature-input").unwrap().1.clone();
     for (request, status, code, field) in [
         (reversal(), 401, "signature_missing", "signature-input"),

@@ -237,7 +237,9 @@ struct Province {
 impl VoiceTransport for Province {
     fn submit<'a>(&'a self, submission: &'a Submission) -> BoxFuture<'a, (u16, String)> {
         let headers = submission.headers(&VOICE_KEY, self.now_ms());
-        let (router, path, body) = (self.partners.clone(), submission.path.as_str(), submission.body.clone());
+        let router = self.partners.clone();
+        let path = submission.path.as_str();
+        let body = submission.body.clone();
         Box::pin(send(router, "POST", path, headers.into(), body))
     }
 }
@@ -340,7 +342,9 @@ impl Province {
         let last_four = token[token.len() - 4..].to_owned();
         let card = Card { bank: "01020000".into(), token, last_four, pre_freeze: false, bank_name: None };
         node.propose(Command::BindCard(command::BindCard { msisdn, card, code: 1 })).await;
-        let (password, per_payment_limit, daily_limit) = (password(TEST_PASSWORD), None, None);
+        let password = password(TEST_PASSWORD);
+        let per_payment_limit = None;
+        let daily_limit = None;
         let binding = ConfirmBinding { msisdn, code: 1, password: password.clone(), per_payment_limit, daily_limit };
         node.home.confirm_binding(node.request(), binding).await.unwrap();
         if is_frozen {
@@ -404,7 +408,9 @@ impl Province {
     }
 
     async fn by_sms(&self, msisdn: Msisdn, input: &str) -> String {
-        let (known, path, key) = (self.sms_count(msisdn), "/v1/sms/inbound", msisdn.to_string());
+        let known = self.sms_count(msisdn);
+        let path = "/v1/sms/inbound";
+        let key = msisdn.to_string();
         let body = json!({ "from": key, "text": input }).to_string();
         let signature = signed(&SMSC_KEY, self.now_ms(), "POST", &with_request_id(path, Some(&key)), body.as_bytes());
         let mut headers = json_headers(key);

@@ -170,7 +170,9 @@ impl Fixture {
 #[tokio::test(start_paused = true)]
 async fn administrator_adds_changes_and_removes_a_member() {
     let here = Box::pin(Fixture::open()).await;
-    let (mut browser, payer, number) = (here.administrator().await, here.payer.to_string(), local(1).to_string());
+    let mut browser = here.administrator().await;
+    let payer = here.payer.to_string();
+    let number = local(1).to_string();
     assert_eq!(browser.get("/operator").await.location, "/corporate/my");
     let (who, page) = ([("msisdn", "189 0000 0001"), ("payer_id", payer.as_str())], format!("{MEMBERS}/{number}"));
 
@@ -296,7 +298,9 @@ async fn prepayment_is_confirmed_and_the_statement_shows_only_covered_sums() {
 #[tokio::test(start_paused = true)]
 async fn overview_warns_of_an_overdue_account_and_of_a_suspension() {
     let here = Box::pin(Fixture::open()).await;
-    let (node, payer, cycle) = (&here.site.node, here.payer, Box::pin(here.cover_bill(local(1))).await);
+    let node = &here.site.node;
+    let payer = here.payer;
+    let cycle = Box::pin(here.cover_bill(local(1))).await;
     here.set_bank_balance(Money::ZERO);
     let mut due = collection_time(cycle);
     // The last step reaches the time from which another attempt can be requested.
@@ -377,9 +381,12 @@ async fn pages_of_another_company_are_not_found() {
 #[tokio::test(start_paused = true)]
 async fn changes_of_staff_await_a_checker_and_need_the_permission() {
     let here = Box::pin(Fixture::open()).await;
-    let (base, payer, number) = (format!("/corporate/{}", here.customer), here.payer.to_string(), local(1).to_string());
-    let (members, new, file) =
-        (format!("{base}/members"), format!("{base}/members/new"), format!("{base}/member-file"));
+    let base = format!("/corporate/{}", here.customer);
+    let payer = here.payer.to_string();
+    let number = local(1).to_string();
+    let members = format!("{base}/members");
+    let new = format!("{base}/members/new");
+    let file = format!("{base}/member-file");
     let mut reviewer = here.site.staff_user("hua").await;
     let fields = [("payer_id", payer.as_str()), ("msisdn", number.as_str()), ("rule", "full")];
     let asked = reviewer.submit(&new, &new, &fields).await;

@@ -322,8 +322,9 @@ async fn difference_csv_import_reports_each_row() {
 async fn upload_needs_csrf_token_and_validation_stores_nothing() {
     let fixture = Box::pin(Fixture::open()).await;
     let (mut maker, file) = (fixture.site.staff_user("cai").await, fixture.file([100; 3]));
-    let (counterparty, day, token) =
-        (fixture.counterparty.to_string(), fixture.day.to_string(), maker.get("/finance").await.field("form_token"));
+    let counterparty = fixture.counterparty.to_string();
+    let day = fixture.day.to_string();
+    let token = maker.get("/finance").await.field("form_token");
     let fields = [("counterparty", &*counterparty), ("day", &day)];
     for (before, after) in [(("form_token", "guessed"), ("", "")), (("", ""), ("form_token", &*token))] {
         let form = multipart(&[&[before][..], &fields, &[("request_id", "r"), ("file", &file), after]].concat());

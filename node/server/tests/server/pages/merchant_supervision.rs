@@ -79,7 +79,9 @@ async fn profile_goes_from_the_form_to_the_reviewer_and_the_merchant_sees_its_li
 async fn flagged_product_shows_its_word_to_staff_only_and_can_be_approved() {
     let (site, sp) = site().await;
     let (flagged, _) = (site.upload(sp, "仿真枪 · 支", "lucy").await, site.upload(sp, "herbal tea", "lucy").await);
-    let (mut reviewer, list, word) = (site.staff_user("hua").await, "/review?list=flagged", "<mark>枪支</mark>");
+    let mut reviewer = site.staff_user("hua").await;
+    let list = "/review?list=flagged";
+    let word = "<mark>枪支</mark>";
     reviewer.assert_contains("/review", &[word, "herbal tea", "Flagged <small>1<"]).await;
     reviewer.assert_contains(&format!("/merchants/products/{flagged}"), &[word]).await;
     let form = [("decision", "approve"), ("list", "flagged")];

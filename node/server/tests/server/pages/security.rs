@@ -101,7 +101,9 @@ async fn session_is_invalid_after_timeout_key_change_or_password_change() {
 async fn copied_cookies_are_invalid_after_sign_out() {
     let site = Site::open().await;
     let product = site.node.product(Scope::Local).await;
-    let (mut browser, mut other, mut guest) = (site.signed_in(1).await, site.signed_in(2).await, site.browser());
+    let mut browser = site.signed_in(1).await;
+    let mut other = site.signed_in(2).await;
+    let mut guest = site.browser();
     let number = local(1).to_string();
     let form = [("msisdn", number.as_str()), ("how", "password"), ("payment_password", TEST_PASSWORD)];
     let order = guest.submit("/sign-in", &format!("/products/{product}/buy"), &form).await.location;

@@ -151,7 +151,9 @@ async fn sign_is_paid_by_a_guest_and_after_a_sign_in_that_returns_to_it() {
     let terms = TerminalTerms { sp, name: "east gate".to_owned(), kind, product, roaming_product: None };
     let outcome = site.node.propose(Command::RegisterTerminal(Box::new(terms))).await.outcome;
     let Outcome::Terminal(sign) = outcome else { panic!("{outcome:?}") };
-    let (path, number, mut guest) = (format!("/pay/{sign}"), local(1).to_string(), site.browser());
+    let path = format!("/pay/{sign}");
+    let number = local(1).to_string();
+    let mut guest = site.browser();
     assert_eq!(guest.get("/pay/nothing").await.status, StatusCode::NOT_FOUND);
     let form = |password| [("msisdn", number.as_str()), ("amount", "0.30"), ("payment_password", password)];
     guest.submit(&path, &path, &form("000001")).await.assert_error(422, "wrong_password");
@@ -182,7 +184,9 @@ async fn form_that_is_shown_again_after_a_lost_answer_pays_once() {
     let terms = TerminalTerms { sp, name: "east gate".to_owned(), kind, product, roaming_product: None };
     let outcome = site.node.propose(Command::RegisterTerminal(Box::new(terms))).await.outcome;
     let Outcome::Terminal(sign) = outcome else { panic!("{outcome:?}") };
-    let (sign_page, payee, mut browser) = (format!("/pay/{sign}"), local(2).to_string(), site.signed_in(1).await);
+    let sign_page = format!("/pay/{sign}");
+    let payee = local(2).to_string();
+    let mut browser = site.signed_in(1).await;
     for (path, left) in [(sign_page.as_str(), 49), ("/transfer", 48)] {
         let shown = browser.get(&sign_page).await;
         let (token, id) = (shown.field("form_token"), shown.field("request_id"));
@@ -213,7 +217,9 @@ async fn stepped_up_purchase_and_transfer_are_paid_only_by_their_codes() {
     for (decision, status, left) in [("refuse", "returned", 49), ("agree", "completed", 29)] {
         refill_rate_limits().await;
         let path = transfer(&mut browser, "20").await.location;
-        let (confirm, code, wrong) = (format!("{path}/confirm"), step_up_code(&site, 0), step_up_code(&site, 1));
+        let confirm = format!("{path}/confirm");
+        let code = step_up_code(&site, 0);
+        let wrong = step_up_code(&site, 1);
         let page = browser.assert_contains(&path, &[AWAITS_CODE, confirm.as_str()]).await;
         assert!(!page.contains("http-equiv"), "a reload would discard the code: {page}");
         let form = [("code", code.as_str()), ("decision", decision)];

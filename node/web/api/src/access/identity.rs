@@ -156,7 +156,9 @@ impl AccessCheck<'_> {
     /// Returns the permissions of a token or, without one, of the channel named by the client certificate. Issuing a
     /// new channel token invalidates the old token and older certificates.
     async fn token(&self, token: Option<&str>) -> Result<Found<Principal>, Problem> {
-        let (digest, now, address) = (token.map(digest), self.api.wall_time(), self.address());
+        let digest = token.map(digest);
+        let now = self.api.wall_time();
+        let address = self.address();
         let read = |state: &State| {
             if let Some(till) = digest.as_ref().and_then(|digest| state.terminal_with(digest)) {
                 let principal = state.principal_of(Actor::Terminal(till), now)?;

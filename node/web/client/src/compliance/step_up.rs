@@ -4,7 +4,9 @@ use crate::{ConfirmOrderRequest, ConfirmationResponse, Request};
 
 /// Returns a reply to a confirmation that names neither an order nor a transfer.
 pub(crate) fn reply<'a>(msisdn: &'a str, code: &'a str, decision: &'a str) -> ConfirmOrderRequest<'a> {
-    let (msisdn, code, decision) = (msisdn.into(), code.into(), decision.into());
+    let msisdn = msisdn.into();
+    let code = code.into();
+    let decision = decision.into();
     ConfirmOrderRequest { msisdn, order_id: None, transfer_id: None, code, decision }
 }
 

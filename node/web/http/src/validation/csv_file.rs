@@ -119,7 +119,9 @@ impl CsvFile {
         let mut header = Some(text_of(&first)).filter(|text| has_balanced_quotes(text)).and_then(fields_of)?;
         header.truncate(filled_in(&header));
         let is_row = |line: &Line| matches!(parse_row(text_of(line), header.len()), Some(Ok(_)));
-        let (mut rows, mut number, mut from) = (Vec::new(), skipped as u64 + 2, first.next);
+        let mut rows = Vec::new();
+        let mut number = skipped as u64 + 2;
+        let mut from = first.next;
         while let Some(mut line) = lines_from(text, from).next().filter(|_| rows.len() <= rows_max) {
             let mut lines = 1;
             if !has_balanced_quotes(text_of(&line)) {

@@ -180,8 +180,9 @@ fn statements_of_working_days_list_every_entry_including_charges_and_interest() 
         (StatementFormat::Camt053V08, "camt053"),
         (StatementFormat::Mt940, "mt940"),
     ] {
-        let (layout, mut lines, mut last_closing_fen) =
-            (Layout::built_in(layout).expect("a layout"), Vec::new(), Some(0));
+        let layout = Layout::built_in(layout).expect("a layout");
+        let mut lines = Vec::new();
+        let mut last_closing_fen = Some(0);
         for nth in 0..31 {
             let file = bank.statement(ACCOUNT, day(nth), format).expect("fits");
             assert_eq!(file.is_some(), nth % 7 < 5 && nth <= 29);

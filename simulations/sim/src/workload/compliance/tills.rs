@@ -117,7 +117,9 @@ impl Scene<'_> {
 
     /// Makes a sale. Returns `true` if the till regards it as paid in the end.
     async fn sell(&self, place: usize, course: Course, code: &str, amount: Money) -> Result<bool, Failure> {
-        let (client, till, tally) = (&self.sites[place].client, &self.shops[place].till, self.country().tally());
+        let client = &self.sites[place].client;
+        let till = &self.shops[place].till;
+        let tally = self.country().tally();
         let reference = client.new_key();
         let sale = self.of_till(place, tills::sell(till, &reference, code, Some(&amount.to_string())).cast());
         match course {

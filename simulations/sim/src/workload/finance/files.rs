@@ -147,7 +147,9 @@ fn inject_errors<'a>(
     }
     if random.chance(500_000) {
         let (amount, their_id) = (some_fen(random), format!("stranger-{day}"));
-        let (customer, our_id, fee) = (None, String::new(), Money::ZERO);
+        let customer = None;
+        let our_id = String::new();
+        let fee = Money::ZERO;
         lines.push(LedgerEntry { customer, kind: "debit", our_id, their_id, amount, fee, at: day.start(), day });
         planted.push(InjectedError { class: Class::TheirsOnly, fen: amount });
     }

@@ -66,7 +66,9 @@ async fn decide_chargeback(client: &Client, state: &State, row: &Difference, is_
 
 /// Returns what the unapplied part of a credit pays, as far as its text shows.
 fn allocations_of(client: &Client, state: &State, entry: &StatementEntry, is_old: bool) -> Vec<Allocation> {
-    let (text, mut rest, mut allocations) = (&entry.line.note, state.unapplied(entry.id), Vec::new());
+    let text = &entry.line.note;
+    let mut rest = state.unapplied(entry.id);
+    let mut allocations = Vec::new();
     if text.contains(COMPENSATION) {
         let debit = state.unexplained_entries().find(|debit| debit.amount == -rest);
         allocations.extend(debit.map(|debit| (CashTarget::Entry(debit.difference), rest)));

@@ -105,7 +105,9 @@ impl Transport for SimTransport {
         request: Bytes,
         deadline: Duration,
     ) -> BoxFuture<'static, Result<Bytes, CallError>> {
-        let (network, from, to) = (self.network.clone(), self.address.clone(), address.to_owned());
+        let network = self.network.clone();
+        let from = self.address.clone();
+        let to = address.to_owned();
         if self.spawner.is_ended() {
             return Box::pin(async { Err(CallError::Unreachable(to)) });
         }

@@ -81,7 +81,9 @@ impl Profile {
         let is_sha256 = |name: &str| name.contains("sha2::sha256::") || name.contains("sha256_block_data_order");
         let first_number =
             |words: &str| words.split_whitespace().next().and_then(|word| word.parse().ok()).unwrap_or(0);
-        let (mut profile, mut caller, mut called) = (Self::default(), "", "");
+        let mut profile = Self::default();
+        let mut caller = "";
+        let mut called = "";
         let (mut sha256, mut is_call) = (0, false);
         for line in text.lines() {
             let follows_call = std::mem::replace(&mut is_call, line.starts_with("calls="));

@@ -45,7 +45,9 @@ fn shell_lines(markdown: &str) -> Vec<String> {
 
 /// Appends the words of each simple command in `text` to `commands`, up to the end of a command substitution.
 fn split_commands(text: &mut std::str::Chars<'_>, commands: &mut Vec<Vec<String>>) {
-    let (mut words, mut word, mut quote) = (Vec::<String>::new(), None::<String>, None::<char>);
+    let mut words = Vec::<String>::new();
+    let mut word = None::<String>;
+    let mut quote = None::<char>;
     while let Some(character) = text.next() {
         match (character, quote) {
             ('$', None | Some('"')) if text.as_str().starts_with('(') => {

@@ -113,7 +113,9 @@ impl Story<'_, '_> {
     }
 
     async fn sell_at_till(&mut self, till: &Response, payer: &Payer) -> Result<(), Failure> {
-        let (id, token, session) = (till.text("terminal_id"), till.text("secret"), self.sign_in(payer).await?);
+        let id = till.text("terminal_id");
+        let token = till.text("secret");
+        let session = self.sign_in(payer).await?;
         for (reference, fen, what) in [
             ("sale-1", 3_600_i64, "scans a code that needed no password: paid"),
             ("sale-2", 5_800, "scans another code, and loses the answer"),

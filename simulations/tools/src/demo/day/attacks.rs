@@ -28,7 +28,9 @@ pub(super) async fn run(runner: &mut DayRunner<'_>, products: &DemoProducts) -> 
 /// A stranger orders on a subscriber's number, and places a new order whenever one has no guesses left.
 async fn guessed_codes(runner: &mut DayRunner<'_>, products: &DemoProducts) -> Result<(), Failure> {
     let victim = runner.subscribers.claimant.clone();
-    let (urls, msisdn, started) = (runner.urls(victim.home), victim.msisdn.to_string(), Instant::now());
+    let urls = runner.urls(victim.home);
+    let msisdn = victim.msisdn.to_string();
+    let started = Instant::now();
     let place = endpoints::place_order(&PlaceOrderRequest {
         payment_password: None,
         confirm_by_sms: true,
@@ -63,7 +65,9 @@ async fn guessed_codes(runner: &mut DayRunner<'_>, products: &DemoProducts) -> R
 /// An eavesdropper repeats a signed top-up: unchanged, and then with another request id.
 async fn replayed_top_up(runner: &mut DayRunner<'_>) -> Result<(), Failure> {
     let payee = runner.subscribers.claimant.clone();
-    let (urls, msisdn, reference) = (runner.urls(payee.home), payee.msisdn.to_string(), runner.of_day("DEMO"));
+    let urls = runner.urls(payee.home);
+    let msisdn = payee.msisdn.to_string();
+    let reference = runner.of_day("DEMO");
     let bank = [runner.cluster.simulator_url(Simulator::Bank)];
     let push = json!({ "msisdn": msisdn, "amount_fen": TOP_UP, "bank_reference": reference });
     let pushed = runner.caller.post(&bank, &format!("/simulator/bank/top-ups?province={}", payee.home), &push).await?;

@@ -165,7 +165,9 @@ async fn check_exactly_once(
     let orders: Vec<_> = ids.into_iter().map(|id| PlacedOrder { id, province }).collect();
     let (simulator, sp) = (runner.cluster.sp_url(), runner.of_day("lotto"));
     let mut missing = Vec::new();
-    let (watching, simulator, sp) = (&*runner, &simulator, &sp);
+    let watching = &*runner;
+    let simulator = &simulator;
+    let sp = &sp;
     for some in orders.chunks(CONCURRENT_READS) {
         let mut lookups: FuturesUnordered<_> = some
             .iter()

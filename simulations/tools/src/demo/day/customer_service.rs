@@ -31,7 +31,9 @@ pub(super) async fn run(runner: &mut DayRunner<'_>, products: &DemoProducts) -> 
 }
 
 async fn explain(runner: &mut DayRunner<'_>, buyer: &DemoSubscriber, order: &str) -> Result<Explanation, Failure> {
-    let (urls, request, started) = (runner.urls(buyer.home), explain_order(order), Instant::now());
+    let urls = runner.urls(buyer.home);
+    let request = explain_order(order);
+    let started = Instant::now();
     let caller = &runner.caller;
     // On a busy machine, the serving province may answer too late for one request.
     let ask = async || match caller.call(&urls, &request).await {
@@ -54,7 +56,9 @@ async fn complain(
     buyer: &DemoSubscriber,
     explanation: &Explanation,
 ) -> Result<(), Failure> {
-    let (actor, urls, session) = (DayRunner::actor(buyer), runner.urls(buyer.home), runner.session_of(buyer).await?);
+    let actor = DayRunner::actor(buyer);
+    let urls = runner.urls(buyer.home);
+    let session = runner.session_of(buyer).await?;
     // A link to another province's order would escalate it.
     let complaint = OpenWorkOrderRequest {
         kind: "complaint".to_owned(),

@@ -36,7 +36,9 @@ pub(crate) async fn run(runner: &mut DayRunner<'_>) -> Result<(), Failure> {
     }
     let took = started.elapsed();
     let positions = runner.caller.send(&national, &endpoints::positions(&day.to_string())).await?;
-    let (mut certificates, mut keys, mut sum) = (Vec::new(), Vec::new(), 0);
+    let mut certificates = Vec::new();
+    let mut keys = Vec::new();
+    let mut sum = 0;
     for province in provinces() {
         let urls = runner.urls(province);
         let certificate = runner.caller.send(&urls, &endpoints::day_certificate(&day.to_string())).await?;
@@ -68,7 +70,9 @@ pub(crate) async fn run(runner: &mut DayRunner<'_>) -> Result<(), Failure> {
 
 /// Returns the accounting day of each province, once all are certified or the close has stalled.
 async fn closed(runner: &DayRunner<'_>, day: BusinessDay) -> Result<BTreeMap<ProvinceId, Value>, Failure> {
-    let (started, mut changed, mut before) = (Instant::now(), Instant::now(), BTreeMap::new());
+    let started = Instant::now();
+    let mut changed = Instant::now();
+    let mut before = BTreeMap::new();
     loop {
         let mut days = BTreeMap::new();
         for province in provinces() {

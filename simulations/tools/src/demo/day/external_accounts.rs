@@ -75,7 +75,9 @@ pub(super) async fn default_and_closing(runner: &mut DayRunner<'_>, products: &D
     let request = endpoints::account_month(&wallet, &today[.."2026-11".len()]);
     let session = runner.session_of(&leaver).await?;
     let bill = session.send(&urls, &request).await?;
-    let (credits, debits, closing) = (bill.text("credits"), bill.text("debits"), bill.text("closing_balance"));
+    let credits = bill.text("credits");
+    let debits = bill.text("debits");
+    let closing = bill.text("closing_balance");
     if [credits, debits].iter().all(|total| *total == yuan(REMAINDER)) && closing == yuan(0) {
         let what = format!("reads the monthly bill: {credits} in, {debits} out, {closing} left");
         runner.report_success(&actor, &what, None, bill.elapsed);

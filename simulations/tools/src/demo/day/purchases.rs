@@ -40,8 +40,9 @@ pub(super) async fn national(
     products: &DemoProducts,
 ) -> Result<Option<PlacedOrder>, Failure> {
     runner.section("全国购买", "National purchase: accepted by the national platform, debited at home");
-    let (traveller, local, careful) =
-        (runner.subscribers.traveller.clone(), runner.subscribers.local.clone(), runner.subscribers.careful.clone());
+    let traveller = runner.subscribers.traveller.clone();
+    let local = runner.subscribers.local.clone();
+    let careful = runner.subscribers.careful.clone();
     let card = Purchase::of(&products.phone_card, 1);
     runner.buys(&traveller, card.requested_at(province(11))).await?;
     runner.buys(&local, card.requested_at(province(44))).await?;

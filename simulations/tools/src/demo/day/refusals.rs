@@ -58,7 +58,9 @@ async fn suspended_sp(runner: &mut DayRunner<'_>, products: &DemoProducts) -> Re
 /// A repeated idempotency key replays the response for the same content and is refused for other content.
 async fn same_request_twice(runner: &mut DayRunner<'_>, products: &DemoProducts) -> Result<(), Failure> {
     let local = runner.subscribers.local.clone();
-    let (actor, urls, key) = (DayRunner::actor(&local), runner.urls(products.lottery.province), runner.caller.key());
+    let actor = DayRunner::actor(&local);
+    let urls = runner.urls(products.lottery.province);
+    let key = runner.caller.key();
     let one = Purchase::of(&products.lottery, 1);
     let request = one.request(local.msisdn).with_key(&key);
     let first = runner.caller.send(&urls, &request).await?;

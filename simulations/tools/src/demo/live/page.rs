@@ -322,7 +322,9 @@ fn voice_command(nation: &Nation, lang: Lang) -> Option<(&'static str, String, S
     let caller = &nation.subscribers[LOCAL];
     let node = nation.cluster.nodes_of(caller.home).into_iter().find(|node| node.is_running())?;
     let (program, config) = (std::env::current_exe().ok()?, std::path::absolute(&node.config).ok()?);
-    let (program, config, from) = (program.display(), config.display(), &caller.msisdn);
+    let program = program.display();
+    let config = config.display();
+    let from = &caller.msisdn;
     let command = format!("'{program}' simulate voice --node https://{} --config '{config}' --from {from}", node.sp);
     let name =
         lang.t("拨打语音菜单（在终端运行，每行输入一次按键）", "Voice call (run it in a terminal; one entry per line)");

@@ -186,7 +186,9 @@ impl Proxy {
     async fn enrol(&self, name: &str, role: Role) -> Result<Factors, String> {
         let nodes = self.nation.cluster.nodes_of(province(self.role.province));
         let context = nodes.iter().find_map(|node| node.context()).ok_or("no node of the province runs")?;
-        let (name, invitation, factors) = (built_in::name(name), draw::<20>(&OsRandom), Factors::generate());
+        let name = built_in::name(name);
+        let invitation = draw::<20>(&OsRandom);
+        let factors = Factors::generate();
         let sp = self.nation.shop.featured.parse::<SpId>().ok().filter(|_| role == Role::Sp);
         let corporate = self.nation.company.parse::<CorporateId>().ok().filter(|_| role == Role::Corporate);
         // The user exists if an earlier attempt has failed halfway.

@@ -227,8 +227,9 @@ struct ReverseAdjustmentRequest {
     request_body = ReverseAdjustmentRequest, responses((status = 201, description = "The new adjustment", body = AdjustmentSummary)),
 )]
 async fn reverse(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let (key, adjustment, request): (_, AdjustmentId, ReverseAdjustmentRequest) =
-        (call.key()?, call.id()?, call.json()?);
+    let key = call.key()?;
+    let adjustment: AdjustmentId = call.id()?;
+    let request: ReverseAdjustmentRequest = call.json()?;
     let note = note(request.note.as_deref())?;
     let command = Command::ReverseAdjustment(ReverseAdjustment { adjustment, note });
     propose_adjustment(&api, call.request(key, &request), command)

@@ -200,7 +200,9 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     responses((status = 200, description = "Approved; the response to a repeated request", body = OperationResult)),
 )]
 async fn reverse(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let (entry, key, request) = (call.id::<ApprovalId>()?, call.key()?, call.json::<JournalEntryReversal>()?);
+    let entry = call.id::<ApprovalId>()?;
+    let key = call.key()?;
+    let request = call.json::<JournalEntryReversal>()?;
     let command = ReverseJournalEntry { entry, memo: text::text("memo", &request.memo, text::REASON_CHARS_MAX)? };
     mpss_api::submit::submit(&api, call.request(key, &request), Command::ReverseJournalEntry(command), None).await
 }

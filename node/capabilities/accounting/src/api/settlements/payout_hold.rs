@@ -82,7 +82,9 @@ fn parse<T: std::str::FromStr>(name: &'static str, text: &str, expected: &'stati
     request_body = ReleasePayoutsRequest, responses(),
 )]
 async fn release(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let (_, key, request) = (call.staff()?, call.key()?, call.json::<ReleasePayoutsRequest>()?);
+    call.staff()?;
+    let key = call.key()?;
+    let request = call.json::<ReleasePayoutsRequest>()?;
     let mut command =
         ReleasePayouts { lost_payouts: Vec::new(), days_without_statement: Vec::new(), lost_sweeps: Vec::new() };
     for line in &request.lost_payouts {

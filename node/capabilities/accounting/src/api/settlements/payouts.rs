@@ -272,7 +272,10 @@ struct CancelPayoutsRequest {
     request_body = CancelPayoutsRequest, responses(),
 )]
 async fn cancel(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let (_, key, file, request) = (call.staff()?, call.key()?, call.id()?, call.json::<CancelPayoutsRequest>()?);
+    call.staff()?;
+    let key = call.key()?;
+    let file = call.id()?;
+    let request = call.json::<CancelPayoutsRequest>()?;
     field::within("settlement_ids", request.settlement_ids.as_ref().map_or(1, Vec::len), 1..=PAYOUTS_MAX)?;
     let command = CancelPayouts {
         file,
@@ -306,7 +309,9 @@ struct PayoutResultRequest {
     request_body = PayoutResultRequest, responses((status = 200, description = "Recorded", body = SettlementResponse)),
 )]
 async fn record(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let (key, settlement, request): (_, SettlementId, PayoutResultRequest) = (call.key()?, call.id()?, call.json()?);
+    let key = call.key()?;
+    let settlement: SettlementId = call.id()?;
+    let request: PayoutResultRequest = call.json()?;
     let results = [SettlementStatus::Paid, SettlementStatus::Returned];
     let status = rows::by_name("result", &request.result, &results, SettlementStatus::name)?;
     let command = Command::RecordPayout(RecordPayout { settlement, paid: status == SettlementStatus::Paid });

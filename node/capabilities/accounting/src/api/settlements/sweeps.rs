@@ -98,7 +98,9 @@ struct SweepFeesRequest {
     request_body = SweepFeesRequest, responses(),
 )]
 async fn sweep(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let (_, key, request) = (call.staff()?, call.key()?, call.json::<SweepFeesRequest>()?);
+    call.staff()?;
+    let key = call.key()?;
+    let request = call.json::<SweepFeesRequest>()?;
     let amount = Money::fen(field::within("amount_fen", request.amount_fen, 1..=Money::REQUEST_MAX.as_fen())?);
     mpss_api::submit::submit(&api, call.request(key, &request), Command::SweepFees(SweepFees { amount }), None).await
 }

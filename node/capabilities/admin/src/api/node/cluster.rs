@@ -179,7 +179,9 @@ pub(crate) struct LogInfo {
 impl ClusterResponse {
     /// Returns this replica's view of the group.
     pub(crate) fn new(api: &ApiState) -> Self {
-        let (province, replica, requests_in_flight) = (api.here(), &api.context.replica, api.in_flight.count());
+        let province = api.here();
+        let replica = &api.context.replica;
+        let requests_in_flight = api.in_flight.count();
         let provinces =
             api.context.peer_urls().into_keys().map(|province| ConnectedProvince { province: AsString(province) });
         let status = &replica.watch().borrow().clone();

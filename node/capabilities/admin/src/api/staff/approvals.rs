@@ -196,7 +196,9 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     responses((status = 200, description = "The approval request, which is retained for a week", body = ApprovalResponse)),
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let (caller, id, _) = (call.staff()?, call.id()?, call.query(&[])?);
+    let caller = call.staff()?;
+    let id = call.id()?;
+    call.query(&[])?;
     let state = api.context.replica.read_linearizable(Clone::clone).await.map_err(RequestError::from)?;
     let row = state.approval_request(id).filter(|row| may_see(&state, caller, row));
     let row = row.ok_or_else(|| Problem::refused(Refusal::ApprovalNotFound).for_path_resource())?;

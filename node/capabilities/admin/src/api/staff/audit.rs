@@ -127,7 +127,9 @@ async fn checkpoints(State(api): State<ApiState>, call: ApiRequest) -> HandlerRe
     params(("id" = String, Path, description = "The province", example = "51")), responses(),
 )]
 async fn restart_witnessing(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let (_, key, ()) = (call.staff()?, call.key()?, call.no_body()?);
+    call.staff()?;
+    let key = call.key()?;
+    call.no_body()?;
     let command = ResetWitness { province: field::province("id", call.param("id"))? };
     mpss_api::submit::submit(&api, call.request(key, &command), Command::ResetWitness(command), None).await
 }
@@ -156,7 +158,9 @@ struct DebitEvidence {
     responses((status = 200, description = "The signature, which is retained as long as the journal", body = DebitEvidence)),
 )]
 async fn signature(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let (_, id, _): (_, PaymentId, _) = (call.staff()?, call.id()?, call.query(&[])?);
+    call.staff()?;
+    let id: PaymentId = call.id()?;
+    call.query(&[])?;
     let record = journal::read(&api.context, move |journal| journal::record(journal, id.bits(), 1)).await?;
     let (Some(JournalBody::DebitSigned(debit)), Some(serving)) = (record, id.province()) else {
         return Err(Problem::refused(Refusal::PaymentNotFound)

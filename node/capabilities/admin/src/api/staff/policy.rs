@@ -52,7 +52,9 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 /// Replace the maker-checker policy.
 #[utoipa::path(put, path = "/v1/approval-policy", tag = "staff", operation_id = "set_approval_policy", request_body = ApprovalPolicyDocument, responses())]
 async fn set(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let (_, key, body) = (call.staff()?, call.key()?, call.json::<ApprovalPolicyDocument>()?);
+    call.staff()?;
+    let key = call.key()?;
+    let body = call.json::<ApprovalPolicyDocument>()?;
     let amounts = mpss_domain::Money::fen(1)..=ApprovalPolicy::default().finance_from;
     let policy = ApprovalPolicy {
         version: field::within("version", body.version, 1..=field::NUMBER_MAX)?,

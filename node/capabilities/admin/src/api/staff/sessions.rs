@@ -117,7 +117,9 @@ async fn sign_in(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult
     responses((status = 200, description = "Signed out", body = OperationResult)),
 )]
 async fn sign_out(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let (name, _, ()) = (call.staff()?.name, call.key()?, call.no_body()?);
+    let name = call.staff()?.name;
+    call.key()?;
+    call.no_body()?;
     let command = Command::ChangeUser(Box::new(ChangeUser { name, change: UserChange::SignOut }));
     // No idempotency key: a replayed response would leave a later session valid.
     submit(&api, CallerRequest::without_id(call.caller), command, None).await

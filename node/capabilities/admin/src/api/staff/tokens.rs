@@ -45,7 +45,9 @@ pub(super) fn routes() -> Vec<Route> {
     responses((status = 200, description = "The token, which is shown only once", body = OperationResult)),
 )]
 async fn create(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let (maker, key, body) = (call.staff()?.name, call.key()?, call.json::<TokenTerms>()?);
+    let maker = call.staff()?.name;
+    let key = call.key()?;
+    let body = call.json::<TokenTerms>()?;
     let holder = Holder::Script { maker, roles: super::roles(&body.roles)? };
     issue(&api, call.request(key, &body), call.param("id"), holder, body.days, &body.from).await
 }
@@ -62,7 +64,9 @@ async fn create(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult 
     responses(),
 )]
 async fn set_channel(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let (_, key, body) = (call.staff()?, call.key()?, call.json::<ChannelTerms>()?);
+    call.staff()?;
+    let key = call.key()?;
+    let body = call.json::<ChannelTerms>()?;
     let daily_cash_limit = body.daily_limit.as_ref().map_or(Ok(Money::ZERO), |text| amount("daily_limit", text))?;
     issue(&api, call.request(key, &body), call.param("id"), Holder::Channel { daily_cash_limit }, body.days, &body.from)
         .await
@@ -94,7 +98,9 @@ async fn issue(
     responses((status = 200, description = "Revoked", body = OperationResult)),
 )]
 async fn revoke(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let (_, key, ()) = (call.staff()?, call.key()?, call.no_body()?);
+    call.staff()?;
+    let key = call.key()?;
+    call.no_body()?;
     submit(
         &api,
         call.request(key, &()),

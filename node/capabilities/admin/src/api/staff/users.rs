@@ -117,7 +117,9 @@ fn invitation(api: &ApiState, name: Name, prefix: &str) -> (SecretDigest, Option
     params(("id" = String, Path, description = "The user name", example = "mei")), responses(),
 )]
 async fn add(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let (name, key, body) = (user_name(&call)?, call.key()?, call.json::<UserRoles>()?);
+    let name = user_name(&call)?;
+    let key = call.key()?;
+    let body = call.json::<UserRoles>()?;
     let (digest, link) = invitation(&api, name, NEEDS_APPROVER);
     submit(&api, call.request(key, &body), change(name, UserChange::Add(grant(&body, None)?, digest)), link).await
 }
@@ -130,7 +132,9 @@ async fn add(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     params(("id" = String, Path, description = "The user name", example = "mei")), responses(),
 )]
 async fn set_roles(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let (name, key, body) = (user_name(&call)?, call.key()?, call.json::<UserRoles>()?);
+    let name = user_name(&call)?;
+    let key = call.key()?;
+    let body = call.json::<UserRoles>()?;
     let current = api.context.replica.read(|state| state.staff_user(name)?.grant.msisdn);
     submit(&api, call.request(key, &body), change(name, UserChange::Grant(grant(&body, current)?)), None).await
 }
@@ -143,7 +147,9 @@ async fn set_roles(State(api): State<ApiState>, call: ApiRequest) -> HandlerResu
     params(("id" = String, Path, description = "The user name", example = "mei")), responses(),
 )]
 async fn invite(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let (name, key, ()) = (user_name(&call)?, call.key()?, call.no_body()?);
+    let name = user_name(&call)?;
+    let key = call.key()?;
+    call.no_body()?;
     let (digest, link) = invitation(&api, name, NEEDS_APPROVER);
     submit(&api, call.request(key, &()), change(name, UserChange::Invite(digest)), link).await
 }
@@ -155,7 +161,9 @@ async fn invite(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult 
     responses((status = 200, description = "Suspended", body = OperationResult)),
 )]
 async fn suspend(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let (name, key, ()) = (user_name(&call)?, call.key()?, call.no_body()?);
+    let name = user_name(&call)?;
+    let key = call.key()?;
+    call.no_body()?;
     submit(&api, call.request(key, &()), change(name, UserChange::Suspend), None).await
 }
 

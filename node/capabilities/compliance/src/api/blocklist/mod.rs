@@ -144,7 +144,9 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let invalid_cursor =
         || Problem::field(ErrorCode::InvalidCursor, "cursor", "use the next_cursor of the previous page");
     let from = query.get("cursor").map_or(Some(0), entry_number).ok_or_else(invalid_cursor)?;
-    let (limit, reader, state) = (query.limit("limit", 50, 500)?, reader_of(&call)?, view(&api).await?);
+    let limit = query.limit("limit", 50, 500)?;
+    let reader = reader_of(&call)?;
+    let state = view(&api).await?;
     let now = state.now().max(api.wall_time());
     let is_listed = |entry: &&BlocklistEntry| {
         entry.number >= from
@@ -209,7 +211,9 @@ async fn add(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.query(&[])?;
-    let (number, reader, state) = (entry_in_path(&call)?, reader_of(&call)?, view(&api).await?);
+    let number = entry_in_path(&call)?;
+    let reader = reader_of(&call)?;
+    let state = view(&api).await?;
     let entry = state.blocklist_entry(number).filter(|entry| state.may_see_blocklist_entry(reader, entry));
     Ok(response::found(&describe(&state, reader, entry.ok_or_else(not_found)?, state.now().max(api.wall_time()))))
 }

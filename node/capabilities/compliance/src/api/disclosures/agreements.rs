@@ -166,7 +166,9 @@ async fn standing(State(api): State<ApiState>, call: ApiRequest) -> HandlerResul
     responses((status = 200, description = "Recorded", body = OperationResult)),
 )]
 async fn accept(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let (key, msisdn, consent) = (call.key()?, call.msisdn()?, call.json::<ServiceAgreementConsent>()?);
+    let key = call.key()?;
+    let msisdn = call.msisdn()?;
+    let consent = call.json::<ServiceAgreementConsent>()?;
     let mut sha256 = [0; 32];
     hex::decode_to_slice(&consent.sha256, &mut sha256).map_err(|_| {
         Problem::field(ErrorCode::InvalidValue, "sha256", "must be the version's 64 hexadecimal digits")

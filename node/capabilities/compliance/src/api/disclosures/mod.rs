@@ -36,7 +36,9 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let state = api.context.replica.view();
     let policy = &state.compliance_policy().disclosures;
     let sections = texts::sections(&state, &api.context.settings.smpp.source);
-    let (operator, fees, limits) = (operator(&policy.operator), fees(&policy.fees), limits(&state));
+    let operator = operator(&policy.operator);
+    let fees = fees(&policy.fees);
+    let limits = limits(&state);
     let content = serde_json::to_vec(&(&operator, &sections, &fees, &limits)).expect("strings serialise to JSON");
     let custody = api.custody.newest(&state, api.wall_time());
     Ok(response::found(&DisclosuresResponse {

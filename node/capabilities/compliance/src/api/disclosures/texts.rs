@@ -260,7 +260,9 @@ const SECTIONS: &[(&str, Pair, &[Paragraph])] = &[
 
 /// Returns the sections with the figures of the active policy. `sms_number` receives subscribers' SMS commands.
 pub(super) fn sections(state: &State, sms_number: &str) -> Vec<DisclosureSection> {
-    let (figures, own, policy) = (Figures::new(state, sms_number), own_figures(state), state.compliance_policy());
+    let figures = Figures::new(state, sms_number);
+    let own = own_figures(state);
+    let policy = state.compliance_policy();
     let section = |&(topic, [zh, en], paragraphs): &(&str, Pair, &[Paragraph])| {
         let text = |index: usize, language: Language| {
             let shown = paragraphs.iter().filter(|(is_true, _)| is_true(policy)).map(|(_, pair)| pair[index]);

@@ -182,7 +182,9 @@ async fn due_reviews(State(api): State<ApiState>, call: ApiRequest) -> HandlerRe
     responses((status = 200, description = "Recorded", body = OperationResult)),
 )]
 async fn record_review(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let (key, sp, input): (_, SpId, SpReviewRequest) = (call.key()?, call.id()?, call.json()?);
+    let key = call.key()?;
+    let sp: SpId = call.id()?;
+    let input: SpReviewRequest = call.json()?;
     let finding = text::text("finding", &input.finding, profile::ASSESSMENT_CHARS_MAX)?;
     submit(&api, call.request(key, &input), Command::ReviewSp(Box::new(ReviewSp { sp, finding })), None).await
 }
@@ -198,7 +200,9 @@ async fn record_review(State(api): State<ApiState>, call: ApiRequest) -> Handler
     responses((status = 200, description = "Approved; the response to a repeated request", body = OperationResult)),
 )]
 async fn set_grade(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let (key, sp, input): (_, SpId, SpGradeRequest) = (call.key()?, call.id()?, call.json()?);
+    let key = call.key()?;
+    let sp: SpId = call.id()?;
+    let input: SpGradeRequest = call.json()?;
     let grade = field::choice("risk_grade", &input.risk_grade, &RiskGrade::ALL.map(|grade| (grade.name(), grade)))?;
     let reason = text::text("reason", &input.reason, text::REASON_CHARS_MAX)?;
     submit(&api, call.request(key, &input), Command::SetSpGrade(Box::new(SetSpGrade { sp, grade, reason })), None).await

@@ -83,7 +83,9 @@ async fn online(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult 
         return Err(Problem::refused(Refusal::InPersonOnly).with_detail(detail));
     };
     // The service charges for each query, so it is not asked if the state machine would not use the answer.
-    let (id, valid_until, wall) = (request.id, identity.valid_until, api.wall_time());
+    let id = request.id;
+    let valid_until = identity.valid_until;
+    let wall = api.wall_time();
     let is_needed = move |state: &mpss_domain::State| {
         let today = state.now().max(wall).business_day();
         state.check_verifiable(msisdn).is_ok()

@@ -84,7 +84,9 @@ pub fn read(source: &str, active: &Policies) -> Result<PolicyFile, Vec<FileProbl
 /// Sorts problems, and converts their offsets to lines and columns in one pass.
 fn located(source: &str, mut problems: Vec<(usize, String)>) -> Vec<FileProblem> {
     problems.sort();
-    let (mut letters, mut line, mut column) = (source.char_indices().peekable(), 1, 1);
+    let mut letters = source.char_indices().peekable();
+    let mut line = 1;
+    let mut column = 1;
     let mut all = Vec::new();
     for (at, message) in problems {
         while let Some((_, letter)) = letters.next_if(|(offset, _)| *offset < at) {

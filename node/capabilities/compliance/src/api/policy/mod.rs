@@ -77,7 +77,9 @@ fn changes(active: &[PolicyKey], settings: &[PolicySetting]) -> Vec<PolicyFileCh
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.query(&[])?;
     let state = current(&api).await?;
-    let (version, rows, keys) = (state.policy_version(), state.policy_rows(), readable_keys(&call, &state.policies()));
+    let version = state.policy_version();
+    let rows = state.policy_rows();
+    let keys = readable_keys(&call, &state.policies());
     let file = format!(
         "# The policy of province {}. Edit it, and run `mpss policy diff` and `mpss policy apply`. Omitted keys keep their\n\
          # values. A line such as `active_from = 2027-01-01T00:00:00+08:00` before the first table schedules the change.\n\n\

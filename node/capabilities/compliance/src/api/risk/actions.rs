@@ -28,7 +28,9 @@ pub(super) fn routes() -> Vec<Route> {
 
 /// Proposes a change of the case in the path.
 async fn apply(api: &ApiState, call: &ApiRequest, change: CaseChange, reason: &str) -> HandlerResult {
-    let (key, case, reader) = (call.key()?, call.id::<WorkOrderId>()?, reader(call)?);
+    let key = call.key()?;
+    let case = call.id::<WorkOrderId>()?;
+    let reader = reader(call)?;
     let command = ChangeRiskCase { case, change, text: mask_text(&text::text("reason", reason, 200)?) };
     // The state machine would refuse the case's subject with a conflict of interest, which reveals the case.
     if view(api).await?.visible_risk_case(reader, case).is_none() {

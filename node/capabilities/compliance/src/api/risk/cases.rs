@@ -125,7 +125,9 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     responses((status = 200, description = "The risk case", body = RiskCaseResponse)),
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let (reader, id, _) = (reader(&call)?, call.id::<WorkOrderId>()?, call.query(&[])?);
+    let reader = reader(&call)?;
+    let id = call.id::<WorkOrderId>()?;
+    call.query(&[])?;
     let state = view(&api).await?;
     let case = state.visible_risk_case(reader, id).ok_or_else(|| Problem::not_found(Refusal::RiskCaseNotFound))?;
     let changes = [

@@ -35,7 +35,9 @@ pub(super) fn routes() -> Vec<Route> {
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.query(&[])?;
-    let (msisdn, wall, session) = (call.msisdn()?, api.wall_time(), api.session_start(&call));
+    let msisdn = call.msisdn()?;
+    let wall = api.wall_time();
+    let session = api.session_start(&call);
     let read = |state: &ProvinceState| {
         state.subscriber(msisdn)?;
         let now = state.now().max(wall);
@@ -66,7 +68,9 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     responses((status = 201, description = "The code", body = PaymentCodeResponse)),
 )]
 async fn issue(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let (key, account, ()): (_, AccountId, ()) = (call.key()?, call.id()?, call.no_body()?);
+    let key = call.key()?;
+    let account: AccountId = call.id()?;
+    call.no_body()?;
     let session = api.session_start(&call).ok_or(Refusal::PasswordNeeded)?;
     let cipher = api.card_cipher()?;
     let command = {
@@ -126,7 +130,9 @@ async fn enable(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult 
     responses((status = 200, description = "Turned off", body = OperationResult)),
 )]
 async fn disable(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let (key, msisdn, ()) = (call.key()?, call.msisdn()?, call.no_body()?);
+    let key = call.key()?;
+    let msisdn = call.msisdn()?;
+    call.no_body()?;
     let command = Command::SetPasswordFree(SetPasswordFree { msisdn, enabled: false, session: None });
     submit(&api, call.request(key, &()), command, None).await
 }

@@ -243,7 +243,9 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     responses((status = 200, description = "The sale is `reversed` or `declined`, or its reference is `cancelled`", body = TillSaleResponse)),
 )]
 async fn reverse(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let (key, terminal, ()): (_, TerminalId, ()) = (call.key()?, call.id()?, call.no_body()?);
+    let key = call.key()?;
+    let terminal: TerminalId = call.id()?;
+    call.no_body()?;
     let reference = parse_reference(call.param("reference"))?;
     let order = match api.context.replica.read(|state| state.till_sale(terminal, reference)) {
         Some(SaleRecord::Placed(order)) => Some(order),

@@ -132,7 +132,9 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     responses((status = 200, description = "Blocked", body = TerminalResponse)),
 )]
 async fn block(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let (key, terminal, ()): (_, TerminalId, ()) = (call.key()?, call.id()?, call.no_body()?);
+    let key = call.key()?;
+    let terminal: TerminalId = call.id()?;
+    call.no_body()?;
     let command = Command::BlockTerminal(BlockTerminal { terminal });
     let reply = api.propose(call.request(key, &()), command).await.map_err(Problem::for_path_resource)?;
     let found = api.context.replica.read_at(reply.index, |state| state.terminal(terminal).map(terminal_response)).await;

@@ -102,7 +102,9 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
 
 /// Adds the dates of the reviews, and the forms that complete the next one.
 fn add_review(page: &mut PageBuilder<'_>, supervision: &SpSupervisionResponse) {
-    let (request, here, standing) = (page.request, page.layout.here.clone(), &supervision.standing);
+    let request = page.request;
+    let here = page.layout.here.clone();
+    let standing = &supervision.standing;
     let last = supervision.reviewed_on.as_deref().unwrap_or(request.t("尚未复审", "Not reviewed yet"));
     page.facts(vec![
         (request.t("上次复审", "Last review"), Cell::text(last)),

@@ -109,7 +109,9 @@ pub(super) async fn list(request: PageRequest) -> PageResult {
 async fn render_list(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResult {
     let (_, sp) = request.require_merchant()?;
     let list = read(request, &sp.to_string()).await?;
-    let (lang, submitted, mut page) = (request.lang, &request.form, PageBuilder::named(request, SP_TERMINALS));
+    let lang = request.lang;
+    let submitted = &request.form;
+    let mut page = PageBuilder::named(request, SP_TERMINALS);
     add_table(&mut page, &list);
 
     page.heading(lang.t("登记终端或收款码", "Register a till or a sign"));

@@ -62,7 +62,9 @@ pub async fn notice(request: &PageRequest, msisdn: Msisdn) -> Option<String> {
         return None;
     }
     let found = request.api().call(members::subscriber_coverage(&msisdn.to_string())).await.ok()?;
-    let (lang, name, short_code) = (request.lang, &found.corporate_name, &context.settings.smpp.source);
+    let lang = request.lang;
+    let name = &found.corporate_name;
+    let short_code = &context.settings.smpp.source;
     let rule = labels::rule(lang, &found.coverage);
     let paused =
         if found.coverage.paused { lang.t("代付目前已暂停。", " This is paused at present.") } else { "" };

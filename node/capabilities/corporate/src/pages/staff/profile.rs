@@ -46,7 +46,9 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
 }
 
 fn add_status_forms(page: &mut PageBuilder<'_>, customer: &CorporateCustomerResponse) {
-    let (request, lang, back) = (page.request, page.layout.lang, page.layout.here.clone());
+    let request = page.request;
+    let lang = page.layout.lang;
+    let back = page.layout.here.clone();
     let action = |operation: &str| request.row_action(operation, &back, &[("id", customer.corporate_id.as_str())]);
     let switch = if customer.status == "suspended" {
         action("resume_corporate_customer").map(|form| form.quiet(lang.t("恢复", "Resume")))
@@ -144,7 +146,9 @@ fn add_documents(page: &mut PageBuilder<'_>, customer: &CorporateCustomerRespons
     let mut table =
         Table::new(lang.t(["证照", "证照编号", "有效期至", "操作"], ["Document", "Number", "Valid until", "Actions"]));
     for document in &customer.documents {
-        let (kind, number, until) = (document.kind.as_str(), document.number.as_str(), document.valid_until.as_str());
+        let kind = document.kind.as_str();
+        let number = document.number.as_str();
+        let until = document.valid_until.as_str();
         let values = [("id", customer.corporate_id.as_str()), ("document.kind", kind), ("document.number", number)];
         let renewal =
             request.operation_link("renew_corporate_document", &page.layout.here, &values).filter(|_| is_open);

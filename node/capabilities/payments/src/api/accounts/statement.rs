@@ -142,7 +142,9 @@ async fn statement(
     newest: Option<RecordPosition>,
     period: &Period,
 ) -> Result<(Vec<StatementEntry>, Option<RecordPosition>, bool), Problem> {
-    let (mut entries, mut scanned, mut next) = (Vec::new(), 0, newest);
+    let mut entries = Vec::new();
+    let mut scanned = 0;
+    let mut next = newest;
     'pages: while let Some(position) = next {
         let records = match api.home.records_back_from(position, RECORDS_PER_READ).await {
             Err(RequestError::RecordLost) => {

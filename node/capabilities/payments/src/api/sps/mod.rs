@@ -240,7 +240,9 @@ struct WebhookRequest {
     responses((status = 200, description = "Approved; the response to a repeated request", body = OperationResult)),
 )]
 async fn set_webhook(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let (key, sp, input): (_, SpId, WebhookRequest) = (call.key()?, call.id()?, call.json()?);
+    let key = call.key()?;
+    let sp: SpId = call.id()?;
+    let input: WebhookRequest = call.json()?;
     let webhook_url = webhook_target::validate(&api.context.settings, input.webhook_url.as_str())?;
     let command = Command::SetWebhookUrl(command::SetWebhookUrl { sp, webhook_url });
     mpss_api::submit::submit(&api, call.request(key, &input), command, None).await

@@ -52,7 +52,9 @@ pub(crate) fn routes() -> Vec<Route> {
     responses((status = 201, description = "Opened", body = DisputeReceiptResponse)),
 )]
 async fn open(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let (key, order, body) = (call.key()?, call.id::<OrderId>()?, call.json::<OpenDisputeRequest>()?);
+    let key = call.key()?;
+    let order = call.id::<OrderId>()?;
+    let body = call.json::<OpenDisputeRequest>()?;
     let grounds = DisputeReason::ALL.iter().filter(|reason| **reason != DisputeReason::Chargeback);
     let grounds: Vec<_> = grounds.map(|reason| (reason.name(), *reason)).collect();
     let command = OpenDispute {

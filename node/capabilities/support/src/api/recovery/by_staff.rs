@@ -35,7 +35,9 @@ pub(super) fn routes() -> Vec<Route> {
     responses((status = 200, description = "Reported", body = OperationResult)),
 )]
 async fn report_loss(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let (key, msisdn, input) = (call.key()?, call.msisdn()?, call.json::<ReportLossRequest>()?);
+    let key = call.key()?;
+    let msisdn = call.msisdn()?;
+    let input = call.json::<ReportLossRequest>()?;
     let caller = field::msisdn("caller_number", &input.caller_number)?;
     submit(&api, call.request(key, &input), Command::ReportLoss(ReportLoss { msisdn, caller }), None).await
 }

@@ -16,7 +16,9 @@ pub(super) fn describe(call: &ApiRequest, state: &State, number: Option<u64>) ->
         BlocklistTarget::Card(_) => ("银行卡", "card"),
         BlocklistTarget::Sp(_) => ("商户", "merchant"),
     };
-    let (number, until, reason) = (entry.number, entry.until.business_day(), &entry.added.reason);
+    let number = entry.number;
+    let until = entry.until.business_day();
+    let reason = &entry.added.reason;
     Some(Bilingual::new(
         format!("命中黑名单第 {number} 条（对象：{zh}；到期日：{until}；原因：{reason}）"),
         format!("Blocklist entry {number} matched (about the {en}; expires on {until}; reason: {reason})"),

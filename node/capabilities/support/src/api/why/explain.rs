@@ -59,7 +59,9 @@ pub(super) struct Finding {
 
 impl Finding {
     pub(super) fn explain(&self, audience: Audience) -> Explanation {
-        let (clause, (before, after), funds) = (self.cause.clause, self.ending.words(), self.funds.clause());
+        let clause = self.cause.clause;
+        let (before, after) = self.ending.words();
+        let funds = self.funds.clause();
         let zh = [clause.0, before.0, funds.0, after.0].concat();
         let en = [clause.1, before.1, funds.1, after.1].concat();
         self.with_sentence((&zh, &en), audience)

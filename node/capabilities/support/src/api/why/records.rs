@@ -389,7 +389,9 @@ fn call_facts(state: &State, call: &Call) -> CallFacts {
 /// Returns the credits and the SMS of a payment. The payment's row has no times for them, but the account's statement has.
 async fn movements(api: &ApiParts, state: &State, order: OrderId, payment: &Payment) -> Option<Vec<Entry>> {
     let (msisdn, is_wallet) = (payment.msisdn?, state.rail_payment(payment.id).is_none());
-    let (mut next, mut entries, mut debited_at) = (state.account(payment.account?)?.last_record, Vec::new(), None);
+    let mut next = state.account(payment.account?)?.last_record;
+    let mut entries = Vec::new();
+    let mut debited_at = None;
     let (records_max, reads_max) = JOURNAL_READS;
     for _ in 0..reads_max {
         let Some(position) = next.take() else { break };

@@ -396,8 +396,12 @@ fn delivered_order_is_explained_by_its_dispute_and_a_later_refund() {
     let disputed = |status, outcome, refunds: &[RefundId]| {
         let mut story = Story::paid();
         story.order.status = OrderStatus::Delivered;
-        let (event, reason, awarded) = (DisputeEvent::Opened, DisputeReason::NotDelivered, Money::ZERO);
-        let (party, deadline, refunds) = (None, None, refunds.to_vec());
+        let event = DisputeEvent::Opened;
+        let reason = DisputeReason::NotDelivered;
+        let awarded = Money::ZERO;
+        let party = None;
+        let deadline = None;
+        let refunds = refunds.to_vec();
         let facts = DisputeFacts { event, party, reason, status, outcome, claimed: PRICE, awarded, deadline, refunds };
         story.serving.extend([Event::Order(OrderEvent::Delivered), Event::Dispute(Box::new(facts))]);
         story

@@ -153,7 +153,9 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 
 /// Responds with the page that `query` selects.
 pub(super) async fn page(api: &ApiState, call: &ApiRequest, query: &Query) -> HandlerResult {
-    let (reader, filter, is_everywhere) = (participant(call)?, Filter::parse(query)?, query.flag("everywhere")?);
+    let reader = participant(call)?;
+    let filter = Filter::parse(query)?;
+    let is_everywhere = query.flag("everywhere")?;
     let number = match reader.customer() {
         Some(Customer::Subscriber(own)) => Some(own),
         Some(Customer::Merchant(_)) => None,

@@ -163,7 +163,9 @@ async fn open(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     responses((status = 200, description = "The work order", body = WorkOrderResponse)),
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let (reader, id, _) = (participant(&call)?, call.id::<WorkOrderId>()?, call.query(&[])?);
+    let reader = participant(&call)?;
+    let id = call.id::<WorkOrderId>()?;
+    call.query(&[])?;
     let state = view(&api).await?;
     let now = api.wall_time().max(state.now());
     let found = state.work_order(id).and_then(|row| documents::with_history(&state, row, &reader, now));
@@ -180,7 +182,9 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     responses((status = 200, description = "The file", body = String, content_type = "application/octet-stream")),
 )]
 async fn download(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let (reader, id, _) = (participant(&call)?, call.id::<WorkOrderId>()?, call.query(&[])?);
+    let reader = participant(&call)?;
+    let id = call.id::<WorkOrderId>()?;
+    call.query(&[])?;
     let index = call.param("number").parse::<usize>().ok().and_then(|number| number.checked_sub(1));
     let index = index.ok_or_else(|| Problem::field(ErrorCode::OutOfRange, "number", "a whole number from 1"))?;
     let find = |state: &ProvinceState| {

@@ -166,7 +166,9 @@ async fn report_equals_the_statistics_is_signed_and_stays_the_same() {
 
     let _actors = api.node.actors_with_jobs(mpss_compliance::COMPLIANCE.jobs).await;
     let file = issue(&api, month, 1).await;
-    let (rows, first_day, last_day) = (file.clone().rows(), month.first_day().to_string(), month.last_day());
+    let rows = file.clone().rows();
+    let first_day = month.first_day().to_string();
+    let last_day = month.last_day();
     let total = api.get(&format!("/v1/statistics?from={first_day}&to={last_day}")).await.is(200).json()["total"].take();
     assert_eq!((&total["amount"], &total["refunded"]), (&json!("12.00"), &json!("0.33")));
     assert_eq!(figures(&rows, ["sales", "delivered", ""]), [total["orders"].to_string().as_str(), "12.00"]);

@@ -101,7 +101,9 @@ async fn administrator_reaches_only_the_own_customer_and_credentials() {
 #[tokio::test(start_paused = true)]
 async fn ids_of_another_company_get_the_response_of_unknown_ids() {
     let here = CorporateFixture::open().await;
-    let (router, ours, theirs) = (signed_in(&here), &here.ours, &here.theirs);
+    let router = signed_in(&here);
+    let ours = &here.ours;
+    let theirs = &here.theirs;
     let (unknown, unknown_payer) = ("F20260101120000000-44-00001", "H20260101120000000-44-00001");
     let mut compared = 0;
     for operation in protected_operations().into_iter().filter(|(_, template)| template.starts_with(CUSTOMER)) {

@@ -11,7 +11,10 @@ pub(super) fn date(day: BusinessDay) -> String {
 /// Returns the upload of an MT940 statement that opens with 100,000.00 and has a debit of 1.00 on each of `debits`.
 fn statement(account: &str, [first, last]: [BusinessDay; 2], debits: &[BusinessDay]) -> TestRequest {
     let entries: Vec<_> = debits.iter().map(|day| format!(":61:{}D1,00NTRFNONREF//B{}\n", date(*day), day.0)).collect();
-    let (opened, closed, closing, entries) = (date(first), date(last), 100_000 - debits.len(), entries.concat());
+    let opened = date(first);
+    let closed = date(last);
+    let closing = 100_000 - debits.len();
+    let entries = entries.concat();
     let text = format!(
         ":20:S\n:25:{account}\n:28C:1\n:60F:C{opened}CNY100000,00\n{entries}:62F:C{closed}CNY{closing},00\n-\n"
     );
@@ -57,7 +60,9 @@ async fn custody_statement_created_before_its_day_ended_does_not_pass() {
     let api = TestApi::open_for_finance().await;
     set_account(&api).await;
     let day = api.next_day().await;
-    let (_actors, on, path) = (api.node.actors().await, date(day), format!("/v1/custody/{day}"));
+    let _actors = api.node.actors().await;
+    let on = date(day);
+    let path = format!("/v1/custody/{day}");
     for (time, strict) in [("1400", "unknown"), ("2359", "passed")] {
         let text =
             format!(":25:{ACCOUNT}\n:13D:{on}{time}\n:60F:C{on}CNY900015,\n:61:{on}D15,NCHG\n:62F:C{on}CNY900000,\n");

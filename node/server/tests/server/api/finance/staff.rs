@@ -141,7 +141,9 @@ async fn request_that_is_refused_on_approval_fails_with_the_cause() {
 async fn payout_account_with_the_same_last_digits_is_shown_in_full_only_to_its_checker() {
     let api = TestApi::open_for_finance().await;
     let sp = api.send("/v1/sps", json!({"name": "one", "webhook_url": "https://sp.example"})).await.text("sp_id");
-    let (path, old, new) = (format!("/v1/sps/{sp}/payout-account"), "622200001234", "622299991234");
+    let path = format!("/v1/sps/{sp}/payout-account");
+    let old = "622200001234";
+    let new = "622299991234";
     api.agree(&path, json!({"bank": "ICBC", "number": old})).await;
     api.execute(change("PUT", &path, json!({"bank": "ICBC", "number": new})).token(MAKER)).await.is(202);
     let version = json!({"field": "version", "before": "1", "after": "2"});

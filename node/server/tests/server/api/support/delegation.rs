@@ -56,7 +56,9 @@ async fn delegate_reaches_only_the_records_and_commands_in_scope() {
     api.peers.replies(Reply::Responds(200, vec![JSON], done));
     let own = delivered_order(&api, Scope::Local, local(1)).await;
     let visitors = delivered_order(&api, Scope::Roaming, visitor(1)).await;
-    let (mei, tao, lan) = (user("mei", "service_1"), user("tao", "service_2"), user("lan", "service_2"));
+    let mei = user("mei", "service_1");
+    let tao = user("tao", "service_2");
+    let lan = user("lan", "service_2");
     let subscriber = format!("/v1/subscribers/{}", local(1));
 
     // A province reads its own subscriber's order, masked and audited.

@@ -109,7 +109,9 @@ async fn incident_of_evicted_orders_is_refunded_once_with_a_result_for_each() {
     api.node.evict_all().await;
 
     let request = |ids: &[&str]| json!({"order_ids": ids, "reason": "outage, says 13900000001"});
-    let (first, second, refunded) = (orders[0].as_str(), orders[1].as_str(), orders[2].as_str());
+    let first = orders[0].as_str();
+    let second = orders[1].as_str();
+    let refunded = orders[2].as_str();
     for (ids, code) in [(vec![], "out_of_range"), (vec![first; 501], "out_of_range"), (vec![first, "x"], "invalid_id")]
     {
         let field = api.post_as(AGENT, INCIDENTS, "bad", request(&ids)).await.problem(400, code);

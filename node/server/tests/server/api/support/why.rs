@@ -127,7 +127,9 @@ impl Shop {
         let home = if is_roaming { &self.provinces.beijing } else { self.api() };
         let response = explained(home, why(order).token("dev-service")).await;
         let found = &response.explanation;
-        let (sentence, action, staff) = (&found.sentence, &found.customer_action, found.staff_action.as_ref().unwrap());
+        let sentence = &found.sentence;
+        let action = &found.customer_action;
+        let staff = found.staff_action.as_ref().unwrap();
         println!("{} ({})", found.cause, if is_roaming { "Beijing in Guangdong" } else { "local" });
         println!("  {}\n  {}\n  客户：{}\n  Customer: {}", sentence.zh, sentence.en, action.zh, action.en);
         println!("  客服：{}\n  Staff: {}\n", staff.zh, staff.en);

@@ -36,7 +36,9 @@ pub(super) fn bank_profile(first: BusinessDay) -> CustodyProfile {
 /// Sets the terms of Guangdong, and those that the provinces need to pay each other.
 pub(crate) async fn agree(runner: &mut DayRunner<'_>, products: &DemoProducts) -> Result<(), Failure> {
     runner.section("协议", "Terms of Guangdong: each is proposed by one user and approved by another");
-    let (office, today, started) = (Office::of(runner, 44), runner.cluster.now().business_day(), Instant::now());
+    let office = Office::of(runner, 44);
+    let today = runner.cluster.now().business_day();
+    let started = Instant::now();
     let profile = Request::put("/simulator/custody/profile", bank_profile(today));
     let calendar = office.simulate("custody", profile).await?.body;
     for (debtor, creditors) in [(44, [0, 51]), (11, [0, 44])] {
