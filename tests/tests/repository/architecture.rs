@@ -229,14 +229,21 @@ fn file_names_are_specific() {
 
 #[test]
 fn paths_in_architecture_document_exist() {
-    let text = std::fs::read_to_string(root().join("docs/ARCHITECTURE.md")).expect("docs/ARCHITECTURE.md");
+    let documents = [
+        "docs/ARCHITECTURE.md",
+        "docs/design/invariants.md",
+        "node/README.md",
+        "simulations/README.md",
+        "CONTRIBUTING.md",
+    ];
+    let text = documents.map(read).concat();
     let mut checked = 0;
     // Every other piece between back-ticks is code; those with a slash or a Rust ending are paths.
     for piece in text.split('`').skip(1).step_by(2) {
         let looks_like_a_path =
             piece.ends_with(".rs") || piece.ends_with('/') || piece.ends_with(".toml") || piece.ends_with(".md");
         if looks_like_a_path && !piece.contains(' ') && !piece.contains('*') && !piece.starts_with('/') {
-            assert!(root().join(piece).exists(), "docs/ARCHITECTURE.md names {piece}, which is not there");
+            assert!(root().join(piece).exists(), "one of {documents:?} names {piece}, which is not there");
             checked += 1;
         }
     }

@@ -1,6 +1,7 @@
-//! The parts of the web pages that all handlers share: the request extractor with its sessions and forms, languages,
-//! the layout, navigation and the page builder. It also has the help pages, and the parts of pages that several
-//! kinds of user see. The other handlers and the router are in `mpss-portal`.
+//! The framework of the web pages: the request extractor with its sessions and forms, languages, the layout, navigation
+//! and the page builder. It also has the help pages, and the parts of pages that several capabilities show.
+//!
+//! Start at [`capability::Capability`], then [`request::PageRequest`] and [`builder::PageBuilder`].
 //!
 //! A crate whose templates extend or import those in `templates/` names that directory in its `askama.toml`.
 

@@ -42,7 +42,8 @@ const EXIT_TIMEOUT: Duration = Duration::from_secs(4);
 const EXIT_NOT_STARTED: i32 = 3;
 const EXIT_FATAL: i32 = 4;
 /// Checked properties, each with its source.
-const STOPS_ON_SYNC_ERROR: (&str, &str) = ("a replica whose sync failed stops", "docs/ARCHITECTURE.md, invariant 3");
+const STOPS_ON_SYNC_ERROR: (&str, &str) =
+    ("a replica whose sync failed stops", "docs/design/invariants.md, invariant 3");
 const EXITS_CLEANLY_ON_FULL_DISK: (&str, &str) =
     ("a replica with a full disk exits cleanly", "docs/how-to/operating.md");
 const NO_DAMAGE: (&str, &str) = ("a full disk is not treated as corruption", "docs/decisions/0114-journal-repair.md");

@@ -350,8 +350,7 @@ fn difference(what: String, events: &[Event], at_ms: u64) -> Violation {
     if history.is_empty() {
         history = around(events, Duration::ZERO, Duration::MAX);
     }
-    let mut found =
-        violation("acknowledged requests match the ledgers", "docs/ARCHITECTURE.md, invariants", first, at_ms);
+    let mut found = violation("acknowledged requests match the ledgers", "docs/design/invariants.md", first, at_ms);
     found.context = history;
     found
 }

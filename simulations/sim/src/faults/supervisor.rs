@@ -247,7 +247,7 @@ impl Supervisor {
             if !(is_disk_error && self.may_have_disk_errors(&name)) {
                 self.country.oracles().report_violation(
                     "no replica halts",
-                    "ARCHITECTURE.md: debits equal credits after every command",
+                    "invariants.md: debits equal credits after every command",
                     format!("{name}: {reason}"),
                 );
             } else if reason.contains("EIO") {

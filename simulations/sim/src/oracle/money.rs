@@ -22,7 +22,7 @@ impl Property for Money {
     }
 
     fn clause(&self) -> &'static str {
-        "ARCHITECTURE.md: debits equal credits after every command"
+        "invariants.md: debits equal credits after every command"
     }
 
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {

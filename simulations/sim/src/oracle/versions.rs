@@ -22,7 +22,7 @@ impl Property for Versions {
     }
 
     fn clause(&self) -> &'static str {
-        "ARCHITECTURE.md: the same log, the same state"
+        "invariants.md: the same log, the same state"
     }
 
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {
