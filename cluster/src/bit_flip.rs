@@ -1,5 +1,7 @@
 //! Correction of a single flipped bit from a CRC-32C (decision 0115).
 
+use mpss_mutants::mutant;
+
 /// The Castagnoli polynomial, reflected.
 const POLYNOMIAL: u32 = 0x82f6_3b78;
 
@@ -26,10 +28,7 @@ static REVERSE: [u32; 256] = {
 /// Arbitrary damage passes with a probability of `bytes.len()` in 2²⁹, so large messages need a second check.
 pub(crate) fn correct(bytes: &mut [u8], computed: u32, stored: u32) -> bool {
     let mut syndrome = computed ^ stored;
-    #[cfg(feature = "mutants")]
-    if crate::mutant::Mutant::BitNotCorrected.is_planted() {
-        return syndrome == 0;
-    }
+    mutant!(BitNotCorrected, return syndrome == 0);
     if syndrome.count_ones() <= 1 {
         return true;
     }

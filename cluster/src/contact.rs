@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use mpss_mutants::{Mutant, is_planted};
 use mpss_runtime::Clock;
 use openraft::async_runtime::WatchReceiver;
 use tokio::sync::watch;
@@ -128,8 +129,7 @@ impl StepDown {
             self.leader_contact.set_leader(is_leader(&self.status.borrow()), self.clock.as_ref());
             let lacks_quorum =
                 quorum_silent(&self.raft, &self.link.raft_clock).is_none_or(|silent| silent > self.period());
-            #[cfg(feature = "mutants")]
-            let lacks_quorum = lacks_quorum && !crate::mutant::Mutant::IsolatedLeaderStays.is_planted();
+            let lacks_quorum = lacks_quorum && !is_planted(Mutant::IsolatedLeaderStays);
             let term = self.status.borrow().term;
             if is_leader(&self.status.borrow()) && lacks_quorum {
                 if logged_term.replace(term) != Some(term) {

@@ -13,6 +13,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use mpss_domain::Command;
+use mpss_mutants::{Mutant, is_planted};
 use mpss_runtime::{Clock, Disk};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
@@ -64,8 +65,7 @@ pub(crate) struct DiskGuard {
 impl DiskGuard {
     /// Creates the guard of data directory `root` and takes the first measurement.
     pub(crate) async fn open(root: &Arc<dyn Disk>, reserve_bytes: u64) -> io::Result<Arc<Self>> {
-        #[cfg(feature = "mutants")]
-        let reserve_bytes = if crate::mutant::Mutant::DiskReserveIgnored.is_planted() { 0 } else { reserve_bytes };
+        let reserve_bytes = if is_planted(Mutant::DiskReserveIgnored) { 0 } else { reserve_bytes };
         let mut dirs = vec![root.clone()];
         for name in DIRS {
             dirs.push(root.subdir(name).await?);

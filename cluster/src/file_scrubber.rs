@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::{Buf, Bytes};
+use mpss_mutants::{Mutant, is_planted};
 use mpss_runtime::{Clock, Disk};
 use tokio::sync::watch;
 
@@ -68,7 +69,7 @@ impl FileScrubber {
                 }
             };
             let checked = match kind {
-                _ if is_skipped(kind) => Ok(()),
+                _ if mutant_skips(kind) => Ok(()),
                 DataKind::Log => self.check_log(&pass).await,
                 DataKind::Snapshot => Box::pin(self.check_snapshot(&pass)).await,
                 DataKind::Metadata => self.check_metadata(&pass).await,
@@ -204,18 +205,11 @@ impl FileScrubber {
 }
 
 /// Returns `true` if a mutant disables the scrub of `kind`.
-#[cfg(feature = "mutants")]
-fn is_skipped(kind: DataKind) -> bool {
-    use crate::mutant::Mutant;
+fn mutant_skips(kind: DataKind) -> bool {
     match kind {
-        DataKind::Log => Mutant::LogNotScrubbed.is_planted(),
-        DataKind::Snapshot => Mutant::SnapshotNotScrubbed.is_planted(),
-        DataKind::Metadata => Mutant::MetadataNotScrubbed.is_planted(),
-        _ => Mutant::BlobsNotScrubbed.is_planted(),
+        DataKind::Log => is_planted(Mutant::LogNotScrubbed),
+        DataKind::Snapshot => is_planted(Mutant::SnapshotNotScrubbed),
+        DataKind::Metadata => is_planted(Mutant::MetadataNotScrubbed),
+        _ => is_planted(Mutant::BlobsNotScrubbed),
     }
-}
-
-#[cfg(not(feature = "mutants"))]
-fn is_skipped(_: DataKind) -> bool {
-    false
 }

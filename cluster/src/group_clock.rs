@@ -16,6 +16,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use futures::future::join_all;
+use mpss_mutants::mutant;
 use mpss_runtime::{BoxFuture, Clock};
 use parking_lot::RwLock;
 use tokio::sync::watch;
@@ -67,10 +68,7 @@ impl GroupClock {
 
     /// Returns the offset of the local clock from the group's clock, in ms; negative if it is behind.
     pub(crate) fn ahead_ms(&self) -> i64 {
-        #[cfg(feature = "mutants")]
-        if crate::mutant::Mutant::OwnClockTrusted.is_planted() {
-            return 0;
-        }
+        mutant!(OwnClockTrusted, return 0);
         let own = i64::try_from(self.own.real_ms()).unwrap_or(i64::MAX) - ms(self.own.monotonic());
         let others = self.others.read();
         if others.is_empty() {

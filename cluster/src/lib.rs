@@ -35,8 +35,6 @@ mod machine;
 mod maintenance;
 mod member;
 mod metadata_files;
-#[cfg(feature = "mutants")]
-pub mod mutant;
 mod network;
 pub mod options;
 mod peer_monitor;

@@ -1,5 +1,6 @@
 //! Configuration of openraft.
 
+use mpss_mutants::{Mutant, is_planted};
 use openraft::{Config, SnapshotPolicy};
 
 use crate::errors::StartError;
@@ -36,7 +37,7 @@ pub(crate) fn raft_config(options: &ReplicaOptions, is_suspect: bool) -> Result<
         election_timeout_max: election_max,
         // With asynchronous appends, a restarted leader that resumed its old term could assign one log id to two
         // different entries.
-        enable_leader_restore: Some(false),
+        enable_leader_restore: Some(is_planted(Mutant::LeaderRestored)),
         // A log that has shrunk is an error, unless the replica has first reported it as suspect.
         allow_log_reversion: None,
         enable_pre_vote: Some(true),
@@ -55,8 +56,6 @@ pub(crate) fn raft_config(options: &ReplicaOptions, is_suspect: bool) -> Result<
         install_snapshot_timeout: election_max.saturating_mul(30),
         ..Config::default()
     };
-    #[cfg(feature = "mutants")]
-    let config = Config { enable_leader_restore: Some(crate::mutant::Mutant::LeaderRestored.is_planted()), ..config };
     config.validate().map_err(|error| StartError::Raft(error.to_string()))
 }
 

@@ -512,9 +512,8 @@ async fn record_file_of_another_group_is_rejected() {
 }
 
 /// Each mutant fails the test of its mechanism, at the assertion that is meant for it.
-#[cfg(feature = "mutants")]
 mod mutants {
-    use mpss_cluster::backup::mutant::Mutant;
+    use mpss_mutants::Mutant;
 
     #[test]
     #[should_panic(expected = "log-0")]

@@ -11,8 +11,6 @@ pub mod env;
 mod keyed_disk;
 pub mod memory;
 pub mod movable_clock;
-#[cfg(feature = "mutants")]
-pub mod mutant;
 pub mod node_name;
 pub mod random;
 pub mod real;

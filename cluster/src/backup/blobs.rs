@@ -6,6 +6,7 @@ use std::io;
 use std::sync::Arc;
 
 use mpss_domain::State;
+use mpss_mutants::mutant;
 use mpss_runtime::Disk;
 
 use super::position::OnProgress;
@@ -18,10 +19,7 @@ pub(super) async fn check(
     mut listed: BTreeSet<BlobId>,
     on_progress: &mut OnProgress<'_>,
 ) -> io::Result<Vec<String>> {
-    #[cfg(feature = "mutants")]
-    if super::mutant::Mutant::BlobsNotVerified.is_planted() {
-        return Ok(Vec::new());
-    }
+    mutant!(BlobsNotVerified, return Ok(Vec::new()));
     let (source, mut damage) = (BlobDir::to_read(from).await?, Vec::new());
     listed.extend(source.list().await?);
     for id in listed {

@@ -1,6 +1,7 @@
 //! Ties the record files of a backup to its manifest. A lost group and its successor have files of the same names, and
 //! the frames of either pass their checksums in both backups.
 
+use mpss_mutants::mutant;
 use rangemap::RangeSet;
 use serde::{Deserialize, Serialize};
 
@@ -35,10 +36,7 @@ impl JournalSum {
 
     /// Returns `true` if all offsets of `listed` were read, and held other frames.
     pub(super) fn contradicts(&self, listed: &Self) -> bool {
-        #[cfg(feature = "mutants")]
-        if super::mutant::Mutant::ForeignRecordsAccepted.is_planted() {
-            return false;
-        }
+        mutant!(ForeignRecordsAccepted, return false);
         self.sum != listed.sum && listed.offsets.iter().all(|range| self.offsets.gaps(range).next().is_none())
     }
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
 
+use mpss_mutants::{Mutant, is_planted, mutant};
 use mpss_runtime::Disk;
 use rangemap::RangeSet;
 use serde::{Deserialize, Serialize};
@@ -57,10 +58,7 @@ impl Manifest {
     /// Adds the intact entries after the listed end. They were applied, and there may be many: in a copy of a backup
     /// that was in use, the manifest can be older than the log files.
     pub(super) async fn with_unlisted_entries(mut self, disk: &Arc<dyn Disk>) -> io::Result<Self> {
-        #[cfg(feature = "mutants")]
-        if super::mutant::Mutant::UnlistedEntriesIgnored.is_planted() {
-            return Ok(self);
-        }
+        mutant!(UnlistedEntriesIgnored, return Ok(self));
         let open = self.open_log();
         for name in disk.list().await? {
             let Some(first) = files::log_first(&name).filter(|first| *first >= open.first) else { continue };
@@ -98,8 +96,7 @@ impl Manifest {
     /// Unlists the oldest snapshots beyond `retained` and the log files before the rest, unless a replay needs them.
     pub(super) fn prune(&mut self, retained: usize, accepted: &RangeSet<u64>) {
         let needed = self.replay_needed_from(accepted);
-        #[cfg(feature = "mutants")]
-        let needed = if super::mutant::Mutant::NeededLogPruned.is_planted() { u64::MAX } else { needed };
+        let needed = if is_planted(Mutant::NeededLogPruned) { u64::MAX } else { needed };
         let mut candidates = self.snapshots.iter().rev().skip(retained.saturating_sub(1));
         let Some((&oldest, _)) = candidates.find(|(_, offset)| **offset <= needed) else { return };
         self.snapshots.retain(|last, _| *last >= oldest);
@@ -112,11 +109,10 @@ impl Manifest {
 mod tests {
     use super::*;
 
-    #[cfg(feature = "mutants")]
     #[test]
     #[should_panic(expected = "(3, 4)")]
     fn needed_log_pruned_is_detected() {
-        crate::backup::mutant::Mutant::NeededLogPruned.plant();
+        Mutant::NeededLogPruned.plant();
         pruning_keeps_what_replays_a_journal_gap();
     }
 

@@ -13,8 +13,6 @@ pub(crate) mod files;
 pub(crate) mod inspection;
 mod journal_sum;
 pub(crate) mod manifest;
-#[cfg(feature = "mutants")]
-pub mod mutant;
 pub(crate) mod position;
 pub(crate) mod progress;
 pub(crate) mod replay;

@@ -4,6 +4,7 @@ use std::io;
 use std::panic::AssertUnwindSafe;
 
 use mpss_domain::{LogTime, State, StateVersion};
+use mpss_mutants::mutant;
 use rangemap::RangeSet;
 
 use super::error::BackupError;
@@ -97,10 +98,7 @@ impl Replay {
 
     /// Returns `true` if the state is known to be the one at `to`.
     pub(super) fn has_reached(&self, source: &Source, to: Point) -> bool {
-        #[cfg(feature = "mutants")]
-        if super::mutant::Mutant::OutsidePointAccepted.is_planted() {
-            return true;
-        }
+        mutant!(OutsidePointAccepted, return true);
         let now = self.state.now();
         match to {
             Point::Newest => source.last_entry == Some(self.last.index),
@@ -175,10 +173,7 @@ impl Refill {
         to: Point,
         on_progress: &mut OnProgress<'_>,
     ) -> Result<(), BackupError> {
-        #[cfg(feature = "mutants")]
-        if self.writer.is_some() && super::mutant::Mutant::GapNotReplayed.is_planted() {
-            return Ok(());
-        }
+        mutant!(GapNotReplayed if self.writer.is_some(), return Ok(()));
         let mut end = u64::MAX;
         for base in source.bases().into_iter().rev() {
             let start = base.as_ref().map_or(0, |snapshot| snapshot.head.journal_offset);

@@ -9,6 +9,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use mpss_domain::restore::fence::prepare_restore;
+use mpss_mutants::{Mutant, is_planted};
 use mpss_runtime::{Disk, Env};
 
 use super::error::BackupError;
@@ -22,8 +23,7 @@ use crate::journal::files::RecordFiles;
 use crate::log::vote_file::VoteFile;
 use crate::network::disks;
 use crate::options::ReplicaOptions;
-use crate::snapshot::file;
-use crate::snapshot::store;
+use crate::snapshot::{file, store};
 use crate::stored::{LogIdRow, MembershipRow, SnapshotHead, StoredMembershipRow, VoteRow};
 
 /// Number of log indexes skipped, so that ids derived from the log index exceed any that the lost group may have
@@ -67,9 +67,7 @@ pub(super) async fn restore(
     if !options.initial_members.contains_key(&options.node) {
         return Err(BackupError::Incompatible(format!("replica {} is not one of the initial members", options.node)));
     }
-    #[cfg(feature = "mutants")]
-    let tolerance =
-        if super::mutant::Mutant::RejectedSourceRestored.is_planted() { Tolerance::Loss } else { tolerance };
+    let tolerance = if is_planted(Mutant::RejectedSourceRestored) { Tolerance::Loss } else { tolerance };
     let (replayed, tolerated) = inspection::approve(&source, to, tolerance, on_progress).await?;
     let (position, journal_offset) = (replayed.position(), replayed.encoder.end());
     let (mut state, reached) = (replayed.state, position.entry);

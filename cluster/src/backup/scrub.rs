@@ -4,6 +4,7 @@
 use std::io;
 use std::sync::Arc;
 
+use mpss_mutants::mutant;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -60,10 +61,7 @@ struct BackupScrub<'a> {
 
 impl BackupScrub<'_> {
     async fn check_all(mut self) {
-        #[cfg(feature = "mutants")]
-        if super::mutant::Mutant::NotScrubbed.is_planted() {
-            return;
-        }
+        mutant!(NotScrubbed, return);
         let mut results = vec![("the metadata".to_owned(), self.check_metadata().await)];
         // The journal comes first: its gaps decide whether a damaged file may be given up.
         results.push(("the journal".to_owned(), self.check_journal().await));

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use mpss_domain::Batch;
+use mpss_mutants::{Mutant, is_planted, mutant};
 use mpss_runtime::{Disk, DiskCipher};
 use rangemap::RangeSet;
 
@@ -120,8 +121,7 @@ impl Source {
                 snapshots.push((name, opened));
             }
             let extended = manifest.clone().with_unlisted_entries(&disk).await?;
-            #[cfg(feature = "mutants")]
-            let extended = if super::mutant::Mutant::LogDamageTakenForEnd.is_planted() {
+            let extended = if is_planted(Mutant::LogDamageTakenForEnd) {
                 Manifest::infer(&disk, self.identity).await?
             } else {
                 extended
@@ -135,10 +135,7 @@ impl Source {
             if now.is_none_or(|now| now.snapshots == manifest.snapshots && now.logs.keys().eq(manifest.logs.keys())) {
                 self.synced = manifest.journal;
                 self.journal_sum = manifest.journal_sum;
-                #[cfg(feature = "mutants")]
-                if super::mutant::Mutant::JournalDamageTakenForEnd.is_planted() {
-                    self.synced = RangeSet::new();
-                }
+                mutant!(JournalDamageTakenForEnd, self.synced = RangeSet::new());
                 break snapshots;
             }
         };
@@ -151,10 +148,7 @@ impl Source {
                 self.damage.push((DataKind::Snapshot, format!("{name} is damaged or missing: {error}")));
             }
         }
-        #[cfg(feature = "mutants")]
-        if super::mutant::Mutant::SnapshotDamageIgnored.is_planted() {
-            self.damage.retain(|(kind, _)| *kind != DataKind::Snapshot);
-        }
+        mutant!(SnapshotDamageIgnored, self.damage.retain(|(kind, _)| *kind != DataKind::Snapshot));
         for mut reader in self.log.files.clone() {
             on_progress(&reader.expected.name());
             while reader.next().await.is_some() {}

@@ -6,6 +6,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
+use mpss_mutants::mutant;
 use mpss_runtime::{Clock, Disk};
 use rangemap::RangeSet;
 use tokio::sync::{Mutex, OnceCell, watch};
@@ -328,10 +329,7 @@ impl BackupWriter {
 
     /// Copies the records in `range` that the backup lacks and the replica has.
     pub(super) async fn copy_journal(&self, target: &Target, range: Range<u64>) -> io::Result<()> {
-        #[cfg(feature = "mutants")]
-        if super::mutant::Mutant::JournalNotCopied.is_planted() {
-            return Ok(());
-        }
+        mutant!(JournalNotCopied, return Ok(()));
         let mut skipped = target.manifest().await.journal;
         skipped.extend(self.journal_store.gaps());
         let (wanted, mut writer) = (skipped.gaps(&range).collect::<Vec<_>>(), target.records.writer());

@@ -4,6 +4,7 @@ use std::io;
 use std::sync::Arc;
 
 use mpss_domain::JournalRecord;
+use mpss_mutants::mutant;
 
 use super::files::RecordWriter;
 use super::frame::{FrameEncoder, file_range};
@@ -85,10 +86,7 @@ impl Appender {
         let end = self.store.end();
         // Extra bytes do no harm until the next attempt.
         let _ = self.store.files().trim(end.offset, end.offset - file_range(end.offset).start);
-        #[cfg(feature = "mutants")]
-        if crate::mutant::Mutant::JournalNotSynced.is_planted() {
-            self.writer = self.store.files().writer();
-        }
+        mutant!(JournalNotSynced, self.writer = self.store.files().writer());
         self.writer.sync().await?;
         let entry = end.entry.max(self.store.applied_before_start());
         let _ = self.store.files().note_synced(JournalEnd { entry, ..end }).await;

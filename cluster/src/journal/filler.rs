@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use mpss_mutants::mutant;
 use mpss_runtime::Clock;
 use rangemap::RangeSet;
 use tokio::sync::watch;
@@ -230,10 +231,7 @@ impl Filler {
     fn sources(&self, unreachable: &BTreeSet<u64>) -> Vec<Source> {
         let mut others: Vec<_> = self.peers.status.borrow().others().into_iter().collect();
         others.sort_by_key(|(node, _)| unreachable.contains(node));
-        #[cfg(feature = "mutants")]
-        if crate::mutant::Mutant::JournalRepairAsksOneReplica.is_planted() {
-            others.truncate(1);
-        }
+        mutant!(JournalRepairAsksOneReplica, others.truncate(1));
         let replicas = others.into_iter().map(|(node, member)| Source::Replica(node, member));
         let backup = self.store.backup().cloned().map(Source::Backup);
         [Source::Files, Source::Archive].into_iter().chain(replicas).chain(backup).collect()
@@ -301,10 +299,7 @@ impl Filler {
     /// Publishes the gaps that have resisted all rounds for a while, and logs the new ones. `unfilled_since` holds the
     /// monotonic time at which a round first left each gap.
     async fn report(&self, round: &Round, unfilled_since: &mut BTreeMap<(u64, u64), Duration>) {
-        #[cfg(feature = "mutants")]
-        if crate::mutant::Mutant::JournalLossNotReported.is_planted() {
-            return;
-        }
+        mutant!(JournalLossNotReported, return);
         let view = self.store.view();
         let now = self.clock.monotonic();
         let earlier = std::mem::take(unfilled_since);

@@ -18,6 +18,7 @@ use std::ops::Range;
 
 use bytes::Bytes;
 use mpss_domain::{JournalRecord, LogTime, ProvinceId, RecordPosition};
+use mpss_mutants::{Mutant, is_planted};
 use mpss_runtime::disk_cipher::{DiskCipher, Place};
 
 use crate::codec::{self, CodecError};
@@ -94,8 +95,7 @@ impl Frame {
     pub(super) fn verify(offset: u64, header: &Header, buffer: &Bytes, at: usize) -> Option<Self> {
         let content = buffer[at..].get(header.content.clone())?;
         let is_intact = crc32c::crc32c_append(header.seed, content) == header.checksum;
-        #[cfg(feature = "mutants")]
-        let is_intact = is_intact || crate::mutant::Mutant::JournalChecksumIgnored.is_planted();
+        let is_intact = is_intact || is_planted(Mutant::JournalChecksumIgnored);
         is_intact.then(|| Self {
             offset,
             bytes: buffer.slice(at..at + header.content.end),

@@ -4,6 +4,7 @@ use std::io;
 use std::ops::Range;
 
 use bytes::Bytes;
+use mpss_mutants::mutant;
 
 use super::frame::{Frame, HEADER_BYTES_MAX, Header};
 use super::record_file::RecordFile;
@@ -75,10 +76,7 @@ impl FrameReader {
     /// end of the file.
     pub(super) fn damage_in(&mut self, range: Range<u64>) -> io::Result<Range<u64>> {
         let end = range.end.min(self.range.end);
-        #[cfg(feature = "mutants")]
-        if crate::mutant::Mutant::JournalDamageEndsFile.is_planted() {
-            return Ok(range.start..end);
-        }
+        mutant!(JournalDamageEndsFile, return Ok(range.start..end));
         for offset in range.start + 1..end {
             if self.frame_at(offset)?.is_some() {
                 return Ok(range.start..offset);

@@ -5,6 +5,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
+use mpss_mutants::mutant;
 use mpss_runtime::Clock;
 
 use super::filler::Peers;
@@ -69,10 +70,7 @@ impl JournalScrub {
     }
 
     async fn verify(&self, mut range: Range<u64>, pass: &mut ScrubPass) {
-        #[cfg(feature = "mutants")]
-        if crate::mutant::Mutant::JournalScrubSkipsOldFiles.is_planted() {
-            range.start = range.start.max(file_range(self.store.end().offset).start);
-        }
+        mutant!(JournalScrubSkipsOldFiles, range.start = range.start.max(file_range(self.store.end().offset).start));
         while range.start < range.end.min(self.store.end().offset) {
             let (store, rest) = (self.store.clone(), range.clone());
             match self.scope.on_low_priority("journal scrub", async move { store.verify(rest) }).await {

@@ -6,6 +6,7 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
 
 use mpss_domain::ProvinceId;
+use mpss_mutants::mutant;
 use mpss_runtime::{Clock, Disk};
 use parking_lot::Mutex;
 use rangemap::RangeSet;
@@ -119,10 +120,7 @@ impl JournalStore {
             }
             opened => opened?,
         };
-        #[cfg(feature = "mutants")]
-        if crate::mutant::Mutant::JournalIndexNotRebuilt.is_planted() {
-            progress.end = end;
-        }
+        mutant!(JournalIndexNotRebuilt, progress.end = end);
         progress.move_end(end);
         let (losses, lost, accepted) = Default::default();
         let view = Mutex::new(Arc::new(View { index: Arc::new(index), progress, losses, lost, accepted }));

@@ -10,6 +10,7 @@ use std::io;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use mpss_mutants::{Mutant, is_planted};
 use mpss_runtime::Disk;
 use openraft::Membership;
 
@@ -259,8 +260,7 @@ impl Replay {
         let next_sequence = self.next_sequence.expect("a segment has a start record");
         let later = later_records(bytes, epoch, end.offset, next_sequence);
         let durable = later.iter().map(|found| found.header.durable).fold(self.durable, u64::max);
-        #[cfg(feature = "mutants")]
-        let durable = if crate::mutant::Mutant::TornTailTruncated.is_planted() { 0 } else { durable };
+        let durable = if is_planted(Mutant::TornTailTruncated) { 0 } else { durable };
         if durable >= next_sequence {
             let reason = format!("record {next_sequence} cannot be read, and the log was synced up to {durable}");
             return Err(damaged(epoch, end.offset, reason));

@@ -6,6 +6,7 @@ use std::ops::RangeBounds;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use mpss_mutants::{Mutant, is_planted};
 use mpss_runtime::Disk;
 use openraft::storage::{IOFlushed, LogState, RaftLogStorage};
 use openraft::{OptionalSend, RaftLogReader};
@@ -14,10 +15,10 @@ use tokio::sync::{mpsc, oneshot};
 
 use super::memory::LogMemory;
 use super::recovery::{self, SegmentRow};
-use super::segment::ActiveSegment;
+use super::segment::{self, ActiveSegment};
 use super::vote_file::VoteFile;
 use super::writer::{self, Item, Position, Spares, Writer};
-use super::{base_segment, newest_segment, segment, suspect_mark};
+use super::{base_segment, newest_segment, suspect_mark};
 use crate::errors::StartError;
 use crate::fatal::Fatal;
 use crate::raft_runtime::NodeScope;
@@ -62,7 +63,7 @@ impl LogStore {
         if let Some(torn) = recovered.torn.take()
             && vote.is_some()
             && suspect_log.is_none()
-            && !ignores_torn_tail()
+            && !is_planted(Mutant::TornTailTruncated)
         {
             // A replica that never voted never acknowledged an entry, so its torn tail is harmless.
             tracing::warn!(segment = torn.segment, offset = torn.offset, "the last batch of the log is bad");
@@ -226,20 +227,12 @@ impl LogStore {
     }
 }
 
-/// Returns `false` unless the corresponding mutant is enabled.
-fn ignores_torn_tail() -> bool {
-    #[cfg(feature = "mutants")]
-    return crate::mutant::Mutant::TornTailTruncated.is_planted();
-    #[cfg(not(feature = "mutants"))]
-    false
-}
-
 impl OpenedLog {
     /// Marks the log as suspect, and returns `true`, if it ends before entry `applied`. Zeros that replace whole writes
     /// look like a clean end. A crash can have the same result, because an entry may be applied before it is synced.
     pub(crate) async fn suspect_if_before(&mut self, applied: u64) -> io::Result<bool> {
         let last = self.store.last_log_id();
-        let is_short = last.map_or(0, |last| last.index) < applied && !ignores_torn_tail();
+        let is_short = last.map_or(0, |last| last.index) < applied && !is_planted(Mutant::TornTailTruncated);
         if is_short && self.suspect_log.is_none() {
             let (segment, offset) = (segment::segment_name(self.writer.active.epoch), self.writer.active.offset);
             tracing::warn!(segment, offset, applied, "the log ends before an entry that was applied");

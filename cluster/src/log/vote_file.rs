@@ -5,6 +5,7 @@
 use std::io;
 use std::sync::Arc;
 
+use mpss_mutants::mutant;
 use mpss_runtime::{Disk, DiskFile};
 
 use crate::errors::StartError;
@@ -105,10 +106,7 @@ impl VoteFile {
         bytes.resize(usize::try_from(COPY_BYTES).expect("small"), 0);
         for copy in 0..COPIES {
             self.file.write_at(copy * COPY_BYTES, &bytes).await?;
-            #[cfg(feature = "mutants")]
-            if crate::mutant::Mutant::VoteNotSynced.is_planted() {
-                continue;
-            }
+            mutant!(VoteNotSynced, continue);
             self.file.sync().await?;
         }
         Ok(())

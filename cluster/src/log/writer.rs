@@ -5,6 +5,7 @@ use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use mpss_mutants::mutant;
 use mpss_runtime::Disk;
 use openraft::storage::IOFlushed;
 use parking_lot::Mutex;
@@ -241,12 +242,7 @@ impl Writer {
                 | Item::Close { .. } => unreachable!("handled by the caller"),
             }
         }
-        #[cfg(feature = "mutants")]
-        if crate::mutant::Mutant::AckBeforeSync.is_planted() {
-            for done in waiting.drain(..) {
-                done.complete(Ok(()));
-            }
-        }
+        mutant!(AckBeforeSync, waiting.drain(..).for_each(|done| done.complete(Ok(()))));
         let result = if self.failed.load(Ordering::Acquire) {
             Err(stopped())
         } else if records.is_empty() && waiting.is_empty() {

@@ -7,6 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::FutureExt;
 use futures::future::{Either, join_all, ready};
+use mpss_mutants::{Mutant, is_planted, mutant};
 use mpss_runtime::{BoxFuture, Clock, Handler, NodeName};
 use openraft::ReadPolicy;
 use openraft::raft::{
@@ -31,8 +32,7 @@ use crate::group_clock::GroupClock;
 use crate::journal::JournalStore;
 use crate::journal::frame::Extent;
 use crate::log::store::LogStore;
-use crate::machine::Raft;
-use crate::machine::{self, Shared};
+use crate::machine::{self, Raft, Shared};
 use crate::proposer::Queue;
 use crate::raft_runtime::NodeScope;
 use crate::replica_status::ReplicaStatus;
@@ -98,8 +98,7 @@ impl Handler for RpcHandler {
         };
         // Authenticate the sender before trusting the envelope: a wrong disk id in it stops this replica.
         let claimed = NodeName { province: service.link.province.code(), number: envelope.from };
-        #[cfg(feature = "mutants")]
-        let from = from.filter(|_| !crate::mutant::Mutant::ClaimedReplicaTrusted.is_planted());
+        let from = from.filter(|_| !is_planted(Mutant::ClaimedReplicaTrusted));
         if let Some(authenticated) = from.filter(|authenticated| *authenticated != claimed) {
             metrics::counter!("mpss_tls_refused_total", "listener" => "raft", "reason" => "other_replica").increment(1);
             tracing::warn!(%authenticated, %claimed, "a node claims another node's identity; closing its connection");
@@ -190,10 +189,7 @@ impl Service {
 
     /// Returns `true` if `node` is not a member. Always `false` while this replica waits to be added to a group.
     fn is_non_member(&self, node: u64) -> bool {
-        #[cfg(feature = "mutants")]
-        if crate::mutant::Mutant::NonMemberServed.is_planted() {
-            return false;
-        }
+        mutant!(NonMemberServed, return false);
         let status = self.status.borrow();
         !status.voters.is_empty() && status.member(node).is_none()
     }
@@ -333,10 +329,7 @@ impl Service {
     /// Handles the announcement of an incarnation. A new one must be running at the replica's registered address,
     /// because a copy of its data directory may have been started elsewhere.
     async fn handle_incarnation(&self, from: u64, query: IncarnationRequest) -> Result<IncarnationResponse, Refusal> {
-        #[cfg(feature = "mutants")]
-        if crate::mutant::Mutant::IncarnationsNotCompared.is_planted() {
-            return Ok(IncarnationResponse::Known);
-        }
+        mutant!(IncarnationsNotCompared, return Ok(IncarnationResponse::Known));
         let incarnations = self.link.incarnations.clone();
         let (member, acknowledged) = {
             let status = self.status.borrow();

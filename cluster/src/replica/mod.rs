@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use mpss_domain::{Command, CommandEnvelope, Outcome, Reply, State, VersionRange};
+use mpss_mutants::{Mutant, is_planted};
 use mpss_runtime::{Clock, Env};
 use openraft::ReadPolicy;
 use openraft::errors::RaftError;
@@ -197,8 +198,7 @@ impl Replica {
         let left = deadline.saturating_sub(inner.clock.monotonic());
         match (role, leader) {
             (Role::Stopped, _) => Err(ReadError::Stopped),
-            #[cfg(feature = "mutants")]
-            (Role::Leader, _) if crate::mutant::Mutant::LeaseReadByDeposedLeader.is_planted() => {
+            (Role::Leader, _) if is_planted(Mutant::LeaseReadByDeposedLeader) => {
                 Ok(Some(*inner.shared.applied.subscribe().borrow()))
             }
             (Role::Leader, _) => {

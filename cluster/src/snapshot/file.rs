@@ -374,15 +374,5 @@ pub(crate) async fn load(disk: &Arc<dyn Disk>, snapshot: &SnapshotFile) -> io::R
     if state.digest() != snapshot.head.state_digest || state.province() != snapshot.head.province {
         return Err(corrupt("the state does not match the header's digest"));
     }
-    #[cfg(feature = "mutants")]
-    let state = apply_mutant(state);
-    Ok(state)
-}
-
-#[cfg(feature = "mutants")]
-fn apply_mutant(mut state: State) -> State {
-    if crate::mutant::Mutant::SnapshotOmitsRequests.is_planted() {
-        state.discard_replies();
-    }
-    state
+    Ok(state.mutant_without_replies())
 }

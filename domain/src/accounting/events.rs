@@ -1,8 +1,9 @@
 //! Accounting hooks for business events. Each records an event's CDR, clearing entries, and pending or in-flight
 //! amounts. The business rules call them along with their ledger postings.
 
-use crate::accounting::cdrs::write as cdrs;
-use crate::accounting::cdrs::{Cdr, CdrKind, Source};
+use mpss_mutants::{Mutant, is_planted};
+
+use crate::accounting::cdrs::{Cdr, CdrKind, Source, write as cdrs};
 use crate::accounting::clearing::{ClearingEntry, ClearingKind, Detail, provinces, write};
 use crate::accounting::counterparty::Counterparty;
 use crate::accounting::fees::accrue;
@@ -206,16 +207,7 @@ pub(crate) fn call_charged(state: &mut State, call: &Call) {
 
 /// Serving province: records an order event, which `order` already reflects.
 pub(crate) fn order_moved(state: &mut State, order: &Order, event: OrderEvent) {
-    #[cfg(feature = "mutants")]
-    let event = match event {
-        OrderEvent::Paid if state.is_mutant(crate::base::mutant::Mutant::SaleClearedBeforeDelivery) => {
-            OrderEvent::Delivered
-        }
-        OrderEvent::Delivered if state.is_mutant(crate::base::mutant::Mutant::SaleClearedBeforeDelivery) => {
-            OrderEvent::Paid
-        }
-        other => other,
-    };
+    let event = if is_planted(Mutant::SaleClearedBeforeDelivery) { mutant_swap(event) } else { event };
     match event {
         OrderEvent::Delivered => accrue::sold(state, order),
         OrderEvent::Refunded(id, amount) => accrue::returned(state, order, ClearingKind::Refund, AnyId::of(id), amount),
@@ -438,4 +430,12 @@ pub(crate) fn swept(state: &mut State, kind: CdrKind, id: TransferId, call: Call
         let call = state.call(call).expect("a sweep is retained with its calls");
         cdrs::plain(state, kind, call.msisdn, call.amount).about(id).via_call(call)
     });
+}
+
+const fn mutant_swap(event: OrderEvent) -> OrderEvent {
+    match event {
+        OrderEvent::Paid => OrderEvent::Delivered,
+        OrderEvent::Delivered => OrderEvent::Paid,
+        other => other,
+    }
 }

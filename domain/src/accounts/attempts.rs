@@ -3,6 +3,8 @@
 //!
 //! Numbers without an account are counted too, so that a limit does not reveal who is a subscriber.
 
+use mpss_mutants::mutant;
+
 use crate::accounts::Attempt;
 use crate::base::ids::Msisdn;
 use crate::base::refusal::Refusal;
@@ -21,10 +23,7 @@ pub(crate) const VERIFICATIONS_MAX: u8 = 5;
 /// # Errors
 /// The refusal of this kind of attempt.
 pub(crate) fn check(state: &State, msisdn: Msisdn, attempt: Attempt, count: usize) -> Result<(), Refusal> {
-    #[cfg(feature = "mutants")]
-    if attempt != Attempt::Password && state.is_mutant(crate::base::mutant::Mutant::SmsCodesUnlimited) {
-        return Ok(());
-    }
+    mutant!(SmsCodesUnlimited if attempt != Attempt::Password, return Ok(()));
     let today = state.now.business_day();
     let (max, refusal) = match attempt {
         Attempt::ConfirmationSms | Attempt::StepUpSms => (20, Refusal::SmsLimitReached),

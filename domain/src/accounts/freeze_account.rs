@@ -1,8 +1,10 @@
 //! 账户冻结: freezing and unfreezing an account (source §6.1.3). Unrelated to holds on an amount.
 
-use crate::accounts::AccountStatus;
+use mpss_mutants::mutant;
+use serde::{Deserialize, Serialize};
+
 use crate::accounts::password::PasswordCheck;
-use crate::accounts::{movement, open_account, password_check};
+use crate::accounts::{AccountStatus, movement, open_account, password_check};
 use crate::base::ids::AccountId;
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
@@ -15,7 +17,6 @@ use crate::state::journal::AccountChange;
 use crate::state::outcome::Outcome;
 use crate::state::timer::{Timer, TimerKind};
 use crate::support::recovery::guards;
-use serde::{Deserialize, Serialize};
 
 /// 账户冻结: freezes an account at the subscriber's request. Runs in the home province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -61,10 +62,7 @@ pub(crate) fn freeze(state: &mut State, id: AccountId, until: Option<LogTime>) -
         state.timers.insert(Timer::new(until, TimerKind::Unfreeze(id)), ());
     }
     movement::record_change(state, id, AccountChange::Frozen { until });
-    #[cfg(feature = "mutants")]
-    if state.is_mutant(crate::base::mutant::Mutant::FreezeNotNotified) {
-        return Ok(open_account::view_of(state, id, Money::ZERO));
-    }
+    mutant!(FreezeNotNotified, return Ok(open_account::view_of(state, id, Money::ZERO)));
     sms::notify::notify(state, msisdn, SmsContent::AccountFrozen { kind, until });
     Ok(open_account::view_of(state, id, Money::ZERO))
 }
@@ -132,10 +130,7 @@ pub(crate) fn unfreeze_due(state: &mut State, timer: Timer, id: AccountId) {
         "an unfrozen account has no unfreeze timer"
     );
     state.timers.remove(&timer);
-    #[cfg(feature = "mutants")]
-    if state.is_mutant(crate::base::mutant::Mutant::UnfreezeSkipped) {
-        return;
-    }
+    mutant!(UnfreezeSkipped, return);
     reactivate(state, id);
 }
 

@@ -24,15 +24,14 @@ pub(crate) mod transfer_money;
 pub(crate) mod untraced;
 pub mod withdrawal;
 
+use mpss_mutants::mutant;
 use serde::{Deserialize, Serialize};
 
 use crate::accounts::lines::Line;
 use crate::accounts::password::Credential;
-use crate::accounts::transfer::IncomingTransfer;
-use crate::accounts::transfer::Transfer;
+use crate::accounts::transfer::{IncomingTransfer, Transfer};
 use crate::accounts::withdrawal::Withdrawals;
-use crate::base::ids::TransferId;
-use crate::base::ids::{AccountId, CustomerCode, Msisdn, RecordPosition};
+use crate::base::ids::{AccountId, CustomerCode, Msisdn, RecordPosition, TransferId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::table::Table;
@@ -295,10 +294,7 @@ impl Account {
         if amount > self.per_payment_limit.min(limits.per_payment) {
             return Err(Refusal::PerPaymentLimitExceeded);
         }
-        #[cfg(feature = "mutants")]
-        if crate::base::mutant::Mutant::LimitOutsideApply.is_enabled() {
-            return if amount > self.available { Err(Refusal::InsufficientFunds) } else { Ok(()) };
-        }
+        mutant!(LimitOutsideApply, return self.check_funds(amount, true));
         if self.used_on(today) + amount > self.daily_limit.min(limits.daily) {
             return Err(Refusal::DailyLimitExceeded);
         }
@@ -317,10 +313,7 @@ impl Account {
     pub(crate) fn count_use(&mut self, amount: Money, today: BusinessDay) {
         self.used = self.used_on(today) + amount;
         self.used_day = today;
-        #[cfg(feature = "mutants")]
-        if crate::base::mutant::Mutant::LimitOutsideApply.is_enabled() {
-            return;
-        }
+        mutant!(LimitOutsideApply, return);
         assert!(self.used <= self.daily_limit, "broken invariant: daily usage exceeds the daily limit");
     }
 }

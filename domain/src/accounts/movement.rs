@@ -1,13 +1,13 @@
 //! Movements of stored value. Every balance change goes through this module, which updates the account, the ledger, the
 //! statement and the daily usage together.
 
+use mpss_mutants::mutant;
+
 use crate::accounts::Account;
 use crate::accounts::cash::CashFlow;
 use crate::accounts::untraced::UntracedFlow;
 use crate::base::ids::{AccountId, IssuedId, Msisdn, TopUpId};
 use crate::base::money::Money;
-#[cfg(feature = "mutants")]
-use crate::base::mutant::Mutant;
 use crate::base::table::Slot;
 use crate::base::time::{BusinessDay, LogTime};
 use crate::compliance::blocklist;
@@ -151,17 +151,6 @@ fn step(account: &mut Account, movement: &Movement, today: BusinessDay) -> Money
     change
 }
 
-#[cfg(feature = "mutants")]
-impl Mutant {
-    /// Corrupts a balanced set of postings according to this mutant.
-    pub(crate) fn post(self, step: Step, mut postings: Vec<(LedgerAccount, Money)>) -> Vec<(LedgerAccount, Money)> {
-        if self == Self::CreditWithoutDebit && step == Step::Credit {
-            postings.truncate(1);
-        }
-        postings
-    }
-}
-
 /// Applies a movement to an account and returns the new available balance.
 ///
 /// # Panics
@@ -183,8 +172,7 @@ pub(crate) fn move_money_at(state: &mut State, account: Slot, movement: Movement
     // Held money still belongs to the subscriber, so a hold posts nothing.
     let mut postings = vec![(LedgerAccount::Wallet(id), -change), (movement.against, change)];
     postings.retain(|(_, amount)| *amount != Money::ZERO);
-    #[cfg(feature = "mutants")]
-    let postings = state.mutant.map_or(postings.clone(), |mutant| mutant.post(movement.step, postings));
+    mutant!(CreditWithoutDebit if movement.step == Step::Credit, postings.truncate(1));
     state.books.post(movement.permit, &postings);
 
     let statement = StatementLine {

@@ -1,10 +1,11 @@
 //! Account opening through a channel, with an SMS code as the proof that the phone's holder asked for it.
 
+use mpss_mutants::mutant;
 use serde::{Deserialize, Serialize};
 
-use crate::accounts::open_account::OpenAccount;
+use crate::accounts::open_account::{self, OpenAccount};
 use crate::accounts::sms_code::{self, SmsCode};
-use crate::accounts::{Attempt, CodePurpose, attempts, open_account};
+use crate::accounts::{Attempt, CodePurpose, attempts};
 use crate::base::refusal::Refusal;
 use crate::number_plan::home_check;
 use crate::sms::templates::SmsContent;
@@ -29,10 +30,7 @@ pub struct OpenAccountByCode {
 /// [`open_account::open_account`].
 pub(crate) fn open_account_by_code(state: &mut State, command: &OpenAccountByCode) -> Result<Outcome, Refusal> {
     let opening = &command.opening;
-    #[cfg(feature = "mutants")]
-    if state.is_mutant(crate::base::mutant::Mutant::AccountOpenedWithoutProof) {
-        return open_account::open_account(state, opening);
-    }
+    mutant!(AccountOpenedWithoutProof, return open_account::open_account(state, opening));
     home_check::check_home_is_here(state, opening.msisdn)?;
     match command.code {
         SmsCode::New(code) => {

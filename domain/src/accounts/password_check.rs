@@ -1,6 +1,9 @@
 //! Payment password lockout (source §12.1). A failed attempt is counted in the log before the caller gets a
 //! response, so parallel requests cannot bypass the attempt limit.
 
+use mpss_mutants::mutant;
+use serde::{Deserialize, Serialize};
+
 use crate::accounts::password::{Credential, PasswordCheck};
 use crate::accounts::{Attempt, attempts, movement};
 use crate::base::ids::{AccountId, Msisdn};
@@ -16,7 +19,6 @@ use crate::state::State;
 use crate::state::journal::AccountChange;
 use crate::state::outcome::Outcome;
 use crate::support::recovery::guards;
-use serde::{Deserialize, Serialize};
 
 /// Counts a failed attempt and returns the end of the lock if this attempt triggers one.
 fn count_failure(credential: &mut Credential, now: LogTime, max: u8) -> Option<LogTime> {
@@ -123,10 +125,7 @@ pub(crate) fn check_password_of(
     password_check: PasswordCheck,
 ) -> Result<(), Refusal> {
     let Some(subscriber) = state.accounts.subscribers.find(&msisdn) else {
-        #[cfg(feature = "mutants")]
-        if state.is_mutant(crate::base::mutant::Mutant::AccountRevealedBeforeProof) {
-            return Err(Refusal::AccountNotFound);
-        }
+        mutant!(AccountRevealedBeforeProof, return Err(Refusal::AccountNotFound));
         check_unlocked(state, msisdn)?;
         attempts::count(state, msisdn, Attempt::Password);
         if let Err(Refusal::PasswordLocked(until)) = check_unlocked(state, msisdn) {

@@ -9,13 +9,15 @@
 //!  with step-up   `awaiting_confirmation` ─▶ the SMS code ─▶ as above
 //! ```
 
+use mpss_mutants::{Mutant, is_planted};
+use serde::{Deserialize, Serialize};
+
 use crate::accounting::events as accounting;
-use crate::accounts::movement;
-use crate::accounts::movement::{LimitScope, Movement, OpenOrders, Step};
+use crate::accounts::movement::{self, LimitScope, Movement, OpenOrders, Step};
 use crate::accounts::password::PasswordCheck;
-use crate::accounts::payer::{Authorization, DebitContext, Payer};
+use crate::accounts::payer::{self, Authorization, DebitContext, Payer};
 use crate::accounts::transfer::{IncomingTransfer, Transfer, TransferStatus};
-use crate::accounts::{Account, AccountKind, AccountSelector, AccountStatus, payer};
+use crate::accounts::{Account, AccountKind, AccountSelector, AccountStatus};
 use crate::base::ids::{AccountId, EffectId, IssuedId, Msisdn, ProvinceId, TransferId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
@@ -39,7 +41,6 @@ use crate::state::journal::PostingReason;
 use crate::state::outcome::Outcome;
 use crate::support::recovery::guards;
 use crate::support::rejections::record as rejections;
-use serde::{Deserialize, Serialize};
 
 /// The account that pays a transfer.
 const WALLET: AccountSelector = AccountSelector::Kind(AccountKind::StoredValue);
@@ -451,8 +452,7 @@ pub(crate) fn record_transfer_credit(
             let account = state.accounts.by_id.get_mut(&transfer.payer_account).expect("accounts are never removed");
             decrement_open_orders(account);
         }
-        #[cfg(feature = "mutants")]
-        Err(_) if state.is_mutant(crate::base::mutant::Mutant::HoldNeverReleased) => {}
+        Err(_) if is_planted(Mutant::HoldNeverReleased) => {}
         Err(_) => return_transfer(state, &transfer),
     }
     accounting::on_transfer_response(state, &transfer, result);

@@ -13,8 +13,6 @@ pub(crate) mod id_source;
 pub mod ids;
 pub mod money;
 pub mod month;
-#[cfg(feature = "mutants")]
-pub mod mutant;
 pub mod policy_problem;
 pub(crate) mod policy_section;
 pub mod policy_value;

@@ -1,11 +1,10 @@
 //! Recall of evicted rows, each with a proof that it is the newest version under its key.
 
+use mpss_mutants::{Mutant, is_planted};
 use serde::{Deserialize, Serialize};
 
 use super::keys::is_cold;
 use super::{ColdStoreKind, Digest, rows};
-#[cfg(feature = "mutants")]
-use crate::base::mutant::Mutant;
 use crate::state::State;
 use crate::state::outcome::Outcome;
 
@@ -75,12 +74,8 @@ fn is_valid(state: &State, Proof { store, key, row, block, page, .. }: &Proof) -
     if late == Some(Digest::of(row)) {
         return true;
     }
-    let (is_newest, is_its_block) = (late.is_none(), state.cold.store(*store).proves(*key, page, block));
-    #[cfg(feature = "mutants")]
-    let (is_newest, is_its_block) = (
-        is_newest || state.is_mutant(Mutant::StaleRowRecalled),
-        is_its_block || late.is_none() && state.is_mutant(Mutant::ProofOfAnyPage),
-    );
+    let is_newest = late.is_none() || is_planted(Mutant::StaleRowRecalled);
+    let is_its_block = state.cold.store(*store).proves(*key, page, block) || is_planted(Mutant::ProofOfAnyPage);
     let listed = block.iter().find(|(of, _)| of == key).map(|(_, digest)| *digest);
     is_newest && is_its_block && listed.map_or(row.is_empty(), |digest| digest == Digest::of(row))
 }

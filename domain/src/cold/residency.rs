@@ -1,12 +1,11 @@
 //! The residency check that runs before every rule: all rows that a command refers to must be in memory. Ids are
 //! discovered by serializing the command, so new commands need no code here.
 
+use mpss_mutants::mutant;
 use serde::Serialize;
 
 use super::keys::{Age, is_cold, is_past_retention, keys_in};
 use super::{ColdRef, ColdStoreKind};
-#[cfg(feature = "mutants")]
-use crate::base::mutant::Mutant;
 use crate::fulfilment::lottery::cancellation;
 use crate::machine::batch::CommandEnvelope;
 use crate::machine::command::Command;
@@ -27,10 +26,7 @@ pub(crate) fn is_resident(state: &mut State, value: &impl Serialize) -> bool {
     let Some(policy) = state.cold.policy else { return true };
     let keys = keys_in(state, value, Age::Old);
     if keys.iter().any(|key| is_cold(state, *key)) {
-        #[cfg(feature = "mutants")]
-        if state.is_mutant(Mutant::ColdTreatedAsMissing) {
-            return true;
-        }
+        mutant!(ColdTreatedAsMissing, return true);
 
         return false;
     }
@@ -68,11 +64,8 @@ fn missing_for_operation(state: &State, command: &Command) -> Vec<MissingRow> {
 }
 
 pub(super) fn missing_for(state: &State, command: &CommandEnvelope) -> Vec<MissingRow> {
-    #[cfg(feature = "mutants")]
-    if state.is_mutant(Mutant::ColdTreatedAsMissing) {
-        return command.request.map(|request| missing(state, ColdRef::Request(request.key))).unwrap_or_default();
-    }
     let mut all = missing_for_operation(state, &command.command);
+    mutant!(ColdTreatedAsMissing, all.clear());
     if let Some(request) = command.request {
         all.extend(missing(state, ColdRef::Request(request.key)));
     }

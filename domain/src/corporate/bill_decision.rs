@@ -3,6 +3,8 @@
 //! The first version, a corrected one and a refund all split the bill, and send the ISMP the difference from what the
 //! company has paid so far. A bill has one such change at a time, because the next difference depends on its result.
 
+use mpss_mutants::{Mutant, is_planted};
+
 use crate::base::ids::RailName;
 use crate::base::money::Money;
 use crate::base::month::Month;
@@ -26,8 +28,7 @@ pub(super) fn decide(state: &mut State, file: u32, bill: &PhoneBill) {
         return change_file(state, file, |file| file.expired += 1);
     }
     let earlier = state.bill_decision(bill.period, bill.number).cloned();
-    #[cfg(feature = "mutants")]
-    let earlier = earlier.filter(|_| !state.is_mutant(crate::base::mutant::Mutant::PhoneBillDecidedTwice));
+    let earlier = earlier.filter(|_| !is_planted(Mutant::PhoneBillDecidedTwice));
     let mut decision = earlier.clone().unwrap_or_else(|| undecided(file, bill));
     if decision.change.is_some() {
         return postpone(state, decision, file, bill);

@@ -1,6 +1,7 @@
 //! Credentials that a node has checked only against its own copy of the state, which may be stale. `apply` checks them
 //! again (`docs/decisions/1210-credentials-in-the-log.md`).
 
+use mpss_mutants::mutant;
 use serde::{Deserialize, Serialize};
 
 use crate::base::ids::{Msisdn, SpId, SpKeyId};
@@ -29,10 +30,7 @@ impl CredentialVersion {
     /// Returns `false` if the credential has been revoked or replaced, or has expired.
     #[must_use]
     pub fn is_current(&self, state: &State) -> bool {
-        #[cfg(feature = "mutants")]
-        if state.is_mutant(crate::base::mutant::Mutant::CredentialOutsideApply) {
-            return true;
-        }
+        mutant!(CredentialOutsideApply, return true);
         match *self {
             Self::Channel(name, _) => state
                 .token(name)

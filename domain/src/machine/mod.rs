@@ -14,6 +14,8 @@ pub(crate) mod raise_version;
 pub mod reencrypt;
 pub(crate) mod tick;
 
+use mpss_mutants::{Mutant, is_planted, mutant};
+
 use crate::accounting::balancing::suspense;
 use crate::accounting::days::cut;
 use crate::accounting::events;
@@ -60,12 +62,7 @@ impl State {
         }
         fence::begin_entry(self, batch.at);
         self.requests.rotate(self.now, self.policy.duplicate_window_ms);
-        #[cfg(feature = "mutants")]
-        let cuts_first =
-            !self.is_mutant(crate::base::mutant::Mutant::CutAfterFirstCommand) || batch.commands.is_empty();
-        #[cfg(not(feature = "mutants"))]
-        let cuts_first = true;
-        if cuts_first {
+        if !is_planted(Mutant::CutAfterFirstCommand) || batch.commands.is_empty() {
             cut::begin_entry(self);
         }
         // After the cut, because the day that has ended belongs to the old policy.
@@ -89,9 +86,7 @@ impl State {
             suspense::check(self);
             (self.entry.notes, self.entry.actor, self.entry.staff) = (CommandNotes::default(), None, None);
             self.entry.corporate = None;
-            if !cuts_first {
-                cut::begin_entry(self);
-            }
+            mutant!(CutAfterFirstCommand, cut::begin_entry(self));
             self.entry.digest.feed(&self.entry.journal[records..]);
             self.entry.digest.feed(&reply);
             self.entry.digest.end_command();
@@ -128,10 +123,7 @@ fn reply_to(state: &mut State, command: &CommandEnvelope) -> Reply {
     };
     let slot = match state.look_up(request, order) {
         RequestLookup::New(slot) => slot,
-        #[cfg(feature = "mutants")]
-        RequestLookup::Duplicate(_) if state.mutant == Some(crate::base::mutant::Mutant::DoubleDebitOnRetry) => {
-            return Reply { outcome: execute(state, command), index: state.index, replayed: false };
-        }
+        RequestLookup::Duplicate(_) if is_planted(Mutant::DoubleDebitOnRetry) => return mutant_repeat(state, command),
         // The caller will read the rows that the stored outcome refers to, so they must be in memory.
         RequestLookup::Duplicate(first) if !residency::is_resident(state, &first.outcome) => return not_in_memory,
         RequestLookup::Cold => return not_in_memory,
@@ -198,4 +190,8 @@ fn finish_entry(state: &mut State, replies: Vec<Reply>) -> ApplyResult {
         effects_added: std::mem::take(&mut state.entry.effects_added),
         diverged: state.entry.diverged.take(),
     }
+}
+
+fn mutant_repeat(state: &mut State, command: &CommandEnvelope) -> Reply {
+    Reply { outcome: execute(state, command), index: state.index, replayed: false }
 }

@@ -1,6 +1,8 @@
 //! Home province check. Every debit carries the epoch of the number plan that routed it. A province that is not the
 //! home under its own, newer plan refuses, so that the sender routes again (source §4.2).
 
+use mpss_mutants::mutant;
+
 use crate::base::ids::{Msisdn, ProvinceId};
 use crate::base::refusal::Refusal;
 use crate::state::State;
@@ -15,10 +17,7 @@ pub(crate) fn check_home(state: &State, msisdn: Msisdn, home: ProvinceId, epoch:
         return Ok(());
     }
     let number_info = state.number_plan.active.home_of(msisdn, state.now)?;
-    #[cfg(feature = "mutants")]
-    if state.is_mutant(crate::base::mutant::Mutant::DebitAtWrongProvince) {
-        return Ok(());
-    }
+    mutant!(DebitAtWrongProvince, return Ok(()));
     if number_info.home == home { Ok(()) } else { Err(Refusal::NotHome) }
 }
 

@@ -1,6 +1,7 @@
 //! Product visibility by home and visited province (source §4.2). Every code path that lists or
 //! sells products uses [`visible`].
 
+use mpss_mutants::{Mutant, is_planted};
 use serde::{Deserialize, Serialize};
 
 use crate::base::hidden_reason::HiddenReason;
@@ -39,8 +40,7 @@ pub fn visible(scope: Scope, province: ProvinceId, home: ProvinceId, location: P
         Scope::National => Ok(()),
         Scope::Local if home == province => Ok(()),
         Scope::Local => Err(HiddenReason::NotHomeSubscriber),
-        #[cfg(feature = "mutants")]
-        Scope::Roaming if home == province && crate::base::mutant::Mutant::RoamingSoldToLocals.is_enabled() => Ok(()),
+        Scope::Roaming if home == province && is_planted(Mutant::RoamingSoldToLocals) => Ok(()),
         Scope::Roaming if home == province => Err(HiddenReason::VisitorsOnly),
         Scope::Roaming if location == province => Ok(()),
         Scope::Roaming => Err(HiddenReason::NotVisiting),

@@ -1,21 +1,16 @@
 //! Records the responses of SPs to delivery requests (source §6.3.1 steps 3 and 4). Cards from the
 //! vault are delivered without an SP.
 
+use mpss_mutants::{Mutant, is_planted};
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
 use crate::base::ids::OrderId;
-use crate::orders;
-use crate::orders::{OrderEvent, OrderStatus, ReversalReason, reversal};
+use crate::orders::{self, OrderEvent, OrderStatus, ReversalReason, reversal};
 use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::outcome::Outcome;
-use serde::{Deserialize, Serialize};
-use serde_json::json;
-
-#[cfg(feature = "mutants")]
-#[expect(clippy::disallowed_types, reason = "this is the mutant's bug")]
-fn in_map_order(responses: &[(OrderId, bool)]) -> Vec<(OrderId, bool)> {
-    responses.iter().copied().collect::<std::collections::HashMap<_, _>>().into_iter().collect()
-}
 
 /// Records responses of SPs to delivery requests. Runs in the serving province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -49,10 +44,7 @@ impl StaffCommand for RecordDeliveries {
 /// Marks accepted orders as delivered and reverses refused ones. Idempotent; orders that are unknown or await no
 /// response are skipped. If the entry fills up, the remaining orders keep their delivery effects, which are retried.
 pub(crate) fn record_deliveries(state: &mut State, RecordDeliveries { responses }: &RecordDeliveries) -> Outcome {
-    #[cfg(feature = "mutants")]
-    let shuffled = state.is_mutant(crate::base::mutant::Mutant::DigestByMapOrder).then(|| in_map_order(responses));
-    #[cfg(feature = "mutants")]
-    let responses = shuffled.as_deref().unwrap_or(responses);
+    let responses = if is_planted(Mutant::DigestByMapOrder) { &mutant_in_map_order(responses) } else { responses };
     for &(id, accepted) in responses {
         if !state.entry.has_capacity() {
             break;
@@ -73,4 +65,9 @@ pub(crate) fn record_deliveries(state: &mut State, RecordDeliveries { responses 
         }
     }
     Outcome::Done
+}
+
+#[expect(clippy::disallowed_types, reason = "this is the mutant's bug")]
+fn mutant_in_map_order(responses: &[(OrderId, bool)]) -> Vec<(OrderId, bool)> {
+    responses.iter().copied().collect::<std::collections::HashMap<_, _>>().into_iter().collect()
 }

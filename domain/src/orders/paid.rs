@@ -1,5 +1,7 @@
 //! The steps after payment: requesting delivery from the SP, and capturing holds on delivery.
 
+use mpss_mutants::{Mutant, is_planted};
+
 use crate::accounting::events as accounting;
 use crate::accounts::movement;
 use crate::base::ids::EffectId;
@@ -8,11 +10,9 @@ use crate::controls::Permit;
 use crate::fulfilment::lottery::draws;
 use crate::fulfilment::pin_cards;
 use crate::ledger::LedgerAccount;
-use crate::orders;
-use crate::orders::{Order, OrderEvent, OrderStatus};
+use crate::orders::{self, Order, OrderEvent, OrderStatus};
 use crate::rails::payment_calls;
-use crate::sps::events;
-use crate::sps::events::SpEvent;
+use crate::sps::events::{self, SpEvent};
 use crate::state::State;
 use crate::state::effect::Effect;
 use crate::state::journal::PostingReason;
@@ -79,11 +79,7 @@ pub(crate) fn request_capture(state: &mut State, order: &Order) {
 /// Posts the sale after the home province has debited or held the amount, and requests delivery.
 pub(crate) fn book_payment(state: &mut State, order: &mut Order) {
     orders::progress::end_wait(state, order);
-    #[cfg(feature = "mutants")]
-    let both_sides = state.mutant != Some(crate::base::mutant::Mutant::ClearingOneSide);
-    #[cfg(not(feature = "mutants"))]
-    let both_sides = true;
-    if both_sides {
+    if !is_planted(Mutant::ClearingOneSide) {
         let (home, sp) = (LedgerAccount::DueFrom(order.home), LedgerAccount::SpPayable(order.sp));
         if order.amount.is_positive() {
             movement::post(state, Permit::COMPLETION, PostingReason::Clearing(order.id), home, sp, order.amount);

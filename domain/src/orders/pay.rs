@@ -2,10 +2,12 @@
 //! (source §6.3.3). Even with duplicated, late or reordered messages, a payment id debits at
 //! most once, and never after its reversal.
 
+use mpss_mutants::{Mutant, is_planted, mutant};
+use serde::{Deserialize, Serialize};
+
 use crate::accounts::AccountSelector;
 use crate::accounts::movement::OpenOrders;
-use crate::accounts::payer;
-use crate::accounts::payer::{Authorization, Debit, DebitContext};
+use crate::accounts::payer::{self, Authorization, Debit, DebitContext};
 use crate::base::hidden_reason::HiddenReason;
 use crate::base::ids::{AccountId, IssuedId, OrderId, PaymentId, RefundId, ReversalId};
 use crate::base::money::Money;
@@ -19,16 +21,15 @@ use crate::ledger::LedgerAccount;
 use crate::number_plan::home_check;
 use crate::number_plan::visibility::{Scope, visible};
 use crate::orders::confirmation::request::Reason;
-use crate::orders::confirmation::{Confirmation, StepUpSubject};
+use crate::orders::confirmation::{self, Confirmation, StepUpSubject};
 use crate::orders::pay_request::{PayRequest, PaymentKind};
 use crate::orders::payment::{Payment, PaymentStatus};
-use crate::orders::progress;
-use crate::orders::{confirmation, debit, refund, reversal};
+use crate::orders::{debit, progress, refund, reversal};
 use crate::rails::payment_calls;
 use crate::state::State;
 use crate::state::outcome::Outcome;
-use crate::support::rejections::record::{self as rejections, Checked, Declined};
-use serde::{Deserialize, Serialize};
+use crate::support::rejections::record as rejections;
+use crate::support::rejections::record::{Checked, Declined};
 
 /// Reverses (冲正) a payment, even one that has not arrived. Runs in the home province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -96,12 +97,8 @@ pub(crate) fn pay(state: &mut State, request: &PayRequest) -> Result<Outcome, Re
         return Err(Refusal::PaymentMismatch);
     }
     match state.orders.payments.get(&request.payment) {
-        #[cfg(feature = "mutants")]
-        Some(_) if state.mutant == Some(crate::base::mutant::Mutant::DoubleDebitOnRetry) => {}
-        #[cfg(feature = "mutants")]
-        Some(stored)
-            if stored.status == PaymentStatus::Reversed
-                && state.is_mutant(crate::base::mutant::Mutant::LateDebitRevives) => {}
+        Some(_) if is_planted(Mutant::DoubleDebitOnRetry) => {}
+        Some(stored) if stored.status == PaymentStatus::Reversed && is_planted(Mutant::LateDebitRevives) => {}
         Some(stored) => return replay_payment(stored, request),
         None => {}
     }
@@ -246,24 +243,12 @@ pub(crate) fn reverse_payment(state: &mut State, command: &ReversePayment) -> Re
         state.orders.payments.insert(command.payment, Payment { reversal: Some(command.reversal), ..tombstone });
         return Ok(Outcome::Reversed);
     };
+    mutant!(ReversedTwice, mutant_forget_reversal(state.orders.payments.at_mut(slot)));
     let payment = state.orders.payments.at(slot);
     if payment.order.is_some_and(|order| order != command.order) {
         return Err(Refusal::PaymentMismatch);
     }
     match payment.status {
-        #[cfg(feature = "mutants")]
-        PaymentStatus::Reversed
-            if payment.account.is_some() && state.is_mutant(crate::base::mutant::Mutant::ReversedTwice) =>
-        {
-            state.orders.payments.at_mut(slot).status = PaymentStatus::Captured;
-            reversal::undo_payment(
-                state,
-                command.payment,
-                command.reversal,
-                LedgerAccount::DueTo(serving),
-                OpenOrders::Same,
-            );
-        }
         PaymentStatus::Reversed | PaymentStatus::Reversing => {}
         PaymentStatus::PartlyRefunded | PaymentStatus::Refunded => return Err(Refusal::PartlyRefunded),
         PaymentStatus::Captured | PaymentStatus::Pending | PaymentStatus::Reserved => {
@@ -369,5 +354,11 @@ fn declined(state: &State, request: &PayRequest, refusal: Refusal) -> Payment {
         amount: request.amount,
         epoch: request.epoch,
         ..progress::payment_decided(state, request.payment, request.serving, PaymentStatus::Declined(refusal))
+    }
+}
+
+fn mutant_forget_reversal(payment: &mut Payment) {
+    if payment.status == PaymentStatus::Reversed && payment.account.is_some() {
+        payment.status = PaymentStatus::Captured;
     }
 }

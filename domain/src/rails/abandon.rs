@@ -1,18 +1,18 @@
 //! Reversal of unanswered calls and of payments on external rails.
 
+use mpss_mutants::mutant;
+
 use crate::accounting::events as accounting;
 use crate::accounting::events::PayableChange;
-use crate::accounts::movement;
-use crate::accounts::movement::OpenOrders;
+use crate::accounts::movement::{self, OpenOrders};
 use crate::base::ids::{AnyId, CallId, PaymentId, ReversalId};
 use crate::controls::Permit;
 use crate::ledger::LedgerAccount;
 use crate::orders::payment::PaymentStatus;
 use crate::rails;
 use crate::rails::call::{CallStep, Phase, Subject};
-use crate::rails::payment_calls::{account_of, order_of};
-use crate::rails::subjects::CallOutcome;
-use crate::rails::{payment_calls, subjects};
+use crate::rails::payment_calls::{self, account_of, order_of};
+use crate::rails::subjects::{self, CallOutcome};
 use crate::sms::templates::SmsContent;
 use crate::state::State;
 use crate::state::journal::PostingReason;
@@ -32,18 +32,8 @@ pub(crate) fn supersede(state: &mut State, id: CallId) {
     let amount = call.amount;
     let original = call.as_original();
     rails::calls::finish_call(state, id, Phase::Superseded, "");
-    #[cfg(feature = "mutants")]
-    if state.is_mutant(crate::base::mutant::Mutant::UnknownNotReversed) {
-        subjects::on_call_final(state, id, CallOutcome::Abandoned);
-        return;
-    }
-    #[cfg(feature = "mutants")]
-    if state.is_mutant(crate::base::mutant::Mutant::CollectionRetriedUnreversed)
-        && matches!(subject, Subject::Collection(_))
-    {
-        subjects::on_call_final(state, id, CallOutcome::Failed);
-        return;
-    }
+    mutant!(UnknownNotReversed, return subjects::on_call_final(state, id, CallOutcome::Abandoned));
+    mutant!(CollectionRetriedUnreversed if matches!(subject, Subject::Collection(_)), return mutant_fail(state, id));
     rails::calls::add_call(state, Permit::COMPENSATION, rail, CallStep::Undo, subject, amount, Some(original));
     subjects::on_call_final(state, id, CallOutcome::Abandoned);
 }
@@ -128,4 +118,8 @@ pub(crate) fn reverse_external(state: &mut State, id: PaymentId, reversal: Rever
             );
         }
     }
+}
+
+fn mutant_fail(state: &mut State, id: CallId) {
+    subjects::on_call_final(state, id, CallOutcome::Failed);
 }

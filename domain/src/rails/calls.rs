@@ -1,15 +1,16 @@
 //! The table of calls to providers: creation, per-subject ordering and completion.
 
+use mpss_mutants::{Mutant, is_planted};
+
 use crate::base::billed_number::BilledNumber;
 use crate::base::ids::{AccountId, CallId, EffectId, IssuedId, Msisdn, PaymentId, RailName};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
 use crate::controls::Permit;
-use crate::rails::QueryMode;
 use crate::rails::call::{Call, CallKeys, CallStep, OriginalCall, Phase, Subject};
-use crate::rails::corporate_calls;
 use crate::rails::funding::{Card, FundingSource, Link, RailPayment};
+use crate::rails::{QueryMode, corporate_calls};
 use crate::state::State;
 use crate::state::effect::Effect;
 use crate::state::journal::JournalBody;
@@ -121,8 +122,7 @@ pub(crate) fn check_held_locally(state: &State, account: AccountId) -> Result<()
 /// call's card, by which the bank finds the original. A refund or credit uses the account's current card.
 pub(crate) fn card_of(state: &State, account: AccountId, call: &Call) -> Option<Box<Card>> {
     let is_credit = matches!(call.step, CallStep::Refund | CallStep::Credit);
-    #[cfg(feature = "mutants")]
-    let is_credit = is_credit || state.is_mutant(crate::base::mutant::Mutant::ReplacementCardUsed);
+    let is_credit = is_credit || is_planted(Mutant::ReplacementCardUsed);
     let original = call.original.as_ref().filter(|_| !is_credit).and_then(|original| state.call(original.call));
     if let Some(original) = original {
         return original.card.clone();

@@ -10,6 +10,9 @@
 //! results. If the leader crashes in between, the row shows that the call may have taken effect, and the next leader
 //! continues from there.
 
+use mpss_mutants::{Mutant, is_planted};
+use serde::{Deserialize, Serialize};
+
 use crate::accounting::balancing::queries::{charged_back_top_ups, failed_capture};
 use crate::accounting::balancing::{chargebacks, refunds};
 use crate::accounting::events as accounting;
@@ -17,15 +20,12 @@ use crate::base::ids::{CallId, RailName};
 use crate::base::refusal::Refusal;
 use crate::controls::step::{MovementRequest, Party};
 use crate::controls::{MovementKind, Permit};
-use crate::rails;
-use crate::rails::QueryMode;
 use crate::rails::call::{Call, CallReport, CallResult, CallStep, Phase, Subject};
-use crate::rails::subjects::CallOutcome;
-use crate::rails::{abandon, subjects};
+use crate::rails::subjects::{self, CallOutcome};
+use crate::rails::{self, QueryMode, abandon};
 use crate::state::State;
 use crate::state::journal::JournalBody;
 use crate::state::outcome::Outcome;
-use serde::{Deserialize, Serialize};
 
 /// Command to mark calls as sent or queried, just before transmission. Runs in the home province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -234,13 +234,8 @@ pub(crate) fn record_result(state: &mut State, id: CallId, response: &CallResult
             subjects::on_call_final(state, id, CallOutcome::Failed);
             rails::calls::next_call(state, id);
         }
-        #[cfg(feature = "mutants")]
-        (Phase::Sent, CallResult::NoResponse)
-            if is_authorization && state.is_mutant(crate::base::mutant::Mutant::TimeoutTreatedAsDecline) =>
-        {
-            rails::calls::finish_call(state, id, Phase::NotDone, "");
-            subjects::on_call_final(state, id, CallOutcome::Failed);
-        }
+
+        (Phase::Sent, CallResult::NoResponse) if is_authorization && mutant_declines(state, id) => {}
         (Phase::Sent | Phase::Querying, CallResult::NotSent | CallResult::NoResponse) => handle_no_response(state, id),
         // The call may still be in transit, so reverse it.
         (Phase::Querying | Phase::Sent | Phase::Unknown, CallResult::NotFound) if is_authorization => {
@@ -305,4 +300,13 @@ fn drop_undo_of(state: &mut State, id: CallId) {
         subjects::on_call_final(state, undo, CallOutcome::Failed);
         rails::calls::next_call(state, undo);
     }
+}
+
+fn mutant_declines(state: &mut State, id: CallId) -> bool {
+    let declines = is_planted(Mutant::TimeoutTreatedAsDecline);
+    if declines {
+        rails::calls::finish_call(state, id, Phase::NotDone, "");
+        subjects::on_call_final(state, id, CallOutcome::Failed);
+    }
+    declines
 }

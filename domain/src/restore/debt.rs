@@ -1,5 +1,7 @@
 //! Deducts the debt from a lost payout from settlements that were drawn without it.
 
+use mpss_mutants::mutant;
+
 use crate::accounting::clearing::write;
 use crate::accounting::posting;
 use crate::accounting::settlement::{Settlement, SettlementStatus, expected};
@@ -22,10 +24,7 @@ pub(crate) fn deduct_from_returned(state: &mut State, row: Settlement, instructe
 
 /// Reduces the payout of a settlement that was drawn before its counterparty's debt was known.
 pub(crate) fn deduct(state: &mut State, mut row: Settlement) {
-    #[cfg(feature = "mutants")]
-    if state.is_mutant(crate::base::mutant::Mutant::LostPayoutNotDeducted) {
-        return;
-    }
+    mutant!(LostPayoutNotDeducted, return);
     // A drawn settlement takes its part of the carried amount only when it is approved.
     let drawn = state.settlements_of(&row.counterparty).filter(|other| other.status == SettlementStatus::Drawn);
     let pending: Money = drawn.map(|other| other.carried - other.carried_in).sum();

@@ -3,6 +3,8 @@
 //! The distance depends on the log time of the new group's first entry. All members therefore compute the same numbers,
 //! and a second restore, to any point, continues above the first.
 
+use mpss_mutants::mutant;
+
 use crate::accounting::cdrs::{CloseReason, files};
 use crate::base::time::LogTime;
 use crate::restore::{PayoutHold, SkippedNumbers, single_use};
@@ -66,10 +68,7 @@ pub(crate) fn begin_entry(state: &mut State, leader_time: LogTime) {
     state.restore.hold = state.restore.hold.map(|hold| PayoutHold { until: state.now, ..hold });
     state.restore.started_at = leader_time;
     single_use::invalidate(state);
-    #[cfg(feature = "mutants")]
-    if state.is_mutant(crate::base::mutant::Mutant::NumbersNotFenced) {
-        return;
-    }
+    mutant!(NumbersNotFenced, return);
     let (lost_ms, age_ms) = (state.now.ms_since(point), state.now.ms_since(state.restore.origin));
     let fence = |last: u64, rate: Rate| rate.fence(last, lost_ms, age_ms);
 

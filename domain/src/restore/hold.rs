@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use mpss_mutants::mutant;
+
 use crate::accounting::balancing::{Difference, Side};
 use crate::accounting::cash::remittance;
 use crate::accounting::counterparty::Counterparty;
@@ -20,10 +22,7 @@ impl State {
     /// # Errors
     /// [`Refusal::PayoutsHeld`] from a restore, or from the import of a further lost payout, until the next release.
     pub fn check_payouts_released(&self) -> Result<(), Refusal> {
-        #[cfg(feature = "mutants")]
-        if self.is_mutant(crate::base::mutant::Mutant::PayoutsNotHeld) {
-            return Ok(());
-        }
+        mutant!(PayoutsNotHeld, return Ok(()));
         if payouts_held_since(self).is_some() { Err(Refusal::PayoutsHeld) } else { Ok(()) }
     }
 

@@ -1,5 +1,7 @@
 //! Tracks each SP's delivery queue, and refuses orders that the SP could not deliver in time.
 
+use mpss_mutants::mutant;
+
 use super::delivery_queue::DeliveryQueue;
 use crate::base::ids::SpId;
 use crate::base::refusal::Refusal;
@@ -28,10 +30,7 @@ pub(crate) fn update_queue(state: &mut State, order: &Order, event: OrderEvent, 
 /// # Errors
 /// [`Refusal::SpBusy`].
 pub(crate) fn check_queue(state: &State, sp: SpId, deadline_ms: u32) -> Result<(), Refusal> {
-    #[cfg(feature = "mutants")]
-    if state.is_mutant(crate::base::mutant::Mutant::SpOversold) {
-        return Ok(());
-    }
+    mutant!(SpOversold, return Ok(()));
     let is_full = state.sps.queues.get(&sp).is_some_and(|queue| queue.is_full(state.now, deadline_ms));
     if is_full { Err(Refusal::SpBusy) } else { Ok(()) }
 }

@@ -1,5 +1,7 @@
 //! Maker-checker (双人复核): permission checks for staff commands, and decisions on approval requests.
 
+use mpss_mutants::{Mutant, is_planted};
+
 use crate::accounting::balancing::adjust;
 use crate::accounting::settlement::{automatic, settle};
 use crate::audit::record::{self, AuditOutcome, AuditRecord};
@@ -14,9 +16,8 @@ use crate::orders::{held_refund, refund};
 use crate::staff::case::{Case, check_not_maker};
 use crate::staff::{
     Actor, Approval, ApprovalRequest, ApprovalStatus, ApprovalSubject, DAY_MS, Delegate, Name, Permission, Principal,
-    Role, delegation, requests, tokens,
+    Role, UncheckedKind, delegation, requests, thresholds, tokens,
 };
-use crate::staff::{UncheckedKind, thresholds};
 use crate::state::State;
 use crate::state::effect::Effect;
 use crate::state::journal::JournalRecord;
@@ -64,18 +65,9 @@ pub(crate) fn execute(state: &mut State, actor: Actor, reason: &str, command: &C
             Command::TopUpCash(cash) => {
                 tokens::within_cash_limit(state, (maker, cash.amount), |state| command.decide(state))
             }
-            #[cfg(feature = "mutants")]
-            Command::FundPool(_) if state.is_mutant(crate::base::mutant::Mutant::PoolFundedAlone) => {
-                command.decide(state)
-            }
-            #[cfg(feature = "mutants")]
-            Command::SetPayoutAccount(_) if state.is_mutant(crate::base::mutant::Mutant::PayoutRedirectedAlone) => {
-                command.decide(state)
-            }
-            #[cfg(feature = "mutants")]
-            Command::ResetPassword(_) if state.is_mutant(crate::base::mutant::Mutant::ResetWithoutChecker) => {
-                command.decide(state)
-            }
+            Command::FundPool(_) if is_planted(Mutant::PoolFundedAlone) => command.decide(state),
+            Command::SetPayoutAccount(_) if is_planted(Mutant::PayoutRedirectedAlone) => command.decide(state),
+            Command::ResetPassword(_) if is_planted(Mutant::ResetWithoutChecker) => command.decide(state),
             _ if case.permission.always_needs_approval() || case.needs_checker => defer(state, maker, command, &case),
             _ => run_or_defer(state, maker, command, &case),
         }
@@ -344,10 +336,7 @@ impl State {
         }
         match row.status {
             ApprovalStatus::Pending if row.expires_at.is_none_or(|at| self.now < at) => {}
-            #[cfg(feature = "mutants")]
-            ApprovalStatus::Approved(..)
-                if matches!(row.pending, ApprovalSubject::Adjustment(_))
-                    && self.is_mutant(crate::base::mutant::Mutant::CorrectionPostedTwice) => {}
+            ApprovalStatus::Approved(..) if mutant_approves_again(&row.pending) => {}
             ApprovalStatus::Pending | ApprovalStatus::Expired => return Err(Refusal::ApprovalExpired),
             ApprovalStatus::Approved(..) | ApprovalStatus::Rejected(..) | ApprovalStatus::Failed(..) => {
                 return Err(Refusal::ApprovalDecided);
@@ -396,4 +385,8 @@ fn has_makers_phone(state: &State, row: &ApprovalRequest, checker: &Principal) -
     let is_across_provinces = Delegate::province_of(&row.maker.to_string()) != checker.delegating_province();
     let maker = row.by.and_then(|actor| state.principal_of(actor, row.at));
     is_across_provinces && checker.msisdn.is_some() && maker.is_some_and(|maker| maker.msisdn == checker.msisdn)
+}
+
+fn mutant_approves_again(subject: &ApprovalSubject) -> bool {
+    is_planted(Mutant::CorrectionPostedTwice) && matches!(subject, ApprovalSubject::Adjustment(_))
 }

@@ -1,6 +1,7 @@
 //! Enrolment and sign-in. A node verifies the credentials; the state machine counts failures and accepts each code
 //! once.
 
+use mpss_mutants::{Mutant, is_planted};
 use serde::{Deserialize, Serialize};
 
 use crate::audit::UNKNOWN;
@@ -80,8 +81,7 @@ pub(crate) fn sign_in(state: &mut State, command: &SignIn) -> Result<Outcome, Re
         }
         let result = consume_factor(&mut user, command);
         let has_password = command.result != SignInResult::Wrong;
-        #[cfg(feature = "mutants")]
-        let has_password = has_password || state.is_mutant(crate::base::mutant::Mutant::StaffLockedByName);
+        let has_password = has_password || is_planted(Mutant::StaffLockedByName);
         match result {
             Ok(_) => user.lockout.record_success(&command.address),
             Err(_) => user.lockout.record_failure(&command.address, has_password, state.now),

@@ -1,5 +1,7 @@
 //! Running totals of what each user has moved without a checker, so that splitting an amount does not avoid approval.
 
+use mpss_mutants::mutant;
+
 use crate::base::money::Money;
 use crate::staff::{DAY_MS, Name, UncheckedAmount, UncheckedKind};
 use crate::state::State;
@@ -25,10 +27,7 @@ pub(crate) fn try_spend_as(
     amount: Money,
     threshold: Money,
 ) -> bool {
-    #[cfg(feature = "mutants")]
-    if state.is_mutant(crate::base::mutant::Mutant::ThresholdPerCommand) {
-        return amount < threshold;
-    }
+    mutant!(ThresholdPerCommand, return amount < threshold);
     let at = state.now;
     let total = spent(state, user, kind) + amount;
     if total >= threshold {

@@ -13,13 +13,13 @@ pub(crate) mod timer;
 
 use std::sync::Arc;
 
+use mpss_mutants::mutant;
 use serde::{Deserialize, Serialize};
 
 use crate::accounting::AccountingRows;
-use crate::accounts::AccountRows;
 use crate::accounts::policy::Policy;
 use crate::accounts::transfer::{IncomingTransfer, Transfer};
-use crate::accounts::{Account, AccountSelector, Subscriber};
+use crate::accounts::{Account, AccountRows, AccountSelector, Subscriber};
 use crate::alarms::Acknowledgements;
 use crate::audit::AuditRows;
 use crate::base::digest::{ContentDigest, DigestRing};
@@ -28,8 +28,6 @@ use crate::base::id_source::IdSource;
 use crate::base::ids::{
     AccountId, EffectId, IssuedId, Msisdn, OrderId, PaymentId, ProductId, ProvinceId, SpId, TransferId,
 };
-#[cfg(feature = "mutants")]
-use crate::base::mutant::Mutant;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
 use crate::base::version::StateVersion;
@@ -45,24 +43,19 @@ use crate::fulfilment::shipping::Shipping;
 use crate::fulfilment::tickets::Tickets;
 use crate::ledger::TrialBalance;
 use crate::ledger::books::Books;
-use crate::number_plan::NumberPlan;
-use crate::number_plan::NumberPlanRows;
 use crate::number_plan::visibility::visible;
-use crate::orders::Order;
-use crate::orders::OrderRows;
+use crate::number_plan::{NumberPlan, NumberPlanRows};
 use crate::orders::payment::Payment;
+use crate::orders::{Order, OrderRows};
 use crate::policy::PolicyRows;
-use crate::products::ProductRows;
 use crate::products::national_products::NationalProducts;
-use crate::products::{Product, ProductStatus, Terms};
+use crate::products::{Product, ProductRows, ProductStatus, Terms};
 use crate::rails::RailRows;
 use crate::restore::RestoreRows;
 use crate::sms::SmsRows;
-use crate::sps::Sp;
-use crate::sps::SpRows;
+use crate::sps::{Sp, SpRows};
 use crate::staff::StaffRows;
-use crate::state::effect::EffectRow;
-use crate::state::effect::OutboxRows;
+use crate::state::effect::{EffectRow, OutboxRows};
 use crate::state::entry::Entry;
 use crate::state::outcome::{Outcome, Reply};
 use crate::state::requests::{Request, RequestLookup, Requests};
@@ -141,9 +134,6 @@ pub struct State {
 
     #[serde(skip)]
     pub(crate) entry: Entry,
-    #[cfg(feature = "mutants")]
-    #[serde(skip, default = "crate::base::mutant::global_mutant")]
-    pub(crate) mutant: Option<crate::base::mutant::Mutant>,
 }
 
 /// Row counts of the large tables.
@@ -207,8 +197,6 @@ impl State {
             compliance: ComplianceRows::default(),
             policy_rows: Arc::default(),
             entry: Entry::default(),
-            #[cfg(feature = "mutants")]
-            mutant: crate::base::mutant::global_mutant(),
         }
     }
 
@@ -456,22 +444,11 @@ impl State {
         }
     }
 
-    #[cfg(feature = "mutants")]
-    /// Enables or disables a mutant. The setting is not replicated.
-    pub fn set_mutant(&mut self, mutant: Option<Mutant>) {
-        self.mutant = mutant;
-    }
-
-    #[cfg(feature = "mutants")]
-    /// Discards the stored replies, to simulate a snapshot that lacks them.
-    pub fn discard_replies(&mut self) {
-        self.requests = crate::state::requests::Requests::default();
-    }
-
-    #[cfg(feature = "mutants")]
-    /// Returns `true` if `mutant` is enabled in this state.
-    pub(crate) fn is_mutant(&self, mutant: Mutant) -> bool {
-        self.mutant == Some(mutant)
+    /// Returns this state, or under the mutant `snapshot-omits-requests` the same without its stored replies.
+    #[must_use]
+    pub fn mutant_without_replies(mut self) -> Self {
+        mutant!(SnapshotOmitsRequests, self.requests = crate::state::requests::Requests::default());
+        self
     }
 
     /// Returns the active state version.

@@ -1,6 +1,8 @@
 //! Lookup and storage of replies by request id. Replies go into generations until a cold policy is set, and into the
 //! eviction queue afterwards.
 
+use mpss_mutants::{Mutant, is_planted};
+
 use crate::base::ids::OrderId;
 use crate::state::State;
 use crate::state::outcome::Outcome;
@@ -39,10 +41,7 @@ impl State {
         }
         match self.find_reply(request.key).or_else(|| self.requests.by_order.get(&(order?, request.key))) {
             Some(first) => request.compare(first),
-            #[cfg(feature = "mutants")]
-            None if self.is_mutant(crate::base::mutant::Mutant::ColdRequestTreatedAsNew) => {
-                RequestLookup::New(ReplySlot::Queue)
-            }
+            None if is_planted(Mutant::ColdRequestTreatedAsNew) => RequestLookup::New(ReplySlot::Queue),
             None if self.cold.replies.rows_with(request.key).next().is_some() => RequestLookup::Cold,
             None => RequestLookup::New(ReplySlot::Queue),
         }

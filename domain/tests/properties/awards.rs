@@ -2,7 +2,6 @@
 //! their prizes, a bet is either awarded or undone, and the prize pool is never overdrawn
 //! (source §6.4).
 
-use mpss_domain::command;
 use std::collections::BTreeMap;
 
 use mpss_domain::accounts::Tier;
@@ -12,8 +11,9 @@ use mpss_domain::products::Application;
 use mpss_domain::rails::call::{CallReport, CallResult};
 use mpss_domain::rails::funding::{Billing, FundingSource};
 use mpss_domain::{
-    AccountKind, Command, Money, Msisdn, OrderId, OrderStatus, Outcome, ProductId, Refusal, Scope, SpId,
+    AccountKind, Command, Money, Msisdn, OrderId, OrderStatus, Outcome, ProductId, Refusal, Scope, SpId, command,
 };
+use mpss_mutants::Mutant;
 use proptest::prelude::*;
 
 use crate::properties::world::{RIGHT, World, buying, msisdn, province};
@@ -320,10 +320,9 @@ impl Fixture {
 }
 
 /// Awards one bet under two references with `mutant` enabled, reverses it, and checks the invariants.
-#[cfg(feature = "mutants")]
-pub(crate) fn one_bet_twice_and_back(mutant: mpss_domain::base::mutant::Mutant) -> Result<(), String> {
+pub(crate) fn one_bet_twice_and_back(mutant: Mutant) -> Result<(), String> {
     let mut fixture = Fixture::new();
-    fixture.world.state.set_mutant(Some(mutant));
+    mutant.plant();
     for number in [1, 1, 2] {
         fixture.award(&Line { number, bet: 0, fen: 1_000, requested_kind: AccountKind::StoredValue });
     }

@@ -4,7 +4,6 @@
 //! Messages are reordered, duplicated, delayed or lost. The bank executes each request once by its key. Limits and
 //! responses are checked after each command, and the bank's debits are compared with the credits at the end.
 
-use mpss_domain::command;
 use std::collections::{BTreeMap, BTreeSet};
 
 use mpss_domain::accounts::{Language, Tier};
@@ -14,8 +13,9 @@ use mpss_domain::rails::funding::{Card, FundingSource};
 use mpss_domain::state::journal::JournalBody;
 use mpss_domain::{
     AccountId, AccountKind, AccountSelector, AccountStatus, BusinessDay, CallId, Command, CommandEnvelope, LogTime,
-    Money, Msisdn, Outcome, Refusal, Request, TopUpId,
+    Money, Msisdn, Outcome, Refusal, Request, TopUpId, command,
 };
+use mpss_mutants::Mutant;
 
 use crate::properties::card_rush::Draw;
 use crate::properties::crashing::CrashingReplica;
@@ -447,11 +447,10 @@ fn bank_top_up_appears_on_both_statements() {
     }
 }
 
-#[cfg(feature = "mutants")]
-pub(crate) fn run_with(mutant: mpss_domain::base::mutant::Mutant) {
+pub(crate) fn run_with(mutant: Mutant) {
     for seed in 1..=6 {
         let mut race = Race::new(seed, 0);
-        race.replica.enable_mutant(mutant);
+        mutant.plant();
         race.run();
         race.compare_books();
     }

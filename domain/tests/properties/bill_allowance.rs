@@ -1,7 +1,6 @@
 //! Bill payment limits and payment without a password (source §4.4), compared with a simple model under random
 //! payments, reversals, declines, pruning and crashes.
 
-use mpss_domain::command;
 use std::collections::BTreeMap;
 
 use mpss_domain::accounts::Tier;
@@ -12,8 +11,9 @@ use mpss_domain::rails::call::{CallReport, CallResult, CallStep, Phase};
 use mpss_domain::rails::funding::{Billing, FundingSource};
 use mpss_domain::{
     AccountId, AccountKind, AccountSelector, BusinessDay, Command, LogTime, Money, OrderId, PasswordCheck, PaymentId,
-    RefundId, Refusal, ReversalId, Scope,
+    RefundId, Refusal, ReversalId, Scope, command,
 };
+use mpss_mutants::Mutant;
 use proptest::prelude::*;
 
 use crate::properties::versions::restored;
@@ -267,10 +267,9 @@ proptest! {
 }
 
 /// Runs steps that expose `mutant`.
-#[cfg(feature = "mutants")]
-pub(crate) fn run_with(mutant: mpss_domain::base::mutant::Mutant) {
+pub(crate) fn run_with(mutant: Mutant) {
     let mut fixture = Fixture::new();
-    fixture.world.state.set_mutant(Some(mutant));
+    mutant.plant();
     let pay = |with_password| Move::Pay { payer: 0, kind: 0, customer: 0, yuan: 100, with_password };
     for step in [pay(false), pay(true), pay(false), Move::Reverse(0)] {
         fixture.step(&step);

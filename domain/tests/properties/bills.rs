@@ -1,6 +1,5 @@
 //! No bill is paid twice, and an unpaid bill can always be paid (source §4.4).
 
-use mpss_domain::command;
 use std::collections::BTreeMap;
 
 use mpss_domain::fulfilment::bills::Bill;
@@ -8,8 +7,9 @@ use mpss_domain::orders::ReversalReason;
 use mpss_domain::products::Application;
 use mpss_domain::{
     Channel, Command, CommandEnvelope, Money, OrderId, OrderStatus, Outcome, ProductId, Purchase, RefundId, Refusal,
-    Scope,
+    Scope, command,
 };
+use mpss_mutants::Mutant;
 use proptest::prelude::*;
 
 use crate::properties::versions::restored;
@@ -198,10 +198,9 @@ proptest! {
 }
 
 /// Runs steps that expose `mutant`.
-#[cfg(feature = "mutants")]
-pub(crate) fn run_with(mutant: mpss_domain::base::mutant::Mutant) {
+pub(crate) fn run_with(mutant: Mutant) {
     let mut fixture = Fixture::new();
-    fixture.world.state.set_mutant(Some(mutant));
+    mutant.plant();
     for step in [Move::Race { bill: 1, payers: vec![0] }, Move::Race { bill: 1, payers: vec![1] }] {
         fixture.step(&step);
     }

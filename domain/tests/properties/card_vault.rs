@@ -1,7 +1,6 @@
 //! Card sale (购卡) compared with a simple model under random operations: no card is sold twice, no buyer is charged
 //! without a card, and no revealed card returns to stock (source §4.4).
 
-use mpss_domain::command;
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
@@ -14,8 +13,9 @@ use mpss_domain::rails::call::{CallReport, CallResult};
 use mpss_domain::rails::funding::{Billing, FundingSource};
 use mpss_domain::{
     AccountId, AccountKind, AccountSelector, BusinessDay, Channel, Command, CommandEnvelope, Money, Msisdn, OrderId,
-    Outcome, PaymentStatus, ProductId, RefundId, Refusal, Request, Scope,
+    Outcome, PaymentStatus, ProductId, RefundId, Refusal, Request, Scope, command,
 };
+use mpss_mutants::Mutant;
 use proptest::prelude::*;
 
 use crate::properties::world::{RIGHT, STORED_VALUE, World, code_of, msisdn, province};
@@ -487,10 +487,9 @@ proptest! {
 }
 
 /// Runs steps that expose `mutant`.
-#[cfg(feature = "mutants")]
-pub(crate) fn run_with(mutant: mpss_domain::base::mutant::Mutant) {
+pub(crate) fn run_with(mutant: Mutant) {
     let mut fixture = Fixture::new();
-    fixture.world.state.set_mutant(Some(mutant));
+    mutant.plant();
     let steps = [
         Move::Load { cards: 2, days: 5 },
         Move::Buy { payer: 0, quantity: 2 },

@@ -9,26 +9,12 @@ use crate::properties::world::World;
 pub(crate) struct CrashingReplica {
     pub(crate) state: State,
     pub(crate) at: LogTime,
-    #[cfg(feature = "mutants")]
-    mutant: Option<mpss_domain::base::mutant::Mutant>,
 }
 
 impl CrashingReplica {
     /// Creates a replica with the state and clock of `world`.
     pub(crate) fn of(world: World) -> Self {
-        Self {
-            state: world.state,
-            at: world.at,
-            #[cfg(feature = "mutants")]
-            mutant: None,
-        }
-    }
-
-    /// Enables a mutant that survives each crash.
-    #[cfg(feature = "mutants")]
-    pub(crate) fn enable_mutant(&mut self, mutant: mpss_domain::base::mutant::Mutant) {
-        self.mutant = Some(mutant);
-        self.state.set_mutant(self.mutant);
+        Self { state: world.state, at: world.at }
     }
 
     /// Commits one command, then restarts and checks the invariants.
@@ -37,8 +23,6 @@ impl CrashingReplica {
         let outcome = self.state.apply(self.state.index() + 1, &batch).replies.remove(0).outcome;
         let digest = self.state.digest();
         self.state = restored(&self.state);
-        #[cfg(feature = "mutants")]
-        self.state.set_mutant(self.mutant);
         assert_eq!(self.state.digest(), digest);
         assert_eq!(self.state.check_all(), Ok(()));
         outcome

@@ -42,7 +42,6 @@ impl Moves {
     }
 
     /// Returns a deterministic schedule.
-    #[cfg(feature = "mutants")]
     pub(crate) fn fixed(len: u32) -> Self {
         Self((0..len).map(|n| n.wrapping_mul(2_654_435_761).rotate_left(9)).collect())
     }

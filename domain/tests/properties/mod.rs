@@ -15,7 +15,6 @@ mod cold_rows;
 mod confirmations;
 mod crashing;
 mod federation;
-#[cfg(feature = "mutants")]
 mod mutants;
 mod national_products;
 mod payer_funds;

@@ -1,8 +1,7 @@
 //! Mutation tests: each deliberate fault is detected by the property designed for it.
 
-use mpss_domain::Request;
-use mpss_domain::base::mutant::Mutant;
-use mpss_domain::{Command, CommandEnvelope, Money, Scope, command};
+use mpss_domain::{Command, CommandEnvelope, Money, Request, Scope, command};
+use mpss_mutants::Mutant;
 
 use crate::properties::federation::{Federation, Moves};
 use crate::properties::world::{World, buying, msisdn, province};
@@ -13,7 +12,7 @@ use crate::properties::{card_vault, tickets};
 fn unbalanced_posting_stops_the_replica() {
     let mut world = World::new(44);
     let account = world.open(msisdn(44, 0), None);
-    world.state.set_mutant(Some(Mutant::CreditWithoutDebit));
+    Mutant::CreditWithoutDebit.plant();
     world.submit(Command::TopUpCash(command::TopUpCash { account, amount: Money::yuan(1) }));
 }
 
@@ -45,7 +44,7 @@ fn double_debit_on_retry_shows_in_the_balance() {
     let sp = world.admit();
     let product = world.publish(sp, Scope::Local, Money::yuan(1));
     let purchase = buying(msisdn(44, 0), province(44), province(44), product, 1);
-    world.state.set_mutant(Some(Mutant::DoubleDebitOnRetry));
+    Mutant::DoubleDebitOnRetry.plant();
     for _ in 0..2 {
         let request = Some(Request { key: 9, content: 1 });
         world.batch(vec![CommandEnvelope::new(request, purchase.clone())]);
@@ -57,9 +56,7 @@ fn double_debit_on_retry_shows_in_the_balance() {
 #[should_panic(expected = "clearing between")]
 fn clearing_booked_on_one_side_does_not_net_to_zero() {
     let mut federation = Federation::new();
-    for world in federation.worlds_mut() {
-        world.state.set_mutant(Some(Mutant::ClearingOneSide));
-    }
+    Mutant::ClearingOneSide.plant();
     federation.run_script(&Moves::fixed(400));
     federation.settle();
     federation.check_at_rest();

@@ -1,19 +1,18 @@
 //! One-time payment codes (source §4.4 付费) under concurrent use: a code pays once, within its minute, up to its
 //! amount and from its own account. A retry gets the first response.
 
-use mpss_domain::base::ids::TerminalId;
-use mpss_domain::command;
-use mpss_domain::compliance::tills::{TerminalKind, TerminalTerms, TillSale};
 use std::collections::BTreeMap;
 
 use mpss_domain::base::encrypted::EncryptedCode;
-use mpss_domain::base::ids::IssuedId;
+use mpss_domain::base::ids::{IssuedId, TerminalId};
+use mpss_domain::compliance::tills::{TerminalKind, TerminalTerms, TillSale};
 use mpss_domain::fulfilment::payment_codes::{IssueCode, OPEN_MAX, PaymentCode, VALIDITY_MS};
 use mpss_domain::orders::pay_request::PayRequest;
 use mpss_domain::{
     AccountId, AccountSelector, Channel, Command, CommandEnvelope, LogTime, Money, OrderId, Outcome, PaymentId,
-    ProductId, Purchase, Request, Scope,
+    ProductId, Purchase, Request, Scope, command,
 };
+use mpss_mutants::Mutant;
 use proptest::prelude::*;
 
 use crate::properties::world::{RIGHT, World, msisdn, province};
@@ -301,10 +300,9 @@ fn concurrent_uses_of_one_code_debit_once() {
 }
 
 /// Runs steps that expose `mutant`.
-#[cfg(feature = "mutants")]
-pub(crate) fn run_with(mutant: mpss_domain::base::mutant::Mutant) {
+pub(crate) fn run_with(mutant: Mutant) {
     let mut fixture = Fixture::new();
-    fixture.world.state.set_mutant(Some(mutant));
+    mutant.plant();
     let buy = |key| Step::Buy { code: 1, rides: 1, key };
     for step in [Step::Issue { payer: 0, code: 1, yuan: 10 }, buy(1), buy(2)] {
         fixture.run(&step).unwrap_or_else(|error| panic!("{error}"));

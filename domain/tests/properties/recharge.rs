@@ -5,13 +5,13 @@
 //! responses after it. The platform executes each request once by its key. At the end, the cards that it redeemed are
 //! compared with the credits.
 
-use mpss_domain::command;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use mpss_domain::base::encrypted::EncryptedPin;
 use mpss_domain::rails::call::{Call, CallReport, CallResult, CallStep, Phase, Subject};
 use mpss_domain::rails::recharge::{PIN_FAILURES_MAX, RechargeCard, RechargeStatus};
-use mpss_domain::{AccountId, CallId, Command, CommandEnvelope, LogTime, Money, Outcome, Refusal, Request};
+use mpss_domain::{AccountId, CallId, Command, CommandEnvelope, LogTime, Money, Outcome, Refusal, Request, command};
+use mpss_mutants::Mutant;
 
 use crate::properties::card_rush::Draw;
 use crate::properties::crashing::CrashingReplica;
@@ -410,11 +410,10 @@ fn parallel_pin_guesses_do_not_exceed_the_limit() {
     assert!(held_back > 10 && locked > 10, "{held_back} were held back, {locked} were locked");
 }
 
-#[cfg(feature = "mutants")]
-pub(crate) fn run_with(mutant: mpss_domain::base::mutant::Mutant, silent_h: u64) {
+pub(crate) fn run_with(mutant: Mutant, silent_h: u64) {
     for seed in 1..=6 {
         let mut race = Race::new(seed, if silent_h > 0 { FEW_CARDS } else { 60 }, silent_h);
-        race.replica.enable_mutant(mutant);
+        mutant.plant();
         race.run();
         race.compare_books();
     }

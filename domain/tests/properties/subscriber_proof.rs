@@ -7,6 +7,7 @@ use mpss_domain::{
     AccountKind, AccountSelector, Command, Money, Msisdn, OrderId, Outcome, PaymentId, ProductId, Purchase,
     PurchaseKind, Scope, command,
 };
+use mpss_mutants::Mutant;
 
 use crate::properties::world::{RIGHT, STORED_VALUE, WRONG, World, buying, code_of, msisdn, province};
 
@@ -187,27 +188,22 @@ fn effects_without_proof_do_not_depend_on_the_account() {
     }
 }
 
-#[cfg(feature = "mutants")]
 #[test]
 fn unlimited_guesses_and_revealed_accounts_are_detected() {
-    use mpss_domain::base::mutant::Mutant;
-
     let with = |mutant: Mutant, balance: Option<i64>| {
-        let mut world = World::new(44);
-        world.state.set_mutant(Some(mutant));
-        Attacker::new(world, balance)
+        mutant.plant();
+        Attacker::new(World::new(44), balance)
     };
     assert_eq!(with(Mutant::SmsCodesUnlimited, Some(100)).attack_for_a_day(OPEN_MAX, |_| false), 200);
     let probe = |balance| with(Mutant::AccountRevealedBeforeProof, balance).probe();
     assert_ne!(probe(None), probe(Some(64)));
 }
 
-#[cfg(feature = "mutants")]
 #[test]
 fn account_opened_without_the_code_is_detected() {
-    for mutant in [None, Some(mpss_domain::base::mutant::Mutant::AccountOpenedWithoutProof)] {
+    for mutant in [None, Some(Mutant::AccountOpenedWithoutProof)] {
         let mut world = World::new(44);
-        world.state.set_mutant(mutant);
+        mutant.into_iter().for_each(Mutant::plant);
         let Command::OpenAccount(opening) = crate::properties::world::opening(msisdn(44, 0), None) else {
             unreachable!("an opening")
         };

@@ -1,7 +1,6 @@
 //! Ticketing (票务) compared with a simple model under random operations: no ticket admits two gate requests, and no
 //! used ticket is refunded (source §4.4).
 
-use mpss_domain::command;
 use std::collections::BTreeMap;
 
 use mpss_domain::fulfilment::tickets::{Ticket, TicketId};
@@ -9,7 +8,9 @@ use mpss_domain::orders::ReversalReason;
 use mpss_domain::products::Application;
 use mpss_domain::{
     Channel, Command, CommandEnvelope, LogTime, Money, OrderId, Outcome, ProductId, RefundId, Refusal, Request, Scope,
+    command,
 };
+use mpss_mutants::Mutant;
 use proptest::prelude::*;
 
 use crate::properties::versions::restored;
@@ -315,10 +316,9 @@ proptest! {
 }
 
 /// Runs steps that expose `mutant`.
-#[cfg(feature = "mutants")]
-pub(crate) fn run_with(mutant: mpss_domain::base::mutant::Mutant) {
+pub(crate) fn run_with(mutant: Mutant) {
     let mut fixture = Fixture::new();
-    fixture.world.state.set_mutant(Some(mutant));
+    mutant.plant();
     let steps = [
         Move::Buy { visitor: false, quantity: 1 },
         Move::Deliver { order: 0, accepted: true },

@@ -4,7 +4,6 @@
 //! The UPP retries each request under its own number until it gets a response. At the end nothing is open, and the
 //! UPP's view of each order equals the amount that the payer paid.
 
-use mpss_domain::command;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use mpss_domain::accounts::Tier;
@@ -12,8 +11,9 @@ use mpss_domain::rails::call::{Call, CallReport, CallResult, CallStep, Phase};
 use mpss_domain::rails::funding::{Billing, Card, FundingSource};
 use mpss_domain::rails::upp::{PayUpp, UppResult};
 use mpss_domain::{
-    AccountKind, CallId, Command, Effect, EffectId, LogTime, Money, Outcome, PaymentStatus, Refusal, UppNumber,
+    AccountKind, CallId, Command, Effect, EffectId, LogTime, Money, Outcome, PaymentStatus, Refusal, UppNumber, command,
 };
+use mpss_mutants::Mutant;
 
 use crate::properties::card_rush::Draw;
 use crate::properties::crashing::CrashingReplica;
@@ -361,11 +361,10 @@ fn upp_books_match_payments_under_faults() {
     }
 }
 
-#[cfg(feature = "mutants")]
-pub(crate) fn run_with(mutant: mpss_domain::base::mutant::Mutant) {
+pub(crate) fn run_with(mutant: Mutant) {
     for seed in 1..=6 {
         let mut race = Race::new(seed, 60);
-        race.replica.enable_mutant(mutant);
+        mutant.plant();
         race.run();
         race.compare_books();
     }

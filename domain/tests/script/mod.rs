@@ -19,7 +19,6 @@
 //! `password=wrong` is a wrong password, and `password=stale` a verification of a password that has since changed.
 //! `key=K` is the caller's request id.
 
-use mpss_domain::command;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
@@ -27,8 +26,9 @@ use mpss_domain::sps::events::SpEvent;
 use mpss_domain::{
     AccountId, ApplyResult, AwardId, Batch, BindingId, BindingRequestId, Command, CommandEnvelope, EffectId, LogTime,
     Msisdn, OrderId, Outcome, PaymentId, ProductId, ProvinceId, RefundId, Refusal, Request, SpApplicationId, SpId,
-    State, TopUpId, TransferId,
+    State, TopUpId, TransferId, command,
 };
+use mpss_mutants::Mutant;
 
 pub(crate) mod accounting;
 mod accounts;
@@ -215,8 +215,7 @@ impl Runner {
             "backup" => self.back_up(),
             "crowd" => self.backup.crowding = Some(restore::filler(accounting::number(parsed.name(0)?)?)),
             "restore" => self.restore()?,
-            #[cfg(feature = "mutants")]
-            "mutant" => self.state.set_mutant(mpss_domain::base::mutant::Mutant::from_name(parsed.name(0)?)),
+            "mutant" => Mutant::from_name(parsed.name(0)?).ok_or("no such mutant")?.plant(),
             "fenced" => self.see_fenced()?,
             "account" => self.see_account(&parsed)?,
             "see-order" => self.see_order(&parsed)?,

@@ -11,6 +11,7 @@ use mpss_domain::{
     BankName, Command, CommandEnvelope, CredentialVersion, Msisdn, Origin, ProvinceId, Request as RequestId, SpId,
     State,
 };
+use mpss_mutants::mutant;
 
 /// Identity of a caller.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -135,10 +136,7 @@ impl Caller {
     /// Returns the authenticated province, if the caller is one.
     #[must_use]
     pub fn province(&self) -> Option<ProvinceId> {
-        #[cfg(feature = "mutants")]
-        if crate::mutant::Mutant::ClaimedProvinceTrusted.is_enabled() {
-            return None;
-        }
+        mutant!(ClaimedProvinceTrusted, return None);
         if let CallerIdentity::Province(Some(province)) | CallerIdentity::Signer(province, _) = self.identity {
             Some(province)
         } else {

@@ -25,8 +25,6 @@ pub mod fuzz;
 pub mod home;
 pub mod home_keys;
 pub mod isag_sps;
-#[cfg(feature = "mutants")]
-pub mod mutant;
 pub mod national_products;
 pub mod national_products_puller;
 pub mod outbox;

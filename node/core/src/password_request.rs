@@ -5,6 +5,7 @@ use mpss_domain::cold::ColdRef;
 use mpss_domain::command::CountReplay;
 use mpss_domain::orders::OrderEvent;
 use mpss_domain::{AccountId, Command, Msisdn, OrderId, Outcome, ProvinceId, Refusal, Reply, Request, State};
+use mpss_mutants::{Mutant, is_planted};
 use mpss_routing::PeerError;
 use mpss_secrets::password::PaymentPassword;
 
@@ -58,8 +59,7 @@ impl PasswordRequest {
             Owner::Number(msisdn) => msisdn.number(),
             Owner::Account(account) => account.bits(),
         });
-        #[cfg(feature = "mutants")]
-        let password = password.filter(|_| !crate::mutant::Mutant::ReplayWithoutPassword.is_enabled());
+        let password = password.filter(|_| !is_planted(Mutant::ReplayWithoutPassword));
         // The ids of SMS and voice requests are not chosen by the caller, and each is applied once.
         let password = password.filter(|_| request.caller.auth != AuthMethod::CallingNumber);
         if let Some(password) = password {

@@ -1,4 +1,4 @@
-//! `domain/build.rs` finds the profile in the layout of cargo's target directory, so it is tested with cargo itself.
+//! `domain/mutants/build.rs` finds the profile in the layout of cargo's target directory, so it is tested with cargo itself.
 
 use std::fs;
 use std::process::Command;
@@ -18,7 +18,7 @@ inherits = "release"
 [workspace]
 "#;
 const SOURCE: &str = r#"#[cfg(feature = "mutants")] compile_error!("mutants are compiled");"#;
-const SCRIPT: &str = include_str!("../../../domain/build.rs");
+const SCRIPT: &str = include_str!("../../../domain/mutants/build.rs");
 
 #[test]
 fn mutants_are_default_in_dev_opt_in_in_release_and_rejected_in_ship() -> std::io::Result<()> {

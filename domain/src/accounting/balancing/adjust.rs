@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use mpss_mutants::mutant;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
@@ -176,14 +177,7 @@ pub(crate) fn decide_adjustment(
 ) -> Result<(), Refusal> {
     let row = state.adjustment(id).ok_or(Refusal::AdjustmentNotFound)?;
     let row = Adjustment { decided_by: checker.to_string(), ..row.clone() };
-    #[cfg(feature = "mutants")]
-    if row.status != AdjustmentStatus::Proposed && state.is_mutant(crate::base::mutant::Mutant::CorrectionPostedTwice) {
-        use crate::ledger::LedgerAccount::{ChannelFees, WrittenOff};
-        let reason = crate::state::journal::PostingReason::Adjustment(id);
-        crate::accounting::posting::post(state, reason, WrittenOff, ChannelFees, row.fen());
-        store(state, row);
-        return Ok(());
-    }
+    mutant!(CorrectionPostedTwice if row.status != AdjustmentStatus::Proposed, return mutant_post_again(state, row));
     let is_paused = |state: &State, decision: &Decision| {
         state.difference(decision.difference).is_some_and(|difference| {
             (difference.status, difference.adjustment) == (DifferenceStatus::Proposed, Some(id))
@@ -397,4 +391,12 @@ fn store(state: &mut State, row: Adjustment) -> Outcome {
     let id = row.id;
     state.accounting.balancing.adjustments.insert(id, row);
     Outcome::Adjustment(id)
+}
+
+fn mutant_post_again(state: &mut State, row: Adjustment) -> Result<(), Refusal> {
+    use crate::ledger::LedgerAccount::{ChannelFees, WrittenOff};
+    let reason = crate::state::journal::PostingReason::Adjustment(row.id);
+    crate::accounting::posting::post(state, reason, WrittenOff, ChannelFees, row.fen());
+    store(state, row);
+    Ok(())
 }

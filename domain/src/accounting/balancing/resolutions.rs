@@ -1,19 +1,19 @@
 //! Resolutions of a difference (accounting 4.3, 4.4): the preconditions, postings and reversal of each.
 
+use mpss_mutants::mutant;
+
 use crate::accounting::balancing::queries::{failed_capture, wallet_of, wallets_of_top_up};
 use crate::accounting::balancing::{
     CallCase, Decision, Difference, DifferenceStatus, DoubtOutcome, Resolution, chargebacks, refunds, related, suspense,
 };
-use crate::accounting::cdrs::write as cdrs;
-use crate::accounting::cdrs::{Cdr, CdrKind};
+use crate::accounting::cdrs::{Cdr, CdrKind, write as cdrs};
 use crate::accounting::clearing::memos::{Memo, MemoKind};
 use crate::accounting::clearing::write;
 use crate::accounting::counterparty::Counterparty;
 use crate::accounting::days::value_dates;
 use crate::accounting::reconciliation::Class;
 use crate::accounting::{events, posting};
-use crate::accounts::movement;
-use crate::accounts::movement::{Movement, OpenOrders, Step};
+use crate::accounts::movement::{self, Movement, OpenOrders, Step};
 use crate::accounts::withdrawal::{self, WithdrawalStatus};
 use crate::base::ids::{AccountId, AdjustmentId, IssuedId, SpId, WithdrawalId};
 use crate::base::money::Money;
@@ -216,10 +216,7 @@ pub(super) fn post(state: &mut State, id: AdjustmentId, decision: &Decision, amo
             row.case.iter_mut().for_each(|case| case.booked |= effect == Move::Book);
         }
     });
-    #[cfg(feature = "mutants")]
-    if effect == Move::WriteOff && state.is_mutant(crate::base::mutant::Mutant::ItemClosedWithoutPosting) {
-        return;
-    }
+    mutant!(ItemClosedWithoutPosting if effect == Move::WriteOff, return);
     move_item(state, id, &row, effect, amount);
     let Some(case) = row.case.as_deref() else { return };
     let call = &case.call;

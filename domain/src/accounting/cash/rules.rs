@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use mpss_mutants::{Mutant, is_planted};
+
 use crate::accounting::balancing::Side;
 use crate::accounting::cash::batches::expects_debit;
 use crate::accounting::cash::open_items::{CANDIDATES_MAX, OpenItems, entries_near, is_inexact, only};
@@ -412,17 +414,12 @@ fn may_charge(state: &State, entry: &StatementEntry, charge: Money) -> bool {
 fn charge_or_interest(state: &State, items: &OpenItems, entry: &StatementEntry) -> Option<Vec<Allocation>> {
     let (line, amount) = (&entry.line, entry.amount);
     let is_interest = remittance::is_interest(line) && line.kind != ClearingKind::Charge.name();
-    #[cfg(feature = "mutants")]
-    if state.is_mutant(crate::base::mutant::Mutant::SmallDebitTakenAsCharge)
-        && amount.is_negative()
-        && may_charge(state, entry, -amount)
-    {
-        return Some(vec![(CashTarget::BankCharges, amount)]);
-    }
+
     let is_allowed = if amount.is_negative() {
         // The purpose of a payout may be a fee too.
         let may_be_payout = !remittance::is_coded(line) && !items.undebited(state, entry).is_empty();
-        (is_interest || remittance::is_charge(line)) && !may_be_payout && may_charge(state, entry, -amount)
+        let is_charge = (is_interest || remittance::is_charge(line)) && !may_be_payout;
+        (is_charge || is_planted(Mutant::SmallDebitTakenAsCharge)) && may_charge(state, entry, -amount)
     } else if !remittance::is_deposit_interest(line) && items.resembles_receipt(state, amount) {
         false
     } else {

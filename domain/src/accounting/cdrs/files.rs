@@ -1,5 +1,6 @@
 //! Closing of CDR files (accounting 1.4), and their status afterwards.
 
+use mpss_mutants::mutant;
 use serde::{Deserialize, Serialize};
 
 use crate::accounting::alarms;
@@ -80,14 +81,8 @@ pub(crate) fn close_if_full(state: &mut State) {
 /// Closes the open file, even if it is empty, and returns its number.
 pub(crate) fn close_file(state: &mut State, reason: CloseReason) -> u64 {
     let rows = &mut state.accounting.cdrs;
-    let number = rows.last_file.0 + 1;
-    #[cfg(feature = "mutants")]
-    let number = number
-        - u64::from(
-            number > 2
-                && reason == CloseReason::DayCut
-                && state.mutant == Some(crate::base::mutant::Mutant::CdrFileNumberTwice),
-        );
+    let mut number = rows.last_file.0 + 1;
+    mutant!(CdrFileNumberTwice if number > 2 && reason == CloseReason::DayCut, number -= 1);
     let file = CdrFile {
         number,
         province: state.province,

@@ -2,6 +2,8 @@
 //! final there, and returns the day in its response. The requesting province writes its entry under that day, so both
 //! have the same entries for each day regardless of clock skew.
 
+use mpss_mutants::{Mutant, is_planted};
+
 use crate::accounting::clearing::{ClearingEntry, ClearingKind, Detail, InFlightPosting, PairDay, Tally, write};
 use crate::accounting::counterparty::Counterparty;
 use crate::base::ids::{AnyId, ProvinceId};
@@ -42,12 +44,7 @@ pub(crate) fn record_outbound(
     if amount == Money::ZERO {
         return;
     }
-    #[cfg(feature = "mutants")]
-    let day = if state.is_mutant(crate::base::mutant::Mutant::DayChosenByRequester) {
-        Some(state.accounting.days.open.day)
-    } else {
-        day
-    };
+    let day = if is_planted(Mutant::DayChosenByRequester) { Some(state.open_day()) } else { day };
     write_entry(state, peer, false, day, (kind, Some(id), amount));
 }
 

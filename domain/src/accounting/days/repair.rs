@@ -2,6 +2,7 @@
 //! province compares a day's clearing entries with it and posts each mismatch to `suspense`, under the event's id, for
 //! staff to resolve.
 
+use mpss_mutants::{Mutant, is_planted};
 use serde::{Deserialize, Serialize};
 
 use crate::accounting::balancing::{Difference, Side, suspense};
@@ -95,10 +96,7 @@ pub(crate) fn repair_clearing(state: &mut State, command: &RepairClearing) -> Re
         if state.awaits_response(event.id) {
             continue;
         }
-        #[cfg(feature = "mutants")]
-        let is_booked = !state.is_mutant(crate::base::mutant::Mutant::ClearingOneSide);
-        #[cfg(not(feature = "mutants"))]
-        let is_booked = true;
+        let is_booked = !is_planted(Mutant::ClearingOneSide);
         let done =
             if is_booked { format!("parked as {}", repair(state, peer, day, event)) } else { "not booked".to_owned() };
         let class = if event.is_theirs { Class::TheirsOnly } else { Class::OursOnly };

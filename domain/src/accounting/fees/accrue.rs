@@ -1,5 +1,7 @@
 //! Accrual of an SP's clearing entries, fees and revenue shares on delivery, reversal and refund.
 
+use mpss_mutants::{Mutant, is_planted};
+
 use crate::accounting::clearing::{ClearingEntry, ClearingKind, Detail, write};
 use crate::accounting::counterparty::Counterparty;
 use crate::accounting::fees::{AppliedFee, FeePlan, RefundFee, part_of};
@@ -82,8 +84,7 @@ pub(crate) fn sold(state: &mut State, order: &Order) {
     let before = if party.month.0 == month { party.month.1 } else { Money::ZERO };
     party.month = (month, before + order.amount);
     party.pending -= order.amount;
-    #[cfg(feature = "mutants")]
-    let today = if state.is_mutant(crate::base::mutant::Mutant::FeeByTomorrowsPlan) { today.next() } else { today };
+    let today = if is_planted(Mutant::FeeByTomorrowsPlan) { today.next() } else { today };
     let applied_fee = active_plan(state.fee_plans(order.sp), today).map(|(index, plan)| {
         let rule = state.terms_of(order).and_then(|terms| plan.rule_for(order.product.id, terms.application));
         AppliedFee {

@@ -3,6 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use mpss_mutants::mutant;
+
 use crate::accounting::balancing::Side;
 use crate::accounting::cash::OPENING;
 use crate::accounting::clearing::ClearingKind;
@@ -52,10 +54,7 @@ pub(super) fn match_entries(state: &State, run: &Run, mut entries: Vec<(Clearing
             continue;
         }
         findings.count(Class::Matched, line.amount);
-        #[cfg(feature = "mutants")]
-        if state.is_mutant(crate::base::mutant::Mutant::BankChargeNotPosted) && kind == Charge {
-            continue;
-        }
+        mutant!(BankChargeNotPosted if kind == Charge, continue);
         keys.insert(key);
         booked.push(Finding::Entry(key, Box::new(line), amount));
     }

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use mpss_mutants::mutant;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
@@ -104,10 +105,7 @@ pub(crate) fn instruct_payouts(state: &mut State, command: &InstructPayouts) -> 
         state.accounting_policy().custody_account_of(&command.from).ok_or(Refusal::CustodyAccountMissing)?.clone();
     // No refusal is possible after this point.
     let id: PayoutFileId = state.ids.issue(state.now, state.province);
-    #[cfg(feature = "mutants")]
-    if state.is_mutant(crate::base::mutant::Mutant::PayoutInstructedTwice) {
-        paying.extend_from_within(..1);
-    }
+    mutant!(PayoutInstructedTwice, paying.extend_from_within(..1));
     let payouts = paying.into_iter().map(|(permit, row, account)| instruct(state, permit, row, account, id)).collect();
     let file = PayoutFile {
         id,

@@ -3,6 +3,7 @@
 //! An event reports a fact, so neither a balance nor an open order can refuse it. Transactions in flight complete on
 //! the closed accounts.
 
+use mpss_mutants::mutant;
 use serde::{Deserialize, Serialize};
 
 use crate::accounts::lines::{EARLIER_NUMBERS_MAX, EarlierNumber, FormerOwner, Line, NumberHistory};
@@ -13,9 +14,7 @@ use crate::base::ids::{AccountId, Msisdn};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
-use crate::compliance::persons;
-use crate::compliance::step_up;
-use crate::compliance::{automatic_limits, blocklist};
+use crate::compliance::{automatic_limits, blocklist, persons, step_up};
 use crate::corporate::coverages::EndReason;
 use crate::corporate::{coverage_ends, uncoverable};
 use crate::fulfilment::lottery::awards::credit;
@@ -119,10 +118,7 @@ fn change_sim(state: &mut State, msisdn: Msisdn, sequence: u64) {
 }
 
 fn terminate(state: &mut State, msisdn: Msisdn, sequence: u64) {
-    #[cfg(feature = "mutants")]
-    if state.is_mutant(crate::base::mutant::Mutant::FormerOwnerKeepsAccess) {
-        return;
-    }
+    mutant!(FormerOwnerKeepsAccess, return);
     if let Some((former, wallet)) = end_ownership(state, msisdn, sequence) {
         binding::end_active_bindings(state, msisdn);
         for account in former.accounts.into_iter().flatten().filter(|account| *account != wallet) {

@@ -1,5 +1,7 @@
 //! The spending limits of the control step, and the other calls that movements of an account make.
 
+use mpss_mutants::mutant;
+
 use crate::accounts::Tier;
 use crate::base::ids::{CustomerCode, Msisdn};
 use crate::base::money::Money;
@@ -74,11 +76,7 @@ pub(crate) fn check_debit(state: &State, debit: &DebitFacts) -> Result<(), Refus
     let (amount, _) = Route::of(state, debit).changes(state, payer.customer_code, debit.amount);
     let exceeds = |tier: Tier| {
         let spending = state.spending_limit(payer.customer_code, tier, state.now.business_day());
-        #[cfg(feature = "mutants")]
-        if state.is_mutant(crate::base::mutant::Mutant::SpendingLimitPerNumber) {
-            let numbers = state.person_with_code(payer.customer_code).map_or(1, |person| person.numbers.len() as i64);
-            return spending.is_some_and(|row| (row.used + amount).as_fen() > numbers * row.limit.as_fen());
-        }
+        mutant!(SpendingLimitPerNumber, return mutant_exceeds(state, payer.customer_code, tier, amount));
         spending.is_some_and(|spending| spending.used + amount > spending.limit)
     };
     // An expired document must not allow more than a valid one.
@@ -133,4 +131,10 @@ pub(crate) fn on_account_opened_or_closed(state: &mut State, msisdn: Msisdn) {
     if let Some(code) = code.filter(|code| state.person_with_code(*code).is_some()) {
         state.timers.insert(Timer::new(state.now, TimerKind::Person(code)), ());
     }
+}
+
+fn mutant_exceeds(state: &State, customer: crate::base::ids::CustomerCode, tier: Tier, amount: Money) -> bool {
+    let numbers = state.person_with_code(customer).map_or(1, |person| person.numbers.len() as i64);
+    let spending = state.spending_limit(customer, tier, state.now.business_day());
+    spending.is_some_and(|row| (row.used + amount).as_fen() > numbers * row.limit.as_fen())
 }

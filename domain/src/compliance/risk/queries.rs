@@ -1,5 +1,7 @@
 //! Queries of risk cases, and the alarm for a search that lags.
 
+use mpss_mutants::mutant;
+
 use crate::alarms::{Alarm, AlarmCode};
 use crate::base::ids::{IssuedId, Msisdn, WorkOrderId};
 use crate::base::month::Month;
@@ -129,10 +131,7 @@ impl State {
     #[must_use]
     pub fn is_risk_hit_raised(&self, hit: &Hit) -> bool {
         let rows = &self.compliance.risk;
-        #[cfg(feature = "mutants")]
-        if self.is_mutant(crate::base::mutant::Mutant::RiskHitRaisedTwice) {
-            return rows.checked_until.is_none() || Some(hit.key()) == rows.last_hit;
-        }
+        mutant!(RiskHitRaisedTwice, return rows.checked_until.is_none() || Some(hit.key()) == rows.last_hit);
         rows.checked_until.is_none_or(|until| hit.at < until) || Some(hit.key()) <= rows.last_hit
     }
 

@@ -8,6 +8,8 @@
 //! with the current password. An attacker without the password can therefore pay only those customers' bills. Changing
 //! the password invalidates all known customers.
 
+use mpss_mutants::{Mutant, is_planted};
+
 use crate::accounts::{AccountKind, Subscriber};
 use crate::base::ids::{Msisdn, PaymentId};
 use crate::base::money::Money;
@@ -74,8 +76,7 @@ pub(crate) fn check_without_password(
     let known = customer.and_then(|customer| known.get(&(msisdn, customer))).is_some_and(|known| {
         known.verifier_version == credential.version && state.now < known.paid_at.plus_ms(policy.known_for_ms)
     });
-    #[cfg(feature = "mutants")]
-    let known = known || state.is_mutant(crate::base::mutant::Mutant::AnyBillWithoutPassword);
+    let known = known || is_planted(Mutant::AnyBillWithoutPassword);
     let today = state.now.business_day();
     let kinds = [AccountKind::Communication, AccountKind::StoredValue, AccountKind::Bank];
     let used = kinds.iter().map(|kind| state.bill_usage(msisdn, *kind, today).without_password);

@@ -1,5 +1,7 @@
 //! Tracks daily bill usage and the customers that a subscriber has paid for.
 
+use mpss_mutants::mutant;
+
 use crate::accounts::AccountKind;
 use crate::accounts::payer::Debit;
 use crate::base::ids::{Msisdn, PaymentId};
@@ -53,10 +55,7 @@ pub(crate) fn counted_day(state: &State, payment: PaymentId) -> Option<BusinessD
 /// Subtracts `amount` from the daily bill usage, if the payment's day is still current. Does nothing for other
 /// payments.
 pub(crate) fn uncount_bill(state: &mut State, id: PaymentId, amount: Money) {
-    #[cfg(feature = "mutants")]
-    if state.is_mutant(crate::base::mutant::Mutant::BillUsageNotRestored) {
-        return;
-    }
+    mutant!(BillUsageNotRestored, return);
     let rows = &mut state.bills.allowances;
     let Some(&BillPayment { kind, without_password }) = rows.payments.get(&id) else { return };
     let payment = state.orders.payments.get(&id).expect("a bill marker is pruned with its payment");

@@ -1,5 +1,7 @@
 //! Queries and checks for bills, and the hold that an order has on its bill.
 
+use mpss_mutants::{Mutant, is_planted};
+
 use crate::base::ids::{BillNumber, OrderId, SpId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
@@ -39,8 +41,7 @@ pub(crate) fn check_bill(state: &State, terms: &Terms, bill: Option<&Bill>) -> R
         None if is_for_bills => Err(Refusal::BillNeeded),
         None => Ok(()),
         Some(_) if !is_for_bills => Err(Refusal::NotForBills),
-        #[cfg(feature = "mutants")]
-        Some(_) if state.is_mutant(crate::base::mutant::Mutant::BillPaidTwice) => Ok(()),
+        Some(_) if is_planted(Mutant::BillPaidTwice) => Ok(()),
         Some(bill) => match state.bill_status(terms.sp, bill.number) {
             None => Ok(()),
             Some(OrderStatus::Delivered) => Err(Refusal::BillPaid),

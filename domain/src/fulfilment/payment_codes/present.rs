@@ -1,5 +1,8 @@
 //! Verification and use of a payment code in its home province, for a local order or another province's.
 
+use mpss_mutants::{Mutant, is_planted};
+use serde::{Deserialize, Serialize};
+
 use crate::accounts::AccountSelector;
 use crate::base::ids::{Msisdn, PaymentId, ProvinceId};
 use crate::base::money::Money;
@@ -8,7 +11,6 @@ use crate::compliance::tills::{Allowance, allowances};
 use crate::fulfilment::payment_codes::{CODE_FAILURES_MAX, PaymentCode};
 use crate::state::State;
 use crate::state::outcome::Outcome;
-use serde::{Deserialize, Serialize};
 
 impl State {
     /// Checks that a serving province is not locked out today.
@@ -42,12 +44,7 @@ pub(crate) fn check_code(
     let Some(row) = known.filter(|row| account == AccountSelector::Id(row.account)).cloned() else {
         return Err(by.map_or(Refusal::PaymentCodeUnknown, |by| count_guess(state, by)));
     };
-    #[cfg(feature = "mutants")]
-    let row = crate::fulfilment::payment_codes::IssuedCode {
-        used: row.used.filter(|_| !state.is_mutant(crate::base::mutant::Mutant::CodePaysTwice)),
-        ..row
-    };
-    if row.used.is_some() {
+    if row.used.is_some() && !is_planted(Mutant::CodePaysTwice) {
         return Err(Refusal::PaymentCodeUsed);
     }
     if state.now >= row.until {

@@ -1,6 +1,8 @@
 //! Reservation and expiry of cards. Cards are reserved when their order is accepted, sold when it is delivered, and
 //! returned to stock when it is declined, reversed or refunded.
 
+use mpss_mutants::{Mutant, is_planted};
+
 use crate::base::ids::{OrderId, ProductId};
 use crate::fulfilment::pin_cards::card::{CardSerial, CardState};
 use crate::orders::{Order, OrderEvent};
@@ -23,7 +25,7 @@ pub(crate) fn is_from_vault(state: &State, order: OrderId) -> bool {
 
 /// Returns `true` if at least `quantity` cards are for sale.
 pub(crate) fn has_in_stock(state: &State, product: ProductId, quantity: u32) -> bool {
-    skips_stock_check(state) || for_sale(state, product, quantity).len() == quantity as usize
+    is_planted(Mutant::StockOutsideApply) || for_sale(state, product, quantity).len() == quantity as usize
 }
 
 /// Returns `true` if at most half of the unsold cards would be reserved after `quantity` more. Any caller can place an
@@ -43,7 +45,7 @@ fn for_sale(state: &State, product: ProductId, quantity: u32) -> Vec<CardSerial>
 pub(crate) fn reserve_cards(state: &mut State, order: &Order) {
     let cards = for_sale(state, order.product.id, order.quantity);
     let enough = cards.len() == order.quantity as usize;
-    assert!(enough || skips_stock_check(state), "broken invariant: more cards are sold than there are");
+    assert!(enough || is_planted(Mutant::StockOutsideApply), "broken invariant: more cards are sold than there are");
     for &serial in &cards {
         move_card(state, serial, CardState::Reserved(order.id));
     }
@@ -62,7 +64,9 @@ pub(crate) fn update_cards(state: &mut State, order: &Order, event: OrderEvent) 
             }
         }
         // A dispute can refund revealed cards, which stay with their order.
-        OrderEvent::Refunded(_, amount) if order.revealed_at().is_none() || restocks_revealed_cards(state) => {
+        OrderEvent::Refunded(_, amount)
+            if order.revealed_at().is_none() || is_planted(Mutant::RevealedCardRestocked) =>
+        {
             let price = order.amount.as_fen() / i64::from(order.quantity);
             let vault = &mut state.pin_cards;
             if let Some(cards) = vault.assigned.get_mut(&order.id) {
@@ -88,7 +92,10 @@ fn restock(state: &mut State, cards: &[CardSerial]) {
     for &serial in cards {
         let card = state.pin_cards.cards.get(&serial).expect("a card is retained as long as its order");
         let (shown, expired) = (matches!(card.state, CardState::Revealed(_)), card.expires < state.now.business_day());
-        assert!(!shown || restocks_revealed_cards(state), "broken invariant: a revealed card returns to stock");
+        assert!(
+            !shown || is_planted(Mutant::RevealedCardRestocked),
+            "broken invariant: a revealed card returns to stock"
+        );
         if expired {
             move_card(state, serial, CardState::Expired);
             // Replace the expiry timer, which may not have fired yet, with the retention timer.
@@ -115,28 +122,6 @@ pub(crate) fn withdraw_card(state: &mut State, serial: CardSerial) {
     stock.loaded -= 1;
     state.timers.remove(&Timer::new(card.expires.next().start(), TimerKind::CardExpiry(serial)));
     state.entry.digest.feed(&serial);
-}
-
-/// Returns `true` under the mutant that skips the stock check.
-fn skips_stock_check(state: &State) -> bool {
-    #[cfg(feature = "mutants")]
-    return state.is_mutant(crate::base::mutant::Mutant::StockOutsideApply);
-    #[cfg(not(feature = "mutants"))]
-    {
-        let _ = state;
-        false
-    }
-}
-
-/// Returns `true` under the mutant that lets revealed cards return to stock.
-pub(crate) fn restocks_revealed_cards(state: &State) -> bool {
-    #[cfg(feature = "mutants")]
-    return state.is_mutant(crate::base::mutant::Mutant::RevealedCardRestocked);
-    #[cfg(not(feature = "mutants"))]
-    {
-        let _ = state;
-        false
-    }
 }
 
 /// Changes a card's state and updates the stock counts and sale index. All state changes go through this function.

@@ -1,13 +1,14 @@
 //! Disclosure of PIN cards to their buyer.
 
+use mpss_mutants::{Mutant, is_planted};
+use serde::{Deserialize, Serialize};
+
 use crate::base::ids::{Msisdn, OrderId};
 use crate::base::refusal::Refusal;
 use crate::fulfilment::pin_cards;
-use crate::orders;
-use crate::orders::{Order, OrderEvent, OrderStatus};
+use crate::orders::{self, Order, OrderEvent, OrderStatus};
 use crate::state::State;
 use crate::state::outcome::Outcome;
-use serde::{Deserialize, Serialize};
 
 /// Command to reveal an order's cards to its buyer. Runs in the serving province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -57,7 +58,7 @@ pub(crate) fn reveal_cards(
 /// # Errors
 /// [`Refusal::CardRevealed`].
 pub(crate) fn check_not_revealed(state: &State, order: &Order) -> Result<(), Refusal> {
-    if order.revealed_at().is_some() && !pin_cards::reservation::restocks_revealed_cards(state) {
+    if order.revealed_at().is_some() && !is_planted(Mutant::RevealedCardRestocked) {
         return Err(Refusal::CardRevealed);
     }
     Ok(())

@@ -1,14 +1,14 @@
 //! Ticket check at a gate.
 
+use mpss_mutants::{Mutant, is_planted};
+use serde::{Deserialize, Serialize};
+
 use crate::base::refusal::Refusal;
-use crate::fulfilment::tickets;
-use crate::fulfilment::tickets::{Ticket, TicketId};
-use crate::orders;
-use crate::orders::OrderEvent;
+use crate::fulfilment::tickets::{self, Ticket, TicketId};
+use crate::orders::{self, OrderEvent};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 use crate::support::disputes::amounts;
-use serde::{Deserialize, Serialize};
 
 /// Command from a gate to check a ticket. Runs in the serving province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -32,8 +32,7 @@ pub(crate) fn check_ticket(
     match state.ticket(id).ok_or(Refusal::TicketNotFound)? {
         Ticket::Refunded(_) | Ticket::Reversed => return Err(Refusal::TicketVoid),
         Ticket::Checked { at, gate: first } if first == gate => return Ok(Outcome::TicketChecked(id, at)),
-        #[cfg(feature = "mutants")]
-        Ticket::Checked { .. } if state.is_mutant(crate::base::mutant::Mutant::TicketCheckedTwice) => {}
+        Ticket::Checked { .. } if is_planted(Mutant::TicketCheckedTwice) => {}
         Ticket::Checked { at, .. } => return Err(Refusal::TicketUsed(at)),
         Ticket::Valid => amounts::check_ticket_not_claimed(state, id.order)?,
     }

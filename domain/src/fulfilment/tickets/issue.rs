@@ -1,5 +1,7 @@
 //! Issues tickets when their order is delivered, and voids them when it is reversed or refunded.
 
+use mpss_mutants::mutant;
+
 use crate::base::ids::OrderId;
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
@@ -63,10 +65,7 @@ pub(crate) fn change_tickets(state: &mut State, order: OrderId, change: impl FnO
 /// # Errors
 /// [`Refusal::TicketUsed`], with the time of the first check.
 pub(crate) fn check_no_ticket_used(state: &State, order: OrderId) -> Result<(), Refusal> {
-    #[cfg(feature = "mutants")]
-    if state.is_mutant(crate::base::mutant::Mutant::UsedTicketRefunded) {
-        return Ok(());
-    }
+    mutant!(UsedTicketRefunded, return Ok(()));
     let used = state.tickets_of(order).unwrap_or_default().iter().filter_map(|ticket| match ticket {
         Ticket::Checked { at, .. } => Some(*at),
         _ => None,

@@ -1,5 +1,6 @@
 //! 二次确认, purchase confirmation: the request to the subscriber.
 
+use mpss_mutants::mutant;
 use sha2::{Digest, Sha256};
 
 use crate::accounts::{AccountSelector, Attempt, attempts};
@@ -23,10 +24,7 @@ use crate::state::timer::{Timer, TimerKind};
 /// In this order: [`Refusal::StepUpUnavailable`] if the amount alone needs the password too;
 /// [`Refusal::SmsLimitReached`]; [`Refusal::ConfirmationsOpen`].
 pub(crate) fn check_confirmable(state: &State, msisdn: Msisdn, amount: Money) -> Result<(), Refusal> {
-    #[cfg(feature = "mutants")]
-    if state.is_mutant(crate::base::mutant::Mutant::AccountRevealedBeforeProof) && state.subscriber(msisdn).is_none() {
-        return Err(Refusal::AccountNotFound);
-    }
+    mutant!(AccountRevealedBeforeProof if state.subscriber(msisdn).is_none(), return Err(Refusal::AccountNotFound));
     if state.compliance.policy.step_up.needs_two_factors(amount, amount) {
         return Err(Refusal::StepUpUnavailable);
     }

@@ -1,9 +1,10 @@
 //! Life cycle of a top-up by bank card, from the request to the credit.
 
+use mpss_mutants::mutant;
+
 use crate::accounting::balancing::suspense;
 use crate::accounting::events as accounting;
-use crate::accounts::movement;
-use crate::accounts::movement::{Movement, OpenOrders, Step};
+use crate::accounts::movement::{self, Movement, OpenOrders, Step};
 use crate::accounts::{AccountKind, AccountSelector, AccountStatus, password_check};
 use crate::base::ids::{AccountId, TopUpId};
 use crate::base::money::Money;
@@ -16,12 +17,12 @@ use crate::ledger::LedgerAccount;
 use crate::number_plan::home_check;
 use crate::rails::bank_top_up::{BankTopUp, BankTopUpStatus, TopUpByBank};
 use crate::rails::call::{Call, CallStep, Phase, Subject};
-use crate::rails::payment_calls;
+use crate::rails::{self, payment_calls};
+use crate::sms;
 use crate::sms::templates::SmsContent;
 use crate::state::State;
 use crate::state::journal::PostingReason;
 use crate::state::outcome::Outcome;
-use crate::{rails, sms};
 
 /// Accepts a top-up and queues the call to the bank. The amount counts towards the bank account's limits and the
 /// balance cap immediately, so that concurrent pending top-ups cannot exceed them.
@@ -83,10 +84,7 @@ pub(crate) fn top_up_by_bank(state: &mut State, command: &TopUpByBank) -> Result
     blocklist::hooks::alert_account(state, bank);
     let step = if rail.profile().holds { CallStep::Hold } else { CallStep::Debit };
     rails::calls::add_call(state, permit, rail, step, Subject::BankTopUp(top_up), amount, None);
-    #[cfg(feature = "mutants")]
-    if step == CallStep::Debit && state.is_mutant(crate::base::mutant::Mutant::BankTopUpCreditedEarly) {
-        credit_bank_top_up(state, top_up, LedgerAccount::clearing(rail));
-    }
+    mutant!(BankTopUpCreditedEarly if step == CallStep::Debit, mutant_credit(state, top_up, rail));
     Ok(Outcome::TopUpAccepted(top_up))
 }
 
@@ -160,10 +158,7 @@ fn credit_bank_top_up(state: &mut State, id: TopUpId, against: LedgerAccount) {
     let account = row.account;
     let bank = row.bank;
     let amount = row.amount;
-    #[cfg(feature = "mutants")]
-    if row.status.is_final() {
-        return;
-    }
+    mutant!(BankTopUpCreditedEarly if row.status.is_final(), return);
     let reason = PostingReason::TopUp(id);
     let balance = movement::move_money(
         state,
@@ -189,10 +184,7 @@ fn refuse_bank_top_up(state: &mut State, id: TopUpId, refusal: Refusal) {
     let bank = row.bank;
     let day = row.day;
     let amount = row.amount;
-    #[cfg(feature = "mutants")]
-    if row.status.is_final() {
-        return;
-    }
+    mutant!(BankTopUpCreditedEarly if row.status.is_final(), return);
     payment_calls::uncount(state, bank, day, amount);
     finish_bank_top_up(state, id, BankTopUpStatus::Refused(refusal));
     sms::notify::notify_owner(state, bank, SmsContent::BankTopUpRefused { amount, reason: refusal });
@@ -237,4 +229,8 @@ pub(crate) fn prune_bank_top_ups(state: &mut State, before: LogTime, rows_max: u
             state.rails.calls.remove(&call);
         }
     }
+}
+
+fn mutant_credit(state: &mut State, id: TopUpId, rail: crate::base::ids::RailName) {
+    credit_bank_top_up(state, id, LedgerAccount::clearing(rail));
 }

@@ -1,9 +1,11 @@
 //! Life cycle of a top-up by recharge card, from the request to the credit.
 
+use mpss_mutants::{Mutant, is_planted, mutant};
+use serde::{Deserialize, Serialize};
+
 use crate::accounting::balancing::suspense;
 use crate::accounting::events as accounting;
-use crate::accounts::movement;
-use crate::accounts::movement::{Movement, OpenOrders, Step};
+use crate::accounts::movement::{self, Movement, OpenOrders, Step};
 use crate::accounts::{AccountKind, AccountStatus};
 use crate::base::encrypted::EncryptedPin;
 use crate::base::ids::{AccountId, Msisdn, RailName, TopUpId};
@@ -21,7 +23,6 @@ use crate::state::State;
 use crate::state::journal::PostingReason;
 use crate::state::outcome::Outcome;
 use crate::{rails, sms};
-use serde::{Deserialize, Serialize};
 
 const RAIL: RailName = RailName::Recharge;
 
@@ -66,8 +67,7 @@ pub(crate) fn top_up_by_card(
         return Err(disclosed(Refusal::AccountKindUnsupported));
     }
     home_check::check_home_is_here(state, msisdn).map_err(disclosed)?;
-    #[cfg(feature = "mutants")]
-    let by_owner = by_owner || state.is_mutant(crate::base::mutant::Mutant::PinFailuresShared);
+    let by_owner = by_owner || is_planted(Mutant::PinFailuresShared);
     let wrong = wrong_pins(state, msisdn, by_owner);
     if wrong >= PIN_FAILURES_MAX {
         return Err(Refusal::RechargeLocked(state.now.business_day().next().start()));
@@ -139,10 +139,7 @@ pub(crate) fn approved(state: &mut State, id: TopUpId, call: &Call) {
                         amount,
                         Some(original),
                     );
-                    #[cfg(feature = "mutants")]
-                    if state.is_mutant(crate::base::mutant::Mutant::RechargeCreditedBeforeUse) {
-                        credit_recharge(state, id, LedgerAccount::RailClearing(RAIL));
-                    }
+                    mutant!(RechargeCreditedBeforeUse, credit_recharge(state, id, LedgerAccount::RailClearing(RAIL)));
                 }
                 Err(refusal) => {
                     rails::calls::add_call(
@@ -188,11 +185,7 @@ pub(crate) fn failed(state: &mut State, id: TopUpId, call: &Call) {
         // The card is held for us and cannot be redeemed elsewhere. Credit the subscriber; reconciliation recovers the
         // money from the platform.
         (CallStep::Capture, _) => {
-            #[cfg(feature = "mutants")]
-            if state.is_mutant(crate::base::mutant::Mutant::RechargeLostAfterTimeout) {
-                refuse_recharge(state, id, Refusal::Unresolved);
-                return;
-            }
+            mutant!(RechargeLostAfterTimeout, return refuse_recharge(state, id, Refusal::Unresolved));
             credit_recharge(state, id, LedgerAccount::Suspense);
             accounting::top_up_credited(state, id, call);
             suspense::open_doubt(state, call, -call.amount);
@@ -222,10 +215,7 @@ fn check_creditable(state: &State, id: TopUpId) -> Result<Permit, Refusal> {
 fn credit_recharge(state: &mut State, id: TopUpId, against: LedgerAccount) {
     let row = state.recharge(id).expect("the caller has found it");
     let (account, amount) = (row.account, row.amount);
-    #[cfg(feature = "mutants")]
-    if row.status.is_final() {
-        return;
-    }
+    mutant!(RechargeCreditedBeforeUse if row.status.is_final(), return);
     let balance = movement::move_money(
         state,
         account,
@@ -249,10 +239,7 @@ fn refuse_recharge(state: &mut State, id: TopUpId, refusal: Refusal) {
     let account = row.account;
     let msisdn = row.msisdn;
     let by_owner = row.by_owner;
-    #[cfg(feature = "mutants")]
-    if row.status.is_final() {
-        return;
-    }
+    mutant!(RechargeCreditedBeforeUse if row.status.is_final(), return);
     let wallet = state.accounts.by_id.get_mut(&account).expect("an account is never removed");
     wallet.open_orders = wallet.open_orders.checked_sub(1).expect("every open top-up was counted");
     finish_recharge(state, id, RechargeStatus::Refused(refusal));

@@ -1,9 +1,11 @@
 //! Commands from the UPP: payment, reversal, refund and delivery confirmation.
 
+use mpss_mutants::{Mutant, is_planted, mutant};
+use serde::{Deserialize, Serialize};
+
 use crate::accounts::AccountSelector;
 use crate::accounts::movement::OpenOrders;
-use crate::accounts::payer;
-use crate::accounts::payer::{Authorization, Debit, DebitContext};
+use crate::accounts::payer::{self, Authorization, Debit, DebitContext};
 use crate::base::ids::{Msisdn, RefundId, ReversalId, UppNumber};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
@@ -13,14 +15,13 @@ use crate::controls::step::Party;
 use crate::ledger::LedgerAccount;
 use crate::number_plan::home_check;
 use crate::orders::payment::{Payment, PaymentStatus};
-use crate::orders::progress;
-use crate::orders::{debit, refund, reversal};
-use crate::rails::upp::{PayUpp, UppNotification, UppOrder, UppRequest};
-use crate::rails::{payment_calls, upp};
+use crate::orders::{debit, progress, refund, reversal};
+use crate::rails::payment_calls;
+use crate::rails::upp::{self, PayUpp, UppNotification, UppOrder, UppRequest};
 use crate::state::State;
 use crate::state::outcome::Outcome;
-use crate::support::rejections::record::{self as rejections, Checked, Declined};
-use serde::{Deserialize, Serialize};
+use crate::support::rejections::record as rejections;
+use crate::support::rejections::record::{Checked, Declined};
 
 /// Pays for a UPP order. Idempotent by order number.
 ///
@@ -29,16 +30,10 @@ use serde::{Deserialize, Serialize};
 /// [`Refusal::AlreadyReversed`]; invalid amount; number unknown or not homed here; then the checks of
 /// [`crate::orders::purchase`] from step 7, whose refusal is stored with the order number unless it is transient.
 pub(crate) fn pay_upp(state: &mut State, command: &PayUpp) -> Result<Outcome, Refusal> {
+    mutant!(LateUppPaymentRevives, mutant_forget_reversal(state, command));
     match state.upp_order(command.number) {
-        #[cfg(feature = "mutants")]
-        Some(_) if state.is_mutant(crate::base::mutant::Mutant::UppOrderPaidTwice) => {}
-        #[cfg(feature = "mutants")]
-        Some(known)
-            if known.request.is_none() && state.is_mutant(crate::base::mutant::Mutant::LateUppPaymentRevives) =>
-        {
-            let payment = upp_payment(state, known).clone();
-            upp::queries::prune_upp(state, &payment);
-        }
+        Some(_) if is_planted(Mutant::UppOrderPaidTwice) => {}
+
         Some(known) => return replay_upp_outcome(state, known, command),
         None => {}
     }
@@ -312,4 +307,11 @@ fn insert_upp_order(state: &mut State, row: UppOrder) {
     state.entry.digest.feed(&row);
     state.rails.upp.numbers.insert(row.payment, row.number);
     state.rails.upp.rows.insert(row.number, row);
+}
+
+fn mutant_forget_reversal(state: &mut State, command: &PayUpp) {
+    if let Some(known) = state.upp_order(command.number).filter(|known| known.request.is_none()) {
+        let payment = upp_payment(state, known).clone();
+        upp::queries::prune_upp(state, &payment);
+    }
 }

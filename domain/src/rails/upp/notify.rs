@@ -1,5 +1,7 @@
 //! Notifies the UPP of the results of payments that were reported to it as pending.
 
+use mpss_mutants::mutant;
+
 use crate::base::ids::{PaymentId, UppNumber};
 use crate::orders::payment::PaymentStatus;
 use crate::rails::upp::{UppNotification, UppOrder, UppResult};
@@ -14,10 +16,7 @@ pub(crate) fn notify_upp(state: &mut State, payment: PaymentId) {
         PaymentStatus::Reversed => UppResult::Reversed,
         _ => UppResult::Paid,
     };
-    #[cfg(feature = "mutants")]
-    if state.is_mutant(crate::base::mutant::Mutant::UppNotNotified) {
-        return;
-    }
+    mutant!(UppNotNotified, return);
     let effect = state.add_effect(Effect::NotifyUpp { payment, number, result });
     change_upp(state, number, |row| row.notification = UppNotification::Queued(effect));
 }

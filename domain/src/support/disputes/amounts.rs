@@ -1,5 +1,7 @@
 //! The amounts that a dispute can still take from its order.
 
+use mpss_mutants::mutant;
+
 use crate::accounting::balancing::chargebacks;
 use crate::base::ids::OrderId;
 use crate::base::money::Money;
@@ -85,10 +87,7 @@ pub(super) fn payable(state: &State, row: &Dispute, total: Money) -> Money {
         return check_delivered(order).map_or(Money::ZERO, |()| total.min(outstanding).min(left).max(Money::ZERO));
     }
     let left = refundable(state, order).unwrap_or(Money::ZERO);
-    #[cfg(feature = "mutants")]
-    if state.is_mutant(crate::base::mutant::Mutant::DisputeRefundedAgain) {
-        return in_whole_units(state, order, total.min(outstanding).min(left));
-    }
+    mutant!(DisputeRefundedAgain, return in_whole_units(state, order, total.min(outstanding).min(left)));
     in_whole_units(state, order, (total - returned(order, row)).min(outstanding).min(left))
 }
 

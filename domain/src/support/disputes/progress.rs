@@ -1,5 +1,7 @@
 //! The changes of a dispute's status, its deadlines, and the money that they move.
 
+use mpss_mutants::mutant;
+
 use crate::accounting::balancing::{Difference, Resolution, Side, adjust, suspense};
 use crate::accounting::counterparty::Counterparty;
 use crate::accounting::reconciliation::Class;
@@ -67,12 +69,8 @@ pub(super) fn next_deadline(state: &State, row: &Dispute) -> Option<LogTime> {
 /// stays, and has no effect when it fires.
 pub(super) fn store(state: &mut State, row: Dispute) -> Outcome {
     let (id, key) = (row.id, !row.id.bits());
-    let is_changed = state.dispute(id).map(Dispute::version) != Some(row.version());
-    #[cfg(feature = "mutants")]
-    let is_changed = is_changed
-        && (row.home == state.province
-            || state.dispute(id).is_none()
-            || !state.is_mutant(crate::base::mutant::Mutant::DisputeReportedOnce));
+    let mut is_changed = state.dispute(id).map(Dispute::version) != Some(row.version());
+    mutant!(DisputeReportedOnce if row.home != state.province && state.dispute(id).is_some(), is_changed = false);
     if is_changed {
         if row.home == state.province {
             follow::follow(state, row.msisdn, &row.notice());

@@ -1,6 +1,7 @@
 //! The subscriber's side of a reset: requesting a code, and using one. Any caller may try both, so a caller without the
 //! code learns nothing about the number.
 
+use mpss_mutants::{Mutant, is_planted};
 use serde::{Deserialize, Serialize};
 
 use crate::accounts::password::PasswordVerifier;
@@ -93,11 +94,7 @@ pub(crate) fn use_reset_code(state: &mut State, command: &UseResetCode) -> Resul
     home_check::check_home_is_here(state, msisdn)?;
     let (now, version) = (state.now, state.password_version(msisdn));
     let codes = rows::get(state, msisdn).map_or([None; 2], |row| [row.approved_code, row.requested_code]);
-    #[cfg(feature = "mutants")]
-    let version = match codes[0] {
-        Some(sent) if state.is_mutant(crate::base::mutant::Mutant::CodeSurvivesSimChange) => sent.version,
-        _ => version,
-    };
+    let version = codes[0].filter(|_| is_planted(Mutant::CodeSurvivesSimChange)).map_or(version, |sent| sent.version);
     let is_entered = |sent: SentCode| sent.code == command.code && now < sent.until && sent.version == version;
     let [is_approved, is_requested] = codes.map(|sent| sent.is_some_and(is_entered));
     if !is_approved && !is_requested {

@@ -1,5 +1,7 @@
 //! The effects of line events, and of a restore, on recovery.
 
+use mpss_mutants::mutant;
+
 use crate::base::ids::Msisdn;
 use crate::state::State;
 use crate::support::recovery::{Recovery, rows};
@@ -11,10 +13,7 @@ pub(super) fn withdraw(row: &mut Recovery) {
 
 /// Handles a new SIM.
 pub(crate) fn change_sim(state: &mut State, msisdn: Msisdn) {
-    #[cfg(feature = "mutants")]
-    if state.is_mutant(crate::base::mutant::Mutant::CodeSurvivesSimChange) && state.loss_report(msisdn).is_none() {
-        return;
-    }
+    mutant!(CodeSurvivesSimChange if state.loss_report(msisdn).is_none(), return);
     if rows::get(state, msisdn).is_some() {
         rows::change(state, msisdn, |row| {
             withdraw(row);

@@ -15,6 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use mpss_domain::{BankName, EffectId, EffectRow, LogTime, ProvinceId, RailName};
+use mpss_mutants::{Mutant, is_planted};
 use mpss_traces::in_span;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 
@@ -125,9 +126,8 @@ pub(crate) struct WorkerState {
     in_flight_gauge: ScopedGauge,
     /// Tasks that receive responses to abandoned calls.
     _late: Vec<Task>,
-    /// The last row that existed when this worker started.
-    #[cfg(feature = "mutants")]
-    last_at_start: EffectId,
+    /// The last row that existed when this worker started. Only a mutant needs it.
+    last_at_start: Option<EffectId>,
 }
 
 /// Effects of one lane that are in flight.
@@ -167,13 +167,10 @@ impl Actor for EffectWorker {
             min: Duration::from_millis(dispatch.backoff_min_ms),
             max: Duration::from_millis(dispatch.backoff_max_ms),
         };
-        #[cfg(feature = "mutants")]
-        let last_at_start =
-            context.replica.read(|state| state.effects_from(EffectId(0)).last().map_or(EffectId(0), |row| row.id));
+        let last_at_start = is_planted(Mutant::ReversalLostOnLeaderChange).then(|| mutant_last_effect(&context));
         let late = calls::record_late_responses(&context, &leadership);
         Ok(WorkerState {
             _late: late,
-            #[cfg(feature = "mutants")]
             last_at_start,
             context,
             leadership,
@@ -336,8 +333,7 @@ impl WorkerState {
         // A clock that is far behind is soon corrected from the group, but a delay computed from it would persist.
         let wall = LogTime(self.context.env.clock.wall_ms()).max(self.context.replica.read(mpss_domain::State::now));
         for (id, row) in rows {
-            #[cfg(feature = "mutants")]
-            let row = row.filter(|row| !is_dropped_by_mutant(row, self.last_at_start));
+            let row = row.filter(|row| !mutant_drops(row, self.last_at_start));
             let Some(row) = row else {
                 lane.postponed.remove(&id);
                 lane.failures.remove(&id);
@@ -374,11 +370,14 @@ impl WorkerState {
 }
 
 /// Injected fault: a new leader ignores reversals that its predecessor had started.
-#[cfg(feature = "mutants")]
-fn is_dropped_by_mutant(row: &EffectRow, last_at_start: EffectId) -> bool {
-    crate::mutant::Mutant::ReversalLostOnLeaderChange.is_enabled()
+fn mutant_drops(row: &EffectRow, last_at_start: Option<EffectId>) -> bool {
+    is_planted(Mutant::ReversalLostOnLeaderChange)
         && matches!(row.effect, mpss_domain::Effect::ReversePayment { .. })
-        && row.id <= last_at_start
+        && Some(row.id) <= last_at_start
+}
+
+fn mutant_last_effect(context: &Context) -> EffectId {
+    context.replica.read(|state| state.effects_from(EffectId(0)).last().map_or(EffectId(0), |row| row.id))
 }
 
 #[cfg(test)]

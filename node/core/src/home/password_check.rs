@@ -5,6 +5,7 @@
 //! refuses with `password_changed`, and verification is repeated once after a linearizable read.
 
 use mpss_domain::{Command, Msisdn, Outcome, PasswordCheck, Refusal, Reply};
+use mpss_mutants::mutant;
 use mpss_secrets::password::PaymentPassword;
 
 use crate::caller::CallerRequest;
@@ -45,8 +46,7 @@ pub(crate) async fn propose_bound(
     build: impl Fn(PasswordCheck) -> Command + Send,
 ) -> Result<Reply, RequestError> {
     let first_attempt = build(verify(context, owner, &password)?);
-    #[cfg(feature = "mutants")]
-    check_limit_here(context, &first_attempt)?;
+    mutant!(LimitOutsideApply, mutant_check_limit(context, &first_attempt)?);
     let reply = context.propose(request, first_attempt).await?;
     if reply.outcome != Outcome::Refused(Refusal::PasswordChanged) {
         drop(password);
@@ -73,13 +73,9 @@ fn verify(context: &Context, owner: Owner, password: &PaymentPassword) -> Result
 }
 
 /// Injected fault: the daily limit is checked before the log has ordered the commands.
-#[cfg(feature = "mutants")]
-fn check_limit_here(context: &Context, command: &Command) -> Result<(), RequestError> {
+fn mutant_check_limit(context: &Context, command: &Command) -> Result<(), RequestError> {
     use mpss_domain::{AccountKind, AccountSelector, command};
 
-    if !mpss_domain::base::mutant::Mutant::LimitOutsideApply.is_enabled() {
-        return Ok(());
-    }
     let fits = context.replica.read(|state| {
         let (msisdn, account, amount) = match command {
             Command::PlaceOrder(command::Purchase { msisdn, account, product, quantity, .. }) => {

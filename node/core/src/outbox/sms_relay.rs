@@ -16,10 +16,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use mpss_domain::accounts::Language;
-use mpss_domain::command;
-use mpss_domain::{Command, Effect, EffectId, EffectRow, ProvinceId, State};
+use mpss_domain::{Command, Effect, EffectId, EffectRow, ProvinceId, State, command};
 use mpss_gateways::NoResponse;
 use mpss_gateways::smsc::{OutboundSms, SmsGateway};
+use mpss_mutants::{Mutant, is_planted};
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 
 use crate::actors::backoff::Backoff;
@@ -305,15 +305,7 @@ async fn send(
 ) -> (Vec<EffectId>, Attempt) {
     let messages: Vec<OutboundSms> = rows.iter().filter_map(|row| outbound_sms(province, row)).collect();
     let ids: Vec<EffectId> = rows.iter().map(|row| row.id).collect();
-    if !leadership.is_current() {
-        return (ids, Attempt::Unavailable(Duration::ZERO));
-    }
-    #[cfg(feature = "mutants")]
-    if crate::mutant::Mutant::SmsDroppedOnCrash.is_enabled()
-        && leadership
-            .record(Command::AcknowledgeEffects(command::AcknowledgeEffects { effects: ids.clone() }))
-            .await
-            .is_err()
+    if !leadership.is_current() || is_planted(Mutant::SmsDroppedOnCrash) && !mutant_acknowledge(&leadership, &ids).await
     {
         return (ids, Attempt::Unavailable(Duration::ZERO));
     }
@@ -370,4 +362,8 @@ fn outbound_sms(province: ProvinceId, row: &EffectRow) -> Option<OutboundSms> {
             Language::English => "en",
         },
     })
+}
+
+async fn mutant_acknowledge(leadership: &Leadership, ids: &[EffectId]) -> bool {
+    leadership.record(Command::AcknowledgeEffects(command::AcknowledgeEffects { effects: ids.to_vec() })).await.is_ok()
 }

@@ -10,6 +10,7 @@
 use std::io;
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
+use mpss_mutants::mutant;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::sync::mpsc;
 
@@ -76,10 +77,7 @@ impl Frame {
         if self.checksum == self.expected_checksum() {
             return Ok(());
         }
-        #[cfg(feature = "mutants")]
-        if crate::mutant::Mutant::CorruptMessageAccepted.is_planted() {
-            return Ok(());
-        }
+        mutant!(CorruptMessageAccepted, return Ok(()));
         let bytes = self.payload.len();
         tracing::warn!(bytes, "a message between nodes was corrupted in transit; reconnecting");
         Err(io::Error::new(io::ErrorKind::InvalidData, "the checksum of a frame does not match"))

@@ -1,36 +1,12 @@
 //! Mutants (deliberate bugs), available in builds with the cargo feature `mutants`.
 
+use mpss_mutants::Mutant;
+
 use super::arguments::DEFAULT_SCENARIO;
 
 /// Returns the names of the mutants that the simulation can trigger; none without the cargo feature `mutants`.
-#[cfg(feature = "mutants")]
 pub(super) fn names() -> Vec<&'static str> {
-    use mpss_domain::base::mutant::Mutant;
-
-    // Domain tests cover these. The first needs a recharge platform that stays silent past its timeout, but in the
-    // simulation every system responds eventually. The next three need a restore, and the last needs a purchase
-    // that overtakes a revocation.
-    let excluded = [
-        Mutant::RechargeLostAfterTimeout,
-        Mutant::NumbersNotFenced,
-        Mutant::PayoutsNotHeld,
-        Mutant::LostPayoutNotDeducted,
-        Mutant::CredentialOutsideApply,
-    ];
-    let can_trigger = |mutant: &&Mutant| !excluded.contains(*mutant);
-    let domain = Mutant::ALL.iter().filter(can_trigger).map(|mutant| mutant.name());
-    let cluster = mpss_cluster::mutant::Mutant::ALL.iter().map(|mutant| mutant.name());
-    let runtime = mpss_runtime::mutant::Mutant::ALL.iter().map(|mutant| mutant.name());
-    domain
-        .chain(runtime)
-        .chain(cluster)
-        .chain(mpss_core::mutant::Mutant::ALL.iter().map(|mutant| mutant.name()))
-        .collect()
-}
-
-#[cfg(not(feature = "mutants"))]
-pub(super) const fn names() -> Vec<&'static str> {
-    Vec::new()
+    Mutant::SIMULATED.iter().filter(|_| mpss_mutants::IS_AVAILABLE).map(|mutant| mutant.name()).collect()
 }
 
 /// Returns the built-in scenario that can trigger `mutant`.
@@ -125,25 +101,12 @@ pub(super) fn likely_seed(mutant: &str) -> Option<u64> {
 }
 
 /// Enables a mutant in this process.
-#[cfg(feature = "mutants")]
 pub(super) fn enable(name: &str) -> Result<(), String> {
-    use mpss_domain::base::mutant::{Mutant, enable_globally};
-
-    if let Some(mutant) = Mutant::from_name(name) {
-        enable_globally(mutant);
-    } else if let Some(mutant) = mpss_cluster::mutant::Mutant::ALL.into_iter().find(|mutant| mutant.name() == name) {
-        mpss_cluster::mutant::plant(mutant);
-    } else if let Some(mutant) = mpss_runtime::mutant::Mutant::ALL.into_iter().find(|mutant| mutant.name() == name) {
-        mpss_runtime::mutant::plant(mutant);
-    } else if let Some(mutant) = mpss_core::mutant::Mutant::ALL.into_iter().find(|mutant| mutant.name() == name) {
-        mpss_core::mutant::enable(mutant);
-    } else {
-        return Err(format!("--mutant: {name:?} is none of {}", names().join(", ")));
+    if !mpss_mutants::IS_AVAILABLE {
+        return Err("--mutant: this build has no mutants; build it with --features mutants".to_owned());
     }
+    let mutant =
+        Mutant::from_name(name).ok_or_else(|| format!("--mutant: {name:?} is none of {}", names().join(", ")))?;
+    mutant.plant_in_process();
     Ok(())
-}
-
-#[cfg(not(feature = "mutants"))]
-pub(super) fn enable(_: &str) -> Result<(), String> {
-    Err("--mutant: this build has no mutants; build it with --features mutants".to_owned())
 }

@@ -9,7 +9,7 @@ use mpss_runtime::{Clock, MovableClock};
 ///
 /// Only builds with the `mutants` feature read the variable; all others return `system` unchanged.
 pub(super) fn with_test_offset(system: Arc<dyn Clock>) -> Arc<dyn Clock> {
-    if cfg!(feature = "mutants")
+    if mpss_mutants::IS_AVAILABLE
         && let Some(offset_ms) = std::env::var(CLOCK_OFFSET_VARIABLE).ok().and_then(|text| text.parse().ok())
     {
         return MovableClock::new(system, offset_ms);

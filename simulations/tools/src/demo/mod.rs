@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 
 use mpss_domain::ProvinceId;
 use mpss_harness::launcher::{DataDir, Mode, Plan, Runner};
+use mpss_mutants::Mutant;
 
 use crate::command_line::stop_signal::StopSignal;
 use crate::command_line::{Breakage, DemoArguments, Failure, Paint, Printer, client_runtime, ready_file};
@@ -53,15 +54,12 @@ pub(crate) fn run(arguments: &DemoArguments, printer: &mut Printer) -> Result<()
 }
 
 /// Makes the nodes of this process post only one side of clearing.
-#[cfg(feature = "mutants")]
 fn break_ledger() -> Result<(), Failure> {
-    mpss_domain::base::mutant::enable_globally(mpss_domain::base::mutant::Mutant::ClearingOneSide);
+    if !mpss_mutants::IS_AVAILABLE {
+        return Err(Failure::usage("--break books: not available in this build; build it with --features mutants"));
+    }
+    Mutant::ClearingOneSide.plant_in_process();
     Ok(())
-}
-
-#[cfg(not(feature = "mutants"))]
-fn break_ledger() -> Result<(), Failure> {
-    Err(Failure::usage("--break books: not available in this build; build it with --features mutants"))
 }
 
 async fn demo(arguments: &DemoArguments, dir: &std::path::Path, printer: &mut Printer) -> Result<(), Failure> {

@@ -1,31 +1,30 @@
 //! Prize payout (派奖) in the serving province: prize pool, bet validation, maker-checker approval, and forwarding to
 //! the winner's home province.
 
+use mpss_mutants::{Mutant, is_planted, mutant};
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
 use crate::accounting::events as accounting;
-use crate::accounts::AccountKind;
-use crate::accounts::movement;
+use crate::accounts::{AccountKind, movement};
 use crate::base::ids::{AwardId, EffectId, IssuedId, Msisdn, OrderId, SpId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::compliance::blocklist;
 use crate::controls::step::{MovementRequest, Party};
 use crate::controls::{MovementKind, Permit};
-use crate::fulfilment::lottery::awards;
-use crate::fulfilment::lottery::awards::{Award, AwardStatus};
+use crate::fulfilment::lottery::awards::{self, Award, AwardStatus};
 use crate::fulfilment::lottery::draws;
 use crate::ledger::LedgerAccount;
 use crate::orders::OrderStatus;
 use crate::products::Application;
-use crate::sps::events;
-use crate::sps::events::SpEvent;
+use crate::sps::events::{self, SpEvent};
 use crate::staff::case::{Case, StaffCommand};
 use crate::staff::{ApprovalSubject, Name, Permission, UncheckedKind, requests, thresholds};
 use crate::state::State;
 use crate::state::effect::Effect;
 use crate::state::journal::{ManualChange, PostingReason};
 use crate::state::outcome::Outcome;
-use serde::{Deserialize, Serialize};
-use serde_json::json;
 
 /// Command from an SP to award a prize for a bet (派奖). Runs in the serving province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -126,11 +125,7 @@ pub(crate) fn request_award(state: &mut State, command: &RequestAward) -> Result
     if !is_bet || order.status != OrderStatus::Delivered || is_withdrawn {
         return Err(Refusal::NotABet);
     }
-    #[cfg(feature = "mutants")]
-    let once = !state.is_mutant(crate::base::mutant::Mutant::BetAwardedTwice);
-    #[cfg(not(feature = "mutants"))]
-    let once = true;
-    if once && state.award_of(command.order).is_some() {
+    if state.award_of(command.order).is_some() && !is_planted(Mutant::BetAwardedTwice) {
         return Err(Refusal::AlreadyAwarded);
     }
     let permit = MovementRequest {
@@ -341,10 +336,7 @@ fn change_award(state: &mut State, id: AwardId, change: impl FnOnce(&mut Award))
 /// # Errors
 /// [`Refusal::OrderAwarded`].
 pub(crate) fn check_not_awarded(state: &State, order: OrderId) -> Result<(), Refusal> {
-    #[cfg(feature = "mutants")]
-    if state.is_mutant(crate::base::mutant::Mutant::AwardedBetReversed) {
-        return Ok(());
-    }
+    mutant!(AwardedBetReversed, return Ok(()));
     state.award_of(order).map_or(Ok(()), |_| Err(Refusal::OrderAwarded))
 }
 

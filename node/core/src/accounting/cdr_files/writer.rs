@@ -11,6 +11,7 @@ use mpss_cluster::journal::JournalLoss;
 use mpss_domain::State;
 use mpss_domain::accounting::cdrs::RenderedDigest;
 use mpss_domain::alarms::AlarmCode;
+use mpss_mutants::{Mutant, is_planted};
 use mpss_runtime::Disk;
 
 use super::dir::CdrDir;
@@ -77,20 +78,13 @@ struct Writer {
     has_compared: bool,
     /// The journal's losses when the postponed files were last tried.
     tried_losses: Option<Vec<JournalLoss>>,
-    /// The Raft term in which the last file was written.
-    #[cfg(feature = "mutants")]
+    /// The Raft term in which the last file was written. Only a mutant needs it.
     term: Option<u64>,
 }
 
 pub(in crate::accounting) async fn run_writer(context: Context) {
     let (clock, mut changes) = (context.env.clock.clone(), Changes::of(&context));
-    let mut writer = Writer {
-        context: context.clone(),
-        has_compared: false,
-        tried_losses: None,
-        #[cfg(feature = "mutants")]
-        term: None,
-    };
+    let mut writer = Writer { context: context.clone(), has_compared: false, tried_losses: None, term: None };
     loop {
         let last = context.replica.read(State::last_cdr_file);
         let result = writer.catch_up(last).await;
@@ -211,8 +205,7 @@ impl Writer {
     async fn write(&mut self, dir: &CdrDir, number: u64) -> Result<bool, WriteError> {
         let super::RenderedFile { file, bytes, lost, .. } =
             super::rendered_in_background(&self.context, number).await?;
-        #[cfg(feature = "mutants")]
-        let bytes = self.with_mutant_fault(file.records, bytes);
+        let bytes = self.mutant_drop_record(file.records, bytes);
         let dir = dir.clone();
         let name = super::name(&file, lost);
         let suffix = self.context.settings.accounting.cdr_done_suffix.clone();
@@ -232,10 +225,9 @@ impl Writer {
     }
 
     /// Drops the first record of the first non-empty file after a leader change.
-    #[cfg(feature = "mutants")]
-    fn with_mutant_fault(&mut self, records: u64, bytes: bytes::Bytes) -> bytes::Bytes {
+    fn mutant_drop_record(&mut self, records: u64, bytes: bytes::Bytes) -> bytes::Bytes {
         let term = self.context.replica.watch().borrow().term;
-        let is_enabled = crate::mutant::Mutant::CdrLostAtLeaderChange.is_enabled();
+        let is_enabled = is_planted(Mutant::CdrLostAtLeaderChange);
         if !is_enabled || records == 0 || self.term.replace(term).is_none_or(|before| before == term) {
             return bytes;
         }

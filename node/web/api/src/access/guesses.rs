@@ -15,6 +15,7 @@ use mpss_http::accept::{RemoteAddress, address_key};
 use mpss_http::failure_budget::{Attempt, FailureBudget};
 use mpss_http::rate_limit::key_of;
 use mpss_http::{ErrorCode, Problem};
+use mpss_mutants::mutant;
 use mpss_routing::wire::FORWARDED_HEADER;
 
 /// Time in which a budget for passwords refills.
@@ -50,10 +51,7 @@ pub enum Source {
 impl Source {
     /// Returns the source of a caller at a network address.
     pub fn new(caller: &Caller, address: Option<IpAddr>) -> Self {
-        #[cfg(feature = "mutants")]
-        if mpss_domain::base::mutant::Mutant::CallerLimitsShared.is_enabled() {
-            return Self::Anonymous(0);
-        }
+        mutant!(CallerLimitsShared, return Self::Anonymous(0));
         match &caller.identity {
             CallerIdentity::Anonymous => Self::Anonymous(address_key(address)),
             CallerIdentity::Subscriber(_) => Self::Subscriber(address_key(address)),
@@ -128,10 +126,7 @@ impl GuessLimits {
     /// # Errors
     /// [`ErrorCode::TooManyRequests`] if `source` has used up its budget.
     pub async fn begin(&self, secret: Secret, source: Source) -> Result<Guess<'_>, Problem> {
-        #[cfg(feature = "mutants")]
-        if mpss_domain::base::mutant::Mutant::GuessesUnlimited.is_enabled() {
-            return Ok(Guess::NONE);
-        }
+        mutant!(GuessesUnlimited, return Ok(Guess::NONE));
         let (Source::Anonymous(key) | Source::Subscriber(key) | Source::Named(key)) = source else {
             return Ok(Guess::NONE);
         };

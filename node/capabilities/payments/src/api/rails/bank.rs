@@ -20,6 +20,7 @@ use mpss_http::validation::json::Str;
 use mpss_http::validation::request_id::RequestKey;
 use mpss_http::validation::text;
 use mpss_http::{ErrorCode, Problem, response};
+use mpss_mutants::{Mutant, is_planted};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -260,8 +261,7 @@ pub(crate) async fn push(State(api): State<ApiState>, call: ApiRequest) -> Handl
     let money = amount("amount", input.amount.as_str())?;
     let reference = text::code("bank_reference", input.bank_reference.as_str())?;
     let key = RequestKey::of_reference(&reference);
-    #[cfg(feature = "mutants")]
-    let key = if mpss_domain::base::mutant::Mutant::BankTopUpReplayed.is_enabled() { call.key()? } else { key };
+    let key = if is_planted(Mutant::BankTopUpReplayed) { call.key()? } else { key };
     if let Some(owner) = api.remote_home(msisdn)? {
         return api.forward(&call, owner).await;
     }

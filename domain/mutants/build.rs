@@ -1,4 +1,4 @@
-//! Decides by profile whether the deliberate faults are compiled. Every crate with a `mutants` feature uses this script.
+//! Decides by profile whether the deliberate faults are compiled.
 //!
 //! `dev` always has them, so that `cargo run` and `cargo test --workspace` share one build. Other profiles need
 //! `--features mutants`, which `ship` rejects. A manifest cannot express this: Cargo has no features per profile.
