@@ -1,11 +1,6 @@
 //! Binary serialization with a version byte, a size limit and no trailing bytes. The disk and wire formats are defined
 //! in [`crate::stored`] and [`crate::network::wire`]; any change to them needs a new version here.
 
-use bincode::config::{Configuration, LittleEndian, Varint};
-use bincode::de::read::Reader;
-use bincode::de::{Decode, Decoder, DecoderImpl};
-use bincode::error::DecodeError;
-use bincode::serde::Compat;
 use bytes::Bytes;
 use mpss_domain::base::encoding::decode_prefix;
 pub(crate) use mpss_domain::base::encoding::encode_onto;
@@ -20,11 +15,6 @@ pub(crate) const FORMAT_VERSION: u8 = 1;
 pub(crate) const COMMAND_BYTES_MAX: usize = 1 << 20;
 /// Size at which a batch stops accepting commands, in bytes.
 pub(crate) const ENTRY_TARGET_BYTES: usize = 1 << 20;
-
-/// Configuration of streams (snapshots), whose size has no fixed limit.
-const STREAM_CONFIG: Configuration<LittleEndian, Varint> = bincode::config::standard();
-/// The most that bincode counts against its limit for one encoded byte: a small `u128`.
-const EXPANSION_MAX: u64 = 16;
 
 /// A decoding error.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -72,40 +62,6 @@ pub(crate) fn decode_body<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, CodecE
 /// Decodes the value at the start of `bytes` and returns it with its encoded length.
 pub(crate) fn decode_part<T: DeserializeOwned>(bytes: &[u8]) -> Result<(T, usize), CodecError> {
     decode_prefix(bytes).map_err(|error| CodecError::Malformed(error.to_string()))
-}
-
-/// Streams `value` into `writer`.
-pub(crate) fn encode_stream<T: Serialize>(value: &T, writer: &mut impl std::io::Write) -> std::io::Result<()> {
-    bincode::serde::encode_into_std_write(value, writer, STREAM_CONFIG).map(|_| ()).map_err(|error| match error {
-        bincode::error::EncodeError::Io { inner, .. } => inner,
-        other => std::io::Error::other(other),
-    })
-}
-
-/// Decodes a value from a stream of at most `stream_bytes`. Allocations are proportional to that size, not to the
-/// lengths that the stream claims.
-pub(crate) fn decode_stream<T: DeserializeOwned>(
-    reader: &mut impl std::io::Read,
-    stream_bytes: u64,
-) -> std::io::Result<T> {
-    const LIMIT: usize = usize::MAX / 2;
-    let allowed = usize::try_from(stream_bytes.saturating_mul(EXPANSION_MAX)).unwrap_or(LIMIT);
-    let mut decoder = DecoderImpl::new(StreamReader(reader), STREAM_CONFIG.with_limit::<LIMIT>(), ());
-    // The limit of bincode is a constant, so the part that is not allowed is used up first.
-    decoder.claim_bytes_read(LIMIT.saturating_sub(allowed)).map_err(std::io::Error::other)?;
-    match <Compat<T> as Decode<()>>::decode(&mut decoder) {
-        Ok(Compat(value)) => Ok(value),
-        Err(DecodeError::Io { inner, .. }) => Err(inner),
-        Err(other) => Err(std::io::Error::other(other)),
-    }
-}
-
-struct StreamReader<R>(R);
-
-impl<R: std::io::Read> Reader for StreamReader<R> {
-    fn read(&mut self, bytes: &mut [u8]) -> Result<(), DecodeError> {
-        self.0.read_exact(bytes).map_err(|inner| DecodeError::Io { inner, additional: bytes.len() })
-    }
 }
 
 /// Encodes a command for inclusion in a batch.
@@ -218,16 +174,5 @@ mod tests {
         assert!(decode::<Vec<u8>>(&bytes).is_err());
         assert!(decode::<Vec<CommandEnvelope>>(&bytes).is_err());
         assert!(decode::<String>(&bytes).is_err());
-    }
-
-    #[test]
-    fn stream_allocation_is_limited_by_its_length() {
-        for claimed in [1_000, 1 << 46, u64::MAX] {
-            let bytes = encode(&claimed);
-            let error = decode_stream::<String>(&mut &bytes[1..], 9).expect_err("too long");
-            assert!(error.to_string().contains("LimitExceeded"), "{error}");
-        }
-        let densest = [0_u8; 32];
-        assert_eq!(decode_stream::<[u128; 32]>(&mut &densest[..], 32).expect("decodes"), [0; 32]);
     }
 }

@@ -43,5 +43,5 @@ pub fn journal(province: ProvinceId, bytes: &[u8]) -> bool {
 #[must_use]
 pub fn snapshot_state(mut bytes: &[u8]) -> bool {
     let length = bytes.len() as u64;
-    codec::decode_stream::<State>(&mut bytes, length).is_ok()
+    mpss_state_codec::decode(&mut bytes, length).is_ok()
 }

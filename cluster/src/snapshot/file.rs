@@ -50,7 +50,7 @@ pub(crate) fn file_bytes(content_bytes: u64) -> u64 {
 /// Returns the length of the file that holds `state`, or `None` if it cannot be encoded. Blocks.
 pub(crate) fn measure(state: &State, cipher: &DiskCipher) -> Option<u64> {
     let mut chunks = ChunkWriter::new(None, false, cipher, 0);
-    codec::encode_stream(state, &mut chunks).ok()?;
+    mpss_state_codec::encode(state, &mut chunks).ok()?;
     chunks.end_chunk().ok()?;
     Some(chunks.offset)
 }
@@ -66,7 +66,7 @@ pub(crate) async fn write(
     let file = BulkFile::of(disk.open(name).await?);
     let mut chunks =
         ChunkWriter::new(Some(file.clone()), disk.path().is_some(), disk.cipher(), head.journal_end().entry);
-    codec::encode_stream(state, &mut chunks)?;
+    mpss_state_codec::encode(state, &mut chunks)?;
     chunks.end_chunk()?;
     for (offset, bytes) in std::mem::take(&mut chunks.pending) {
         file.write_at(offset, &bytes).await?;
@@ -369,7 +369,7 @@ pub(crate) async fn verify(disk: &Arc<dyn Disk>, snapshot: &SnapshotFile) -> io:
 pub(crate) async fn load(disk: &Arc<dyn Disk>, snapshot: &SnapshotFile) -> io::Result<State> {
     let source = Source::new(snapshot, disk.path().is_some()).await?;
     let mut chunks = ChunkReader::new(source, &snapshot.head, disk.cipher());
-    let state: State = codec::decode_stream(&mut chunks, snapshot.head.content_bytes)?;
+    let state: State = mpss_state_codec::decode(&mut chunks, snapshot.head.content_bytes)?;
     chunks.finish(&snapshot.head)?;
     if state.digest() != snapshot.head.state_digest || state.province() != snapshot.head.province {
         return Err(corrupt("the state does not match the header's digest"));
