@@ -9,13 +9,12 @@ use std::time::Duration;
 use mpss_mutants::{Mutant, is_planted};
 use mpss_runtime::Clock;
 use openraft::async_runtime::WatchReceiver;
-use tokio::sync::watch;
 
 use crate::machine::Raft;
-use crate::network::link::Link;
 use crate::raft_clock::RaftClock;
 use crate::raft_runtime::RaftInstant;
 use crate::replica_status::{ReplicaStatus, Role};
+use crate::task_context::TaskContext;
 
 /// Minimum time without a quorum acknowledgement before a leader steps aside. Followers respond only after syncing, and
 /// a disk may stall briefly.
@@ -100,17 +99,14 @@ pub(crate) fn quorum_silent(raft: &Raft, clock: &RaftClock) -> Option<Duration> 
 /// suppress elections indefinitely. Without a quorum it stops sending for two election timeouts, then resumes for the
 /// same time.
 pub(crate) struct StepDown {
-    pub(crate) raft: Raft,
-    pub(crate) link: Arc<Link>,
-    pub(crate) clock: Arc<dyn Clock>,
-    pub(crate) status: watch::Receiver<ReplicaStatus>,
+    pub(crate) replica: TaskContext,
     pub(crate) leader_contact: Arc<LeaderContact>,
     pub(crate) election_max: Duration,
 }
 
 impl StepDown {
     fn period(&self) -> Duration {
-        (self.election_max * 2).max(STEP_DOWN_MIN) * self.link.raft_clock.stretch()
+        (self.election_max * 2).max(STEP_DOWN_MIN) * self.replica.link.raft_clock.stretch()
     }
 
     pub(crate) async fn run(mut self) {
@@ -118,25 +114,25 @@ impl StepDown {
         // The term in which the loss of the majority was logged.
         let mut logged_term = None;
         loop {
-            self.link.appends_paused.store(false, Ordering::Relaxed);
-            if self.status.wait_for(|status| is_leader(status) || status.role == Role::Stopped).await.is_err()
-                || self.status.borrow().role == Role::Stopped
+            self.replica.link.appends_paused.store(false, Ordering::Relaxed);
+            if self.replica.status.wait_for(|status| is_leader(status) || status.role == Role::Stopped).await.is_err()
+                || self.replica.status.borrow().role == Role::Stopped
             {
                 return;
             }
-            self.leader_contact.set_leader(true, self.clock.as_ref());
-            self.clock.sleep(self.period()).await;
-            self.leader_contact.set_leader(is_leader(&self.status.borrow()), self.clock.as_ref());
-            let lacks_quorum =
-                quorum_silent(&self.raft, &self.link.raft_clock).is_none_or(|silent| silent > self.period());
+            self.leader_contact.set_leader(true, self.replica.clock.as_ref());
+            self.replica.clock.sleep(self.period()).await;
+            self.leader_contact.set_leader(is_leader(&self.replica.status.borrow()), self.replica.clock.as_ref());
+            let lacks_quorum = quorum_silent(&self.replica.raft, &self.replica.link.raft_clock)
+                .is_none_or(|silent| silent > self.period());
             let lacks_quorum = lacks_quorum && !is_planted(Mutant::IsolatedLeaderStays);
-            let term = self.status.borrow().term;
-            if is_leader(&self.status.borrow()) && lacks_quorum {
+            let term = self.replica.status.borrow().term;
+            if is_leader(&self.replica.status.borrow()) && lacks_quorum {
                 if logged_term.replace(term) != Some(term) {
                     tracing::warn!(term, "no majority responds; this leader steps down");
                 }
-                self.link.appends_paused.store(true, Ordering::Relaxed);
-                self.clock.sleep(self.period()).await;
+                self.replica.link.appends_paused.store(true, Ordering::Relaxed);
+                self.replica.clock.sleep(self.period()).await;
             } else if logged_term.take() == Some(term) {
                 tracing::info!(term, "a majority responds again");
             }

@@ -8,21 +8,17 @@
 //! ```
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::time::Duration;
 
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use mpss_runtime::Clock;
-use tokio::sync::watch;
 
 use crate::Member;
 use crate::fatal::DIVERGED;
-use crate::group_clock::GroupClock;
-use crate::machine::Raft;
-use crate::network::link::Link;
 use crate::network::wire::{DigestRequest, DigestResponse, Kind};
-use crate::replica_status::{ReplicaStatus, Role};
+use crate::replica_status::Role;
+use crate::task_context::TaskContext;
 
 /// Result of the vote on the leader's digest.
 #[derive(Debug, PartialEq, Eq)]
@@ -55,10 +51,7 @@ fn tally(voters: usize, ours: u128, reported: &BTreeMap<u64, u128>) -> DigestRes
 
 /// The leader's side of the vote.
 pub(crate) struct DigestVote {
-    pub(crate) clock: Arc<GroupClock>,
-    pub(crate) link: Arc<Link>,
-    pub(crate) raft: Raft,
-    pub(crate) status: watch::Receiver<ReplicaStatus>,
+    pub(crate) replica: TaskContext,
     pub(crate) rpc_timeout: Duration,
 }
 
@@ -66,7 +59,7 @@ impl DigestVote {
     /// Queries the other voters for their digest after entry `index` and compares them with `ours`.
     pub(crate) async fn collect(&self, index: u64, ours: u128) -> DigestResult {
         let (voters, others): (usize, Vec<(u64, Member)>) = {
-            let status = self.status.borrow();
+            let status = self.replica.status.borrow();
             let others = status.voters.iter().filter(|(node, _)| **node != status.node);
             (status.voters.len(), others.map(|(node, member)| (*node, member.clone())).collect())
         };
@@ -90,20 +83,25 @@ impl DigestVote {
 
     async fn query_voter(&self, node: u64, member: &Member, index: u64) -> Option<u128> {
         let request = DigestRequest { index };
-        self.link.call::<_, DigestResponse>(node, member, Kind::Digest, &request, self.rpc_timeout).await.ok()?.digest
+        self.replica
+            .link
+            .call::<_, DigestResponse>(node, member, Kind::Digest, &request, self.rpc_timeout)
+            .await
+            .ok()?
+            .digest
     }
 
     /// Transfers leadership and stops this replica, which has diverged.
     pub(crate) async fn step_down_and_stop(&self, (index, ours): (u64, u128), (node, theirs): (u64, u128)) {
         tracing::error!(index, node, "this leader's state differs from the majority's; transferring leadership");
-        let _ = self.raft.trigger().transfer_leader(node).await;
-        let mut status = self.status.clone();
+        let _ = self.replica.raft.trigger().transfer_leader(node).await;
+        let mut status = self.replica.status.clone();
         tokio::select! {
             biased;
             _ = status.wait_for(|status| status.role != Role::Leader) => {}
-            () = self.clock.sleep(self.rpc_timeout) => {}
+            () = self.replica.clock.sleep(self.rpc_timeout) => {}
         }
-        self.link.fatal.report(format!(
+        self.replica.link.fatal.report(format!(
             "{DIVERGED} most of the group at entry {index}: {theirs:032x} there, {ours:032x} here; replace this \
              machine's memory and disk before it joins again, with a new number"
         ));

@@ -7,22 +7,21 @@ use std::time::Duration;
 use bytes::{Buf, Bytes};
 use mpss_mutants::{Mutant, is_planted};
 use mpss_runtime::{Clock, Disk};
-use tokio::sync::watch;
 
 use crate::blobs::{self, BlobStore};
 use crate::disk_space::DiskGuard;
 use crate::log::recovery::SegmentRow;
 use crate::log::store::LogStore;
 use crate::log::{record, segment};
-use crate::machine::{Raft, Shared};
+use crate::machine::Shared;
 use crate::network::disks;
-use crate::network::link::Link;
 use crate::raft_runtime::NodeScope;
-use crate::replica_status::{ReplicaStatus, Role};
+use crate::replica_status::Role;
 use crate::scrub::{DataKind, Scrub, ScrubPass};
 use crate::snapshot::store::SnapshotStore;
 use crate::snapshot::{damage, file};
 use crate::stored::Identity;
+use crate::task_context::TaskContext;
 use crate::{framed_file, identity, incarnations};
 
 /// Size of one read from the log, in bytes.
@@ -32,18 +31,15 @@ const BUILD_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The files of a running replica, and their contents in memory.
 pub(crate) struct FileScrubber {
+    pub(crate) replica: TaskContext,
     pub(crate) scrub: Scrub,
-    pub(crate) clock: Arc<dyn Clock>,
     pub(crate) disk: Arc<dyn Disk>,
     pub(crate) disk_guard: Arc<DiskGuard>,
     pub(crate) log_disk: Arc<dyn Disk>,
     pub(crate) log: LogStore,
     pub(crate) snapshots: Arc<SnapshotStore>,
     pub(crate) blobs: BlobStore,
-    pub(crate) raft: Raft,
     pub(crate) shared: Arc<Shared>,
-    pub(crate) link: Arc<Link>,
-    pub(crate) status: watch::Receiver<ReplicaStatus>,
 }
 
 impl FileScrubber {
@@ -81,7 +77,7 @@ impl FileScrubber {
                     Ok(())
                 }
             };
-            if self.status.borrow().role == Role::Stopped {
+            if self.replica.status.borrow().role == Role::Stopped {
                 return;
             }
             if let Err(what) = checked {
@@ -167,20 +163,20 @@ impl FileScrubber {
             return Err(format!("{what}, and there is no space for a new snapshot"));
         }
         drop(state);
-        self.raft.trigger().snapshot().await.map_err(|error| format!("{what}: {error}"))?;
+        self.replica.raft.trigger().snapshot().await.map_err(|error| format!("{what}: {error}"))?;
         tokio::select! {
             biased;
             _ = published.changed() => pass.repaired(&what),
-            () = self.clock.sleep(BUILD_TIMEOUT) => return Err(format!("{what}, and the new snapshot is not complete")),
+            () = self.replica.clock.sleep(BUILD_TIMEOUT) => return Err(format!("{what}, and the new snapshot is not complete")),
         }
         Ok(())
     }
 
     async fn check_metadata(&self, pass: &ScrubPass) -> Result<(), String> {
         let own = Identity {
-            province: self.link.province,
-            node: self.link.node,
-            disk: self.link.disk,
+            province: self.replica.link.province,
+            node: self.replica.link.node,
+            disk: self.replica.link.disk,
             key_check: self.disk.cipher().key_check(),
         };
         let results = [
@@ -188,8 +184,8 @@ impl FileScrubber {
                 identity::FILE,
                 framed_file::repair_unless(&self.disk, identity::FILE, &own, move |found| found == own).await,
             ),
-            (disks::FILE, self.link.disks.repair(&self.disk).await),
-            (incarnations::FILE, self.link.incarnations.repair().await),
+            (disks::FILE, self.replica.link.disks.repair(&self.disk).await),
+            (incarnations::FILE, self.replica.link.incarnations.repair().await),
             ("log/vote or log/newest", self.log.repair_metadata().await),
         ];
         let mut failures = Vec::new();

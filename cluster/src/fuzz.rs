@@ -3,7 +3,7 @@
 //! A fuzzer cannot guess a checksum, but a faulty replica computes one for any content. The functions here therefore
 //! also decode their input as content whose checksum has been verified.
 
-use mpss_domain::{ProvinceId, State};
+use mpss_domain::ProvinceId;
 
 pub use crate::backup::files::fuzz_log as backup_log;
 use crate::backup::manifest::Manifest;

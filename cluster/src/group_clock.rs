@@ -22,9 +22,10 @@ use parking_lot::RwLock;
 use tokio::sync::watch;
 
 use crate::Member;
-use crate::network::link::{Link, LinkError};
+use crate::network::link::LinkError;
 use crate::network::wire::{ClockResponse, Kind};
 use crate::replica_status::{ReplicaStatus, Role};
+use crate::task_context::TaskContext;
 
 /// Maximum offset at which a replica still uses its local clock, in ms.
 const TOLERANCE_MS: i64 = 1_000;
@@ -115,9 +116,7 @@ impl Clock for GroupClock {
 
 /// Task that polls the other voters' clocks.
 pub(crate) struct ClockPoller {
-    pub(crate) clock: Arc<GroupClock>,
-    pub(crate) link: Arc<Link>,
-    pub(crate) status: watch::Receiver<ReplicaStatus>,
+    pub(crate) replica: TaskContext,
     pub(crate) rpc_timeout: Duration,
 }
 
@@ -126,11 +125,13 @@ impl ClockPoller {
         let mut was_wrong = false;
         loop {
             let is_ready = |status: &ReplicaStatus| !status.voters.is_empty() || status.role == Role::Stopped;
-            if self.status.wait_for(is_ready).await.is_err() || self.status.borrow().role == Role::Stopped {
+            if self.replica.status.wait_for(is_ready).await.is_err()
+                || self.replica.status.borrow().role == Role::Stopped
+            {
                 return;
             }
             let has_all = self.round().await;
-            let ahead_ms = self.clock.ahead_ms();
+            let ahead_ms = self.replica.clock.ahead_ms();
             let is_wrong = ahead_ms.abs() > TOLERANCE_MS;
             if is_wrong && !was_wrong {
                 tracing::warn!(
@@ -139,14 +140,14 @@ impl ClockPoller {
                 );
             }
             was_wrong = is_wrong;
-            self.clock.sleep(if has_all { POLL_INTERVAL } else { RETRY_INTERVAL }).await;
+            self.replica.clock.sleep(if has_all { POLL_INTERVAL } else { RETRY_INTERVAL }).await;
         }
     }
 
     /// Polls every other voter once and returns `true` if all responded.
     async fn round(&self) -> bool {
         let (voters, others): (usize, BTreeMap<u64, Member>) = {
-            let status = self.status.borrow();
+            let status = self.replica.status.borrow();
             let others = status.voters.iter().filter(|(node, _)| **node != status.node);
             (status.voters.len(), others.map(|(node, member)| (*node, member.clone())).collect())
         };
@@ -154,22 +155,23 @@ impl ClockPoller {
         let responses = join_all(requests).await;
         let responded = responses.iter().filter(|(_, response)| response.is_ok()).count();
         {
-            let mut clocks = self.clock.others.write();
+            let mut clocks = self.replica.clock.others.write();
             // A voter that did not respond keeps its last reading.
             clocks.retain(|node, _| others.contains_key(node));
             clocks.extend(responses.into_iter().filter_map(|(node, response)| Some((node, response.ok()?))));
         }
         if (responded + 1) * 2 > voters {
-            self.clock.is_compared.store(true, Ordering::Release);
+            self.replica.clock.is_compared.store(true, Ordering::Release);
         }
         responded == others.len()
     }
 
     /// Returns the wall clock of `node` minus the local monotonic time, in milliseconds.
     async fn read_clock(&self, node: u64, member: &Member) -> Result<i64, LinkError> {
-        let sent_at = self.clock.monotonic();
-        let response = self.link.call::<_, ClockResponse>(node, member, Kind::Clock, &(), self.rpc_timeout).await?;
-        let midpoint = (sent_at + self.clock.monotonic()) / 2;
+        let sent_at = self.replica.clock.monotonic();
+        let response =
+            self.replica.link.call::<_, ClockResponse>(node, member, Kind::Clock, &(), self.rpc_timeout).await?;
+        let midpoint = (sent_at + self.replica.clock.monotonic()) / 2;
         Ok(i64::try_from(response.wall_ms).unwrap_or(i64::MAX) - ms(midpoint))
     }
 }

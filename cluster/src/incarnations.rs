@@ -20,15 +20,14 @@ use futures::future::join_all;
 use mpss_runtime::{Clock, Disk, Env};
 use tokio::sync::{Notify, watch};
 
-use crate::Member;
 use crate::errors::StartError;
-use crate::framed_file;
 use crate::log::store::LogStore;
-use crate::network::link::Link;
 use crate::network::wire::{IncarnationRequest, IncarnationResponse, Kind};
-use crate::replica_status::{ReplicaStatus, Role};
+use crate::replica_status::Role;
 use crate::stored::{KnownIncarnation, KnownIncarnations};
 use crate::suspect_log::Gate;
+use crate::task_context::TaskContext;
+use crate::{Member, framed_file};
 
 pub(crate) const FILE: &str = "incarnations";
 /// Maximum number of its own incarnations that a replica records. Once the list is full, a peer cannot rule out an id
@@ -202,11 +201,9 @@ impl Incarnations {
 
 /// Task that announces this incarnation to the peers, and periodically its applied index.
 pub(crate) struct IncarnationAnnouncer {
-    pub(crate) link: Arc<Link>,
-    pub(crate) clock: Arc<dyn Clock>,
+    pub(crate) replica: TaskContext,
     pub(crate) log: LogStore,
     pub(crate) gate: Arc<Gate>,
-    pub(crate) status: watch::Receiver<ReplicaStatus>,
     /// The members known at startup.
     pub(crate) members: BTreeMap<u64, Member>,
     /// Index of the last entry in the snapshot loaded at startup.
@@ -220,9 +217,9 @@ impl IncarnationAnnouncer {
         let mut reported: BTreeMap<u64, u64> = BTreeMap::new();
         // Last index that is applied and would survive a crash. Peers record it.
         let mut durable = 0;
-        let mut checked_at = self.clock.monotonic();
-        while self.status.borrow().role != Role::Stopped {
-            let now = self.clock.monotonic();
+        let mut checked_at = self.replica.clock.monotonic();
+        while self.replica.status.borrow().role != Role::Stopped {
+            let now = self.replica.clock.monotonic();
             let (applied, mut members) = self.group();
             if now >= checked_at + REPORT_INTERVAL {
                 checked_at = now;
@@ -239,29 +236,30 @@ impl IncarnationAnnouncer {
             );
             tokio::select! {
                 biased;
-                () = self.link.incarnations.peer_blocked.notified() => {}
-                () = self.clock.sleep(if confirmed.contains(&false) { RETRY_BACKOFF } else { REPORT_INTERVAL }) => {}
+                () = self.replica.link.incarnations.peer_blocked.notified() => {}
+                () = self.replica.clock.sleep(if confirmed.contains(&false) { RETRY_BACKOFF } else { REPORT_INTERVAL }) => {}
             }
         }
     }
 
     /// Returns the applied index and the other members.
     fn group(&self) -> (u64, BTreeMap<u64, Member>) {
-        let status = self.status.borrow();
+        let status = self.replica.status.borrow();
         let known = status.voters.iter().chain(&status.learners).map(|(node, member)| (*node, member.clone()));
         let mut members: BTreeMap<u64, Member> = known.collect();
         if members.is_empty() {
             members.clone_from(&self.members);
         }
-        members.remove(&self.link.node);
+        members.remove(&self.replica.link.node);
         (status.applied, members)
     }
 
     fn announcement(&self, node: u64, applied: u64) -> IncarnationRequest {
-        let (start, before) = self.link.incarnations.own.split_last().expect("the list includes this incarnation");
+        let (start, before) =
+            self.replica.link.incarnations.own.split_last().expect("the list includes this incarnation");
         // A peer that has confirmed this incarnation may know of newer entries, and a suspect log may be shorter than
         // it was until the leader repairs it. The log end is not compared in either case.
-        let is_compared = self.link.incarnations.awaits_confirmation(node) && !self.gate.is_suspect();
+        let is_compared = self.replica.link.incarnations.awaits_confirmation(node) && !self.gate.is_suspect();
         let end = self.log.last_log_id().map_or(0, |last| last.index).max(self.snapshot_end).max(applied);
         IncarnationRequest {
             incarnation: *start,
@@ -275,17 +273,18 @@ impl IncarnationAnnouncer {
     async fn announce(&self, node: u64, member: &Member, applied: u64) -> bool {
         let request = self.announcement(node, applied);
         let reason = match self
+            .replica
             .link
             .call::<_, IncarnationResponse>(node, member, Kind::Incarnation, &request, self.rpc_timeout)
             .await
         {
             Ok(IncarnationResponse::Known) => {
-                self.link.incarnations.mark_confirmed(node);
+                self.replica.link.incarnations.mark_confirmed(node);
                 return true;
             }
             Ok(IncarnationResponse::Unreachable) | Err(_) => return false,
             // The peer has been trusted in the meantime, so the entry that it knows of is newer than the announcement.
-            Ok(IncarnationResponse::Shorter { .. }) if !self.link.incarnations.awaits_confirmation(node) => {
+            Ok(IncarnationResponse::Shorter { .. }) if !self.replica.link.incarnations.awaits_confirmation(node) => {
                 return false;
             }
             Ok(IncarnationResponse::OtherCopy) => {
@@ -299,11 +298,11 @@ impl IncarnationAnnouncer {
                 request.log_end.unwrap_or_default()
             ),
         };
-        self.link.fatal.report(format!(
+        self.replica.link.fatal.report(format!(
             "replica {} of province {} was started from a copy or has lost a part of its log: {reason}; stop the other copy, \
              or join with an empty data directory and a new number",
-            self.link.node,
-            self.link.province.code()
+            self.replica.link.node,
+            self.replica.link.province.code()
         ));
         false
     }

@@ -52,6 +52,7 @@ mod status;
 mod stored;
 mod supported_versions;
 mod suspect_log;
+mod task_context;
 mod types;
 pub mod verify;
 mod versions;

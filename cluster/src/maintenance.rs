@@ -1,13 +1,12 @@
 //! Background maintenance of a replica: snapshots and log compaction, and on the leader timer ticks and digest
 //! comparison.
 
-use mpss_domain::command;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use mpss_domain::cold::ColdPolicy;
-use mpss_domain::{Command, CommandEnvelope, LogTime};
+use mpss_domain::{Command, CommandEnvelope, LogTime, command};
 use mpss_runtime::Clock;
 use tokio::sync::watch;
 
@@ -17,13 +16,14 @@ use crate::cold::ColdReader;
 use crate::digests::{DigestResult, DigestVote};
 use crate::disk_space::DiskGuard;
 use crate::log::store::LogStore;
-use crate::machine::{Raft, Shared};
+use crate::machine::Shared;
 use crate::options::ReplicaOptions;
 use crate::proposer::Queue;
 use crate::raft_runtime::NodeScope;
 use crate::replica_status::{ReplicaStatus, Role};
 use crate::snapshot::file;
 use crate::snapshot::store::SnapshotStore;
+use crate::task_context::TaskContext;
 
 /// Delay after an applied entry before timers and digests are checked, so that a burst of entries causes one check.
 const GATHER: Duration = Duration::from_millis(50);
@@ -44,10 +44,9 @@ const KEPT_LOG_DIVISOR: u64 = 4;
 
 /// Leader task that fires timers and compares digests.
 pub(crate) struct Timekeeper {
-    pub(crate) clock: Arc<dyn Clock>,
+    pub(crate) replica: TaskContext,
     pub(crate) shared: Arc<Shared>,
     pub(crate) queue: Arc<Queue>,
-    pub(crate) status: watch::Receiver<ReplicaStatus>,
     pub(crate) propose_timeout: Duration,
     pub(crate) digest_interval_entries: u64,
     pub(crate) digests: DigestVote,
@@ -95,7 +94,7 @@ impl Timekeeper {
         let mut recalls = Vec::new();
         if let Some(state) = cold_state {
             // Timers must not wait long for the disk; the next tick retries.
-            let deadline = self.clock.monotonic() + POLL_INTERVAL;
+            let deadline = self.replica.clock.monotonic() + POLL_INTERVAL;
             let recall = self.cold.recall_for(&state, CommandEnvelope::internal(Command::Tick), &self.queue, deadline);
             recalls = recall.await.unwrap_or_default();
         }
@@ -112,7 +111,7 @@ impl Timekeeper {
     /// Waits until this replica is the leader. Returns `false` if it has stopped.
     async fn wait_for_leadership(&mut self) -> bool {
         let settled = |status: &ReplicaStatus| matches!(status.role, Role::Leader | Role::Stopped);
-        self.status.wait_for(settled).await.is_ok_and(|status| status.role == Role::Leader)
+        self.replica.status.wait_for(settled).await.is_ok_and(|status| status.role == Role::Leader)
     }
 
     /// Returns the time until the next timer is due.
@@ -122,7 +121,7 @@ impl Timekeeper {
             (state.next_tick()?, state.now())
         };
         // Log time may be ahead of this clock if a previous leader's clock was.
-        let now = now.max(LogTime(self.clock.wall_ms()));
+        let now = now.max(LogTime(self.replica.clock.wall_ms()));
         Some(Duration::from_millis(due.0.saturating_sub(now.0)))
     }
 
@@ -133,14 +132,14 @@ impl Timekeeper {
         tokio::select! {
             biased;
             // The sender is in `self`, so the channel cannot close.
-            _ = applied.changed() => self.clock.sleep(GATHER).await,
-            () = self.clock.sleep(left) => {}
+            _ = applied.changed() => self.replica.clock.sleep(GATHER).await,
+            () = self.replica.clock.sleep(left) => {}
         }
     }
 
     async fn propose(&self, body: Command) {
         let command = codec::encode_command(&CommandEnvelope::internal(body));
-        let deadline = self.clock.monotonic() + self.propose_timeout;
+        let deadline = self.replica.clock.monotonic() + self.propose_timeout;
         // If the queue rejects the command, the next round proposes it again.
         if let Ok(waiting) = self.queue.push(command.into(), deadline, true) {
             let _ = waiting.await;
@@ -150,32 +149,30 @@ impl Timekeeper {
 
 /// Task that triggers snapshots by log size and time, and purges the log that they cover.
 pub(crate) struct SnapshotScheduler {
-    pub(crate) clock: Arc<dyn Clock>,
-    pub(crate) raft: Raft,
+    pub(crate) replica: TaskContext,
     pub(crate) shared: Arc<Shared>,
     pub(crate) log: LogStore,
     pub(crate) snapshots: Arc<SnapshotStore>,
     pub(crate) disk_guard: Arc<DiskGuard>,
     pub(crate) scope: Arc<NodeScope>,
-    pub(crate) status: watch::Receiver<ReplicaStatus>,
     pub(crate) options: ReplicaOptions,
     pub(crate) backup_progress: Arc<parking_lot::Mutex<BackupProgress>>,
 }
 
 impl SnapshotScheduler {
     pub(crate) async fn run(self) {
-        let mut last_snapshot_at = self.clock.monotonic();
+        let mut last_snapshot_at = self.replica.clock.monotonic();
         let mut not_before = last_snapshot_at;
-        let mut seen = self.status.borrow().snapshot;
+        let mut seen = self.replica.status.borrow().snapshot;
         // `true` once a snapshot has been triggered since disk space became low.
         let mut has_compacted = false;
         // The limit at which the last snapshot was triggered. Taking it lowers the estimate, but frees nothing yet.
         let mut triggered_at_bytes = u64::MAX;
         loop {
             // Poll instead of watching: the status changes with every entry.
-            self.clock.sleep(SNAPSHOT_CHECK_INTERVAL).await;
+            self.replica.clock.sleep(SNAPSHOT_CHECK_INTERVAL).await;
             let (snapshot, applied, stopped) = {
-                let status = self.status.borrow();
+                let status = self.replica.status.borrow();
                 (status.snapshot, status.applied, status.role == Role::Stopped)
             };
             if stopped {
@@ -193,13 +190,13 @@ impl SnapshotScheduler {
             };
             if snapshot > seen {
                 seen = snapshot;
-                last_snapshot_at = self.clock.monotonic();
+                last_snapshot_at = self.replica.clock.monotonic();
                 self.purge_covered_log(snapshot, log_bytes_max.min(triggered_at_bytes)).await;
             } else if space.is_low && !has_compacted && snapshot > 0 {
                 self.purge_covered_log(snapshot, log_bytes_max).await;
                 has_compacted = applied <= snapshot;
             }
-            let now = self.clock.monotonic();
+            let now = self.replica.clock.monotonic();
             let bytes = self.shared.bytes_since_snapshot.load(Ordering::Relaxed);
             let requested = self.backup_progress.lock().requested_entry;
             let due = bytes >= log_bytes_max
@@ -209,7 +206,7 @@ impl SnapshotScheduler {
             if due && now >= not_before {
                 not_before = now + SPACE_CHECK_INTERVAL;
                 if !self.has_free_space().await {
-                    let elapsed = self.clock.monotonic().saturating_sub(now);
+                    let elapsed = self.replica.clock.monotonic().saturating_sub(now);
                     not_before = not_before.max(now + elapsed * SPACE_CHECK_FACTOR);
                     continue;
                 }
@@ -218,7 +215,7 @@ impl SnapshotScheduler {
                 // The trigger is ignored if a snapshot is already being built.
                 last_snapshot_at = now;
                 self.shared.bytes_since_snapshot.store(0, Ordering::Relaxed);
-                if self.raft.trigger().snapshot().await.is_err() {
+                if self.replica.raft.trigger().snapshot().await.is_err() {
                     return;
                 }
             }
@@ -230,7 +227,7 @@ impl SnapshotScheduler {
         let kept = log_bytes_max / KEPT_LOG_DIVISOR;
         if let Some(index) = self.log.index_before_newest(kept).map(|index| index.min(snapshot)) {
             // openraft checks that the snapshot covers the range and that no replication is using it.
-            let _ = self.raft.trigger().purge_log(index).await;
+            let _ = self.replica.raft.trigger().purge_log(index).await;
         }
     }
 

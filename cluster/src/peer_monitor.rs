@@ -6,15 +6,13 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use mpss_runtime::Clock;
-use tokio::sync::watch;
 
 use crate::disk_space::{DiskGuard, SpaceLevel};
-use crate::machine::Raft;
 use crate::member::Member;
-use crate::network::link::Link;
 use crate::network::wire::Kind;
 use crate::options::ReplicaOptions;
 use crate::replica_status::{ReplicaStatus, Role};
+use crate::task_context::TaskContext;
 
 /// Interval between probes; the next constant applies to a follower that has a leader, space and fast links.
 const PROBE_INTERVAL: Duration = Duration::from_secs(1);
@@ -76,10 +74,7 @@ struct Probe {
 
 /// Task that adapts the timers to slow links, and moves the leadership away from a replica that lacks disk space.
 pub(crate) struct PeerMonitor {
-    pub(crate) raft: Raft,
-    pub(crate) link: Arc<Link>,
-    pub(crate) clock: Arc<dyn Clock>,
-    pub(crate) status: watch::Receiver<ReplicaStatus>,
+    pub(crate) replica: TaskContext,
     pub(crate) disk_guard: Arc<DiskGuard>,
     pub(crate) options: ReplicaOptions,
 }
@@ -91,7 +86,7 @@ impl PeerMonitor {
         let mut missed = MissedProbes::default();
         loop {
             let probes = self.probe_all().await;
-            let status = self.status.borrow().clone();
+            let status = self.replica.status.borrow().clone();
             if status.role == Role::Stopped {
                 return;
             }
@@ -101,10 +96,10 @@ impl PeerMonitor {
             let round_trip = if is_slow { slowest } else { Duration::ZERO };
             // A distant learner needs longer requests, but must not delay elections.
             let slowest_voter = status.voters.keys().filter_map(|node| Some(probes.get(node)?.round_trip)).max();
-            self.link.raft_clock.adjust(self.stretch_for(slowest_voter.unwrap_or_default()), round_trip);
+            self.replica.link.raft_clock.adjust(self.stretch_for(slowest_voter.unwrap_or_default()), round_trip);
             has_warned &= is_slow;
-            if is_slow && !has_warned && self.clock.monotonic() >= next_warning {
-                (next_warning, has_warned) = (self.clock.monotonic() + WARNING_INTERVAL, true);
+            if is_slow && !has_warned && self.replica.clock.monotonic() >= next_warning {
+                (next_warning, has_warned) = (self.replica.clock.monotonic() + WARNING_INTERVAL, true);
                 self.warn(round_trip);
             }
             self.compare_space(&status, &probes).await;
@@ -114,14 +109,14 @@ impl PeerMonitor {
                 biased;
                 // The sender is in `self`, so the channel cannot close.
                 _ = own_space.changed() => {}
-                () = self.clock.sleep(if is_idle { IDLE_PROBE_INTERVAL } else { PROBE_INTERVAL }) => {}
+                () = self.replica.clock.sleep(if is_idle { IDLE_PROBE_INTERVAL } else { PROBE_INTERVAL }) => {}
             }
         }
     }
 
     /// Returns the results of the replicas that respond.
     async fn probe_all(&self) -> BTreeMap<u64, Probe> {
-        let others = self.status.borrow().others();
+        let others = self.replica.status.borrow().others();
         let requests = others.iter().map(|(node, member)| self.probe(*node, member));
         let probes = join_all(requests).await;
         others.keys().zip(probes).filter_map(|(node, probe)| Some((*node, probe?))).collect()
@@ -130,9 +125,10 @@ impl PeerMonitor {
     async fn probe(&self, node: u64, member: &Member) -> Option<Probe> {
         let mut probe = Probe { round_trip: PROBE_TIMEOUT, space: SpaceLevel::Enough };
         for _ in 0..SLOW_SAMPLES {
-            let sent_at = self.clock.monotonic();
-            probe.space = self.link.call::<_, SpaceLevel>(node, member, Kind::Probe, &(), PROBE_TIMEOUT).await.ok()?;
-            probe.round_trip = probe.round_trip.min(self.clock.monotonic().saturating_sub(sent_at));
+            let sent_at = self.replica.clock.monotonic();
+            probe.space =
+                self.replica.link.call::<_, SpaceLevel>(node, member, Kind::Probe, &(), PROBE_TIMEOUT).await.ok()?;
+            probe.round_trip = probe.round_trip.min(self.replica.clock.monotonic().saturating_sub(sent_at));
             if !self.is_slow(probe.round_trip) {
                 break;
             }
@@ -154,7 +150,7 @@ impl PeerMonitor {
     fn warn(&self, round_trip: Duration) {
         tracing::warn!(
             round_trip_ms = u64::try_from(round_trip.as_millis()).unwrap_or(u64::MAX),
-            stretch = self.link.raft_clock.stretch(),
+            stretch = self.replica.link.raft_clock.stretch(),
             "the round trip to another replica is too long for the configured timers, which are extended: {}",
             slow_link_remedy(round_trip)
         );
@@ -180,7 +176,7 @@ impl PeerMonitor {
         if let Some(successor) = successor {
             tracing::warn!(successor, "transferring the leadership to a replica with more disk space");
             // An error means that this replica has stopped.
-            let _ = self.raft.trigger().transfer_leader(successor).await;
+            let _ = self.replica.raft.trigger().transfer_leader(successor).await;
         }
     }
 }

@@ -17,18 +17,17 @@ use mpss_domain::{LogTime, Outcome, Reply};
 use mpss_runtime::{Clock, DiskCipher};
 use openraft::errors::{ClientWriteError, RaftError};
 use parking_lot::Mutex;
-use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, watch};
+use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
 
 use crate::codec;
 use crate::disk_space::{DiskGuard, SpaceLevel};
 use crate::errors::ProposeError;
-use crate::group_clock::GroupClock;
-use crate::machine::Raft;
-use crate::network::link::{Link, LinkError};
+use crate::network::link::LinkError;
 use crate::network::wire::{self, Kind, PROPOSE_COMMANDS_MAX, ProposeRefusal, ProposeResponse};
 use crate::pending_reply::{PendingReply, ReplyFuture};
 use crate::raft_runtime::NodeScope;
 use crate::replica_status::{ReplicaStatus, Role};
+use crate::task_context::TaskContext;
 use crate::types::Payload;
 
 /// Maximum batching delay while another entry is in flight.
@@ -232,12 +231,9 @@ impl Queue {
 
 /// Task that turns queued commands into log entries.
 pub(crate) struct Proposer {
+    pub(crate) replica: TaskContext,
     pub(crate) queue: Arc<Queue>,
-    pub(crate) raft: Raft,
-    pub(crate) link: Arc<Link>,
-    pub(crate) clock: Arc<GroupClock>,
     pub(crate) scope: Arc<NodeScope>,
-    pub(crate) status: watch::Receiver<ReplicaStatus>,
     pub(crate) batch_commands_max: usize,
     pub(crate) cipher: DiskCipher,
     pub(crate) permits: Arc<Semaphore>,
@@ -262,7 +258,7 @@ impl Proposer {
                 }
                 this.queue.arrived.notified().await;
             };
-            sent_at = this.clock.monotonic();
+            sent_at = this.replica.clock.monotonic();
             let batcher = this.clone();
             this.scope.spawn("propose", async move { batcher.run_batch(batch, permit).await });
         }
@@ -271,11 +267,11 @@ impl Proposer {
     /// Waits for more commands while another entry is in flight.
     async fn gather(&self, commands_max: usize, last_sent_at: Duration) {
         let until = last_sent_at + GATHER_MAX;
-        while self.queue.should_gather(commands_max) && self.clock.monotonic() < until {
+        while self.queue.should_gather(commands_max) && self.replica.clock.monotonic() < until {
             tokio::select! {
                 biased;
                 () = self.queue.batch_ready.notified() => {}
-                () = self.clock.sleep_until(until) => return,
+                () = self.replica.clock.sleep_until(until) => return,
             }
         }
     }
@@ -289,7 +285,7 @@ impl Proposer {
             tokio::select! {
                 biased;
                 permit = &mut permit => return permit.ok(),
-                () = self.clock.sleep(EXPIRY_INTERVAL) => self.queue.expire(self.clock.monotonic()),
+                () = self.replica.clock.sleep(EXPIRY_INTERVAL) => self.queue.expire(self.replica.clock.monotonic()),
             }
         }
     }
@@ -297,9 +293,9 @@ impl Proposer {
     /// Proposes or forwards a batch, and retries until all its commands have completed.
     async fn run_batch(&self, mut batch: Vec<QueuedCommand>, permit: OwnedSemaphorePermit) {
         let commands = batch.len();
-        let mut status = self.status.clone();
+        let mut status = self.replica.status.clone();
         loop {
-            let now = self.clock.monotonic();
+            let now = self.replica.clock.monotonic();
             batch.retain(|queued| {
                 let expired = queued.deadline <= now;
                 if expired {
@@ -324,7 +320,7 @@ impl Proposer {
                     break;
                 }
                 // Log time cannot be rolled back, so wait until the clock has been compared with the group's.
-                (Role::Leader, _) if !self.clock.is_compared() => batch,
+                (Role::Leader, _) if !self.replica.clock.is_compared() => batch,
                 (Role::Leader, _) => self.write(batch).await,
                 (_, leader) => {
                     // Never forward a command twice; its sender will have learned of the new leader.
@@ -335,7 +331,9 @@ impl Proposer {
                         !queued.forwarded
                     });
                     match leader {
-                        Some((node, member)) if node != self.link.node => self.forward(batch, node, &member).await,
+                        Some((node, member)) if node != self.replica.link.node => {
+                            self.forward(batch, node, &member).await
+                        }
                         _ => batch,
                     }
                 }
@@ -349,7 +347,7 @@ impl Proposer {
                     finish_all(batch, &ProposeError::Stopped);
                     break;
                 },
-                () = self.clock.sleep(RETRY_BACKOFF) => {}
+                () = self.replica.clock.sleep(RETRY_BACKOFF) => {}
             }
         }
         drop(permit);
@@ -360,12 +358,12 @@ impl Proposer {
     async fn write(&self, mut batch: Vec<QueuedCommand>) -> Vec<QueuedCommand> {
         batch.retain(QueuedCommand::submit);
         let Some(deadline) = batch.iter().map(|queued| queued.deadline).max() else { return batch };
-        let joined = codec::join_batch(LogTime(self.clock.wall_ms()), &batch);
+        let joined = codec::join_batch(LogTime(self.replica.clock.wall_ms()), &batch);
         let payload = Payload(codec::encrypt_batch(&self.cipher, joined));
         let written = tokio::select! {
             biased;
-            written = self.raft.client_write(payload) => written,
-            () = self.clock.sleep_until(deadline) => {
+            written = self.replica.raft.client_write(payload) => written,
+            () = self.replica.clock.sleep_until(deadline) => {
                 finish_all(batch, &ProposeError::Unknown);
                 return Vec::new();
             }
@@ -392,7 +390,7 @@ impl Proposer {
     /// Waits until a replica other than `leader` is the leader.
     async fn leader_replaced(&self, leader: u64) {
         let is_another = |status: &ReplicaStatus| status.leader.is_some_and(|now| now != leader);
-        if self.status.clone().wait_for(is_another).await.is_err() {
+        if self.replica.status.clone().wait_for(is_another).await.is_err() {
             std::future::pending().await
         }
     }
@@ -401,13 +399,13 @@ impl Proposer {
     async fn forward(&self, mut batch: Vec<QueuedCommand>, leader: u64, member: &crate::Member) -> Vec<QueuedCommand> {
         batch.retain(QueuedCommand::submit);
         let Some(deadline) = batch.iter().map(|queued| queued.deadline).max() else { return batch };
-        let left = deadline.saturating_sub(self.clock.monotonic());
+        let left = deadline.saturating_sub(self.replica.clock.monotonic());
         // The leader times out slightly earlier, so that its response still arrives in time.
         let deadline_ms = u32::try_from((left * 9 / 10).as_millis()).unwrap_or(u32::MAX);
-        let request = wire::encode_propose(&self.link.envelope(Kind::Propose, leader), deadline_ms, &batch);
+        let request = wire::encode_propose(&self.replica.link.envelope(Kind::Propose, leader), deadline_ms, &batch);
         let response = tokio::select! {
             biased;
-            response = self.link.send::<ProposeResponse>(leader, member, request, left) => response,
+            response = self.replica.link.send::<ProposeResponse>(leader, member, request, left) => response,
             () = self.leader_replaced(leader) => return retry_on_new_leader(batch),
         };
         match response {

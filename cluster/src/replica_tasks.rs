@@ -11,11 +11,10 @@ use openraft::async_runtime::WatchReceiver;
 use parking_lot::Mutex;
 use tokio::sync::{Semaphore, watch};
 
-use crate::Member;
 use crate::apply_observer::ApplyObserver;
-use crate::backup::BackupOptions;
 use crate::backup::progress::BackupProgress;
 use crate::backup::writer::{BackupWriter, Part};
+use crate::backup::{self, BackupOptions};
 use crate::blobs::BlobStore;
 use crate::blobs::dir::BlobDir;
 use crate::cold::ColdReader;
@@ -52,9 +51,10 @@ use crate::snapshot::store::SnapshotStore;
 use crate::stored::Identity;
 use crate::supported_versions::SupportedVersions;
 use crate::suspect_log::{Gate, Group, Resolver};
+use crate::task_context::TaskContext;
 use crate::types::RaftMembership;
 use crate::versions::{PeerVersions, VersionRaiser};
-use crate::{backup, identity, metadata_files, settings, status};
+use crate::{Member, identity, metadata_files, settings, status};
 
 /// Timeout for the receiver to write one snapshot chunk.
 const CHUNK_TIMEOUT: Duration = Duration::from_secs(30);
@@ -276,41 +276,34 @@ impl ReplicaTasks {
         log_disk: Arc<dyn mpss_runtime::Disk>,
         members: BTreeMap<u64, Member>,
     ) {
-        let proposer = Proposer {
-            queue: self.queue.clone(),
-            raft: self.raft.clone(),
-            link: self.link.clone(),
+        let replica = TaskContext {
             clock: self.clock.clone(),
-            scope: self.scope.clone(),
+            link: self.link.clone(),
+            raft: self.raft.clone(),
             status: self.status.clone(),
+        };
+        let proposer = Proposer {
+            replica: replica.clone(),
+            queue: self.queue.clone(),
+            scope: self.scope.clone(),
             batch_commands_max: self.options.batch_commands_max,
             cipher: env.disk.cipher().clone(),
             permits: Arc::new(Semaphore::new(self.options.entries_in_flight_max.max(1))),
         };
         self.scope.spawn_service("proposer", proposer.run());
-        let clock_poller = ClockPoller {
-            clock: self.clock.clone(),
-            link: self.link.clone(),
-            status: self.status.clone(),
-            rpc_timeout: self.options.election_max,
-        };
+        let clock_poller = ClockPoller { replica: replica.clone(), rpc_timeout: self.options.election_max };
         self.scope.spawn_service("clocks", clock_poller.run());
         self.scope.spawn_service("disk space", self.disk_guard.clone().run(env.clock.clone()));
         let peer_monitor = PeerMonitor {
-            raft: self.raft.clone(),
-            link: self.link.clone(),
-            clock: self.clock.clone(),
-            status: self.status.clone(),
+            replica: replica.clone(),
             disk_guard: self.disk_guard.clone(),
             options: self.options.clone(),
         };
         self.scope.spawn_service("peer monitor", peer_monitor.run());
         let announcer = IncarnationAnnouncer {
-            link: self.link.clone(),
-            clock: self.clock.clone(),
+            replica: replica.clone(),
             log: self.log.clone(),
             gate: gate.clone(),
-            status: self.status.clone(),
             members,
             snapshot_end: self
                 .snapshots
@@ -321,67 +314,50 @@ impl ReplicaTasks {
         };
         self.scope.spawn_service("incarnations", announcer.run());
         let timekeeper = Timekeeper {
-            clock: self.clock.clone(),
+            replica: replica.clone(),
             shared: self.shared.clone(),
             queue: self.queue.clone(),
-            status: self.status.clone(),
             propose_timeout: self.options.propose_timeout,
             digest_interval_entries: self.options.digest_interval_entries,
             cold: self.cold.clone(),
             cold_policy: self.options.cold_policy,
-            digests: DigestVote {
-                clock: self.clock.clone(),
-                link: self.link.clone(),
-                raft: self.raft.clone(),
-                status: self.status.clone(),
-                rpc_timeout: self.options.election_max,
-            },
+            digests: DigestVote { replica: replica.clone(), rpc_timeout: self.options.election_max },
         };
         self.scope.spawn_service("timekeeper", timekeeper.run());
         let version_raiser = VersionRaiser {
-            clock: self.clock.clone(),
-            link: self.link.clone(),
+            replica: replica.clone(),
             shared: self.shared.clone(),
             queue: self.queue.clone(),
-            status: self.status.clone(),
             peer_versions: self.peer_versions.clone(),
             rpc_timeout: self.options.election_max,
             propose_timeout: self.options.propose_timeout,
         };
         self.scope.spawn_service("versions", version_raiser.run());
         let file_scrubber = FileScrubber {
+            replica: replica.clone(),
             disk_guard: self.disk_guard.clone(),
             scrub: self.scrub.clone(),
-            clock: self.clock.clone(),
             disk: env.disk.clone(),
             log_disk: log_disk.clone(),
             log: self.log.clone(),
             snapshots: self.snapshots.clone(),
             blobs: self.blobs.clone(),
-            raft: self.raft.clone(),
             shared: self.shared.clone(),
-            link: self.link.clone(),
-            status: self.status.clone(),
         };
         file_scrubber.start(&self.scope);
         let step_aside = StepDown {
-            raft: self.raft.clone(),
-            link: self.link.clone(),
-            clock: self.clock.clone(),
-            status: self.status.clone(),
+            replica: replica.clone(),
             leader_contact: self.leader_contact.clone(),
             election_max: self.options.election_max,
         };
         self.scope.spawn_service("quorum", step_aside.run());
         let snapshot_scheduler = SnapshotScheduler {
-            clock: self.clock.clone(),
-            raft: self.raft.clone(),
+            replica: replica.clone(),
             shared: self.shared.clone(),
             log: self.log.clone(),
             snapshots: self.snapshots.clone(),
             disk_guard: self.disk_guard.clone(),
             scope: self.scope.clone(),
-            status: self.status.clone(),
             options: self.options.clone(),
             backup_progress: self.backup_progress.clone(),
         };
@@ -400,13 +376,10 @@ impl ReplicaTasks {
                 Group { voters: vec![initial_members.keys().copied().collect()], members: initial_members.clone() }
             };
             let resolver = Resolver {
+                replica: replica.clone(),
                 gate,
-                raft: self.raft.clone(),
                 log: self.log.clone(),
                 log_disk,
-                link: self.link.clone(),
-                clock: self.clock.clone(),
-                status: self.status.clone(),
                 applied: self.shared.applied.subscribe(),
                 committed: self.journal_store.applied_before_start(),
                 group: Arc::new(group),

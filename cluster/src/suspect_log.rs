@@ -25,11 +25,10 @@ use tokio::sync::{Notify, watch};
 use crate::Member;
 use crate::log::store::LogStore;
 use crate::log::suspect_mark;
-use crate::machine::Raft;
-use crate::network::link::Link;
 use crate::network::wire::{Kind, LogEndResponse, SuspectLogRequest, SuspectLogResponse};
-use crate::replica_status::{ReplicaStatus, Role};
+use crate::replica_status::Role;
 use crate::stored::{LogIdRow, VoteRow};
+use crate::task_context::TaskContext;
 use crate::types::RaftVote;
 
 /// Highest log end in the group: `None` if unknown, `Some(None)` if all logs are empty.
@@ -105,13 +104,10 @@ fn has_enough_responses(voters: &[BTreeSet<u64>], this: u64, responded: &BTreeSe
 
 /// Task that runs until the replica is no longer suspect.
 pub(crate) struct Resolver {
+    pub(crate) replica: TaskContext,
     pub(crate) gate: Arc<Gate>,
-    pub(crate) raft: Raft,
     pub(crate) log: LogStore,
     pub(crate) log_disk: Arc<dyn Disk>,
-    pub(crate) link: Arc<Link>,
-    pub(crate) clock: Arc<dyn Clock>,
-    pub(crate) status: watch::Receiver<ReplicaStatus>,
     pub(crate) applied: watch::Receiver<u64>,
     /// Index of an entry that is known to be committed. A floor must reach it.
     pub(crate) committed: u64,
@@ -131,14 +127,14 @@ impl Resolver {
                 self.clear_suspect(vote.node).await;
                 return;
             }
-            if self.status.borrow().role == Role::Leader && self.confirm_leading().await {
-                self.clear_suspect(self.link.node).await;
+            if self.replica.status.borrow().role == Role::Leader && self.confirm_leading().await {
+                self.clear_suspect(self.replica.link.node).await;
                 return;
             }
             tokio::select! {
                 biased;
                 () = self.gate.leader_seen.notified() => {}
-                () = self.clock.sleep(self.leader_timeout) => self.query_log_ends().await,
+                () = self.replica.clock.sleep(self.leader_timeout) => self.query_log_ends().await,
             }
         }
     }
@@ -151,7 +147,7 @@ impl Resolver {
     /// that fails or the leader changes.
     async fn confirm_with(&mut self, vote: VoteRow) -> bool {
         let Some(member) = self.member(vote.node) else { return false };
-        let pending = self.link.call::<_, SuspectLogResponse>(
+        let pending = self.replica.link.call::<_, SuspectLogResponse>(
             vote.node,
             &member,
             Kind::SuspectLog,
@@ -189,7 +185,7 @@ impl Resolver {
                 () = self.gate.leader_seen.notified() => if self.gate.known.lock().seen.is_some() {
                     return false;
                 },
-                () = self.clock.sleep(self.leader_timeout * 4) => if self.status.borrow().leader != Some(vote.node) {
+                () = self.replica.clock.sleep(self.leader_timeout * 4) => if self.replica.status.borrow().leader != Some(vote.node) {
                     return false;
                 },
             }
@@ -200,18 +196,20 @@ impl Resolver {
     /// Confirms the log of a suspect replica that reached the floor and was elected. All acknowledged entries are
     /// present once an entry of its own term is applied.
     async fn confirm_leading(&self) -> bool {
-        self.raft.ensure_linearizable(openraft::ReadPolicy::ReadIndex).await.is_ok() && self.log.flush().await.is_ok()
+        self.replica.raft.ensure_linearizable(openraft::ReadPolicy::ReadIndex).await.is_ok()
+            && self.log.flush().await.is_ok()
     }
 
     /// Queries all other members for their log ends and sets the floor if enough respond.
     async fn query_log_ends(&self) {
         let Group { voters, members } = (self.group)();
-        let this = self.link.node;
+        let this = self.replica.link.node;
         let mut requests: FuturesUnordered<_> = members
             .iter()
             .filter(|(node, _)| **node != this)
             .map(|(node, member)| {
-                let pending = self.link.call::<_, LogEndResponse>(*node, member, Kind::LogEnd, &(), self.deadline);
+                let pending =
+                    self.replica.link.call::<_, LogEndResponse>(*node, member, Kind::LogEnd, &(), self.deadline);
                 let node = *node;
                 async move { (node, pending.await) }
             })
@@ -236,22 +234,22 @@ impl Resolver {
                 return;
             }
             self.gate.known.lock().floor = Some(highest);
-            self.raft.runtime_config().elect(own >= highest);
+            self.replica.raft.runtime_config().elect(own >= highest);
         }
     }
 
     /// Clears the suspect state.
     async fn clear_suspect(&self, leader: u64) {
         if let Err(error) = suspect_mark::clear(&self.log_disk).await {
-            self.link.fatal.report(format!("clearing the suspect mark of the log failed: {error}"));
+            self.replica.link.fatal.report(format!("clearing the suspect mark of the log failed: {error}"));
             return;
         }
         self.gate.suspect.store(false, Ordering::Release);
-        self.raft.runtime_config().elect(true);
+        self.replica.raft.runtime_config().elect(true);
         tracing::info!(leader, "the log is confirmed; this replica votes again");
-        if let Some(member) = self.member(leader).filter(|_| leader != self.link.node) {
+        if let Some(member) = self.member(leader).filter(|_| leader != self.replica.link.node) {
             // Best effort: the leader no longer needs to allow a shorter log.
-            let ended = self.link.call::<_, SuspectLogResponse>(
+            let ended = self.replica.link.call::<_, SuspectLogResponse>(
                 leader,
                 &member,
                 Kind::SuspectLog,

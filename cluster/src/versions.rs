@@ -10,13 +10,12 @@
 //! binary. A replica that is downgraded between its response and the entry stops at that entry; it never continues with
 //! rules that differ from the group's.
 
-use mpss_domain::command;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
-use mpss_domain::{Command, CommandEnvelope, State, StateVersion, VersionRange};
+use mpss_domain::{Command, CommandEnvelope, State, StateVersion, VersionRange, command};
 use mpss_runtime::Clock;
 use tokio::sync::watch;
 
@@ -24,8 +23,9 @@ use crate::machine::Shared;
 use crate::network::link::{Link, LinkError};
 use crate::network::wire::{Kind, VersionsRequest, VersionsResponse};
 use crate::proposer::Queue;
-use crate::replica_status::{ReplicaStatus, Role};
+use crate::replica_status::Role;
 use crate::supported_versions::SupportedVersions;
+use crate::task_context::TaskContext;
 use crate::{Member, codec};
 
 /// Interval at which the leader polls versions while an upgrade is possible.
@@ -102,11 +102,9 @@ pub(crate) async fn query(
 
 /// Leader task that polls the replicas' version ranges and raises the active version.
 pub(crate) struct VersionRaiser {
-    pub(crate) clock: Arc<dyn Clock>,
-    pub(crate) link: Arc<Link>,
+    pub(crate) replica: TaskContext,
     pub(crate) shared: Arc<Shared>,
     pub(crate) queue: Arc<Queue>,
-    pub(crate) status: watch::Receiver<ReplicaStatus>,
     pub(crate) peer_versions: Arc<PeerVersions>,
     pub(crate) rpc_timeout: Duration,
     pub(crate) propose_timeout: Duration,
@@ -117,8 +115,8 @@ impl VersionRaiser {
         // A new leader skips no round.
         let mut rounds_to_skip = 0;
         loop {
-            self.clock.sleep(POLL_INTERVAL).await;
-            match self.status.borrow().role {
+            self.replica.clock.sleep(POLL_INTERVAL).await;
+            match self.replica.status.borrow().role {
                 Role::Leader => {}
                 Role::Stopped => return,
                 Role::Follower | Role::Candidate | Role::Learner => {
@@ -139,11 +137,11 @@ impl VersionRaiser {
 
     async fn round(&self) {
         let _changing = self.peer_versions.changing.lock().await;
-        let others = self.status.borrow().others();
+        let others = self.replica.status.borrow().others();
         let known = self.peer_versions.all();
         let requests = others.iter().map(|(node, member)| {
             let known = known.clone();
-            async move { (*node, query(&self.link, *node, member, known, self.rpc_timeout).await) }
+            async move { (*node, query(&self.replica.link, *node, member, known, self.rpc_timeout).await) }
         });
         let responses = join_all(requests).await;
         let ranges: BTreeMap<u64, VersionRange> =
@@ -161,7 +159,7 @@ impl VersionRaiser {
     async fn propose(&self, to: StateVersion) {
         let command =
             codec::encode_command(&CommandEnvelope::internal(Command::RaiseVersion(command::RaiseVersion { to })));
-        let deadline = self.clock.monotonic() + self.propose_timeout;
+        let deadline = self.replica.clock.monotonic() + self.propose_timeout;
         // If the queue rejects the command, the next round proposes it again.
         if let Ok(waiting) = self.queue.push(command.into(), deadline, true) {
             let _ = waiting.await;

@@ -12,7 +12,6 @@ use xxhash_rust::xxh3::Xxh3;
 
 use super::head::{self, corrupt};
 use crate::bulk_file::BulkFile;
-use crate::codec;
 use crate::stored::SnapshotHead;
 use crate::supported_versions::SupportedVersions;
 

@@ -119,7 +119,7 @@ impl State {
             | OrderStatus::Declined => return Err(Refusal::WrongOrderStatus),
             OrderStatus::Delivered | OrderStatus::PartlyRefunded | OrderStatus::Refunded => {}
         }
-        pin_cards::reveal::check_not_revealed(self, order)?;
+        pin_cards::reveal::check_not_revealed(order)?;
         draws::check_not_at_stake(self, id, now)?;
         let paid_at = order.paid_at().expect("a delivered order was paid");
         if now.ms_since(paid_at) > self.policy.retention_ms {

@@ -97,7 +97,7 @@ impl State {
             OrderStatus::PartlyRefunded | OrderStatus::Refunded => return Err(Refusal::PartlyRefunded),
             OrderStatus::Delivered if order.refund_pending.is_positive() => return Err(Refusal::PartlyRefunded),
             OrderStatus::Delivered => {
-                pin_cards::reveal::check_not_revealed(self, order)?;
+                pin_cards::reveal::check_not_revealed(order)?;
                 tickets::issue::check_no_ticket_used(self, id)?;
                 shipping::steps::check_not_shipped(self, id)?;
                 draws::check_not_at_stake(self, id, now)?;

@@ -57,7 +57,7 @@ pub(crate) fn reveal_cards(
 ///
 /// # Errors
 /// [`Refusal::CardRevealed`].
-pub(crate) fn check_not_revealed(state: &State, order: &Order) -> Result<(), Refusal> {
+pub(crate) fn check_not_revealed(order: &Order) -> Result<(), Refusal> {
     if order.revealed_at().is_some() && !is_planted(Mutant::RevealedCardRestocked) {
         return Err(Refusal::CardRevealed);
     }

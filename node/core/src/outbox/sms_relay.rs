@@ -305,7 +305,7 @@ async fn send(
 ) -> (Vec<EffectId>, Attempt) {
     let messages: Vec<OutboundSms> = rows.iter().filter_map(|row| outbound_sms(province, row)).collect();
     let ids: Vec<EffectId> = rows.iter().map(|row| row.id).collect();
-    if !leadership.is_current() || is_planted(Mutant::SmsDroppedOnCrash) && !mutant_acknowledge(&leadership, &ids).await
+    if !leadership.is_current() || is_planted(Mutant::SmsDroppedOnCrash) && !mutant_acknowledge(leadership, &ids).await
     {
         return (ids, Attempt::Unavailable(Duration::ZERO));
     }
@@ -364,6 +364,6 @@ fn outbound_sms(province: ProvinceId, row: &EffectRow) -> Option<OutboundSms> {
     })
 }
 
-async fn mutant_acknowledge(leadership: &Leadership, ids: &[EffectId]) -> bool {
+async fn mutant_acknowledge(leadership: &LeadershipTerm, ids: &[EffectId]) -> bool {
     leadership.record(Command::AcknowledgeEffects(command::AcknowledgeEffects { effects: ids.to_vec() })).await.is_ok()
 }
