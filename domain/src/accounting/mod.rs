@@ -24,7 +24,6 @@ pub(crate) mod events;
 pub mod exposure;
 pub mod fees;
 pub mod general_ledger;
-pub(crate) mod named_enum;
 pub mod notes;
 pub(crate) mod posting;
 pub mod reconciliation;

@@ -1,29 +1,20 @@
 //! The reasons why a subscriber does not see a product.
 
-use serde::{Deserialize, Serialize};
+use crate::base::named_enum::named_enum;
 
-/// The reason why a product is hidden from a subscriber.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub enum HiddenReason {
-    /// A local product of a province other than the subscriber's home.
-    NotHomeSubscriber,
-    /// A roaming product of the subscriber's own home province.
-    VisitorsOnly,
-    /// A roaming product of a province that the subscriber is not currently visiting.
-    NotVisiting,
+named_enum! {
+    /// The reason why a product is hidden from a subscriber.
+    HiddenReason {
+        /// A local product of a province other than the subscriber's home.
+        NotHomeSubscriber "not_home_subscriber",
+        /// A roaming product of the subscriber's own home province.
+        VisitorsOnly "visitors_only",
+        /// A roaming product of a province that the subscriber is not currently visiting.
+        NotVisiting "not_visiting",
+    }
 }
 
 impl HiddenReason {
-    /// Returns the name used in the API.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::NotHomeSubscriber => "not_home_subscriber",
-            Self::VisitorsOnly => "visitors_only",
-            Self::NotVisiting => "not_visiting",
-        }
-    }
-
     /// Returns a human-readable explanation.
     #[must_use]
     pub const fn explain(self) -> &'static str {

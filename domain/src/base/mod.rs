@@ -13,6 +13,7 @@ pub(crate) mod id_source;
 pub mod ids;
 pub mod money;
 pub mod month;
+pub(crate) mod named_enum;
 pub mod policy_problem;
 pub(crate) mod policy_section;
 pub mod policy_value;

@@ -10,8 +10,8 @@
 
 pub(crate) mod step;
 
-use crate::accounting::named_enum::named_enum;
 use crate::base::ids::AccountId;
+use crate::base::named_enum::named_enum;
 
 named_enum! {
     /// A condition on one party of a movement. It holds for a type of party to which it does not apply.

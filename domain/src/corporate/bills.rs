@@ -2,11 +2,11 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::accounting::named_enum::named_enum;
 use crate::base::billed_number::BilledNumber;
 use crate::base::ids::{CallId, Msisdn, PayerId};
 use crate::base::money::Money;
 use crate::base::month::Month;
+use crate::base::named_enum::named_enum;
 use crate::base::table::Table;
 use crate::base::time::LogTime;
 use crate::corporate::coverages::{CoverageRule, ItemAmounts};

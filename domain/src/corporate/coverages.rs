@@ -4,11 +4,11 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::accounting::named_enum::named_enum;
 use crate::base::billed_number::{BilledNumber, ProductNumber};
 use crate::base::ids::{CorporateId, Msisdn, PayerId};
 use crate::base::money::Money;
 use crate::base::month::Month;
+use crate::base::named_enum::named_enum;
 use crate::base::table::Table;
 use crate::base::time::LogTime;
 

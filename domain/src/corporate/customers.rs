@@ -7,10 +7,10 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::accounting::named_enum::named_enum;
 use crate::base::bank_name::BankName;
 use crate::base::credit_code::CreditCode;
 use crate::base::ids::{CallId, CorporateId, Msisdn, RailName};
+use crate::base::named_enum::named_enum;
 use crate::base::refusal::Refusal;
 use crate::base::table::Table;
 use crate::base::time::LogTime;

@@ -4,10 +4,10 @@ use std::ops::{AddAssign, Neg};
 
 use serde::{Deserialize, Serialize};
 
-use crate::accounting::named_enum::named_enum;
 use crate::base::ids::{CallId, CorporateId, PayerId, SettlementId};
 use crate::base::money::Money;
 use crate::base::month::Month;
+use crate::base::named_enum::named_enum;
 use crate::base::refusal::Refusal;
 use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};

@@ -2,31 +2,20 @@
 //! sells products uses [`visible`].
 
 use mpss_mutants::{Mutant, is_planted};
-use serde::{Deserialize, Serialize};
 
 use crate::base::hidden_reason::HiddenReason;
 use crate::base::ids::ProvinceId;
+use crate::base::named_enum::named_enum;
 
-/// The subscribers to whom a product is sold.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub enum Scope {
-    /// 本地: the province's own subscribers, wherever they are.
-    Local,
-    /// 漫游地: visitors who are in the province now (visited province).
-    Roaming,
-    /// 全国: everyone.
-    National,
-}
-
-impl Scope {
-    /// Returns the name used in the API.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Local => "local",
-            Self::Roaming => "roaming",
-            Self::National => "national",
-        }
+named_enum! {
+    /// The subscribers to whom a product is sold.
+    Scope {
+        /// 本地: the province's own subscribers, wherever they are.
+        Local "local",
+        /// 漫游地: visitors who are in the province now (visited province).
+        Roaming "roaming",
+        /// 全国: everyone.
+        National "national",
     }
 }
 

@@ -25,6 +25,7 @@ use crate::base::ids::{
     ApprovalId, EffectId, Msisdn, OrderId, PaymentId, ProductId, ProvinceId, RefundId, ReversalId, SpId, TerminalId,
 };
 use crate::base::money::Money;
+use crate::base::named_enum::named_enum;
 use crate::base::refusal::Refusal;
 use crate::base::table::Table;
 use crate::base::time::LogTime;
@@ -63,110 +64,59 @@ pub(crate) struct HeldRefund {
     pub(crate) amount: Money,
 }
 
-/// The sales channel of an order.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub enum Channel {
-    /// Desktop web.
-    Web,
-    /// WAP or small-screen web.
-    Wap,
-    /// SMS.
-    Sms,
-    /// Voice.
-    Ivr,
-    /// Client application.
-    App,
-    /// A vending machine, a gate, a point of sale.
-    Pos,
-    /// An SP that is connected through the ISAG.
-    Isag,
-}
-
-impl Channel {
-    /// Returns the name used in the API.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Web => "web",
-            Self::Wap => "wap",
-            Self::Sms => "sms",
-            Self::Ivr => "ivr",
-            Self::App => "app",
-            Self::Pos => "pos",
-            Self::Isag => "isag",
-        }
+named_enum! {
+    /// The sales channel of an order.
+    Channel {
+        /// Desktop web.
+        Web "web",
+        /// WAP or small-screen web.
+        Wap "wap",
+        /// SMS.
+        Sms "sms",
+        /// Voice.
+        Ivr "ivr",
+        /// Client application.
+        App "app",
+        /// A vending machine, a gate, a point of sale.
+        Pos "pos",
+        /// An SP that is connected through the ISAG.
+        Isag "isag",
     }
 }
 
-/// The status of an order (source §5.3).
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub enum OrderStatus {
-    /// Recorded; no payment has been requested yet.
-    Created,
-    /// Awaiting the debit by the home province.
-    Paying,
-    /// Debited; delivery has not been requested yet.
-    Paid,
-    /// Awaiting the SP's response to the delivery request.
-    Delivering,
-    /// The SP has accepted. Final, though it may still be reversed or refunded.
-    Delivered,
-    /// Not debited. Final.
-    Declined,
-    /// Awaiting the home province's acknowledgement of the reversal.
-    Reversing,
-    /// Reversed: any debit was undone. Final.
-    Reversed,
-    /// Partly refunded. Final, though more may be refunded.
-    PartlyRefunded,
-    /// Fully refunded. Final.
-    Refunded,
-    /// Awaiting the subscriber's purchase confirmation (二次确认).
-    AwaitingConfirmation,
-    /// The subscriber did not confirm in time. Final.
-    Expired,
-    /// The money is held until the SP charges it or releases it.
-    Reserved,
+named_enum! {
+    /// The status of an order (source §5.3).
+    OrderStatus {
+        /// Recorded; no payment has been requested yet.
+        Created "created",
+        /// Awaiting the debit by the home province.
+        Paying "paying",
+        /// Debited; delivery has not been requested yet.
+        Paid "paid",
+        /// Awaiting the SP's response to the delivery request.
+        Delivering "delivering",
+        /// The SP has accepted. Final, though it may still be reversed or refunded.
+        Delivered "delivered",
+        /// Not debited. Final.
+        Declined "declined",
+        /// Awaiting the home province's acknowledgement of the reversal.
+        Reversing "reversing",
+        /// Reversed: any debit was undone. Final.
+        Reversed "reversed",
+        /// Partly refunded. Final, though more may be refunded.
+        PartlyRefunded "partly_refunded",
+        /// Fully refunded. Final.
+        Refunded "refunded",
+        /// Awaiting the subscriber's purchase confirmation (二次确认).
+        AwaitingConfirmation "awaiting_confirmation",
+        /// The subscriber did not confirm in time. Final.
+        Expired "expired",
+        /// The money is held until the SP charges it or releases it.
+        Reserved "reserved",
+    }
 }
 
 impl OrderStatus {
-    /// All statuses, in declaration order.
-    pub const ALL: [Self; 13] = [
-        Self::Created,
-        Self::Paying,
-        Self::Paid,
-        Self::Delivering,
-        Self::Delivered,
-        Self::Declined,
-        Self::Reversing,
-        Self::Reversed,
-        Self::PartlyRefunded,
-        Self::Refunded,
-        Self::AwaitingConfirmation,
-        Self::Expired,
-        Self::Reserved,
-    ];
-
-    /// Returns the name used in the API.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Created => "created",
-            Self::Paying => "paying",
-            Self::Paid => "paid",
-            Self::Delivering => "delivering",
-            Self::Delivered => "delivered",
-            Self::Declined => "declined",
-            Self::Reversing => "reversing",
-            Self::Reversed => "reversed",
-            Self::PartlyRefunded => "partly_refunded",
-            Self::Refunded => "refunded",
-            Self::AwaitingConfirmation => "awaiting_confirmation",
-            Self::Expired => "expired",
-            Self::Reserved => "reserved",
-        }
-    }
-
     /// Returns the status after `event`, or `None` if the transition is not allowed (source §5.3). `left` is the
     /// order's amount less its refunds after the event.
     #[must_use]
@@ -216,38 +166,23 @@ impl OrderStatus {
     }
 }
 
-/// The reason for a reversal.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub enum ReversalReason {
-    /// The SP refused to deliver.
-    SpRefused,
-    /// The SP did not respond before the deadline.
-    DeliveryTimedOut,
-    /// The payment result was still unknown at the timeout.
-    PaymentUnknown,
-    /// The SP requested it.
-    SpRequested,
-    /// Customer service, the subscriber or an operator requested it.
-    Requested,
-    /// The SP did not charge the reservation in time.
-    ReservationExpired,
-    /// The SP cancelled the draw of the bet.
-    DrawCancelled,
-}
-
-impl ReversalReason {
-    /// Returns the name used in the API.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::SpRefused => "sp_refused",
-            Self::DeliveryTimedOut => "delivery_timed_out",
-            Self::PaymentUnknown => "payment_unknown",
-            Self::SpRequested => "sp_requested",
-            Self::Requested => "requested",
-            Self::ReservationExpired => "reservation_expired",
-            Self::DrawCancelled => "draw_cancelled",
-        }
+named_enum! {
+    /// The reason for a reversal.
+    ReversalReason {
+        /// The SP refused to deliver.
+        SpRefused "sp_refused",
+        /// The SP did not respond before the deadline.
+        DeliveryTimedOut "delivery_timed_out",
+        /// The payment result was still unknown at the timeout.
+        PaymentUnknown "payment_unknown",
+        /// The SP requested it.
+        SpRequested "sp_requested",
+        /// Customer service, the subscriber or an operator requested it.
+        Requested "requested",
+        /// The SP did not charge the reservation in time.
+        ReservationExpired "reservation_expired",
+        /// The SP cancelled the draw of the bet.
+        DrawCancelled "draw_cancelled",
     }
 }
 

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::base::ids::{ProductId, ProductReference, SpId};
 use crate::base::money::Money;
+use crate::base::named_enum::named_enum;
 use crate::base::table::Table;
 use crate::base::time::LogTime;
 use crate::number_plan::visibility::Scope;
@@ -21,41 +22,25 @@ pub(crate) struct ProductRows {
     pub(crate) codes: ProductCodes,
 }
 
-/// The application a product belongs to (source §4.4).
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub enum Application {
-    /// Bill payment (缴费).
-    BillPayment,
-    /// Lottery (彩票).
-    Lottery,
-    /// Card sale (购卡).
-    CardSale,
-    /// Shopping (购物).
-    Shopping,
-    /// Pay-per-use (付费).
-    PayPerUse,
-    /// Ticketing (票务).
-    Ticketing,
+named_enum! {
+    /// The application a product belongs to (source §4.4).
+    Application {
+        /// Bill payment (缴费).
+        BillPayment "bill_payment",
+        /// Lottery (彩票).
+        Lottery "lottery",
+        /// Card sale (购卡).
+        CardSale "card_sale",
+        /// Shopping (购物).
+        Shopping "shopping",
+        /// Pay-per-use (付费).
+        PayPerUse "pay_per_use",
+        /// Ticketing (票务).
+        Ticketing "ticketing",
+    }
 }
 
 impl Application {
-    /// All applications, in the order of declaration.
-    pub const ALL: [Self; 6] =
-        [Self::BillPayment, Self::Lottery, Self::CardSale, Self::Shopping, Self::PayPerUse, Self::Ticketing];
-
-    /// Returns the name used in the API.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::BillPayment => "bill_payment",
-            Self::Lottery => "lottery",
-            Self::CardSale => "card_sale",
-            Self::Shopping => "shopping",
-            Self::PayPerUse => "pay_per_use",
-            Self::Ticketing => "ticketing",
-        }
-    }
-
     /// Returns the default time for an SP to respond to a delivery webhook, in ms.
     #[must_use]
     pub const fn default_delivery_deadline_ms(self) -> u32 {

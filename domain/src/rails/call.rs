@@ -20,53 +20,38 @@ use crate::base::ids::{
 };
 use crate::base::money::Money;
 use crate::base::month::Month;
+use crate::base::named_enum::named_enum;
 use crate::base::refusal::Refusal;
 use crate::base::time::{BusinessDay, LogTime};
 use crate::rails::funding::Card;
 
-/// The operation that a call requests.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub enum CallStep {
-    /// Place a hold.
-    Hold,
-    /// Debit immediately.
-    Debit,
-    /// Capture a hold, or a part of it.
-    Capture,
-    /// Release a hold.
-    Release,
-    /// Reverse (冲正) a call whose result is unknown.
-    Undo,
-    /// Void (撤销) a confirmed debit or capture.
-    Void,
-    /// Refund a debit or capture, in full or in part.
-    Refund,
-    /// Credit money, such as a prize.
-    Credit,
-    /// Establish a direct-debit mandate (建立委托). It moves no money.
-    Mandate,
-    /// End a direct-debit mandate (解除委托). It moves no money.
-    EndMandate,
+named_enum! {
+    /// The operation that a call requests.
+    CallStep {
+        /// Place a hold.
+        Hold "hold",
+        /// Debit immediately.
+        Debit "debit",
+        /// Capture a hold, or a part of it.
+        Capture "capture",
+        /// Release a hold.
+        Release "release",
+        /// Reverse (冲正) a call whose result is unknown.
+        Undo "undo",
+        /// Void (撤销) a confirmed debit or capture.
+        Void "void",
+        /// Refund a debit or capture, in full or in part.
+        Refund "refund",
+        /// Credit money, such as a prize.
+        Credit "credit",
+        /// Establish a direct-debit mandate (建立委托). It moves no money.
+        Mandate "mandate",
+        /// End a direct-debit mandate (解除委托). It moves no money.
+        EndMandate "end_mandate",
+    }
 }
 
 impl CallStep {
-    /// Returns the name used in the API.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Hold => "hold",
-            Self::Debit => "debit",
-            Self::Capture => "capture",
-            Self::Release => "release",
-            Self::Undo => "undo",
-            Self::Void => "void",
-            Self::Refund => "refund",
-            Self::Credit => "credit",
-            Self::Mandate => "mandate",
-            Self::EndMandate => "end_mandate",
-        }
-    }
-
     /// Returns `true` for an authorization (a hold or a debit), which is reversed if its result stays unknown. All
     /// other steps must complete and are resent until the provider responds or the deadline passes.
     #[must_use]

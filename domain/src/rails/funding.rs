@@ -5,26 +5,17 @@ use serde::{Deserialize, Serialize};
 use crate::base::bank_name::BankName;
 use crate::base::ids::{AccountId, BindingId, CallId, EffectId, Msisdn, RailName};
 use crate::base::money::Money;
+use crate::base::named_enum::named_enum;
 use crate::base::time::LogTime;
 use crate::ledger::LedgerAccount;
 
-/// Billing mode of the phone line.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub enum Billing {
-    /// Prepaid (预付费).
-    Prepaid,
-    /// Postpaid (后付费).
-    Postpaid,
-}
-
-impl Billing {
-    /// Returns the name used in the API.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Prepaid => "prepaid",
-            Self::Postpaid => "postpaid",
-        }
+named_enum! {
+    /// Billing mode of the phone line.
+    Billing {
+        /// Prepaid (预付费).
+        Prepaid "prepaid",
+        /// Postpaid (后付费).
+        Postpaid "postpaid",
     }
 }
 

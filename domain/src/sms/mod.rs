@@ -52,6 +52,7 @@ use serde::{Deserialize, Serialize};
 use crate::accounts::Language;
 use crate::base::ids::{EffectId, Msisdn, SpId};
 use crate::base::money::Money;
+use crate::base::named_enum::named_enum;
 use crate::base::table::Table;
 use crate::base::time::LogTime;
 
@@ -61,41 +62,25 @@ pub const PARTS_MAX: u8 = 10;
 /// Maximum stored length of an SMSC's message id or failure reason, in characters. SMPP allows 64 for an id.
 pub const MESSAGE_CHARS_MAX: usize = 64;
 
-/// Delivery status of an SMS.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub enum SmsStatus {
-    /// The SMSC has not accepted all parts yet.
-    Sending,
-    /// Accepted by the SMSC; no receipt yet.
-    Sent,
-    /// Delivered to the handset. Final.
-    Delivered,
-    /// Not delivered, for the reason in the SMSC's response or receipt. Final.
-    Failed,
-    /// Expired before submission and not sent. Final.
-    Superseded,
-    /// Delivery unknown. Final, unless a late receipt arrives.
-    Unknown,
+named_enum! {
+    /// Delivery status of an SMS.
+    SmsStatus {
+        /// The SMSC has not accepted all parts yet.
+        Sending "sending",
+        /// Accepted by the SMSC; no receipt yet.
+        Sent "sent",
+        /// Delivered to the handset. Final.
+        Delivered "delivered",
+        /// Not delivered, for the reason in the SMSC's response or receipt. Final.
+        Failed "failed",
+        /// Expired before submission and not sent. Final.
+        Superseded "superseded",
+        /// Delivery unknown. Final, unless a late receipt arrives.
+        Unknown "unknown",
+    }
 }
 
 impl SmsStatus {
-    /// All statuses, in the order of [`SmsTotals`].
-    pub const ALL: [Self; 6] =
-        [Self::Sending, Self::Sent, Self::Delivered, Self::Failed, Self::Superseded, Self::Unknown];
-
-    /// Returns the name used in the API.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Sending => "sending",
-            Self::Sent => "sent",
-            Self::Delivered => "delivered",
-            Self::Failed => "failed",
-            Self::Superseded => "superseded",
-            Self::Unknown => "unknown",
-        }
-    }
-
     /// Returns `true` if no further submission or receipt is expected.
     #[must_use]
     pub const fn is_final(self) -> bool {
@@ -103,56 +88,35 @@ impl SmsStatus {
     }
 }
 
-/// The topic of an SMS. It reveals no amount, code or password.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum SmsTopic {
-    /// A purchase was paid.
-    Payment,
-    /// Money was returned, or a hold released.
-    Refund,
-    /// The result of a top-up.
-    TopUp,
-    /// A transfer was sent, received or returned.
-    Transfer,
-    /// A lottery prize.
-    Prize,
-    /// An order was shipped.
-    Shipment,
-    /// A request to confirm a purchase.
-    Confirmation,
-    /// A code for opening an account or binding a card.
-    Code,
-    /// A loss report, or a lock or reset of the payment password.
-    Security,
-    /// A work order or a dispute.
-    Service,
-    /// The reply to an SMS command.
-    Reply,
-    /// A message from an SP.
-    Merchant,
-    /// Any other change of an account.
-    Account,
-}
-
-impl SmsTopic {
-    /// Returns the name used in the API.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Payment => "payment",
-            Self::Refund => "refund",
-            Self::TopUp => "top_up",
-            Self::Transfer => "transfer",
-            Self::Prize => "prize",
-            Self::Shipment => "shipment",
-            Self::Confirmation => "confirmation",
-            Self::Code => "code",
-            Self::Security => "security",
-            Self::Service => "service",
-            Self::Reply => "reply",
-            Self::Merchant => "merchant",
-            Self::Account => "account",
-        }
+named_enum! {
+    /// The topic of an SMS. It reveals no amount, code or password.
+    SmsTopic {
+        /// A purchase was paid.
+        Payment "payment",
+        /// Money was returned, or a hold released.
+        Refund "refund",
+        /// The result of a top-up.
+        TopUp "top_up",
+        /// A transfer was sent, received or returned.
+        Transfer "transfer",
+        /// A lottery prize.
+        Prize "prize",
+        /// An order was shipped.
+        Shipment "shipment",
+        /// A request to confirm a purchase.
+        Confirmation "confirmation",
+        /// A code for opening an account or binding a card.
+        Code "code",
+        /// A loss report, or a lock or reset of the payment password.
+        Security "security",
+        /// A work order or a dispute.
+        Service "service",
+        /// The reply to an SMS command.
+        Reply "reply",
+        /// A message from an SP.
+        Merchant "merchant",
+        /// Any other change of an account.
+        Account "account",
     }
 }
 

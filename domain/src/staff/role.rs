@@ -1,70 +1,43 @@
 //! Roles, and the separation of duties between them.
 
-use serde::{Deserialize, Serialize};
+use crate::base::named_enum::named_enum;
 
-/// A role in one province. Permissions are granted only through roles.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum Role {
-    /// Provincial operations (省运维).
-    Operator,
-    /// Security officer, who manages users, roles and keys (安全管理员).
-    Security,
-    /// Reviewer of products and SPs (商品审核).
-    Reviewer,
-    /// First-line customer service (一线客服).
-    Service1,
-    /// Second-line customer service (二线客服).
-    Service2,
-    /// Finance (财务).
-    Finance,
-    /// Auditor, with read-only access (审计).
-    Auditor,
-    /// User of one SP (商户).
-    Sp,
-    /// Operations of the national platform (全国运维).
-    National,
-    /// Monitoring, which only reads metrics and status (监控). For tokens; no user has it.
-    Monitor,
-    /// Administrator of one corporate customer (集团管理员).
-    Corporate,
-    /// Compliance officer, who handles risk cases, the blocklist and reports to the regulator (合规专员).
-    Compliance,
+named_enum! {
+    /// A role in one province. Permissions are granted only through roles.
+    Role {
+        /// Provincial operations (省运维).
+        Operator "operator",
+        /// Security officer, who manages users, roles and keys (安全管理员).
+        Security "security",
+        /// Reviewer of products and SPs (商品审核).
+        Reviewer "reviewer",
+        /// First-line customer service (一线客服).
+        Service1 "service_1",
+        /// Second-line customer service (二线客服).
+        Service2 "service_2",
+        /// Finance (财务).
+        Finance "finance",
+        /// Auditor, with read-only access (审计).
+        Auditor "auditor",
+        /// User of one SP (商户).
+        Sp "sp",
+        /// Operations of the national platform (全国运维).
+        National "national",
+        /// Monitoring, which only reads metrics and status (监控). For tokens; no user has it.
+        Monitor "monitor",
+        /// Administrator of one corporate customer (集团管理员).
+        Corporate "corporate",
+        /// Compliance officer, who handles risk cases, the blocklist and reports to the regulator (合规专员).
+        Compliance "compliance",
+    }
 }
 
 impl Role {
-    /// All roles, in declaration order.
-    pub const ALL: [Self; 12] = {
-        use Role::*;
-        [
-            Operator, Security, Reviewer, Service1, Service2, Finance, Auditor, Sp, National, Monitor, Corporate,
-            Compliance,
-        ]
-    };
-
     /// The roles that users can have.
     pub const OF_USERS: [Self; 11] = {
         use Role::*;
         [Operator, Security, Reviewer, Service1, Service2, Finance, Auditor, Sp, National, Corporate, Compliance]
     };
-
-    /// Returns the name used in the API.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        [
-            "operator",
-            "security",
-            "reviewer",
-            "service_1",
-            "service_2",
-            "finance",
-            "auditor",
-            "sp",
-            "national",
-            "monitor",
-            "corporate",
-            "compliance",
-        ][self as usize]
-    }
 
     /// Returns `true` if a user with the roles `owner` may give this role to a token.
     #[must_use]

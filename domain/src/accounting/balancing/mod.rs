@@ -19,12 +19,12 @@ pub(crate) mod suspense;
 use serde::{Deserialize, Serialize};
 
 use crate::accounting::counterparty::Counterparty;
-use crate::accounting::named_enum::named_enum;
 use crate::accounting::reconciliation::Class;
 use crate::base::ids::{
     AccountId, AdjustmentId, ApprovalId, CallId, DifferenceId, IssuedId, Msisdn, OrderId, RunId, SpId,
 };
 use crate::base::money::Money;
+use crate::base::named_enum::named_enum;
 use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
 use crate::ledger::LedgerAccount;

@@ -9,12 +9,12 @@ pub(crate) mod write;
 
 use serde::{Deserialize, Serialize};
 
-use crate::accounting::named_enum::named_enum;
 use crate::accounts::AccountKind;
 use crate::base::ids::{
     AnyId, AwardId, CallId, DifferenceId, Msisdn, OrderId, PaymentId, ProductId, ProvinceId, RailName, SpId,
 };
 use crate::base::money::Money;
+use crate::base::named_enum::named_enum;
 use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
 use crate::number_plan::visibility::Scope;

@@ -4,9 +4,9 @@
 use serde::{Deserialize, Serialize};
 
 use crate::accounting::counterparty::Counterparty;
-use crate::accounting::named_enum::named_enum;
 use crate::base::ids::{AnyId, OrderId};
 use crate::base::money::Money;
+use crate::base::named_enum::named_enum;
 
 named_enum! {
     /// The cause of a memo.

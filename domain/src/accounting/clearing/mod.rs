@@ -13,11 +13,11 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
 use crate::accounting::counterparty::{Counterparty, PartyKey};
-use crate::accounting::named_enum::named_enum;
 use crate::base::billed_number::BilledNumber;
 use crate::base::ids::{AnyId, CallId, OrderId, ProductId, ProvinceId, RailName, SettlementId};
 use crate::base::money::Money;
 use crate::base::month::Month;
+use crate::base::named_enum::named_enum;
 use crate::base::table::Table;
 use crate::base::time::BusinessDay;
 use crate::corporate::coverages::FeeItem;

@@ -11,11 +11,11 @@ use crate::accounting::counterparty::{Counterparty, PartyKey};
 use crate::accounting::days::client_money::{self, narrow, wide};
 use crate::accounting::days::value_dates::Holder;
 use crate::accounting::days::{CutFunds, Day, Debtor, Liability};
-use crate::accounting::named_enum::named_enum;
 use crate::accounting::reconciliation::RUN_DAYS;
 use crate::accounting::reconciliation::bank_statements::{AccountBalance, BalanceStatus};
 use crate::base::ids::DifferenceId;
 use crate::base::money::Money;
+use crate::base::named_enum::named_enum;
 use crate::base::time::BusinessDay;
 use crate::state::State;
 

@@ -24,9 +24,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::accounting::clearing::{ClearingRows, Tally};
 use crate::accounting::counterparty::{Counterparty, PartyKey};
-use crate::accounting::named_enum::named_enum;
 use crate::base::ids::{ProvinceId, SettlementId};
 use crate::base::money::Money;
+use crate::base::named_enum::named_enum;
 use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
 use crate::ledger::LedgerAccount;

@@ -6,9 +6,9 @@ pub mod channel;
 
 use serde::{Deserialize, Serialize};
 
-use crate::accounting::named_enum::named_enum;
 use crate::base::ids::{OrderId, ProductId, SpId};
 use crate::base::money::Money;
+use crate::base::named_enum::named_enum;
 use crate::base::table::Table;
 use crate::base::time::BusinessDay;
 use crate::products::Application;

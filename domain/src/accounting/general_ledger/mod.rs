@@ -11,9 +11,9 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::accounting::counterparty::Counterparty;
-use crate::accounting::named_enum::named_enum;
 use crate::base::ids::{ApprovalId, LayoutName, RecordPosition};
 use crate::base::money::Money;
+use crate::base::named_enum::named_enum;
 use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
 use crate::ledger::books::Turnover;

@@ -2,10 +2,10 @@
 //! establish for a day.
 
 use crate::accounting::counterparty::Counterparty;
-use crate::accounting::named_enum::named_enum;
 use crate::accounting::reconciliation::{ImportedFile, RUN_DAYS, Run, StatementDay};
 use crate::accounting::terms::is_same_account;
 use crate::base::money::Money;
+use crate::base::named_enum::named_enum;
 use crate::base::refusal::Refusal;
 use crate::base::time::BusinessDay;
 use crate::state::State;

@@ -29,9 +29,9 @@ use serde::{Deserialize, Serialize};
 use self::entry_set::EntrySet;
 use crate::accounting::counterparty::{Counterparty, PartyKey};
 use crate::accounting::fees::channel::ChannelFees;
-use crate::accounting::named_enum::named_enum;
 use crate::base::ids::{CallId, LayoutName, RunId};
 use crate::base::money::Money;
+use crate::base::named_enum::named_enum;
 use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
 

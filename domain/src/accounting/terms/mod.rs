@@ -10,12 +10,12 @@ use serde::{Deserialize, Serialize};
 use crate::accounting::balancing::Resolution;
 use crate::accounting::counterparty::{Counterparty, PartyKey};
 use crate::accounting::fees::channel::ChannelFees;
-use crate::accounting::named_enum::named_enum;
 use crate::accounting::reconciliation::Class;
 use crate::accounts::policy::AMOUNT_SUM_MAX;
 use crate::base::bank_name::BankName;
 use crate::base::ids::LayoutName;
 use crate::base::money::Money;
+use crate::base::named_enum::named_enum;
 use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime, civil};
 

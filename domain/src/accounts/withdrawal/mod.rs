@@ -26,6 +26,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::base::ids::{AccountId, CallId, CustomerCode, Msisdn, WithdrawalId};
 use crate::base::money::Money;
+use crate::base::named_enum::named_enum;
 use crate::base::table::Table;
 
 /// The period over which the limits on withdrawals are summed, in ms.
@@ -43,29 +44,17 @@ pub enum WithdrawalProof {
     Checker,
 }
 
-/// Life cycle of a withdrawal.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum WithdrawalStatus {
-    /// The credit is in flight at the bank or the ISMP.
-    Paying,
-    /// Credited.
-    Paid,
-    /// The result was still unknown at the deadline; the provider's file decides.
-    InDoubt,
-    /// Not credited; the money is in the wallet again. Final.
-    Returned,
-}
-
-impl WithdrawalStatus {
-    /// Returns the name used in the API.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Paying => "paying",
-            Self::Paid => "paid",
-            Self::InDoubt => "in_doubt",
-            Self::Returned => "returned",
-        }
+named_enum! {
+    /// Life cycle of a withdrawal.
+    WithdrawalStatus {
+        /// The credit is in flight at the bank or the ISMP.
+        Paying "paying",
+        /// Credited.
+        Paid "paid",
+        /// The result was still unknown at the deadline; the provider's file decides.
+        InDoubt "in_doubt",
+        /// Not credited; the money is in the wallet again. Final.
+        Returned "returned",
     }
 }
 

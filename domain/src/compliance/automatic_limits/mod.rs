@@ -12,8 +12,8 @@ mod queries;
 
 use serde::{Deserialize, Serialize};
 
-use crate::accounting::named_enum::named_enum;
 use crate::base::ids::Msisdn;
+use crate::base::named_enum::named_enum;
 use crate::base::policy_problem::PolicyProblem;
 use crate::base::policy_section::policy_section;
 use crate::base::table::Table;

@@ -11,9 +11,9 @@ mod queries;
 
 use serde::{Deserialize, Serialize};
 
-use crate::accounting::named_enum::named_enum;
 use crate::base::digest::ContentDigest;
 use crate::base::ids::{AccountId, CustomerCode, Msisdn, SpId, WorkOrderId};
+use crate::base::named_enum::named_enum;
 use crate::base::policy_problem::PolicyProblem;
 use crate::base::policy_section::policy_section;
 use crate::base::table::Table;

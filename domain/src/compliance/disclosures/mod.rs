@@ -18,8 +18,8 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
 pub use self::policy::DisclosurePolicy;
-use crate::accounting::named_enum::named_enum;
 use crate::base::ids::{AccountId, EffectId, Msisdn};
+use crate::base::named_enum::named_enum;
 use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
 

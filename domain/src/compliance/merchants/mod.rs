@@ -19,9 +19,9 @@ pub(crate) mod reviews;
 
 use serde::{Deserialize, Serialize};
 
-use crate::accounting::named_enum::named_enum;
 use crate::base::ids::{OrderId, SpId, WorkOrderId};
 use crate::base::money::Money;
+use crate::base::named_enum::named_enum;
 use crate::base::policy_problem::PolicyProblem;
 use crate::base::policy_section::policy_section;
 use crate::base::table::Table;

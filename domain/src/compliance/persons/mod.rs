@@ -23,6 +23,7 @@ use crate::accounts::Tier;
 use crate::base::encrypted::{EncryptedIdentity, EncryptedPersonKey};
 use crate::base::ids::{AccountId, CustomerCode, EffectId, Msisdn, StaffName};
 use crate::base::money::Money;
+use crate::base::named_enum::named_enum;
 use crate::base::policy_problem::PolicyProblem;
 use crate::base::policy_section::policy_section;
 use crate::base::table::Table;
@@ -171,41 +172,23 @@ pub struct Identity {
     pub valid_until: Option<BusinessDay>,
 }
 
-/// An outside source (外部渠道) that can confirm a name and an ID number.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum IdentitySource {
-    /// The operator's register of line owners. It alone connects a phone number with a person.
-    Operator,
-    /// The population register of the police (公安).
-    Police,
-    /// A commercial bank.
-    Bank,
-    /// Social insurance (社保).
-    SocialInsurance,
-    /// The housing fund (公积金).
-    HousingFund,
-    /// The tax authority.
-    Tax,
-    /// A credit bureau (征信机构).
-    CreditBureau,
-}
-
-impl IdentitySource {
-    /// Every source.
-    pub const ALL: [Self; 7] = [
-        Self::Operator,
-        Self::Police,
-        Self::Bank,
-        Self::SocialInsurance,
-        Self::HousingFund,
-        Self::Tax,
-        Self::CreditBureau,
-    ];
-
-    /// Returns the name used in the API and by the identity service.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        ["operator", "police", "bank", "social_insurance", "housing_fund", "tax", "credit_bureau"][self as usize]
+named_enum! {
+    /// An outside source (外部渠道) that can confirm a name and an ID number.
+    IdentitySource {
+        /// The operator's register of line owners. It alone connects a phone number with a person.
+        Operator "operator",
+        /// The population register of the police (公安).
+        Police "police",
+        /// A commercial bank.
+        Bank "bank",
+        /// Social insurance (社保).
+        SocialInsurance "social_insurance",
+        /// The housing fund (公积金).
+        HousingFund "housing_fund",
+        /// The tax authority.
+        Tax "tax",
+        /// A credit bureau (征信机构).
+        CreditBureau "credit_bureau",
     }
 }
 

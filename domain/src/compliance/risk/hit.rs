@@ -2,9 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::accounting::named_enum::named_enum;
 use crate::base::ids::{AnyId, Msisdn, RecordPosition, SpId};
 use crate::base::money::Money;
+use crate::base::named_enum::named_enum;
 use crate::base::time::LogTime;
 use crate::compliance::persons::PersonKey;
 use crate::support::notes::SystemNote;

@@ -24,8 +24,8 @@ use serde::{Deserialize, Serialize};
 
 pub use self::hit::{Pattern, RiskSubject};
 pub use self::policy::RiskPolicy;
-use crate::accounting::named_enum::named_enum;
 use crate::base::ids::WorkOrderId;
+use crate::base::named_enum::named_enum;
 use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
 use crate::compliance::risk::hit::{Hit, HitKey, RiskFinding, Transaction};

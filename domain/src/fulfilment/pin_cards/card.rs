@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::base::encrypted::EncryptedPin;
 use crate::base::ids::{BatchId, OrderId, ProductId};
+use crate::base::named_enum::named_enum;
 use crate::base::time::{BusinessDay, IdError};
 
 /// The number printed on a card: 8 to 24 digits. It is not secret, but is masked wherever it is not needed in full.
@@ -103,29 +104,17 @@ pub enum CardLine {
     Malformed,
 }
 
-/// Result of loading one line.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum CardResult {
-    /// The card is in stock.
-    Loaded,
-    /// The SP already has a card with this number, in any product or status.
-    Duplicate,
-    /// The card has expired.
-    Expired,
-    /// The line is not a valid card.
-    Malformed,
-}
-
-impl CardResult {
-    /// Returns the name used in the API.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Loaded => "loaded",
-            Self::Duplicate => "duplicate",
-            Self::Expired => "expired",
-            Self::Malformed => "malformed",
-        }
+named_enum! {
+    /// Result of loading one line.
+    CardResult {
+        /// The card is in stock.
+        Loaded "loaded",
+        /// The SP already has a card with this number, in any product or status.
+        Duplicate "duplicate",
+        /// The card has expired.
+        Expired "expired",
+        /// The line is not a valid card.
+        Malformed "malformed",
     }
 }
 

@@ -19,42 +19,28 @@ use serde::{Deserialize, Serialize};
 use crate::base::bank_name::BankName;
 use crate::base::encrypted::EncryptedCardNumber;
 use crate::base::ids::{BindingId, BindingRequestId, EffectId, Msisdn};
+use crate::base::named_enum::named_enum;
 use crate::base::table::Table;
 use crate::base::time::LogTime;
 use crate::rails::funding::Card;
 
-/// A bank's reason for refusing a binding request.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum BindingRequestRefusal {
-    /// The bank has no such card.
-    CardUnknown,
-    /// The subscriber is not the card holder.
-    NotTheHolder,
-    /// The card is lost, blocked or expired.
-    CardUnusable,
-    /// The bank does not offer binding for such a card.
-    NotOffered,
-    /// No reason given.
-    Unspecified,
+named_enum! {
+    /// A bank's reason for refusing a binding request.
+    BindingRequestRefusal {
+        /// The bank has no such card.
+        CardUnknown "card_unknown",
+        /// The subscriber is not the card holder.
+        NotTheHolder "not_the_holder",
+        /// The card is lost, blocked or expired.
+        CardUnusable "card_unusable",
+        /// The bank does not offer binding for such a card.
+        NotOffered "not_offered",
+        /// No reason given.
+        Unspecified "unspecified",
+    }
 }
 
 impl BindingRequestRefusal {
-    /// All reasons.
-    pub const ALL: [Self; 5] =
-        [Self::CardUnknown, Self::NotTheHolder, Self::CardUnusable, Self::NotOffered, Self::Unspecified];
-
-    /// Returns the name used in the API.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::CardUnknown => "card_unknown",
-            Self::NotTheHolder => "not_the_holder",
-            Self::CardUnusable => "card_unusable",
-            Self::NotOffered => "not_offered",
-            Self::Unspecified => "unspecified",
-        }
-    }
-
     /// Returns the reason as shown to the subscriber, in Chinese.
     #[must_use]
     pub const fn message_zh(self) -> &'static str {

@@ -21,55 +21,30 @@ use crate::base::credit_code::CreditCode;
 use crate::base::encrypted::EncryptedBankAccount;
 use crate::base::ids::{SpApplicationId, SpId};
 use crate::base::money::Money;
+use crate::base::named_enum::named_enum;
 use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
 
 /// Maximum number of documents in one application.
 pub const DOCUMENTS_MAX: usize = 20;
 
-/// Kind of document.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum DocumentKind {
-    /// Business licence (营业执照), or the registration certificate of a government body or an institution.
-    BusinessLicence,
-    /// Licence for value-added telecom services (增值电信业务经营许可证).
-    TelecomLicence,
-    /// Tax registration (税务登记证).
-    TaxRegistration,
-    /// Permit for a corporate bank account (开户许可证).
-    AccountPermit,
-    /// Identity document of the legal representative (法定代表人身份证明).
-    RepresentativeIdentity,
-    /// Trade permit (行业许可), such as for lotteries or tickets.
-    TradePermit,
-    /// Cooperation agreement (合作协议).
-    Agreement,
-}
-
-impl DocumentKind {
-    /// All kinds, in the order of declaration.
-    pub const ALL: [Self; 7] = [
-        Self::BusinessLicence,
-        Self::TelecomLicence,
-        Self::TaxRegistration,
-        Self::AccountPermit,
-        Self::RepresentativeIdentity,
-        Self::TradePermit,
-        Self::Agreement,
-    ];
-
-    /// Returns the name used in the API.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::BusinessLicence => "business_licence",
-            Self::TelecomLicence => "telecom_licence",
-            Self::TaxRegistration => "tax_registration",
-            Self::AccountPermit => "account_permit",
-            Self::RepresentativeIdentity => "representative_identity",
-            Self::TradePermit => "trade_permit",
-            Self::Agreement => "agreement",
-        }
+named_enum! {
+    /// Kind of document.
+    DocumentKind {
+        /// Business licence (营业执照), or the registration certificate of a government body or an institution.
+        BusinessLicence "business_licence",
+        /// Licence for value-added telecom services (增值电信业务经营许可证).
+        TelecomLicence "telecom_licence",
+        /// Tax registration (税务登记证).
+        TaxRegistration "tax_registration",
+        /// Permit for a corporate bank account (开户许可证).
+        AccountPermit "account_permit",
+        /// Identity document of the legal representative (法定代表人身份证明).
+        RepresentativeIdentity "representative_identity",
+        /// Trade permit (行业许可), such as for lotteries or tickets.
+        TradePermit "trade_permit",
+        /// Cooperation agreement (合作协议).
+        Agreement "agreement",
     }
 }
 
@@ -128,29 +103,15 @@ pub struct BusinessProfile {
     pub risk_assessment: Option<String>,
 }
 
-/// Risk grade of an SP, assigned by its reviewer. It limits the SP's prices.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum RiskGrade {
-    /// Low risk.
-    A,
-    /// Normal risk.
-    B,
-    /// High risk.
-    C,
-}
-
-impl RiskGrade {
-    /// All grades, the most trusted first.
-    pub const ALL: [Self; 3] = [Self::A, Self::B, Self::C];
-
-    /// Returns the name used in the API.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::A => "a",
-            Self::B => "b",
-            Self::C => "c",
-        }
+named_enum! {
+    /// Risk grade of an SP, assigned by its reviewer. It limits the SP's prices.
+    RiskGrade {
+        /// Low risk.
+        A "a",
+        /// Normal risk.
+        B "b",
+        /// High risk.
+        C "c",
     }
 }
 

@@ -16,6 +16,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::base::encrypted::EncryptedSpSecret;
 use crate::base::ids::{SpId, SpKeyId};
+use crate::base::named_enum::named_enum;
 use crate::base::table::Table;
 use crate::base::time::LogTime;
 
@@ -25,34 +26,21 @@ pub const OPEN_KEYS_MAX: usize = 8;
 /// Maximum number of retained keys per SP, including expired and revoked ones.
 pub const KEYS_MAX: usize = 64;
 
-/// Signature algorithm.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub enum SpKeyAlgorithm {
-    /// HMAC-SHA-256 with a shared secret.
-    HmacSha256,
-    /// Ed25519 (RFC 8032).
-    Ed25519,
-    /// SM2 with SM3 (GB/T 32918.2).
-    Sm2Sm3,
-    /// MD5 with a shared secret, as in the 2007 ISAG header.
-    IsagMd5,
+named_enum! {
+    /// Signature algorithm.
+    SpKeyAlgorithm {
+        /// HMAC-SHA-256 with a shared secret.
+        HmacSha256 "hmac-sha256",
+        /// Ed25519 (RFC 8032).
+        Ed25519 "ed25519",
+        /// SM2 with SM3 (GB/T 32918.2).
+        Sm2Sm3 "sm2-sm3",
+        /// MD5 with a shared secret, as in the 2007 ISAG header.
+        IsagMd5 "isag-md5",
+    }
 }
 
 impl SpKeyAlgorithm {
-    /// All algorithms.
-    pub const ALL: [Self; 4] = [Self::HmacSha256, Self::Ed25519, Self::Sm2Sm3, Self::IsagMd5];
-
-    /// Returns the name used in the API.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::HmacSha256 => "hmac-sha256",
-            Self::Ed25519 => "ed25519",
-            Self::Sm2Sm3 => "sm2-sm3",
-            Self::IsagMd5 => "isag-md5",
-        }
-    }
-
     /// Returns `true` for a shared secret, `false` for a public key.
     #[must_use]
     pub const fn is_secret(self) -> bool {

@@ -27,11 +27,11 @@ pub(crate) mod queries;
 
 use serde::{Deserialize, Serialize};
 
-use crate::accounting::named_enum::named_enum;
 use crate::base::ids::{
     AdjustmentId, DifferenceId, DisputeId, Msisdn, OrderId, PaymentId, ProvinceId, RefundId, SpId, WorkOrderId,
 };
 use crate::base::money::Money;
+use crate::base::named_enum::named_enum;
 use crate::base::table::Table;
 use crate::base::time::LogTime;
 use crate::support::notes::Attachment;

@@ -25,6 +25,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use crate::base::ids::{AccountId, Msisdn, StaffName, WorkOrderId};
+use crate::base::named_enum::named_enum;
 use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
 use crate::compliance::persons::PersonKey;
@@ -85,24 +86,17 @@ pub struct LossReport {
     pub work_order: WorkOrderId,
 }
 
-/// A question of an identity check.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Question {
-    /// The kind and day of the last top-up.
-    LastTopUp,
-    /// The month in which an account was opened.
-    OpeningMonth,
-    /// The last four characters of the ID document.
-    IdDocument,
-    /// An order of the last 30 days.
-    RecentOrder,
-}
-
-impl Question {
-    /// Returns the name used in the API.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        ["last_top_up", "opening_month", "id_document", "recent_order"][self as usize]
+named_enum! {
+    /// A question of an identity check.
+    Question {
+        /// The kind and day of the last top-up.
+        LastTopUp "last_top_up",
+        /// The month in which an account was opened.
+        OpeningMonth "opening_month",
+        /// The last four characters of the ID document.
+        IdDocument "id_document",
+        /// An order of the last 30 days.
+        RecentOrder "recent_order",
     }
 }
 

@@ -22,8 +22,8 @@ mod triage;
 
 use serde::{Deserialize, Serialize};
 
-use crate::accounting::named_enum::named_enum;
 use crate::base::ids::{DisputeId, Msisdn, OrderId, SpId, WorkOrderId};
+use crate::base::named_enum::named_enum;
 use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
 use crate::staff::{Name, Principal};

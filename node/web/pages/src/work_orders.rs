@@ -296,13 +296,13 @@ mod tests {
                 assert!(!names.of(Lang::Chinese, value).is_ascii(), "{value}");
             }
         }
-        check(&KINDS, WorkOrderKind::ALL, WorkOrderKind::name);
-        check(&STATUSES, WorkOrderStatus::ALL, WorkOrderStatus::name);
-        check(&TOPICS, MerchantTopic::ALL, MerchantTopic::name);
-        check(&REASONS, EscalationReason::ALL, EscalationReason::name);
-        check(&QUEUES, Queue::ALL, Queue::name);
-        check(&CHANNELS, WorkOrderChannel::ALL, WorkOrderChannel::name);
-        check(&DEADLINES, Deadline::ALL, Deadline::name);
+        check(&KINDS, &WorkOrderKind::ALL, WorkOrderKind::name);
+        check(&STATUSES, &WorkOrderStatus::ALL, WorkOrderStatus::name);
+        check(&TOPICS, &MerchantTopic::ALL, MerchantTopic::name);
+        check(&REASONS, &EscalationReason::ALL, EscalationReason::name);
+        check(&QUEUES, &Queue::ALL, Queue::name);
+        check(&CHANNELS, &WorkOrderChannel::ALL, WorkOrderChannel::name);
+        check(&DEADLINES, &Deadline::ALL, Deadline::name);
         let plain = [EntryKind::Message, EntryKind::Note, EntryKind::System, EntryKind::Attachment];
         let events: Vec<_> = EntryKind::ALL.iter().copied().filter(|kind| !plain.contains(kind)).collect();
         check(&EVENTS, &events, EntryKind::name);

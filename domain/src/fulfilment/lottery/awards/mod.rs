@@ -30,6 +30,7 @@ use serde::{Deserialize, Serialize};
 use crate::accounts::AccountKind;
 use crate::base::ids::{AccountId, ApprovalId, AwardId, CallId, EffectId, Msisdn, OrderId, ProvinceId, SpId};
 use crate::base::money::Money;
+use crate::base::named_enum::named_enum;
 use crate::base::refusal::Refusal;
 use crate::base::table::Table;
 use crate::base::time::LogTime;
@@ -217,23 +218,13 @@ impl PrizeStatus {
     }
 }
 
-/// The condition that a waiting prize is waiting for.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum PrizeWaitReason {
-    /// An account must be opened or unfrozen.
-    ForAccount,
-    /// The prize must fit under the balance cap: the winner must spend or reach a higher real-name tier.
-    ForBalanceLimit,
-}
-
-impl PrizeWaitReason {
-    /// Returns the name used in the API.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::ForAccount => "account",
-            Self::ForBalanceLimit => "balance_limit",
-        }
+named_enum! {
+    /// The condition that a waiting prize is waiting for.
+    PrizeWaitReason {
+        /// An account must be opened or unfrozen.
+        ForAccount "account",
+        /// The prize must fit under the balance cap: the winner must spend or reach a higher real-name tier.
+        ForBalanceLimit "balance_limit",
     }
 }
 

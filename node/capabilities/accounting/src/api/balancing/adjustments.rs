@@ -150,7 +150,7 @@ async fn create(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult 
     let (key, request) = (call.key()?, call.json::<AdjustRequest>()?);
     field::within("difference_ids", request.difference_ids.len(), 1..=DECISIONS_MAX)?;
     let (resolution, note) = (
-        rows::by_name("resolution", &request.resolution, Resolution::ALL, Resolution::name)?,
+        rows::by_name("resolution", &request.resolution, &Resolution::ALL, Resolution::name)?,
         note(request.note.as_deref())?,
     );
     let sp = request.sp_id.as_deref().map(|id| field::id("sp_id", id)).transpose()?;
@@ -184,7 +184,7 @@ struct AdjustmentPage<'a> {
 async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let query = call.query(&["status", "cursor", "limit"])?;
     let status = rows::optional(&query, "status", |name, value| {
-        rows::by_name(name, value, AdjustmentStatus::ALL, AdjustmentStatus::name)
+        rows::by_name(name, value, &AdjustmentStatus::ALL, AdjustmentStatus::name)
     })?;
     let state = rows::newest(&api).await?;
     let wanted = state.adjustments().filter(|row| status.is_none_or(|status| row.status == status));

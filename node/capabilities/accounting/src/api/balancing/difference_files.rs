@@ -57,7 +57,7 @@ fn read(content_type: &str, bytes: &[u8]) -> Result<(Vec<Line>, usize), Problem>
         }
         Ok(Some(Decision {
             difference: field::id("difference_id", id)?,
-            resolution: rows::by_name("resolution", resolution, Resolution::ALL, Resolution::name)?,
+            resolution: rows::by_name("resolution", resolution, &Resolution::ALL, Resolution::name)?,
             note: adjustments::note(Some(note))?,
             sp: (!sp.is_empty()).then(|| field::id("sp_id", sp)).transpose()?,
         }))

@@ -190,10 +190,10 @@ struct DifferencePage<'a> {
 )]
 async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let query = call.query(&["run_id", "class", "status", "counterparty", "day", "format", "cursor", "limit"])?;
-    let status = |name, value: &str| rows::by_name(name, value, DifferenceStatus::ALL, DifferenceStatus::name);
+    let status = |name, value: &str| rows::by_name(name, value, &DifferenceStatus::ALL, DifferenceStatus::name);
     let filter = Filter {
         run: rows::optional(&query, "run_id", field::id)?,
-        class: rows::optional(&query, "class", |name, value| rows::by_name(name, value, Class::ALL, Class::name))?,
+        class: rows::optional(&query, "class", |name, value| rows::by_name(name, value, &Class::ALL, Class::name))?,
         status: rows::optional(&query, "status", status)?,
         counterparty: rows::optional(&query, "counterparty", field::id)?,
         day: rows::optional(&query, "day", rows::day)?,

@@ -93,7 +93,7 @@ fn validate(request: &ChartOfAccounts, state: &mpss_domain::State) -> Result<Set
             return Err(Problem::refused(refusal).with_field("account").with_detail(detail));
         }
         let class = match &row.class {
-            Some(class) => rows::by_name("class", class, AccountClass::ALL, AccountClass::name)?,
+            Some(class) => rows::by_name("class", class, &AccountClass::ALL, AccountClass::name)?,
             None => state.chart_account(&row.account).class,
         };
         let name = text::text("name", &row.name, text::NAME_CHARS_MAX)?;

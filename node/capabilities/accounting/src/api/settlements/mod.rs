@@ -234,7 +234,7 @@ struct ListParameters {
 
 async fn page(api: &ApiState, call: &ApiRequest, query: &Query, counterparty: Option<Counterparty>) -> HandlerResult {
     let status = rows::optional(query, "status", |name, value| {
-        rows::by_name(name, value, SettlementStatus::ALL, SettlementStatus::name)
+        rows::by_name(name, value, &SettlementStatus::ALL, SettlementStatus::name)
     })?;
     let state = rows::newest(api).await?;
     let all: Box<dyn Iterator<Item = &Settlement>> = match &counterparty {

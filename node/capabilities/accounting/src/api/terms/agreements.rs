@@ -153,7 +153,7 @@ impl AgreementJson {
             new.valid_from = rows::day("valid_from", day)?;
         }
         if let Some(value) = &self.authority {
-            new.authority = rows::by_name("authority", value, Authority::ALL, Authority::name)?;
+            new.authority = rows::by_name("authority", value, &Authority::ALL, Authority::name)?;
         }
         if let Some(name) = &self.layout {
             let known = name.parse().ok().filter(|name| layouts::newest(state, *name).is_some());
@@ -168,8 +168,8 @@ impl AgreementJson {
         if let Some(auto) = &self.auto {
             new.auto.clear();
             for (class, resolution) in auto {
-                let class = rows::by_name("auto", class, Class::ALL, Class::name)?;
-                new.auto.push((class, rows::by_name("auto", resolution, Resolution::ALL, Resolution::name)?));
+                let class = rows::by_name("auto", class, &Class::ALL, Class::name)?;
+                new.auto.push((class, rows::by_name("auto", resolution, &Resolution::ALL, Resolution::name)?));
             }
         }
         if let Some(payer) = self.payer.as_deref().filter(|payer| !payer.is_empty()) {

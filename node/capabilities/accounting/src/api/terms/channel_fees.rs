@@ -85,7 +85,7 @@ impl ChannelFeesJson {
         }
         Ok(ChannelFees {
             tariff: TariffJson { ppm: self.ppm.clone(), fixed_fen, min_fen, max_fen }.validate()?,
-            refund_fee: rows::by_name("channel_fees.refund_fee", refund_fee, RefundFee::ALL, RefundFee::name)?,
+            refund_fee: rows::by_name("channel_fees.refund_fee", refund_fee, &RefundFee::ALL, RefundFee::name)?,
             kinds,
             tolerance: self.tolerance_fen.map_or(Money::ZERO, Money::fen),
             itemized: self.itemized.unwrap_or(true),

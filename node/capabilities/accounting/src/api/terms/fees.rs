@@ -106,7 +106,7 @@ struct ShareJson {
 }
 
 fn refund_fee(name: &'static str, value: Option<&str>) -> Result<Option<RefundFee>, Problem> {
-    value.map(|value| rows::by_name(name, value, RefundFee::ALL, RefundFee::name)).transpose()
+    value.map(|value| rows::by_name(name, value, &RefundFee::ALL, RefundFee::name)).transpose()
 }
 
 impl FeePlanJson {

@@ -180,7 +180,7 @@ impl Inputs {
         let days = (self.month.first_day().0..=self.month.last_day().0).map(BusinessDay);
         let days: Vec<_> =
             days.filter(|day| self.state.day(*day).is_some()).map(|day| (day, self.state.custody(day))).collect();
-        for &result in Coverage::ALL {
+        for result in Coverage::ALL {
             let results =
                 days.iter().map(|(_, custody)| custody.as_ref().map_or(Coverage::Unknown, |one| one.with_due));
             let count = results.filter(|found| *found == result).count();

@@ -154,7 +154,7 @@ async fn link(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 async fn escalate(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let body = call.json::<EscalateRequest>()?;
     let escalation = Escalation {
-        reason: named("reason", &body.reason, EscalationReason::ALL, EscalationReason::name)?,
+        reason: named("reason", &body.reason, &EscalationReason::ALL, EscalationReason::name)?,
         wanted: message("wanted", &body.wanted)?,
         checked: message("checked", &body.checked)?,
     };

@@ -57,8 +57,9 @@ struct Filter {
 
 impl Filter {
     fn parse(query: &Query) -> Result<Self, Problem> {
-        let status = query.get("status").map(|text| named("status", text, WorkOrderStatus::ALL, WorkOrderStatus::name));
-        let kind = query.get("kind").map(|text| named("kind", text, WorkOrderKind::ALL, WorkOrderKind::name));
+        let status =
+            query.get("status").map(|text| named("status", text, &WorkOrderStatus::ALL, WorkOrderStatus::name));
+        let kind = query.get("kind").map(|text| named("kind", text, &WorkOrderKind::ALL, WorkOrderKind::name));
         Ok(Self {
             view: field::choice("view", query.get("view").unwrap_or("all"), &VIEWS)?,
             status: status.transpose()?,

@@ -111,11 +111,11 @@ async fn propose(
 async fn open(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (by, body) = (participant(&call)?.customer(), call.json::<OpenWorkOrderRequest>()?);
     let request = caller_request(&call, &body)?;
-    let topic = body.topic.as_deref().map(|topic| named("topic", topic, MerchantTopic::ALL, MerchantTopic::name));
+    let topic = body.topic.as_deref().map(|topic| named("topic", topic, &MerchantTopic::ALL, MerchantTopic::name));
     let mut command = OpenWorkOrder {
         by,
         is_sms: false,
-        kind: named("kind", &body.kind, WorkOrderKind::ALL, WorkOrderKind::name)?,
+        kind: named("kind", &body.kind, &WorkOrderKind::ALL, WorkOrderKind::name)?,
         msisdn: body.msisdn.as_deref().map(|number| field::msisdn("msisdn", number)).transpose()?,
         order: body.order_id.as_deref().map(|id| field::id("order_id", id)).transpose()?,
         sp: body.sp_id.as_deref().map(|id| field::id("sp_id", id)).transpose()?,
