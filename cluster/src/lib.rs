@@ -1,5 +1,7 @@
 //! Raft replication of one province's state: openraft behind [`Replica`].
 //!
+//! Start at [`Replica::propose`].
+//!
 //! ```text
 //!  propose(command) ─▶ Proposer ─▶ one entry of many commands ─▶ log (synced on a quorum) ─▶ State::apply
 //!        ▲                                                                                    │

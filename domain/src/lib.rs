@@ -1,5 +1,7 @@
 //! The business rules of MPSS: a deterministic, replicated state machine for payments.
 //!
+//! Start at [`State::apply`], then follow a purchase through [`orders`].
+//!
 //! One state machine owns a province's subscribers, accounts, orders, payments and ledger. [`State::apply`] takes a
 //! timestamped [`Batch`] of [`CommandEnvelope`]s with its log index and returns one [`Reply`] per command. Messages for
 //! external systems are queued in the state as outbox rows ([`Effect`]).

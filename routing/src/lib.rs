@@ -1,5 +1,7 @@
 //! Number-plan routing, purchase visibility, and the client for payments in the home province.
 //!
+//! Start at [`Dispatch`].
+//!
 //! ```text
 //!  number ─▶ NumberPlan (epoch) ─▶ home ─▶ route: Local | Roaming | National ─▶ dispatch ─▶ PeerTransport ─▶ home
 //! ```

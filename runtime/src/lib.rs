@@ -1,6 +1,8 @@
 //! Abstractions over all sources of nondeterminism: clock, randomness, tasks, disk and network. The rest of MPSS uses
 //! them only through these traits, injected as one [`Env`] value, so that the simulator can control them. The
 //! production implementations are in [`real`].
+//!
+//! Start at [`Env`].
 
 #![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests do not run in the simulator"))]
 

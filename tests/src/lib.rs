@@ -1,5 +1,7 @@
 //! Support for the system tests, and the list of decoders that are fuzzed.
 //!
+//! Start at [`fixture`].
+//!
 //! ```text
 //!  fixture ─▶ test_cluster ─▶ launcher ─▶ nodes and simulators
 //!    │

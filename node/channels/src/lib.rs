@@ -1,5 +1,7 @@
 //! Protocol adapters for other telecom systems and for other provinces.
 //!
+//! Start at [`peer`], which every roaming purchase passes.
+//!
 //! - [`isag`]: Parlay X over SOAP, for SPs that connect through the ISAG.
 //! - [`ivr`]: the voice menu. Its HTTP endpoints are in `mpss-payments`.
 //! - [`peer`]: the inter-province API.

@@ -1,6 +1,8 @@
 //! The core of a node: the logic of the home province and the serving province, and the actors that deliver committed
 //! effects.
 //!
+//! Start at [`serving`], where a purchase begins.
+//!
 //! ```text
 //!  channels ─▶ serving ─▶ home ─▶ Replica::propose ─▶ State::apply ─▶ effects ─▶ effect_worker, outbox ─▶ gateways
 //! ```

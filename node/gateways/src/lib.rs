@@ -1,6 +1,8 @@
 //! Clients of external systems, one module each. A gateway only translates and transmits: it makes no business
 //! decisions and keeps no durable state. Every request carries an id that is stable across retries, so it can be resent
 //! after a lost response.
+//!
+//! Start at [`rail`], the interface of every system that moves money.
 
 #![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests do not run in the simulator"))]
 

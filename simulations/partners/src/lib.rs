@@ -2,6 +2,8 @@
 //! of the product: testers and integrators run them standalone (`mpss simulate sp`, `mpss simulate sms`), and the demo
 //! and the benchmark run them next to their provinces.
 //!
+//! Start at [`sp`].
+//!
 //! ```text
 //!  outbox ─▶ gateway ─▶ POST /sps/{name}/webhooks  ─▶ sp::SpSimulator    PUT, GET /simulator/sps/{name}
 //!                    ─▶ POST /messages            ─▶ sms::SmsSimulator  PUT /simulator/sms, GET /simulator/sms/{msisdn}

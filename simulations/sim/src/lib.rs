@@ -1,6 +1,8 @@
 //! Deterministic simulation of a whole deployment from one seed: the production nodes, in one process and in virtual
 //! time.
 //!
+//! Start at [`scenario`], which describes a run, and [`oracle`], which judges it.
+//!
 //! ```text
 //!  scenario, seed ─▶ world (clock, randomness, network, disks) ─▶ country (provinces × replicas, SPs, SMSC)
 //!                                                                    ▲ workload        ▲ fault injection

@@ -1,5 +1,7 @@
 //! Acceptance tests of the business flows (source §6). A development tool, never linked into the server.
 //!
+//! Start at [`Script`].
+//!
 //! A [`Script`] is a validated list of steps in the language of `docs/reference/steps.md`. [`run`] executes it on a [`TestBed`],
 //! which is either the simulator or a cluster of real nodes, and returns a [`RunResult`]. [`FLOWS`] has one script for
 //! each flow of the specification.

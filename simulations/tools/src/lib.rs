@@ -1,6 +1,8 @@
 //! The development tools of `mpss`: `demo`, `bench`, `sandbox`, `sp-conformance`, `simulate` and `trial`.
 //! Each has a module of its name; [`run`] selects it.
 //!
+//! Start at `demo`, which shows how the others start nodes.
+//!
 //! This crate depends on the server, never the reverse. The deployed binary is built without it (`docs/BUILDING.md`).
 
 mod bench;

@@ -1,6 +1,8 @@
 //! A node's health, and the conditions, life cycle and runbooks of its alarms (`docs/how-to/alarms.md`). The causes are listed
 //! in [`mpss_domain::alarms`].
 //!
+//! Start at [`conditions`].
+//!
 //! ```text
 //!  NodeHealth ─▶ conditions ─┐
 //!  state, workers ───────────┴─▶ tracker ─▶ Report ◀─▶ other replicas

@@ -1,5 +1,7 @@
 //! Counterparty file formats: reconciliation files, bank statements, payout instructions and CDR receipts.
 //!
+//! Start at [`read`].
+//!
 //! ```text
 //! file ─ Layout ─┬─ canonical CSV ──────────────┐
 //!                ├─ table (delimited, fixed, ZIP) ├─ Line, Line, … ─ Summary, or the first Fault

@@ -1,6 +1,8 @@
 //! A node's application cryptography: payment passwords, card PINs, tickets, tokens and signatures. TLS and the
 //! algorithms that an external protocol prescribes, such as the ISO 8583 MAC and PIN block, stay with that protocol.
 //!
+//! Start at [`password`].
+//!
 //! This crate never reads a clock or a random source of its own; callers supply both.
 
 pub mod card_cipher;

@@ -1,5 +1,7 @@
 //! Certificate authorities, and mutual TLS between replicas and provinces (source §12).
 //!
+//! Start at [`Credentials`].
+//!
 //! ```text
 //!  national root, offline, 15 years                      Root
 //!    └─ CA of a province, 3 years, *.44.mpss.internal    ProvinceKey, certified in a CaChain

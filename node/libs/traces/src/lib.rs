@@ -1,5 +1,7 @@
 //! Distributed traces: sampling, propagation and encoding as OTLP (`docs/how-to/traces.md`, decision 0601).
 //!
+//! Start at [`Tracer`].
+//!
 //! ```text
 //!  request ─▶ Tracer::sample ─▶ Span ─▶ Span::child … ─dropped─▶ bounded queue ─▶ Tracer::take_batch
 //!                                └─▶ Tracer::remember(order) … Tracer::resume ─▶ Span of a later step

@@ -1,5 +1,7 @@
 //! Request and response types of the public API, its [`endpoints`], and its [`Client`].
 //!
+//! Start at [`endpoints`].
+//!
 //! The handlers in `node/capabilities` use the same types, and their documentation is published in the OpenAPI document. Types
 //! that no Rust client needs stay with their handlers.
 

@@ -1,5 +1,7 @@
 //! The HTTP layer that all listeners share: server, limits, request validation and problem documents.
 //!
+//! Start at [`guard`], which every request passes.
+//!
 //! ```text
 //!  socket ─▶ serve (connection limit, header timeout) ─▶ guard (admission, timeout, panics) ─▶ handler
 //! ```
