@@ -3,16 +3,23 @@
 use mpss_client::{OpenAccountRequest, PlaceOrderRequest, Request, endpoints};
 use mpss_domain::{Msisdn, ProductId};
 use mpss_secrets::staff_keys::{digest, is_token, issuer_of};
-use serde_json::Value;
+use mpss_values::OrderStatus;
 
 use super::arguments::sales::{AccountSubcommand, ChannelArguments, PurchaseArguments};
 use super::group::body_of;
-use super::rows::{items, only, text};
-use super::staff::{OperatorClient, prompt, read_secret};
-use super::{Failure, Printer, product, staff_link};
+use super::rows::{only, text};
+use super::staff::{OperatorClient, Session, prompt, read_secret};
+use super::{Failure, Printer, staff_link};
 
 /// The statuses of an order that may still be delivered.
-const UNDELIVERED: [&str; 6] = ["created", "awaiting_confirmation", "paying", "reserved", "paid", "delivering"];
+const UNDELIVERED: [OrderStatus; 6] = [
+    OrderStatus::Created,
+    OrderStatus::AwaitingConfirmation,
+    OrderStatus::Paying,
+    OrderStatus::Reserved,
+    OrderStatus::Paid,
+    OrderStatus::Delivering,
+];
 /// The remedy for a request that was taken for a repetition.
 const NEW_REQUEST: &str = "for another one, give a new --request-id";
 
@@ -74,25 +81,25 @@ fn open(
             code.ok_or_else(|| Failure::check("the account is not open yet; repeat the command with --sms-code"))?;
         response = send(Some(code.as_str()))?;
     }
-    let account = body_of(response)?;
+    let account: mpss_client::AccountResponse = body_of(response)?;
     printer.record("account", &account);
-    Ok(format!("account {} of {number} is open", text(&account, "account_id")))
+    Ok(format!("account {} of {number} is open", account.account_id))
 }
 
 /// Sends a request that moves money, under `request_id` or else under a key that depends only on `content`. Returns the
 /// response, and whether it is that of an earlier run.
-fn send_once(
+fn send_once<T: serde::de::DeserializeOwned>(
     channel: &OperatorClient,
-    request: &Request,
+    request: &Request<T>,
     request_id: Option<&str>,
     content: &str,
     printer: &mut Printer,
-) -> Result<(Value, bool), Failure> {
+) -> Result<(T, bool), Failure> {
     let (derived, mut attempt) = (hex::encode(&digest(content)[..16]), 1);
     loop {
         let key = request_id.map_or_else(|| format!("cli-{derived}-{attempt}"), str::to_owned);
         printer.record("request_id", &key);
-        let response = channel.exchange(&request.clone().with_key(key))?;
+        let response = channel.exchange(&request.cast().with_key(key))?;
         // The node remembers a refusal too. Its cause may be gone, so the next key of the series gets a new decision.
         if response.is_success() || !response.replayed || request_id.is_some() {
             let is_repeated = response.replayed;
@@ -133,9 +140,9 @@ fn product_id(channel: &OperatorClient, number: &str, name: &str) -> Result<Stri
     if name.parse::<ProductId>().is_ok() {
         return Ok(name.to_owned());
     }
-    let catalogue = channel.send(&endpoints::catalogue(number).cast())?;
-    let matches = items(&catalogue, "products").iter().filter(|row| product::is_named(row, name));
-    Ok(text(&only("product", name, matches.cloned().collect())?, "product_id").to_owned())
+    let mut matches = channel.call(&endpoints::catalogue(number))?.products;
+    matches.retain(|product| product.title == name || product.product_code == name);
+    Ok(only("product", name, matches, |product| &product.product_id)?.product_id.to_string())
 }
 
 fn buy(channel: &OperatorClient, arguments: &PurchaseArguments, printer: &mut Printer) -> Result<String, Failure> {
@@ -143,20 +150,19 @@ fn buy(channel: &OperatorClient, arguments: &PurchaseArguments, printer: &mut Pr
     let (product, password) = (product_id(channel, &number, &arguments.product)?, payment_password()?);
     let purchase = PlaceOrderRequest { quantity, ..PlaceOrderRequest::new(&number, &product, &password) };
     let (request, content) = (endpoints::place_order(&purchase), format!("buy {number} {product} {quantity}"));
-    let (mut order, is_repeated) =
-        send_once(channel, &request.cast(), arguments.request_id.as_deref(), &content, printer)?;
+    let (mut order, is_repeated) = send_once(channel, &request, arguments.request_id.as_deref(), &content, printer)?;
     printer.record("order", &order);
-    let id = text(&order, "order_id").to_owned();
+    let id = order.order_id.clone();
     if arguments.wait {
         eprintln!("{id} awaits its delivery");
         // A channel reads an order only with the session of its buyer.
-        let session = channel.send(&endpoints::create_session(&number, &password))?;
-        let read = endpoints::order(&id).header("mpss-session", text(&session, "token")).wait(10);
-        order = channel.poll(&read.cast(), |order| UNDELIVERED.contains(&text(order, "status")))?;
+        let session = channel.call(&endpoints::create_session(&number, &password).cast::<Session>())?;
+        let read = endpoints::order(&id).header("mpss-session", session.token).wait(10);
+        order = channel.poll(&read, |order| UNDELIVERED.contains(&order.status))?;
         printer.record("order", &order);
     }
-    let (amount, status) = (text(&order, "amount"), text(&order, "status"));
-    if arguments.wait && status != "delivered" {
+    let (amount, status) = (order.amount, order.status);
+    if arguments.wait && status != OrderStatus::Delivered {
         return Err(Failure::check(format!("order {id} is {status}; {NEW_REQUEST}")));
     }
     if is_repeated {

@@ -1,14 +1,15 @@
 //! `mpss approval`, and the wait of other commands for a checker.
 
 use mpss_client::approvals::ApprovalResponse;
-use mpss_client::{ApprovalDecision, Request};
-use mpss_domain::base::ids::IssuedId;
+use mpss_client::{ApprovalDecision, Request, endpoints};
+use mpss_domain::ProductId;
 use mpss_domain::staff::Permission;
-use mpss_domain::{ApprovalId, ProductId};
-use serde_json::{Value, json};
+use mpss_values as values;
+use mpss_values::ApprovalStatus;
+use serde_json::json;
 
 use super::arguments::sales::ApprovalSubcommand;
-use super::rows::{fields, items, table, text};
+use super::rows::{fields, table};
 use super::staff::OperatorClient;
 use super::{Failure, Printer, product};
 
@@ -34,20 +35,16 @@ pub(super) fn run(
     }
 }
 
-fn request(id: &str) -> Request {
-    Request::at("GET", &["approvals", id])
-}
-
-fn is_pending(approval: &Value) -> bool {
-    approval["status"] == "waiting"
+fn is_pending(approval: &ApprovalResponse) -> bool {
+    approval.status == ApprovalStatus::Waiting
 }
 
 /// Returns the pending requests that the caller made or may approve, oldest first.
-fn pending(operator: &OperatorClient) -> Result<Vec<Value>, Failure> {
-    let mut all: Vec<Value> = Vec::new();
+fn pending(operator: &OperatorClient) -> Result<Vec<ApprovalResponse>, Failure> {
+    let mut all: Vec<ApprovalResponse> = Vec::new();
     loop {
-        let after = all.last().map(|last| ("after", text(last, "approval_id")));
-        let page = operator.call(&Request::<Vec<Value>>::at("GET", &["approvals"]).query(after.as_slice()))?;
+        let after = all.last().map(|last| ("after", last.approval_id.as_str()));
+        let page = operator.call(&endpoints::approvals().query(after.as_slice()))?;
         let is_last = page.len() < ApprovalResponse::PAGE;
         all.extend(page);
         if is_last {
@@ -61,39 +58,44 @@ pub(super) fn find_pending(
     operator: &OperatorClient,
     permission: Permission,
     subject: &str,
-) -> Result<Option<Value>, Failure> {
-    let is_same = |row: &Value| row["permission"] == permission.rule().name && row["about"][0] == subject;
+) -> Result<Option<ApprovalResponse>, Failure> {
+    let is_same = |row: &ApprovalResponse| {
+        row.permission == permission.rule().name && row.about.first().is_some_and(|first| first == subject)
+    };
     Ok(pending(operator)?.into_iter().find(is_same))
 }
 
-/// Reports the approval request in `response`, if it has one, and with `wait` waits for the decision. Returns the id of
+/// Reports the approval request in `request`, if it has one, and with `wait` waits for the decision. Returns the id of
 /// the request if it is still pending, and `None` if the operation is applied.
 ///
 /// # Errors
 /// Fails if the request is rejected, expires, or is refused on approval.
-pub(super) fn settle<'a>(
+pub(super) fn settle(
     operator: &OperatorClient,
-    response: &'a Value,
+    request: Option<values::ApprovalId>,
     wait: bool,
     printer: &mut Printer,
-) -> Result<Option<&'a str>, Failure> {
-    let Some(id) = response["approval_id"].as_str() else { return Ok(None) };
-    printer.record("approval_id", id);
+) -> Result<Option<values::ApprovalId>, Failure> {
+    let Some(id) = request else { return Ok(None) };
+    printer.record("approval_id", &id);
     eprintln!("{id} awaits approval at {}/operator/approvals", operator.url());
     if !wait {
         return Ok(Some(id));
     }
-    let approval = operator.poll(&request(id), is_pending)?;
-    if approval["status"] == "done" { Ok(None) } else { Err(Failure::check(summary(&approval))) }
+    let approval = operator.poll(&endpoints::approval(&id), is_pending)?;
+    if approval.status == ApprovalStatus::Done { Ok(None) } else { Err(Failure::check(summary(&approval))) }
 }
 
-fn summary(approval: &Value) -> String {
-    let (id, checker) = (text(approval, "approval_id"), text(approval, "checker"));
-    match text(approval, "status") {
-        "waiting" => format!("{id} awaits approval"),
-        "done" => format!("{id} is approved by {checker}, and applied"),
-        "rejected" => format!("{id} is rejected by {checker}"),
-        "failed" => format!("{id} was approved by {checker}, but then refused ({})", text(approval, "refusal")),
+fn summary(approval: &ApprovalResponse) -> String {
+    let (id, checker) = (&approval.approval_id, approval.checker.as_deref().unwrap_or_default());
+    match approval.status {
+        ApprovalStatus::Waiting => format!("{id} awaits approval"),
+        ApprovalStatus::Done => format!("{id} is approved by {checker}, and applied"),
+        ApprovalStatus::Rejected => format!("{id} is rejected by {checker}"),
+        ApprovalStatus::Failed => format!(
+            "{id} was approved by {checker}, but then refused ({})",
+            approval.refusal.as_deref().unwrap_or_default()
+        ),
         status => format!("{id} is {status}"),
     }
 }
@@ -105,11 +107,11 @@ fn list(operator: &OperatorClient, printer: &mut Printer) -> Result<(), Failure>
         Err(failure) if failure.message.ends_with("(not_permitted)") => Vec::new(),
         products => products?,
     };
-    let mut rows = approvals.clone();
+    let mut rows = Vec::from_iter(approvals.iter().map(|approval| json!(approval)));
     rows.extend(products.iter().map(|product| {
         json!({
-            "approval_id": product["product_id"], "permission": Permission::ProductReview.rule().name,
-            "about": [product["title"], product["price"]], "maker": product["uploaded_by"], "approvers": ["reviewer"],
+            "approval_id": product.product_id, "permission": Permission::ProductReview.rule().name,
+            "about": [product.title, product.price], "maker": product.uploaded_by, "approvers": ["reviewer"],
         })
     }));
     printer.table(&table(&rows, &["/approval_id", "/permission", "/about", "/maker", "/approvers", "/expires_at"]));
@@ -120,25 +122,25 @@ fn list(operator: &OperatorClient, printer: &mut Printer) -> Result<(), Failure>
 }
 
 fn show(operator: &OperatorClient, id: &str, wait: bool, printer: &mut Printer) -> Result<(), Failure> {
-    let approval = operator.poll(&request(id), |approval| wait && is_pending(approval))?;
-    let mut shown = approval.clone();
-    shown["operation"] = Permission::from_name(text(&approval, "permission")).map(|it| it.rule().en).into();
-    shown["requested_at"] = id.parse::<ApprovalId>().ok().map(|id| id.issued_at().to_string()).into();
+    let approval = operator.poll(&endpoints::approval(id), |approval| wait && is_pending(approval))?;
+    let mut shown = json!(approval);
+    shown["operation"] = Permission::from_name(&approval.permission).map(|it| it.rule().en).into();
+    shown["requested_at"] = json!(approval.approval_id.issued_at());
     let pointers =
         ["/operation", "/permission", "/about", "/maker", "/requested_at", "/reason", "/approvers", "/expires_at"];
     printer.table(&fields(&shown, &pointers));
-    for (field, columns) in
-        [("changes", &["/field", "/before", "/after"][..]), ("postings", &["/account", "/amount"][..])]
-    {
-        if !items(&approval, field).is_empty() {
-            printer.heading(field);
-            printer.table(&table(items(&approval, field), columns));
-        }
+    if !approval.changes.is_empty() {
+        printer.heading("changes");
+        printer.table(&table(&approval.changes, &["/field", "/before", "/after"]));
     }
-    for message in items(&approval, "sms").iter().filter_map(Value::as_str) {
+    if !approval.postings.is_empty() {
+        printer.heading("postings");
+        printer.table(&table(&approval.postings, &["/account", "/amount"]));
+    }
+    for message in &approval.sms {
         printer.line(format!("SMS: {message}"));
     }
-    if let Some(refusal) = approval["refusal"].as_str().filter(|_| is_pending(&approval)) {
+    if let Some(refusal) = approval.refusal.as_ref().filter(|_| is_pending(&approval)) {
         printer.line(format!("your approval would be refused ({refusal})"));
     }
     conclude(&approval, printer);
@@ -152,23 +154,23 @@ fn decide(
     reason: Option<&str>,
     printer: &mut Printer,
 ) -> Result<(), Failure> {
-    let mut approval = operator.send(&request(id))?;
+    let mut approval = operator.call(&endpoints::approval(id))?;
     if is_pending(&approval) {
         let decision = ApprovalDecision { approved, reason: reason.map(str::to_owned) };
         operator.send(&Request::at("POST", &["approvals", id, "decision"]).json(decision))?;
-        approval = operator.send(&request(id))?;
+        approval = operator.call(&endpoints::approval(id))?;
     }
-    let wanted = if approved { "done" } else { "rejected" };
-    if approval["status"] != wanted {
+    let wanted = if approved { ApprovalStatus::Done } else { ApprovalStatus::Rejected };
+    if approval.status != wanted {
         return Err(Failure::check(summary(&approval)));
     }
     conclude(&approval, printer);
     Ok(())
 }
 
-fn conclude(approval: &Value, printer: &mut Printer) {
+fn conclude(approval: &ApprovalResponse, printer: &mut Printer) {
     printer.record("approval", approval);
-    if let Some(code) = approval["approver_code"].as_str() {
+    if let Some(code) = approval.approver_code.as_ref() {
         printer.record("activation_code", code);
         printer.line(format!("activation code: {code}"));
         printer.line("give it directly to the invited user, never to the maker");

@@ -2,9 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use mpss_client::{fen, yuan};
+use mpss_client::{TrialBalanceResponse, yuan};
 use mpss_domain::ProvinceId;
-use serde_json::Value;
 
 /// A province's trial balance, as reported by one replica.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -22,21 +21,15 @@ pub struct TrialBalance {
 }
 
 impl TrialBalance {
-    /// Parses the response of `/v1/trial-balance`.
-    pub fn read(body: &Value) -> Option<Self> {
-        let amount = |value: &Value| fen(value.as_str()?);
-        let mut accounts = BTreeMap::new();
-        for line in body["accounts"].as_array()? {
-            let sides = (amount(&line["debit"])?, amount(&line["credit"])?);
-            accounts.insert(line["name"].as_str()?.to_owned(), sides);
+    /// Converts a node's response.
+    pub fn of(response: TrialBalanceResponse) -> Self {
+        Self {
+            accounts: response.accounts.into_iter().map(|line| (line.name, (line.debit.0, line.credit.0))).collect(),
+            debits: response.debits.0,
+            credits: response.credits.0,
+            index: response.log_index,
+            digest: response.digest,
         }
-        Some(Self {
-            accounts,
-            debits: amount(&body["debits"])?,
-            credits: amount(&body["credits"])?,
-            index: body["log_index"].as_u64()?,
-            digest: body["digest"].as_str()?.to_owned(),
-        })
     }
 
     /// Returns debits minus credits, in fen, of the accounts whose name satisfies `is`.

@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use mpss_client::endpoints;
+use mpss_values::DrainStatus;
 
 use super::arguments::operation::DrainArguments;
 use super::target::Target;
@@ -18,7 +19,7 @@ pub(super) fn drain(arguments: &DrainArguments, printer: &mut Printer) -> Result
     let (target, number) = open(arguments, printer)?;
     // Without a leader, the audit record cannot be written, and the request would wait for its timeout.
     let before = target.read(&endpoints::cluster_of(number))?;
-    if let Some(reason) = before["checks"]["not_ready"].as_str()
+    if let Some(reason) = before.checks.and_then(|checks| checks.not_ready)
         && !target.read(&endpoints::storage_of(number))?.health.has_leader
     {
         return Err(Failure::check(format!("cannot drain node {number}: {reason}; see `mpss status`")));
@@ -29,11 +30,11 @@ pub(super) fn drain(arguments: &DrainArguments, printer: &mut Printer) -> Result
     let mut complete_at = None;
     loop {
         let view = target.call(&endpoints::cluster_of(number))?;
-        let Some(phase) = view["checks"]["drain"].as_str() else {
+        let Some(phase) = view.checks.and_then(|checks| checks.drain) else {
             return Err(Failure::check(format!("node {number} was undrained or restarted, and serves clients again")));
         };
-        if phase == "complete" {
-            if let Some(leader) = view["leader"].as_u64().filter(|leader| *leader != number) {
+        if phase == DrainStatus::Complete {
+            if let Some(leader) = view.leader.filter(|leader| *leader != number) {
                 printer.record("leader", leader);
                 printer.conclude(format!("node {number} is drained and safe to stop; node {leader} leads"));
                 return Ok(());
@@ -56,7 +57,7 @@ pub(super) fn undrain(arguments: &DrainArguments, printer: &mut Printer) -> Resu
     let started = Instant::now();
     loop {
         let view = target.call(&endpoints::cluster_of(number))?;
-        let Some(reason) = view["checks"]["not_ready"].as_str() else {
+        let Some(reason) = view.checks.and_then(|checks| checks.not_ready) else {
             printer.conclude(format!("node {number} is ready and serves clients"));
             return Ok(());
         };

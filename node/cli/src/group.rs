@@ -6,7 +6,7 @@ use std::time::Duration;
 use mpss_client::{Client, Request, Response, endpoints};
 use mpss_config::{Settings, local_address};
 use mpss_server::node::NodeTls;
-use serde_json::Value;
+use serde::de::DeserializeOwned;
 
 use super::{Failure, client_runtime, error_chain};
 
@@ -37,15 +37,10 @@ impl Group {
     pub(super) fn of(settings: &Settings) -> Result<Self, Failure> {
         let (client, own) = (Self::client(settings)?, format!("http://{}", local_address(settings.listen.public)));
         let members = |url: &String| {
-            let cluster = client
-                .get_once(url, endpoints::cluster())
-                .ok()
-                .filter(|cluster| cluster["province"] == settings.node.province)?;
-            let replicas = cluster["replicas"].as_array().filter(|replicas| !replicas.is_empty())?;
-            replicas
-                .iter()
-                .map(|replica| Some((replica["node"].as_u64()?, replica["http_url"].as_str()?.to_owned())))
-                .collect()
+            let cluster = client.get_once(url, endpoints::cluster()).ok().filter(|cluster| {
+                cluster.province.as_str() == settings.node.province && !cluster.replicas.is_empty()
+            })?;
+            Some(cluster.replicas.into_iter().map(|replica| (replica.node, replica.http_url)).collect())
         };
         let nodes = [&own]
             .into_iter()
@@ -57,22 +52,22 @@ impl Group {
     }
 
     /// Sends one `GET`, without retrying.
-    pub(super) fn get_once(&self, url: &str, request: Request) -> Result<Value, Failure> {
+    pub(super) fn get_once<T: DeserializeOwned>(&self, url: &str, request: Request<T>) -> Result<T, Failure> {
         body_of(self.runtime.block_on(self.client.probe(url, request, self.timeout))?)
     }
 
     /// Sends a request to a running node, and retries until its outcome is known.
-    pub(super) fn send(&self, url: &str, request: &Request) -> Result<Value, Failure> {
+    pub(super) fn send<T: DeserializeOwned>(&self, url: &str, request: &Request<T>) -> Result<T, Failure> {
         self.get_once(url, endpoints::health())?;
         body_of(self.runtime.block_on(self.client.send(&[url.to_owned()], request))?)
     }
 }
 
 /// Returns the body of a successful response, or else the problem as one line.
-pub(super) fn body_of(response: Response) -> Result<Value, Failure> {
+pub(super) fn body_of<T: DeserializeOwned>(response: Response) -> Result<T, Failure> {
     let field = response.body["field"].as_str().map(|field| format!("{field}: ")).unwrap_or_default();
     if response.is_success() {
-        Ok(response.body)
+        response.parse().map_err(|error| Failure::check(format!("the node's response cannot be read: {error}")))
     } else if response.code() == "unknown_route" {
         Err(Failure::check(
             "this listener has no such operation (unknown_route); check the URL's port: staff use listen.operator, and \

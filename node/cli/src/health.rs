@@ -21,7 +21,7 @@ pub(super) fn run(arguments: &HealthArguments, printer: &mut Printer) -> Result<
         // The link chooses between TLS and plaintext, so the URL's scheme would mislead.
         Failure::check(format!("{node} is not {state}: {}", failure.message.replace("http://", "")))
     })?;
-    let role = body["role"].as_str().unwrap_or_default();
+    let role = body.role;
     printer.record("role", role);
     printer.conclude(format!("{node} is {state}, as {role}"));
     Ok(())

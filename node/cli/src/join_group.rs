@@ -8,6 +8,7 @@ use mpss_client::endpoints;
 use mpss_config::{MemberSettings, SECRETS_FILE, Settings};
 use mpss_tls::Certificate;
 use mpss_tls::directory::read;
+use mpss_values::ReplicaCondition;
 
 use super::arguments::{Host, JoinGroupArguments};
 use super::group::Group;
@@ -69,15 +70,9 @@ pub(super) fn run(arguments: &JoinGroupArguments, printer: &mut Printer) -> Resu
             std::thread::sleep(POLL_INTERVAL);
         }
     }
-    let members = |cluster: serde_json::Value| cluster["replicas"].as_array().cloned().unwrap_or_default();
-    let voters = || {
-        Ok::<BTreeSet<_>, Failure>(
-            members(group.send(&via, &endpoints::cluster())?)
-                .iter()
-                .filter(|one| one["votes"] == true)
-                .filter_map(|one| one["node"].as_u64())
-                .collect(),
-        )
+    let voters = || -> Result<BTreeSet<_>, Failure> {
+        let members = group.send(&via, &endpoints::cluster())?.replicas;
+        Ok(members.iter().filter(|one| one.votes).map(|one| one.node).collect())
     };
     if !voters()?.contains(&number) {
         printer.line(format!("replica {number} is catching up as a learner; if this command times out, run it again"));
@@ -86,8 +81,8 @@ pub(super) fn run(arguments: &JoinGroupArguments, printer: &mut Printer) -> Resu
     let wanted: BTreeSet<_> =
         voters()?.into_iter().filter(|voter| Some(*voter) != arguments.replace).chain([number]).collect();
     printer.record("voters", &wanted);
-    let all = members(group.send(&via, &endpoints::change_voters(wanted.into_iter().collect()))?);
-    let up_to_date = all.iter().filter(|one| one["health"] == "up_to_date").count();
+    let all = group.send(&via, &endpoints::change_voters(wanted.into_iter().collect()))?.replicas;
+    let up_to_date = all.iter().filter(|one| one.health == ReplicaCondition::UpToDate).count();
     printer.conclude(format!("replica {number} votes; {up_to_date} of {} up to date", all.len()));
     Ok(())
 }
@@ -167,7 +162,6 @@ fn unused_number(member: &Path, replaced: Option<u64>) -> Result<u32, Failure> {
     if let Some(number) = replaced.filter(|number| !group.nodes.contains_key(number)) {
         return Err(Failure::usage(format!("--replace {number}: the members are {:?}", group.nodes.keys())));
     }
-    let number = group.send(&via, &endpoints::cluster())?["unused_number"].as_u64();
-    let number = number.and_then(|number| u32::try_from(number).ok());
-    number.ok_or_else(|| Failure::check("the leader's response has no unused_number"))
+    let number = group.send(&via, &endpoints::cluster())?.unused_number;
+    u32::try_from(number).map_err(|_| Failure::check(format!("the next node number, {number}, is too large")))
 }

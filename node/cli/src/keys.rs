@@ -38,6 +38,14 @@ struct Versions {
     versions: BTreeMap<u16, String>,
 }
 
+impl From<mpss_client::KeyVersions> for Versions {
+    fn from(key: mpss_client::KeyVersions) -> Self {
+        let versions =
+            key.versions.into_iter().filter_map(|(version, fingerprint)| Some((version.parse().ok()?, fingerprint)));
+        Self { in_use: key.in_use, versions: versions.collect() }
+    }
+}
+
 type Nodes = BTreeMap<u64, BTreeMap<String, Versions>>;
 
 pub(super) fn run(command: &KeysSubcommand, printer: &mut Printer) -> Result<(), Failure> {
@@ -48,8 +56,8 @@ pub(super) fn run(command: &KeysSubcommand, printer: &mut Printer) -> Result<(),
     let mut silent = Ok(());
     for (number, url) in &group.nodes {
         match group.get_once(url, endpoints::node_keys()) {
-            Ok(mut body) => {
-                drop(nodes.insert(*number, serde_json::from_value(body["keys"].take()).unwrap_or_default()))
+            Ok(body) => {
+                drop(nodes.insert(*number, body.keys.into_iter().map(|(name, key)| (name, key.into())).collect()))
             }
             Err(reason) => silent = Err(Failure::check(format!("cannot read the keys of node {number}: {reason}"))),
         }

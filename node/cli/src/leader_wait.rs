@@ -61,8 +61,8 @@ async fn probe(client: &Client, settings: &Settings, node: u64, url: &str) -> Op
     let Ok(response) = client.probe(url, endpoints::cluster(), PROBE_TIMEOUT).await else {
         return Some(format!("node {node} at {address} is unreachable"));
     };
-    let (own, province) = (response.body["reported_by"].as_u64()?, response.text("province").to_owned());
-    let is_expected = own == node && province == settings.node.province;
+    let mpss_client::ClusterResponse { reported_by: own, province, .. } = response.parse().ok()?;
+    let is_expected = own == node && province.as_str() == settings.node.province;
     let advice = if own == settings.node.number { ", the number of this node: check node.number" } else { "" };
     (!is_expected)
         .then(|| format!("expected node {node} at {address}, but found node {own} of province {province}{advice}"))

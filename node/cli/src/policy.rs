@@ -36,7 +36,7 @@ pub(super) fn run(options: &StaffArguments, action: &PolicySubcommand, printer: 
         }
         PolicySubcommand::Apply { file, active_from, publish } => {
             let (body, operator) =
-                (PolicyFileRequest { file: read(file)?, active_from: active_from.clone() }, connect()?);
+                (PolicyFileRequest { file: read(file)?, active_from: active_from.clone().map(Into::into) }, connect()?);
             diff(&operator, file, &body, printer)?;
             let request =
                 if *publish { endpoints::publish_policy_file(&body) } else { endpoints::apply_policy_file(&body) };
@@ -122,7 +122,7 @@ fn diff(
 /// Sends a request that needs a checker, and returns the summary.
 fn submit(operator: &OperatorClient, request: &Request, wait: bool, printer: &mut Printer) -> Result<String, Failure> {
     let response = operator.send(request)?;
-    let pending = approval::settle(operator, &response, wait, printer)?;
+    let pending = approval::settle(operator, response.approval_id, wait, printer)?;
     Ok(pending.map_or_else(|| "approved".to_owned(), |id| format!("requested as {id}")))
 }
 

@@ -1,11 +1,11 @@
 //! `mpss product`.
 
-use mpss_client::{ProductRequest, Request, endpoints};
+use mpss_client::{ProductRequest, ProductResponse, endpoints};
 use mpss_domain::ProductId;
-use serde_json::Value;
+use mpss_values::ProductStatus;
 
 use super::arguments::sales::{ProductArguments, ProductSubcommand};
-use super::rows::{fields, only, table, text};
+use super::rows::{fields, only, table};
 use super::staff::OperatorClient;
 use super::{Failure, Printer, sp};
 
@@ -21,7 +21,7 @@ pub(super) fn run(
         }
         ProductSubcommand::List { sp, status } => {
             let sp = sp.as_deref().map(|sp| sp::find(operator, sp)).transpose()?;
-            let products = list(operator, sp.as_ref().map(|sp| text(sp, "sp_id")), status.as_deref())?;
+            let products = list(operator, sp.as_ref().map(|sp| sp.sp_id.as_str()), status.as_deref())?;
             let columns = ["/product_id", "/product_code", "/title", "/price", "/scope", "/status", "/sp_id"];
             printer.table(&table(&products, &columns));
             printer.record("products", &products);
@@ -34,7 +34,7 @@ pub(super) fn run(
         ProductSubcommand::Publish { product } => advance(operator, &id_of(operator, product)?, true, wait, printer),
         ProductSubcommand::Withdraw { product } => {
             let id = id_of(operator, product)?;
-            if get(operator, &id)?["status"] != "withdrawn" {
+            if get(operator, &id)?.status != ProductStatus::Withdrawn {
                 operator.send(&endpoints::withdraw_product(&id))?;
             }
             conclude(&get(operator, &id)?, printer);
@@ -44,27 +44,26 @@ pub(super) fn run(
 }
 
 /// Returns the products of the province, optionally only those of one SP or with one status.
-pub(super) fn list(operator: &OperatorClient, sp: Option<&str>, status: Option<&str>) -> Result<Vec<Value>, Failure> {
-    let request = Request::at("GET", &["products"]).query(sp.map(|sp| ("sp_id", sp)).as_slice());
-    operator.all_pages(&request.query(status.map(|status| ("status", status)).as_slice()), "products")
+pub(super) fn list(
+    operator: &OperatorClient,
+    sp: Option<&str>,
+    status: Option<&str>,
+) -> Result<Vec<ProductResponse>, Failure> {
+    let request = endpoints::products().optional_query("sp_id", sp).optional_query("status", status);
+    operator.all_pages(&request, |page| (page.products, page.next_cursor))
 }
 
-fn get(operator: &OperatorClient, id: &str) -> Result<Value, Failure> {
-    operator.send(&endpoints::product(id).cast())
+fn get(operator: &OperatorClient, id: &str) -> Result<ProductResponse, Failure> {
+    operator.call(&endpoints::product(id))
 }
 
-/// Returns `true` if `name` is the title or the code of the product.
-pub(super) fn is_named(product: &Value, name: &str) -> bool {
-    product["title"] == name || product["product_code"] == name
-}
-
-fn is_in_review(product: &Value) -> bool {
-    product["status"] == "in_review"
+fn is_in_review(product: &ProductResponse) -> bool {
+    product.status == ProductStatus::InReview
 }
 
 /// Returns `true` if the product is on sale, or can get there without a change.
-fn is_current(product: &Value) -> bool {
-    !matches!(text(product, "status"), "rejected" | "withdrawn")
+fn is_current(product: &ProductResponse) -> bool {
+    !matches!(product.status, ProductStatus::Rejected | ProductStatus::Withdrawn)
 }
 
 /// Returns the id of the product with this title, code or id. A current product hides others of the same title.
@@ -73,34 +72,36 @@ fn id_of(operator: &OperatorClient, name: &str) -> Result<String, Failure> {
         return Ok(name.to_owned());
     }
     let mut matches = list(operator, None, None)?;
-    matches.retain(|product| is_named(product, name));
+    matches.retain(|product| product.title == name || product.product_code == name);
     if matches.iter().any(is_current) {
         matches.retain(is_current);
     }
-    Ok(text(&only("product", name, matches)?, "product_id").to_owned())
+    Ok(only("product", name, matches, |product| &product.product_id)?.product_id.to_string())
 }
 
 /// Uploads a product unless it exists, and returns its id.
 fn add(operator: &OperatorClient, arguments: &ProductArguments) -> Result<String, Failure> {
     let ProductArguments { title, price, application, scope, delivery_deadline_ms, .. } = arguments;
     let sp = sp::find(operator, &arguments.sp)?;
-    let sp_id = text(&sp, "sp_id");
+    let sp_id = sp.sp_id.as_str();
     let mut terms = ProductRequest::new(sp_id, title, application, scope, price.as_str());
     terms.delivery_deadline_ms = *delivery_deadline_ms;
     let mut upload = endpoints::upload_product(&terms);
     upload.key.clone_from(&arguments.request_id);
     if arguments.request_id.is_none() {
-        let wanted = [("title", title), ("price", price), ("application", application), ("scope", scope)];
-        let is_same = |product: &Value| {
+        let is_same = |product: &ProductResponse| {
             is_current(product)
-                && wanted.iter().all(|(field, value)| text(product, field) == value.as_str())
-                && delivery_deadline_ms.is_none_or(|ms| product["delivery_deadline_ms"] == ms)
+                && product.title == *title
+                && terms.price.value() == Ok(product.price.0)
+                && product.application.name() == application
+                && product.scope.name() == scope
+                && delivery_deadline_ms.is_none_or(|ms| product.delivery_deadline_ms == ms)
         };
         if let Some(product) = list(operator, Some(sp_id), None)?.into_iter().find(is_same) {
-            return Ok(text(&product, "product_id").to_owned());
+            return Ok(product.product_id.to_string());
         }
     }
-    Ok(operator.call(&upload)?.product_id)
+    Ok(operator.call(&upload)?.product_id.to_string())
 }
 
 /// With `wait`, waits for the review of a product. With `publish`, then puts it on sale if it is approved.
@@ -115,10 +116,10 @@ fn advance(
     if is_in_review(&product) {
         eprintln!("{id} awaits approval at {}/review", operator.url());
         if wait {
-            product = operator.poll(&endpoints::product(id).cast(), is_in_review)?;
+            product = operator.poll(&endpoints::product(id), is_in_review)?;
         }
     }
-    if publish && product["status"] == "approved" {
+    if publish && product.status == ProductStatus::Approved {
         operator.send(&endpoints::publish_product(id))?;
         product = get(operator, id)?;
     }
@@ -133,9 +134,9 @@ fn advance(
 
 /// Prints the terms of a product, with `wait` once it is reviewed.
 pub(super) fn show(operator: &OperatorClient, id: &str, wait: bool, printer: &mut Printer) -> Result<(), Failure> {
-    let product = operator.poll(&endpoints::product(id).cast(), |product| wait && is_in_review(product))?;
-    let mut shown = product.clone();
-    shown["sp_name"] = sp::find(operator, text(&product, "sp_id"))?["name"].clone();
+    let product = operator.poll(&endpoints::product(id), |product| wait && is_in_review(product))?;
+    let mut shown = serde_json::json!(product);
+    shown["sp_name"] = sp::find(operator, &product.sp_id)?.name.into();
     let terms = ["/title", "/price", "/application", "/scope", "/delivery_deadline_ms", "/version"];
     let origin = ["/sp_name", "/sp_id", "/uploaded_by", "/uploaded_at"];
     printer.table(&fields(&shown, &[terms.as_slice(), origin.as_slice()].concat()));
@@ -151,8 +152,8 @@ pub(super) fn review(
     version: u32,
     printer: &mut Printer,
 ) -> Result<(), Failure> {
-    let request = match (rejection, text(&get(operator, id)?, "status")) {
-        (Some(_), "rejected") | (None, "approved" | "published") => None,
+    let request = match (rejection, get(operator, id)?.status) {
+        (Some(_), ProductStatus::Rejected) | (None, ProductStatus::Approved | ProductStatus::Published) => None,
         (Some(reason), _) => Some(endpoints::reject_product(id, reason)),
         (None, _) => Some(endpoints::approve_product(id).with_field("version", version)),
     };
@@ -163,17 +164,17 @@ pub(super) fn review(
     Ok(())
 }
 
-fn summary(product: &Value) -> String {
-    let status = match text(product, "status") {
-        "published" => "on sale".to_owned(),
-        "rejected" => format!("rejected: {}", text(product, "rejected_because")),
-        status => status.replace('_', " "),
+fn summary(product: &ProductResponse) -> String {
+    let status = match product.status {
+        ProductStatus::Published => "on sale".to_owned(),
+        ProductStatus::Rejected => format!("rejected: {}", product.rejected_because.as_deref().unwrap_or_default()),
+        status => status.name().replace('_', " "),
     };
-    let [id, title, price, code] = ["product_id", "title", "price", "product_code"].map(|field| text(product, field));
+    let ProductResponse { product_id: id, title, price, product_code: code, .. } = product;
     format!("product {id} ({title}, {price} yuan, code {code}) is {status}")
 }
 
-fn conclude(product: &Value, printer: &mut Printer) {
+fn conclude(product: &ProductResponse, printer: &mut Printer) {
     printer.record("product", product);
     printer.conclude(summary(product));
 }

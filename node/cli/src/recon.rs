@@ -3,14 +3,16 @@
 use std::time::Duration;
 
 use indicatif::{ProgressBar, ProgressStyle};
-use mpss_client::{Client, Request, endpoints, yuan};
+use mpss_client::approvals::WriteReceipt;
+use mpss_client::{Client, FileCheckResponse, FileImportResponse, Request, RunResponse, endpoints, yuan};
 use mpss_core::accounting::inbox::parse_name;
 use mpss_domain::BusinessDay;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::reconciliation::Class;
-use serde_json::Value;
+use mpss_values::{ApprovalId, RunStatus};
 
 use super::arguments::ReconArguments;
+use super::group::body_of;
 use super::{Align, Failure, Printer, Table};
 
 /// Timeout of the upload.
@@ -45,19 +47,26 @@ pub(super) fn run(arguments: &ReconArguments, printer: &mut Printer) -> Result<(
             let (code, detail) = (response.code(), response.text("detail"));
             return Err(Failure::check(format!("{file} was rejected: {code}: {detail}")));
         }
-        let body = response.body;
-        let has_no_run = arguments.check || body["approval_id"].is_string();
-        let run = if has_no_run { Value::Null } else { follow(&client, url, text(&body["run_id"]), &bar).await? };
-        Ok((body, run))
+        Ok(match body_of::<WriteReceipt>(response.clone())?.approval_id {
+            Some(id) => Upload::Waiting(id),
+            None if arguments.check => Upload::Checked(body_of(response)?),
+            None => {
+                let imported: FileImportResponse = body_of(response)?;
+                let run = follow(&client, url, &imported.run_id, &bar).await?;
+                Upload::Matched(imported, Box::new(run))
+            }
+        })
     });
     bar.finish_and_clear();
-    let (reply, run) = done?;
-    if let Some(id) = reply["approval_id"].as_str() {
-        printer.record("approval_id", id);
-        eprintln!("{id} awaits approval at {url}/operator/approvals");
-        return Ok(());
+    match done? {
+        Upload::Waiting(id) => {
+            printer.record("approval_id", &id);
+            eprintln!("{id} awaits approval at {url}/operator/approvals");
+            Ok(())
+        }
+        Upload::Checked(checked) => print_check(&checked, printer),
+        Upload::Matched(imported, run) => print_run(&imported, &run, printer),
     }
-    if arguments.check { print_check(&reply, printer) } else { print_run(&reply, &run, printer) }
 }
 
 /// Parses counterparty and day from the total line of a canonical file.
@@ -70,59 +79,58 @@ fn by_total_line(bytes: &[u8]) -> Option<(Counterparty, BusinessDay)> {
     Some((party.parse().ok()?, day.parse().ok()?))
 }
 
-fn text(value: &Value) -> &str {
-    value.as_str().unwrap_or_default()
-}
-
-fn in_yuan(fen: &Value) -> String {
-    yuan(fen.as_i64().unwrap_or_default())
+/// What has become of an uploaded file.
+enum Upload {
+    Waiting(ApprovalId),
+    Checked(FileCheckResponse),
+    Matched(FileImportResponse, Box<RunResponse>),
 }
 
 /// Polls a run until matching has finished, and returns it.
-async fn follow(client: &Client, url: &str, run: &str, bar: &ProgressBar) -> Result<Value, Failure> {
+async fn follow(client: &Client, url: &str, run: &str, bar: &ProgressBar) -> Result<RunResponse, Failure> {
     bar.set_style(ProgressStyle::with_template("{msg:9} {wide_bar} {pos}/{len}").expect("a valid template"));
     loop {
         let response = client.send(&[url.to_owned()], &endpoints::reconciliation(run)).await?;
         if !response.is_success() {
             return Err(Failure::check(format!("the file was imported, but run {run} cannot be read: {response}")));
         }
-        if !matches!(response.text("status"), "reading" | "matching") {
-            return Ok(response.body);
+        let run: RunResponse = body_of(response)?;
+        if !matches!(run.status, RunStatus::Reading | RunStatus::Matching) {
+            return Ok(run);
         }
-        let progress = &response.body["progress"];
-        bar.set_message(text(&progress["phase"]).to_owned());
-        bar.set_length(progress["of"].as_u64().unwrap_or_default());
-        bar.set_position(progress["done"].as_u64().unwrap_or_default());
+        bar.set_message(run.progress.phase.to_string());
+        bar.set_length(run.progress.of);
+        bar.set_position(run.progress.done);
         tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
-fn print_check(checked: &Value, printer: &mut Printer) -> Result<(), Failure> {
-    let (amount, fees) = (in_yuan(&checked["sums"]["amount_fen"]), in_yuan(&checked["sums"]["fee_fen"]));
-    printer.line(format!("{} lines, {amount} yuan, fees {fees}; nothing was stored", checked["lines"]));
-    for index in checked["unreadable"].as_array().into_iter().flatten() {
-        printer.line(format!("line {} {}: {}", index["line"], text(&index["column"]), text(&index["reason"])));
+fn print_check(checked: &FileCheckResponse, printer: &mut Printer) -> Result<(), Failure> {
+    let (amount, fees) = (yuan(checked.sums.amount_fen), yuan(checked.sums.fee_fen));
+    printer.line(format!("{} lines, {amount} yuan, fees {fees}; nothing was stored", checked.lines));
+    for fault in &checked.unreadable {
+        printer.line(format!("line {} {}: {}", fault.line, fault.column, fault.reason));
     }
-    checked["refusal"].as_str().map_or(Ok(()), |code| Err(Failure::check(format!("it would be refused: {code}"))))
+    checked.refusal.as_ref().map_or(Ok(()), |code| Err(Failure::check(format!("it would be refused: {code}"))))
 }
 
-fn print_run(accepted: &Value, run: &Value, printer: &mut Printer) -> Result<(), Failure> {
-    let [id, party, day, status] = ["run_id", "counterparty", "day", "status"].map(|name| text(&run[name]));
-    if accepted["repeated"] == true {
-        printer.line(format!("this file was already imported as version {}", accepted["version"]));
+fn print_run(accepted: &FileImportResponse, run: &RunResponse, printer: &mut Printer) -> Result<(), Failure> {
+    let RunResponse { run_id: id, counterparty: party, day, status, .. } = run;
+    if accepted.repeated {
+        printer.line(format!("this file was already imported as version {}", accepted.version));
     }
-    printer.line(format!("run {id}: {party} {day}, version {}, {status}", run["version"]));
+    printer.line(format!("run {id}: {party} {day}, version {}, {status}", run.version));
     let mut table = Table::new(&[("class", Align::Left), ("lines", Align::Right), ("yuan", Align::Right)]);
-    for class in Class::ALL.iter().map(|class| class.name()).filter(|class| run["counts"][class].as_u64() > Some(0)) {
-        table.row([class.to_owned(), run["counts"][class].to_string(), in_yuan(&run["sums_fen"][class])]);
+    for class in Class::ALL.iter().map(|class| class.name()).filter(|class| run.counts.get(*class) > Some(&0)) {
+        table.row([class.to_owned(), run.counts[class].to_string(), yuan(run.sums_fen[class])]);
     }
     printer.table(&table);
-    if run["too_many_differences"] == true {
+    if run.too_many_differences {
         printer.line("too many differences, so nothing is posted: check the file and the layout");
-    } else if run["no_agreement"] == true {
+    } else if run.no_agreement {
         printer.line("there is no agreement, so nothing is posted");
-    } else if run["posted"] == true {
-        printer.line(format!("parked in suspense: {} yuan", in_yuan(&run["parked_fen"])));
+    } else if run.posted {
+        printer.line(format!("parked in suspense: {} yuan", yuan(run.parked_fen)));
     }
     Ok(())
 }

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use indicatif::{ProgressBar, ProgressStyle};
 use mpss_client::compliance::risk::{self, RiskBacktestRequest, RiskBacktestResponse};
+use mpss_values::{BacktestStatus, RiskCaseStatus};
 
 use super::arguments::risk::RiskSubcommand;
 use super::exit::Failure;
@@ -19,14 +20,14 @@ pub(super) fn run(command: &RiskSubcommand, printer: &mut Printer) -> Result<(),
     let policy_file =
         std::fs::read_to_string(file).map_err(|error| Failure::usage(format!("{}: {error}", file.display())))?;
     let node = OperatorClient::of(operator)?;
-    let request = RiskBacktestRequest { policy_file, from: from.to_string(), to: to.to_string() };
+    let request = RiskBacktestRequest { policy_file, from: from.to_string().into(), to: to.to_string().into() };
     let number = node.call(&risk::start_backtest(&request))?.number;
     let style = ProgressStyle::with_template("reading the journal {wide_bar} {pos}%").expect("a valid template");
     let bar = ProgressBar::new(100).with_style(style);
     let finished = follow(&node, number, &bar);
     bar.finish_and_clear();
     let backtest = finished?;
-    if backtest.status != "done" {
+    if backtest.status != BacktestStatus::Done {
         return Err(Failure::check(format!("backtest {number} was stopped by a later one; run it again")));
     }
     print(&backtest, printer);
@@ -37,7 +38,7 @@ pub(super) fn run(command: &RiskSubcommand, printer: &mut Printer) -> Result<(),
 fn follow(node: &OperatorClient, number: u32, bar: &ProgressBar) -> Result<RiskBacktestResponse, Failure> {
     loop {
         let backtest = node.call(&risk::backtest(number))?;
-        if backtest.status != "running" {
+        if backtest.status != BacktestStatus::Running {
             return Ok(backtest);
         }
         bar.set_position(u64::from(backtest.percent));
@@ -50,16 +51,21 @@ fn print(backtest: &RiskBacktestResponse, printer: &mut Printer) {
         let mut cases =
             Table::new(&[("time", Left), ("pattern", Left), ("subject", Left), ("real case", Left), ("seen", Left)]);
         for case in &backtest.cases {
-            let subject = case.subject.sp_id.clone().unwrap_or_else(|| case.subject.numbers.join(" "));
-            let actual = case.case_status.as_deref().unwrap_or("none");
-            cases.row([case.at.as_str(), &case.pattern, &subject, actual, &case.summary.en]);
+            let subject = case.subject.sp_id.as_deref().map_or_else(|| case.subject.numbers.join(" "), str::to_owned);
+            let actual = case.case_status.as_ref().map_or("none", RiskCaseStatus::name);
+            cases.row([&*case.at.to_string(), case.pattern.name(), &subject, actual, &case.summary.en]);
         }
         printer.table(&cases);
         printer.line("");
     }
     let mut rules = Table::new(&[("pattern", Left), ("hits", Right), ("cases", Right), ("real cases", Right)]);
     for rule in &backtest.rules {
-        rules.row([rule.pattern.clone(), rule.hits.to_string(), rule.cases.to_string(), rule.actual_cases.to_string()]);
+        rules.row([
+            rule.pattern.to_string(),
+            rule.hits.to_string(),
+            rule.cases.to_string(),
+            rule.actual_cases.to_string(),
+        ]);
     }
     printer.table(&rules);
     let (total, listed) = (backtest.rules.iter().map(|rule| rule.cases).sum::<u64>(), backtest.cases.len());

@@ -1,7 +1,8 @@
 //! The records in the API's responses: reading their fields, finding one by name, and laying them out.
 
 use mpss_domain::staff::Role;
-use serde_json::Value;
+use serde::Serialize;
+use serde_json::{Value, json};
 
 use super::{Align, Failure, Table};
 
@@ -10,16 +11,11 @@ pub(super) fn text<'a>(row: &'a Value, field: &str) -> &'a str {
     row[field].as_str().unwrap_or_default()
 }
 
-/// Returns the items of an array field.
-pub(super) fn items<'a>(row: &'a Value, field: &str) -> &'a [Value] {
-    row[field].as_array().map(Vec::as_slice).unwrap_or_default()
-}
-
 /// Returns the only record that the user's `name` has matched. `kind` is the subcommand that lists such records, and the
 /// prefix of their id field.
-pub(super) fn only(kind: &str, name: &str, mut matches: Vec<Value>) -> Result<Value, Failure> {
+pub(super) fn only<T>(kind: &str, name: &str, mut matches: Vec<T>, id: fn(&T) -> &str) -> Result<T, Failure> {
     if matches.len() > 1 {
-        let ids: Vec<&str> = matches.iter().map(|row| text(row, &format!("{kind}_id"))).collect();
+        let ids: Vec<&str> = matches.iter().map(id).collect();
         return Err(Failure::usage(format!("{name:?} is ambiguous; give one of the ids {}", ids.join(", "))));
     }
     matches.pop().ok_or_else(|| Failure::check(format!("{name:?} was not found; see `mpss {kind} list`")))
@@ -45,16 +41,17 @@ fn heading(pointer: &str) -> &str {
 }
 
 /// Builds a table with one column per JSON pointer.
-pub(super) fn table(rows: &[Value], columns: &[&str]) -> Table {
+pub(super) fn table(rows: &[impl Serialize], columns: &[&str]) -> Table {
     let mut table = Table::new(&columns.iter().map(|pointer| (heading(pointer), Align::Left)).collect::<Vec<_>>());
-    for row in rows {
+    for row in &Vec::from_iter(rows.iter().map(|row| json!(row))) {
         table.row(columns.iter().map(|pointer| cell(row, pointer)));
     }
     table
 }
 
 /// Builds a table of one record, with one line per JSON pointer that has a value.
-pub(super) fn fields(row: &Value, pointers: &[&str]) -> Table {
+pub(super) fn fields(row: &impl Serialize, pointers: &[&str]) -> Table {
+    let row = &json!(row);
     let mut table = Table::new(&[("field", Align::Left), ("value", Align::Left)]);
     for pointer in pointers {
         let value = cell(row, pointer);
@@ -74,7 +71,9 @@ mod tests {
     #[test]
     fn name_that_matches_two_records_is_rejected_with_their_ids() {
         let rows = vec![json!({ "sp_id": "S1" }), json!({ "sp_id": "S2" })];
-        assert_eq!(only("sp", "Tea", rows[..1].to_vec()), Ok(rows[0].clone()));
-        assert!(only("sp", "Tea", rows).is_err_and(|failure| failure.message.ends_with("S1, S2")));
+        assert_eq!(only("sp", "Tea", rows[..1].to_vec(), |_| ""), Ok(rows[0].clone()));
+        assert!(
+            only("sp", "Tea", rows, |row| text(row, "sp_id")).is_err_and(|failure| failure.message.ends_with("S1, S2"))
+        );
     }
 }

@@ -11,7 +11,6 @@ use mpss_client::{Client, endpoints};
 use mpss_config::{Settings, VersionedKey};
 use mpss_core::context::Context;
 use mpss_secrets::fingerprints;
-use serde_json::Value;
 
 use super::exit::Failure;
 use super::known_secrets;
@@ -64,10 +63,8 @@ async fn of_group(
 ) -> BTreeMap<u64, BTreeMap<String, String>> {
     let probes = urls.into_iter().map(|(node, url)| async move {
         let response = client.probe(&url, endpoints::cluster(), PROBE_TIMEOUT).await.ok()?;
-        let is_of_group = response.text("province") == settings.node.province && response.body["leader"].is_u64();
-        let secrets = response.body["secrets"].as_object().filter(|_| is_of_group)?;
-        let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-        Some((node, secrets.iter().map(|(name, value)| (name.clone(), text(value))).collect()))
+        let group: mpss_client::ClusterResponse = response.parse().ok()?;
+        (group.province.as_str() == settings.node.province && group.leader.is_some()).then_some((node, group.secrets))
     });
     futures::future::join_all(probes).await.into_iter().flatten().collect()
 }

@@ -4,6 +4,7 @@ use std::io::IsTerminal;
 use std::path::Path;
 use std::time::Duration;
 
+use mpss_client::approvals::WriteReceipt;
 use mpss_client::{ChannelTerms, Client, Request, Response, TokenTerms, UserRoles, endpoints};
 use mpss_config::{AuthMode, Settings};
 use mpss_domain::ProvinceId;
@@ -16,7 +17,7 @@ use super::arguments::staff::{
     GrantArguments, OperatorArguments, StaffArguments, StaffSubcommand, TokenSubcommand, UserSubcommand,
 };
 use super::group::body_of;
-use super::rows::{items, table, text};
+use super::rows::table;
 use super::{Failure, Printer, account, approval, client_runtime, error_chain, product, sp, staff_link};
 
 /// Interval between two reads of a record that a command waits for.
@@ -70,16 +71,15 @@ impl OperatorClient {
     }
 
     pub(super) fn call<T: DeserializeOwned>(&self, request: &Request<T>) -> Result<T, Failure> {
-        let body = self.send(&request.cast())?;
-        serde_json::from_value(body).map_err(|error| Failure::check(format!("{}: {error}", request.path)))
+        body_of(self.exchange(&request.cast())?)
     }
 
     pub(super) fn url(&self) -> &str {
         &self.url
     }
 
-    /// Returns the body of a successful response.
-    pub(super) fn send(&self, request: &Request) -> Result<Value, Failure> {
+    /// Sends a write.
+    pub(super) fn send(&self, request: &Request) -> Result<WriteReceipt, Failure> {
         body_of(self.exchange(request)?)
     }
 
@@ -97,9 +97,13 @@ impl OperatorClient {
     }
 
     /// Repeats a read while `is_pending` holds for its response, and returns the last response.
-    pub(super) fn poll(&self, request: &Request, is_pending: impl Fn(&Value) -> bool) -> Result<Value, Failure> {
+    pub(super) fn poll<T: DeserializeOwned>(
+        &self,
+        request: &Request<T>,
+        is_pending: impl Fn(&T) -> bool,
+    ) -> Result<T, Failure> {
         loop {
-            let body = self.send(request)?;
+            let body = self.call(request)?;
             if !is_pending(&body) {
                 return Ok(body);
             }
@@ -107,21 +111,25 @@ impl OperatorClient {
         }
     }
 
-    /// Returns the items in `field` of all pages of a list.
-    pub(super) fn all_pages(&self, request: &Request, field: &str) -> Result<Vec<Value>, Failure> {
+    /// Returns the rows of all pages. `split` returns the rows of a page and the cursor of the next.
+    pub(super) fn all_pages<P: DeserializeOwned, T>(
+        &self,
+        request: &Request<P>,
+        split: fn(P) -> (Vec<T>, Option<String>),
+    ) -> Result<Vec<T>, Failure> {
         let request = request.clone().query(&[("limit", "500")]);
-        let (mut page, mut all) = (self.send(&request)?, Vec::new());
-        loop {
-            all.extend_from_slice(items(&page, field));
-            let Some(cursor) = page["next_cursor"].as_str() else { return Ok(all) };
-            let next = request.clone().query(&[("cursor", cursor)]);
-            page = self.send(&next)?;
+        let (mut all, mut cursor) = split(self.call(&request)?);
+        while let Some(after) = cursor {
+            let (rows, next) = split(self.call(&request.clone().query(&[("cursor", &after)]))?);
+            all.extend(rows);
+            cursor = next;
         }
+        Ok(all)
     }
 
     /// Sends a write, and prints its status on standard error.
     pub(super) fn change(&self, request: &Request, printer: &mut Printer) -> Result<(), Failure> {
-        if approval::settle(self, &self.send(request)?, false, printer)?.is_none() {
+        if approval::settle(self, self.send(request)?.approval_id, false, printer)?.is_none() {
             eprintln!("done");
         }
         Ok(())
@@ -137,11 +145,11 @@ impl OperatorClient {
         printer: &mut Printer,
     ) -> Result<(), Failure> {
         let accepted = self.send(request)?;
-        if let Some(secret) = accepted["secret"].as_str() {
+        if let Some(secret) = accepted.secret {
             let secret = format!("{}{secret}", if secret.starts_with('/') { self.url.as_str() } else { "" });
             if options.json { printer.record("secret", secret) } else { printer.line(secret) }
         }
-        let summary = match approval::settle(self, &accepted, options.wait, printer)? {
+        let summary = match approval::settle(self, accepted.approval_id, options.wait, printer)? {
             Some(id) => format!("{result} when {id} is approved"),
             None => result.to_owned(),
         };
@@ -154,8 +162,14 @@ impl OperatorClient {
     }
 
     /// Prints a list with one column per JSON pointer.
-    fn list(&self, request: &Request, name: &str, columns: &[&str], printer: &mut Printer) -> Result<(), Failure> {
-        let rows = self.call(&request.cast::<Vec<Value>>())?;
+    fn list<T: serde::Serialize + DeserializeOwned>(
+        &self,
+        request: &Request<Vec<T>>,
+        name: &str,
+        columns: &[&str],
+        printer: &mut Printer,
+    ) -> Result<(), Failure> {
+        let rows = self.call(request)?;
         printer.table(&table(&rows, columns));
         printer.record(name, &rows);
         printer.conclude(format!("{name}: {}", rows.len()));
@@ -221,11 +235,9 @@ fn login(url: &str, province: ProvinceId, name: &str, ca: &Path, printer: &mut P
     let (password, code) = prompt("Password: ")
         .zip(prompt("One-time code: "))
         .ok_or_else(|| Failure::usage("no password and code were given"))?;
-    let session = operator.send(&endpoints::sign_in(name, &password, &code))?;
+    let session = operator.call(&endpoints::sign_in(name, &password, &code).cast::<Session>())?;
     let (ca, mut exports) = (ca.display().to_string(), "export".to_owned());
-    for (variable, value) in
-        [("MPSS_URL", operator.url()), ("MPSS_CA", ca.as_str()), ("MPSS_TOKEN", text(&session, "token"))]
-    {
+    for (variable, value) in [("MPSS_URL", operator.url()), ("MPSS_CA", ca.as_str()), ("MPSS_TOKEN", &session.token)] {
         printer.record(variable, value);
         // A shell will evaluate this line.
         exports.push_str(&format!(" {variable}='{}'", value.replace('\'', r"'\''")));
@@ -236,10 +248,10 @@ fn login(url: &str, province: ProvinceId, name: &str, ca: &Path, printer: &mut P
 
 fn user(options: &StaffArguments, action: &UserSubcommand, printer: &mut Printer) -> Result<(), Failure> {
     let grant = |arguments: &GrantArguments| UserRoles {
-        roles: arguments.role.clone(),
-        sp_id: arguments.sp.clone(),
-        corporate_id: arguments.corporate.clone(),
-        msisdn: arguments.msisdn.clone(),
+        roles: arguments.role.iter().map(|role| role.as_str().into()).collect(),
+        sp_id: arguments.sp.clone().map(Into::into),
+        corporate_id: arguments.corporate.clone().map(Into::into),
+        msisdn: arguments.msisdn.clone().map(Into::into),
         company_account: arguments.company_account.clone(),
     };
     printer.set_json(options.json);
@@ -303,11 +315,19 @@ fn token(options: &StaffArguments, action: &TokenSubcommand, printer: &mut Print
     let valid = |name: &str, days: u16| format!("the token {name} is valid for {days} days");
     let (request, result) = match action {
         TokenSubcommand::Create { token, role } => {
-            let terms = TokenTerms { roles: role.clone(), days: token.days, from: token.from.clone() };
+            let terms = TokenTerms {
+                roles: role.iter().map(|role| role.as_str().into()).collect(),
+                days: token.days,
+                from: token.from.clone(),
+            };
             (endpoints::create_token(&token.name, &terms), valid(&token.name, token.days))
         }
         TokenSubcommand::Channel { token, daily_limit } => {
-            let terms = ChannelTerms { daily_limit: daily_limit.clone(), days: token.days, from: token.from.clone() };
+            let terms = ChannelTerms {
+                daily_limit: daily_limit.clone().map(Into::into),
+                days: token.days,
+                from: token.from.clone(),
+            };
             (endpoints::set_channel(&token.name, &terms), valid(&token.name, token.days))
         }
         TokenSubcommand::Revoke { name } => (endpoints::revoke_token(name), format!("the token {name} is revoked")),
@@ -317,6 +337,12 @@ fn token(options: &StaffArguments, action: &TokenSubcommand, printer: &mut Print
         }
     };
     operator.grant(&request, &result, options, printer)
+}
+
+/// A new session of a staff user or a subscriber.
+#[derive(serde::Deserialize)]
+pub(super) struct Session {
+    pub(super) token: String,
 }
 
 #[cfg(test)]

@@ -157,8 +157,8 @@ fn accept_loss(
         return Err(Failure::check(format!("node {number} reports no unaccepted loss: `mpss status` shows all nodes")));
     }
     for loss in losses.iter().filter(|loss| ranges.contains(&loss.range)) {
-        let after = loss.after.as_deref().unwrap_or("the start of the journal");
-        let before = loss.before.as_deref().unwrap_or("the end of the journal");
+        let after = loss.after.map_or_else(|| "the start of the journal".to_owned(), |at| at.to_string());
+        let before = loss.before.map_or_else(|| "the end of the journal".to_owned(), |at| at.to_string());
         printer.line(format!("offsets {} between {after} and {before}", loss.range));
     }
     printer.flush();

@@ -31,9 +31,8 @@ pub fn describe(context: &Context) -> BoxFuture<'_, Topology> {
         let members = members(context).await;
         let leader = context.replica.watch().borrow().leader;
         let disconnections = context.replica.read(TopologyDisconnection::all);
-        let provinces_without_directory =
-            provinces_without_directory(context).iter().map(ToString::to_string).collect();
-        let group = Topology::new(context.province.to_string(), context.number, leader, &members);
+        let provinces_without_directory = provinces_without_directory(context).iter().map(Into::into).collect();
+        let group = Topology::new(context.province, context.number, leader, &members);
         Topology { disconnections, provinces_without_directory, ..group }
     })
 }

@@ -12,10 +12,8 @@ use axum::response::Response;
 use mpss_api::InProcessClient;
 use mpss_api::access::with_browser_headers;
 use mpss_core::context::Context;
-use mpss_http::body::BodyLimits;
 use mpss_http::guard::{Guard, GuardConfig};
 use mpss_http::in_flight::InFlight;
-use mpss_http::rate_limit::RateLimiter;
 use mpss_http::route_metrics::RouteMetrics;
 use mpss_http::trace::RequestSampler;
 use mpss_pages::assets::{CONSOLE_SCRIPT, CONSOLE_STYLE, ICONS, MANIFEST, STYLE};
@@ -108,17 +106,7 @@ fn router_of(
         timeout_header: None,
         upload_timeouts: upload_routes.iter().map(|route| (*route, upload::TIMEOUT)).collect(),
     }));
-    let parts = PortalParts {
-        api,
-        session_keys,
-        body: BodyLimits { bytes_max: settings.form_bytes_max, timeout: body_timeout },
-        addresses: RateLimiter::new(settings.address_requests_per_second, &*context.env.random),
-        site,
-        help,
-        map,
-        upload_routes,
-        context,
-    };
+    let parts = PortalParts::new(context, api, session_keys, site, help, map, upload_routes);
     let routed = all.into_iter().fold(Router::new(), |router, page| router.route(page.path, page.router));
     let router = routed
         .fallback(not_found)

@@ -5,3 +5,4 @@
 
 pub mod launcher;
 pub mod processes;
+pub mod set_up;

@@ -1,7 +1,7 @@
 //! Deterministic simulation of a whole deployment from one seed: the production nodes, in one process and in virtual
 //! time.
 //!
-//! Start at [`scenario`], which describes a run, and [`oracle`], which judges it.
+//! Start at [`scenario`], which describes a run, and [`oracle`], which checks it.
 //!
 //! ```text
 //!  scenario, seed ─▶ world (clock, randomness, network, disks) ─▶ country (provinces × replicas, SPs, SMSC)

@@ -11,7 +11,6 @@ mod conformance;
 mod demo;
 mod factors;
 
-mod products;
 mod sandbox;
 mod trial;
 

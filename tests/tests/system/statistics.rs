@@ -80,7 +80,7 @@ fn statistics_survive_leader_kills(purchases: u64) {
             province.checks.iter().all(|check| check.equal) && province.total.orders > purchases / 2,
             "{province:?}"
         );
-        assert_eq!(expect_fen(&province.total.amount), province.total.orders as i64 * PRICE);
+        assert_eq!(expect_fen(&province.total.amount.to_string()), province.total.orders as i64 * PRICE);
 
         let mut digests = Vec::new();
         for node in harness.cluster.nodes_of("44") {
@@ -99,7 +99,10 @@ fn statistics_survive_leader_kills(purchases: u64) {
         let nation = figures(harness, &platform, "nation").await.expect("the figures");
         assert_eq!((nation.cells, nation.missing_provinces), ([national.cells, province.cells].concat(), vec![]));
         harness.cluster.nodes_of("51")[0].kill();
-        assert_eq!(figures(harness, &platform, "nation").await.expect("the figures").missing_provinces, ["51"]);
+        assert_eq!(
+            figures(harness, &platform, "nation").await.expect("the figures").missing_provinces,
+            ["51".parse().unwrap()]
+        );
     });
 }
 

@@ -3,6 +3,7 @@
 
 use mpss_domain::accounts::Language;
 use mpss_domain::{BusinessDay, LogTime, Money, Refusal};
+use mpss_values::PromptKind;
 
 macro_rules! sentences {
     ($($(#[$doc:meta])* $name:ident = $id:literal $zh:literal $en:literal;)*) => {
@@ -174,14 +175,14 @@ impl PromptPart {
     }
 
     /// Returns `prompt`, `amount`, `digits`, `name`, `date` or `time`.
-    pub const fn kind(&self) -> &'static str {
+    pub const fn kind(&self) -> PromptKind {
         match self {
-            Self::Say(_) | Self::Refused(_) => "prompt",
-            Self::Amount(_) => "amount",
-            Self::Digits(_) => "digits",
-            Self::Name(_) => "name",
-            Self::Date(_) => "date",
-            Self::Time(_) => "time",
+            Self::Say(_) | Self::Refused(_) => PromptKind::Prompt,
+            Self::Amount(_) => PromptKind::Amount,
+            Self::Digits(_) => PromptKind::Digits,
+            Self::Name(_) => PromptKind::Name,
+            Self::Date(_) => PromptKind::Date,
+            Self::Time(_) => PromptKind::Time,
         }
     }
 

@@ -316,7 +316,7 @@ async fn pay(State(peer): State<PeerState>, mut message: Message) -> HandlerResu
     let serving: ProvinceId = message.serving(&request.serving)?;
     let account = match (&request.account_id, &request.account_kind) {
         (Some(id), None) => AccountSelector::Id(field::id("account_id", id)?),
-        (None, Some(kind)) => AccountSelector::Kind(field::account_kind("account_kind", kind)?),
+        (None, Some(kind)) => AccountSelector::Kind(field::parse_as::<mpss_values::AccountKind>("account_kind", kind)?),
         (None, None) => AccountSelector::Default,
         (Some(_), Some(_)) => {
             let detail = "name the account by account_id or by account_kind, not both";
@@ -514,7 +514,7 @@ async fn award(State(peer): State<PeerState>, mut message: Message) -> HandlerRe
         order: issued_by("order_id", message.own_id::<OrderId>("order_id", &request.order_id)?, serving)?,
         msisdn: field::msisdn("msisdn", &request.msisdn)?,
         amount: positive_fen("amount_fen", request.amount_fen)?,
-        wanted: field::account_kind("account_kind", &request.account_kind)?,
+        wanted: field::parse_as::<mpss_values::AccountKind>("account_kind", &request.account_kind)?,
         epoch: request.epoch,
     };
     let span = tracing::Span::current();

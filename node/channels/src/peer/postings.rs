@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use axum::extract::State;
-use mpss_client::{ClearingPosting, PostingPage, ProvinceClaim, yuan};
+use mpss_client::{ClearingPosting, PostingPage, ProvinceClaim};
 use mpss_core::accounting::close::REQUESTER_HEADER;
 use mpss_core::accounting::journal;
 use mpss_core::context::Context;
@@ -16,6 +16,7 @@ use mpss_domain::{JournalRecord, LogTime, OrderId, ProvinceId, RecordPosition};
 use mpss_http::Problem;
 use mpss_http::validation::field;
 use mpss_routing::PeerCall;
+use mpss_values::YuanSum;
 use serde::{Deserialize, Serialize};
 
 use super::{HandlerResult, Message, PeerState, json_response};
@@ -39,7 +40,7 @@ pub struct PostingQuery {
 pub(super) async fn list(State(peer): State<PeerState>, message: Message) -> HandlerResult {
     let (caller, query) = (message.calling_province()?, message.read::<PostingQuery>()?);
     let claim = peer.context.replica.read_linearizable(|state| ProvinceClaim {
-        amount: yuan(state.balance(LedgerAccount::DueTo(caller)) + state.balance(LedgerAccount::DueFrom(caller))),
+        amount: YuanSum(state.balance(LedgerAccount::DueTo(caller)) + state.balance(LedgerAccount::DueFrom(caller))),
         log_index: state.index(),
     });
     let claim = Some(claim.await.map_err(RequestError::from)?);
@@ -61,7 +62,7 @@ pub async fn read(
         let id: OrderId = field::id("order_id", id)?;
         let names = [ColdRef::from(id)];
         let status = context.replica.read_with_cold(&names, |state| {
-            state.order(id).filter(|order| is_wanted(order.home)).map(|order| order.status.name().to_owned())
+            state.order(id).filter(|order| is_wanted(order.home)).map(|order| order.status.into())
         });
         let order_status = status.await.map_err(RequestError::from)?;
         return Ok(PostingPage { order_status, next_cursor: "0".to_owned(), ..PostingPage::default() });
@@ -129,10 +130,10 @@ fn posting_of(state: &mpss_domain::State, record: &JournalRecord) -> Option<(Pro
         _ => return None,
     };
     let posting = ClearingPosting {
-        at: record.at.to_string(),
-        province: province.to_string(),
+        at: record.at.into(),
+        province: province.into(),
         reference,
-        amount: amount.to_string(),
+        amount: amount.into(),
         log_index: record.position.index(),
     };
     Some((province, posting))

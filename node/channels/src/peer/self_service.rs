@@ -58,7 +58,11 @@ pub(super) async fn order(State(peer): State<PeerState>, message: Message) -> Ha
         product,
         quantity: request.quantity,
         amount: Money::fen(field::within("amount_fen", request.amount_fen, 0..=Money::REQUEST_MAX.as_fen())?),
-        kind: request.account_kind.as_deref().map(|kind| field::account_kind("account_kind", kind)).transpose()?,
+        kind: request
+            .account_kind
+            .as_deref()
+            .map(|kind| field::parse_as::<mpss_values::AccountKind>("account_kind", kind))
+            .transpose()?,
         password: field::password("payment_password", &Zeroizing::new(request.payment_password))?,
         channel: field::choice("channel", &request.channel, &CHANNELS)?,
         received_in: field::province("received_in", &request.received_in)?,

@@ -102,8 +102,8 @@ fn checkpoints_around(
             return Ok((first, last.ok_or_else(none)?));
         }
         for next in page {
-            first = last.take().filter(|last| last.at.parse::<Timestamp>().is_ok_and(|at| at < from)).or(first);
-            if to.is_some() && next.at.parse().ok() > to {
+            first = last.take().filter(|last| signed_at(last).is_some_and(|at| at < from)).or(first);
+            if to.is_some() && signed_at(&next) > to {
                 return Ok((first, next));
             }
             last = Some(next);
@@ -157,4 +157,8 @@ fn export(operator: &OperatorClient, dir: &Path, from: Timestamp, to: Option<Tim
     let keys: String = keys.iter().filter_map(|key| Some(VerifierKey::parse(key)?.to_pem())).collect();
     let written = std::fs::write(dir.join("checkpoints"), note).and(std::fs::write(dir.join("keys.pem"), keys));
     written.and(lines.flush()).and(proof.flush()).map_err(failed)
+}
+
+fn signed_at(checkpoint: &AuditCheckpoint) -> Option<Timestamp> {
+    Timestamp::from_millisecond(checkpoint.at.0.0.try_into().ok()?).ok()
 }

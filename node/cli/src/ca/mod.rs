@@ -50,14 +50,13 @@ pub(super) fn run(subcommand: &CaSubcommand, printer: &mut Printer) -> Result<()
 fn of_node(url: Option<&str>, config: &Path) -> Result<Vec<Certificate>, Failure> {
     let request = endpoints::node_keys();
     let body = if url.is_some() && std::env::var_os("MPSS_TOKEN").is_some() {
-        OperatorClient::of(&OperatorArguments { url: url.map(str::to_owned) })?.send(&request)?
+        OperatorClient::of(&OperatorArguments { url: url.map(str::to_owned) })?.call(&request)?
     } else {
         let settings = settings_of(config)?;
         let own = format!("http://{}", mpss_config::local_address(settings.listen.public));
         Group::client(&settings)?.get_once(url.unwrap_or(&own), request)?
     };
-    Certificate::all_in(body["certificates"].as_str().unwrap_or_default())
-        .map_err(|_| Failure::check("the node has no tls.dir"))
+    Certificate::all_in(&body.certificates).map_err(|_| Failure::check("the node has no tls.dir"))
 }
 
 fn show(certificates: &[Certificate], self_renewing: usize, printer: &mut Printer) -> Result<(), Failure> {

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
-use mpss_client::{ClearingPosting, Client, PostingPage, ProvinceClaim, endpoints, fen};
+use mpss_client::{ClearingPosting, Client, PostingPage, ProvinceClaim, endpoints};
 use mpss_domain::{OrderId, ProvinceId};
 
 use super::items::Posting;
@@ -33,8 +33,7 @@ pub(super) fn unreadable_response(message: &str) -> Failure {
 }
 
 async fn books(client: &Client, urls: &[String]) -> Result<TrialBalance, Failure> {
-    TrialBalance::read(&client.call(urls, &endpoints::trial_balance()).await?)
-        .ok_or_else(|| unreadable_response("trial balance"))
+    Ok(TrialBalance::of(client.call(urls, &endpoints::trial_balance()).await?))
 }
 
 impl Journal {
@@ -54,7 +53,7 @@ impl Journal {
         let mut other = Self { booked_in: Some(province.to_string()), incomplete: false, cursor: None, ..self.clone() };
         let claim = other.claim().await?;
         other.opened_at = claim.log_index;
-        Ok((other, fen(&claim.amount).ok_or_else(|| unreadable_response("postings"))?))
+        Ok((other, claim.amount.0))
     }
 
     async fn page(&self) -> Result<PostingPage, Failure> {
@@ -104,7 +103,7 @@ impl Journal {
     pub(super) async fn status_of(&self, order: OrderId) -> Result<String, Failure> {
         let request = endpoints::clearing_order(self.booked_in.as_deref(), &order.to_string());
         let status = self.client.call(&self.urls, &request).await?.order_status;
-        Ok(status.map_or_else(|| "order_not_found".to_owned(), |status| status.escape_debug().to_string()))
+        Ok(status.map_or_else(|| "order_not_found".to_owned(), |status| status.name().escape_debug().to_string()))
     }
 
     /// Returns the counterparty province and the posting.
@@ -112,10 +111,10 @@ impl Journal {
         let posting = Posting {
             // Text from another province must not control the terminal.
             reference: row.reference.escape_debug().to_string(),
-            at: row.at.parse().ok()?,
-            amount: fen(&row.amount)?,
+            at: jiff::Timestamp::from_millisecond(row.at.0.0.try_into().ok()?).ok()?,
+            amount: row.amount.fen().into(),
             is_late: row.log_index > self.opened_at,
         };
-        Some((row.province.parse().ok()?, posting))
+        Some((row.province.value(), posting))
     }
 }

@@ -87,7 +87,8 @@ async fn compare(
     let client = super::staff_link::client(&arguments.url)?;
     let urls = vec![arguments.url.trim_end_matches('/').to_owned()];
     let cluster = client.call(&urls, &endpoints::cluster()).await?;
-    let (here, connected) = provinces(&cluster).ok_or_else(|| journal::unreadable_response("list of provinces"))?;
+    let here = cluster.province.value();
+    let connected: Vec<ProvinceId> = cluster.provinces.iter().map(|other| other.province.value()).collect();
     let since = arguments.since.unwrap_or_default();
     let from = since.checked_sub(LOOK_BACK).unwrap_or_default().max(Timestamp::UNIX_EPOCH);
 
@@ -140,13 +141,6 @@ async fn read_to_end(
         }
     }
     Ok(())
-}
-
-/// Returns the province of a node and the provinces it is connected to.
-fn provinces(cluster: &Value) -> Option<(ProvinceId, Vec<ProvinceId>)> {
-    let code = |of: &Value| of["province"].as_str()?.parse().ok();
-    let others = cluster["provinces"].as_array().into_iter().flatten().map(code);
-    Some((code(cluster)?, others.collect::<Option<_>>()?))
 }
 
 fn print_open(here: ProvinceId, there: ProvinceId, items: &Items, incomplete: bool, printer: &mut Printer) {

@@ -7,13 +7,12 @@ use std::time::{Duration, Instant, SystemTime};
 
 use futures::future::join_all;
 use mpss_channels::peer::directory::{PROBE_PATH, Probe};
-use mpss_client::{Client, endpoints};
+use mpss_client::{Client, ClusterResponse, endpoints};
 use mpss_cluster::{Member, slow_link_remedy};
 use mpss_config::{Partner, Settings, local_address};
 use mpss_routing::PeerCall;
 use mpss_runtime::real::handshake::Handshake;
 use mpss_server::node::NodeTls;
-use serde_json::Value;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
@@ -33,23 +32,19 @@ const DATE_RESOLUTION: Duration = Duration::from_secs(2);
 const CLOCK_OFFSET_MAX: Duration = Duration::from_secs(1);
 
 /// Returns this node's view of its group, if the node is running.
-pub(super) async fn running_node(client: &Client, settings: &Settings) -> Option<Value> {
+pub(super) async fn running_node(client: &Client, settings: &Settings) -> Option<ClusterResponse> {
     let url = format!("http://{}", local_address(settings.listen.public));
     let response = client.probe(&url, endpoints::cluster(), TIMEOUT).await.ok()?;
-    let is_own =
-        response.text("province") == settings.node.province && response.body["reported_by"] == settings.node.number;
-    is_own.then_some(response.body)
+    let group: ClusterResponse = response.parse().ok()?;
+    (group.province.as_str() == settings.node.province && group.reported_by == settings.node.number).then_some(group)
 }
 
 /// Returns the other members that the running node knows, or else the other initial members.
-fn other_members(settings: &Settings, group: Option<&Value>) -> BTreeMap<u64, Member> {
+fn other_members(settings: &Settings, group: Option<&ClusterResponse>) -> BTreeMap<u64, Member> {
     let member = |raft: &str, url: &str| Member { raft_address: raft.to_owned(), http_url: url.to_owned() };
-    let known = group.and_then(|group| group["replicas"].as_array()).into_iter().flatten();
-    let mut members: BTreeMap<u64, Member> = known
-        .filter_map(|one| {
-            Some((one["node"].as_u64()?, member(one["raft_address"].as_str()?, one["http_url"].as_str()?)))
-        })
-        .collect();
+    let known = group.into_iter().flat_map(|group| &group.replicas);
+    let mut members: BTreeMap<u64, Member> =
+        known.map(|one| (one.node, member(&one.raft_address, &one.http_url))).collect();
     if members.is_empty() {
         let initial = settings.initial_members_by_number().into_iter();
         members.extend(initial.map(|(node, one)| (node, member(&one.raft_address, &one.public_url))));
@@ -62,7 +57,7 @@ pub(super) async fn check_replicas(
     client: &Client,
     tls: &NodeTls,
     settings: &Settings,
-    group: Option<&Value>,
+    group: Option<&ClusterResponse>,
     report: &mut Report<'_>,
 ) {
     let (members, handshake) = (other_members(settings, group), tls.with_replicas(settings));

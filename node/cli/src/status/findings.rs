@@ -110,19 +110,13 @@ pub(super) fn warnings(report: &Report) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use mpss_client::{BackupInfo, StorageAlarm, StorageResponse};
-    use serde_json::json;
 
-    use super::super::poll::{ProvinceStatus, read_cluster};
+    use super::super::poll::{ProvinceStatus, healthy_node};
     use super::*;
 
     fn node(number: u64) -> NodeStatus {
-        let body = json!({
-            "province": "44", "reported_by": number, "leader": 1, "term": 3,
-            "log": { "first": 1, "last": 120, "committed": 120, "applied": 119, "snapshot": 0 },
-            "checks": { "balanced": true, "log_index": 119, "digest": "ab" },
-        });
         let storage = StorageResponse { backup: Some(BackupInfo::default()), ..StorageResponse::default() };
-        NodeStatus { storage: Some(storage), ..read_cluster(&body) }
+        NodeStatus { storage: Some(storage), ..healthy_node(number) }
     }
 
     fn with_certificate(name: &str, days_left: i64) -> NodeStatus {

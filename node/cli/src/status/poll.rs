@@ -6,7 +6,6 @@ use std::time::Duration;
 use futures::future::join_all;
 use mpss_client::{AlarmInfo, AlarmState, AlarmsResponse, Client, ClientError, Response, StorageResponse, endpoints};
 use serde::Serialize;
-use serde_json::Value;
 
 use crate::arguments::StatusArguments;
 use crate::check::probe_nodes;
@@ -163,8 +162,7 @@ async fn poll_node(client: &Client, url: &str, province: &str, node: u64, public
 async fn open_alarms(client: &Client, url: &str, timeout: Duration) -> Result<Vec<AlarmInfo>, String> {
     // The node first waits for the replicas that do not respond.
     let client = client.with_attempt_timeout(timeout * 2);
-    let body = read_body(client.send_once(url, &endpoints::alarms()).await)?;
-    let all: AlarmsResponse = serde_json::from_value(body).map_err(|error| error.to_string())?;
+    let all: AlarmsResponse = read_body(client.send_once(url, &endpoints::alarms()).await)?;
     Ok(all.alarms.into_iter().filter(|alarm| alarm.state != AlarmState::Cleared).collect())
 }
 
@@ -183,10 +181,10 @@ fn linked_provinces(nodes: &[NodeStatus]) -> Vec<ProvinceStatus> {
 }
 
 /// Returns the body of a successful response, or else the reason in words.
-fn read_body(result: Result<Response, ClientError>) -> Result<Value, String> {
+fn read_body<T: serde::de::DeserializeOwned>(result: Result<Response, ClientError>) -> Result<T, String> {
     let response = result?;
     if response.is_success() {
-        return Ok(response.body);
+        return response.parse().map_err(|error| error.to_string());
     }
     let reason = response.body["detail"].as_str().or(response.body["title"].as_str());
     Err(reason.map_or_else(|| format!("status {}", response.status), str::to_owned))
@@ -196,41 +194,50 @@ fn read_status(cluster: Result<Response, ClientError>) -> Result<NodeStatus, Str
     read_body(cluster).map(|body| read_cluster(&body))
 }
 
-pub(super) fn read_cluster(body: &Value) -> NodeStatus {
-    let number = |value: &Value| value.as_u64().unwrap_or_default();
-    let own = number(&body["reported_by"]);
-    let replicas = body["replicas"].as_array().map(Vec::as_slice).unwrap_or_default();
-    let itself = replicas.iter().find(|replica| replica["node"].as_u64() == Some(own));
-    let role = itself.and_then(|replica| replica["role"].as_str()).unwrap_or("not a member");
-    let checks = &body["checks"];
+fn read_cluster(body: &mpss_client::ClusterResponse) -> NodeStatus {
+    let itself = body.replicas.iter().find(|replica| replica.node == body.reported_by);
+    let checks = body.checks.as_ref();
     NodeStatus {
-        province: body["province"].as_str().unwrap_or_default().to_owned(),
-        node: own,
-        role: role.to_owned(),
-        term: number(&body["term"]),
-        leader: body["leader"].as_u64(),
-        last_log: number(&body["log"]["last"]),
-        committed: number(&body["log"]["committed"]),
-        applied: number(&body["log"]["applied"]),
-        snapshot: number(&body["log"]["snapshot"]),
-        state_version: body["state_version"].as_u64(),
-        state_versions: itself.and_then(|replica| {
-            Some((replica["oldest_state_version"].as_u64()?, replica["newest_state_version"].as_u64()?))
-        }),
-        healthy: checks.is_object() && checks["not_ready"].is_null(),
-        health: checks["not_ready"].as_str().unwrap_or("ready").to_owned(),
-        draining: checks["drain"].is_string(),
-        balanced: checks["balanced"].as_bool(),
-        log_index: checks["log_index"].as_u64(),
-        digest: checks["digest"].as_str().map(str::to_owned),
-        payouts_held: body["payouts_held"] == true,
-        sps_with_failing_webhooks: number(&body["sps_with_failing_webhooks"]),
-        group: replicas
-            .iter()
-            .filter_map(|replica| Some((replica["node"].as_u64()?, replica["http_url"].as_str()?.to_owned())))
-            .collect(),
+        province: body.province.to_string(),
+        node: body.reported_by,
+        role: itself.map_or("not a member", |replica| replica.role.name()).to_owned(),
+        term: body.term,
+        leader: body.leader,
+        last_log: body.log.last,
+        committed: body.log.committed,
+        applied: body.log.applied,
+        snapshot: body.log.snapshot,
+        state_version: Some(body.state_version.into()),
+        state_versions: itself
+            .and_then(|replica| Some((replica.oldest_state_version?.into(), replica.newest_state_version?.into()))),
+        healthy: checks.is_some_and(|checks| checks.not_ready.is_none()),
+        health: checks.and_then(|checks| checks.not_ready.as_deref()).unwrap_or("ready").to_owned(),
+        draining: checks.is_some_and(|checks| checks.drain.is_some()),
+        balanced: checks.map(|checks| checks.balanced),
+        log_index: checks.map(|checks| checks.log_index),
+        digest: checks.map(|checks| checks.digest.clone()),
+        payouts_held: body.payouts_held,
+        sps_with_failing_webhooks: body.sps_with_failing_webhooks as u64,
+        group: body.replicas.iter().map(|replica| (replica.node, replica.http_url.clone())).collect(),
         ..NodeStatus::default()
     }
+}
+
+/// Returns the status of replica `number` of a healthy group.
+#[cfg(test)]
+pub(super) fn healthy_node(number: u64) -> NodeStatus {
+    let body = serde_json::json!({
+        "province": "44", "name": "Guangdong", "name_zh": "广东", "reported_by": number, "unused_number": 4,
+        "leader": 1, "term": 3, "state_version": 1, "provinces": [], "requests_in_flight": 0, "secrets": {},
+        "payouts_held": false, "sps_with_failing_webhooks": 0,
+        "replicas": [{
+            "node": number, "role": "follower", "votes": true, "raft_address": "", "http_url": "",
+            "health": "up_to_date", "oldest_state_version": 1, "newest_state_version": 2,
+        }],
+        "log": { "first": 1, "last": 120, "committed": 120, "applied": 119, "snapshot": 0 },
+        "checks": { "balanced": true, "log_index": 119, "digest": "ab" },
+    });
+    read_cluster(&serde_json::from_value(body).expect("a description of a group"))
 }
 
 #[cfg(test)]

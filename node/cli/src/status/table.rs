@@ -43,7 +43,13 @@ pub(super) fn print(report: &Report, warnings: &[String], problems: &[String], p
         let mut table = Table::new(&["alarm", "object", "severity", "since", "state"].map(|name| (name, Align::Left)));
         for alarm in &report.alarms {
             let state = if alarm.state == AlarmState::Open { "open" } else { "acknowledged" };
-            table.row([alarm.name.as_str(), alarm.object.as_str(), alarm.severity.name(), alarm.since.as_str(), state]);
+            table.row([
+                alarm.name.as_str(),
+                alarm.object.as_str(),
+                alarm.severity.name(),
+                &alarm.since.to_string(),
+                state,
+            ]);
         }
         printer.line("");
         printer.table(&table);
@@ -146,18 +152,13 @@ fn state_version(node: &NodeStatus) -> String {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
 
-    use super::super::poll::read_cluster;
+    use super::super::poll::healthy_node;
     use super::*;
 
     #[test]
     fn state_version_shows_the_supported_range() {
         assert_eq!(state_version(&NodeStatus::default()), "unknown");
-        let body = json!({
-            "reported_by": 1, "state_version": 1,
-            "replicas": [{ "node": 1, "oldest_state_version": 1, "newest_state_version": 2 }],
-        });
-        assert_eq!(state_version(&read_cluster(&body)), "1 (supports 1-2)");
+        assert_eq!(state_version(&healthy_node(1)), "1 (supports 1-2)");
     }
 }

@@ -202,7 +202,7 @@ pub async fn exchange(context: &Context) -> AlarmsResponse {
         }
     }
     AlarmsResponse {
-        province: context.province.to_string(),
+        province: context.province.into(),
         reported_by: context.number,
         silent_nodes,
         targets: context.alarms.with_table(|table, _| table.targets()),

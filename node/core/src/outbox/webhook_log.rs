@@ -11,6 +11,7 @@ use std::time::Duration;
 use mpss_domain::{EffectId, LogTime, OrderId, SpId};
 use mpss_gateways::NoResponse;
 use mpss_gateways::sp::WebhookKind;
+use mpss_values::WebhookAttemptResult;
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
@@ -40,20 +41,6 @@ pub enum AttemptResult {
 }
 
 impl AttemptResult {
-    /// Returns the name used in the API.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Accepted => "accepted",
-            Self::Refused => "refused",
-            Self::NoResult => "no_result",
-            Self::HttpError(_) => "http_error",
-            Self::InvalidResponse => "invalid_response",
-            Self::TimedOut => "timed_out",
-            Self::ConnectionFailed => "connection_failed",
-        }
-    }
-
     pub(super) fn of_error(error: &NoResponse) -> Self {
         match error {
             NoResponse::Status(status) | NoResponse::Throttled(status, _) => Self::HttpError(*status),
@@ -211,6 +198,20 @@ impl WebhookLog {
             _ => return false,
         }
         self.send(sp, SenderRequest::Retry)
+    }
+}
+
+impl From<AttemptResult> for WebhookAttemptResult {
+    fn from(result: AttemptResult) -> Self {
+        match result {
+            AttemptResult::Accepted => Self::Accepted,
+            AttemptResult::Refused => Self::Refused,
+            AttemptResult::NoResult => Self::NoResult,
+            AttemptResult::HttpError(_) => Self::HttpError,
+            AttemptResult::InvalidResponse => Self::InvalidResponse,
+            AttemptResult::TimedOut => Self::TimedOut,
+            AttemptResult::ConnectionFailed => Self::ConnectionFailed,
+        }
     }
 }
 

@@ -1,6 +1,7 @@
 //! Alarms as the API presents them.
 
 use mpss_domain::alarms::Severity;
+use mpss_values::{ProvinceId, Timestamp};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -9,7 +10,7 @@ use utoipa::ToSchema;
 #[schema(as = Alarms)]
 pub struct AlarmsResponse {
     /// The province.
-    pub province: String,
+    pub province: ProvinceId,
     /// The responding replica.
     pub reported_by: u64,
     /// Replicas that did not respond. Their alarms are as they last reported them.
@@ -42,8 +43,8 @@ pub struct AlarmInfo {
     /// The affected object.
     #[schema(example = "replica:3")]
     pub object: String,
-    /// `critical`, `major`, `minor` or `warning` (ITU-T X.733).
-    #[schema(value_type = String, example = "major")]
+    /// The severity.
+    #[schema(value_type = mpss_values::Severity)]
     pub severity: Severity,
     /// The state.
     pub state: AlarmState,
@@ -54,11 +55,9 @@ pub struct AlarmInfo {
     /// Details in English, which may change while the alarm is raised.
     pub description: String,
     /// Time at which the condition last began.
-    #[schema(format = DateTime)]
-    pub since: String,
+    pub since: Timestamp,
     /// Time at which the alarm was cleared; null while it is raised.
-    #[schema(format = DateTime)]
-    pub cleared_at: Option<String>,
+    pub cleared_at: Option<Timestamp>,
     /// Number of times that it was raised, without a pause of 24 hours.
     pub count: u32,
     /// Whether it was raised three times in ten minutes. It is then cleared only after ten quiet minutes.
@@ -79,8 +78,7 @@ pub struct AlarmAcknowledgement {
     /// The user or token that made it.
     pub by: String,
     /// Time at which it was made.
-    #[schema(format = DateTime)]
-    pub at: String,
+    pub at: Timestamp,
     /// What is being done.
     pub note: String,
 }

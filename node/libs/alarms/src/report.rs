@@ -39,8 +39,8 @@ pub struct AlarmRecord {
     pub name: String,
     /// The affected object.
     pub object: String,
-    /// `critical`, `major`, `minor` or `warning`.
-    #[schema(value_type = String, example = "major")]
+    /// The severity.
+    #[schema(value_type = mpss_values::Severity)]
     pub severity: Severity,
     /// Details.
     pub description: String,
@@ -90,8 +90,8 @@ pub struct Notice {
     pub name: String,
     /// The alarm's object.
     pub object: String,
-    /// The severity that was sent: `critical`, `major`, `minor` or `warning`.
-    #[schema(value_type = String, example = "major")]
+    /// The severity that was sent.
+    #[schema(value_type = mpss_values::Severity)]
     pub severity: Severity,
     /// Whether the notification was a clear.
     pub is_cleared: bool,

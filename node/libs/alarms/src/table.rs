@@ -66,15 +66,15 @@ impl MergedAlarm {
             object: record.object,
             severity: record.severity,
             description: record.description,
-            since: since.to_string(),
-            cleared_at: record.cleared_ms.map(|ms| LogTime(ms).to_string()),
+            since: since.into(),
+            cleared_at: record.cleared_ms.map(|ms| LogTime(ms).into()),
             count: record.count,
             flapping: record.flapping,
             nodes,
             sent_to,
             acknowledgement: acknowledgement.map(|row| AlarmAcknowledgement {
                 by: row.by.clone(),
-                at: row.at.to_string(),
+                at: row.at.into(),
                 note: row.note.clone(),
             }),
         }

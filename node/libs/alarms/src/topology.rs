@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 
 use mpss_domain::{LogTime, ProvinceId, State};
+use mpss_values as values;
+use mpss_values::Timestamp;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -12,7 +14,7 @@ use crate::{LinkHealth, NodeHealth, ReplicaHealth};
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct Topology {
     /// The province.
-    pub province: String,
+    pub province: values::ProvinceId,
     /// The responding replica.
     pub reported_by: u64,
     /// The members of the group.
@@ -26,19 +28,18 @@ pub struct Topology {
     pub disconnections: Vec<TopologyDisconnection>,
     /// At the national platform, the provinces that do not copy its directory. Its disconnections do not reach them, so
     /// their staff must disconnect too. Empty in a province.
-    pub provinces_without_directory: Vec<String>,
+    pub provinces_without_directory: Vec<values::ProvinceId>,
 }
 
 /// A decision to start no new business with a province.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct TopologyDisconnection {
     /// The disconnected province. It is this province if the national platform has disconnected it.
-    pub province: String,
+    pub province: values::ProvinceId,
     /// The province whose staff made the decision and can undo it: this one, or the national platform.
-    pub decided_in: String,
+    pub decided_in: values::ProvinceId,
     /// Time of the decision.
-    #[schema(format = DateTime)]
-    pub since: String,
+    pub since: Timestamp,
     /// The user who made it.
     pub by: String,
     /// The reason.
@@ -54,9 +55,9 @@ impl TopologyDisconnection {
         let copied = state.directory().disconnected.iter().filter(|_| !here.is_national());
         own.chain(copied.map(|entry| (ProvinceId::NATIONAL, entry)))
             .map(|(decided_in, (province, row))| Self {
-                province: province.to_string(),
-                decided_in: decided_in.to_string(),
-                since: row.at.to_string(),
+                province: province.into(),
+                decided_in: decided_in.into(),
+                since: row.at.into(),
                 by: row.by.clone(),
                 reason: row.reason.clone(),
             })
@@ -96,8 +97,7 @@ pub struct TopologyNode {
     /// `up`, `draining` or `down`.
     pub state: TopologyState,
     /// Time at which it started, was drained or stopped responding, according to its state; null if unknown.
-    #[schema(format = DateTime)]
-    pub since: Option<String>,
+    pub since: Option<Timestamp>,
 }
 
 /// The nodes that have the same setting `node.site`.
@@ -110,8 +110,7 @@ pub struct TopologySite {
     /// `up` or `down` if all its nodes are, and otherwise `degraded`.
     pub state: TopologyState,
     /// Time since which it has been in this state; null if unknown.
-    #[schema(format = DateTime)]
-    pub since: Option<String>,
+    pub since: Option<Timestamp>,
 }
 
 /// What a link leads to.
@@ -138,8 +137,7 @@ pub struct TopologyLink {
     /// `up`, `down` or `unknown`. A province is down while its circuit breaker is open.
     pub state: TopologyState,
     /// Time since which the node has seen this state; null if unknown.
-    #[schema(format = DateTime)]
-    pub since: Option<String>,
+    pub since: Option<Timestamp>,
 }
 
 /// What the responding replica knows of a member.
@@ -160,13 +158,13 @@ pub struct Member {
 impl Topology {
     /// Describes the group of `members`, without disconnections. `leader` is the leader that replica `reported_by` knows.
     #[must_use]
-    pub fn new(province: String, reported_by: u64, leader: Option<u64>, members: &[Member]) -> Self {
+    pub fn new(province: ProvinceId, reported_by: u64, leader: Option<u64>, members: &[Member]) -> Self {
         let current: Vec<&NodeHealth> =
             members.iter().filter(|member| member.has_responded).filter_map(|member| member.health.as_ref()).collect();
         let nodes: Vec<_> = members.iter().map(|member| node_of(member, leader, &current)).collect();
         let links = current.iter().copied().flat_map(links_of).collect();
         Self {
-            province,
+            province: province.into(),
             reported_by,
             sites: sites_of(&nodes),
             nodes,
@@ -177,8 +175,8 @@ impl Topology {
     }
 }
 
-fn time(ms: u64) -> String {
-    LogTime(ms).to_string()
+fn time(ms: u64) -> Timestamp {
+    LogTime(ms).into()
 }
 
 fn node_of(member: &Member, leader: Option<u64>, current: &[&NodeHealth]) -> TopologyNode {
@@ -221,9 +219,9 @@ fn sites_of(nodes: &[TopologyNode]) -> Vec<TopologySite> {
         let common = [TopologyState::Up, TopologyState::Down].into_iter().find(all_are);
         // The times have one format, so they sort as text.
         let since = if common.is_some() {
-            nodes.iter().filter_map(|node| node.since.clone()).max()
+            nodes.iter().filter_map(|node| node.since).max()
         } else {
-            nodes.iter().filter(|node| node.state != TopologyState::Up).filter_map(|node| node.since.clone()).min()
+            nodes.iter().filter(|node| node.state != TopologyState::Up).filter_map(|node| node.since).min()
         };
         TopologySite {
             name: name.to_owned(),

@@ -74,9 +74,9 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
     let alarms = all.alarms.iter().filter(|alarm| alarm.state == state).collect();
     let table = page.listing(Table::new(columns.into_iter().chain(last_column)), alarms, |alarm: &AlarmInfo| {
         let last = match (&alarm.cleared_at, &alarm.acknowledgement) {
-            (Some(at), _) => Some(Cell::timestamp(at)),
+            (Some(at), _) => Some(Cell::time(at)),
             (None, Some(by)) => {
-                Some(Cell::text(&by.note).caption(format!("{} · {}", by.by, Cell::timestamp(&by.at).plain_text())))
+                Some(Cell::text(&by.note).caption(format!("{} · {}", by.by, Cell::time(by.at).plain_text())))
             }
             (None, None) => may_acknowledge.then(|| page.actions(&[acknowledgement_form(request, alarm)])),
         };
@@ -89,7 +89,7 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
             } else {
                 alarm.description.as_str()
             }),
-            Cell::timestamp(&alarm.since),
+            Cell::time(alarm.since),
             Cell::count(alarm.count).caption(if alarm.flapping { request.t("频繁闪断", "flapping") } else { "" }),
             Cell::text(numbers(&alarm.nodes)),
         ];

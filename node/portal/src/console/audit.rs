@@ -16,6 +16,7 @@ use mpss_pages::lang::Lang;
 use mpss_pages::layout::FormError;
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::AUDIT;
+use mpss_values::Timestamp;
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -36,7 +37,7 @@ const CHANGES_MAX: usize = 5;
 #[derive(Deserialize)]
 pub(super) struct Record {
     pub(super) n: u64,
-    pub(super) at: String,
+    pub(super) at: Timestamp,
     pub(super) actor: String,
     pub(super) checker: Option<String>,
     pub(super) action: String,
@@ -88,7 +89,7 @@ impl Record {
         let title = Cell::text(self.title(lang));
         [
             Cell::count(self.n),
-            Cell::timestamp(&self.at),
+            Cell::time(self.at),
             Cell::text(self.actor),
             Cell::maybe(self.checker),
             title.caption(self.reason.unwrap_or_default()),
@@ -99,7 +100,9 @@ impl Record {
 }
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
-    let console = Console::open(&request, Permission::AuditRead).await?;
+    request.require_staff(Permission::AuditRead)?;
+    // The records come from the API, which audits the read.
+    let console = Console::open(&request, Permission::SpRead).await?;
     let (query, mut page) = (&request.query, PageBuilder::named(&request, AUDIT));
     if let Err(problem) = add_witnesses(&console, &mut page).await {
         page.warning(&FormError::of(&problem, console.lang).text);
@@ -180,7 +183,7 @@ fn count_before(console: &Console<'_>, time: LogTime) -> Result<u64, ApiProblem>
     if time > console.state.now() {
         return Ok(high);
     }
-    let journal = console.request.portal.context.replica.journal_store();
+    let journal = console.state.context().replica.journal_store();
     while low < high && time > LogTime(0) {
         let middle = high - (high - low) / 2;
         match journal.first_intact(RECORDS, middle..high + 1).map_err(|_| mpss_http::ErrorCode::Unavailable)? {
@@ -199,7 +202,7 @@ async fn add_witnesses(console: &Console<'_>, page: &mut PageBuilder<'_>) -> Res
         let call = endpoints::audit_checkpoints(newest.saturating_sub(CHECKPOINTS));
         checkpoints = console.request.api().call(call).await?;
     }
-    let signed_at = checkpoints.last().map(|last| Cell::timestamp(&last.at).plain_text());
+    let signed_at = checkpoints.last().map(|last| Cell::time(last.at).plain_text());
     page.figures(vec![
         (console.t("记录总数", "Records"), Cell::count(console.state.audit_tree().size())),
         (console.t("已签名", "Signed"), Cell::count(signed).caption(signed_at.unwrap_or_default())),
@@ -225,7 +228,7 @@ async fn add_witnesses(console: &Console<'_>, page: &mut PageBuilder<'_>) -> Res
         };
         // The second line of a checkpoint is the size of the tree.
         let size = checkpoint.note.lines().nth(1).unwrap_or_default();
-        table.row([Cell::text(witness), Cell::timestamp(&checkpoint.at), Cell::count(size), status]);
+        table.row([Cell::text(witness), Cell::time(checkpoint.at), Cell::count(size), status]);
     }
     page.table_or(table, console.t("近期的检查点均无见证方联署。", "No witness has cosigned a recent checkpoint."));
     Ok(())

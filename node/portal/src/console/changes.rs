@@ -49,9 +49,11 @@ async fn read(page: &mut PageBuilder<'_>, kind: &str, object: Option<&str>) -> O
 fn summary(lang: Lang, kind: &str, change: &LastChange) -> Cell {
     let users: Vec<&str> = std::iter::once(change.actor.as_str()).chain(change.checker.as_deref()).collect();
     let is_own = change.checker.is_none() && change.actor == change.object;
-    Cell::timestamp(&change.at)
-        .link(format!("{CHANGES}?kind={kind}&object={}", encoded(&change.object)))
-        .caption(format!("{} · {}", action_title(lang, &change.action, is_own), users.join(", ")))
+    Cell::time(change.at).link(format!("{CHANGES}?kind={kind}&object={}", encoded(&change.object))).caption(format!(
+        "{} · {}",
+        action_title(lang, &change.action, is_own),
+        users.join(", ")
+    ))
 }
 
 /// Adds the last change of one object. `kind` is as in `GET /v1/audit-changes`.
@@ -88,7 +90,9 @@ impl LastChanges {
 
 /// Shows the history of one object, newest first.
 pub(super) async fn show(request: PageRequest) -> PageResult {
-    let console = Console::open(&request, Permission::AuditRead).await?;
+    request.require_staff(Permission::AuditRead)?;
+    // The records come from the API, which audits the read.
+    let console = Console::open(&request, Permission::SpRead).await?;
     let lang = console.lang;
     let kind = request.query.get("kind");
     let object = request.query.get("object");
@@ -124,7 +128,7 @@ fn add_record(console: &Console<'_>, page: &mut PageBuilder<'_>, record: &Record
     let lang = console.lang;
     page.heading(record.title(lang));
     page.facts(vec![
-        (lang.t("时间", "Time"), Cell::timestamp(&record.at)),
+        (lang.t("时间", "Time"), Cell::time(record.at)),
         (lang.t("经办人", "Actor"), Cell::text(&record.actor)),
         (lang.t("复核人", "Checker"), Cell::maybe(record.checker.as_ref())),
         (lang.t("事由", "Reason"), Cell::maybe(record.reason.as_ref())),

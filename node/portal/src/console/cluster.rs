@@ -126,7 +126,7 @@ fn add_replica(page: &mut PageBuilder<'_>, group: &Group, replica: &Replica, pla
             Cell::text(lang.t("移除…", "Remove…")).link(removal)
         }
     });
-    let role = label(lang, if is_down { "unreachable" } else { replica.role.as_str() });
+    let role = label(lang, if is_down { "unreachable" } else { replica.role.name() });
     page.panel(&format!("{} · {role}", node_name(lang, replica.node)), None, |page| {
         page.facts(facts);
         page.button_row(|page| {

@@ -2,52 +2,22 @@
 
 use std::collections::BTreeMap;
 
-use mpss_client::{UserRoles, encoded, endpoints};
+use mpss_client::{KeyVersions, NodeKeys, Token, UserInfo, encoded, endpoints};
 use mpss_domain::LogTime;
 use mpss_domain::staff::{Permission, Role};
 use mpss_pages::builder::{Cell, Form, PageBuilder, Table, Tone};
+use mpss_pages::labelled::Labelled;
 use mpss_pages::labels::role_name;
 use mpss_pages::lang::Lang;
 use mpss_pages::request::{ErrorPage, PageRequest, PageResult};
 use mpss_pages::routes::{AUDIT, KEYS, MERCHANTS, TOKENS, USERS};
-use serde::Deserialize;
+use mpss_values::{Input, UserStatus};
 
 use super::changes::{self, LastChanges};
 use super::health;
 
-#[derive(Deserialize)]
-struct User {
-    name: String,
-    staff_number: u32,
-    status: String,
-    grant: UserRoles,
-}
-
-#[derive(Deserialize)]
-struct Token {
-    name: String,
-    valid: bool,
-    maker: Option<String>,
-    roles: Vec<String>,
-    daily_limit: Option<String>,
-    from: Vec<String>,
-    until: String,
-    used_at: String,
-}
-
-#[derive(Deserialize)]
-struct NodeKeys {
-    keys: BTreeMap<String, KeyVersions>,
-}
-
-#[derive(Deserialize)]
-struct KeyVersions {
-    in_use: String,
-    versions: BTreeMap<String, String>,
-}
-
-fn role_names(lang: Lang, names: &[String]) -> String {
-    let held = Role::ALL.into_iter().filter(|role| names.iter().any(|name| name == role.name()));
+fn role_names(lang: Lang, names: &[impl ToString]) -> String {
+    let held = Role::ALL.into_iter().filter(|role| names.iter().any(|name| name.to_string() == role.name()));
     held.map(|role| role_name(lang, role)).collect::<Vec<_>>().join(lang.t("、", ", "))
 }
 
@@ -56,103 +26,95 @@ fn name_link(list: &str, name: &str) -> Cell {
     Cell::text(name).link(format!("{list}/{}", encoded(name)))
 }
 
-impl User {
-    async fn all(request: &PageRequest) -> Result<Vec<Self>, ErrorPage> {
-        request.require_staff(Permission::UserRead)?;
-        request.or_error_page(request.api().call(endpoints::users().cast()).await)
-    }
-
-    /// Returns the title and URL of the form that changes the roles, filled with the current ones.
-    fn roles_form(&self, request: &PageRequest, back: &str) -> Option<(&'static str, String)> {
-        let (grant, roles) = (&self.grant, self.grant.roles.join(","));
-        let current = [
-            ("id", self.name.as_str()),
-            ("roles", roles.as_str()),
-            ("sp_id", grant.sp_id.as_deref().unwrap_or_default()),
-            ("corporate_id", grant.corporate_id.as_deref().unwrap_or_default()),
-            ("company_account", grant.company_account.as_deref().unwrap_or_default()),
-            ("msisdn", grant.msisdn.as_deref().unwrap_or_default()),
-        ];
-        request.operation_link("set_roles", back, &current)
-    }
-
-    /// Returns the forms that invite the user again and suspend the user.
-    fn actions(&self, request: &PageRequest, back: &str) -> Vec<Form> {
-        let id = [("id", self.name.as_str())];
-        let invite = request.row_action("invite_user", back, &id).map(|form| {
-            let consequence = request.t(
-                "复核通过后，该人员的密码、会话和令牌全部失效，须重新激活。",
-                "On approval, the user's password, sessions and tokens are revoked, and the user must enrol again.",
-            );
-            form.confirm(request.t("重新邀请", "Invite again"), consequence)
-        });
-        let suspend = request.row_action("suspend_user", back, &id).map(|form| {
-            let consequence =
-                request.t("该人员的会话和令牌立即失效。", "The user's sessions and tokens end immediately.");
-            form.confirm(request.t("停用", "Suspend"), consequence)
-        });
-        invite.into_iter().chain(suspend.filter(|_| self.status != "suspended")).collect()
-    }
-
-    /// Returns the company account. That of a built-in user is a random placeholder, which is not shown.
-    fn company_account(&self, lang: Lang) -> &str {
-        let account = self.grant.company_account.as_deref().unwrap_or_default();
-        if account.starts_with("built-in:") { lang.t("内置", "Built-in") } else { account }
-    }
-
-    /// Returns the merchant or corporate customer of an external user.
-    fn employer(&self) -> Cell {
-        let merchant = self.grant.sp_id.as_deref().map(|sp| name_link(MERCHANTS, sp));
-        merchant.or_else(|| self.grant.corporate_id.as_deref().map(Cell::text)).unwrap_or_default()
-    }
+async fn all_users(request: &PageRequest) -> Result<Vec<UserInfo>, ErrorPage> {
+    request.require_staff(Permission::UserRead)?;
+    request.or_error_page(request.api().call(endpoints::users()).await)
 }
 
-impl Token {
-    async fn all(request: &PageRequest) -> Result<Vec<Self>, ErrorPage> {
-        request.require_staff(Permission::UserRead)?;
-        request.or_error_page(request.api().call(endpoints::tokens().cast()).await)
-    }
+/// Returns the title and URL of the form that changes the roles, filled with the current ones.
+fn roles_form(user: &UserInfo, request: &PageRequest, back: &str) -> Option<(&'static str, String)> {
+    let (grant, roles) = (&user.grant, Vec::from_iter(user.grant.roles.iter().map(Input::as_str)).join(","));
+    let current = [
+        ("id", user.name.as_str()),
+        ("roles", roles.as_str()),
+        ("sp_id", grant.sp_id.as_deref().unwrap_or_default()),
+        ("corporate_id", grant.corporate_id.as_deref().unwrap_or_default()),
+        ("company_account", grant.company_account.as_deref().unwrap_or_default()),
+        ("msisdn", grant.msisdn.as_deref().unwrap_or_default()),
+    ];
+    request.operation_link("set_roles", back, &current)
+}
 
-    fn headings(lang: Lang) -> [&'static str; 6] {
-        lang.t(
-            ["持有方", "每日现金限额", "来源地址", "最近使用", "有效期至", "状态"],
-            ["Holder", "Daily cash limit", "Allowed from", "Last used", "Expires", "Status"],
-        )
-    }
+/// Returns the forms that invite the user again and suspend the user.
+fn actions(user: &UserInfo, request: &PageRequest, back: &str) -> Vec<Form> {
+    let id = [("id", user.name.as_str())];
+    let invite = request.row_action("invite_user", back, &id).map(|form| {
+        let consequence = request.t(
+            "复核通过后，该人员的密码、会话和令牌全部失效，须重新激活。",
+            "On approval, the user's password, sessions and tokens are revoked, and the user must enrol again.",
+        );
+        form.confirm(request.t("重新邀请", "Invite again"), consequence)
+    });
+    let suspend = request.row_action("suspend_user", back, &id).map(|form| {
+        let consequence = request.t("该人员的会话和令牌立即失效。", "The user's sessions and tokens end immediately.");
+        form.confirm(request.t("停用", "Suspend"), consequence)
+    });
+    invite.into_iter().chain(suspend.filter(|_| user.status != UserStatus::Suspended)).collect()
+}
 
-    /// Returns the values for [`Token::headings`].
-    fn cells(&self, lang: Lang) -> [Cell; 6] {
-        let holder = self
-            .maker
-            .as_deref()
-            .map_or_else(|| Cell::text(lang.t("渠道", "Channel")), |maker| name_link(USERS, maker));
-        let from = if self.from.is_empty() { lang.t("不限", "Anywhere").to_owned() } else { self.from.join(", ") };
-        let status = if self.valid {
-            Cell::status(lang, "valid")
-        } else {
-            Cell::badge(lang.t("已失效", "No longer valid"), Tone::Warn)
-        };
-        [
-            holder.caption(role_names(lang, &self.roles)),
-            Cell::yuan_if_any(self.daily_limit.as_deref().unwrap_or_default()),
-            Cell::text(from),
-            Cell::timestamp(&self.used_at),
-            Cell::timestamp(&self.until),
-            status,
-        ]
-    }
+/// Returns the company account. That of a built-in user is a random placeholder, which is not shown.
+fn company_account(user: &UserInfo, lang: Lang) -> &str {
+    let account = user.grant.company_account.as_deref().unwrap_or_default();
+    if account.starts_with("built-in:") { lang.t("内置", "Built-in") } else { account }
+}
 
-    /// Returns the button, which leads to the list because a revoked token has no page.
-    fn revocation(&self, request: &PageRequest) -> Option<Form> {
-        let form = request.row_action("revoke_token", TOKENS, &[("id", self.name.as_str())]).filter(|_| self.valid)?;
-        let consequence =
-            request.t("使用该令牌的请求立即被拒绝。", "Requests with this token are rejected immediately.");
-        Some(form.confirm(request.t("吊销", "Revoke"), consequence))
-    }
+/// Returns the merchant or corporate customer of an external user.
+fn employer(user: &UserInfo) -> Cell {
+    let merchant = user.grant.sp_id.as_deref().map(|sp| name_link(MERCHANTS, sp));
+    merchant.or_else(|| user.grant.corporate_id.as_deref().map(Cell::text)).unwrap_or_default()
+}
+
+async fn all_tokens(request: &PageRequest) -> Result<Vec<Token>, ErrorPage> {
+    request.require_staff(Permission::UserRead)?;
+    request.or_error_page(request.api().call(endpoints::tokens()).await)
+}
+
+fn token_headings(lang: Lang) -> [&'static str; 6] {
+    lang.t(
+        ["持有方", "每日现金限额", "来源地址", "最近使用", "有效期至", "状态"],
+        ["Holder", "Daily cash limit", "Allowed from", "Last used", "Expires", "Status"],
+    )
+}
+
+/// Returns the values for [`token_headings`].
+fn token_cells(token: &Token, lang: Lang) -> [Cell; 6] {
+    let holder =
+        token.maker.as_deref().map_or_else(|| Cell::text(lang.t("渠道", "Channel")), |maker| name_link(USERS, maker));
+    let from = if token.from.is_empty() { lang.t("不限", "Anywhere").to_owned() } else { token.from.join(", ") };
+    let status = if token.valid {
+        Cell::status(lang, "valid")
+    } else {
+        Cell::badge(lang.t("已失效", "No longer valid"), Tone::Warn)
+    };
+    [
+        holder.caption(role_names(lang, &token.roles)),
+        Cell::yuan_if_any(token.daily_limit.unwrap_or_default()),
+        Cell::text(from),
+        Cell::time(token.used_at),
+        Cell::time(token.until),
+        status,
+    ]
+}
+
+/// Returns the button, which leads to the list because a revoked token has no page.
+fn revocation(token: &Token, request: &PageRequest) -> Option<Form> {
+    let form = request.row_action("revoke_token", TOKENS, &[("id", token.name.as_str())]).filter(|_| token.valid)?;
+    let consequence = request.t("使用该令牌的请求立即被拒绝。", "Requests with this token are rejected immediately.");
+    Some(form.confirm(request.t("吊销", "Revoke"), consequence))
 }
 
 pub(super) async fn users(request: PageRequest) -> PageResult {
-    let mut users = User::all(&request).await?;
+    let mut users = all_users(&request).await?;
     users.retain(|user| request.matches_search(&[&user.name, &role_names(request.lang, &user.grant.roles)]));
     let mut page = PageBuilder::named(&request, USERS);
     page.operation_buttons(&["add_user"], &[]);
@@ -166,15 +128,15 @@ pub(super) async fn users(request: PageRequest) -> PageResult {
         request.t("状态", "Status"),
         request.t("操作", "Actions"),
     ];
-    let table = page.listing(last.table(request.lang, headings), users, |user: User| {
-        let change = user.roles_form(&request, USERS).map(|(_, link)| link);
+    let table = page.listing(last.table(request.lang, headings), users, |user: UserInfo| {
+        let change = roles_form(&user, &request, USERS).map(|(_, link)| link);
         let cells = [
-            name_link(USERS, &user.name).caption(user.company_account(request.lang)),
+            name_link(USERS, &user.name).caption(company_account(&user, request.lang)),
             Cell::count(user.staff_number),
             Cell::text(role_names(request.lang, &user.grant.roles)).link_if(change),
-            user.employer(),
-            Cell::status(request.lang, &user.status),
-            page.actions(&user.actions(&request, USERS)),
+            employer(&user),
+            user.status.badge(request.lang),
+            page.actions(&actions(&user, &request, USERS)),
         ];
         last.row(&user.name, cells)
     });
@@ -184,31 +146,31 @@ pub(super) async fn users(request: PageRequest) -> PageResult {
 
 /// Shows one user with the tokens that the user has created.
 pub(super) async fn user(request: PageRequest) -> PageResult {
-    let found = User::all(&request).await?.into_iter().find(|user| user.name == request.id());
+    let found = all_users(&request).await?.into_iter().find(|user| user.name == request.id());
     let Some(user) = found else { return Ok(request.not_found()) };
     let (lang, path) = (request.lang, format!("{USERS}/{}", encoded(&user.name)));
     let mut page = PageBuilder::new(&request, &format!("{} · {}", lang.t("人员", "User"), user.name), &path);
-    if let Some((title, link)) = user.roles_form(&request, &path) {
+    if let Some((title, link)) = roles_form(&user, &request, &path) {
         page.button(title, link);
     }
     if request.can(Permission::AuditRead) {
         page.quiet_button(lang.t("操作记录", "Activity"), format!("{AUDIT}?user={}", encoded(&user.name)));
     }
     page.facts(vec![
-        (lang.t("状态", "Status"), Cell::status(lang, &user.status)),
+        (lang.t("状态", "Status"), user.status.badge(lang)),
         (lang.t("工号", "Staff number"), Cell::text(user.staff_number)),
         (lang.t("角色", "Roles"), Cell::text(role_names(lang, &user.grant.roles))),
-        (lang.t("所属单位", "Organization"), user.employer()),
-        (lang.t("企业账号", "Company account"), Cell::text(user.company_account(lang))),
+        (lang.t("所属单位", "Organization"), employer(&user)),
+        (lang.t("企业账号", "Company account"), Cell::text(company_account(&user, lang))),
         (lang.t("手机号码", "Phone number"), Cell::maybe(user.grant.msisdn.as_deref())),
     ]);
     changes::add_last(&mut page, "user", &user.name).await;
     page.button_row(|page| {
-        for form in user.actions(&request, &path) {
+        for form in actions(&user, &request, &path) {
             page.form(form);
         }
     });
-    let mut tokens = Token::all(&request).await?;
+    let mut tokens = all_tokens(&request).await?;
     tokens.retain(|token| token.maker.as_ref() == Some(&user.name));
     page.heading(lang.t("令牌", "Tokens"));
     add_tokens(&mut page, tokens, &LastChanges::default());
@@ -216,7 +178,7 @@ pub(super) async fn user(request: PageRequest) -> PageResult {
 }
 
 pub(super) async fn tokens(request: PageRequest) -> PageResult {
-    let mut tokens = Token::all(&request).await?;
+    let mut tokens = all_tokens(&request).await?;
     tokens.retain(|token| request.matches_search(&[&token.name, token.maker.as_deref().unwrap_or_default()]));
     let mut page = PageBuilder::named(&request, TOKENS);
     page.operation_buttons(&["create_token", "set_channel"], &[]);
@@ -229,17 +191,20 @@ pub(super) async fn tokens(request: PageRequest) -> PageResult {
 /// Adds `tokens` as the list of the page.
 fn add_tokens(page: &mut PageBuilder<'_>, tokens: Vec<Token>, last: &LastChanges) {
     let (request, lang) = (page.request, page.layout.lang);
-    let headings = [lang.t("名称", "Name")].into_iter().chain(Token::headings(lang)).chain([lang.t("操作", "Actions")]);
+    let headings = [lang.t("名称", "Name")].into_iter().chain(token_headings(lang)).chain([lang.t("操作", "Actions")]);
     let table = page.listing(last.table(lang, headings), tokens, |token: Token| {
-        let revoke = page.actions(token.revocation(request).as_slice());
-        last.row(&token.name, [name_link(TOKENS, &token.name)].into_iter().chain(token.cells(lang)).chain([revoke]))
+        let revoke = page.actions(revocation(&token, request).as_slice());
+        last.row(
+            &token.name,
+            [name_link(TOKENS, &token.name)].into_iter().chain(token_cells(&token, lang)).chain([revoke]),
+        )
     });
     page.table_or(table, lang.t("没有符合条件的令牌。", "No matching tokens."));
 }
 
 /// Shows the token of one script or channel.
 pub(super) async fn token(request: PageRequest) -> PageResult {
-    let found = Token::all(&request).await?.into_iter().find(|token| token.name == request.id());
+    let found = all_tokens(&request).await?.into_iter().find(|token| token.name == request.id());
     let Some(token) = found else { return Ok(request.not_found()) };
     let (lang, path) = (request.lang, format!("{TOKENS}/{}", encoded(&token.name)));
     let kind = if token.maker.is_some() { lang.t("令牌", "Token") } else { lang.t("渠道", "Channel") };
@@ -247,9 +212,9 @@ pub(super) async fn token(request: PageRequest) -> PageResult {
     if token.maker.is_none() {
         page.operation_buttons(&["set_channel"], &[("id", token.name.as_str())]);
     }
-    page.facts(Token::headings(lang).into_iter().zip(token.cells(lang)).collect());
+    page.facts(token_headings(lang).into_iter().zip(token_cells(&token, lang)).collect());
     changes::add_last(&mut page, "token", &token.name).await;
-    if let Some(form) = token.revocation(&request) {
+    if let Some(form) = revocation(&token, &request) {
         page.form(form);
     }
     Ok(page.render(None))
@@ -268,12 +233,12 @@ pub(super) async fn keys(request: PageRequest) -> PageResult {
     for replica in &group.replicas {
         let found: Option<(NodeKeys, u64)> = match &replica.report {
             Some(report) => {
-                let response = Box::pin(api.call(endpoints::node_keys_of(replica.node).cast::<NodeKeys>())).await;
+                let response = Box::pin(api.call(endpoints::node_keys_of(replica.node))).await;
                 response.ok().map(|keys| (keys, report.health.started_at_ms))
             }
             None => None,
         };
-        let Some((NodeKeys { keys }, started_at_ms)) = found else {
+        let Some((NodeKeys { keys, .. }, started_at_ms)) = found else {
             let node = replica.node;
             page.warning(&request.t(
                 format!("节点 {node} 未响应，本页不含该节点的密钥和证书。"),

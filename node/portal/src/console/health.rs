@@ -9,6 +9,7 @@ use mpss_pages::builder::{Cell, Table, Tone};
 use mpss_pages::labels::label;
 use mpss_pages::lang::Lang;
 use mpss_pages::request::PageRequest;
+use mpss_values::{ReplicaCondition, ReplicaRole};
 use serde::Deserialize;
 
 /// Time for which a page waits for another replica.
@@ -29,12 +30,12 @@ pub(super) struct Group {
 #[derive(Deserialize)]
 pub(super) struct Replica {
     pub(super) node: u64,
-    pub(super) role: String,
+    pub(super) role: ReplicaRole,
     pub(super) votes: bool,
     pub(super) raft_address: String,
     replicated: Option<u64>,
     lag: Option<u64>,
-    health: String,
+    health: ReplicaCondition,
     pub(super) newest_state_version: Option<u16>,
     /// The replica's own report; `None` if it did not respond.
     #[serde(skip)]
@@ -43,7 +44,8 @@ pub(super) struct Replica {
 
 impl Replica {
     pub(super) fn is_down(&self) -> bool {
-        self.health == "unreachable" || self.health == "unknown" && self.report.is_none()
+        self.health == ReplicaCondition::Unreachable
+            || self.health == ReplicaCondition::Unknown && self.report.is_none()
     }
 
     /// Returns the number of entries that the replica lacks, if it is known. A new leader reports the index 0 for a
@@ -58,7 +60,7 @@ impl Replica {
         let (status, time) = match since(place, TopologyState::Draining) {
             _ if self.is_down() => ("unreachable", since(place, TopologyState::Down)),
             Some(time) => ("draining", Some(time)),
-            None => (self.health.as_str(), None),
+            None => (self.health.name(), None),
         };
         Cell::status(lang, status).caption(since_caption(lang, time))
     }
@@ -66,8 +68,8 @@ impl Replica {
 
 /// Returns the time since which a node is in `state`, if it is and the time is known.
 pub(super) fn since(place: Option<&TopologyNode>, state: TopologyState) -> Option<String> {
-    let time = place.filter(|place| place.state == state)?.since.as_deref()?;
-    Some(Cell::timestamp(time).plain_text())
+    let time = place.filter(|place| place.state == state)?.since?;
+    Some(Cell::time(time).plain_text())
 }
 
 /// Returns the caption of a status that began at `time`; empty without one.
@@ -77,12 +79,13 @@ pub(super) fn since_caption(lang: Lang, time: Option<String>) -> String {
 
 impl Group {
     pub(super) async fn read(request: &PageRequest) -> Result<Self, ApiProblem> {
-        let (api, context) = (request.api(), &request.portal.context);
+        let api = request.api();
         let mut group: Self = api.call(endpoints::cluster().cast()).await?;
         let ask = async |replica: &mut Replica| {
-            if replica.health != "unreachable" || replica.node == context.number {
+            if replica.health != ReplicaCondition::Unreachable || replica.node == request.portal.settings().node.number
+            {
                 let report = Box::pin(api.call(endpoints::storage_of(replica.node)));
-                if let Either::Left((report, _)) = select(report, context.env.clock.sleep(TIMEOUT)).await {
+                if let Either::Left((report, _)) = select(report, request.portal.env().clock.sleep(TIMEOUT)).await {
                     replica.report = report.ok();
                 }
             }

@@ -9,7 +9,7 @@ use mpss_domain::staff::Permission;
 use mpss_domain::{SpId, State};
 use mpss_pages::builder::{Cell, Form, PageBuilder, Table};
 use mpss_pages::console::Console;
-use mpss_pages::labels::label;
+use mpss_pages::labelled::Labelled;
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{AGREEMENTS, BALANCES, MERCHANTS, ORDERS, PRODUCTS};
 use mpss_pages::{products, webhook_log};
@@ -19,7 +19,7 @@ use super::sales;
 
 pub(super) async fn list(request: PageRequest) -> PageResult {
     request.require_staff(Permission::ProductRead)?;
-    let state = request.or_error_page(request.portal.api.read(State::clone).await)?;
+    let state = request.or_error_page(request.read(Permission::ProductRead).await)?;
     let mut page = PageBuilder::named(&request, MERCHANTS);
     page.operation_buttons(&["request_sp_admission", "admit_sp"], &[]);
     page.form(Form::search(&request, MERCHANTS, request.t("商户名称或编号", "Merchant name or ID")));
@@ -101,7 +101,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
 
     let mut rows = products::rows(&console.state);
     rows.retain(|row| row.sp == sp.id);
-    let on_sale = rows.iter().filter(|row| row.status == ProductStatus::Published.name()).count();
+    let on_sale = rows.iter().filter(|row| row.status == ProductStatus::Published.into()).count();
     if sp.suspended {
         page.warning(console.t(
             "商户已被停用，所有商品均已停止销售。",
@@ -127,9 +127,9 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     let table = page.listing(table, rows, |row| {
         [
             Cell::text(&row.title).link(format!("{PRODUCTS}/{}", row.product_id)).caption(&row.product_id),
-            Cell::text(label(console.lang, row.application)).caption(label(console.lang, row.scope)),
-            Cell::yuan(&row.price),
-            Cell::timestamp(&row.uploaded_at).caption(&row.uploaded_by),
+            Cell::text(row.application.label(console.lang)).caption(row.scope.label(console.lang)),
+            Cell::yuan(row.price),
+            Cell::time(row.uploaded_at).caption(&row.uploaded_by),
             row.status_cell(console.lang),
         ]
     });

@@ -27,7 +27,7 @@ const CONNECT: &str = "connect_province";
 pub(super) async fn show(request: PageRequest) -> PageResult {
     let console = Console::open(&request, Permission::GroupRead).await?;
     let lang = console.lang;
-    let here = request.portal.context.province;
+    let here = request.portal.province();
     let mut page = PageBuilder::named(&request, NATION);
     page.live();
     let day = request.query.get("day").parse().unwrap_or(console.today());
@@ -105,8 +105,7 @@ async fn flows(page: &mut PageBuilder<'_>, day: BusinessDay) -> Vec<Flow> {
     let request = page.request;
     let day = day.to_string();
     let mut flows = Vec::new();
-    let areas: &[&str] =
-        if request.portal.context.province.is_national() { &["nation"] } else { &["province", "away"] };
+    let areas: &[&str] = if request.portal.province().is_national() { &["nation"] } else { &["province", "away"] };
     for area in areas {
         let query = [("rows", "home"), ("columns", "serving"), ("to", &day), ("area", area)];
         let Some(statistics) = sales::read(page, &query).await else { break };
@@ -136,7 +135,7 @@ fn action(page: &PageBuilder<'_>, operation: &str, province: &str) -> Cell {
             lang.t("恢复连接", "Connect"),
             lang.t("须经另一人复核后生效。", "This takes effect when a checker approves it."),
         )
-    } else if request.portal.context.province.is_national() {
+    } else if request.portal.province().is_national() {
         let consequence = lang.t(
             "该省与全国平台及其他各省之间的新业务将被拒绝，在途业务继续完成。恢复连接须经复核。",
             "New business between this province and all others is refused. Accepted business finishes. Connecting again needs a checker.",
@@ -159,8 +158,8 @@ fn add_disconnections(console: &Console<'_>, page: &mut PageBuilder<'_>, approva
     let request = console.request;
     let lang = console.lang;
     let all = TopologyDisconnection::all(&console.state);
-    let context = &request.portal.context;
-    let here = context.province.to_string();
+    let context = console.state.context();
+    let here = context.province.into();
     if all.iter().any(|row| row.province == here) {
         page.warning(lang.t(
             "全国平台已断开本省，所有新的省际业务均被拒绝，省内业务不受影响。",
@@ -200,7 +199,7 @@ fn add_disconnections(console: &Console<'_>, page: &mut PageBuilder<'_>, approva
         table.row([
             Cell::text(format!("{} {}", row.province, request.province_name(&row.province))),
             Cell::text(request.province_name(&row.decided_in)),
-            Cell::timestamp(&row.since),
+            Cell::time(row.since),
             Cell::text(&row.by),
             Cell::text(&row.reason),
             next_step,
@@ -211,7 +210,7 @@ fn add_disconnections(console: &Console<'_>, page: &mut PageBuilder<'_>, approva
 
 /// Adds each known province with its link and its part in the close of the last day that is cut.
 fn add_provinces(console: &Console<'_>, page: &mut PageBuilder<'_>, links: &BTreeMap<ProvinceId, &LinkHealth>) {
-    let (lang, here) = (console.lang, console.request.portal.context.province);
+    let (lang, here) = (console.lang, console.request.portal.province());
     let last = console.state.days().last().filter(|_| console.request.can(Permission::DayRead));
     let netting = last.and_then(|day| console.state.netting(day.cut.day));
     let close = |province: ProvinceId| {
@@ -229,7 +228,7 @@ fn add_provinces(console: &Console<'_>, page: &mut PageBuilder<'_>, links: &BTre
             let own = pairs.iter().filter_map(|pair| pair.seen_by(here));
             own.filter(|(peer, ..)| *peer == province).map(|(_, owes, is_owed)| is_owed - owes).sum()
         };
-        Some([Cell::money_if_any(net), status.link(format!("{DAYS}/{}", day.cut.day))])
+        Some([Cell::yuan_if_any(net), status.link(format!("{DAYS}/{}", day.cut.day))])
     };
     let day = last.map(|day| format!(" {}", day.cut.day)).unwrap_or_default();
     let may_disconnect = console.request.can(Permission::ProvinceDisconnect);

@@ -10,15 +10,15 @@ use mpss_compliance::pages::decision_facts;
 use mpss_diagrams::sequence::{Arrow, Banner, Diagram, Event, Lifeline};
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::staff::Permission;
-use mpss_domain::{OrderId, PaymentId, State};
+use mpss_domain::{OrderId, State};
 use mpss_http::percent::encoded;
-use mpss_http::validation::field;
 use mpss_pages::builder::{Cell, PageBuilder, Table, Tone};
-use mpss_pages::labels::label;
+use mpss_pages::labelled::Labelled;
 use mpss_pages::orders::{add_events, add_facts, in_language, start};
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{MERCHANTS, ORDERS};
 use mpss_support::pages::{disputes, recovery};
+use mpss_values::{OrderActionKind, TimelineParty, TimelineStepKind, Timestamp};
 
 /// Shows the order. If a province does not respond, the page has the records of the other.
 pub(super) async fn show(request: PageRequest) -> PageResult {
@@ -71,7 +71,7 @@ fn without_records(request: &PageRequest) -> Response {
 
 /// Returns `true` if the order in the path is this province's.
 fn is_served_here(request: &PageRequest) -> bool {
-    request.id().parse::<OrderId>().is_ok_and(|id| id.province() == Some(request.portal.context.province))
+    request.id().parse::<OrderId>().is_ok_and(|id| id.province() == Some(request.portal.province()))
 }
 
 fn provinces(request: &PageRequest, home: &str, serving: &str) -> (&'static str, Cell) {
@@ -80,7 +80,7 @@ fn provinces(request: &PageRequest, home: &str, serving: &str) -> (&'static str,
 }
 
 fn staff_facts(request: &PageRequest, order: &OrderResponse) -> Vec<(&'static str, Cell)> {
-    let account = order.account_kind.as_deref().map(|kind| label(request.lang, kind));
+    let account = order.account_kind.map(|kind| kind.label(request.lang));
     let merchant = is_served_here(request).then(|| format!("{MERCHANTS}/{}", order.product.sp_id));
     vec![
         (request.t("商户", "Merchant"), Cell::text(&order.product.sp_name).link_if(merchant)),
@@ -95,8 +95,8 @@ fn add_summary(page: &mut PageBuilder<'_>, order: &OrderSummary) {
     let request = page.request;
     let unknown = || Cell::text(request.t("未知", "Unknown"));
     page.facts(vec![
-        (request.t("状态", "Status"), order.status.as_ref().map_or_else(unknown, |it| Cell::status(request.lang, it))),
-        (request.t("金额", "Amount"), Cell::yuan(&order.amount)),
+        (request.t("状态", "Status"), order.status.as_ref().map_or_else(unknown, |it| it.badge(request.lang))),
+        (request.t("金额", "Amount"), Cell::yuan(order.amount)),
         (request.t("商品", "Product"), Cell::maybe(order.title.as_ref())),
         (request.t("买家", "Buyer"), Cell::text(&order.msisdn)),
         (request.t("订单号", "Order number"), Cell::text(&order.order_id)),
@@ -113,11 +113,10 @@ async fn add_actions(page: &mut PageBuilder<'_>, order: &OrderResponse) {
     let request = page.request;
     page.heading(request.t("可办理的操作", "Actions"));
     // The response has only the masked number.
-    if let Ok(payment) = order.payment_id.parse::<PaymentId>() {
-        let read = move |state: &State| state.payment(payment)?.msisdn;
-        if let Ok(Some(buyer)) = request.portal.context.replica.read_linearizable_with_cold(payment, read).await {
-            recovery::add_caller_status(page, buyer);
-        }
+    let payment = order.payment_id.value();
+    let buyer = move |state: &State| state.payment(payment)?.msisdn.map(|buyer| (buyer, Some(buyer)));
+    if let Ok(Some(buyer)) = request.find(Permission::IdentityCheck, payment, payment.to_string(), buyer).await {
+        recovery::add_caller_status(page, buyer);
     }
     let found = match request.api().call(order_actions(&order.order_id)).await {
         Ok(found) => found,
@@ -126,16 +125,19 @@ async fn add_actions(page: &mut PageBuilder<'_>, order: &OrderResponse) {
     let mut table =
         Table::new([request.t("操作", "Action"), request.t("能否办理", "Possible"), request.t("说明", "Explanation")]);
     for action in &found.actions {
-        let name = match action.action.as_str() {
-            "refund_order" => request.t("退款", "Refund"),
-            "reverse_order" => request.t("冲正", "Reverse"),
+        let name = match action.action {
+            OrderActionKind::RefundOrder => request.t("退款", "Refund"),
+            OrderActionKind::ReverseOrder => request.t("冲正", "Reverse"),
             // Only the serving province's own staff answer for a merchant.
-            "record_delivery" if is_served_here(request) => request.t("登记交付", "Record delivery"),
+            OrderActionKind::RecordDelivery if is_served_here(request) => request.t("登记交付", "Record delivery"),
             _ => continue,
         };
         let possible = match &action.amount {
             Some(amount) => {
-                page.operation_buttons(&[action.action.as_str()], &[("id", request.id()), ("amount", amount.as_str())]);
+                page.operation_buttons(
+                    &[action.action.name()],
+                    &[("id", request.id()), ("amount", &amount.to_string())],
+                );
                 Cell::badge(request.t("可以", "Yes"), Tone::Good)
             }
             None => Cell::text(request.t("不可以", "No")),
@@ -153,7 +155,7 @@ fn add_timeline(page: &mut PageBuilder<'_>, why: &WhyResponse) {
         [
             Cell::text(in_language(request, &step.text)).highlighted(step.failed),
             Cell::nowrap(request.province_name(&step.province)),
-            step.at.as_deref().map_or_else(Cell::default, Cell::timestamp),
+            step.at.map_or_else(Cell::default, Cell::time),
         ]
     });
     page.section(request.t("订单进度", "Timeline"), Table::new(headings).with_rows(rows));
@@ -164,17 +166,17 @@ fn add_timeline(page: &mut PageBuilder<'_>, why: &WhyResponse) {
 fn diagram(request: &PageRequest, why: &WhyResponse) -> Diagram {
     let lifelines = why.participants.iter().map(|participant| Lifeline {
         name: in_language(request, &participant.name).to_owned(),
-        province: ["serving", "home"].iter().position(|id| *id == participant.id),
+        province: [TimelineParty::Serving, TimelineParty::Home].iter().position(|id| *id == participant.id),
         ..Lifeline::default()
     });
-    let column = |id: &str| why.participants.iter().position(|participant| participant.id == id);
-    let time = |step: &TimelineStep| field::time("at", step.at.as_deref()?).ok().map(|at| at.0);
+    let column = |id: TimelineParty| why.participants.iter().position(|participant| participant.id == id);
+    let time = |step: &TimelineStep| step.at.map(|Timestamp(at)| at.0);
     let end = why.timeline.iter().filter_map(time).max().unwrap_or_default();
     // A step without a time has no place on the axis, but the diagram must not hide that records are missing.
-    let steps = why.timeline.iter().filter(|step| step.at.is_some() || step.kind == "no_answer");
+    let steps = why.timeline.iter().filter(|step| step.at.is_some() || step.kind == TimelineStepKind::NoAnswer);
     let event = |step: &TimelineStep| {
         let text = in_language(request, &step.text).to_owned();
-        let event = match column(&step.from).zip(column(&step.to)).filter(|_| step.kind != "no_answer") {
+        let event = match column(step.from).zip(column(step.to)).filter(|_| step.kind != TimelineStepKind::NoAnswer) {
             // A failed message ends in a cross.
             Some((from, to)) if from != to => {
                 Event::Message(Arrow { from, to, text, is_response: false, transit_ms: (!step.failed).then_some(0) })

@@ -9,7 +9,7 @@ use mpss_domain::sps::admission::AdmissionStatus;
 use mpss_domain::staff::Permission;
 use mpss_pages::builder::{Cell, PageBuilder, Tone};
 use mpss_pages::console::Console;
-use mpss_pages::labels::label;
+use mpss_pages::labelled::Labelled;
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{APPLICATIONS, CLUSTER, HOME, MERCHANT_REVIEWS, PENDING_APPROVALS, REVIEW};
 
@@ -37,7 +37,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
         if let Some(group) = group {
             let replicas = group.replicas.iter().map(|replica| {
                 let place = topology.iter().flat_map(|all| &all.nodes).find(|known| known.node == replica.node);
-                let name = Cell::text(node_name(lang, replica.node)).caption(label(lang, &replica.role));
+                let name = Cell::text(node_name(lang, replica.node)).caption(replica.role.label(lang));
                 (name, replica.status(lang, place))
             });
             page.panel(lang.t("集群", "Cluster"), Some(CLUSTER.to_owned()), |page| page.list(replicas.collect()));

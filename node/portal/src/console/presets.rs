@@ -20,7 +20,7 @@ pub(super) fn of_province(request: &PageRequest, today: BusinessDay) -> Vec<Cell
         yesterday,
         1,
     )];
-    if !request.portal.context.province.is_national() {
+    if !request.portal.province().is_national() {
         let label = request.t("昨日本省用户省外消费", "Yesterday's purchases in other provinces");
         all.push(link(label, "rows=serving&area=away", yesterday, 1));
     }

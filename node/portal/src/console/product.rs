@@ -1,17 +1,17 @@
 //! The products of all merchants, and one product with its terms and the differences between its versions.
 
 use mpss_compliance::pages::merchants::{WordList, flag};
-use mpss_core::amount::Yuan;
+use mpss_domain::ProductId;
 use mpss_domain::products::{Application, Terms};
 use mpss_domain::staff::Permission;
-use mpss_domain::{ProductId, State};
 use mpss_pages::builder::{Cell, Form, PageBuilder};
 use mpss_pages::console::Console;
-use mpss_pages::labels::label;
+use mpss_pages::labelled::Labelled;
 use mpss_pages::products::{self, ProductRow};
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{MERCHANTS, PRODUCTS};
 use mpss_pages::terms;
+use mpss_values::Yuan;
 use serde_json::{Value, json};
 
 use super::changes::{self, LastChanges};
@@ -25,7 +25,7 @@ fn to_json(terms: &Terms) -> Value {
 
 pub(super) async fn list(request: PageRequest) -> PageResult {
     request.require_staff(Permission::ProductRead)?;
-    let mut rows = products::rows(&request.or_error_page(request.portal.api.read(State::clone).await)?);
+    let mut rows = products::rows(&*request.or_error_page(request.read(Permission::ProductRead).await)?);
     rows.retain(|row| request.matches_search(&[&row.title, &row.product_id, &row.product_code, &row.merchant]));
     let (lang, mut page) = (request.lang, PageBuilder::named(&request, PRODUCTS));
     page.form(Form::search(&request, PRODUCTS, lang.t("商品名称、编号或商户", "Product name, ID or merchant")));
@@ -35,8 +35,8 @@ pub(super) async fn list(request: PageRequest) -> PageResult {
         let cells = [
             Cell::text(&row.title).link(format!("{PRODUCTS}/{}", row.product_id)).caption(&row.product_id),
             Cell::text(&row.merchant).link(format!("{MERCHANTS}/{}", row.sp)),
-            Cell::text(label(lang, row.application)).caption(label(lang, row.scope)),
-            Cell::yuan(&row.price),
+            Cell::text(row.application.label(lang)).caption(row.scope.label(lang)),
+            Cell::yuan(row.price),
             row.status_cell(lang),
         ];
         last.row(&row.product_id, cells)
@@ -62,7 +62,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
         (console.t("商品编号", "Product ID"), Cell::text(&row.product_id)),
         (console.t("商品码", "Product code"), Cell::text(&row.product_code)),
         (console.t("版本", "Version"), Cell::text(row.version)),
-        (console.t("提交审核", "Submitted for review"), Cell::timestamp(&row.uploaded_at).caption(&row.uploaded_by)),
+        (console.t("提交审核", "Submitted for review"), Cell::time(row.uploaded_at).caption(&row.uploaded_by)),
     ]);
     changes::add_last(&mut page, "product", &row.product_id).await;
     page.table(terms::table(console.lang, &to_json(product.terms())));

@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use mpss_client::{Figures, PurchasePeriod, StatisticsGroup, StatisticsResponse, endpoints, fen};
+use mpss_client::{Figures, PurchasePeriod, StatisticsGroup, StatisticsResponse, endpoints};
 use mpss_domain::staff::Permission;
 use mpss_domain::{BusinessDay, LogTime, SpId};
 use mpss_pages::builder::{Cell, Chart, PageBuilder, Series, Table, Unit};
@@ -29,7 +29,7 @@ pub(super) async fn read(page: &mut PageBuilder<'_>, query: &[(&str, &str)]) -> 
 }
 
 pub(super) fn amount(figures: &Figures) -> i128 {
-    fen(&figures.amount).unwrap_or(0)
+    figures.amount.0
 }
 
 /// The data of the overview's charts and rankings.
@@ -102,8 +102,7 @@ fn find<'a>(statistics: &'a StatisticsResponse, row: &str) -> Option<&'a Figures
 
 fn key_figures(lang: Lang, today: Option<&Figures>) -> Vec<(&'static str, Cell)> {
     let (orders, rejected) = today.map_or((0, 0), |today| (today.orders, today.rejected));
-    let returned =
-        today.map_or(0, |today| [&today.refunded, &today.reversed].into_iter().filter_map(|yuan| fen(yuan)).sum());
+    let returned = today.map_or(0, |today| today.refunded.0 + today.reversed.0);
     let rate = (1_000 * orders).checked_div(orders + rejected).map(|rate| format!("{}.{}%", rate / 10, rate % 10));
     let failed = lang.t(format!("失败 {rejected} 笔"), format!("{rejected} failed"));
     vec![

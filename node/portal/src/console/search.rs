@@ -16,7 +16,8 @@ use mpss_domain::{
 };
 use mpss_http::validation::request_id::RequestKey;
 use mpss_pages::builder::{Cell, PageBuilder, ROWS, Table};
-use mpss_pages::labels::{label, province_name, result_name};
+use mpss_pages::labelled::Labelled;
+use mpss_pages::labels::{province_name, result_name};
 use mpss_pages::products;
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{
@@ -167,14 +168,17 @@ async fn check_exists(request: &PageRequest, id: &str) -> Result<(), ApiProblem>
         (.., Some(product)) if state.product(product).is_none() => Some(Refusal::ProductNotFound),
         _ => None,
     };
-    let read = request.portal.context.replica.read_linearizable_with_cold(ColdRef::Id(id), missing).await;
-    read.map_err(RequestError::from)?.map_or(Ok(()), |refusal| Err(RequestError::refused(refusal).into()))
+    let query = |state: &State| Some((missing(state)?, None));
+    request
+        .find(Permission::SpRead, ColdRef::Id(id), id.to_string(), query)
+        .await?
+        .map_or(Ok(()), |refusal| Err(RequestError::refused(refusal).into()))
 }
 
 /// Returns the URL of the payer account `id`, if this province has it and the user may read it.
 fn payer_page(request: &PageRequest, id: &str) -> Option<String> {
-    let id = id.parse::<PayerId>().ok().filter(|_| request.can(Permission::CorporateRead))?;
-    request.portal.context.replica.read(|state| Some(payer_link(state.payer(id)?.customer, id)))
+    let id = id.parse::<PayerId>().ok()?;
+    request.read_local(Permission::CorporateRead, |state| Some(payer_link(state.payer(id)?.customer, id)))
 }
 
 /// Parses a ticket's id: its order, a hyphen and its position.
@@ -186,16 +190,11 @@ fn parse_ticket(text: &str) -> Option<TicketId> {
 /// Adds the state of a ticket, without the code that admits its holder.
 async fn add_ticket(page: &mut PageBuilder<'_>, id: TicketId) -> Result<(), ApiProblem> {
     let request = page.request;
-    if !request.can(Permission::OrderRead) {
-        return Err(RequestError::refused(Refusal::NotPermitted).into());
-    }
-    let read = move |state: &State| state.ticket(id).zip(state.order(id.order).map(|order| order.msisdn));
-    let found = request.portal.context.replica.read_linearizable_with_cold(id.order, read).await;
-    let Some((ticket, buyer)) = found.map_err(RequestError::from)? else {
+    let read = move |state: &State| Some((state.ticket(id)?, Some(state.order(id.order)?.msisdn)));
+    let Some(ticket) = request.find(Permission::OrderRead, id.order, id.to_string(), read).await? else {
         page.empty_state(request.t("本省没有该票券。", "This province has no such ticket."));
         return Ok(());
     };
-    request.audit_read(Permission::OrderRead, id.to_string(), Some(buyer)).await?;
     let checked_at = if let Ticket::Checked { at, .. } = ticket { Cell::time(at) } else { Cell::default() };
     page.facts(vec![
         (request.t("状态", "Status"), Cell::status(request.lang, ticket.name())),
@@ -217,12 +216,10 @@ fn search_link(id: &str) -> Cell {
 async fn add_call(page: &mut PageBuilder<'_>, text: &str) -> Result<(), ApiProblem> {
     let (request, Ok(id)) = (page.request, text.parse::<CallId>()) else { return Ok(()) };
     let read = move |state: &State| state.call(id).map(|call| (call.subject, call.subscriber()));
-    let found = request.portal.context.replica.read_linearizable_with_cold(id, read).await;
-    let Some((subject, subscriber)) = found.map_err(RequestError::from)? else {
+    let Some(subject) = request.find(Permission::OrderRead, id, id.to_string(), read).await? else {
         page.empty_state(request.t("本省没有该通道请求。", "This province has no such call."));
         return Ok(());
     };
-    request.audit_read(Permission::OrderRead, id.to_string(), subscriber).await?;
     let record = match subject {
         Subject::Payment(payment) | Subject::Refund(payment, _) | Subject::Remainder(payment) => payment.to_string(),
         Subject::Award(award) => award.to_string(),
@@ -230,7 +227,7 @@ async fn add_call(page: &mut PageBuilder<'_>, text: &str) -> Result<(), ApiProbl
         Subject::Recharge(top_up) | Subject::BankTopUp(top_up) => top_up.to_string(),
         Subject::AdjustmentRefund(difference) => difference.to_string(),
         Subject::Withdrawal(refund) => {
-            let wallet = request.portal.context.replica.read(|state| Some(state.withdrawal(refund)?.wallet));
+            let wallet = request.read_local(Permission::SubscriberRead, |state| Some(state.withdrawal(refund)?.wallet));
             wallet.map_or_else(|| refund.to_string(), |wallet| wallet.to_string())
         }
         Subject::Payout(settlement) => settlement.to_string(),
@@ -251,12 +248,11 @@ async fn add_call(page: &mut PageBuilder<'_>, text: &str) -> Result<(), ApiProbl
 /// Adds the status of a card binding and the account that it funds, without the card and the confirmation code.
 async fn add_binding(page: &mut PageBuilder<'_>, text: &str) -> Result<(), ApiProblem> {
     let (request, Ok(id)) = (page.request, text.parse::<BindingId>()) else { return Ok(()) };
-    let read = move |state: &State| state.binding(id).map(|binding| (binding.status, binding.msisdn));
-    let Some((status, msisdn)) = request.portal.api.read(read).await? else {
+    let read = move |state: &State| state.binding(id).map(|binding| (binding.status, Some(binding.msisdn)));
+    let Some(status) = request.find(Permission::SubscriberRead, id, id.to_string(), read).await? else {
         page.empty_state(request.t("本省没有该绑卡记录。", "This province has no such card binding."));
         return Ok(());
     };
-    request.audit_read(Permission::SubscriberRead, id.to_string(), Some(msisdn)).await?;
     let account =
         if let BindingStatus::Active(account) = status { search_link(&account.to_string()) } else { Cell::default() };
     page.facts(vec![
@@ -272,23 +268,22 @@ async fn add_requests(page: &mut PageBuilder<'_>, text: &str) -> Result<bool, Ap
     let request = page.request;
     let key = RequestKey::parse(text.as_bytes()).ok().filter(|_| request.can(Permission::OrderRead));
     let Some(key) = key else { return Ok(false) };
-    let view = request.portal.api.read(|state| Box::new(state.clone())).await?;
+    let view = request.read(Permission::SpRead).await?;
     let keys: Vec<(SpId, u128)> = view.sps().map(|sp| (sp.id, key.of_sp(sp.id).number())).collect();
     let names: Vec<ColdRef> = keys.iter().map(|(_, key)| ColdRef::Request(*key)).collect();
-    let replica = &request.portal.context.replica;
-    let state = replica.with_cold_rows(&view, names).await.map_err(RequestError::from)?;
+    let state = view.context().replica.with_cold_rows(&view, names).await.map_err(RequestError::from)?;
 
     let mut table =
         Table::new([request.t("商户", "Merchant"), request.t("结果", "Result"), request.t("记录", "Record")]);
     for (sp, key) in keys {
         let Some(reply) = state.reply_to(key) else { continue };
         // The record names what was found, because the text may be a phone number.
+        // The read of each match writes its audit record.
         if let Outcome::Order(order) | Outcome::OrderDeclined(order, _) | Outcome::Refund(order, _) = reply.outcome {
-            let read = move |state: &State| state.order(order).map(|row| row.msisdn);
-            let buyer = replica.read_linearizable_with_cold(order, read).await.map_err(RequestError::from)?;
-            request.audit_read(Permission::OrderRead, order.to_string(), buyer).await?;
+            let buyer = move |state: &State| Some(((), state.order(order).map(|row| row.msisdn)));
+            request.find(Permission::OrderRead, order, order.to_string(), buyer).await?;
         } else {
-            request.audit_read(Permission::OrderRead, sp.to_string(), None).await?;
+            request.find(Permission::OrderRead, sp, sp.to_string(), |_| Some(((), None))).await?;
         }
         let (record, refusal) = match reply.outcome {
             Outcome::Refused(refusal) => (Cell::default(), Some(refusal)),
@@ -311,15 +306,16 @@ async fn add_requests(page: &mut PageBuilder<'_>, text: &str) -> Result<bool, Ap
 
 /// Adds a payment of this province's subscriber, without personal data.
 async fn add_payment(page: &mut PageBuilder<'_>, id: PaymentId) -> Result<(), ApiProblem> {
-    let (request, context) = (page.request, &page.request.portal.context);
-    let payment = context.replica.read_linearizable_with_cold(id, |state| state.payment(id).cloned()).await;
-    let Some(payment) = payment.map_err(RequestError::from)? else { return add_order_of_payment(page, id).await };
-    request.audit_read(Permission::OrderRead, id.to_string(), payment.msisdn).await?;
+    let request = page.request;
+    let read = |state: &State| state.payment(id).map(|payment| (payment.clone(), payment.msisdn));
+    let Some(payment) = request.find(Permission::OrderRead, id, id.to_string(), read).await? else {
+        return add_order_of_payment(page, id).await;
+    };
     let link = payment.order.map(|order| format!("{ORDERS}/{order}"));
     page.facts(vec![
         (request.t("状态", "Status"), Cell::status(request.lang, payment.status.name())),
-        (request.t("金额", "Amount"), Cell::money(payment.amount)),
-        (request.t("已退款", "Refunded"), Cell::money_if_any(payment.refunded)),
+        (request.t("金额", "Amount"), Cell::yuan(payment.amount)),
+        (request.t("已退款", "Refunded"), Cell::yuan_if_any(payment.refunded)),
         (request.t("时间", "Time"), Cell::time(payment.at)),
         (request.t("受理省", "Serving province"), Cell::text(province_name(request.lang, payment.serving))),
         (request.t("订单号", "Order number"), Cell::maybe(payment.order).link_if(link)),
@@ -332,10 +328,11 @@ async fn add_order_of_payment(page: &mut PageBuilder<'_>, id: PaymentId) -> Resu
     // An order's id is issued immediately before that of its payment.
     let (request, order) = (page.request, OrderId::from_bits(id.bits().saturating_sub(1)));
     let read =
-        move |state: &State| state.order(order).filter(|row| row.payment == id).map(|row| (row.home, row.msisdn));
-    let found = request.portal.context.replica.read_linearizable_with_cold(order, read).await;
-    let (home, buyer) = found.map_err(RequestError::from)?.ok_or(RequestError::refused(Refusal::PaymentNotFound))?;
-    request.audit_read(Permission::OrderRead, id.to_string(), Some(buyer)).await?;
+        move |state: &State| state.order(order).filter(|row| row.payment == id).map(|row| (row.home, Some(row.msisdn)));
+    let home = request
+        .find(Permission::OrderRead, order, id.to_string(), read)
+        .await?
+        .ok_or(RequestError::refused(Refusal::PaymentNotFound))?;
     page.facts(vec![
         (request.t("订单号", "Order number"), order_link(order)),
         (request.t("归属省", "Home province"), Cell::text(province_name(request.lang, home))),
@@ -349,7 +346,7 @@ async fn add_number(page: &mut PageBuilder<'_>, msisdn: &str) -> Result<(), ApiP
     let number = request.api().call(endpoints::number_lookup(msisdn)).await?;
     page.facts(vec![
         (request.t("归属省", "Home province"), Cell::text(request.province_name(&number.home_province))),
-        (request.t("运营商", "Operator"), Cell::text(label(lang, &number.operator))),
+        (request.t("运营商", "Operator"), Cell::text(number.operator.label(lang))),
     ]);
     if request.can(Permission::SubscriberRead) {
         page.button(request.t("查看用户", "Open the subscriber's page"), format!("{SUBSCRIBERS}/{msisdn}"));
@@ -362,7 +359,7 @@ async fn add_number(page: &mut PageBuilder<'_>, msisdn: &str) -> Result<(), ApiP
 async fn add_names(page: &mut PageBuilder<'_>, text: &str) -> Result<(), ApiProblem> {
     let (request, wanted) = (page.request, text.to_lowercase());
     let companies = customers::matching(request, text).await?;
-    let state = &request.portal.api.read(State::clone).await?;
+    let state = &request.read(Permission::ProductRead).await?;
     let matches = |name: &str| name.to_lowercase().contains(&wanted);
     let named = state.sps().filter(|sp| matches(&sp.name)).collect();
     let sellers = merchants::table(page, state, named, &LastChanges::default());
@@ -370,7 +367,7 @@ async fn add_names(page: &mut PageBuilder<'_>, text: &str) -> Result<(), ApiProb
         [
             Cell::text(&row.title).link(format!("{PRODUCTS}/{}", row.product_id)).caption(&row.product_id),
             Cell::text(&row.merchant).link(format!("{MERCHANTS}/{}", row.sp)),
-            Cell::yuan(&row.price),
+            Cell::yuan(row.price),
             row.status_cell(request.lang),
         ]
     });

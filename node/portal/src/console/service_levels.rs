@@ -1,7 +1,7 @@
 //! The monthly report on the service levels, and the overview's figures of the last hour and day
 //! (`docs/how-to/statistics.md`).
 
-use mpss_client::{PurchasePeriod, ServiceIndicator, ServiceLevelsResponse, endpoints, fen};
+use mpss_client::{PurchasePeriod, ServiceIndicator, ServiceLevelsResponse, endpoints};
 use mpss_domain::LogTime;
 use mpss_domain::staff::Permission;
 use mpss_pages::builder::{Cell, Chart, Field, Form, PageBuilder, Series, Tab, Table, Tone, Unit};
@@ -9,6 +9,7 @@ use mpss_pages::lang::Lang;
 use mpss_pages::layout::{FormError, china_time};
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{HOME, SERVICE_LEVELS};
+use mpss_values::IndicatorName;
 
 /// Number of months that the user can choose from.
 const MONTHS: usize = 13;
@@ -53,10 +54,10 @@ fn warn_of_missing(page: &mut PageBuilder<'_>, nodes: &[u64]) {
 }
 
 fn title(lang: Lang, indicator: &ServiceIndicator) -> &'static str {
-    match indicator.name.as_str() {
-        "availability" => lang.t("可用性", "Availability"),
-        "purchase_latency" => lang.t("交易响应时间", "Purchase latency"),
-        "delivery_time" => lang.t("发货时长", "Delivery time"),
+    match indicator.name {
+        IndicatorName::Availability => lang.t("可用性", "Availability"),
+        IndicatorName::PurchaseLatency => lang.t("交易响应时间", "Purchase latency"),
+        IndicatorName::DeliveryTime => lang.t("发货时长", "Delivery time"),
         _ => lang.t("退款时长", "Refund time"),
     }
 }
@@ -130,7 +131,7 @@ fn add_days(page: &mut PageBuilder<'_>, report: &ServiceLevelsResponse) {
     });
     page.section(lang.t("每日明细", "By day"), table);
     let outages = report.outages.iter();
-    let outages = outages.map(|outage| [Cell::timestamp(&outage.from), Cell::duration(lang, outage.duration_ms)]);
+    let outages = outages.map(|outage| [Cell::time(outage.from), Cell::duration(lang, outage.duration_ms)]);
     let table = Table::new(lang.t(["开始时间", "持续时间"], ["Start", "Duration"])).with_rows(outages);
     page.section(lang.t("持续最久的服务中断", "Longest outages"), table);
 }
@@ -177,7 +178,7 @@ pub(super) async fn add_recent(page: &mut PageBuilder<'_>) -> Option<Vec<Purchas
     let figures: [(&'static str, Figure); 4] = [
         (lang.t("近 1 小时每秒成交", "Purchases a second, last hour"), |_, period| rate(period)),
         (lang.t("近 1 小时成功率", "Success rate, last hour"), |_, period| success(period)),
-        (lang.t("近 1 小时成交金额", "Sales, last hour"), |_, period| Cell::yuan(&period.amount).plain_text()),
+        (lang.t("近 1 小时成交金额", "Sales, last hour"), |_, period| Cell::yuan(period.amount).plain_text()),
         (lang.t("近 1 小时 p99 响应时间", "p99 latency, last hour"), |lang, period| p99(lang, period.p99_ms)),
     ];
     let figures = figures.map(|(name, of)| {
@@ -201,7 +202,7 @@ pub(super) fn add_charts(page: &mut PageBuilder<'_>, periods: &[PurchasePeriod])
         tab(lang.t("近 1 小时（按分钟）", "Last hour, by minute"), "hour", !is_day),
         tab(lang.t("近 24 小时（按小时）", "Last 24 hours, by hour"), "day", is_day),
     ]);
-    let labels: Vec<_> = periods.iter().map(|period| china_time(&period.from, "2026-11-23 10:00".len())).collect();
+    let labels: Vec<_> = periods.iter().map(|period| china_time(period.from, "2026-11-23 10:00".len())).collect();
     let series = |name: &str, value: fn(&PurchasePeriod) -> Option<i128>| -> Series {
         (name.to_owned(), periods.iter().map(value).collect())
     };
@@ -209,7 +210,7 @@ pub(super) fn add_charts(page: &mut PageBuilder<'_>, periods: &[PurchasePeriod])
         series(lang.t("成功", "Completed"), |period| Some(period.delivered.into())),
         series(lang.t("失败", "Failed"), |period| Some(period.failed.into())),
     ];
-    let sales = [series(lang.t("成交金额", "Sales"), |period| fen(&period.amount))];
+    let sales = [series(lang.t("成交金额", "Sales"), |period| Some(period.amount.0))];
     let success = series(lang.t("成功率（%）", "Success rate (%)"), |period| {
         success_per_mille(period).map(|rate| i128::from(rate / 10))
     });

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use mpss_client::{Figures, StatisticsGroup, StatisticsResponse, endpoints, fen};
+use mpss_client::{Figures, StatisticsGroup, StatisticsResponse, endpoints};
 use mpss_core::statistics::query::Dimension;
 use mpss_domain::alarms::AlarmCode;
 use mpss_domain::staff::Permission;
@@ -30,7 +30,7 @@ struct Measure {
 }
 
 const MEASURES: [Measure; 9] = [
-    Measure { name: "amount", titles: ("交易金额", "Amount"), is_amount: true, of: |all| fen(&all.amount) },
+    Measure { name: "amount", titles: ("交易金额", "Amount"), is_amount: true, of: |all| Some(all.amount.0) },
     Measure { name: "orders", titles: ("成功笔数", "Orders"), is_amount: false, of: |all| Some(all.orders.into()) },
     Measure {
         name: "rejected",
@@ -45,10 +45,10 @@ const MEASURES: [Measure; 9] = [
         is_amount: false,
         of: |all| all.buyers.map(i128::from),
     },
-    Measure { name: "reversed", titles: ("冲正金额", "Reversed"), is_amount: true, of: |all| fen(&all.reversed) },
-    Measure { name: "refunded", titles: ("退款金额", "Refunded"), is_amount: true, of: |all| fen(&all.refunded) },
-    Measure { name: "prizes", titles: ("派奖金额", "Prizes"), is_amount: true, of: |all| fen(&all.prizes) },
-    Measure { name: "fees", titles: ("手续费", "Fees"), is_amount: true, of: |all| fen(&all.fees) },
+    Measure { name: "reversed", titles: ("冲正金额", "Reversed"), is_amount: true, of: |all| Some(all.reversed.0) },
+    Measure { name: "refunded", titles: ("退款金额", "Refunded"), is_amount: true, of: |all| Some(all.refunded.0) },
+    Measure { name: "prizes", titles: ("派奖金额", "Prizes"), is_amount: true, of: |all| Some(all.prizes.0) },
+    Measure { name: "fees", titles: ("手续费", "Fees"), is_amount: true, of: |all| Some(all.fees.0) },
 ];
 
 impl Measure {
@@ -149,7 +149,7 @@ impl<'a> View<'a> {
     }
 
     /// Returns the display name of a dimension's value.
-    fn name(&self, data: &StatisticsResponse, dimension: Dimension, value: &str) -> String {
+    fn name(&self, names: &BTreeMap<String, String>, dimension: Dimension, value: &str) -> String {
         let Console { request, state, lang, .. } = &self.console;
         // A merchant must not learn another's names by putting ids into the URL.
         let is_visible = |sp| request.own_sp().is_none_or(|own| own == sp);
@@ -165,10 +165,10 @@ impl<'a> View<'a> {
             }
             _ => Some(result_name(*lang, value)),
         };
-        local.or(data.names.get(value).map(String::as_str)).unwrap_or(value).to_owned()
+        local.or(names.get(value).map(String::as_str)).unwrap_or(value).to_owned()
     }
 
-    fn form(&self, data: &StatisticsResponse) -> Form {
+    fn form(&self, names: &BTreeMap<String, String>) -> Form {
         let (console, request) = (&self.console, self.console.request);
         let dimensions = Dimension::ALL.map(|(name, dimension)| (name, self.title(dimension)));
         let columns = [("", console.t("全部指标", "All measures"))].into_iter().chain(dimensions);
@@ -196,7 +196,7 @@ impl<'a> View<'a> {
             };
             values.extend((!chosen.is_empty()).then(|| chosen.to_owned()));
             if !values.is_empty() {
-                let options = values.iter().map(|value| (value.as_str(), self.name(data, dimension, value)));
+                let options = values.iter().map(|value| (value.as_str(), self.name(names, dimension, value)));
                 let options = [("", console.t("全部", "All").to_owned())].into_iter().chain(options);
                 form = form.field(Field::select(dimension.name(), self.title(dimension), options).value(chosen));
             }
@@ -225,7 +225,7 @@ impl<'a> View<'a> {
                 ),
             );
         }
-        let (open, object) = (request.portal.context.alarms.open(), format!("sp:{sp}"));
+        let (open, object) = (request.portal.alarms().open(), format!("sp:{sp}"));
         let name = AlarmCode::WebhookFailing.rule().name;
         if open.iter().any(|alarm| alarm.name == name && alarm.object == object) {
             page.warning(console.t(
@@ -258,7 +258,7 @@ impl<'a> View<'a> {
         let mut differences = Table::new(headings);
         for check in data.checks.iter().filter(|check| !check.equal) {
             let amounts = [Some(&check.net), check.ledger_net.as_ref(), Some(&check.fees), check.ledger_fees.as_ref()];
-            let amounts = amounts.map(|amount| amount.map_or_else(|| Cell::count("—"), |amount| Cell::yuan(amount)));
+            let amounts = amounts.map(|amount| amount.map_or_else(|| Cell::count("—"), Cell::yuan));
             differences.row(
                 [Cell::text(&check.day), Cell::text(request.province_name(&check.province))].into_iter().chain(amounts),
             );
@@ -317,15 +317,16 @@ impl<'a> View<'a> {
                 let columns = self.sorted(dimension, series_totals);
                 let (named, others) =
                     columns.split_at(if columns.len() > COLOURS { COLOURS - 1 } else { columns.len() });
-                let named =
-                    named.iter().map(|one| (self.name(data, dimension, &one.keys[0]), values(&data.cells, &[one])));
+                let named = named
+                    .iter()
+                    .map(|one| (self.name(&data.names, dimension, &one.keys[0]), values(&data.cells, &[one])));
                 let others = (!others.is_empty())
                     .then(|| (self.console.t("其他", "Others").to_owned(), values(&data.cells, others)));
                 named.chain(others).collect()
             }
             None => vec![(self.measure_title(self.measure).to_owned(), values(axis_totals, &[]))],
         };
-        let labels: Vec<_> = keys.iter().map(|key| self.name(data, axis, key)).collect();
+        let labels: Vec<_> = keys.iter().map(|key| self.name(&data.names, axis, key)).collect();
         let unit = if self.measure.is_amount { Unit::Fen } else { Unit::Count };
         let has_values = (self.measure.of)(&data.total).is_some() && !data.row_totals.is_empty() && !series.is_empty();
         has_values.then(|| Chart::new(self.console.lang, unit, (self.title(axis), &labels), &series, None))
@@ -351,14 +352,14 @@ impl<'a> View<'a> {
         columns.truncate(COLUMNS_MAX);
         let (headings, measures): (Vec<String>, _) = match self.columns {
             Some(dimension) => {
-                let names = columns.iter().map(|column| self.name(data, dimension, &column.keys[0]));
+                let names = columns.iter().map(|column| self.name(&data.names, dimension, &column.keys[0]));
                 (names.chain([total.to_owned()]).collect(), std::slice::from_ref(self.measure))
             }
             None => (MEASURES.iter().map(|measure| self.measure_title(measure).to_owned()).collect(), &MEASURES[..]),
         };
         let table = Table::new([self.title(self.rows).to_owned()].into_iter().chain(headings));
         let table = page.listing(table, self.sorted(self.rows, &data.row_totals), |row| {
-            let (key, mut name) = (&row.keys[0], Cell::text(self.name(data, self.rows, &row.keys[0])));
+            let (key, mut name) = (&row.keys[0], Cell::text(self.name(&data.names, self.rows, &row.keys[0])));
             if !key.is_empty() && Self::filters().any(|dimension| dimension == self.rows) {
                 name = name.link(self.link(STATISTICS, Some((self.rows.name(), key))));
             }
@@ -402,7 +403,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     let result = request.api().call(call).await;
     let mut page = view.console.page(request.t("业务统计", "Statistics"), STATISTICS);
     view.add_presets(&mut page);
-    page.form(view.form(result.as_ref().unwrap_or(&StatisticsResponse::default())));
+    page.form(view.form(result.as_ref().map_or(&BTreeMap::new(), |data| &data.names)));
     if let Ok(data) = &result {
         view.caveats(&mut page, data);
         if let Some(chart) = view.chart(data) {

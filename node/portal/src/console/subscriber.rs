@@ -13,7 +13,7 @@ use mpss_corporate::pages::staff::coverage;
 use mpss_domain::staff::Permission;
 use mpss_domain::{LogTime, Msisdn};
 use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Table, Tone};
-use mpss_pages::labels::label;
+use mpss_pages::labelled::Labelled;
 use mpss_pages::lang::Lang;
 use mpss_pages::layout::{china_time, yuan};
 use mpss_pages::orders::in_language;
@@ -21,26 +21,10 @@ use mpss_pages::page::Page;
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{HELP, ORDERS, SUBSCRIBERS};
 use mpss_support::pages::{recovery, work_orders};
+use mpss_values::{AccountStatus, FreezeOrigin, Language, OrderStatus, SmsStatus, Yuan};
 
 /// Age up to which the newest failed purchase is shown at the top, in ms.
 const RECENT_MS: u64 = 3 * 86_400_000;
-
-/// The topics of SMS, each with its Chinese and English name.
-const TOPICS: [(&str, &str, &str); 13] = [
-    ("payment", "扣款通知", "Payment"),
-    ("refund", "退款通知", "Refund"),
-    ("top_up", "充值结果", "Top-up"),
-    ("transfer", "转账通知", "Transfer"),
-    ("prize", "中奖通知", "Prize"),
-    ("shipment", "发货通知", "Shipment"),
-    ("confirmation", "购买确认", "Request to confirm a purchase"),
-    ("code", "验证码", "Verification code"),
-    ("security", "挂失与密码", "Loss report or password"),
-    ("service", "工单与争议", "Work order or dispute"),
-    ("reply", "短信指令回复", "Reply to an SMS command"),
-    ("merchant", "商户短信", "Message from a merchant"),
-    ("account", "账户变更", "Change of an account"),
-];
 
 pub(crate) fn pages() -> Vec<Page> {
     vec![Page::at("/service/subscribers/{id}").get(show)]
@@ -85,7 +69,7 @@ async fn show(request: PageRequest) -> PageResult {
     }
     if let Ok(found) = &purchases {
         // Only the record of a rejection names the policy that decided it.
-        let rejections = match found.purchases.iter().any(|row| row.status == "declined") {
+        let rejections = match found.purchases.iter().any(|row| row.status == OrderStatus::Declined) {
             true => Box::pin(api.call(subscriber_view::rejections(&number))).await.ok(),
             false => None,
         };
@@ -124,7 +108,7 @@ async fn read_purchases(
     let mut requests = Vec::new();
     for row in &mut found.purchases {
         // A row without a title is of a province that has not answered.
-        let is_refused = row.status == "declined" && row.explanation.is_some();
+        let is_refused = row.status == OrderStatus::Declined && row.explanation.is_some();
         let is_unexplained = has_failed(row) && !is_refused && row.title.is_some();
         let Some(why) = row.order_id.as_deref().filter(|_| is_unexplained).map(explain_order) else { continue };
         requests.push(async move {
@@ -136,25 +120,25 @@ async fn read_purchases(
 }
 
 fn has_failed(row: &RecentPurchase) -> bool {
-    matches!(row.status.as_str(), "declined" | "expired" | "reversing" | "reversed")
+    matches!(row.status, OrderStatus::Declined | OrderStatus::Expired | OrderStatus::Reversing | OrderStatus::Reversed)
 }
 
 /// Adds the reasons why a purchase of `amount`, or of any amount, would be refused now, and other unusual states.
 fn add_problems(page: &mut PageBuilder<'_>, overview: &SubscriberOverview, amount: Option<&str>) {
     let (lang, accounts) = (page.layout.lang, &overview.accounts);
-    if let Some(at) = overview.loss_reported_at.as_deref().map(|at| china_time(at, 16)) {
+    if let Some(at) = overview.loss_reported_at.map(|at| china_time(at, 16)) {
         page.warning(&lang.t(
             format!("该号码已于 {at} 挂失。解除挂失前须核验身份并经复核。"),
             format!("The phone was reported lost at {at}. Lifting the report needs an identity check and a checker."),
         ));
     }
     // A closed account is a problem only if there is no other.
-    let has_open = accounts.iter().any(|account| account.status != "closed");
-    let relevant = accounts.iter().filter(|account| account.status != "closed" || !has_open);
+    let has_open = accounts.iter().any(|account| account.status != AccountStatus::Closed);
+    let relevant = accounts.iter().filter(|account| account.status != AccountStatus::Closed || !has_open);
     let (mut refused, mut usable) = (Vec::<(&Explanation, Vec<&AccountOverview>)>::new(), Vec::new());
     for account in relevant {
         let Some(refusal) = &account.refusal else {
-            let (name, payable) = (label(lang, &account.kind), yuan(&account.payable));
+            let (name, payable) = (account.kind.label(lang), yuan(account.payable));
             usable.push(lang.t(format!("{name}（最多 {payable}）"), format!("{name} (up to {payable})")));
             continue;
         };
@@ -163,14 +147,15 @@ fn add_problems(page: &mut PageBuilder<'_>, overview: &SubscriberOverview, amoun
             None => refused.push((refusal, vec![account])),
         }
     }
-    let sum = amount.map_or_else(String::new, |amount| format!(" {}", yuan(amount)));
+    let sum = amount
+        .and_then(|amount| mpss_core::amount::parse_amount(amount).ok())
+        .map_or_else(String::new, |amount| format!(" {}", yuan(amount)));
     for (position, (refusal, accounts)) in refused.into_iter().enumerate() {
-        let names: Vec<&str> = accounts.iter().map(|account| label(lang, &account.kind)).collect();
+        let names: Vec<&str> = accounts.iter().map(|account| account.kind.label(lang)).collect();
         let names = names.join(lang.t("、", ", "));
         let title = lang.t(format!("{names}：现在无法支付{sum}"), format!("{names}: cannot pay{sum} now"));
         let frozen = accounts.iter().filter_map(|account| freeze(lang, account).map(|how| (&account.kind, how)));
-        let facts =
-            frozen.map(|(kind, how)| (lang.t("冻结情况", "Freeze"), Cell::text(how).caption(label(lang, kind))));
+        let facts = frozen.map(|(kind, how)| (lang.t("冻结情况", "Freeze"), Cell::text(how).caption(kind.label(lang))));
         add_explanation(page, &format!("refusal-{position}"), &title, refusal, facts.collect());
     }
     if !usable.is_empty() {
@@ -183,7 +168,7 @@ fn add_problems(page: &mut PageBuilder<'_>, overview: &SubscriberOverview, amoun
 /// Adds the states that do not stop every purchase, but that a caller may ask about.
 fn add_notices(page: &mut PageBuilder<'_>, overview: &SubscriberOverview) {
     let lang = page.layout.lang;
-    if let Some(until) = overview.restricted_until.as_deref().map(|until| china_time(until, 16)) {
+    if let Some(until) = overview.restricted_until.map(|until| china_time(until, 16)) {
         page.note(&lang.t(
             format!("支付密码刚重置、解锁或号码刚过户。{until} 之前不能用银行卡支付或绑定新卡，累计支付金额也受限。"),
             format!("After a password reset, an unlock or a change of owner, total spending is capped and bank cards blocked until {until}."),
@@ -202,7 +187,7 @@ fn add_notices(page: &mut PageBuilder<'_>, overview: &SubscriberOverview) {
             "The SIM was replaced in the last 24 hours, so a reply by SMS cannot confirm a purchase. Ask whether the caller replaced it.",
         ));
     }
-    if overview.sms.first().is_some_and(|newest| newest.status == "failed") {
+    if overview.sms.first().is_some_and(|newest| newest.status == SmsStatus::Failed) {
         page.note(lang.t(
             "最近一条短信未能送达。请用户确认手机已开机、未停机，且未拦截短信。",
             "The last SMS was not delivered. Ask whether the phone is on and in service, and whether it blocks messages.",
@@ -213,15 +198,16 @@ fn add_notices(page: &mut PageBuilder<'_>, overview: &SubscriberOverview) {
 /// Adds the failed purchase whose time is in the query, or else the newest one if it is recent.
 fn add_last_failure(page: &mut PageBuilder<'_>, purchases: &[RecentPurchase], rejections: &[RejectedPurchase]) {
     let request = page.request;
-    let since = LogTime(request.portal.now_ms().saturating_sub(RECENT_MS)).to_string();
+    let since = LogTime(request.portal.now_ms().saturating_sub(RECENT_MS)).into();
     let chosen = request.query.non_empty("failed_at");
-    let is_shown = |row: &&RecentPurchase| has_failed(row) && chosen.map_or(row.at >= since, |at| row.at == at);
+    let is_shown =
+        |row: &&RecentPurchase| has_failed(row) && chosen.map_or(row.at >= since, |at| at.parse() == Ok(row.at));
     let Some(row) = purchases.iter().find(is_shown) else { return };
     let Some(explanation) = &row.explanation else { return };
     let mut facts = vec![
         (request.t("商品", "Product"), product(request, row)),
-        (request.t("金额", "Amount"), row.amount.as_deref().map_or_else(Cell::default, Cell::yuan)),
-        (request.t("时间", "Time"), Cell::timestamp(&row.at)),
+        (request.t("金额", "Amount"), row.amount.map_or_else(Cell::default, Cell::yuan)),
+        (request.t("时间", "Time"), Cell::time(row.at)),
     ];
     if let Some(found) = rejections.iter().find(|it| it.purchase.at == row.at && it.purchase.order_id == row.order_id) {
         facts.extend(decision_facts(request, &found.recorded_in, found.policy_version, found.rule.as_deref()));
@@ -260,15 +246,15 @@ fn add_explanation(
 /// Says which party has frozen an account, and until when.
 fn freeze(lang: Lang, account: &AccountOverview) -> Option<String> {
     let name = account.frozen_by_name.as_deref().map_or_else(String::new, |name| format!(" ({name})"));
-    let by = match account.frozen_by.as_deref()? {
-        "subscriber" => {
+    let by = match account.frozen_by? {
+        FreezeOrigin::Subscriber => {
             lang.t("用户本人冻结，可凭支付密码解冻", "Frozen by the subscriber, who can undo it with the password")
         }
-        "bank" => lang.t("银行冻结，只能由银行解冻", "Frozen by the bank, and only the bank can undo it"),
-        "loss_report" => lang.t("因挂失冻结", "Frozen by the loss report"),
+        FreezeOrigin::Bank => lang.t("银行冻结，只能由银行解冻", "Frozen by the bank, and only the bank can undo it"),
+        FreezeOrigin::LossReport => lang.t("因挂失冻结", "Frozen by the loss report"),
         _ => lang.t("客服冻结", "Frozen by customer service"),
     };
-    let until = account.frozen_until.as_deref().map(|until| china_time(until, 16));
+    let until = account.frozen_until.map(|until| china_time(until, 16));
     let until = until.map_or_else(String::new, |at| lang.t(format!("；{at} 自动解冻"), format!("; ends at {at}")));
     Some(format!("{by}{name}{until}"))
 }
@@ -279,22 +265,23 @@ fn add_accounts(page: &mut PageBuilder<'_>, overview: &SubscriberOverview, numbe
         let statement = request.operation_link("get_statement", "", &[("id", &account.account_id)]);
         let card = account.card_last_four.as_deref().map_or_else(String::new, |digits| format!(" ****{digits}"));
         let default = if account.is_default { lang.t("（默认）", " (default)") } else { "" };
-        let name = Cell::text(format!("{}{card}{default}", label(lang, &account.kind)));
-        let unless_zero = |amount: &str, text: String| if amount == "0.00" { String::new() } else { text };
-        let held = account.held.as_deref().unwrap_or("0.00");
-        let bills = format!("{} / {}", yuan(&account.bills_today), yuan(&account.bill_daily_limit));
+        let name = Cell::text(format!("{}{card}{default}", account.kind.label(lang)));
+        let unless_zero = |amount: Yuan, text: String| if amount == Yuan::ZERO { String::new() } else { text };
+        let held = account.held.unwrap_or(Yuan::ZERO);
+        let bills = format!("{} / {}", yuan(account.bills_today), yuan(account.bill_daily_limit));
         [
             name.link_if(statement.map(|(_, link)| link)).caption(&account.account_id),
-            Cell::status(lang, &account.status).caption(freeze(lang, account).unwrap_or_default()),
-            (account.balance.as_deref().map_or_else(Cell::default, Cell::yuan)).caption(unless_zero(
+            account.status.badge(lang).caption(freeze(lang, account).unwrap_or_default()),
+            (account.balance.map_or_else(Cell::default, Cell::yuan)).caption(unless_zero(
                 held,
                 lang.t(format!("另有 {} 预留", yuan(held)), format!("and {} on hold", yuan(held))),
             )),
-            Cell::yuan(&account.payable),
-            Cell::yuan(&account.per_payment_limit),
-            Cell::count(format!("{} / {}", yuan(&account.used_today), yuan(&account.daily_limit))).caption(
-                unless_zero(&account.bills_today, lang.t(format!("缴费另计 {bills}"), format!("Bills: {bills}"))),
-            ),
+            Cell::yuan(account.payable),
+            Cell::yuan(account.per_payment_limit),
+            Cell::count(format!("{} / {}", yuan(account.used_today), yuan(account.daily_limit))).caption(unless_zero(
+                account.bills_today,
+                lang.t(format!("缴费另计 {bills}"), format!("Bills: {bills}")),
+            )),
         ]
     });
     let table = Table::new([
@@ -311,14 +298,14 @@ fn add_accounts(page: &mut PageBuilder<'_>, overview: &SubscriberOverview, numbe
     page.form(Form::get(page.layout.here.clone()).field(amount).button(lang.t("试算", "Check")));
     let change_tier = request.operation_link("record_tier", &page.layout.here, &[("msisdn", number)]);
     let (caption, link) = change_tier.unzip();
-    let tier = Cell::text(label(lang, &overview.tier)).link_if(link).caption(caption.unwrap_or_default());
+    let tier = Cell::text(overview.tier.label(lang)).link_if(link).caption(caption.unwrap_or_default());
     page.facts(vec![
         (lang.t("实名等级", "Real-name tier"), tier),
         (lang.t("归属省", "Home province"), Cell::text(request.province_name(&overview.home_province))),
         (lang.t("客户编码", "Customer code"), Cell::text(&overview.customer_code)),
         (
             lang.t("短信语言", "Language of SMS"),
-            Cell::text(if overview.language == "en" {
+            Cell::text(if overview.language == Language::English {
                 lang.t("英文", "English")
             } else {
                 lang.t("中文", "Chinese")
@@ -334,10 +321,11 @@ fn product(request: &PageRequest, row: &RecentPurchase) -> Cell {
         (Some(title), _) => title.clone(),
         (None, _) if row.is_transfer => request.t("手机转账", "Transfer").to_owned(),
         (None, _) if row.at_upp => request.t("统一支付平台订单", "Order at the UPP").to_owned(),
-        (None, _) => row.order_id.clone().unwrap_or_else(|| request.t("未知商品", "Unknown product").to_owned()),
+        (None, _) => row.order_id.as_deref().unwrap_or(request.t("未知商品", "Unknown product")).to_owned(),
     };
     let link = row.order_id.as_deref().map(|id| request.record_link(ORDERS, id));
-    let link = link.or_else(|| has_failed(row).then(|| request.link(&request.path, &[("failed_at", row.at.as_str())])));
+    let link =
+        link.or_else(|| has_failed(row).then(|| request.link(&request.path, &[("failed_at", &row.at.to_string())])));
     Cell::text(title).link_if(link).caption(row.sp_name.as_deref().unwrap_or_default())
 }
 
@@ -353,15 +341,15 @@ fn add_purchases(page: &mut PageBuilder<'_>, found: &SubscriberPurchases, everyw
     let rows = found.purchases.iter().map(|row| {
         let place = [
             Some(request.province_name(&row.serving_province)),
-            row.channel.as_deref().map(|channel| label(lang, channel).to_owned()),
+            row.channel.map(|channel| channel.label(lang).to_owned()),
         ];
         let reason = row.explanation.as_ref().map(|explanation| in_language(request, &explanation.sentence));
-        let account = row.account_kind.as_deref().map(|kind| label(lang, kind));
+        let account = row.account_kind.map(|kind| kind.label(lang));
         [
             product(request, row),
-            Cell::timestamp(&row.at).caption(place.into_iter().flatten().collect::<Vec<_>>().join(" · ")),
-            row.amount.as_deref().map_or_else(Cell::default, Cell::yuan).caption(account.unwrap_or_default()),
-            Cell::status(lang, &row.status).caption(reason.unwrap_or_default()),
+            Cell::time(row.at).caption(place.into_iter().flatten().collect::<Vec<_>>().join(" · ")),
+            row.amount.map_or_else(Cell::default, Cell::yuan).caption(account.unwrap_or_default()),
+            row.status.badge(lang).caption(reason.unwrap_or_default()),
         ]
     });
     let headings = [
@@ -391,16 +379,15 @@ pub(crate) fn add_rejections(page: &mut PageBuilder<'_>, found: &RejectedPurchas
             decision_facts(request, &rejection.recorded_in, rejection.policy_version, rejection.rule.as_deref());
         let place = rejection.location.as_deref().map(|province| request.province_name(province));
         let reason = row.explanation.as_ref().map(|explanation| in_language(request, &explanation.sentence));
-        let account = row.account_kind.as_deref().map(|kind| label(lang, kind));
-        let used =
-            rejection.used.as_deref().map(yuan).map(|used| lang.t(format!("已用 {used}"), format!("Used: {used}")));
+        let account = row.account_kind.map(|kind| kind.label(lang));
+        let used = rejection.used.map(yuan).map(|used| lang.t(format!("已用 {used}"), format!("Used: {used}")));
         [
             // Only the subscriber's page can explain a purchase that has no order.
             product(request, row).link_if(row.order_id.as_deref().map(|id| request.record_link(ORDERS, id))),
-            Cell::timestamp(&row.at).caption(place.unwrap_or_default()),
-            row.amount.as_deref().map_or_else(Cell::default, Cell::yuan).caption(account.unwrap_or_default()),
+            Cell::time(row.at).caption(place.unwrap_or_default()),
+            row.amount.map_or_else(Cell::default, Cell::yuan).caption(account.unwrap_or_default()),
             Cell::maybe(reason),
-            rejection.limit.as_deref().map_or_else(Cell::default, Cell::yuan).caption(used.unwrap_or_default()),
+            rejection.limit.map_or_else(Cell::default, Cell::yuan).caption(used.unwrap_or_default()),
             rule,
             version,
         ]
@@ -416,15 +403,13 @@ pub(crate) fn add_rejections(page: &mut PageBuilder<'_>, found: &RejectedPurchas
 fn add_sms(page: &mut PageBuilder<'_>, messages: &[SmsOverview]) {
     let lang = page.layout.lang;
     let rows = messages.iter().map(|sms| {
-        let topic = TOPICS.iter().find(|(known, ..)| *known == sms.topic);
-        let status = match sms.status.as_str() {
-            "delivered" => Cell::badge(lang.t("已送达", "Delivered"), Tone::Good),
-            "superseded" => Cell::badge(lang.t("已过期，未发送", "Expired unsent"), Tone::Warn),
-            other => Cell::status(lang, other),
+        let status = match sms.status {
+            SmsStatus::Superseded => Cell::badge(lang.t("已过期，未发送", "Expired unsent"), Tone::Warn),
+            other => other.badge(lang),
         };
         [
-            Cell::text(topic.map_or(lang.t("其他", "Other"), |(_, zh, en)| lang.t(*zh, *en))),
-            Cell::timestamp(&sms.at),
+            Cell::text(sms.topic.label(lang)),
+            Cell::time(sms.at),
             status.caption(sms.reason.as_deref().unwrap_or_default()),
         ]
     });

@@ -3,7 +3,9 @@
 use mpss_api::ApiProblem;
 use mpss_client::{Request, SpKeyInfo, SpKeysResponse, endpoints};
 use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Table};
+use mpss_pages::labelled::Labelled;
 use mpss_pages::request::{PageRequest, PageResult};
+use mpss_values::SpKeyStatus;
 use serde::de::IgnoredAny;
 use serde_json::json;
 
@@ -23,7 +25,7 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
     let (name, algorithm) = (request.t("密钥名称", "Key name"), request.t("算法", "Algorithm"));
     let mut table = Table::new([name, algorithm, request.t("状态", "Status"), request.t("操作", "Actions")]);
     for SpKeyInfo { key_id, algorithm, status, .. } in keys {
-        let revoke = matches!(status.as_str(), "valid" | "waiting").then(|| {
+        let revoke = matches!(status, SpKeyStatus::Valid | SpKeyStatus::Waiting).then(|| {
             let consequence = request
                 .t("撤销后，用该密钥签名的请求立即失效。", "Requests signed with this key are rejected immediately.");
             Form::post("/sp/keys/revoke")
@@ -31,7 +33,7 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
                 .confirm(request.t("撤销密钥", "Revoke key"), consequence)
         });
         let actions = page.actions(revoke.as_slice());
-        table.row([Cell::text(key_id), Cell::text(algorithm), Cell::status(request.lang, &status), actions]);
+        table.row([Cell::text(key_id), Cell::text(algorithm), status.badge(request.lang), actions]);
     }
     page.table_or(table, request.t("暂无密钥。", "No keys yet."));
 

@@ -5,19 +5,21 @@ use axum::http::{HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
 use mpss_api::ApiProblem;
 use mpss_client::support::why::explain_order;
-use mpss_client::{OrderResponse, endpoints, fen};
-use mpss_core::amount::Yuan;
+use mpss_client::{OrderResponse, endpoints};
 use mpss_core::request_error::RequestError;
 use mpss_core::sp_orders::SpOrders;
 use mpss_domain::base::ids::IssuedId;
+use mpss_domain::staff::Permission;
 use mpss_domain::{LogTime, OrderId, SpId, State};
 use mpss_formats::csv;
 use mpss_http::percent::encoded;
 use mpss_http::validation::field;
 use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Table};
+use mpss_pages::labelled::Labelled;
 use mpss_pages::labels::label;
 use mpss_pages::layout::china_time;
 use mpss_pages::request::{ErrorPage, PageRequest, PageResult};
+use mpss_values::{OrderStatus, Timestamp, Yuan};
 
 /// Approximate maximum number of orders in an export.
 const FILE_ROWS_MAX: usize = 500_000;
@@ -27,12 +29,12 @@ const DAY_MS: u64 = 86_400_000;
 /// An order as its merchant sees it.
 struct Row {
     order_id: String,
-    at: String,
+    at: Timestamp,
     title: String,
     quantity: u32,
-    amount: String,
-    refunded: String,
-    status: &'static str,
+    amount: Yuan,
+    refunded: Yuan,
+    status: OrderStatus,
     /// The buyer's number, masked.
     buyer: String,
 }
@@ -80,25 +82,25 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
         request.t("已退款", "Refunded"),
         status,
     ]);
-    let sum = |of: fn(&Row) -> &str| Cell::fen(found.iter().filter_map(|row| fen(of(row))).sum());
+    let sum = |of: fn(&Row) -> Yuan| Cell::yuan(found.iter().map(|row| of(row).0).sum::<mpss_domain::Money>());
     let total = [
         Cell::text(request.t("所列订单合计", "All listed orders")),
         Cell::default(),
         Cell::default(),
         Cell::count(found.iter().map(|row| u64::from(row.quantity)).sum::<u64>()),
-        sum(|row| row.amount.as_str()),
-        sum(|row| row.refunded.as_str()),
+        sum(|row| row.amount),
+        sum(|row| row.refunded),
         Cell::default(),
     ];
     let mut table = page.listing(table, found, |row| {
         [
             Cell::text(&row.title).link(format!("/sp/orders/{}", row.order_id)).caption(&row.order_id),
-            Cell::timestamp(&row.at),
+            Cell::time(row.at),
             Cell::text(&row.buyer),
             Cell::count(row.quantity),
-            Cell::yuan(&row.amount),
-            Cell::yuan_if_any(&row.refunded),
-            Cell::status(request.lang, row.status),
+            Cell::yuan(row.amount),
+            Cell::yuan_if_any(row.refunded),
+            row.status.badge(request.lang),
         ]
     });
     table.total(total);
@@ -121,12 +123,12 @@ async fn search(request: &PageRequest, sp: SpId, at_least: usize) -> Result<Matc
     let before = request.query.non_empty("before").map(|before| field::time("before", before)).transpose()?;
     let mut period = day.map_or(LogTime(0)..LogTime(u64::MAX), |from| from..from.plus_ms(DAY_MS));
     period.end = period.end.min(before.unwrap_or(period.end));
-    let context = &request.portal.context;
+    let context = request.read(Permission::OrderRead).await?.context();
     let status = request.query.get("status");
     let mut rows = Vec::new();
     let mut keep = |state: &State, order: &mpss_domain::Order| {
         let row = Row::of(state, order);
-        if (status.is_empty() || row.status == status)
+        if (status.is_empty() || row.status.name() == status)
             && request.matches_search(&[&row.title, &row.order_id, &row.buyer])
         {
             rows.push(row);
@@ -159,12 +161,12 @@ impl Row {
     fn of(state: &State, order: &mpss_domain::Order) -> Self {
         Self {
             order_id: order.id.to_string(),
-            at: order.timeline.first().map_or(LogTime(0), |entry| entry.at).to_string(),
-            status: order.status.name(),
+            at: order.timeline.first().map_or(LogTime(0), |entry| entry.at).into(),
+            status: order.status.into(),
             title: state.terms_of(order).map_or_else(String::new, |terms| terms.title.clone()),
             quantity: order.quantity,
-            amount: Yuan(order.amount).to_string(),
-            refunded: Yuan(order.refunded).to_string(),
+            amount: Yuan(order.amount),
+            refunded: Yuan(order.refunded),
             buyer: order.msisdn.masked(),
         }
     }
@@ -187,12 +189,12 @@ pub(super) async fn file(request: PageRequest) -> PageResult {
     for row in rows {
         writer.row(&[
             csv::Cell::Plain(&row.order_id),
-            csv::Cell::Plain(&china_time(&row.at, 19)),
+            csv::Cell::Plain(&china_time(row.at, 19)),
             csv::Cell::Named(&row.title),
             csv::Cell::Count(row.quantity.into()),
-            csv::Cell::Plain(&row.amount),
-            csv::Cell::Plain(&row.refunded),
-            csv::Cell::Plain(row.status),
+            csv::Cell::Plain(&row.amount.to_string()),
+            csv::Cell::Plain(&row.refunded.to_string()),
+            csv::Cell::Plain(row.status.name()),
             csv::Cell::Plain(&row.buyer),
         ]);
     }
@@ -211,11 +213,9 @@ pub(super) async fn file(request: PageRequest) -> PageResult {
 /// Returns the order in the path, or a 404 page if it belongs to another merchant.
 async fn own_order(request: &PageRequest, sp: SpId) -> Result<OrderResponse, ErrorPage> {
     let id = request.id().parse::<OrderId>().map_err(|_| request.not_found())?;
-    let read = |state: &State| state.order(id).is_some_and(|order| order.sp == sp);
-    let is_own = request.portal.context.replica.read_linearizable_with_cold(id, read).await;
-    if !request.or_error_page(is_own.map_err(|error| RequestError::from(error).into()))? {
-        return Err(request.not_found().into());
-    }
+    let own = |state: &State| state.order(id).filter(|order| order.sp == sp).map(|order| ((), Some(order.msisdn)));
+    let found = request.or_error_page(request.find(Permission::SpOwn, id, id.to_string(), own).await)?;
+    found.ok_or_else(|| request.not_found())?;
     request.or_error_page(request.api().call(endpoints::order(request.id())).await)
 }
 
@@ -241,7 +241,7 @@ async fn render(request: &PageRequest, order: &OrderResponse, problem: Option<&A
             "The money goes back to the account it was paid from. A refund can't be undone.",
         );
         let form = Form::post(format!("/sp/orders/{}/refund", order.order_id))
-            .field(amount.value(request.form.non_empty("amount").unwrap_or(&refundable)))
+            .field(amount.value(request.form.non_empty("amount").unwrap_or(&refundable.to_string())))
             .field(reason.value(request.form.get("reason")).required());
         page.form(form.confirm(request.t("退款", "Refund"), consequence));
     }

@@ -3,12 +3,15 @@
 use axum::response::Response;
 use mpss_api::ApiProblem;
 use mpss_client::{ProductRequest, ProductResponse, endpoints};
-use mpss_domain::{SpId, State};
+use mpss_domain::SpId;
+use mpss_domain::staff::Permission;
 use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Table};
+use mpss_pages::labelled::Labelled;
 use mpss_pages::labels::label;
 use mpss_pages::products::{rows, withdraw_form};
 use mpss_pages::request::{ErrorPage, PageRequest, PageResult};
 use mpss_pages::routes::SP_PRODUCTS;
+use mpss_values::ProductStatus;
 
 const APPLICATIONS: [&str; 6] = ["bill_payment", "lottery", "card_sale", "shopping", "pay_per_use", "ticketing"];
 const SCOPES: [&str; 3] = ["local", "roaming", "national"];
@@ -17,7 +20,7 @@ const FIELDS: [&str; 5] = ["title", "application", "scope", "price", "delivery_d
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
     let (_, sp) = request.require_merchant()?;
-    let mut all = rows(&request.or_error_page(request.portal.api.read(State::clone).await)?);
+    let mut all = rows(&*request.or_error_page(request.read(Permission::SpOwn).await)?);
     all.retain(|row| row.sp == sp && request.matches_search(&[&row.title, &row.product_id, &row.product_code]));
     let mut page = PageBuilder::new(&request, request.t("我的商品", "My products"), SP_PRODUCTS);
     page.button(request.t("添加商品", "Add product"), "/sp/upload");
@@ -33,9 +36,9 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     let table = page.listing(table, all, |row| {
         [
             Cell::text(&row.title).link(format!("/sp/products/{}", row.product_id)),
-            Cell::text(label(request.lang, row.application)),
-            Cell::text(label(request.lang, row.scope)),
-            Cell::yuan(&row.price),
+            Cell::text(row.application.label(request.lang)),
+            Cell::text(row.scope.label(request.lang)),
+            Cell::yuan(row.price),
             row.status_cell(request.lang),
         ]
     });
@@ -58,22 +61,23 @@ fn render(request: &PageRequest, product: Option<&ProductResponse>, problem: Opt
     };
     if let Some(product) = product {
         page.facts(vec![
-            (request.t("状态", "Status"), Cell::status(request.lang, &product.status)),
+            (request.t("状态", "Status"), product.status.badge(request.lang)),
             (request.t("驳回原因", "Rejection reason"), Cell::maybe(product.rejected_because.as_ref())),
             (request.t("商品编号", "Product ID"), Cell::text(&product.product_id)),
             (request.t("商品码", "Product code"), Cell::text(&product.product_code)),
             (request.t("提交人", "Submitted by"), Cell::text(&product.uploaded_by)),
-            (
-                request.t("提交时间", "Submitted at"),
-                product.uploaded_at.as_deref().map(Cell::timestamp).unwrap_or_default(),
-            ),
+            (request.t("提交时间", "Submitted at"), product.uploaded_at.map(Cell::time).unwrap_or_default()),
         ]);
     }
 
     let [title, application, scope, price, deadline] = match product.filter(|_| request.form.all("title").is_empty()) {
-        Some(ProductResponse { title, application, scope, price, delivery_deadline_ms, .. }) => {
-            [title, application, scope, price, &delivery_deadline_ms.to_string()].map(String::clone)
-        }
+        Some(ProductResponse { title, application, scope, price, delivery_deadline_ms, .. }) => [
+            title.clone(),
+            application.to_string(),
+            scope.to_string(),
+            price.to_string(),
+            delivery_deadline_ms.to_string(),
+        ],
         None => FIELDS.map(|name| request.form.get(name).to_owned()),
     };
     let option = |value: &'static str| (value, label(request.lang, value));
@@ -85,7 +89,7 @@ fn render(request: &PageRequest, product: Option<&ProductResponse>, problem: Opt
         .field(Field::amount("price", request.t("价格（元）", "Price (yuan)")).value(price));
     page.hint(request.t("商品经审核后上架。", "Products are reviewed before they go on sale."));
     page.form(form.vertical().button(request.t("提交审核", "Submit for review")));
-    if product.is_some_and(|product| product.status == "published") {
+    if product.is_some_and(|product| product.status == ProductStatus::Published) {
         page.form(withdraw_form(request.lang, format!("{action}/withdraw")));
     }
     page.render(problem)
@@ -114,7 +118,7 @@ pub(super) async fn upload(request: PageRequest) -> PageResult {
 async fn own_product(request: &PageRequest, sp: SpId) -> Result<ProductResponse, ErrorPage> {
     let found = request.api().call(endpoints::product(request.id())).await;
     match found {
-        Ok(product) if product.sp_id == sp.to_string() => Ok(product),
+        Ok(product) if product.sp_id == sp.into() => Ok(product),
         Err(problem) if problem.status != 404 => Err(request.error_page(&problem).into()),
         _ => Err(request.not_found().into()),
     }

@@ -89,7 +89,7 @@ fn add_reconciliation(console: &Console<'_>, page: &mut PageBuilder<'_>, counter
     ]);
     let runs: Vec<_> = console.state.runs_of(counterparty).collect();
     for run in runs.into_iter().rev().take(DAYS as usize) {
-        let [lines, sum] = run.file().map(|file| [Cell::count(file.lines), Cell::money(file.sum)]).unwrap_or_default();
+        let [lines, sum] = run.file().map(|file| [Cell::count(file.lines), Cell::yuan(file.sum)]).unwrap_or_default();
         files.row([Cell::day(run.day), lines, sum, run::status(console, run)]);
     }
     page.heading(console.t("对账", "Reconciliation"));

@@ -6,6 +6,7 @@ use mpss_pages::catalogue::Operation;
 use mpss_pages::field_labels;
 use mpss_pages::labels::label;
 use mpss_pages::lang::Lang;
+use mpss_values::Timestamp;
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
@@ -77,7 +78,9 @@ fn cell(lang: Lang, name: &str, value: &Value) -> Cell {
         (_, Some(fen)) if name.ends_with("_fen") => Cell::fen(fen.into()),
         (Value::Number(number), _) => Cell::count(number),
         (Value::Bool(is_true), _) => Cell::text(if *is_true { lang.t("是", "Yes") } else { lang.t("否", "No") }),
-        (Value::String(time), _) if name == "at" || name.ends_with("_at") => Cell::timestamp(time),
+        (Value::String(time), _) if name == "at" || name.ends_with("_at") => {
+            time.parse::<Timestamp>().map_or_else(|_| Cell::nowrap(time), Cell::time)
+        }
         (Value::String(status), _) if name == "status" => Cell::status(lang, status),
         (Value::String(kind), _) if ["kind", "application", "event"].contains(&name) => Cell::text(label(lang, kind)),
         _ => Cell::text(text(value)),

@@ -18,6 +18,7 @@ use mpss_pages::labelled;
 use mpss_pages::labels::label;
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{PENDING_APPROVALS, WORK_ORDERS};
+use mpss_values::{ApprovalStatus, ProvinceId};
 use serde::de::IgnoredAny;
 use serde_json::json;
 
@@ -32,11 +33,11 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
 
 /// Returns the request named by `?id=` if it is pending and the user may read it, and otherwise a page of the queue,
 /// with the codes of the provinces that did not respond.
-async fn pending(request: &PageRequest) -> Result<(Vec<ApprovalResponse>, Vec<String>), ApiProblem> {
+async fn pending(request: &PageRequest) -> Result<(Vec<ApprovalResponse>, Vec<ProvinceId>), ApiProblem> {
     if let Some(id) = request.query.non_empty("id") {
         let found = request.api().call(Request::<ApprovalResponse>::at("GET", &["approvals", id])).await;
         if let Ok(approval) = found
-            && approval.status == "waiting"
+            && approval.status == ApprovalStatus::Waiting
         {
             return Ok((vec![approval], Vec::new()));
         }
@@ -45,7 +46,7 @@ async fn pending(request: &PageRequest) -> Result<(Vec<ApprovalResponse>, Vec<St
     let list = Request::get("/v1/approvals?everywhere=true").query(after.as_slice());
     let (parts, body) = request.api().download(list).await?.into_parts();
     let missing = parts.headers.get(MISSING_PROVINCES).and_then(|codes| codes.to_str().ok());
-    let missing = missing.into_iter().flat_map(|codes| codes.split(',')).map(str::to_owned).collect();
+    let missing = missing.into_iter().flat_map(|codes| codes.split(',')).filter_map(|code| code.parse().ok()).collect();
     let body = axum::body::to_bytes(body, PAGE_BYTES_MAX).await.unwrap_or_default();
     Ok((serde_json::from_slice(&body).map_err(|_| ErrorCode::Internal)?, missing))
 }
@@ -59,7 +60,10 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
     };
     let mut page = PageBuilder::new(request, request.t("待复核", "Pending approvals"), PENDING_APPROVALS);
     if let Some(approval) = decided {
-        let status = label(request.lang, if approval.status == "done" { "approved" } else { &approval.status });
+        let status = label(
+            request.lang,
+            if approval.status == ApprovalStatus::Done { "approved" } else { approval.status.name() },
+        );
         page.status(format!("{status} · {} · {}", title(request, &approval), about(&approval)));
         if let Some(code) = approval.approver_code {
             page.figures(vec![(request.t("激活码", "Activation code"), Cell::text(code))]);
@@ -78,13 +82,13 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
         page.card(&approval.approval_id, |page| add_request(request, console.as_ref(), page, approval));
     }
     // The form carries the ids, so that requests made after rendering are not approved.
-    let (ids, amounts): (Vec<&String>, Vec<[Money; 2]>) = approvals
+    let (ids, amounts): (Vec<_>, Vec<[Money; 2]>) = approvals
         .iter()
         .filter(|approval| approval.refusal.is_none())
         .filter_map(|approval| Some((&approval.approval_id, finance_amount(&console.as_ref()?.state, approval)?)))
         .unzip();
     if ids.len() > 1 {
-        let sum = |part: usize| Cell::money(amounts.iter().map(|parts| parts[part]).sum()).plain_text();
+        let sum = |part: usize| Cell::yuan(amounts.iter().map(|parts| parts[part]).sum::<Money>()).plain_text();
         let count = ids.len();
         let total = sum(0);
         let fees = sum(1);
@@ -162,8 +166,8 @@ fn add_request(
     let Description { subject, facts: details, tables, covered } =
         complete.or_else(|| describe(console?, approval)).unwrap_or_else(plain);
     let requested_at = approval.approval_id.parse::<ApprovalId>().ok().map(IssuedId::issued_at);
-    let province = approval.approval_id.parse::<ApprovalId>().ok().and_then(IssuedId::province);
-    let province = province.filter(|province| *province != request.portal.context.province);
+    let province = approval.approval_id.value().province();
+    let province = province.filter(|province| *province != request.portal.province());
     let work_order = approval.work_order_id.as_ref().map(|id| Cell::text(id).link(format!("{WORK_ORDERS}/{id}")));
     let mut facts = vec![
         (request.t("所在省", "Province"), Cell::maybe(province.map(|code| request.province_name(&code.to_string())))),
@@ -175,19 +179,16 @@ fn add_request(
     ];
     facts.extend(details);
     for posting in &approval.postings {
-        let side = if posting.amount.starts_with('-') { request.t("贷", "Credit") } else { request.t("借", "Debit") };
+        let side = if posting.amount.0.is_negative() { request.t("贷", "Credit") } else { request.t("借", "Debit") };
         let account = console.map_or_else(
             || account_label(request, &posting.account),
             |console| days::account(console, &posting.account),
         );
-        facts.push((side, Cell::yuan(posting.amount.trim_start_matches('-')).caption(account)));
+        facts.push((side, Cell::yuan(posting.amount.0.abs()).caption(account)));
     }
     facts.extend(approval.sms.iter().map(|text| (request.t("短信", "SMS"), Cell::text(text))));
     facts.extend(
-        approval
-            .expires_at
-            .iter()
-            .map(|at| (request.t("有效期至（北京时间）", "Expires (UTC+8)"), Cell::timestamp(at))),
+        approval.expires_at.iter().map(|at| (request.t("有效期至（北京时间）", "Expires (UTC+8)"), Cell::time(at))),
     );
     facts.push((request.t("申请编号", "Approval ID"), Cell::text(&approval.approval_id)));
     if approval.permission == Permission::IncidentRefund.rule().name {

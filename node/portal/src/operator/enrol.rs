@@ -20,12 +20,7 @@ async fn invited<'a>(request: &PageRequest, fields: &'a Fields) -> Result<(Name,
 
 /// Generates a new TOTP secret for each view, so that the sender of the link cannot learn it.
 pub(super) async fn show(request: PageRequest) -> PageResult {
-    Ok(render(
-        &request,
-        invited(&request, &request.query).await?,
-        &draw::<20>(&*request.portal.context.env.random),
-        None,
-    ))
+    Ok(render(&request, invited(&request, &request.query).await?, &draw::<20>(&*request.portal.env().random), None))
 }
 
 fn render(request: &PageRequest, (name, invitation): (Name, &str), totp: &str, error: Option<FormError>) -> Response {
@@ -42,7 +37,7 @@ fn render(request: &PageRequest, (name, invitation): (Name, &str), totp: &str, e
 
     let password =
         |name, label| Field::input(name, label, "type=password minlength=12 autocomplete=new-password").required();
-    let uri = format!("otpauth://totp/MPSS-{0}:{name}?secret={totp}&issuer=MPSS-{0}", request.portal.context.province);
+    let uri = format!("otpauth://totp/MPSS-{0}:{name}?secret={totp}&issuer=MPSS-{0}", request.portal.province());
     let scan = request.t(
         "请用身份验证器扫描二维码，或手动输入密钥。",
         "Scan this with an authenticator app, or enter the key manually.",

@@ -33,14 +33,14 @@ pub(super) fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> Res
         .field(password.required())
         .field(Field::input("one_time_code", code, "autocomplete=one-time-code"));
     page.form(form.vertical().button(request.t("登录", "Sign in")));
-    if !request.portal.context.settings.operator.oidc.issuer.is_empty() {
+    if !request.portal.settings().operator.oidc.issuer.is_empty() {
         let label = request.t("使用企业账号登录", "Sign in with your company account");
         page.links(vec![Cell::text(label).link(format!("/operator/sso{}", query('?')))]);
     }
-    if request.portal.context.settings.auth.is_development() {
+    if request.portal.settings().auth.is_development() {
         page.note(request.t("开发模式：以内置用户身份登录。", "Development mode: sign in as a built-in user."));
         for user in USERS {
-            if request.portal.context.replica.read(|state| state.staff_user(built_in::name(user.name)).is_some()) {
+            if request.has_built_in_user(built_in::name(user.name)) {
                 let label = format!("{} ({})", user.name, user.role.name());
                 page.form(Form::post(SIGN_IN).hidden("built_in", [user.name]).hidden(NEXT, next).button(&label));
             }

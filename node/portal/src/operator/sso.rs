@@ -39,12 +39,12 @@ fn unavailable(error: OidcError) -> ApiProblem {
 }
 
 async fn provider(request: &PageRequest) -> Result<Provider<'_>, ApiProblem> {
-    let settings = &request.portal.context.settings.operator.oidc;
+    let settings = &request.portal.settings().operator.oidc;
     if settings.issuer.is_empty() {
         return Err(ErrorCode::UnknownRoute.into());
     }
     request.portal.api.admit_sign_in(None, &request.address)?;
-    Provider::discover(settings, &request.portal.context.partner_tls.of(Partner::Oidc)).await.map_err(unavailable)
+    Provider::discover(settings, &request.portal.partner_tls().of(Partner::Oidc)).await.map_err(unavailable)
 }
 
 pub(super) async fn begin(mut request: PageRequest) -> Response {
@@ -53,7 +53,7 @@ pub(super) async fn begin(mut request: PageRequest) -> Response {
     if let Some(query) = request.next_page().map(next_query) {
         request.set_cookie(NEXT, &query, NEXT_PAGE_S);
     }
-    let attempt = attempt(&request, &headers, random_id(&*request.portal.context.env.random));
+    let attempt = attempt(&request, &headers, random_id(&*request.portal.env().random));
     match provider(&request).await.and_then(|provider| provider.page(&attempt).map_err(unavailable)) {
         Ok(url) => request.redirect(&url),
         Err(problem) => render(&request, Some(&problem)),

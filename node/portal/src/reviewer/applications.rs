@@ -3,6 +3,7 @@
 use mpss_api::ApiProblem;
 use mpss_client::{ApplicationResponse, endpoints};
 use mpss_compliance::pages::merchants;
+use mpss_domain::staff::Permission;
 use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Table};
 use mpss_pages::labels::label;
 use mpss_pages::request::{PageRequest, PageResult};
@@ -29,7 +30,8 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
         page.card(&application.application_id, |page| add_application(request, page, application));
     }
     if !applications.is_empty() {
-        let grades = request.portal.context.replica.read(|state| merchants::grade_table(request.lang, state));
+        let state = request.or_error_page(request.read(Permission::SpRead).await)?;
+        let grades = merchants::grade_table(request.lang, &state);
         page.section(request.t("各风险等级的限额与建议条款", "Limits and proposed terms by risk grade"), grades);
     }
     Ok(page.render(problem))
@@ -45,7 +47,7 @@ fn add_application(request: &PageRequest, page: &mut PageBuilder<'_>, applicatio
         (request.t("结算账户", "Settlement account"), Cell::text(account)),
         (request.t("通知地址", "Webhook URL"), Cell::text(&application.webhook_url)),
         (request.t("录入人", "Entered by"), Cell::text(&application.entered_by)),
-        (request.t("申请时间", "Submitted at"), Cell::timestamp(&application.at)),
+        (request.t("申请时间", "Submitted at"), Cell::time(application.at)),
         (request.t("申请编号", "Application ID"), Cell::text(application_id)),
     ]);
     merchants::add_profile(page, &application.profile);

@@ -2,12 +2,14 @@
 
 use mpss_api::ApiProblem;
 use mpss_compliance::pages::merchants::{WordList, flag};
-use mpss_domain::State;
+use mpss_domain::staff::Permission;
 use mpss_pages::builder::{Cell, Form, PageBuilder, Tab, Table};
+use mpss_pages::labelled::Labelled;
 use mpss_pages::labels::label;
 use mpss_pages::notice;
 use mpss_pages::products::{ProductRow, rows, withdraw_form};
 use mpss_pages::request::{PageRequest, PageResult};
+use mpss_values::ProductStatus;
 
 use super::submit;
 
@@ -28,11 +30,14 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
 
 async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResult {
     request.require_reviewer()?;
-    let state = request.or_error_page(request.portal.api.read(State::clone).await)?;
+    let state = request.or_error_page(request.read(Permission::ProductRead).await)?;
     let (mut all, words) = (rows(&state), WordList::of(&state));
     let is_in = |list: &str, row: &ProductRow| match list {
-        FLAGGED => !matches!(row.status, "withdrawn" | "rejected") && !words.matches(&row.title).is_empty(),
-        status => row.status == status,
+        FLAGGED => {
+            !matches!(row.status, ProductStatus::Withdrawn | ProductStatus::Rejected)
+                && !words.matches(&row.title).is_empty()
+        }
+        status => row.status.name() == status,
     };
     let (list, mut page) =
         (list_of(request), PageBuilder::new(request, request.t("商品审核", "Product review"), "/review"));
@@ -65,10 +70,10 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
             Cell::text(&row.title).caption(&row.product_id),
             flag(request.lang, &words, &row.title),
             Cell::text(&row.merchant),
-            Cell::text(label(request.lang, row.application)).caption(label(request.lang, row.scope)),
-            Cell::yuan(&row.price),
+            Cell::text(row.application.label(request.lang)).caption(row.scope.label(request.lang)),
+            Cell::yuan(row.price),
             Cell::exact_duration(request.lang, row.delivery_deadline_ms.into()),
-            Cell::timestamp(&row.uploaded_at).caption(&row.uploaded_by),
+            Cell::time(row.uploaded_at).caption(&row.uploaded_by),
             row.status_cell(request.lang),
             page.actions(&forms(request, &row, list)),
         ]
@@ -81,14 +86,14 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
 fn forms(request: &PageRequest, row: &ProductRow, list: &str) -> Vec<Form> {
     let path = |action: &str| format!("/review/products/{}/{action}", row.product_id);
     let forms = match row.status {
-        "in_review" => vec![
+        ProductStatus::InReview => vec![
             Form::post(path("review")).hidden("version", [row.version]).approving(request.t("通过", "Approve")),
             Form::rejection(request.lang, &path("review")),
         ],
-        "approved" => {
+        ProductStatus::Approved => {
             vec![Form::post(path("publish")).button(request.t("上架", "Publish"))]
         }
-        "published" => vec![withdraw_form(request.lang, path("withdraw"))],
+        ProductStatus::Published => vec![withdraw_form(request.lang, path("withdraw"))],
         _ => Vec::new(),
     };
     forms.into_iter().map(|form| form.hidden("list", [list])).collect()

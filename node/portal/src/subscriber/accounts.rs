@@ -8,13 +8,53 @@ use mpss_corporate::pages::staff::coverage;
 use mpss_domain::Msisdn;
 use mpss_pages::layout::{Layout, yuan};
 use mpss_pages::request::{PageRequest, PageResult};
+use mpss_values::{AccountKind, AccountStatus, Yuan};
+
+/// The kinds of account, in the order in which pages list them.
+pub(super) const KINDS: [AccountKind; 3] = [AccountKind::StoredValue, AccountKind::Communication, AccountKind::Bank];
+
+/// An account that a checkout offers.
+pub(super) struct AccountOption {
+    /// `None` stands for the default account, which a guest is not told.
+    pub(super) kind: Option<AccountKind>,
+    pub(super) balance: Option<Yuan>,
+    /// The status of an account that cannot pay.
+    pub(super) stopped: Option<AccountStatus>,
+    pub(super) is_chosen: bool,
+}
+
+impl AccountOption {
+    /// Returns the options of a guest, who has submitted the kind `chosen`.
+    pub(super) fn of_guest(chosen: &str) -> Vec<Self> {
+        let kinds = std::iter::once(None).chain(KINDS.map(Some));
+        kinds.map(|kind| Self { kind, balance: None, stopped: None, is_chosen: kind == chosen.parse().ok() }).collect()
+    }
+
+    /// Returns the open accounts of `subscriber`, who has submitted the kind `chosen`.
+    pub(super) fn of_subscriber(subscriber: &SubscriberResponse, chosen: &str) -> Vec<Self> {
+        let chosen = chosen.parse().unwrap_or(subscriber.default_kind);
+        let open = subscriber.accounts.iter().filter(|account| account.status != AccountStatus::Closed);
+        let option = |account: &AccountResponse| Self {
+            kind: Some(account.kind),
+            balance: account.balance,
+            stopped: Some(account.status).filter(|status| *status != AccountStatus::Active),
+            is_chosen: account.kind == chosen,
+        };
+        open.map(option).collect()
+    }
+
+    /// Returns the value of the form's field.
+    pub(super) fn value(&self) -> &str {
+        self.kind.as_ref().map_or("", AccountKind::name)
+    }
+}
 
 #[derive(Template)]
 #[template(path = "portal/subscriber/accounts.html")]
 struct Accounts {
     p: Layout,
     accounts: Vec<AccountResponse>,
-    default_kind: String,
+    default_kind: AccountKind,
     /// The account whose form was submitted. That form is shown expanded, with its error.
     about: String,
     form: &'static str,
@@ -65,9 +105,7 @@ pub(super) async fn accounts_of(request: &PageRequest, msisdn: Msisdn) -> Result
 pub(super) async fn subscriber_of(request: &PageRequest, msisdn: Msisdn) -> Result<SubscriberResponse, ApiProblem> {
     let mut subscriber = request.api().call(endpoints::subscriber(&msisdn.to_string())).await?;
     // Most used first.
-    subscriber
-        .accounts
-        .sort_by_key(|account| ["virtual", "communication", "bank"].iter().position(|kind| *kind == account.kind));
+    subscriber.accounts.sort_by_key(|account| KINDS.iter().position(|kind| *kind == account.kind));
     Ok(subscriber)
 }
 
@@ -84,17 +122,17 @@ async fn render(request: &PageRequest, msisdn: Msisdn, problem: Option<(&ApiProb
     let amount = request.form.get("amount").to_owned();
     let (mut p, status) = request.layout_with_error(request.t("账户", "Accounts"), "/accounts", failure);
     if let Some(error) = p.error.as_mut().filter(|error| error.code == "closing_refund_too_large") {
-        let limit = request.portal.context.replica.read(|state| state.policy().closing_refund_max);
-        let limit = yuan(&limit.to_string());
+        let limit = request.policies(|policies| policies.accounts().closing_refund_max);
+        let limit = yuan(limit);
         let (chinese, english) =
             (format!("销户退款限额为30天内{limit}。"), format!(". The limit is {limit} in 30 days."));
         error.text = format!("{}{}", error.text.trim_end_matches('.'), request.t(chinese.as_str(), english.as_str()));
     }
     let form = problem.map_or("", |(_, change)| change.form());
-    let has_upp = request.portal.context.rails.upp.is_some();
+    let has_upp = request.portal.has_upp();
     let (about, coverage) = (request.id().to_owned(), Box::pin(coverage::notice(request, msisdn)).await);
     let mut automatic = None;
-    if request.portal.context.replica.read(|state| state.limit_assessment(msisdn).is_some()) {
+    if request.read_own(|state, own| state.limit_assessment(own).map(drop)).is_some() {
         // The accounts show the limit that applies, so they remain useful without its explanation.
         automatic = request.api().call(automatic_limits::of_subscriber(&msisdn.to_string())).await.ok();
     }
@@ -135,7 +173,7 @@ pub(super) async fn close(request: PageRequest) -> PageResult {
 async fn change(request: PageRequest, change: Change) -> PageResult {
     let msisdn = request.require_subscriber()?;
     let own = request.or_error_page(accounts_of(&request, msisdn).await)?;
-    if !own.iter().any(|account| account.account_id == request.id()) {
+    if !own.iter().any(|account| account.account_id.as_str() == request.id()) {
         return Ok(request.not_found());
     }
     match call_api(&request, msisdn, change).await {

@@ -9,6 +9,7 @@ use mpss_client::compliance::disclosures::{
 use mpss_pages::lang::Lang;
 use mpss_pages::layout::Layout;
 use mpss_pages::request::{PageRequest, PageResult, next_query};
+use mpss_values::{AgreementStatus, Day};
 
 #[derive(Template)]
 #[template(path = "portal/subscriber/agreement.html")]
@@ -25,7 +26,7 @@ struct Version {
     number: u16,
     sha256: String,
     status: &'static str,
-    effective_on: Option<String>,
+    effective_on: Option<Day>,
     changes: String,
     paragraphs: Vec<String>,
 }
@@ -36,7 +37,7 @@ impl Version {
         Self {
             number: row.version,
             sha256: row.sha256,
-            status: status_name(lang, &row.status),
+            status: status_name(lang, row.status),
             effective_on: row.effective_on,
             changes: in_language(lang, &row.changes).to_owned(),
             paragraphs: in_language(lang, &text).lines().map(str::to_owned).collect(),
@@ -48,25 +49,24 @@ pub(super) fn in_language(lang: Lang, text: &DisclosureText) -> &str {
     lang.t(text.zh.as_str(), text.en.as_str())
 }
 
-pub(super) fn status_name(lang: Lang, status: &str) -> &'static str {
+pub(super) fn status_name(lang: Lang, status: AgreementStatus) -> &'static str {
     match status {
-        "announced" => lang.t("即将生效", "Announced"),
-        "active" => lang.t("现行", "Active"),
-        "superseded" => lang.t("已被替代", "Superseded"),
+        AgreementStatus::Announced => lang.t("即将生效", "Announced"),
+        AgreementStatus::Active => lang.t("现行", "Active"),
+        AgreementStatus::Superseded => lang.t("已被替代", "Superseded"),
         _ => lang.t("已撤回", "Withdrawn"),
     }
 }
 
 /// Returns the URL of the version that the opening of an account accepts.
 pub(super) fn active_url(request: &PageRequest) -> String {
-    let version = request.portal.context.replica.read(|state| state.active_agreement().version);
+    let version = request.policies(|policies| policies.agreement_version());
     format!("/about/agreements/{version}")
 }
 
 /// Returns `true` if the signed-in subscriber has a version to accept.
 pub(super) fn is_due(request: &PageRequest) -> bool {
-    let replica = &request.portal.context.replica;
-    request.subscriber().is_some_and(|msisdn| replica.read(|state| state.agreement_to_accept(msisdn).is_some()))
+    request.read_own(|state, own| state.agreement_to_accept(own).map(drop)).is_some()
 }
 
 /// Returns the URL that leads to the page `next`, by way of the acceptance if one is due.

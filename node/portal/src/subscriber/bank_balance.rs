@@ -4,6 +4,7 @@ use axum::http::StatusCode;
 use mpss_client::Request;
 use mpss_pages::layout::ResultBanner;
 use mpss_pages::request::{PageRequest, PageResult};
+use mpss_values::{Timestamp, Yuan};
 use serde::Deserialize;
 
 use super::result::ResultPage;
@@ -11,8 +12,8 @@ use super::result::ResultPage;
 #[derive(Deserialize)]
 struct BankBalance {
     card_last_four: String,
-    available: String,
-    as_of: String,
+    available: Yuan,
+    as_of: Timestamp,
 }
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
@@ -23,7 +24,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     let p = request.layout(title, &format!("/accounts/{}/bank-balance", request.id()));
     let facts = vec![
         (request.t("卡号尾号", "Card ending in"), balance.card_last_four),
-        (request.t("查询时间", "As of"), p.datetime(&balance.as_of)),
+        (request.t("查询时间", "As of"), p.datetime(balance.as_of)),
     ];
     let page = ResultPage {
         p,

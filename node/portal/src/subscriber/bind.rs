@@ -7,6 +7,7 @@ use mpss_api::ApiProblem;
 use mpss_client::{Request, endpoints};
 use mpss_pages::layout::{Layout, ResultBanner};
 use mpss_pages::request::{PageRequest, PageResult};
+use mpss_values::BindingRequestStatus;
 use serde::de::IgnoredAny;
 use serde_json::json;
 
@@ -55,7 +56,7 @@ pub(super) async fn submit(request: PageRequest) -> PageResult {
 }
 
 pub(super) async fn result(request: PageRequest) -> PageResult {
-    let number = request.require_subscriber()?.to_string();
+    let number = request.require_subscriber()?.into();
     let found = request.api().call(endpoints::binding_request(request.id())).await;
     let binding = match found {
         Ok(binding) if binding.msisdn == number => binding,
@@ -64,12 +65,14 @@ pub(super) async fn result(request: PageRequest) -> PageResult {
     };
     let p = request
         .layout(request.t("绑定银行卡", "Link a bank card"), &format!("/bindings/{}", binding.binding_request_id));
-    let result = match binding.status.as_str() {
-        "bound" => ResultBanner { icon: "message", explanation: None, ..ResultBanner::pending(request.lang) }
-            .titled(request.t("银行已确认", "Confirmed by your bank")),
-        "refused" | "expired" => ResultBanner::failure(
+    let result = match binding.status {
+        BindingRequestStatus::Bound => {
+            ResultBanner { icon: "message", explanation: None, ..ResultBanner::pending(request.lang) }
+                .titled(request.t("银行已确认", "Confirmed by your bank"))
+        }
+        BindingRequestStatus::Refused | BindingRequestStatus::Expired => ResultBanner::failure(
             request.t("绑定未成功", "Card not linked"),
-            binding.refused_because.as_deref().map(|code| p.label(code).to_owned()),
+            binding.refused_because.map(|code| p.label(code).to_owned()),
         ),
         _ => ResultBanner::pending(request.lang).titled(request.t("等待银行确认", "Waiting for your bank")),
     };
@@ -79,9 +82,10 @@ pub(super) async fn result(request: PageRequest) -> PageResult {
         (request.t("银行", "Bank"), bank),
         (request.t("卡号", "Card number"), format!("**** {}", binding.card_last_four)),
     ];
-    let needs_code = binding.status == "bound";
+    let needs_code = binding.status == BindingRequestStatus::Bound;
     let (next, next_name) = ("/accounts", request.t("返回", "Back"));
-    let page = ResultPage { p, result, status: binding.status, amount: None, facts, next, next_name, needs_code };
+    let page =
+        ResultPage { p, result, status: binding.status.to_string(), amount: None, facts, next, next_name, needs_code };
     Ok(page.respond(&request, StatusCode::OK))
 }
 

@@ -22,7 +22,7 @@ pub(super) async fn decide(mut request: PageRequest) -> Response {
     };
     match done {
         Ok(confirmed) => {
-            if !own.authenticated && confirmed.order_id.as_ref() == Some(&order) {
+            if !own.authenticated && confirmed.order_id.as_deref() == Some(&order) {
                 // The code proves possession of the phone.
                 request.begin_session(Identity::Buyer {
                     msisdn: own.msisdn.number(),

@@ -3,9 +3,11 @@
 use askama::Template;
 use mpss_api::ApiProblem;
 use mpss_client::support::disputes::{self, DisputeResponse, OrderDisputesResponse};
-use mpss_pages::disputes::{REASONS, attach, download, next_step, open, send_entry, state_of, word};
+use mpss_pages::disputes::{attach, download, next_step, open, send_entry, state_of};
+use mpss_pages::labelled::Selectable;
 use mpss_pages::layout::Layout;
 use mpss_pages::request::{PageRequest, PageResult};
+use mpss_values::{DisputeActionKind, DisputeGround};
 
 #[derive(Template)]
 #[template(path = "portal/subscriber/order_disputes.html")]
@@ -36,12 +38,8 @@ struct DisputePage<'a> {
 }
 
 impl DisputePage<'_> {
-    fn word(&self, value: &str) -> &'static str {
-        word(self.p.lang, value)
-    }
-
-    fn may(&self, action: &str) -> bool {
-        self.row.actions.iter().any(|known| known == action)
+    fn may(&self, action: DisputeActionKind) -> bool {
+        self.row.actions.contains(&action)
     }
 }
 
@@ -63,8 +61,13 @@ async fn order_page(request: &PageRequest, problem: Option<&ApiProblem>) -> Page
     let found = request.or_error_page(request.api().call(disputes::disputes_of_order(order)).await)?;
     let (p, status) = request.layout_with_error(request.t("订单争议", "Dispute this order"), &request.path, problem);
     let selection = |reason: &str| if reason == form.get("reason") { " selected" } else { "" };
-    let reasons = REASONS.map(|reason| (reason, word(request.lang, reason), selection(reason))).into();
-    let amount = form.non_empty("amount").or(found.disputable.as_deref()).unwrap_or_default().to_owned();
+    let reasons =
+        DisputeGround::options(request.lang).into_iter().map(|(name, label)| (name, label, selection(name))).collect();
+    let amount = form
+        .non_empty("amount")
+        .map(str::to_owned)
+        .or(found.disputable.map(|most| most.to_string()))
+        .unwrap_or_default();
     Ok(request.render(status, &OrderDisputesPage { p, order, found, reasons, amount, text: form.get("text") }))
 }
 

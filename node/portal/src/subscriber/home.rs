@@ -8,6 +8,7 @@ use mpss_client::{AccountResponse, CatalogueProduct, CatalogueResponse, endpoint
 use mpss_pages::layout::Layout;
 use mpss_pages::paging::ListPage;
 use mpss_pages::request::PageRequest;
+use mpss_values::{AccountKind, AccountStatus};
 
 use super::{accounts, agreement};
 
@@ -55,7 +56,9 @@ pub(super) async fn catalogue(
 pub(super) async fn wallet(request: &PageRequest) -> Result<Option<AccountResponse>, ApiProblem> {
     let Some(msisdn) = request.subscriber() else { return Ok(None) };
     let accounts = accounts::accounts_of(request, msisdn).await?;
-    Ok(accounts.into_iter().find(|account| account.kind == "virtual" && account.status != "closed"))
+    Ok(accounts
+        .into_iter()
+        .find(|account| account.kind == AccountKind::StoredValue && account.status != AccountStatus::Closed))
 }
 
 pub(super) async fn show(request: PageRequest) -> Response {
@@ -73,7 +76,7 @@ pub(super) async fn show(request: PageRequest) -> Response {
     };
     let title = if guest { request.t("商品", "Shop") } else { request.t("首页", "Home") };
     let (p, status) = request.layout_with_error(title, "/", problem.as_ref());
-    let here = request.portal.context.province.to_string();
+    let here = request.portal.province().into();
     let home = catalogue.as_ref().map(|catalogue| &catalogue.home_province).filter(|home| **home != here);
     let roaming_from = home.map(|home| request.province_name(home));
     let complete = catalogue.as_ref().is_none_or(|catalogue| catalogue.complete);

@@ -6,28 +6,25 @@ use mpss_client::compliance::persons::{self, PersonDocumentRequest, PersonInfo, 
 use mpss_pages::lang::Lang;
 use mpss_pages::layout::{Layout, yuan};
 use mpss_pages::request::{PageRequest, PageResult};
-
-/// The source of a check at a service outlet.
-const IN_PERSON: &str = "in_person";
+use mpss_values::{IdDocumentStatus, IdentitySource, SpendingPeriod, Tier};
 
 /// The API's name of each source, in Chinese and in English.
-const SOURCES: [(&str, &str, &str); 8] = [
-    ("operator", "电信运营商", "Phone carrier"),
-    ("police", "公安", "Police"),
-    ("bank", "银行", "Bank"),
-    ("social_insurance", "社保", "Social insurance"),
-    ("housing_fund", "公积金", "Housing fund"),
-    ("tax", "税务", "Tax office"),
-    ("credit_bureau", "征信机构", "Credit bureau"),
-    (IN_PERSON, "营业厅面对面核验", "In person at an outlet"),
+const SOURCES: [(IdentitySource, &str, &str); 8] = [
+    (IdentitySource::Operator, "电信运营商", "Phone carrier"),
+    (IdentitySource::Police, "公安", "Police"),
+    (IdentitySource::Bank, "银行", "Bank"),
+    (IdentitySource::SocialInsurance, "社保", "Social insurance"),
+    (IdentitySource::HousingFund, "公积金", "Housing fund"),
+    (IdentitySource::Tax, "税务", "Tax office"),
+    (IdentitySource::CreditBureau, "征信机构", "Credit bureau"),
+    (IdentitySource::InPerson, "营业厅面对面核验", "In person at an outlet"),
 ];
 
 #[derive(Template)]
 #[template(path = "portal/subscriber/identity.html")]
 struct IdentityPage {
     p: Layout,
-    /// The tier as the API spells it.
-    tier: String,
+    tier: Tier,
     /// The central bank's class of the tier.
     class: &'static str,
     facts: Vec<(&'static str, String)>,
@@ -54,7 +51,7 @@ pub(super) async fn verify(request: PageRequest) -> PageResult {
         let document = PersonDocumentRequest {
             full_name: form.get("full_name").into(),
             id_number: form.get("id_number").into(),
-            valid_until: form.non_empty("valid_until").map(str::to_owned),
+            valid_until: form.non_empty("valid_until").map(Into::into),
         };
         let call = persons::verify_identity(&number, &document).with_key(request.idempotency_key(&number)?);
         request.api().call(call).await
@@ -76,15 +73,15 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
     }
     let checks = found.person.iter().flat_map(|person| &person.checks).map(|check| {
         let known = SOURCES.iter().find(|(name, ..)| *name == check.source);
-        let source = known.map_or(check.source.as_str(), |&(_, zh, en)| lang.t(zh, en));
-        (source.to_owned(), p.datetime_short(&check.at))
+        let source = known.map_or(check.source.name(), |&(_, zh, en)| lang.t(zh, en));
+        (source.to_owned(), p.datetime_short(check.at))
     });
     let checks = checks.collect();
     let page = IdentityPage {
         p,
-        class: match found.tier.as_str() {
-            "anonymous" => lang.t("Ⅰ类账户", "Class I"),
-            "basic" => lang.t("Ⅱ类账户", "Class II"),
+        class: match found.tier {
+            Tier::Anonymous => lang.t("Ⅰ类账户", "Class I"),
+            Tier::Basic => lang.t("Ⅱ类账户", "Class II"),
             _ => lang.t("Ⅲ类账户", "Class III"),
         },
         facts: facts(lang, &found),
@@ -126,12 +123,11 @@ fn facts(lang: Lang, status: &PersonStatusResponse) -> Vec<(&'static str, String
         ]);
     }
     if let Some(spending) = &status.spending {
-        let limit = match spending.period.as_str() {
-            "year" => lang.t("余额支付年度限额", "Yearly wallet limit"),
+        let limit = match spending.period {
+            SpendingPeriod::Year => lang.t("余额支付年度限额", "Yearly wallet limit"),
             _ => lang.t("余额支付累计限额", "Lifetime wallet limit"),
         };
-        facts
-            .extend([(limit, yuan(&spending.limit)), (lang.t("剩余额度", "Left to spend"), yuan(&spending.remaining))]);
+        facts.extend([(limit, yuan(spending.limit)), (lang.t("剩余额度", "Left to spend"), yuan(spending.remaining))]);
     }
     facts.push((lang.t("客户识别编码", "Customer code"), status.customer_code.clone()));
     facts
@@ -141,7 +137,7 @@ fn missing(lang: Lang, status: &PersonStatusResponse) -> Vec<String> {
     let mut sentences = Vec::new();
     match &status.person {
         Some(person) => sentences.extend(expiry_notice(lang, person)),
-        None if status.tier == "anonymous" => {
+        None if status.tier == Tier::Anonymous => {
             sentences.push(lang.t("本号码尚未核验身份。", "This number's identity has not been checked.").to_owned());
         }
         // The tier is the policy's starting tier, or staff have set it.
@@ -157,15 +153,17 @@ fn missing(lang: Lang, status: &PersonStatusResponse) -> Vec<String> {
         sentences.push(lang.t("当前等级不能转账。", "This tier cannot send transfers.").to_owned());
     }
     // The tier of a lapsed document does not depend on the number of sources.
-    if status.tier == "full" || status.person.as_ref().is_some_and(|person| person.document_status == "lapsed") {
+    if status.tier == Tier::Full
+        || status.person.as_ref().is_some_and(|person| person.document_status == IdDocumentStatus::Lapsed)
+    {
         return sentences;
     }
-    let (tier, needed) = match status.tier.as_str() {
-        "anonymous" => (lang.t("基础实名（Ⅱ类）", "basic tier (class II)"), status.basic_sources),
+    let (tier, needed) = match status.tier {
+        Tier::Anonymous => (lang.t("基础实名（Ⅱ类）", "basic tier (class II)"), status.basic_sources),
         _ => (lang.t("完整实名（Ⅲ类）", "full tier (class III)"), status.full_sources),
     };
     let checks = status.person.iter().flat_map(|person| &person.checks);
-    let confirmed = checks.filter(|check| check.source != IN_PERSON).count();
+    let confirmed = checks.filter(|check| check.source != IdentitySource::InPerson).count();
     sentences.push(lang.t(
         format!("升级为{tier}须通过{needed}个外部渠道的核验，您已通过{confirmed}个。也可持本人身份证到营业厅核验，直接升级为完整实名。"),
         format!(
@@ -177,9 +175,9 @@ fn missing(lang: Lang, status: &PersonStatusResponse) -> Vec<String> {
 }
 
 fn expiry_notice(lang: Lang, person: &PersonInfo) -> Option<String> {
-    Some(match (person.document_status.as_str(), &person.lapses_on) {
-        ("valid", _) => return None,
-        ("lapsed", _) => lang
+    Some(match (person.document_status, &person.lapses_on) {
+        (IdDocumentStatus::Valid, _) => return None,
+        (IdDocumentStatus::Lapsed, _) => lang
             .t(
                 "您的证件已过期，现按Ⅰ类账户的限额办理，余额不受影响。用新证件重新认证即可恢复。",
                 "Your ID card has expired, so the limits of class I apply until you verify a new one. Your balance is not affected.",

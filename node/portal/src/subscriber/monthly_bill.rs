@@ -6,6 +6,7 @@ use mpss_client::{AccountMonthResponse, endpoints};
 use mpss_domain::{LogTime, Msisdn};
 use mpss_pages::layout::Layout;
 use mpss_pages::request::{PageRequest, PageResult};
+use mpss_values::AccountKind;
 
 use super::accounts;
 use super::statement::{Line, with_titles};
@@ -21,7 +22,7 @@ struct MonthlyBillPage {
 
 /// The part of the bill for one account.
 struct Section {
-    kind: String,
+    kind: AccountKind,
     /// The statement, whose entries have moved to `lines`.
     statement: AccountMonthResponse,
     lines: Vec<Line>,
@@ -29,7 +30,7 @@ struct Section {
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
     let msisdn = request.require_subscriber()?;
-    let today = LogTime(request.portal.context.env.clock.wall_ms()).business_day().to_string();
+    let today = LogTime(request.portal.env().clock.wall_ms()).business_day().to_string();
     let month = request.query.non_empty("month").unwrap_or(&today[.."2026-11".len()]).to_owned();
     let (sections, problem) = match sections(&request, msisdn, &month).await {
         Ok(sections) => (sections, None),

@@ -11,18 +11,19 @@ use mpss_domain::accounts::Language;
 use mpss_pages::layout::{FormError, Layout};
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::session::Identity;
+use mpss_values::{AccountKind, AccountStatus};
 
 use super::{accounts, agreement};
 
 /// Account kinds opened on this page. Bank accounts are opened by binding a card.
-const KINDS: [&str; 2] = ["virtual", "communication"];
+const KINDS: [AccountKind; 2] = [AccountKind::StoredValue, AccountKind::Communication];
 
 #[derive(Template)]
 #[template(path = "portal/subscriber/open.html")]
 struct OpenAccountPage {
     p: Layout,
     /// Account kinds that the subscriber does not have yet.
-    kinds: Vec<&'static str>,
+    kinds: Vec<AccountKind>,
     has_card: bool,
     agreement_url: String,
 }
@@ -35,7 +36,7 @@ struct OpenByCodePage {
     msisdn: String,
     /// True if the page asks for the code, and false if it asks for the number.
     is_code_sent: bool,
-    kinds: Vec<&'static str>,
+    kinds: Vec<AccountKind>,
     /// The chosen account kind.
     chosen: String,
     /// The SMS service number.
@@ -56,11 +57,13 @@ fn title(request: &PageRequest) -> &'static str {
 
 async fn render(request: &PageRequest, msisdn: Msisdn, problem: Option<&ApiProblem>) -> PageResult {
     let accounts = request.or_error_page(accounts::accounts_of(request, msisdn).await)?;
-    let has = |kind: &str| accounts.iter().any(|account| account.kind == kind && account.status != "closed");
-    let kinds = KINDS.into_iter().filter(|kind| !has(kind)).collect();
+    let has = |kind: AccountKind| {
+        accounts.iter().any(|account| account.kind == kind && account.status != AccountStatus::Closed)
+    };
+    let kinds = KINDS.into_iter().filter(|kind| !has(*kind)).collect();
     let (p, status) = request.layout_with_error(title(request), "/open", problem);
     let agreement_url = agreement::active_url(request);
-    Ok(request.render(status, &OpenAccountPage { p, kinds, has_card: has("bank"), agreement_url }))
+    Ok(request.render(status, &OpenAccountPage { p, kinds, has_card: has(AccountKind::Bank), agreement_url }))
 }
 
 fn visitor_page(request: &PageRequest, p: Layout, is_code_sent: bool) -> OpenByCodePage {
@@ -69,8 +72,8 @@ fn visitor_page(request: &PageRequest, p: Layout, is_code_sent: bool) -> OpenByC
         msisdn: request.form.number("msisdn"),
         is_code_sent,
         kinds: KINDS.to_vec(),
-        chosen: request.form.non_empty("kind").unwrap_or(KINDS[0]).to_owned(),
-        service: request.portal.context.settings.smpp.source.clone(),
+        chosen: request.form.non_empty("kind").unwrap_or(KINDS[0].name()).to_owned(),
+        service: request.portal.settings().smpp.source.clone(),
         agreement_url: agreement::active_url(request),
     }
 }

@@ -10,6 +10,7 @@ use mpss_domain::{Msisdn, OrderId};
 use mpss_pages::layout::{FormError, Layout, ResultBanner};
 use mpss_pages::orders::terminal_name;
 use mpss_pages::request::PageRequest;
+use mpss_values::{Application, OrderEvent, OrderStatus, ShipmentStatus};
 
 #[derive(Template)]
 #[template(path = "portal/subscriber/order.html")]
@@ -80,29 +81,30 @@ pub(super) async fn render(request: &PageRequest, own: OwnOrder, problem: Option
     let OwnOrder { order, msisdn, authenticated } = own;
     let (mut p, status) =
         request.layout_with_error(request.t("订单", "Order"), &format!("/orders/{}", order.order_id), problem);
-    let needs_confirmation = order.status == "awaiting_confirmation";
+    let needs_confirmation = order.status == OrderStatus::AwaitingConfirmation;
     // A reload would discard a half-typed code.
     p.refresh = order.is_open() && !needs_confirmation && problem.is_none();
-    let delivered = matches!(order.status.as_str(), "delivered" | "partly_refunded");
-    let is_cards = authenticated && order.product.application == "card_sale" && delivered;
+    let delivered = matches!(order.status, OrderStatus::Delivered | OrderStatus::PartlyRefunded);
+    let is_cards = authenticated && order.product.application == Application::CardSale && delivered;
     let mut cards = Vec::new();
-    if is_cards && order.has("cards_revealed") {
+    if is_cards && order.has(OrderEvent::CardsRevealed) {
         match revealed_cards(request, &order, msisdn).await {
             Ok(seen) => cards = seen,
             Err(problem) => p.error = Some(FormError::of(&problem, request.lang)),
         }
     }
     let mut tickets = Vec::new();
-    if authenticated && order.product.application == "ticketing" && delivered {
+    if authenticated && order.product.application == Application::Ticketing && delivered {
         match request.api_of_buyer(msisdn).call(endpoints::tickets(&order.order_id, &msisdn.to_string())).await {
             Ok(found) => tickets = found.tickets,
             Err(problem) => p.error = Some(FormError::of(&problem, request.lang)),
         }
     }
-    let may_reveal = is_cards && cards.is_empty() && !order.has("cards_revealed");
-    let may_receive = authenticated && order.shipment.as_ref().is_some_and(|shipment| shipment.status == "shipped");
+    let may_reveal = is_cards && cards.is_empty() && !order.has(OrderEvent::CardsRevealed);
+    let may_receive =
+        authenticated && order.shipment.as_ref().is_some_and(|shipment| shipment.status == ShipmentStatus::Shipped);
     // A guest may have entered another's number with a wrong password.
-    let is_buyer = request.subscriber() == Some(msisdn) || authenticated && order.has("paid");
+    let is_buyer = request.subscriber() == Some(msisdn) || authenticated && order.has(OrderEvent::Paid);
     let mut why = None;
     if is_buyer && needs_explanation(&order) {
         let call = explain_order(&order.order_id);
@@ -129,29 +131,31 @@ pub(super) async fn render(request: &PageRequest, own: OwnOrder, problem: Option
 
 /// Returns `false` for a purchase that succeeds or is in progress, whose page must not wait for another province.
 fn needs_explanation(order: &OrderResponse) -> bool {
-    match order.status.as_str() {
-        "delivered" => order.has("refund_requested"),
-        status => status == "reversing" || !order.is_open(),
+    match order.status {
+        OrderStatus::Delivered => order.has(OrderEvent::RefundRequested),
+        status => status == OrderStatus::Reversing || !order.is_open(),
     }
 }
 
 /// Returns the order's outcome, worded for its product type.
 fn result_banner(p: &Layout, order: &OrderResponse) -> ResultBanner {
-    match order.status.as_str() {
-        "delivered" => ResultBanner::success(match order.product.application.as_str() {
-            "bill_payment" => p.t("缴费成功", "Bill paid"),
-            "lottery" => p.t("投注成功", "Bet placed"),
+    match order.status {
+        OrderStatus::Delivered => ResultBanner::success(match order.product.application {
+            Application::BillPayment => p.t("缴费成功", "Bill paid"),
+            Application::Lottery => p.t("投注成功", "Bet placed"),
             _ => p.t("支付成功", "Payment successful"),
         }),
-        "awaiting_confirmation" => ResultBanner { icon: "message", explanation: None, ..ResultBanner::pending(p.lang) }
-            .titled(p.t("等待您确认", "Waiting for your confirmation")),
-        "declined" | "expired" => {
-            let reason = order.declined_because().map(|code| p.error_message(code));
-            ResultBanner::failure(p.label(&order.status), reason)
+        OrderStatus::AwaitingConfirmation => {
+            ResultBanner { icon: "message", explanation: None, ..ResultBanner::pending(p.lang) }
+                .titled(p.t("等待您确认", "Waiting for your confirmation"))
         }
-        "reversed" => ResultBanner::returned(p.t("交易已撤销", "Order reversed"), None),
-        "refunded" | "partly_refunded" => ResultBanner::returned(p.label(&order.status), None),
-        "reversing" => ResultBanner::pending(p.lang).titled(p.label(&order.status)),
+        OrderStatus::Declined | OrderStatus::Expired => {
+            let reason = order.declined_because().map(|code| p.error_message(code));
+            ResultBanner::failure(p.label(order.status), reason)
+        }
+        OrderStatus::Reversed => ResultBanner::returned(p.t("交易已撤销", "Order reversed"), None),
+        OrderStatus::Refunded | OrderStatus::PartlyRefunded => ResultBanner::returned(p.label(order.status), None),
+        OrderStatus::Reversing => ResultBanner::pending(p.lang).titled(p.label(order.status)),
         _ => ResultBanner::pending(p.lang),
     }
 }

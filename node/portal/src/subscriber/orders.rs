@@ -13,6 +13,7 @@ use mpss_domain::Msisdn;
 use mpss_http::percent::encoded;
 use mpss_pages::layout::Layout;
 use mpss_pages::request::{PageRequest, PageResult};
+use mpss_values::{StatementKind, Timestamp};
 
 use super::accounts;
 
@@ -52,7 +53,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     let ids: Vec<&str> = purchases.iter().filter_map(StatementEntry::order).collect();
     let mut found = orders_by_id(&request, ids.iter().copied().collect()).await;
     let orders = ids.iter().filter_map(|id| found.remove(*id)).collect();
-    let earlier = earlier.map(|at| format!("/orders?before={}", encoded(&at)));
+    let earlier = earlier.map(|at| format!("/orders?before={}", encoded(&at.to_string())));
     let unpaid = request.api().call(rejections(&msisdn.to_string())).await.ok().filter(|_| before.is_none());
     let mut rejected = unpaid.map(|found| found.rejections).unwrap_or_default();
     rejected.retain(|row| !row.purchase.is_transfer);
@@ -66,25 +67,25 @@ async fn purchases(
     request: &PageRequest,
     msisdn: Msisdn,
     before: Option<&str>,
-) -> Result<(Vec<StatementEntry>, Option<String>, bool), ApiProblem> {
+) -> Result<(Vec<StatementEntry>, Option<Timestamp>, bool), ApiProblem> {
     let mut found = Vec::new();
-    let mut scanned_to = None::<String>;
+    let mut scanned_to = None;
     let mut incomplete = false;
     for account in accounts::accounts_of(request, msisdn).await? {
         let mut query = vec![("limit", LINES)];
         query.extend(before.map(|before| ("to", before)));
         let page = request.api().call(endpoints::statement(&account.account_id).query(&query)).await?;
         // If an account has more entries, the merged list is complete only down to its oldest fetched entry.
-        let oldest = page.entries.first().filter(|_| page.next_cursor.is_some()).map(|entry| entry.at.clone());
+        let oldest = page.entries.first().filter(|_| page.next_cursor.is_some()).map(|entry| entry.at);
         scanned_to = scanned_to.max(oldest);
         incomplete |= page.incomplete;
-        found.extend(page.entries.into_iter().filter(|entry| entry.kind == "purchase"));
+        found.extend(page.entries.into_iter().filter(|entry| entry.kind == StatementKind::Purchase));
     }
     found.retain(|entry| scanned_to.as_ref().is_none_or(|scanned_to| entry.at >= *scanned_to));
     // Timestamps share one format and zone, so they sort as strings.
-    found.sort_by(|one, other| other.at.cmp(&one.at));
+    found.sort_by_key(|entry| std::cmp::Reverse(entry.at));
     let more = found.len() > ROWS;
     found.truncate(ROWS);
-    let earlier = if more { found.last().map(|entry| entry.at.clone()) } else { scanned_to };
+    let earlier = if more { found.last().map(|entry| entry.at) } else { scanned_to };
     Ok((found, earlier, incomplete))
 }

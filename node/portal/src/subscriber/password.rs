@@ -7,6 +7,7 @@ use mpss_client::{ChangeAccountRequest, endpoints};
 use mpss_pages::layout::{FormError, Layout, status_of};
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::session::Identity;
+use mpss_values::AccountStatus;
 
 use super::accounts;
 
@@ -45,7 +46,7 @@ pub(super) async fn change(mut request: PageRequest) -> PageResult {
     }
     let done = async {
         let accounts = accounts::accounts_of(&request, msisdn).await?;
-        let any = accounts.iter().find(|account| account.status != "closed");
+        let any = accounts.iter().find(|account| account.status != AccountStatus::Closed);
         let account = any.map_or("", |account| &account.account_id);
         let key = request.idempotency_key(&msisdn.to_string())?;
         let (payment_password, new_payment_password) = (old.into(), Some(new.into()));

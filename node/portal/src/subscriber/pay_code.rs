@@ -12,6 +12,7 @@ use mpss_client::{PaymentCodeResponse, Request, endpoints};
 use mpss_domain::fulfilment::payment_codes::VALIDITY_MS;
 use mpss_pages::layout::{FormError, Layout, status_of};
 use mpss_pages::request::{ErrorPage, PageRequest, PageResult};
+use mpss_values::AccountId;
 
 use super::home;
 
@@ -30,7 +31,7 @@ const RENEWAL_MS: u64 = VALIDITY_MS * 3 / 4;
 struct PayCode {
     p: Layout,
     /// The id of the wallet.
-    account: Option<String>,
+    account: Option<AccountId>,
     amount: String,
     code: Option<PaymentCodeResponse>,
     limits: TillWalletResponse,
@@ -43,7 +44,7 @@ impl PayCode {
     async fn load(request: &PageRequest, number: &str) -> Result<Self, ErrorPage> {
         let account = request.or_error_page(home::wallet(request).await)?.map(|account| account.account_id);
         let limits = request.or_error_page(request.api().call(tills::till_wallet(number)).await)?;
-        let period_ms = request.portal.context.replica.read(|state| state.compliance_policy().tills.password_free_ms);
+        let period_ms = request.policies(|policies| policies.compliance().tills.password_free_ms);
         Ok(Self {
             p: request.layout(request.t("付款码", "Payment code"), PATH),
             account,
@@ -72,7 +73,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     if last != NO_ORDER && seen.is_some_and(|seen| seen != last) {
         return Ok(request.redirect(&format!("/orders/{last}")));
     }
-    let until = page.limits.password_free_until.as_deref().filter(|_| request.query.get("with") != "password");
+    let until = page.limits.password_free_until.filter(|_| request.query.get("with") != "password");
     let Some((account, until)) = page.account.as_deref().zip(until) else {
         return Ok(request.render(StatusCode::OK, &page));
     };
@@ -81,7 +82,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     }
     // A reload repeats the request, until the code is due for renewal or is used, or another period begins.
     // The API answers a repetition from the stored reply, without a command.
-    let slot = request.portal.context.env.clock.wall_ms() / RENEWAL_MS;
+    let slot = request.portal.env().clock.wall_ms() / RENEWAL_MS;
     let key = request.portal.session_keys.idempotency_key(&number, &format!("code {account} {until} {last} {slot}"));
     let issued = request.api().call(tills::issue_password_free_code(account).with_key(key)).await;
     page.p.refresh = issued.is_ok();

@@ -5,14 +5,14 @@
 use askama::Template;
 use mpss_api::ApiProblem;
 use mpss_client::compliance::tills::{self, SignPaymentRequest, SignResponse};
-use mpss_client::{Str, endpoints};
+use mpss_client::endpoints;
 use mpss_http::ErrorCode;
 use mpss_http::validation::field;
 use mpss_pages::layout::Layout;
 use mpss_pages::request::{PageRequest, PageResult, next_query};
 use mpss_pages::session::Identity;
 
-use super::accounts;
+use super::accounts::{self, AccountOption};
 
 #[derive(Template)]
 #[template(path = "portal/subscriber/printed_sign.html")]
@@ -27,12 +27,6 @@ struct SignPage {
     /// True if the payment has exceeded a limit that depends on the real-name tier.
     is_above_tier_limit: bool,
     options: Vec<AccountOption>,
-}
-
-/// A kind of account that can pay. The empty kind is a guest's default account.
-struct AccountOption {
-    kind: String,
-    is_chosen: bool,
 }
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
@@ -52,16 +46,14 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
         Err(problem) if problem.status == 400 => return Ok(request.not_found()),
         Err(problem) => return Err(request.error_page(&problem).into()),
     };
-    let (kinds, default): (Vec<String>, String) = match request.subscriber() {
-        Some(msisdn) => {
-            let found = request.or_error_page(accounts::subscriber_of(request, msisdn).await)?;
-            let open = found.accounts.into_iter().filter(|account| account.status != "closed");
-            (open.map(|account| account.kind).collect(), found.default_kind)
-        }
-        None => (["", "virtual", "communication", "bank"].map(str::to_owned).into(), String::new()),
+    let chosen = request.form.get("account_kind");
+    let options = match request.subscriber() {
+        Some(msisdn) => AccountOption::of_subscriber(
+            &request.or_error_page(accounts::subscriber_of(request, msisdn).await)?,
+            chosen,
+        ),
+        None => AccountOption::of_guest(chosen),
     };
-    let chosen = request.form.non_empty("account_kind").unwrap_or(&default);
-    let options = kinds.into_iter().map(|kind| AccountOption { is_chosen: kind == chosen, kind }).collect();
     let path = format!("/pay/{}", sign.terminal_id);
     let (mut p, status) = request.layout_with_error(request.t("向商户付款", "Pay a merchant"), &path, problem);
     let code = problem.map_or("", |problem| problem.code.as_str());
@@ -103,9 +95,9 @@ async fn place_order(request: &PageRequest) -> Result<(u64, String), ApiProblem>
         msisdn: number.as_str().into(),
         amount: form.get("amount").into(),
         payment_password: form.get("payment_password").into(),
-        account_kind: form.non_empty("account_kind").map(Str::from),
+        account_kind: form.non_empty("account_kind").map(Into::into),
     };
     let call = tills::pay_at_sign(request.id(), &payment).with_key(request.idempotency_key(&number)?);
     let sale = request.api().call(call).await?;
-    Ok((msisdn.number(), sale.order_id.ok_or(ErrorCode::OutcomeUnknown)?))
+    Ok((msisdn.number(), sale.order_id.ok_or(ErrorCode::OutcomeUnknown)?.to_string()))
 }

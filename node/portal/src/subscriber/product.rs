@@ -4,11 +4,13 @@ use askama::Template;
 use axum::http::StatusCode;
 use axum::response::Response;
 use mpss_api::ApiProblem;
-use mpss_client::{AccountResponse, BillResponse, CatalogueProduct, endpoints, fen};
+use mpss_client::{BillResponse, CatalogueProduct, endpoints};
 use mpss_pages::layout::{FormError, Layout, status_of};
 use mpss_pages::request::PageRequest;
+use mpss_values::{Application, BillStatus, Yuan};
 
-use super::{accounts, home};
+use super::accounts::{self, AccountOption};
+use super::home;
 
 #[derive(Template)]
 #[template(path = "portal/subscriber/product.html")]
@@ -32,15 +34,6 @@ struct NumberPage {
     p: Layout,
     action: String,
     number: String,
-}
-
-/// A payment account option. An unusable account is shown disabled, so that another one is not charged unnoticed.
-struct AccountOption {
-    kind: String,
-    balance: Option<String>,
-    /// The account's status, if it cannot pay.
-    stopped: Option<String>,
-    chosen: bool,
 }
 
 /// Submitted checkout fields, without secrets.
@@ -106,8 +99,8 @@ pub(super) async fn render(
             };
         }
     };
-    let Some(product) = found.products.into_iter().find(|product| product.product_id == request.id()) else {
-        return match found.hidden.iter().flatten().find(|hidden| hidden.product.product_id == request.id()) {
+    let Some(product) = found.products.into_iter().find(|product| product.product_id.as_str() == request.id()) else {
+        return match found.hidden.iter().flatten().find(|hidden| hidden.product.product_id.as_str() == request.id()) {
             Some(hidden) => {
                 let text = request.t("该商品暂不支持在您当前所在地区购买。", hidden.reason.as_str());
                 request.message(StatusCode::NOT_FOUND, text, &hidden.cause)
@@ -115,17 +108,12 @@ pub(super) async fn render(
             None => request.not_found(),
         };
     };
-    let (accounts, default) = if let Some(msisdn) = request.subscriber() {
+    let accounts = if let Some(msisdn) = request.subscriber() {
         // If the accounts are unavailable, checkout still reports account errors.
         let found = accounts::subscriber_of(request, msisdn).await;
-        let (accounts, default) = found.map(|found| (found.accounts, found.default_kind)).unwrap_or_default();
-        let open = accounts.into_iter().filter(|account| account.status != "closed");
-        let stopped = |status: String| (status != "active").then_some(status);
-        let options = open.map(|AccountResponse { kind, balance, status, .. }| (kind, balance, stopped(status)));
-        (options.collect::<Vec<_>>(), default)
+        found.map(|found| AccountOption::of_subscriber(&found, &input.account_kind)).unwrap_or_default()
     } else {
-        // A guest is not told which account is the default; the empty kind selects it.
-        (Vec::from(["", "virtual", "communication", "bank"].map(|kind| (kind.to_owned(), None, None))), String::new())
+        AccountOption::of_guest(&input.account_kind)
     };
     let mut input = input;
     if input.bill_number.is_empty() {
@@ -133,12 +121,9 @@ pub(super) async fn render(
     }
     let bill = match input.bill_number.as_str() {
         "" => None,
-        number if product.application == "bill_payment" => Some(due(request, number, &product.price).await),
+        number if product.application == Application::BillPayment => Some(due(request, number, product.price).await),
         _ => None,
     };
-    let wanted = if input.account_kind.is_empty() { &default } else { &input.account_kind };
-    let choice = |(kind, balance, stopped)| AccountOption { chosen: kind == *wanted, kind, balance, stopped };
-    let accounts = accounts.into_iter().map(choice).collect();
     let mut p = request.layout(&product.title, &format!("/products/{}", product.product_id));
     if guest {
         p.other_language =
@@ -162,21 +147,21 @@ pub(super) async fn render(
 }
 
 /// Fetches the bill `number` from the merchant. Fails unless it is due and at most `price_max` yuan.
-async fn due(request: &PageRequest, number: &str, price_max: &str) -> Result<BillResponse, FormError> {
+async fn due(request: &PageRequest, number: &str, price_max: Yuan) -> Result<BillResponse, FormError> {
     let found = request.api().call(endpoints::bill(request.id(), number)).await;
     let bill =
         found.map_err(|problem| FormError { field: "bill".to_owned(), ..FormError::of(&problem, request.lang) })?;
-    let (text, code) = match bill.status.as_str() {
-        "due" if bill.amount.as_deref().and_then(fen) <= fen(price_max) => return Ok(bill),
-        "due" => (
+    let (text, code) = match bill.status {
+        BillStatus::Due if bill.amount <= Some(price_max) => return Ok(bill),
+        BillStatus::Due => (
             request.t(
                 "账单金额超过单笔缴费上限，请通过其他方式缴费。",
                 "This bill exceeds the per-payment limit. Please use another payment method.",
             ),
             "amount_out_of_range",
         ),
-        "paid" => (request.t("该账单已缴清。", "This bill has already been paid."), "bill_paid"),
-        "being_paid" => {
+        BillStatus::Paid => (request.t("该账单已缴清。", "This bill has already been paid."), "bill_paid"),
+        BillStatus::BeingPaid => {
             (request.t("该账单正在支付中。", "A payment for this bill is already in progress."), "bill_being_paid")
         }
         _ => (request.t("未查到该账单，请核对账单号。", "Bill not found. Please check the number."), "bill_not_found"),

@@ -5,6 +5,7 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use mpss_pages::layout::{Layout, ResultBanner};
 use mpss_pages::request::PageRequest;
+use mpss_values::Yuan;
 
 #[derive(Template)]
 #[template(path = "portal/subscriber/result.html")]
@@ -14,7 +15,7 @@ pub(super) struct ResultPage {
     /// Status as the API spells it.
     pub(super) status: String,
     /// Amount in yuan, if known.
-    pub(super) amount: Option<String>,
+    pub(super) amount: Option<Yuan>,
     pub(super) facts: Vec<(&'static str, String)>,
     /// Target of the link that continues.
     pub(super) next: &'static str,

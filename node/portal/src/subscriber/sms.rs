@@ -20,7 +20,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     let found = request.api().call(endpoints::sms_list(&number).query(&[("limit", "50")])).await;
     let mut messages = request.or_error_page(found)?.sms;
     messages.reverse();
-    let has_receipts = request.portal.context.settings.has_sms_receipts();
+    let has_receipts = request.portal.settings().has_sms_receipts();
     Ok(request.render(
         StatusCode::OK,
         &SmsPage { p: request.layout(request.t("短信记录", "SMS history"), "/sms"), messages, has_receipts },

@@ -4,6 +4,7 @@ use askama::Template;
 use mpss_api::ApiProblem;
 use mpss_client::{AccountResponse, StatementEntry, StatementResponse, endpoints};
 use mpss_http::percent::encoded;
+use mpss_pages::labelled::Labelled;
 use mpss_pages::layout::Layout;
 use mpss_pages::request::{PageRequest, PageResult};
 
@@ -42,7 +43,7 @@ pub(super) struct Line {
 pub(super) async fn show(request: PageRequest) -> PageResult {
     let msisdn = request.require_subscriber()?;
     let own = request.or_error_page(accounts::accounts_of(&request, msisdn).await)?;
-    let Some(account) = own.into_iter().find(|account| account.account_id == request.id()) else {
+    let Some(account) = own.into_iter().find(|account| account.account_id.as_str() == request.id()) else {
         return Ok(request.not_found());
     };
     let (from, until) = (request.query.get("from").to_owned(), request.query.get("until").to_owned());
@@ -66,9 +67,11 @@ pub(super) async fn with_titles(request: &PageRequest, entries: Vec<StatementEnt
     let orders = orders::orders_by_id(request, newest.collect()).await;
     let named = entries.into_iter().rev().map(|entry| {
         let product = entry.order().and_then(|id| orders.get(id)).map(|order| &order.product);
-        let kind = || mpss_pages::labels::label(request.lang, &entry.kind).to_owned();
+        let kind = || entry.kind.label(request.lang).to_owned();
         let title = product.map_or_else(kind, |product| product.title.to_string());
-        let counterparty = product.map(|product| product.sp_name.to_string()).or_else(|| entry.counterparty.clone());
+        let counterparty = product
+            .map(|product| product.sp_name.to_string())
+            .or_else(|| entry.counterparty.as_deref().map(str::to_owned));
         Line { title, with: counterparty.filter(|counterparty| !counterparty.is_empty()), entry }
     });
     named.collect()

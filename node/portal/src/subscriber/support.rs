@@ -7,9 +7,12 @@ use mpss_api::ApiProblem;
 use mpss_client::support::work_orders as api;
 use mpss_domain::support::work_orders::WorkOrderKind;
 use mpss_pages::builder::{Cell, History};
+use mpss_pages::labelled::Labelled;
 use mpss_pages::layout::{Layout, china_time};
 use mpss_pages::request::{PageRequest, PageResult};
-use mpss_pages::work_orders::{self, KINDS, RATINGS, allows, entered};
+use mpss_pages::work_orders::{self, RATINGS, allows, entered};
+use mpss_values as values;
+use mpss_values::{WorkOrderActionKind, WorkOrderStatus};
 
 const PATH: &str = "/support";
 
@@ -63,7 +66,7 @@ pub(super) async fn list(request: PageRequest) -> PageResult {
     let found = request.or_error_page(request.api().call(api::work_orders(cursor.as_slice())).await)?;
     let rows = found.work_orders.iter().map(|row| {
         let subject = work_orders::subject(lang, row, PATH);
-        let caption = format!("{} · {}", KINDS.of(lang, &row.kind), china_time(&row.updated_at, 16));
+        let caption = format!("{} · {}", row.kind.label(lang), china_time(row.updated_at, 16));
         (subject.caption(caption), work_orders::status(lang, row))
     });
     let earlier = found.next_cursor.as_deref().map(|cursor| request.link(PATH, &[("cursor", cursor)]));
@@ -87,12 +90,12 @@ pub(super) async fn open(request: PageRequest) -> PageResult {
 fn render_form(request: &PageRequest, problem: Option<&ApiProblem>) -> Response {
     let lang = request.lang;
     let (p, status) = request.layout_with_error(lang.t("咨询与投诉", "Ask or complain"), "/support/new", problem);
-    let kinds = WorkOrderKind::OF_SUBSCRIBERS.map(WorkOrderKind::name).map(|value| Choice {
-        value,
-        name: KINDS.of(lang, value),
-        is_chosen: value == entered(request, "kind"),
+    let kinds = WorkOrderKind::OF_SUBSCRIBERS.map(|kind| Choice {
+        value: kind.name(),
+        name: values::WorkOrderKind::from(kind).label(lang),
+        is_chosen: kind.name() == entered(request, "kind"),
     });
-    let policy = request.portal.context.replica.read(|state| *state.service_policy());
+    let policy = request.policies(|policies| *policies.service());
     let (hours, days) = (policy.first_reply_ms.div_ceil(3_600_000), policy.resolution_ms.div_ceil(86_400_000));
     let promise = lang.t(
         format!("我们将在 {hours} 小时内答复，{days} 天内处理完毕，并以短信通知您。"),
@@ -132,14 +135,14 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
     facts.extend(dispute.map(|dispute| (lang.t("争议", "Dispute"), dispute)));
     let page = WorkOrderPage {
         p,
-        is_solved: row.status == "solved",
-        is_closed: row.status == "closed",
+        is_solved: row.status == WorkOrderStatus::Solved,
+        is_closed: row.status == WorkOrderStatus::Closed,
         facts,
         history: work_orders::history(lang, &row, &path),
         text: request.form.get("text"),
-        can_reply: allows(&row, "reply"),
-        file_label: allows(&row, "attach").then(|| work_orders::file_label(lang)),
-        ratings: if allows(&row, "close") { RATINGS.options(lang) } else { Vec::new() },
+        can_reply: allows(&row, WorkOrderActionKind::Reply),
+        file_label: allows(&row, WorkOrderActionKind::Attach).then(|| work_orders::file_label(lang)),
+        ratings: if allows(&row, WorkOrderActionKind::Close) { RATINGS.options(lang) } else { Vec::new() },
     };
     Ok(request.render(status, &page))
 }

@@ -6,6 +6,7 @@ use mpss_api::ApiProblem;
 use mpss_client::{TopUpRequest, endpoints};
 use mpss_pages::layout::{Layout, ResultBanner};
 use mpss_pages::request::{PageRequest, PageResult};
+use mpss_values::{AccountKind, AccountStatus, TopUpStatus};
 
 use super::result::ResultPage;
 use super::{accounts, home};
@@ -29,16 +30,23 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
 async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResult {
     let msisdn = request.require_subscriber()?;
     let accounts = request.or_error_page(accounts::accounts_of(request, msisdn).await)?;
-    let has = |kind: &str| accounts.iter().any(|account| account.kind == kind && account.status != "closed");
+    let has = |kind: AccountKind| {
+        accounts.iter().any(|account| account.kind == kind && account.status != AccountStatus::Closed)
+    };
     let (p, status) = request.layout_with_error(request.t("充值", "Top up"), "/top-up", problem);
     let amount = request.form.non_empty("amount").unwrap_or(DEFAULT_AMOUNT).to_owned();
-    Ok(request.render(status, &TopUpPage { p, has_wallet: has("virtual"), has_card: has("bank"), amount }))
+    Ok(request.render(
+        status,
+        &TopUpPage { p, has_wallet: has(AccountKind::StoredValue), has_card: has(AccountKind::Bank), amount },
+    ))
 }
 
 pub(super) async fn make(request: PageRequest) -> PageResult {
     let msisdn = request.require_subscriber()?;
-    let wallet =
-        request.or_error_page(home::wallet(&request).await)?.map(|account| account.account_id).unwrap_or_default();
+    let wallet = request
+        .or_error_page(home::wallet(&request).await)?
+        .map(|account| account.account_id.to_string())
+        .unwrap_or_default();
     let form = &request.form;
     let body = if form.get("method") == "recharge_card" {
         TopUpRequest {
@@ -64,28 +72,28 @@ pub(super) async fn result(request: PageRequest) -> PageResult {
     let number = request.require_subscriber()?.to_string();
     let found = request.api().call(endpoints::top_up(request.id())).await;
     let top_up = match found {
-        Ok(top_up) if top_up.msisdn.as_ref() == Some(&number) => top_up,
+        Ok(top_up) if top_up.msisdn.as_deref() == Some(&number) => top_up,
         Err(problem) if problem.status != 404 && problem.status != 400 => return Ok(request.error_page(&problem)),
         _ => return Ok(request.not_found()),
     };
     let p = request.layout(request.t("充值", "Top up"), &format!("/top-ups/{}", top_up.top_up_id));
-    let result = match top_up.status.as_str() {
-        "credited" => ResultBanner::success(request.t("充值成功", "Top-up successful")),
-        "refused" => ResultBanner::failure(
+    let result = match top_up.status {
+        TopUpStatus::Credited => ResultBanner::success(request.t("充值成功", "Top-up successful")),
+        TopUpStatus::Refused => ResultBanner::failure(
             request.t("充值未成功", "Top-up failed"),
             top_up.refused_because.as_deref().map(|code| p.error_message(code)),
         ),
         _ => ResultBanner::pending(request.lang),
     };
     let facts = vec![
-        (request.t("充值方式", "Method"), p.label(&top_up.method).to_owned()),
-        (request.t("时间", "Time"), p.datetime(&top_up.at)),
-        (request.t("交易单号", "Transaction ID"), top_up.top_up_id),
+        (request.t("充值方式", "Method"), p.label(top_up.method).to_owned()),
+        (request.t("时间", "Time"), p.datetime(top_up.at)),
+        (request.t("交易单号", "Transaction ID"), top_up.top_up_id.to_string()),
     ];
     let page = ResultPage {
         p,
         result,
-        status: top_up.status,
+        status: top_up.status.to_string(),
         amount: top_up.amount,
         facts,
         next: "/",

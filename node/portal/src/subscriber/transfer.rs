@@ -11,6 +11,7 @@ use mpss_core::amount::parse_amount;
 use mpss_http::validation::field;
 use mpss_pages::layout::{FormError, Layout, ResultBanner};
 use mpss_pages::request::{PageRequest, PageResult};
+use mpss_values::TransferStatus;
 
 use super::result::ResultPage;
 
@@ -119,25 +120,27 @@ async fn render_result(request: &PageRequest, problem: Option<&ApiProblem>) -> P
     };
     let path = format!("/transfers/{}", transfer.transfer_id);
     let (p, status) = request.layout_with_error(request.t("转账", "Transfer"), &path, problem);
-    let result = match transfer.status.as_str() {
-        "completed" => ResultBanner::success(request.t("转账成功", "Transfer successful")),
-        "returned" => {
+    let result = match transfer.status {
+        TransferStatus::Completed => ResultBanner::success(request.t("转账成功", "Transfer successful")),
+        TransferStatus::Returned => {
             let reason = transfer.returned_because.as_deref().map(|code| p.error_message(code));
             ResultBanner::returned(request.t("转账未成功，款项未转出", "Transfer failed; you keep the money"), reason)
         }
-        "awaiting_confirmation" => ResultBanner { icon: "message", explanation: None, ..ResultBanner::pending(p.lang) }
-            .titled(request.t("等待您确认", "Waiting for your confirmation")),
+        TransferStatus::AwaitingConfirmation => {
+            ResultBanner { icon: "message", explanation: None, ..ResultBanner::pending(p.lang) }
+                .titled(request.t("等待您确认", "Waiting for your confirmation"))
+        }
         _ => ResultBanner::pending(request.lang),
     };
     let facts = vec![
-        (request.t("收款人手机号码", "Recipient's phone number"), transfer.payee_msisdn),
-        (request.t("时间", "Time"), p.datetime(&transfer.at)),
-        (request.t("交易单号", "Transaction ID"), transfer.transfer_id),
+        (request.t("收款人手机号码", "Recipient's phone number"), transfer.payee_msisdn.to_string()),
+        (request.t("时间", "Time"), p.datetime(transfer.at)),
+        (request.t("交易单号", "Transaction ID"), transfer.transfer_id.to_string()),
     ];
     let page = ResultPage {
         p,
         result,
-        status: transfer.status,
+        status: transfer.status.to_string(),
         amount: Some(transfer.amount),
         facts,
         next: "/",
@@ -145,4 +148,11 @@ async fn render_result(request: &PageRequest, problem: Option<&ApiProblem>) -> P
         needs_code: false,
     };
     Ok(page.respond(request, status))
+}
+
+impl TransferPage {
+    /// Returns the amount for the confirmation, which is shown only if it is valid.
+    fn valid_amount(&self) -> mpss_domain::Money {
+        mpss_core::amount::parse_amount(&self.amount).unwrap_or_default()
+    }
 }

@@ -89,7 +89,7 @@ fn parse_operation(document: &Value, path: Option<String>, method: &str, operati
         depth: 0,
         kind: format!("{}, {}", text(&parameter["in"]), kind(document, &parameter["schema"])),
         required: parameter["required"] == true,
-        about: markdown(parameter["description"].as_str().unwrap_or_default()),
+        about: about(document, &parameter["description"], &parameter["schema"]),
     });
     let done = operation["responses"].as_object().into_iter().flatten().find(|(status, _)| status.starts_with('2'));
     let (body, reply) = (&operation["requestBody"]["content"], done.map(|(_, response)| &response["content"]));
@@ -171,7 +171,7 @@ fn fields(document: &Value, schema: &Value, depth: u8, found: &mut Vec<Field>) {
             depth,
             kind: kind(document, field),
             required: required.is_some_and(|names| names.iter().any(|known| known == name)),
-            about: markdown(field["description"].as_str().unwrap_or_default()),
+            about: about(document, &field["description"], field),
         });
         let inner = if field["items"].is_object() { &field["items"] } else { field };
         if depth < DEPTH_MAX {
@@ -180,11 +180,21 @@ fn fields(document: &Value, schema: &Value, depth: u8, found: &mut Vec<Field>) {
     }
 }
 
+/// Returns the HTML of a description, followed by the values of an enumeration.
+fn about(document: &Value, description: &Value, schema: &Value) -> String {
+    let description = description.as_str().unwrap_or_default();
+    let value = schema.get("items").unwrap_or(schema);
+    let names = samples::target(document, value)["enum"].as_array().into_iter().flatten().filter_map(Value::as_str);
+    let names = Vec::from_iter(names.map(|name| format!("`{name}`")));
+    if names.iter().all(|name| description.contains(name)) {
+        return markdown(description);
+    }
+    markdown(&format!("{}. One of {}.", description.trim_end_matches('.'), names.join(", ")))
+}
+
 /// Returns the display name of a value's type.
 fn kind(document: &Value, schema: &Value) -> String {
-    if let Some(reference) = schema["$ref"].as_str() {
-        return kind(document, samples::resolve(document, reference));
-    }
+    let schema = samples::target(document, schema);
     if schema["oneOf"].is_array() || schema["anyOf"].is_array() {
         let any = schema["oneOf"].as_array().or_else(|| schema["anyOf"].as_array());
         return any.and_then(|any| any.last()).map_or_else(String::new, |last| kind(document, last));

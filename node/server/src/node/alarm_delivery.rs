@@ -63,6 +63,7 @@ impl Target {
                     Severity::Minor => 5,
                     Severity::Warning => 6,
                 };
+                let since = alarm.since.to_string();
                 let values = [
                     Value::Text(&key),
                     Value::Text(&province),
@@ -72,7 +73,7 @@ impl Target {
                     Value::Text(&alarm.title),
                     Value::Text(&alarm.title_zh),
                     Value::Text(&alarm.description),
-                    Value::Text(&alarm.since),
+                    Value::Text(&since),
                     Value::Text(&alarm.runbook_url),
                 ];
                 let uptime_ms = context.alarms.with_table(|_, now| now.uptime.as_millis() as u64);

@@ -134,7 +134,7 @@ pub(crate) fn complete(document: &mut Document) {
     }
     let bearer = HttpBuilder::new().scheme(HttpAuthScheme::Bearer).description(Some(BEARER)).build();
     components.security_schemes.insert("bearer".to_owned(), SecurityScheme::Http(bearer).into());
-    schemas::add_constraints(document);
+    schemas::resolve_values(document);
 }
 
 /// Returns the schema of all current error codes.
@@ -206,9 +206,7 @@ fn complete_one(operation: &mut Operation, path: &str, changes: bool) {
         }
     }
     problem(operation, "400", "Malformed request; `field` names the invalid field", false);
-    if path.contains('{') {
-        problem(operation, "404", "Not found", false);
-    }
+    problem(operation, "404", "The record does not exist, or this listener does not serve the endpoint", false);
     problem(operation, "405", "The method is not allowed here; `Allow` names those that are", false);
     if changes {
         problem(operation, "408", "The body did not arrive in time; the request was not applied", false);
@@ -217,6 +215,7 @@ fn complete_one(operation: &mut Operation, path: &str, changes: bool) {
     }
     problem(operation, "422", "Refused by a business rule; `code` and `number` name it", false);
     problem(operation, "429", "The caller's rate limit is exceeded; the request was not applied", true);
+    problem(operation, "431", "The headers are too large", false);
     problem(operation, "500", "Internal error", false);
     problem(operation, "503", "Temporarily unavailable; the request was not applied", true);
     if changes {

@@ -1,6 +1,10 @@
 //! OpenAPI descriptions of the requests that the platform sends to SPs: delivery and cancellation webhooks, and bill
 //! queries. `mpss_gateways::sp` sends them, and a test checks that both agree.
 
+use mpss_values::{
+    Application, BillNumber, BillerStatus, DeliveryResult, DrawId, OrderId, PhoneNumber, ProductId, ProvinceId, SpId,
+    Timestamp, WebhookEvent, Yuan,
+};
 use utoipa::openapi::OpenApi as Document;
 use utoipa::{OpenApi, ToSchema};
 
@@ -25,47 +29,36 @@ struct Webhook {
     #[schema(example = 34)]
     event_number: Option<u64>,
     /// `deliver`: the order is paid; or `cancel`: do not deliver, or revoke the delivery.
-    #[schema(example = "deliver")]
-    kind: String,
+    kind: WebhookEvent,
     /// The order.
-    #[schema(example = "O20260101120000000-44-00001")]
-    order_id: String,
+    order_id: OrderId,
     /// Your id.
-    #[schema(example = "S20260101120000000-44-00001")]
-    sp_id: String,
+    sp_id: SpId,
     /// The product.
-    #[schema(example = "G20260101120000000-44-00001")]
-    product_id: String,
+    product_id: ProductId,
     /// The product's title.
     #[schema(example = "电影票")]
     title: String,
-    /// `bill_payment`, `lottery`, `card_sale`, `shopping`, `pay_per_use` or `ticketing`.
-    #[schema(example = "ticketing")]
-    application: String,
+    /// Kind of product.
+    application: Application,
     /// The quantity.
     #[schema(minimum = 1, example = 2)]
     quantity: u32,
     /// Amount paid, in yuan.
-    #[schema(example = "70.00")]
-    amount: String,
+    amount: Yuan,
     /// The bill that the order pays.
-    #[schema(example = "E-2026-10-008650")]
-    bill_number: Option<String>,
+    bill_number: Option<BillNumber>,
     /// The draw that the bet is for.
-    #[schema(example = "26130")]
-    draw_id: Option<String>,
+    draw_id: Option<DrawId>,
     /// Name, phone and address to ship to; absent when nothing is shipped.
     #[schema(value_type = Recipient, required = false)]
     recipient: Option<Recipient>,
     /// The province that sold the product.
-    #[schema(example = "44")]
-    serving_province: String,
+    serving_province: ProvinceId,
     /// The buyer's masked phone number.
-    #[schema(example = "189****5678")]
-    msisdn_masked: String,
+    msisdn_masked: PhoneNumber,
     /// The time at which the order is reversed if the SP has not responded.
-    #[schema(format = DateTime)]
-    deliver_by: String,
+    deliver_by: Timestamp,
 }
 
 /// The recipient of a shipment.
@@ -99,11 +92,9 @@ struct WebhookResults {
 #[allow(dead_code, reason = "only describes the schema")]
 struct WebhookResult {
     /// The order.
-    #[schema(example = "O20260101120000000-44-00001")]
-    order_id: String,
+    order_id: OrderId,
     /// `accepted`: delivered, or cancelled; or `refused`: the buyer gets the money back.
-    #[schema(example = "accepted")]
-    result: String,
+    result: DeliveryResult,
 }
 
 /// A bill query.
@@ -121,14 +112,11 @@ struct BillQueryRequest {
 #[allow(dead_code, reason = "only describes the schema")]
 struct BillQuery {
     /// Your id.
-    #[schema(example = "S20260101120000000-44-00001")]
-    sp_id: String,
+    sp_id: SpId,
     /// The product that pays such bills.
-    #[schema(example = "G20260101120000000-44-00001")]
-    product_id: String,
+    product_id: ProductId,
     /// The bill number, as entered by the payer.
-    #[schema(example = "E-2026-10-008650")]
-    bill_number: String,
+    bill_number: BillNumber,
 }
 
 /// The SP's response to a bill query.
@@ -145,12 +133,10 @@ struct BillQueryResponse {
 #[schema(as = BillDetails)]
 #[allow(dead_code, reason = "only describes the schema")]
 struct BillDetails {
-    /// `due`, `paid` or `unknown`.
-    #[schema(example = "due")]
-    status: String,
+    /// Status of a bill according to its biller.
+    status: BillerStatus,
     /// The amount in yuan, if the bill is due.
-    #[schema(example = "86.50")]
-    amount: Option<String>,
+    amount: Option<Yuan>,
     /// The customer's name, masked as you see fit.
     #[schema(example = "李*")]
     payer: Option<String>,

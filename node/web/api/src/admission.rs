@@ -1,10 +1,11 @@
 //! Documents and bank accounts, which SPs and corporate customers submit in the same form.
 
-use mpss_client::{SpDocument, Text};
+use mpss_client::SpDocument;
 use mpss_domain::BusinessDay;
-use mpss_domain::sps::admission::{Document, DocumentKind, SettlementAccount};
+use mpss_domain::sps::admission::{Document, SettlementAccount};
 use mpss_http::validation::{field, text};
 use mpss_http::{ErrorCode, Problem};
+use mpss_values::{Input, Text};
 
 use crate::api_state::ApiState;
 
@@ -12,17 +13,16 @@ use crate::api_state::ApiState;
 #[must_use]
 pub fn document_response(document: &Document) -> SpDocument {
     SpDocument {
-        kind: Text::new(&document.kind.name()),
+        kind: Input::of(document.kind),
         number: Text::new(&document.number),
         file: Text::new(&document.file),
         sha256: document.sha256.map(|digest| Text::new(&hex::encode(digest))),
-        valid_until: Text::new(&document.valid_until),
+        valid_until: Input::of(document.valid_until),
     }
 }
 
 /// Validates a document of a request.
 pub fn validate_document(document: &SpDocument) -> Result<Document, Problem> {
-    let kinds = DocumentKind::ALL.map(|kind| (kind.name(), kind));
     let sha256 = document.sha256.as_ref().map(|text| -> Result<[u8; 32], Problem> {
         let mut digest = [0; 32];
         let detail = || Problem::field(ErrorCode::InvalidValue, "documents.sha256", "64 hex digits");
@@ -31,7 +31,7 @@ pub fn validate_document(document: &SpDocument) -> Result<Document, Problem> {
     });
     let day = document.valid_until.as_str().parse::<BusinessDay>();
     Ok(Document {
-        kind: field::choice("documents.kind", document.kind.as_str(), &kinds)?,
+        kind: field::parse("documents.kind", &document.kind)?,
         number: text::code("documents.number", document.number.as_str())?,
         file: text::text("documents.file", document.file.as_str(), text::TITLE_CHARS_MAX)?,
         sha256: sha256.transpose()?,

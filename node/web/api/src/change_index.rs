@@ -15,6 +15,7 @@ use mpss_domain::staff::Permission;
 use mpss_domain::staff::Permission::*;
 use mpss_domain::state::journal::JournalBody;
 use mpss_domain::{JournalRecord, ProductId, SpId};
+use mpss_values::{AuditObjectKind, Timestamp};
 use parking_lot::Mutex;
 use serde::Deserialize;
 
@@ -25,40 +26,11 @@ const PAGE: usize = 1_000;
 /// Number of reads that a request waits for. A background task makes the others.
 const READS_PER_REQUEST: usize = 10;
 
-/// A kind of object whose changes are indexed.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum ObjectKind {
-    /// An SP, with its keys, agreement, fee plan and payout account.
-    Sp,
-    /// A product.
-    Product,
-    /// A staff user.
-    User,
-    /// The token of a script or a channel.
-    Token,
-    /// A policy.
-    Policy,
-    /// The number plan.
-    NumberPlan,
-}
-
-impl ObjectKind {
-    /// All kinds, with their names in the API.
-    pub const ALL: [(&'static str, Self); 6] = [
-        ("sp", Self::Sp),
-        ("product", Self::Product),
-        ("user", Self::User),
-        ("token", Self::Token),
-        ("policy", Self::Policy),
-        ("number_plan", Self::NumberPlan),
-    ];
-}
-
 /// The fields of an audit record that the index needs.
 #[derive(Deserialize)]
 struct Record {
     n: u64,
-    at: String,
+    at: Timestamp,
     action: String,
     actor: String,
     checker: Option<String>,
@@ -68,23 +40,23 @@ struct Record {
 
 impl Record {
     /// Returns the object that the record has changed, if its kind is indexed.
-    fn object(&self) -> Option<(ObjectKind, String)> {
+    fn object(&self) -> Option<(AuditObjectKind, String)> {
         let first = || self.about.first().cloned();
         let sp = |name: &String| Some(name.strip_prefix("sp:").unwrap_or(name).parse::<SpId>().ok()?.to_string());
         Some(match Permission::from_name(&self.action).filter(|_| self.outcome == "done")? {
             // The first entry is a name that the maker chose, which could be another SP's id.
-            SpAdd | SpAdmit => (ObjectKind::Sp, self.about.iter().skip(1).find_map(sp)?),
+            SpAdd | SpAdmit => (AuditObjectKind::Sp, self.about.iter().skip(1).find_map(sp)?),
             SpSuspend | SpResume | SpWebhook | SpKeySet | SpKeyRevoke | AgreementSet => {
-                (ObjectKind::Sp, sp(self.about.first()?)?)
+                (AuditObjectKind::Sp, sp(self.about.first()?)?)
             }
             ProductUpload | ProductReview | ProductPublish | ProductWithdraw | ProductDelete | DrawSet | DrawReopen
             | DrawCancel | CardsLoad => {
-                (ObjectKind::Product, self.about.iter().find(|name| name.parse::<ProductId>().is_ok())?.clone())
+                (AuditObjectKind::Product, self.about.iter().find(|name| name.parse::<ProductId>().is_ok())?.clone())
             }
-            UserAdd | UserRole | UserFactor | UserSuspend | UserRecover => (ObjectKind::User, first()?),
-            TokenCreate | TokenRevoke | ChannelSet | ChannelRevoke => (ObjectKind::Token, first()?),
-            PolicySet => (ObjectKind::Policy, first()?),
-            PlanInstall | NumberPort => (ObjectKind::NumberPlan, first()?),
+            UserAdd | UserRole | UserFactor | UserSuspend | UserRecover => (AuditObjectKind::User, first()?),
+            TokenCreate | TokenRevoke | ChannelSet | ChannelRevoke => (AuditObjectKind::Token, first()?),
+            PolicySet => (AuditObjectKind::Policy, first()?),
+            PlanInstall | NumberPort => (AuditObjectKind::NumberPlan, first()?),
             _ => return None,
         })
     }
@@ -99,7 +71,7 @@ struct History {
 
 #[derive(Default)]
 struct Rows {
-    by_kind: BTreeMap<ObjectKind, BTreeMap<String, History>>,
+    by_kind: BTreeMap<AuditObjectKind, BTreeMap<String, History>>,
     /// Number of the last audit record that was read.
     upto: u64,
     has_lost_records: bool,
@@ -196,7 +168,7 @@ impl ChangeIndex {
 
     /// Returns the changes of `object` or, without one, the last change of every object of `kind`.
     #[must_use]
-    pub fn changes(&self, kind: ObjectKind, object: Option<&str>) -> Changes {
+    pub fn changes(&self, kind: AuditObjectKind, object: Option<&str>) -> Changes {
         let rows = self.rows.lock();
         let objects = rows.by_kind.get(&kind);
         let (latest, numbers) = match object {
@@ -220,7 +192,15 @@ mod tests {
     fn record(n: u64, action: &str, outcome: &str, about: &[&str]) -> Record {
         let about = about.iter().map(|name| (*name).to_owned()).collect();
         let (action, outcome) = (action.to_owned(), outcome.to_owned());
-        Record { n, at: String::new(), action, actor: format!("user{n}"), checker: None, about, outcome }
+        Record {
+            n,
+            at: mpss_domain::LogTime(0).into(),
+            action,
+            actor: format!("user{n}"),
+            checker: None,
+            about,
+            outcome,
+        }
     }
 
     #[test]
@@ -236,10 +216,10 @@ mod tests {
         ] {
             index.rows.lock().add(record);
         }
-        let first = index.changes(ObjectKind::Sp, Some(FIRST));
+        let first = index.changes(AuditObjectKind::Sp, Some(FIRST));
         assert_eq!((first.numbers, first.latest[0].actor.as_str()), (vec![2, 1], "user2"));
-        assert_eq!(index.changes(ObjectKind::Sp, Some(SECOND)).numbers, [4]);
-        let counts = ObjectKind::ALL.map(|(_, kind)| index.changes(kind, None).latest.len());
+        assert_eq!(index.changes(AuditObjectKind::Sp, Some(SECOND)).numbers, [4]);
+        let counts = AuditObjectKind::ALL.map(|kind| index.changes(kind, None).latest.len());
         assert_eq!(counts, [2, 0, 0, 1, 0, 0]);
     }
 }

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use mpss_core::amount::Yuan;
 use mpss_domain::cold::Sales;
 use mpss_domain::{BusinessDay, LogTime, State as ProvinceState};
+use mpss_values::Yuan;
 use parking_lot::Mutex;
 
 /// The sales of the current day (China Standard Time).

@@ -242,12 +242,6 @@ impl InProcessClient {
     pub fn admit_sign_in(&self, name: Option<Name>, address: &str) -> Result<(), ApiProblem> {
         Ok(self.state.admit_sign_in(name, address)?)
     }
-
-    /// Performs a linearizable read of the state.
-    pub async fn read<R: Send>(&self, query: impl Fn(&mpss_domain::State) -> R + Send + Sync) -> Result<R, ApiProblem> {
-        let found = self.state.context.replica.read_linearizable(query).await;
-        found.map_err(|error| Problem::from(RequestError::from(error)).into())
-    }
 }
 
 /// Decodes the body of a response.

@@ -22,15 +22,15 @@ const CACHE_TTL: Duration = Duration::from_secs(2);
 /// Converts a replicated national product to a catalogue entry.
 fn national_product((product, sp): &(NationalProduct, NationalSp)) -> CatalogueProduct {
     CatalogueProduct {
-        product_id: product.id.to_string(),
+        product_id: product.id.into(),
         product_code: product.code.to_string(),
-        province: ProvinceId::NATIONAL.to_string(),
-        sp_id: sp.id.to_string(),
+        province: ProvinceId::NATIONAL.into(),
+        sp_id: sp.id.into(),
         sp_name: sp.name.clone(),
         title: product.terms.title.clone(),
-        application: product.terms.application.name().to_owned(),
-        scope: product.terms.scope.name().to_owned(),
-        price: product.terms.price.to_string(),
+        application: product.terms.application.into(),
+        scope: product.terms.scope.into(),
+        price: product.terms.price.into(),
         delivery_deadline_ms: product.terms.delivery_deadline_ms,
         version: Some(product.version),
         sold_out: false,

@@ -35,7 +35,9 @@ pub fn of(document: &Value, schema: &Value, sample: Kind, depth: u8) -> Value {
         });
         return Value::Object(all.flatten().collect());
     }
-    if let Some(first) = ["oneOf", "anyOf"].iter().find_map(|any| schema[any].as_array()?.last()) {
+    if let Some(first) =
+        ["oneOf", "anyOf"].iter().find_map(|any| schema[any].as_array()?.iter().rfind(|form| form["type"] != "null"))
+    {
         return of(document, first, sample, depth);
     }
     if let Some(first) = schema["enum"].as_array().and_then(|values| values.first()) {
@@ -58,11 +60,24 @@ fn object(document: &Value, schema: &Value, sample: Kind, depth: u8) -> Map<Stri
     let required = schema["required"].as_array();
     let must = |name: &String| required.is_some_and(|names| names.iter().any(|known| known == name));
     let fields = schema["properties"].as_object().into_iter().flatten();
-    let shown = fields.filter(|(name, field)| must(name) || sample == Kind::Response && field.get("example").is_some());
+    let shown = fields.filter(|(name, field)| {
+        must(name) || sample == Kind::Response && target(document, field).get("example").is_some()
+    });
     shown.map(|(name, field)| (name.clone(), of(document, field, sample, depth + 1))).collect()
 }
 
 /// Resolves a reference such as `#/components/schemas/Order`. Returns null if it does not exist.
 pub fn resolve<'a>(document: &'a Value, reference: &str) -> &'a Value {
     document.pointer(reference.trim_start_matches('#')).unwrap_or(&Value::Null)
+}
+
+/// Returns the schema that `schema` stands for, if it is a reference or an optional value.
+#[must_use]
+pub fn target<'a>(document: &'a Value, schema: &'a Value) -> &'a Value {
+    let mut forms = schema["oneOf"].as_array().into_iter().flatten().filter(|form| form["type"] != "null");
+    match (schema["$ref"].as_str(), forms.next(), forms.next()) {
+        (Some(reference), ..) => target(document, resolve(document, reference)),
+        (None, Some(only), None) => target(document, only),
+        _ => schema,
+    }
 }

@@ -1,5 +1,11 @@
 //! Clearing postings, payout accounts, reconciliation files, and adjustments of differences.
 
+use std::collections::BTreeMap;
+
+use mpss_values::{
+    AdjustmentId, AdjustmentStatus, ApprovalId, Counterparty, Day, MatchPhase, OrderStatus, ProvinceId, RunId,
+    RunStatus, Timestamp, Yuan, YuanSum,
+};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -25,16 +31,14 @@ pub struct PostingPage {
     pub claim: Option<ProvinceClaim>,
     /// With `order_id`, the status of the order; absent if there is no such order.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(example = "delivered")]
-    pub order_status: Option<String>,
+    pub order_status: Option<OrderStatus>,
 }
 
 /// The balance of a province's clearing accounts with another province.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 pub struct ProvinceClaim {
     /// The claim, in yuan; negative for a debt.
-    #[schema(example = "-12.30")]
-    pub amount: String,
+    pub amount: YuanSum,
     /// The last log entry that it includes.
     pub log_index: u64,
 }
@@ -44,17 +48,14 @@ pub struct ProvinceClaim {
 #[schema(as = ClearingPosting)]
 pub struct ClearingPosting {
     /// Log time of the entry that booked it (RFC 3339), by the clock of this province.
-    #[schema(format = DateTime)]
-    pub at: String,
+    pub at: Timestamp,
     /// The other province.
-    #[schema(example = "51")]
-    pub province: String,
+    pub province: ProvinceId,
     /// The order, transfer or award, or `positions:DAY`; the other province books it under the same reference.
     #[schema(example = "O20260101120000000-44-00001")]
     pub reference: String,
     /// Change of the claim on the other province, in yuan; negative for a debt.
-    #[schema(example = "-12.30")]
-    pub amount: String,
+    pub amount: Yuan,
     /// The log entry that booked it.
     pub log_index: u64,
 }
@@ -104,8 +105,7 @@ pub struct ReturnReceiptRequest<'a> {
 #[schema(as = ReconciliationFileImported)]
 pub struct FileImportResponse {
     /// The run of its counterparty and day.
-    #[schema(example = "X20261124020000000-44-00001")]
-    pub run_id: String,
+    pub run_id: RunId,
     /// Version of that day's file, counting from 1.
     pub version: u32,
     /// True if the same bytes were imported before. The newest version remains current.
@@ -154,8 +154,7 @@ pub struct FileParseError {
 #[schema(as = ReconciliationProgress)]
 pub struct MatchProgress {
     /// `waiting` (for the file or its turn), `reading` (our entries), `matching`, `recording` (the result) or `done`.
-    #[schema(example = "done")]
-    pub phase: String,
+    pub phase: MatchPhase,
     /// Lines, or parts of the result, that are done in this phase.
     pub done: u64,
     /// Total number of lines or parts in this phase.
@@ -166,17 +165,14 @@ pub struct MatchProgress {
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 pub struct AdjustmentSummary {
     /// Id of the adjustment.
-    #[schema(example = "J20260101120000000-44-00001")]
-    pub adjustment_id: String,
+    pub adjustment_id: AdjustmentId,
     /// `proposed` (pending approval), `posted`, `refused` or `reversed`.
-    #[schema(example = "proposed")]
-    pub status: String,
+    pub status: AdjustmentStatus,
     /// Sum of the absolute amounts of its items, in fen.
     pub fen: i64,
     /// The approval request, if a checker is needed. It is decided at `POST /v1/approvals/{id}/decision`.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "M20260101120000000-44-00001")]
-    pub approval_id: Option<String>,
+    pub approval_id: Option<ApprovalId>,
 }
 
 /// Result of a file of resolutions.
@@ -195,7 +191,7 @@ pub struct DifferenceFileResult {
 }
 
 /// Result of one line.
-#[derive(Debug, Default, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
 pub struct DifferenceLine {
     /// Line number; the header is line 1.
     #[schema(example = 2)]
@@ -205,10 +201,9 @@ pub struct DifferenceLine {
     pub difference_id: Option<String>,
     /// Id of the adjustment that contains the line.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub adjustment_id: Option<String>,
+    pub adjustment_id: Option<AdjustmentId>,
     /// `posted`, `proposed` (pending approval) or `refused`.
-    #[schema(example = "posted")]
-    pub status: String,
+    pub status: AdjustmentStatus,
     /// Error code, if the line was refused.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "resolution_not_allowed")]
@@ -216,4 +211,93 @@ pub struct DifferenceLine {
     /// The invalid column and the reason.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub detail: Option<String>,
+}
+
+/// The trial balance at one log index. Debits equal credits.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[schema(as = TrialBalance)]
+pub struct TrialBalanceResponse {
+    /// The ledger accounts. All subscribers' wallets are combined into one.
+    pub accounts: Vec<TrialBalanceLine>,
+    /// Sum of debits, in yuan.
+    pub debits: YuanSum,
+    /// Sum of credits, in yuan.
+    pub credits: YuanSum,
+    /// The log index at which this was read.
+    pub log_index: u64,
+    /// The state digest at that index, identical on all replicas.
+    #[schema(example = "0f343b0931126a20f133d67c2b018a3b")]
+    pub digest: String,
+}
+
+/// One ledger account.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[schema(as = TrialBalanceLine)]
+pub struct TrialBalanceLine {
+    /// `wallets`, `sp_payable:S…`, `due_to:51`, `due_to:upp`, `due_from:51`, `agent_cash`, and so on.
+    #[schema(example = "due_to:51")]
+    pub name: String,
+    /// Debit turnover since the beginning, in yuan.
+    pub debit: YuanSum,
+    /// Credit turnover since the beginning, in yuan.
+    pub credit: YuanSum,
+}
+
+/// The reconciliation of one counterparty and one day.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[schema(as = Reconciliation)]
+pub struct RunResponse {
+    /// Run id.
+    pub run_id: RunId,
+    /// The counterparty.
+    pub counterparty: Counterparty,
+    /// The day of the file.
+    pub day: Day,
+    /// Version of the current file; 0 before the first.
+    pub version: usize,
+    /// Status of a reconciliation run.
+    pub status: RunStatus,
+    /// The current file; null before the first.
+    pub file: Option<ImportedFileInfo>,
+    /// The current dispute file; null if there is none.
+    pub dispute_file: Option<ImportedFileInfo>,
+    /// Fees in the files, net of returned fees, in fen.
+    pub fees_fen: i64,
+    /// Amount by which the fees of matching transactions exceed those agreed, in fen.
+    pub excess_fees_fen: i64,
+    /// Number of lines in each class, in the newest complete result.
+    pub counts: BTreeMap<String, u64>,
+    /// Sum of each class, in fen.
+    pub sums_fen: BTreeMap<String, i64>,
+    /// Progress of the matching.
+    pub progress: MatchProgress,
+    /// True when differences of this run were parked in suspense.
+    pub posted: bool,
+    /// Amount that its differences currently hold in suspense, in fen; positive for a credit.
+    pub parked_fen: i64,
+    /// True when it was matched without an agreement: nothing is posted.
+    pub no_agreement: bool,
+    /// True if so many lines differ that the file or layout is probably wrong. Nothing is posted.
+    pub too_many_differences: bool,
+    /// True if some of our entries are lost, so that their lines appear one-sided and are not posted; otherwise absent.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub incomplete: Option<bool>,
+}
+
+/// An imported file of a counterparty.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[schema(as = ReconciliationFile)]
+pub struct ImportedFileInfo {
+    /// SHA-256 of its bytes, in hex.
+    pub sha256: String,
+    /// Number of its lines, without the total.
+    pub lines: u64,
+    /// Unsigned sum of its completed lines, in fen.
+    pub sum_fen: i64,
+    /// The layout with which it is parsed.
+    pub layout: String,
+    /// The uploader; may be empty.
+    pub by: String,
+    /// Time of the import.
+    pub imported_at: Timestamp,
 }

@@ -1,9 +1,14 @@
 //! Subscribers, accounts, statements, top-ups, transfers and bank card bindings.
 
+use mpss_values::{
+    AccountId, AccountKind, AccountStatus, BindingId, BindingMode, BindingRequestId, BindingRequestRefusal,
+    BindingRequestStatus, Input, Language, Month, OpeningTier, Operator, PhoneNumber, ProvinceId, RefundId, SpId,
+    StatementKind, Tier, Timestamp, TopUpId, TopUpMethod, TopUpStatus, TransferId, TransferStatus, WithdrawalId,
+    WithdrawalStatus, Yuan,
+};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use crate::amount::{fen, yuan};
 use crate::orders::RailCallInfo;
 use crate::strings::{Secret, Str};
 
@@ -13,17 +18,11 @@ use crate::strings::{Secret, Str};
 #[schema(as = MakeTransfer)]
 pub struct TransferRequest<'a> {
     /// The payer's number.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "18912345678")]
-    pub payer_msisdn: Str<'a>,
+    pub payer_msisdn: Input<PhoneNumber>,
     /// The payee's number, in any province.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "18987654321")]
-    pub payee_msisdn: Str<'a>,
+    pub payee_msisdn: Input<PhoneNumber>,
     /// Amount in yuan.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "20.00")]
-    pub amount: Str<'a>,
+    pub amount: Input<Yuan>,
     /// The payer's payment password.
     #[serde(borrow)]
     #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{6}$")]
@@ -36,16 +35,14 @@ pub struct TransferRequest<'a> {
 #[schema(as = TopUpAccount, example = json!({ "method": "cash", "amount": "100.00" }))]
 pub struct TopUpRequest<'a> {
     /// Payment method: `cash`, `recharge_card`, or `bank_card` for the subscriber's own bank account.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "cash")]
-    pub method: Str<'a>,
+    pub method: Input<TopUpMethod>,
     /// Amount in yuan. Required for `cash` and `bank_card`; a recharge card has a fixed value.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "100.00")]
-    pub amount: Option<Str<'a>>,
+    pub amount: Option<Input<Yuan>>,
     /// The recharge card's PIN, 8 to 32 digits; required for a recharge card.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = Password, pattern = "^([0-9][ -]?){8,32}$")]
+    #[serde(borrow)]
     pub card_pin: Option<Secret<'a>>,
     /// The payment password; required for a bank card.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -59,33 +56,25 @@ pub struct TopUpRequest<'a> {
 #[schema(as = OpenAccount)]
 pub struct OpenAccountRequest<'a> {
     /// The subscriber's number: 11 digits; prefixes `+86`, `86`, `tel:` are normalised away.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "18912345678")]
-    pub msisdn: Str<'a>,
-    /// Kind of account: `virtual`, `communication` or `bank`.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "virtual")]
-    pub kind: Str<'a>,
+    pub msisdn: Input<PhoneNumber>,
+    /// Kind of account.
+    pub kind: Input<AccountKind>,
     /// Six digits: the new payment password, or the current one when the subscriber has one.
     #[serde(borrow)]
     #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{6}$")]
     pub payment_password: Secret<'a>,
     /// Daily spending limit, in yuan; defaults to the maximum allowed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "500.00")]
-    pub daily_limit: Option<Str<'a>>,
+    pub daily_limit: Option<Input<Yuan>>,
     /// Limit for one payment, in yuan; defaults to the maximum allowed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "200.00")]
-    pub per_payment_limit: Option<Str<'a>>,
+    pub per_payment_limit: Option<Input<Yuan>>,
     /// Initial real-name tier: `anonymous` or `basic` (default). Ignored for an existing subscriber.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "basic")]
-    pub tier: Option<Str<'a>>,
+    pub tier: Option<Input<OpeningTier>>,
     /// Language of SMS: `zh` (default) or `en`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "zh")]
-    pub language: Option<Str<'a>>,
+    pub language: Option<Input<Language>>,
     /// The six-digit code that was sent to the number when an earlier request got `sms_code_needed`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = Password, pattern = "^([0-9][ -]?){6}$")]
@@ -115,12 +104,10 @@ pub struct ChangeAccountRequest<'a> {
     pub new_payment_password: Option<Secret<'a>>,
     /// Daily spending limit, in yuan.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "500.00")]
-    pub daily_limit: Option<Str<'a>>,
+    pub daily_limit: Option<Input<Yuan>>,
     /// Limit for one payment, in yuan.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "200.00")]
-    pub per_payment_limit: Option<Str<'a>>,
+    pub per_payment_limit: Option<Input<Yuan>>,
 }
 
 /// A request to freeze an account.
@@ -134,8 +121,7 @@ pub struct FreezeAccountRequest<'a> {
     pub payment_password: Secret<'a>,
     /// Time at which the account is unfrozen automatically; never when not given.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, format = DateTime)]
-    pub until: Option<Str<'a>>,
+    pub until: Option<Input<Timestamp>>,
 }
 
 /// A request to unfreeze an account.
@@ -177,11 +163,11 @@ pub struct MigrateWalletRequest<'a> {
 #[schema(as = Withdraw)]
 pub struct WithdrawRequest<'a> {
     /// Amount in yuan.
-    #[serde(borrow)]
-    #[schema(value_type = String, required = true, example = "50.00")]
-    pub amount: Str<'a>,
+    #[schema(required = true)]
+    pub amount: Input<Yuan>,
     /// The payment password.
     #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{6}$")]
+    #[serde(borrow)]
     pub payment_password: Secret<'a>,
     /// The six-digit code that was sent to the number when an earlier request got `sms_code_needed`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -209,9 +195,7 @@ pub struct CloseAccountRequest<'a> {
 #[schema(as = RequestBinding)]
 pub struct BindCardRequest<'a> {
     /// The subscriber's number.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "18912345678")]
-    pub msisdn: Str<'a>,
+    pub msisdn: Input<PhoneNumber>,
     /// The bank's institution code: 8 to 11 digits.
     #[serde(borrow)]
     #[schema(value_type = String, example = "01020000")]
@@ -227,63 +211,47 @@ pub struct BindCardRequest<'a> {
 #[schema(as = Account)]
 pub struct AccountResponse {
     /// Unique id, which contains the home province.
-    #[schema(example = "A20260101120000000-44-00001")]
-    pub account_id: String,
+    pub account_id: AccountId,
     /// The owner's number.
-    #[schema(example = "18912345678")]
-    pub msisdn: String,
-    /// `virtual`, `communication` or `bank`.
-    #[schema(example = "virtual")]
-    pub kind: String,
-    /// `pending`, `active`, `frozen` or `closed`.
-    #[schema(example = "active")]
-    pub status: String,
+    pub msisdn: PhoneNumber,
+    /// Kind of account.
+    pub kind: AccountKind,
+    /// Status of an account.
+    pub status: AccountStatus,
     /// Time at which the account is unfrozen automatically, if set.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(format = DateTime)]
-    pub frozen_until: Option<String>,
+    pub frozen_until: Option<Timestamp>,
     /// The subscriber's home province.
-    #[schema(example = "44")]
-    pub home_province: String,
+    pub home_province: ProvinceId,
     /// Available balance in yuan. Present only for a virtual account. If the UPP keeps the account, it is present
     /// only in the response to a read, and only if the UPP has responded.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "100.00")]
-    pub balance: Option<String>,
+    pub balance: Option<Yuan>,
     /// Amount on hold for payments that are not captured yet, in yuan. Present only for a virtual account whose money this platform holds.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "0.00")]
-    pub held: Option<String>,
+    pub held: Option<Yuan>,
     /// Money that has not reached the UPP yet, in yuan. Present only when reading a virtual account that the UPP keeps.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "0.00")]
-    pub in_transit: Option<String>,
+    pub in_transit: Option<Yuan>,
     /// Daily spending limit, in yuan: the lowest of the subscriber's own, the tier's and the automatic limit.
-    #[schema(example = "5000.00")]
-    pub daily_limit: String,
+    pub daily_limit: Yuan,
     /// Limit for one payment, in yuan: the lower of the subscriber's own and the tier's.
-    #[schema(example = "1000.00")]
-    pub per_payment_limit: String,
+    pub per_payment_limit: Yuan,
     /// The daily limit that the subscriber has set, in yuan. Present only if a lower one applies.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "20000.00")]
-    pub own_daily_limit: Option<String>,
+    pub own_daily_limit: Option<Yuan>,
     /// The limit for one payment that the subscriber has set, in yuan. Present only if a lower one applies.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "5000.00")]
-    pub own_per_payment_limit: Option<String>,
+    pub own_per_payment_limit: Option<Yuan>,
     /// Part of the daily limit used today (China time), in yuan.
-    #[schema(example = "0.00")]
-    pub used_today: String,
+    pub used_today: Yuan,
     /// Orders and transfers that use the account and are not final.
     pub open_orders: u32,
     /// When the account was opened.
-    #[schema(format = DateTime)]
-    pub opened_at: String,
+    pub opened_at: Timestamp,
     /// Amount paid out in cash when it was closed, in yuan.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "12.30")]
-    pub paid_out: Option<String>,
+    pub paid_out: Option<Yuan>,
     /// The newest withdrawal from a wallet.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub withdrawal: Option<WithdrawalInfo>,
@@ -296,42 +264,38 @@ pub struct AccountResponse {
 #[schema(as = Withdrawal)]
 pub struct WithdrawalInfo {
     /// Id of the withdrawal, as in its charging record.
-    #[schema(example = "Z20260101120000000-44-00001")]
-    pub withdrawal_id: String,
+    pub withdrawal_id: WithdrawalId,
     /// Amount in yuan.
-    #[schema(example = "0.37")]
-    pub amount: String,
-    /// Kind of the account that is credited: `bank` or `communication`.
-    #[schema(example = "bank")]
-    pub kind: String,
+    pub amount: Yuan,
+    /// Kind of the account that is credited.
+    pub kind: AccountKind,
     /// `paying`; `paid`; `in_doubt` until reconciliation decides; or `returned` to the wallet.
-    #[schema(example = "paid")]
-    pub status: String,
+    pub status: WithdrawalStatus,
 }
 
 impl AccountResponse {
     /// Returns the amount on hold for payments in flight, unless it is zero.
     #[must_use]
-    pub fn held(&self) -> Option<&str> {
-        self.held.as_deref().filter(|held| *held != "0.00")
+    pub fn held(&self) -> Option<Yuan> {
+        self.held.filter(|held| *held != Yuan::ZERO)
     }
 
     /// Returns `true` if this platform holds available money in the account.
     #[must_use]
     pub fn has_balance(&self) -> bool {
-        self.balance.as_deref().and_then(fen).is_some_and(|balance| balance > 0)
+        self.balance.is_some_and(|balance| balance > Yuan::ZERO)
     }
 
     /// Returns the daily limit that the subscriber has set, in yuan. A form that changes the limits starts from it.
     #[must_use]
-    pub fn chosen_daily_limit(&self) -> &str {
-        self.own_daily_limit.as_deref().unwrap_or(&self.daily_limit)
+    pub fn chosen_daily_limit(&self) -> Yuan {
+        self.own_daily_limit.unwrap_or(self.daily_limit)
     }
 
     /// Returns the remaining daily limit, in yuan.
     #[must_use]
-    pub fn left_today(&self) -> String {
-        yuan((fen(&self.daily_limit).unwrap_or(0) - fen(&self.used_today).unwrap_or(0)).max(0))
+    pub fn left_today(&self) -> Yuan {
+        Yuan(self.daily_limit.0 - self.used_today.0).max(Yuan::ZERO)
     }
 }
 
@@ -340,28 +304,22 @@ impl AccountResponse {
 #[schema(as = Subscriber)]
 pub struct SubscriberResponse {
     /// Phone number.
-    #[schema(example = "18912345678")]
-    pub msisdn: String,
+    pub msisdn: PhoneNumber,
     /// Operator that serves the number now.
-    #[schema(example = "china-telecom")]
-    pub operator: String,
+    pub operator: Operator,
     /// The home province.
-    #[schema(example = "44")]
-    pub home_province: String,
+    pub home_province: ProvinceId,
     /// Customer code, unique nationwide.
     #[schema(example = "4400000000013")]
     pub customer_code: String,
-    /// Real-name tier: `anonymous`, `basic` or `full`.
-    #[schema(example = "basic")]
-    pub tier: String,
-    /// Language of SMS: `zh` or `en`.
-    #[schema(example = "zh")]
-    pub language: String,
+    /// Real-name tier.
+    pub tier: Tier,
+    /// Language of SMS.
+    pub language: Language,
     /// The newest account of each kind.
     pub accounts: Vec<AccountResponse>,
     /// Kind of the default account, which pays if a purchase names no account.
-    #[schema(example = "virtual")]
-    pub default_kind: String,
+    pub default_kind: AccountKind,
     /// Position in the home province's log at which this was read.
     pub log_index: u64,
 }
@@ -371,8 +329,7 @@ pub struct SubscriberResponse {
 #[schema(as = Statement)]
 pub struct StatementResponse {
     /// Id of the account.
-    #[schema(example = "A20260101120000000-44-00001")]
-    pub account_id: String,
+    pub account_id: AccountId,
     /// The newest entries of the period that are not on a page before, the newest last.
     pub entries: Vec<StatementEntry>,
     /// Cursor of the page with older entries; absent if there are none.
@@ -391,11 +348,9 @@ pub struct StatementResponse {
 #[schema(as = AccountMonth)]
 pub struct AccountMonthResponse {
     /// Id of the account.
-    #[schema(example = "A20260101120000000-44-00001")]
-    pub account_id: String,
+    pub account_id: AccountId,
     /// The month, in China time.
-    #[schema(example = "2026-11")]
-    pub month: String,
+    pub month: Month,
     /// `true` if the month has not ended, so that entries may follow.
     pub provisional: bool,
     /// `true` if the oldest entries are missing from the list and the totals, because a journal record is lost or the
@@ -403,18 +358,14 @@ pub struct AccountMonthResponse {
     pub incomplete: bool,
     /// Available balance at the start of the month, in yuan. Absent if it is unknown, or another system holds the money.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "100.00")]
-    pub opening_balance: Option<String>,
+    pub opening_balance: Option<Yuan>,
     /// Available balance at the end of the month or, if provisional, now. Absent like `opening_balance`.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "87.70")]
-    pub closing_balance: Option<String>,
+    pub closing_balance: Option<Yuan>,
     /// Sum of all debits, in yuan.
-    #[schema(example = "12.30")]
-    pub debits: String,
+    pub debits: Yuan,
     /// Sum of all credits, in yuan.
-    #[schema(example = "0.00")]
-    pub credits: String,
+    pub credits: Yuan,
     /// Totals of each kind of entry that occurs.
     pub totals: Vec<AccountMonthTotal>,
     /// The entries, the newest last; at most the newest 1000.
@@ -429,16 +380,13 @@ pub struct AccountMonthResponse {
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 pub struct AccountMonthTotal {
     /// The kind, as in a statement entry.
-    #[schema(example = "purchase")]
-    pub kind: String,
+    pub kind: StatementKind,
     /// Number of entries.
     pub count: u32,
     /// Sum of the debits, in yuan.
-    #[schema(example = "12.30")]
-    pub debits: String,
+    pub debits: Yuan,
     /// Sum of the credits, in yuan.
-    #[schema(example = "0.00")]
-    pub credits: String,
+    pub credits: Yuan,
 }
 
 /// One line of a statement.
@@ -446,38 +394,29 @@ pub struct AccountMonthTotal {
 #[schema(as = StatementEntry)]
 pub struct StatementEntry {
     /// Time of the entry.
-    #[schema(format = DateTime)]
-    pub at: String,
-    /// `purchase`, `reversal`, `refund`, `top_up`, `pay_out`, `transfer`, `transfer_returned`, `returned`,
-    /// `award` or `correction`.
-    #[schema(example = "purchase")]
-    pub kind: String,
+    pub at: Timestamp,
+    /// Kind of entry in an account statement.
+    pub kind: StatementKind,
     /// Change of the balance, in yuan; negative for a debit.
-    #[schema(example = "-12.30")]
-    pub amount: String,
+    pub amount: Yuan,
     /// The balance after it, in yuan. It has no meaning if a bank, the ISMP or the UPP held the money.
-    #[schema(example = "87.70")]
-    pub balance: String,
+    pub balance: Yuan,
     /// The order, top-up or transfer it belongs to.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "O20260101120000000-44-00001")]
     pub reference: Option<String>,
     /// The refund, when it is one.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "R20260101120000000-44-00001")]
-    pub refund_id: Option<String>,
+    pub refund_id: Option<RefundId>,
     /// Phone number of the counterparty, if it is a subscriber.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "18987654321")]
-    pub counterparty: Option<String>,
+    pub counterparty: Option<PhoneNumber>,
     /// The SP, when there is one.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "S20260101120000000-44-00001")]
-    pub sp_id: Option<String>,
+    pub sp_id: Option<SpId>,
     /// The other province, when there is one.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "51")]
-    pub province: Option<String>,
+    pub province: Option<ProvinceId>,
     /// The log entry that moved the money.
     pub log_index: u64,
 }
@@ -495,37 +434,28 @@ impl StatementEntry {
 #[schema(as = Transfer)]
 pub struct TransferResponse {
     /// Id of the transfer, which contains the payer's home province.
-    #[schema(example = "T20260101120000000-44-00001")]
-    pub transfer_id: String,
-    /// `awaiting_confirmation`, `crediting`, `completed` or `returned`.
-    #[schema(example = "completed")]
-    pub status: String,
+    pub transfer_id: TransferId,
+    /// Status of a transfer.
+    pub status: TransferStatus,
     /// The payer's number.
-    #[schema(example = "18912345678")]
-    pub payer_msisdn: String,
+    pub payer_msisdn: PhoneNumber,
     /// Id of the payer's account.
-    #[schema(example = "A20260101120000000-44-00001")]
-    pub payer_account_id: String,
+    pub payer_account_id: AccountId,
     /// The payee's number.
-    #[schema(example = "18987654321")]
-    pub payee_msisdn: String,
+    pub payee_msisdn: PhoneNumber,
     /// The payee's home province.
-    #[schema(example = "51")]
-    pub payee_home: String,
+    pub payee_home: ProvinceId,
     /// Amount in yuan.
-    #[schema(example = "20.00")]
-    pub amount: String,
+    pub amount: Yuan,
     /// Error code, if the money was returned to the payer.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "payee_not_found")]
     pub returned_because: Option<String>,
     /// When the payer was debited.
-    #[schema(format = DateTime)]
-    pub at: String,
+    pub at: Timestamp,
     /// When it reached a final status; absent before.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(format = DateTime)]
-    pub final_at: Option<String>,
+    pub final_at: Option<Timestamp>,
     /// The version of the payer's home province's policy that decided the transfer; absent while it awaits its SMS code.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub policy_version: Option<u32>,
@@ -538,44 +468,34 @@ pub struct TransferResponse {
 #[schema(as = CardTopUp)]
 pub struct CardTopUpResponse {
     /// Unique id, which contains the home province.
-    #[schema(example = "U20260101120000000-44-00001")]
-    pub top_up_id: String,
-    /// `recharge_card` or `bank_card`.
-    #[schema(example = "recharge_card")]
-    pub method: String,
+    pub top_up_id: TopUpId,
+    /// Source of a top-up.
+    pub method: TopUpMethod,
     /// `checking` or `using` (recharge card), `pending` or `capturing` (bank card); finally `credited` or `refused`.
-    #[schema(example = "checking")]
-    pub status: String,
+    pub status: TopUpStatus,
     /// The account to credit.
-    #[schema(example = "A20260101120000000-44-00001")]
-    pub account_id: String,
+    pub account_id: AccountId,
     /// Id of the bank account that is debited; of a bank card only.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "A20260101120000000-44-00002")]
-    pub bank_account_id: Option<String>,
+    pub bank_account_id: Option<AccountId>,
     /// Number of the account's owner. Absent in the response that accepts the top-up.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "18912345678")]
-    pub msisdn: Option<String>,
+    pub msisdn: Option<PhoneNumber>,
     /// Amount in yuan; the card's value once that is known.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "50.00")]
-    pub amount: Option<String>,
+    pub amount: Option<Yuan>,
     /// The balance after it, in yuan, once it is credited.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "150.00")]
-    pub balance: Option<String>,
+    pub balance: Option<Yuan>,
     /// Error code, if the top-up was refused.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "recharge_card_used")]
     pub refused_because: Option<String>,
     /// Time of the request.
-    #[schema(format = DateTime)]
-    pub at: String,
+    pub at: Timestamp,
     /// When it reached a final status; absent before.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(format = DateTime)]
-    pub final_at: Option<String>,
+    pub final_at: Option<Timestamp>,
     /// Calls to the recharge platform or the bank; in responses to GET.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub calls: Vec<RailCallInfo>,
@@ -588,14 +508,11 @@ pub struct CardTopUpResponse {
 #[schema(as = BindingRequest)]
 pub struct BindingRequestResponse {
     /// Unique id, which contains the home province.
-    #[schema(example = "Q20260101120000000-44-00001")]
-    pub binding_request_id: String,
-    /// `waiting`, `acknowledged`, `bound`, `refused` or `expired`.
-    #[schema(example = "acknowledged")]
-    pub status: String,
+    pub binding_request_id: BindingRequestId,
+    /// Status of a subscriber's request to bind a card.
+    pub status: BindingRequestStatus,
     /// The subscriber's number.
-    #[schema(example = "18912345678")]
-    pub msisdn: String,
+    pub msisdn: PhoneNumber,
     /// The bank's institution code.
     #[schema(example = "01020000")]
     pub bank: String,
@@ -604,15 +521,12 @@ pub struct BindingRequestResponse {
     pub card_last_four: String,
     /// Id of the binding, once the bank has bound the card. The subscriber confirms it with the code sent by SMS.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "B20260101120000000-44-00001")]
-    pub binding_id: Option<String>,
-    /// The bank's reason: `card_unknown`, `not_the_holder`, `card_unusable`, `not_offered` or `unspecified`.
+    pub binding_id: Option<BindingId>,
+    /// The bank's reason.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "not_the_holder")]
-    pub refused_because: Option<String>,
+    pub refused_because: Option<BindingRequestRefusal>,
     /// Time at which the request expires if the bank has not responded.
-    #[schema(format = DateTime)]
-    pub until: String,
+    pub until: Timestamp,
     /// Position in the home province's log at which this was read.
     pub log_index: u64,
 }
@@ -621,20 +535,14 @@ pub struct BindingRequestResponse {
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = PortNumber)]
-pub struct PortNumberRequest<'a> {
+pub struct PortNumberRequest {
     /// The phone number.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "18912345678")]
-    pub msisdn: Str<'a>,
-    /// The new operator: `china-telecom`, `china-mobile`, `china-unicom`, `china-broadnet`, `china-telecom-mvno`,
-    /// `china-mobile-mvno` or `china-unicom-mvno`.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "china-mobile")]
-    pub operator: Str<'a>,
+    pub msisdn: Input<PhoneNumber>,
+    /// The new operator.
+    pub operator: Input<Operator>,
     /// Effective time; immediately when not given.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, format = DateTime)]
-    pub from: Option<Str<'a>>,
+    pub from: Option<Input<Timestamp>>,
 }
 
 /// Home province and operator of a number.
@@ -642,14 +550,11 @@ pub struct PortNumberRequest<'a> {
 #[schema(as = NumberLookup)]
 pub struct NumberLookupResponse {
     /// Phone number.
-    #[schema(example = "18912345678")]
-    pub msisdn: String,
+    pub msisdn: PhoneNumber,
     /// Home province of the number.
-    #[schema(example = "44")]
-    pub home_province: String,
+    pub home_province: ProvinceId,
     /// Operator that serves the number now.
-    #[schema(example = "china-telecom")]
-    pub operator: String,
+    pub operator: Operator,
     /// The plan's epoch.
     pub epoch: u64,
 }
@@ -660,8 +565,7 @@ pub struct NumberLookupResponse {
 #[schema(as = BeginSession)]
 pub struct SessionRequest<'a> {
     /// The subscriber's phone number.
-    #[schema(example = "18912345678")]
-    pub msisdn: String,
+    pub msisdn: Input<PhoneNumber>,
     /// The payment password: six digits.
     #[serde(borrow)]
     #[schema(value_type = String, format = Password, pattern = "^[0-9]{6}$", example = "482913")]
@@ -674,9 +578,7 @@ pub struct SessionRequest<'a> {
 #[schema(as = BindCard)]
 pub struct BankBindRequest<'a> {
     /// The subscriber's number.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "18912345678")]
-    pub msisdn: Str<'a>,
+    pub msisdn: Input<PhoneNumber>,
     /// The bank's institution code: 8 to 11 digits.
     #[serde(borrow)]
     #[schema(value_type = String, example = "01020000")]
@@ -689,16 +591,13 @@ pub struct BankBindRequest<'a> {
     #[serde(borrow)]
     #[schema(value_type = String, example = "1234")]
     pub card_last_four: Str<'a>,
-    /// `real_time` or `pre_freeze`.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "pre_freeze")]
-    pub mode: Str<'a>,
+    /// How the bank debits a bound card.
+    pub mode: Input<BindingMode>,
     /// True if the bank has verified that the phone number belongs to the card holder.
     pub holder_checked: bool,
     /// The subscriber's binding request that this responds to, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "Q20260101120000000-44-00001")]
-    pub binding_request_id: Option<Str<'a>>,
+    pub binding_request_id: Option<Input<BindingRequestId>>,
 }
 
 /// A subscriber's confirmation of a card binding.
@@ -707,9 +606,7 @@ pub struct BankBindRequest<'a> {
 #[schema(as = ConfirmBinding)]
 pub struct ConfirmBindingRequest<'a> {
     /// The subscriber's number.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "18912345678")]
-    pub msisdn: Str<'a>,
+    pub msisdn: Input<PhoneNumber>,
     /// The six-digit code from the SMS.
     #[serde(borrow)]
     #[schema(value_type = String, required = true, pattern = "^([0-9][ -]?){6}$", example = "042042")]
@@ -720,12 +617,10 @@ pub struct ConfirmBindingRequest<'a> {
     pub payment_password: Secret<'a>,
     /// The daily spending limit, in yuan. Defaults to the policy's maximum.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "500.00")]
-    pub daily_limit: Option<Str<'a>>,
+    pub daily_limit: Option<Input<Yuan>>,
     /// The limit per payment, in yuan. Defaults to the policy's maximum.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "200.00")]
-    pub per_payment_limit: Option<Str<'a>>,
+    pub per_payment_limit: Option<Input<Yuan>>,
 }
 
 /// The new card.
@@ -745,8 +640,6 @@ pub struct ChangeCardRequest<'a> {
     #[serde(borrow)]
     #[schema(value_type = String, example = "5678")]
     pub card_last_four: Str<'a>,
-    /// `real_time` or `pre_freeze`.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "pre_freeze")]
-    pub mode: Str<'a>,
+    /// How the bank debits a bound card.
+    pub mode: Input<BindingMode>,
 }

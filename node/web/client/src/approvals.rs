@@ -2,21 +2,21 @@
 
 use std::collections::BTreeMap;
 
+use mpss_values::{ApprovalId, ApprovalStatus, Role, Timestamp, WorkOrderId, Yuan};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use utoipa::ToSchema;
 
 /// An operation that needs a second user's approval.
-#[derive(Debug, Default, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[schema(as = ApprovalRequest)]
 pub struct ApprovalResponse {
     /// The id of the approval request.
-    pub approval_id: String,
+    pub approval_id: ApprovalId,
     /// The name of the permission that the operation requires.
     pub permission: String,
     /// `waiting`, `done`, `rejected`, `expired`, or `failed` if the operation was refused on approval.
-    #[schema(example = "waiting")]
-    pub status: String,
+    pub status: ApprovalStatus,
     /// The ids of the records that the operation concerns.
     pub about: Vec<String>,
     /// The maker.
@@ -24,13 +24,13 @@ pub struct ApprovalResponse {
     /// The maker's reason; may be empty.
     pub reason: String,
     /// The work order that the maker named.
-    pub work_order_id: Option<String>,
+    pub work_order_id: Option<WorkOrderId>,
     /// Roles that may approve it.
-    pub approvers: Vec<String>,
+    pub approvers: Vec<Role>,
     /// The user who approved or rejected the request. Users of an SP get the staff number instead of the name.
     pub checker: Option<String>,
     /// The time at which the request expires undecided. Requests for awards, adjustments and settlements do not expire.
-    pub expires_at: Option<String>,
+    pub expires_at: Option<Timestamp>,
     /// While pending: the values that the operation would change. Only a checker receives full account numbers.
     pub changes: Vec<ApprovalChange>,
     /// While pending: the postings that it would make in this province, except those that depend on another system's
@@ -62,7 +62,7 @@ pub struct ApprovalPosting {
     /// The ledger account.
     pub account: String,
     /// In yuan: a debit is positive, a credit negative.
-    pub amount: String,
+    pub amount: Yuan,
 }
 
 impl ApprovalResponse {
@@ -105,4 +105,13 @@ impl ApprovalChange {
             })
             .collect()
     }
+}
+
+/// What any write that may need a checker has in its response.
+#[derive(Debug, Clone, Deserialize)]
+pub struct WriteReceipt {
+    /// The approval request; absent if the write has taken effect.
+    pub approval_id: Option<ApprovalId>,
+    /// The token or the invitation link that the write has created.
+    pub secret: Option<String>,
 }

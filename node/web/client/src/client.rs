@@ -215,7 +215,7 @@ impl Client {
     ///
     /// # Errors
     /// [`ClientError::Unknown`] if there is no complete response within `timeout`.
-    pub async fn probe(&self, node: &str, request: Request, timeout: Duration) -> Result<Response, ClientError> {
+    pub async fn probe<T>(&self, node: &str, request: Request<T>, timeout: Duration) -> Result<Response, ClientError> {
         self.with_attempt_timeout(timeout).send_once(node, &request.header("mpss-to-leader", "1")).await
     }
 

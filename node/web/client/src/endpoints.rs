@@ -1,6 +1,8 @@
 //! Requests to the endpoints that Rust clients share; [`Request`] has constructors for the others. Amounts are in yuan.
 
+use crate::approvals::ApprovalResponse;
 use crate::*;
+use crate::{ProductPage, SpPage, SpResponse};
 
 /// Opens an account.
 pub fn open_account(body: &OpenAccountRequest<'_>) -> Request<AccountResponse> {
@@ -19,7 +21,7 @@ pub fn change_account(id: &str, body: &ChangeAccountRequest<'_>) -> Request<Acco
 
 /// Freezes an account, optionally `until` a time.
 pub fn freeze_account(id: &str, password: &str, until: Option<String>) -> Request<AccountResponse> {
-    let body = FreezeAccountRequest { payment_password: password.into(), until: until.map(Str::from) };
+    let body = FreezeAccountRequest { payment_password: password.into(), until: until.map(Into::into) };
     Request::at("POST", &["accounts", id, "freeze"]).json(body)
 }
 
@@ -107,8 +109,12 @@ pub fn top_up(id: &str) -> Request<CardTopUpResponse> {
 
 /// Transfers `amount` to another subscriber.
 pub fn make_transfer(payer: &str, payee: &str, amount: &str, password: &str) -> Request<TransferResponse> {
-    let [payer_msisdn, payee_msisdn, amount] = [payer, payee, amount].map(Str::from);
-    let body = TransferRequest { payer_msisdn, payee_msisdn, amount, payment_password: password.into() };
+    let body = TransferRequest {
+        payer_msisdn: payer.into(),
+        payee_msisdn: payee.into(),
+        amount: amount.into(),
+        payment_password: password.into(),
+    };
     Request::at("POST", &["transfers"]).json(body)
 }
 
@@ -292,7 +298,7 @@ pub fn request_award(body: &CreateAwardRequest<'_>) -> Request {
 }
 
 /// Replaces the province's award policy.
-pub fn set_award_policy(body: &AwardPolicyDocument<'_>) -> Request {
+pub fn set_award_policy(body: &AwardPolicyDocument) -> Request {
     Request::at("PUT", &["award-policy"]).json(body)
 }
 
@@ -389,12 +395,12 @@ pub fn sms_list(msisdn: &str) -> Request<SmsListResponse> {
 }
 
 /// Reads the status and the members of the node's Raft group.
-pub fn cluster() -> Request {
+pub fn cluster() -> Request<ClusterResponse> {
     Request::at("GET", &["cluster"])
 }
 
 /// Reads the view and the checks of replica `node` through any node of its group.
-pub fn cluster_of(node: u64) -> Request {
+pub fn cluster_of(node: u64) -> Request<ClusterResponse> {
     cluster().query(&[("node", &node.to_string())])
 }
 
@@ -407,9 +413,9 @@ pub fn add_learner(node: u64, raft_address: &str, http_url: &str) -> Request {
 }
 
 /// Replaces the voters of the Raft group. Each must already be a member.
-pub fn change_voters(voters: Vec<u64>) -> Request {
+pub fn change_voters(voters: Vec<u64>) -> Request<ClusterResponse> {
     let (change, voters) = ("change_voters".into(), Some(voters));
-    change_members(&MembersRequest { change, voters, ..MembersRequest::default() })
+    change_members(&MembersRequest { change, voters, ..MembersRequest::default() }).cast()
 }
 
 /// Makes replica `node` the leader of the Raft group.
@@ -480,12 +486,12 @@ pub fn test_alarms() -> Request<TestAlarmResponse> {
 }
 
 /// Lists the key versions and certificates of a node.
-pub fn node_keys() -> Request {
+pub fn node_keys() -> Request<NodeKeys> {
     Request::at("GET", &["cluster", "keys"])
 }
 
 /// Like [`node_keys`], for replica `node` of the same group.
-pub fn node_keys_of(node: u64) -> Request {
+pub fn node_keys_of(node: u64) -> Request<NodeKeys> {
     node_keys().query(&[("node", &node.to_string())])
 }
 
@@ -495,7 +501,7 @@ pub fn install_ca(chain: &str, key: Option<&str>) -> Request {
 }
 
 /// Reads the province's trial balance.
-pub fn trial_balance() -> Request {
+pub fn trial_balance() -> Request<TrialBalanceResponse> {
     Request::at("GET", &["trial-balance"])
 }
 
@@ -519,7 +525,7 @@ pub fn policy() -> Request {
 }
 
 /// Replaces the account policy.
-pub fn set_policy(body: &PolicyDocument<'_>) -> Request {
+pub fn set_policy(body: &PolicyDocument) -> Request {
     Request::at("PUT", &["policy"]).json(body)
 }
 
@@ -572,7 +578,7 @@ pub fn check_reconciliation_file(import: Request<FileImportResponse>) -> Request
 }
 
 /// Reads a reconciliation run.
-pub fn reconciliation(run: &str) -> Request {
+pub fn reconciliation(run: &str) -> Request<RunResponse> {
     Request::at("GET", &["reconciliations", run])
 }
 
@@ -593,7 +599,7 @@ pub fn sign_in(name: &str, password: &str, code: &str) -> Request {
 }
 
 /// Lists the staff users.
-pub fn users() -> Request {
+pub fn users() -> Request<Vec<UserInfo>> {
     Request::at("GET", &["users"])
 }
 
@@ -623,7 +629,7 @@ pub fn recover_user(name: &str) -> Request {
 }
 
 /// Lists the API tokens.
-pub fn tokens() -> Request {
+pub fn tokens() -> Request<Vec<Token>> {
     Request::at("GET", &["tokens"])
 }
 
@@ -658,13 +664,13 @@ pub fn audit_checkpoints(after: u64) -> Request<Vec<AuditCheckpoint>> {
 }
 
 /// Checks that a node is running.
-pub fn health() -> Request {
-    Request::get("/healthz")
+pub fn health() -> Request<HealthResponse> {
+    Request::get("/healthz").cast()
 }
 
 /// Checks that a node is ready for requests.
-pub fn readiness() -> Request {
-    Request::get("/readyz")
+pub fn readiness() -> Request<HealthResponse> {
+    Request::get("/readyz").cast()
 }
 
 /// Reads business statistics. `query` has the parameters, such as `("rows", "sp,day")`.
@@ -690,4 +696,29 @@ pub fn statistics_status() -> Request<StatisticsStatusResponse> {
 /// Starts a rebuild of a node's statistics.
 pub fn rebuild_statistics() -> Request<StatisticsStatusResponse> {
     Request::at("POST", &["statistics", "rebuild"])
+}
+
+/// Lists the SPs. The query parameters are `cursor` and `limit`.
+pub fn sps() -> Request<SpPage> {
+    Request::at("GET", &["sps"])
+}
+
+/// Reads an SP.
+pub fn sp(id: &str) -> Request<SpResponse> {
+    Request::at("GET", &["sps", id])
+}
+
+/// Lists the products. The query parameters are `sp_id`, `status`, `cursor` and `limit`.
+pub fn products() -> Request<ProductPage> {
+    Request::at("GET", &["products"])
+}
+
+/// Lists the pending approval requests, at most [`ApprovalResponse::PAGE`] after the query parameter `after`.
+pub fn approvals() -> Request<Vec<ApprovalResponse>> {
+    Request::at("GET", &["approvals"])
+}
+
+/// Reads an approval request.
+pub fn approval(id: &str) -> Request<ApprovalResponse> {
+    Request::at("GET", &["approvals", id])
 }

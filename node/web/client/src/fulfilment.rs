@@ -1,5 +1,9 @@
 //! Bills, prepaid cards, tickets, payment codes, shipments, draws and awards.
 
+use mpss_values::{
+    AccountId, AccountKind, BatchId, BillNumber, BillStatus, Day, DrawId, Input, OrderId, PhoneNumber, PoolDirection,
+    ProductId, SpId, TicketStatus, Timestamp, TrackingNumber, Yuan,
+};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -15,49 +19,40 @@ pub struct PaymentCodeRequest<'a> {
     #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{6}$")]
     pub payment_password: Secret<'a>,
     /// Maximum amount of the payment, in yuan.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "20.00")]
-    pub amount: Str<'a>,
+    pub amount: Input<Yuan>,
 }
 
 /// A request to reveal the cards of an order.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = RevealCards)]
-pub struct RevealCardsRequest<'a> {
+pub struct RevealCardsRequest {
     /// The buyer.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "18912345678")]
-    pub msisdn: Str<'a>,
+    pub msisdn: Input<PhoneNumber>,
 }
 
 /// Confirmation of receipt by the buyer.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = RecordReceipt)]
-pub struct ReceiptRequest<'a> {
+pub struct ReceiptRequest {
     /// The buyer.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "18912345678")]
-    pub msisdn: Str<'a>,
+    pub msisdn: Input<PhoneNumber>,
 }
 
 /// A one-time payment code.
 #[derive(Serialize, Deserialize, ToSchema)]
 #[schema(as = PaymentCode)]
 pub struct PaymentCodeResponse {
-    /// Sixteen digits, the first two of which name the home province.
+    /// 18 digits, the first two of which name the home province.
     #[schema(value_type = String, format = Password, example = "514401234567890124")]
     pub payment_code: String,
     /// The account it debits.
-    #[schema(example = "A20260101120000000-44-00001")]
-    pub account_id: String,
+    pub account_id: AccountId,
     /// Maximum amount of the payment, in yuan.
-    #[schema(example = "20.00")]
-    pub amount: String,
+    pub amount: Yuan,
     /// Expiry time.
-    #[schema(format = DateTime)]
-    pub until: String,
+    pub until: Timestamp,
     /// Position in the home province's log.
     pub log_index: u64,
 }
@@ -76,18 +71,14 @@ impl PaymentCodeResponse {
 #[schema(as = Bill)]
 pub struct BillResponse {
     /// The product it is paid with.
-    #[schema(example = "G20260101120000000-44-00001")]
-    pub product_id: String,
+    pub product_id: ProductId,
     /// Number of the bill.
-    #[schema(example = "E-2026-10-008650")]
-    pub bill_number: String,
+    pub bill_number: BillNumber,
     /// `due`, `being_paid` (by an order here), `paid` or `unknown`.
-    #[schema(example = "due")]
-    pub status: String,
+    pub status: BillStatus,
     /// Amount due in yuan; the order that pays it names the same amount.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "86.50")]
-    pub amount: Option<String>,
+    pub amount: Option<Yuan>,
     /// Name of the customer, as far as the SP shows it.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "李*")]
@@ -103,8 +94,7 @@ pub struct BillResponse {
 #[schema(as = Tickets)]
 pub struct TicketsResponse {
     /// The order.
-    #[schema(example = "O20260101120000000-44-00001")]
-    pub order_id: String,
+    pub order_id: OrderId,
     /// One ticket for each unit ordered.
     pub tickets: Vec<IssuedTicket>,
     /// Position in the province's log at which this was read.
@@ -121,13 +111,11 @@ pub struct IssuedTicket {
     /// Code to present at the gate. It is a bearer credential.
     #[schema(example = "03D8-T8GA-0001-3000-2W5E-YC3M-6Z0R-Q7BK")]
     pub code: String,
-    /// `valid`, `checked`, `refunded` or `reversed`.
-    #[schema(example = "valid")]
-    pub status: String,
+    /// Status of a ticket.
+    pub status: TicketStatus,
     /// When it was checked.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(format = DateTime)]
-    pub checked_at: Option<String>,
+    pub checked_at: Option<Timestamp>,
 }
 
 /// The cards of an order.
@@ -135,11 +123,9 @@ pub struct IssuedTicket {
 #[schema(as = RevealedCards)]
 pub struct CardsResponse {
     /// The order.
-    #[schema(example = "O20260101120000000-44-00001")]
-    pub order_id: String,
+    pub order_id: OrderId,
     /// Time at which the cards were first revealed. From then on the order cannot be reversed or refunded.
-    #[schema(format = DateTime)]
-    pub shown_at: String,
+    pub shown_at: Timestamp,
     /// The cards. Every request returns the same ones.
     pub cards: Vec<RevealedCard>,
     /// Position in the province's log.
@@ -157,8 +143,7 @@ pub struct RevealedCard {
     #[schema(format = Password, example = "730955118842907716")]
     pub pin: String,
     /// Expiry date: the last valid day, in China.
-    #[schema(format = Date, example = "2027-12-31")]
-    pub expires: String,
+    pub expires: Day,
 }
 
 /// A batch of cards.
@@ -168,9 +153,7 @@ pub struct RevealedCard {
 pub struct LoadCardsRequest<'a> {
     /// The SP's id of the batch: 1 to 32 printable ASCII characters without spaces. Loading the same batch again has no
     /// effect.
-    #[serde(borrow)]
-    #[schema(value_type = String, pattern = "^[!-~]{1,32}$", example = "2026-11-23/001")]
-    pub batch_id: Str<'a>,
+    pub batch_id: Input<BatchId>,
     /// The cards, at most 500. An invalid card is reported in its own result.
     #[serde(borrow)]
     #[schema(max_items = 500)]
@@ -191,9 +174,7 @@ pub struct CardToLoad<'a> {
     #[schema(value_type = String, required = true, format = Password, example = "730955118842907716")]
     pub pin: Secret<'a>,
     /// The last valid day, in China Standard Time.
-    #[serde(borrow)]
-    #[schema(value_type = String, format = Date, example = "2027-12-31")]
-    pub expires: Str<'a>,
+    pub expires: Input<Day>,
 }
 
 /// A ticket code scanned at a gate.
@@ -217,39 +198,29 @@ pub struct ShipmentRequest<'a> {
     #[schema(value_type = String, max_length = 64, example = "顺丰")]
     pub carrier: Str<'a>,
     /// The carrier's tracking number.
-    #[serde(borrow)]
-    #[schema(value_type = String, pattern = "^[!-~]{1,32}$", example = "SF1020304050607")]
-    pub tracking_number: Str<'a>,
+    pub tracking_number: Input<TrackingNumber>,
 }
 
 /// A request to open a draw.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = SetDraw)]
-pub struct DrawRequest<'a> {
+pub struct DrawRequest {
     /// The SP's id of the draw.
-    #[serde(borrow)]
-    #[schema(value_type = String, pattern = "^[!-~]{1,32}$", example = "26130")]
-    pub draw_id: Str<'a>,
+    pub draw_id: Input<DrawId>,
     /// The time from which bets are refused.
-    #[serde(borrow)]
-    #[schema(value_type = String, format = DateTime)]
-    pub closes_at: Str<'a>,
+    pub closes_at: Input<Timestamp>,
 }
 
 /// A deposit into a prize pool, or a withdrawal.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = MovePool)]
-pub struct MovePoolRequest<'a> {
+pub struct MovePoolRequest {
     /// Amount in yuan.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "50000.00")]
-    pub amount: Str<'a>,
-    /// `in` or `out`.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "in")]
-    pub direction: Str<'a>,
+    pub amount: Input<Yuan>,
+    /// Whether money moves into or out of a prize pool.
+    pub direction: Input<PoolDirection>,
 }
 
 /// A request to award a prize.
@@ -258,51 +229,36 @@ pub struct MovePoolRequest<'a> {
 #[schema(as = CreateAward)]
 pub struct CreateAwardRequest<'a> {
     /// The SP that awards the prize.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "S20260101120000000-44-00001")]
-    pub sp_id: Str<'a>,
+    pub sp_id: Input<SpId>,
     /// The SP's reference for the award.
     #[serde(borrow)]
     #[schema(value_type = String, max_length = 64, example = "26330-000017")]
     pub reference: Str<'a>,
     /// The order of the bet.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "O20260101120000000-44-00001")]
-    pub order_id: Str<'a>,
+    pub order_id: Input<OrderId>,
     /// The winner's number.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "18912345678")]
-    pub msisdn: Str<'a>,
+    pub msisdn: Input<PhoneNumber>,
     /// The prize before tax, in yuan.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "20.00")]
-    pub prize: Str<'a>,
-    /// Kind of account to credit: `virtual`, `communication` or `bank`.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "virtual")]
-    pub account_kind: Str<'a>,
+    pub prize: Input<Yuan>,
+    /// Kind of account to credit.
+    pub account_kind: Input<AccountKind>,
 }
 
 /// The award policy of a province.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = AwardPolicy)]
-pub struct AwardPolicyDocument<'a> {
+pub struct AwardPolicyDocument {
     /// The policy version. Must increase with each change; the built-in default is 0.
     pub version: u64,
     /// The largest tax-free prize, in yuan. A larger prize is taxed in full.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "10000.00")]
-    pub tax_free_up_to: Str<'a>,
+    pub tax_free_up_to: Input<Yuan>,
     /// The tax rate in parts per million, at most 50 %.
     #[schema(maximum = 500_000, example = 200_000)]
     pub tax_ppm: u32,
     /// The smallest prize that needs a second user's approval, in yuan.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "10000.00")]
-    pub approval_from: Str<'a>,
+    pub approval_from: Input<Yuan>,
     /// The account kinds to try, in order, if the winner has no account of the requested kind.
-    #[serde(borrow)]
-    #[schema(value_type = Vec<String>, max_items = 3, example = json!(["virtual", "communication", "bank"]))]
-    pub fallback: Vec<Str<'a>>,
+    #[schema(max_items = 3)]
+    pub fallback: Vec<Input<AccountKind>>,
 }

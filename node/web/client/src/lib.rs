@@ -59,6 +59,7 @@ pub use sps::*;
 pub use staff::*;
 pub use statistics::*;
 pub use storage::*;
-pub use strings::{Secret, Str, Text};
+pub use strings::{Secret, Str};
+
 pub use traces::*;
 pub use upp::*;

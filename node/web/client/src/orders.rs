@@ -1,10 +1,15 @@
 //! Orders, and their confirmation, reversal and refund.
 
+use mpss_values::{
+    AccountId, AccountKind, Application, ApprovalId, BillNumber, CallId, CallPhase, CallStep, Channel,
+    ConfirmationDecision, DrawId, Input, OrderEvent, OrderId, OrderStatus, PaymentId, PhoneNumber, ProductId,
+    ProvinceId, PurchaseChannel, Rail, Scope, ShipmentStatus, SpId, TerminalId, Text, Timestamp, TrackingNumber,
+    TransferId, Yuan,
+};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use crate::amount::{fen, yuan};
-use crate::strings::{Secret, Str, Text};
+use crate::strings::{Secret, Str};
 
 /// A request to place an order.
 #[derive(Debug, Default, Serialize, Deserialize, ToSchema)]
@@ -14,25 +19,18 @@ use crate::strings::{Secret, Str, Text};
 }))]
 pub struct PlaceOrderRequest<'a> {
     /// The buyer's number.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "18912345678")]
-    pub msisdn: Str<'a>,
+    pub msisdn: Input<PhoneNumber>,
     /// Id of the product.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "G20260101120000000-44-00001")]
-    pub product_id: Str<'a>,
+    pub product_id: Input<ProductId>,
     /// Quantity.
     #[schema(minimum = 1, maximum = 1000, example = 1)]
     pub quantity: u32,
     /// Id of the account to debit. Cannot be combined with `account_kind`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "A20260101120000000-44-00001")]
-    pub account_id: Option<Str<'a>>,
-    /// Kind of the account to debit: `virtual`, `communication` or `bank`. Without this field and `account_id`, the
-    /// subscriber's default account pays.
+    pub account_id: Option<Input<AccountId>>,
+    /// Kind of the account to debit. Without this field and `account_id`, the subscriber's default account pays.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "virtual")]
-    pub account_kind: Option<Str<'a>>,
+    pub account_kind: Option<Input<AccountKind>>,
     /// Payment password, six digits. Optional for a small bill of a customer whose earlier bill was paid with it,
     /// if the payer's home province gets the request with the payer's session, or from a channel that verifies numbers.
     #[serde(default, borrow, skip_serializing_if = "Option::is_none")]
@@ -42,23 +40,18 @@ pub struct PlaceOrderRequest<'a> {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[schema(example = false)]
     pub confirm_by_sms: bool,
-    /// Sales channel: `web`, `wap`, `sms`, `ivr` or `app`.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "app")]
-    pub channel: Str<'a>,
+    /// Sales channel.
+    pub channel: Input<PurchaseChannel>,
     /// Province in which the buyer is now. Ignored unless the caller is a channel of the product's province. Without it,
     /// the network locates the buyer of a roaming product.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "44")]
-    pub location: Option<Str<'a>>,
+    pub location: Option<Input<ProvinceId>>,
     /// Number of the bill to pay. Required for `bill_payment` products.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, pattern = "^[!-~]{1,32}$", example = "E-2026-10-008650")]
-    pub bill_number: Option<Str<'a>>,
+    pub bill_number: Option<Input<BillNumber>>,
     /// Amount due in yuan, as shown to the payer. Required with `bill_number`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "86.50")]
-    pub bill_amount: Option<Str<'a>>,
+    pub bill_amount: Option<Input<Yuan>>,
     /// Recipient's name, at most 64 characters. Required for `shopping` products.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, max_length = 64, example = "王芳")]
@@ -101,9 +94,7 @@ pub struct ReverseOrderRequest<'a> {
 #[schema(as = RefundOrder)]
 pub struct RefundOrderRequest<'a> {
     /// Amount in yuan; the whole or a part.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "2.00")]
-    pub amount: Str<'a>,
+    pub amount: Input<Yuan>,
     /// Reason, kept for audit.
     #[serde(borrow)]
     #[schema(value_type = String, max_length = 200, example = "one of three tickets was not used")]
@@ -118,50 +109,40 @@ pub struct RefundOrderRequest<'a> {
 }))]
 pub struct ConfirmOrderRequest<'a> {
     /// The subscriber's number.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "18912345678")]
-    pub msisdn: Str<'a>,
+    pub msisdn: Input<PhoneNumber>,
     /// The order that the code is for. Required unless the request has `transfer_id` or a channel's token.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "O20260101120000000-44-00001")]
-    pub order_id: Option<Str<'a>>,
+    pub order_id: Option<Input<OrderId>>,
     /// The transfer that the code is for, instead of an order.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "T20260101120000000-44-00001")]
-    pub transfer_id: Option<Str<'a>>,
+    pub transfer_id: Option<Input<TransferId>>,
     /// The six-digit code sent by SMS.
     #[serde(borrow)]
     #[schema(value_type = String, required = true, format = Password, pattern = "^([0-9][ -]?){6}$")]
     pub code: Secret<'a>,
-    /// `agree` or `refuse`.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "agree")]
-    pub decision: Str<'a>,
+    /// Subscriber's reply to a confirmation request.
+    pub decision: Input<ConfirmationDecision>,
 }
 
 /// The shipment of an order.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[schema(as = Shipment)]
 pub struct OrderShipment {
-    /// `not_shipped`, `shipped` or `received`.
-    #[schema(example = "shipped")]
-    pub status: String,
+    /// Status of a shipment.
+    pub status: ShipmentStatus,
     /// The carrier's name.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "顺丰")]
     pub carrier: Option<String>,
     /// The carrier's tracking number.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "SF1020304050607")]
-    pub tracking_number: Option<String>,
+    pub tracking_number: Option<TrackingNumber>,
     /// Time of shipment.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(format = DateTime)]
-    pub shipped_at: Option<String>,
+    pub shipped_at: Option<Timestamp>,
     /// Time of receipt.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(format = DateTime)]
-    pub received_at: Option<String>,
+    pub received_at: Option<Timestamp>,
 }
 
 /// Result of a subscriber's reply to a purchase confirmation.
@@ -170,21 +151,17 @@ pub struct OrderShipment {
 pub struct ConfirmationResponse {
     /// Id of the order; absent for a transfer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(example = "O20260101120000000-44-00001")]
-    pub order_id: Option<String>,
+    pub order_id: Option<OrderId>,
     /// Id of the transfer; absent for an order.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(example = "T20260101120000000-44-00001")]
-    pub transfer_id: Option<String>,
+    pub transfer_id: Option<TransferId>,
     /// Title of the product, or the masked number of a transfer's payee.
     #[schema(example = "双色球")]
     pub title: String,
     /// Amount in yuan.
-    #[schema(example = "12.30")]
-    pub amount: String,
+    pub amount: Yuan,
     /// `agree` (the order is paid, reserved or being paid) or `refuse` (it is declined).
-    #[schema(example = "agree")]
-    pub decision: String,
+    pub decision: ConfirmationDecision,
     /// Position in the home province's log.
     pub log_index: u64,
 }
@@ -194,7 +171,7 @@ pub struct ConfirmationResponse {
 #[schema(as = Approval)]
 pub struct OrderApproval {
     /// Id of the approval request.
-    pub approval_id: String,
+    pub approval_id: ApprovalId,
     /// Staff user who requested the change (maker). Subscribers and SPs get the staff number instead of the name.
     pub maker: String,
     /// Staff user who approved the change (checker), in the same form.
@@ -208,74 +185,54 @@ pub struct OrderApproval {
 #[schema(as = Order)]
 pub struct OrderResponse {
     /// Id of the order, which contains the serving province.
-    #[schema(value_type = String, example = "O20260101120000000-44-00001")]
-    pub order_id: Text,
-    /// `created`, `awaiting_confirmation`, `paying`, `reserved`, `paid`, `delivering`, `delivered`, `declined`, `expired`,
-    /// `reversing`, `reversed`, `partly_refunded` or `refunded`.
-    #[schema(value_type = String, example = "delivering")]
-    pub status: Text,
+    pub order_id: OrderId,
+    /// Status of an order.
+    pub status: OrderStatus,
     /// The buyer's number.
-    #[schema(value_type = String, example = "18912345678")]
-    pub msisdn: Text,
+    pub msisdn: PhoneNumber,
     /// The serving province.
-    #[schema(value_type = String, example = "44")]
-    pub serving_province: Text,
+    pub serving_province: ProvinceId,
     /// The home province, which debits the buyer.
-    #[schema(value_type = String, example = "51")]
-    pub home_province: Text,
+    pub home_province: ProvinceId,
     /// The province the subscriber was in.
-    #[schema(value_type = String, example = "44")]
-    pub location: Text,
-    /// `local`, `roaming` or `national`.
-    #[schema(value_type = String, example = "roaming")]
-    pub scope: Text,
+    pub location: ProvinceId,
+    /// Subscribers to which a product is sold.
+    pub scope: Scope,
     /// The product with its terms at the time of purchase.
     pub product: OrderedProduct,
     /// Quantity.
     #[schema(example = 1)]
     pub quantity: u32,
     /// Price times quantity, or what the bill comes to, in yuan.
-    #[schema(value_type = String, example = "12.30")]
-    pub amount: Text,
+    pub amount: Yuan,
     /// Number of the bill that the order pays.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "E-2026-10-008650")]
-    pub bill_number: Option<String>,
+    pub bill_number: Option<BillNumber>,
     /// The draw that the bet is for, when there is one.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "26130")]
-    pub draw_id: Option<Text>,
+    pub draw_id: Option<DrawId>,
     /// The till or printed sign at which the order was placed.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "Y20260101120000000-44-00001")]
-    pub terminal_id: Option<Text>,
+    pub terminal_id: Option<TerminalId>,
     /// Total refunded so far, in yuan.
-    #[schema(value_type = String, example = "0.00")]
-    pub refunded: Text,
+    pub refunded: Yuan,
     /// Total of refunds still pending, in yuan.
-    #[schema(value_type = String, example = "0.00")]
-    pub refund_pending: Text,
+    pub refund_pending: Yuan,
     /// Id of the order's payment.
-    #[schema(value_type = String, example = "P20260101120000000-44-00001")]
-    pub payment_id: Text,
+    pub payment_id: PaymentId,
     /// Kind of the paying account; null while the order awaits confirmation, or if only another province knows it.
-    #[schema(value_type = Option<String>, example = "virtual")]
-    pub account_kind: Option<Text>,
+    pub account_kind: Option<AccountKind>,
     /// Id of the paying account, if the request named one.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "A20260101120000000-51-00001")]
-    pub account_id: Option<Text>,
-    /// `web`, `wap`, `sms`, `ivr` or `app`.
-    #[schema(value_type = String, example = "app")]
-    pub channel: Text,
+    pub account_id: Option<AccountId>,
+    /// Channel through which an order was placed.
+    pub channel: Channel,
     /// Deadline for the SP's delivery result; absent until delivery is requested.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, format = DateTime)]
-    pub deliver_by: Option<Text>,
+    pub deliver_by: Option<Timestamp>,
     /// Latest time of the next automatic step of an open order; in responses to GET.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, format = DateTime)]
-    pub resolves_by: Option<Text>,
+    pub resolves_by: Option<Timestamp>,
     /// Calls to the external system that holds the buyer's money; in responses to GET from the home province.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub calls: Vec<RailCallInfo>,
@@ -297,36 +254,41 @@ impl OrderResponse {
     #[must_use]
     pub fn is_open(&self) -> bool {
         matches!(
-            self.status.as_str(),
-            "created" | "awaiting_confirmation" | "paying" | "paid" | "reserved" | "delivering" | "reversing"
+            self.status,
+            OrderStatus::Created
+                | OrderStatus::AwaitingConfirmation
+                | OrderStatus::Paying
+                | OrderStatus::Paid
+                | OrderStatus::Reserved
+                | OrderStatus::Delivering
+                | OrderStatus::Reversing
         )
     }
 
     /// Returns the refundable amount in yuan, if any.
     #[must_use]
-    pub fn refundable(&self) -> Option<String> {
-        let fen = |amount: &str| fen(amount).unwrap_or(0);
-        let left = fen(&self.amount) - fen(&self.refunded) - fen(&self.refund_pending);
-        let is_kept = matches!(self.status.as_str(), "delivered" | "partly_refunded");
-        (is_kept && left > 0).then(|| yuan(left))
+    pub fn refundable(&self) -> Option<Yuan> {
+        let left = Yuan(self.amount.0 - self.refunded.0 - self.refund_pending.0);
+        let is_kept = matches!(self.status, OrderStatus::Delivered | OrderStatus::PartlyRefunded);
+        (is_kept && left > Yuan::ZERO).then_some(left)
     }
 
     /// Returns the time at which the order was placed.
     #[must_use]
-    pub fn placed_at(&self) -> &str {
-        self.timeline.first().map_or("", |entry| entry.at.as_str())
+    pub fn placed_at(&self) -> Timestamp {
+        self.timeline.first().map_or_else(|| self.order_id.issued_at(), |entry| entry.at)
     }
 
     /// Returns the error code of a declined order.
     #[must_use]
     pub fn declined_because(&self) -> Option<&str> {
-        let declined = self.timeline.iter().find(|entry| entry.event == "declined")?;
+        let declined = self.timeline.iter().find(|entry| entry.event == OrderEvent::Declined)?;
         declined.detail.split(':').next()
     }
 
     /// Returns `true` if the timeline contains `event`.
     #[must_use]
-    pub fn has(&self, event: &str) -> bool {
+    pub fn has(&self, event: OrderEvent) -> bool {
         self.timeline.iter().any(|entry| entry.event == event)
     }
 }
@@ -336,13 +298,11 @@ impl OrderResponse {
 #[schema(as = OrderedProduct)]
 pub struct OrderedProduct {
     /// The product.
-    #[schema(value_type = String, example = "G20260101120000000-44-00001")]
-    pub product_id: Text,
+    pub product_id: ProductId,
     /// The version of its terms, counting from 1.
     pub version: u32,
     /// The SP that sells it.
-    #[schema(value_type = String, example = "S20260101120000000-44-00001")]
-    pub sp_id: Text,
+    pub sp_id: SpId,
     /// The SP's name.
     #[schema(value_type = String)]
     pub sp_name: Text,
@@ -350,11 +310,9 @@ pub struct OrderedProduct {
     #[schema(value_type = String)]
     pub title: Text,
     /// Application type, such as `lottery` or `card_sale`.
-    #[schema(value_type = String, example = "lottery")]
-    pub application: Text,
+    pub application: Application,
     /// Price of one, in yuan.
-    #[schema(value_type = String, example = "12.30")]
-    pub price: Text,
+    pub price: Yuan,
 }
 
 /// An event in the timeline of an order.
@@ -362,11 +320,9 @@ pub struct OrderedProduct {
 #[schema(as = TimelineEntry)]
 pub struct TimelineItem {
     /// Time of the event.
-    #[schema(value_type = String, format = DateTime)]
-    pub at: Text,
+    pub at: Timestamp,
     /// Name of the event, such as `paid`.
-    #[schema(value_type = String, example = "paid")]
-    pub event: Text,
+    pub event: OrderEvent,
     /// Description of the event.
     #[schema(value_type = String, example = "debited by the home province")]
     pub detail: Text,
@@ -379,21 +335,15 @@ pub struct TimelineItem {
 #[schema(as = Call)]
 pub struct RailCallInfo {
     /// Id of the call.
-    #[schema(example = "C20260101120000000-44-00001")]
-    pub call_id: String,
-    /// `communication`, `bank_real_time`, `bank_pre_freeze`, `recharge` or `upp`.
-    #[schema(example = "bank_real_time")]
-    pub rail: String,
-    /// `hold`, `debit`, `capture`, `release`, `undo`, `void` or `refund`.
-    #[schema(example = "debit")]
-    pub step: String,
-    /// `queued`, `ready`, `sent`, `unknown`, `querying`, `approved`, `declined`, `not_done`, `superseded` or
-    /// `abandoned`.
-    #[schema(example = "approved")]
-    pub phase: String,
+    pub call_id: CallId,
+    /// External system through which money moves.
+    pub rail: Rail,
+    /// Purpose of a call to an external system.
+    pub step: CallStep,
+    /// Progress of a call to an external system.
+    pub phase: CallPhase,
     /// Amount in yuan; zero for a recharge card whose value is not known yet.
-    #[schema(example = "12.30")]
-    pub amount: String,
+    pub amount: Yuan,
     /// Whether the external system may have executed the call.
     pub may_have_happened: bool,
     /// Number of times it was sent.
@@ -404,26 +354,20 @@ pub struct RailCallInfo {
     pub queries_left: u8,
     /// Time of the next automatic step.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(format = DateTime)]
-    pub next_at: Option<String>,
+    pub next_at: Option<Timestamp>,
     /// Time after which an unknown outcome is left to reconciliation.
-    #[schema(format = DateTime)]
-    pub deadline: String,
+    pub deadline: Timestamp,
 }
 
 /// A purchase of the SP's own product that the SP initiates for a subscriber.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = SpCreateCharge)]
-pub struct SpChargeRequest<'a> {
+pub struct SpChargeRequest {
     /// The payer's number.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "18912345678")]
-    pub msisdn: Str<'a>,
+    pub msisdn: Input<PhoneNumber>,
     /// Id of the product.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "G20260101120000000-44-00001")]
-    pub product_id: Str<'a>,
+    pub product_id: Input<ProductId>,
     /// Quantity.
     #[schema(minimum = 1, maximum = 1000, example = 1)]
     pub quantity: u32,

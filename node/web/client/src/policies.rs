@@ -2,89 +2,79 @@
 
 use std::collections::BTreeMap;
 
+use mpss_values::{Day, Input, Yuan};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-
-use crate::strings::Str;
 
 /// The account policy of a province.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = Policy)]
-pub struct PolicyDocument<'a> {
+pub struct PolicyDocument {
     /// The policy version. Must increase with each change.
     pub version: u32,
     /// Limits by account kind.
-    #[serde(borrow)]
-    pub limits: LimitsByKind<'a>,
+    pub limits: LimitsByKind,
     /// Number of wrong passwords in one day that locks the password.
     #[schema(minimum = 1, maximum = 100)]
     pub password_failures_max: u8,
     /// Time after a payment during which it can be reversed, in ms, 1 to 316224000000.
+    #[schema(minimum = 1, maximum = 316224000000_u64)]
     pub reversal_window_ms: u64,
     /// Time for which the response to an idempotency key is replayed, in ms, 1 to 316224000000.
+    #[schema(minimum = 1, maximum = 316224000000_u64)]
     pub duplicate_window_ms: u64,
     /// Retention of final records, in ms, 1 to 316224000000.
+    #[schema(minimum = 1, maximum = 316224000000_u64)]
     pub retention_ms: u64,
     /// Time after which a payment without a response is retried in the background, in ms, 1 to 316224000000.
+    #[schema(minimum = 1, maximum = 316224000000_u64)]
     pub payment_takeover_ms: u64,
     /// Time after which a payment with an unknown outcome is reversed, in ms, 1 to 316224000000.
+    #[schema(minimum = 1, maximum = 316224000000_u64)]
     pub payment_timeout_ms: u64,
     /// Most that one subscriber's closed wallets pay to a bank card or phone bill within 30 days, in yuan; may be zero.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "100.00")]
-    pub closing_refund_max: Str<'a>,
+    pub closing_refund_max: Input<Yuan>,
 }
 
 /// Limits by account kind.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = LimitsByKind)]
-pub struct LimitsByKind<'a> {
+pub struct LimitsByKind {
     /// Limits of communication accounts.
-    #[serde(borrow)]
-    pub communication: LimitsByTier<'a>,
+    pub communication: LimitsByTier,
     /// Limits of virtual accounts.
-    #[serde(borrow, rename = "virtual")]
-    pub stored_value: LimitsByTier<'a>,
+    #[serde(rename = "virtual")]
+    pub stored_value: LimitsByTier,
     /// Limits of bank accounts.
-    #[serde(borrow)]
-    pub bank: LimitsByTier<'a>,
+    pub bank: LimitsByTier,
 }
 
 /// Limits by real-name tier.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = LimitsByTier)]
-pub struct LimitsByTier<'a> {
+pub struct LimitsByTier {
     /// Limits if only the phone number is known.
-    #[serde(borrow)]
-    pub anonymous: LimitsDocument<'a>,
+    pub anonymous: LimitsDocument,
     /// Limits if the operator knows the real name.
-    #[serde(borrow)]
-    pub basic: LimitsDocument<'a>,
+    pub basic: LimitsDocument,
     /// Limits after an identity check in person.
-    #[serde(borrow)]
-    pub full: LimitsDocument<'a>,
+    pub full: LimitsDocument,
 }
 
 /// The limits of one account kind and tier, in yuan.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = Limits)]
-pub struct LimitsDocument<'a> {
+pub struct LimitsDocument {
     /// The maximum and default limit per payment.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "1000.00")]
-    pub per_payment: Str<'a>,
+    pub per_payment: Input<Yuan>,
     /// The maximum and default limit per day.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "5000.00")]
-    pub daily: Str<'a>,
+    pub daily: Input<Yuan>,
     /// The maximum balance. Applies to virtual accounts.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "10000.00")]
-    pub balance: Str<'a>,
+    pub balance: Input<Yuan>,
 }
 
 /// CDR file limits, bank working days and clearing limits. Omitted fields keep their values.
@@ -96,23 +86,26 @@ pub struct AccountingPolicyDocument {
     /// is refused.
     pub version: Option<u64>,
     /// Maximum number of records in a CDR file, 1 to 20000.
+    #[schema(minimum = 1, maximum = 20000)]
     pub records_max: Option<u32>,
     /// Maximum size of a CDR file in bytes, counting 512 for each record.
     pub bytes_max: Option<u64>,
     /// Time from its first record after which a CDR file is closed, in ms; 1000 to 31622400000.
+    #[schema(minimum = 1000, maximum = 31622400000_u64)]
     pub open_ms_max: Option<u64>,
     /// Time without a record after which an empty file is created, in ms; 1000 to 31622400000. With null, only a day
     /// without records gets one.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<u64>)]
+    #[schema(minimum = 1000, maximum = 31622400000_u64, value_type = Option<u64>)]
     pub empty_every_open_ms: Option<Option<u64>>,
     /// Dates from Monday to Friday on which banks do not work.
-    pub holidays: Option<Vec<String>>,
+    pub holidays: Option<Vec<Input<Day>>>,
     /// Saturdays and Sundays on which banks work (调休).
-    pub working_days: Option<Vec<String>>,
+    pub working_days: Option<Vec<Input<Day>>>,
     /// The most that a merchant may owe through its own refunds and reversals, in fen.
     pub sp_exposure_limit_fen: Option<i64>,
     /// The most that an agent may owe, in days of its daily cash limit; 1 to 366.
+    #[schema(minimum = 1, maximum = 366)]
     pub agent_exposure_days: Option<u16>,
     /// The most that another province may owe before it gets no new credit, in fen.
     pub province_exposure_limit_fen: Option<i64>,
@@ -125,6 +118,7 @@ pub struct AccountingPolicyDocument {
     /// 16, with different numbers.
     pub additional_custody_accounts: Option<BTreeMap<String, CustodyAccountDocument>>,
     /// Rate of the VAT that fees include, in parts per million; 0 to 1000000.
+    #[schema(minimum = 0, maximum = 1000000)]
     pub vat_ppm: Option<u32>,
     /// Whether the last cut of a month posts the output VAT in that month's fees.
     pub accrue_vat: Option<bool>,

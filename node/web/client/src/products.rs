@@ -1,5 +1,8 @@
 //! Products and the catalogue.
 
+use mpss_values::{
+    Application, Input, PhoneNumber, ProductId, ProductStatus, ProvinceId, ReviewDecision, Scope, SpId, Timestamp, Yuan,
+};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -11,25 +14,17 @@ use crate::strings::Str;
 #[schema(as = UploadProduct)]
 pub struct ProductRequest<'a> {
     /// Id of the SP that sells it.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "S20260101120000000-44-00001")]
-    pub sp_id: Str<'a>,
+    pub sp_id: Input<SpId>,
     /// Title shown to subscribers.
     #[serde(borrow)]
     #[schema(value_type = String, max_length = 100, example = "双色球")]
     pub title: Str<'a>,
-    /// `bill_payment`, `lottery`, `card_sale`, `shopping`, `pay_per_use` or `ticketing`.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "lottery")]
-    pub application: Str<'a>,
-    /// Sales scope: `local`, `roaming` or `national`.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "local")]
-    pub scope: Str<'a>,
+    /// Kind of product.
+    pub application: Input<Application>,
+    /// Sales scope.
+    pub scope: Input<Scope>,
     /// Price of one, in yuan. A product of price 0 is sold one unit at a time.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "12.30")]
-    pub price: Str<'a>,
+    pub price: Input<Yuan>,
     /// Time the SP has to deliver, in ms. The default depends on the application.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(minimum = 1, maximum = 86_400_000, example = 60_000)]
@@ -43,10 +38,16 @@ impl<'a> ProductRequest<'a> {
         title: &'a str,
         application: &'a str,
         scope: &'a str,
-        price: impl Into<Str<'a>>,
+        price: impl Into<Input<Yuan>>,
     ) -> Self {
-        let [sp_id, title, application, scope] = [sp_id, title, application, scope].map(Str::from);
-        Self { sp_id, title, application, scope, price: price.into(), delivery_deadline_ms: None }
+        Self {
+            sp_id: sp_id.into(),
+            title: title.into(),
+            application: application.into(),
+            scope: scope.into(),
+            price: price.into(),
+            delivery_deadline_ms: None,
+        }
     }
 }
 
@@ -55,13 +56,12 @@ impl<'a> ProductRequest<'a> {
 #[serde(deny_unknown_fields)]
 #[schema(as = ReviewProduct)]
 pub struct ReviewProductRequest<'a> {
-    /// `approve` or `reject`.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "approve")]
-    pub decision: Str<'a>,
+    /// Result of a review.
+    pub decision: Input<ReviewDecision>,
     /// Reason; required when rejecting.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, max_length = 200)]
+    #[serde(borrow)]
     pub reason: Option<Str<'a>>,
     /// The version of the terms that is approved; default 1. It must be the product's newest.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -74,14 +74,11 @@ pub struct ReviewProductRequest<'a> {
 #[schema(as = Catalogue)]
 pub struct CatalogueResponse {
     /// The subscriber's number.
-    #[schema(example = "18912345678")]
-    pub msisdn: String,
+    pub msisdn: PhoneNumber,
     /// The subscriber's home province.
-    #[schema(example = "51")]
-    pub home_province: String,
+    pub home_province: ProvinceId,
     /// The province the subscriber is in now.
-    #[schema(example = "44")]
-    pub location: String,
+    pub location: ProvinceId,
     /// Available products: this province's, then national ones.
     pub products: Vec<CatalogueProduct>,
     /// False if national products are missing, because none are cached and the national platform did not respond.
@@ -115,30 +112,24 @@ pub struct HiddenProduct {
 #[schema(as = CatalogueProduct)]
 pub struct CatalogueProduct {
     /// The product.
-    #[schema(example = "G20260101120000000-44-00001")]
-    pub product_id: String,
+    pub product_id: ProductId,
     /// The digits that name the product in an SMS or a voice call. They never change and are never reused.
     #[schema(example = "4400016")]
     pub product_code: String,
     /// The province it belongs to; `00` for a national one.
-    #[schema(example = "44")]
-    pub province: String,
+    pub province: ProvinceId,
     /// The SP that sells it.
-    #[schema(example = "S20260101120000000-44-00001")]
-    pub sp_id: String,
+    pub sp_id: SpId,
     /// The SP's name.
     pub sp_name: String,
     /// Title shown to subscribers.
     pub title: String,
     /// Application type, such as `lottery` or `card_sale`.
-    #[schema(example = "lottery")]
-    pub application: String,
-    /// Sales scope: `local`, `roaming` or `national`.
-    #[schema(example = "local")]
-    pub scope: String,
+    pub application: Application,
+    /// Sales scope.
+    pub scope: Scope,
     /// Price of one, in yuan.
-    #[schema(example = "12.30")]
-    pub price: String,
+    pub price: Yuan,
     /// Time the SP has to deliver, in ms.
     pub delivery_deadline_ms: u32,
     /// The version of its terms, counting from 1.
@@ -154,33 +145,26 @@ pub struct CatalogueProduct {
 #[schema(as = Product)]
 pub struct ProductResponse {
     /// Id of the product, which contains its province.
-    #[schema(example = "G20260101120000000-44-00001")]
-    pub product_id: String,
+    pub product_id: ProductId,
     /// The digits that name the product in an SMS or a voice call. They never change and are never reused.
     #[schema(example = "4400016")]
     pub product_code: String,
     /// The province it belongs to; `00` for a national one.
-    #[schema(example = "44")]
-    pub province: String,
+    pub province: ProvinceId,
     /// The SP that sells it.
-    #[schema(example = "S20260101120000000-44-00001")]
-    pub sp_id: String,
+    pub sp_id: SpId,
     /// Title shown to subscribers.
     pub title: String,
     /// Application type, such as `lottery` or `card_sale`.
-    #[schema(example = "lottery")]
-    pub application: String,
-    /// Sales scope: `local`, `roaming` or `national`.
-    #[schema(example = "local")]
-    pub scope: String,
+    pub application: Application,
+    /// Sales scope.
+    pub scope: Scope,
     /// Price of one, in yuan.
-    #[schema(example = "12.30")]
-    pub price: String,
+    pub price: Yuan,
     /// Time the SP has to deliver, in ms.
     pub delivery_deadline_ms: u32,
-    /// `in_review`, `rejected`, `approved`, `published` or `withdrawn`. A deleted product is not found.
-    #[schema(example = "in_review")]
-    pub status: String,
+    /// Status of a product. A deleted product is not found.
+    pub status: ProductStatus,
     /// The reviewer's reason for rejecting it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rejected_because: Option<String>,
@@ -194,8 +178,20 @@ pub struct ProductResponse {
     pub uploaded_by: String,
     /// Time of the upload; in responses to GET.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(format = DateTime)]
-    pub uploaded_at: Option<String>,
+    pub uploaded_at: Option<Timestamp>,
     /// Position in the province's log at which this was read.
+    pub log_index: u64,
+}
+
+/// A page of products.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[schema(as = ProductPage)]
+pub struct ProductPage {
+    /// The products, ordered by id.
+    pub products: Vec<ProductResponse>,
+    /// Cursor of the next page; absent on the last one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub next_cursor: Option<String>,
+    /// The log index at which this was read.
     pub log_index: u64,
 }

@@ -1,5 +1,6 @@
 //! Service levels (服务质量, source §10.1), and the purchases of the last hour and day.
 
+use mpss_values::{Day, IndicatorName, Month, ProvinceId, Timestamp, YuanSum};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -8,15 +9,13 @@ use utoipa::ToSchema;
 #[schema(as = ServiceLevels)]
 pub struct ServiceLevelsResponse {
     /// The province's code.
-    pub province: String,
+    pub province: ProvinceId,
     /// The calendar month in China, such as 2026-11.
-    pub month: String,
+    pub month: Month,
     /// Start of the measured part of the month; null if there is none.
-    #[schema(format = DateTime)]
-    pub measured_from: Option<String>,
+    pub measured_from: Option<Timestamp>,
     /// End of the measured part of the month; null if there is none.
-    #[schema(format = DateTime)]
-    pub measured_until: Option<String>,
+    pub measured_until: Option<Timestamp>,
     /// Replicas that did not respond. The requests that they received are missing from the purchase latency.
     pub missing_nodes: Vec<u64>,
     /// The four indicators for the month.
@@ -30,9 +29,8 @@ pub struct ServiceLevelsResponse {
 /// One indicator in one period.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ServiceIndicator {
-    /// `availability`, `purchase_latency`, `delivery_time` or `refund_time`.
-    #[schema(example = "availability")]
-    pub name: String,
+    /// What is measured.
+    pub name: IndicatorName,
     /// The longest duration that counts as good, in ms; null for the availability.
     pub limit_ms: Option<u64>,
     /// The share that must be good, in parts per million.
@@ -53,8 +51,7 @@ pub struct ServiceIndicator {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ServiceLevelDay {
     /// The day in China.
-    #[schema(format = Date)]
-    pub day: String,
+    pub day: Day,
     /// The indicators, in the same order as those of the month.
     pub indicators: Vec<ServiceIndicator>,
 }
@@ -63,8 +60,7 @@ pub struct ServiceLevelDay {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ServiceOutage {
     /// Its start.
-    #[schema(format = DateTime)]
-    pub from: String,
+    pub from: Timestamp,
     /// Its length, in ms.
     pub duration_ms: u64,
 }
@@ -89,8 +85,7 @@ pub struct RecentPurchasesResponse {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct PurchasePeriod {
     /// Its start.
-    #[schema(format = DateTime)]
-    pub from: String,
+    pub from: Timestamp,
     /// Its length so far, in ms.
     pub duration_ms: u64,
     /// Number of delivered orders.
@@ -98,7 +93,7 @@ pub struct PurchasePeriod {
     /// Number of purchases that were refused or not delivered, and of requests that the platform could not decide.
     pub failed: u64,
     /// Amount of the delivered orders, in yuan.
-    pub amount: String,
+    pub amount: YuanSum,
     /// The 99th percentile of the response times in ms, rounded up to a bound of the histogram; null without responses.
     pub p99_ms: Option<u64>,
 }

@@ -1,5 +1,6 @@
 //! Delivery status of SMS.
 
+use mpss_values::{PhoneNumber, SmsPartStatus, SmsStatus, Timestamp};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -47,18 +48,14 @@ pub struct SmsDelivery {
     #[schema(example = "44-1234")]
     pub sms_id: String,
     /// Recipient's number.
-    #[schema(example = "18912345678")]
-    pub msisdn: String,
-    /// `waiting`, `sending`, `sent`, `delivered`, `failed`, `superseded` or `unknown`.
-    #[schema(example = "delivered")]
-    pub status: String,
+    pub msisdn: PhoneNumber,
+    /// Delivery status of an SMS.
+    pub status: SmsStatus,
     /// Time at which the SMS was queued.
-    #[schema(format = DateTime)]
-    pub at: String,
+    pub at: Timestamp,
     /// When it reached a final status; absent before.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(format = DateTime)]
-    pub final_at: Option<String>,
+    pub final_at: Option<Timestamp>,
     /// Reason for the failure, as reported by the SMSC.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "UNDELIV 069")]
@@ -77,7 +74,6 @@ pub struct SmsPart {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "0f3a9c")]
     pub message_id: Option<String>,
-    /// `waiting`, `submitted`, `accepted`, `delivered`, `failed` or `unknown`.
-    #[schema(example = "delivered")]
-    pub status: String,
+    /// Delivery status of one part of an SMS.
+    pub status: SmsPartStatus,
 }

@@ -1,9 +1,13 @@
 //! SPs (service providers), their applications and their signing keys.
 
+use mpss_values::{
+    AdmissionStatus, Day, DocumentKind, Input, KeyAlgorithm, OrderId, ProvinceId, RiskGrade, SpApplicationId, SpId,
+    SpKeyId, SpKeyStatus, SpStatus, Text, Timestamp, WebhookAttemptResult, WebhookEvent,
+};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use crate::strings::{Secret, Str, Text};
+use crate::strings::{Secret, Str};
 
 /// A request to admit an SP.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
@@ -33,9 +37,7 @@ pub struct SetKeyRequest<'a> {
     #[schema(value_type = String, max_length = 32, pattern = "^[A-Za-z0-9._-]{1,32}$", example = "2026-a")]
     pub key_id: Str<'a>,
     /// `ed25519`, `sm2-sm3` or `hmac-sha256` (HTTP Message Signatures), or `isag-md5` (the header of the ISAG).
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "ed25519")]
-    pub algorithm: Str<'a>,
+    pub algorithm: Input<KeyAlgorithm>,
     /// For `ed25519` and `sm2-sm3`, the public key in hex: 32 bytes, or a compressed or uncompressed SM2 point.
     #[serde(default, borrow, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "26b40b8f93fff3d897112f7ebc582b232dbd72517d082fe83cfb30ddce43d1bb")]
@@ -45,13 +47,11 @@ pub struct SetKeyRequest<'a> {
     #[schema(value_type = Option<String>, format = Password)]
     pub secret: Option<Secret<'a>>,
     /// The start of validity (RFC 3339). Defaults to now.
-    #[serde(default, borrow, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, format = DateTime)]
-    pub valid_from: Option<Str<'a>>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub valid_from: Option<Input<Timestamp>>,
     /// The end of validity (RFC 3339), exclusive. If absent, the key is valid until revoked.
-    #[serde(default, borrow, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, format = DateTime)]
-    pub valid_until: Option<Str<'a>>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub valid_until: Option<Input<Timestamp>>,
 }
 
 /// The keys of an SP.
@@ -69,34 +69,27 @@ pub struct SpKeysResponse {
 #[schema(as = SpKey)]
 pub struct SpKeyInfo {
     /// Id of the key.
-    #[schema(example = "2026-a")]
-    pub key_id: String,
+    pub key_id: SpKeyId,
     /// The `keyid` of signatures by this key: SP and key.
     #[schema(example = "S20260101120000000-44-00001/2026-a")]
     pub signature_key_id: String,
     /// Signature algorithm.
-    #[schema(example = "ed25519")]
-    pub algorithm: String,
+    pub algorithm: KeyAlgorithm,
     /// Public key in hex; absent for a shared secret.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub public_key: Option<String>,
     /// `waiting` (not yet valid), `valid`, `expired` or `revoked`.
-    #[schema(example = "valid")]
-    pub status: String,
+    pub status: SpKeyStatus,
     /// Start of validity.
-    #[schema(format = DateTime)]
-    pub valid_from: String,
+    pub valid_from: Timestamp,
     /// End of validity, exclusive.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(format = DateTime)]
-    pub valid_until: Option<String>,
+    pub valid_until: Option<Timestamp>,
     /// When the key was set.
-    #[schema(format = DateTime)]
-    pub set_at: String,
+    pub set_at: Timestamp,
     /// When it was revoked before its expiry.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(format = DateTime)]
-    pub revoked_at: Option<String>,
+    pub revoked_at: Option<Timestamp>,
 }
 
 /// A page of applications.
@@ -117,19 +110,15 @@ pub struct ApplicationListResponse {
 #[schema(as = SpApplication)]
 pub struct ApplicationResponse {
     /// Id of the application, which contains its province.
-    #[schema(example = "L20260101120000000-44-00001")]
-    pub application_id: String,
-    /// `in_review`, `rejected` or `admitted`.
-    #[schema(example = "in_review")]
-    pub status: String,
+    pub application_id: SpApplicationId,
+    /// Status of an SP's application.
+    pub status: AdmissionStatus,
     /// The SP, once it is admitted.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "S20260101120000000-44-00001")]
-    pub sp_id: Option<String>,
-    /// Risk grade, once it is admitted: `a`, `b` or `c`.
+    pub sp_id: Option<SpId>,
+    /// Risk grade, once it is admitted.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "b")]
-    pub risk_grade: Option<String>,
+    pub risk_grade: Option<RiskGrade>,
     /// The reviewer's reason for rejecting it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rejected_because: Option<String>,
@@ -159,11 +148,9 @@ pub struct ApplicationResponse {
     /// Staff user who entered the application.
     pub entered_by: String,
     /// Time of the application.
-    #[schema(format = DateTime)]
-    pub at: String,
+    pub at: Timestamp,
     /// Province of the application.
-    #[schema(example = "44")]
-    pub province: String,
+    pub province: ProvinceId,
     /// Position in the province's log at which this was read.
     pub log_index: u64,
 }
@@ -173,10 +160,8 @@ pub struct ApplicationResponse {
 #[serde(deny_unknown_fields)]
 #[schema(as = SpDocument)]
 pub struct SpDocument {
-    /// `business_licence`, `telecom_licence`, `tax_registration`, `account_permit`, `representative_identity`,
-    /// `trade_permit` or `agreement`.
-    #[schema(value_type = String, example = "business_licence")]
-    pub kind: Text,
+    /// Kind of an SP's document.
+    pub kind: Input<DocumentKind>,
     /// Document number.
     #[schema(value_type = String, max_length = 64, example = "91440000123456789X")]
     pub number: Text,
@@ -188,8 +173,7 @@ pub struct SpDocument {
     #[schema(value_type = Option<String>, pattern = "^[0-9a-f]{64}$")]
     pub sha256: Option<Text>,
     /// Expiry date: the last valid day, in China.
-    #[schema(value_type = String, format = Date, example = "2027-12-31")]
-    pub valid_until: Text,
+    pub valid_until: Input<Day>,
 }
 
 /// An SP's pending webhooks and recent attempts.
@@ -206,7 +190,7 @@ pub struct WebhookLogResponse {
     pub attempts: Vec<WebhookAttemptInfo>,
     /// The time from which the next manual retry is possible; absent if it is possible now.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub retry_allowed_at: Option<String>,
+    pub retry_allowed_at: Option<Timestamp>,
 }
 
 /// A webhook that the SP has not answered.
@@ -215,19 +199,18 @@ pub struct PendingWebhook {
     /// The id that the SP receives.
     #[schema(example = "44-1234")]
     pub webhook_id: String,
-    /// `deliver` or `cancel`.
-    #[schema(example = "deliver")]
-    pub event: String,
+    /// What a webhook asks of an SP.
+    pub event: WebhookEvent,
     /// The order that the webhook is about.
-    pub order_id: String,
+    pub order_id: OrderId,
     /// The time at which the webhook was queued.
-    pub created_at: String,
+    pub created_at: Timestamp,
     /// The last attempt; absent if none has failed under the current leader.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub last_failure: Option<WebhookAttemptInfo>,
     /// The earliest time of the next attempt; absent if the webhook is due or in flight.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub next_attempt_at: Option<String>,
+    pub next_attempt_at: Option<Timestamp>,
 }
 
 /// One attempt to deliver a webhook.
@@ -237,19 +220,17 @@ pub struct WebhookAttemptInfo {
     /// The id that the SP receives.
     #[schema(example = "44-1234")]
     pub webhook_id: String,
-    /// `deliver` or `cancel`.
-    #[schema(example = "deliver")]
-    pub event: String,
+    /// What a webhook asks of an SP.
+    pub event: WebhookEvent,
     /// The order that the webhook is about.
-    pub order_id: String,
+    pub order_id: OrderId,
     /// Position among the webhook's attempts under the current leader, from 1.
     pub attempt: u32,
     /// The time at which the attempt ended.
-    pub at: String,
+    pub at: Timestamp,
     /// The SP's answer, `accepted` or `refused`, or the failure: `no_result` (the response omits the order),
     /// `http_error`, `invalid_response`, `timed_out` or `connection_failed` (DNS, TCP or TLS).
-    #[schema(example = "accepted")]
-    pub result: String,
+    pub result: WebhookAttemptResult,
     /// The HTTP status, unless it was 2xx or there was no response.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub http_status: Option<u16>,
@@ -261,4 +242,40 @@ pub struct WebhookAttemptInfo {
 pub struct WebhookRetryResponse {
     /// False if no pending webhook has failed, or the last retry was less than 10 seconds ago.
     pub started: bool,
+}
+
+/// An SP.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[schema(as = Sp)]
+pub struct SpResponse {
+    /// The SP's id, which names the province that admitted it.
+    pub sp_id: SpId,
+    /// The SP's name.
+    pub name: String,
+    /// The URL that delivery webhooks are posted to.
+    pub webhook_url: String,
+    /// Status of an SP.
+    pub status: SpStatus,
+    /// The risk grade, if the SP was admitted by application.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub risk_grade: Option<RiskGrade>,
+    /// The province that admitted it.
+    pub province: ProvinceId,
+    /// When the SP was admitted.
+    pub admitted_at: Timestamp,
+    /// The log index at which this was read.
+    pub log_index: u64,
+}
+
+/// A page of SPs.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[schema(as = SpPage)]
+pub struct SpPage {
+    /// The SPs, ordered by id.
+    pub sps: Vec<SpResponse>,
+    /// Cursor of the next page; absent on the last one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub next_cursor: Option<String>,
+    /// The log index at which this was read.
+    pub log_index: u64,
 }

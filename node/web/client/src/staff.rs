@@ -1,5 +1,6 @@
 //! Staff users, tokens and the audit log.
 
+use mpss_values::{CorporateId, Input, PhoneNumber, Role, SpId, Timestamp, UserStatus, Yuan};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -29,13 +30,13 @@ pub struct SignIn<'a> {
 pub struct UserRoles {
     /// Any of operator, security, reviewer, service_1, service_2, finance, auditor, compliance, sp, corporate and
     /// national.
-    pub roles: Vec<String>,
+    pub roles: Vec<Input<Role>>,
     /// The SP that the user works for. Required for the role sp.
-    pub sp_id: Option<String>,
+    pub sp_id: Option<Input<SpId>>,
     /// The corporate customer that the user administers. Required for the role corporate.
-    pub corporate_id: Option<String>,
+    pub corporate_id: Option<Input<CorporateId>>,
     /// The user's own phone number. The user cannot initiate or approve requests that concern it. Masked in responses.
-    pub msisdn: Option<String>,
+    pub msisdn: Option<Input<PhoneNumber>>,
     /// The subject of the user's account at the company's OpenID Connect provider.
     pub company_account: Option<String>,
 }
@@ -46,8 +47,9 @@ pub struct UserRoles {
 #[schema(example = json!({ "roles": ["auditor"], "days": 90 }))]
 pub struct TokenTerms {
     /// The token's roles. The caller must have each of them, except monitor, which needs operator, national or auditor.
-    pub roles: Vec<String>,
+    pub roles: Vec<Input<Role>>,
     /// Validity, 1 to 730 days.
+    #[schema(minimum = 1, maximum = 730)]
     pub days: u16,
     /// Allowed source addresses or networks. Empty allows all.
     #[serde(default)]
@@ -60,9 +62,9 @@ pub struct TokenTerms {
 #[schema(example = json!({ "days": 365, "from": ["10.44.9.0/24"] }))]
 pub struct ChannelTerms {
     /// The daily limit of cash top-ups, in yuan. Setting it makes the channel a cash agent.
-    #[schema(example = "50000.00")]
-    pub daily_limit: Option<String>,
+    pub daily_limit: Option<Input<Yuan>>,
     /// Validity of the channel's token, 1 to 730 days.
+    #[schema(minimum = 1, maximum = 730)]
     pub days: u16,
     /// Allowed source addresses or networks. Empty allows all.
     #[serde(default)]
@@ -105,7 +107,7 @@ pub struct LastChange {
     /// The id or name of the object.
     pub object: String,
     /// The time of the change.
-    pub at: String,
+    pub at: Timestamp,
     /// The name of the permission that the change required.
     pub action: String,
     /// The maker.
@@ -120,11 +122,46 @@ pub struct AuditCheckpoint {
     /// The checkpoint's sequence number, starting at 1.
     pub number: u64,
     /// The time at which the checkpoint was recorded.
-    pub at: String,
+    pub at: Timestamp,
     /// A signed note (c2sp.org/tlog-checkpoint), with the cosignatures of witnesses.
     pub note: String,
     /// The verifier keys of the note's signatures.
     pub keys: Vec<String>,
     /// The roots of the tree's perfect subtrees, largest first, in hex.
     pub edge: Vec<String>,
+}
+
+/// A staff user.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct UserInfo {
+    /// The user name.
+    pub name: String,
+    /// The staff number (工号), which customers see instead of the name.
+    #[schema(example = 1001)]
+    pub staff_number: u32,
+    /// Status of a staff user. The administrators of a closed or rejected corporate customer are suspended.
+    pub status: UserStatus,
+    /// The user's current roles.
+    pub grant: UserRoles,
+}
+
+/// The token of a script or a channel.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct Token {
+    /// The token's name.
+    pub name: String,
+    /// False if the token has expired or was unused for 60 days, or if its owner is suspended.
+    pub valid: bool,
+    /// For a script, the staff user who owns the token. The initial monitoring token has none.
+    pub maker: Option<String>,
+    /// For a script, the token's roles.
+    pub roles: Vec<Role>,
+    /// For a channel, the daily limit of cash top-ups, in yuan.
+    pub daily_limit: Option<Yuan>,
+    /// Allowed source networks. Empty allows all.
+    pub from: Vec<String>,
+    /// The time at which the token expires.
+    pub until: Timestamp,
+    /// The time of the last use, accurate to an hour; initially the creation time.
+    pub used_at: Timestamp,
 }

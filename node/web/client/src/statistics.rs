@@ -2,19 +2,18 @@
 
 use std::collections::BTreeMap;
 
+use mpss_values::{Day, ProvinceId, YuanSum};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 /// Figures for a period, grouped by the requested dimensions. Groups in which nothing happened are omitted.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[schema(as = Statistics)]
 pub struct StatisticsResponse {
     /// First accounting day of the period.
-    #[schema(format = Date)]
-    pub from: String,
+    pub from: Day,
     /// Last accounting day of the period.
-    #[schema(format = Date)]
-    pub to: String,
+    pub to: Day,
     /// The dimensions of the rows.
     pub rows: Vec<String>,
     /// The dimensions of the columns.
@@ -30,9 +29,9 @@ pub struct StatisticsResponse {
     /// Names of the SPs and titles of the products in the keys, by id.
     pub names: BTreeMap<String, String>,
     /// Codes of the provinces whose figures are included.
-    pub provinces: Vec<String>,
+    pub provinces: Vec<ProvinceId>,
     /// Codes of the provinces that did not respond. Their figures are missing from every total.
-    pub missing_provinces: Vec<String>,
+    pub missing_provinces: Vec<ProvinceId>,
     /// Whether figures of the period may be missing because journal records are lost.
     pub incomplete: bool,
     /// The ledger check of each day that has ended, for each province. It ignores the filters. Empty for a merchant.
@@ -58,38 +57,37 @@ pub struct Figures {
     /// Number of units in the delivered orders.
     pub units: u64,
     /// Amount of the delivered orders, in yuan.
-    pub amount: String,
+    pub amount: YuanSum,
     /// Amount reversed after delivery, in yuan.
-    pub reversed: String,
+    pub reversed: YuanSum,
     /// Amount refunded, in yuan.
-    pub refunded: String,
+    pub refunded: YuanSum,
     /// Prizes awarded, before tax, in yuan.
-    pub prizes: String,
+    pub prizes: YuanSum,
     /// Fees charged to SPs less fees returned, in yuan.
-    pub fees: String,
+    pub fees: YuanSum,
     /// Distinct buyers of each day and serving province, summed. Null if the group or a filter has a dimension other
     /// than `day`, `sp`, `home` and `serving`.
     pub buyers: Option<u64>,
 }
 
 /// The comparison of one province's statistics for one day with its ledger.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct LedgerCheck {
     /// The province's code.
-    pub province: String,
+    pub province: ProvinceId,
     /// The accounting day.
-    #[schema(format = Date)]
-    pub day: String,
+    pub day: Day,
     /// Whether the net sales and the fees equal those in the ledger.
     pub equal: bool,
     /// Amount less reversals and refunds according to the statistics, in yuan.
-    pub net: String,
+    pub net: YuanSum,
     /// The same according to the ledger; null if that record is lost.
-    pub ledger_net: Option<String>,
+    pub ledger_net: Option<YuanSum>,
     /// Fees according to the statistics, in yuan.
-    pub fees: String,
+    pub fees: YuanSum,
     /// The same according to the ledger; null if that record is lost.
-    pub ledger_fees: Option<String>,
+    pub ledger_fees: Option<YuanSum>,
 }
 
 /// The progress of one replica's statistics. Digests are SHA-256, in hexadecimal.
@@ -103,8 +101,7 @@ pub struct StatisticsStatusResponse {
     /// Number of batches in the journal.
     pub batches: u64,
     /// The last day that it has stored; null before the first.
-    #[schema(format = Date)]
-    pub stored_until: Option<String>,
+    pub stored_until: Option<Day>,
     /// Digest of the stored days; the same on every replica with the same `stored_until`.
     pub stored_digest: Option<String>,
     /// Digest of all figures, which changes with every purchase; null while batches remain to be read.

@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use mpss_values::Timestamp;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -101,39 +102,33 @@ impl fmt::Display for OffsetRange {
 }
 
 /// Consecutive journal records that no responding replica has.
-#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct LossInfo {
     /// The lost records.
     pub range: OffsetRange,
     /// Time of the intact record before them; null if there is none.
-    #[schema(format = DateTime)]
-    pub after: Option<String>,
+    pub after: Option<Timestamp>,
     /// Time of the intact record after them; null if there is none.
-    #[schema(format = DateTime)]
-    pub before: Option<String>,
+    pub before: Option<Timestamp>,
     /// Replicas that may still have the records. The loss is confirmed if this is empty.
     pub unanswered: Vec<u64>,
     /// Whether operators have accepted the loss.
     pub accepted: bool,
     /// Time at which the node first reported the loss since it started.
-    #[schema(format = DateTime)]
-    pub since: String,
+    pub since: Timestamp,
 }
 
 /// A loss that operators have accepted.
-#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct AcceptedLossInfo {
     /// The lost records.
     pub range: OffsetRange,
     /// Time of the intact record before them; null if there was none.
-    #[schema(format = DateTime)]
-    pub after: Option<String>,
+    pub after: Option<Timestamp>,
     /// Time of the intact record after them; null if there was none.
-    #[schema(format = DateTime)]
-    pub before: Option<String>,
+    pub before: Option<Timestamp>,
     /// Time of the approval.
-    #[schema(format = DateTime)]
-    pub accepted_at: String,
+    pub accepted_at: Timestamp,
     /// The user who requested the acceptance.
     pub maker: String,
     /// The maker's reason.
@@ -150,8 +145,7 @@ pub struct ScrubInfo {
     /// The newest scrub request that a completed pass has served.
     pub served_request: u64,
     /// Time at which the last pass ended; null before the first.
-    #[schema(format = DateTime)]
-    pub finished_at: Option<String>,
+    pub finished_at: Option<Timestamp>,
     /// Bytes read by all passes, including the current one.
     pub bytes: u64,
     /// Number of repairs.

@@ -1,10 +1,8 @@
 //! String types of request and response fields.
 
 use std::borrow::Cow;
-use std::fmt::{self, Write};
-use std::ops::Deref;
+use std::fmt;
 
-use arrayvec::ArrayString;
 use serde::de::Visitor;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
@@ -99,70 +97,6 @@ impl fmt::Debug for Secret<'_> {
     }
 }
 
-/// An owned string that needs no allocation up to 44 bytes. The response to a purchase has about 30 of them.
-#[derive(Debug, Clone)]
-pub struct Text(Storage);
-
-#[derive(Debug, Clone)]
-enum Storage {
-    Inline(ArrayString<44>),
-    Heap(String),
-}
-
-impl Text {
-    /// Formats `value`.
-    pub fn new(value: &impl fmt::Display) -> Self {
-        let mut inline = ArrayString::new();
-        Self(write!(inline, "{value}").map_or_else(|_| Storage::Heap(value.to_string()), |()| Storage::Inline(inline)))
-    }
-
-    /// Returns the string.
-    #[must_use]
-    pub fn as_str(&self) -> &str {
-        match &self.0 {
-            Storage::Inline(text) => text,
-            Storage::Heap(text) => text,
-        }
-    }
-}
-
-impl From<&str> for Text {
-    fn from(text: &str) -> Self {
-        Self(ArrayString::from(text).map_or_else(|_| Storage::Heap(text.to_owned()), Storage::Inline))
-    }
-}
-
-impl Deref for Text {
-    type Target = str;
-    fn deref(&self) -> &str {
-        self.as_str()
-    }
-}
-
-impl<T: AsRef<str> + ?Sized> PartialEq<T> for Text {
-    fn eq(&self, other: &T) -> bool {
-        self.as_str() == other.as_ref()
-    }
-}
-
-impl fmt::Display for Text {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.pad(self)
-    }
-}
-
-impl Serialize for Text {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.serialize_str(self)
-    }
-}
-
-impl<'de> Deserialize<'de> for Text {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        Str::deserialize(deserializer).map(|text| text.as_str().into())
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -180,12 +114,5 @@ mod tests {
         let received: Secret<'_> = serde_json::from_str(&sent).expect("a string");
         assert_eq!(received.reveal(), "482913");
         assert_eq!(serde_json::to_string(&received).expect("JSON"), "null");
-    }
-
-    #[test]
-    fn text_of_any_length_is_kept_whole() {
-        for text in (0..50).map(|length| "双".repeat(length / 3) + &"x".repeat(length % 3)) {
-            assert_eq!((Text::new(&text).as_str(), Text::from(&*text).as_str()), (&*text, &*text));
-        }
     }
 }

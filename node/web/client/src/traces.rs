@@ -1,5 +1,6 @@
 //! Distributed traces.
 
+use mpss_values::OrderId;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -8,6 +9,5 @@ use utoipa::ToSchema;
 #[schema(as = Trace)]
 pub struct TraceResponse {
     /// Ids of up to 50 orders, oldest first. Empty if the trace has no order or the node does not remember it.
-    #[schema(example = json!(["O20260101120000000-44-00001"]))]
-    pub order_ids: Vec<String>,
+    pub order_ids: Vec<OrderId>,
 }

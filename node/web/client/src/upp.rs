@@ -1,5 +1,6 @@
 //! Requests of the unified payment platform (UPP).
 
+use mpss_values::{AccountKind, Input, PhoneNumber, UppNumber};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -11,17 +12,12 @@ use crate::strings::{Secret, Str};
 #[schema(as = PayUppOrder)]
 pub struct PayUppRequest<'a> {
     /// The UPP's order number, identical in every retry.
-    #[serde(borrow)]
-    #[schema(value_type = String, pattern = "^[A-Za-z0-9._-]{1,32}$", example = "UPP202601010000001")]
-    pub order_number: Str<'a>,
+    pub order_number: Input<UppNumber>,
     /// The payer's number.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "18912345678")]
-    pub msisdn: Str<'a>,
-    /// Kind of account to debit: `virtual`, `communication` or `bank`. If absent, the subscriber's default account pays.
-    #[serde(default, borrow, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "virtual")]
-    pub account_kind: Option<Str<'a>>,
+    pub msisdn: Input<PhoneNumber>,
+    /// Kind of account to debit. If absent, the subscriber's default account pays.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub account_kind: Option<Input<AccountKind>>,
     /// Amount in fen.
     #[schema(minimum = 1, maximum = 1_000_000_000, example = 2000)]
     pub amount_fen: i64,
@@ -41,13 +37,9 @@ pub struct PayUppRequest<'a> {
 #[schema(as = ReverseUppOrder)]
 pub struct ReverseUppRequest<'a> {
     /// The payer's phone number, which determines the home province.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "18912345678")]
-    pub msisdn: Str<'a>,
+    pub msisdn: Input<PhoneNumber>,
     /// The UPP's number of the reversal, identical in every retry.
-    #[serde(borrow)]
-    #[schema(value_type = String, pattern = "^[A-Za-z0-9._-]{1,32}$", example = "REV202601010000001")]
-    pub reversal_number: Str<'a>,
+    pub reversal_number: Input<UppNumber>,
     /// The reason.
     #[serde(borrow)]
     #[schema(value_type = String, example = "SP refused")]
@@ -58,15 +50,11 @@ pub struct ReverseUppRequest<'a> {
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = RefundUppOrder)]
-pub struct RefundUppRequest<'a> {
+pub struct RefundUppRequest {
     /// The payer's phone number, which determines the home province.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "18912345678")]
-    pub msisdn: Str<'a>,
+    pub msisdn: Input<PhoneNumber>,
     /// The UPP's number of the refund, identical in every retry.
-    #[serde(borrow)]
-    #[schema(value_type = String, pattern = "^[A-Za-z0-9._-]{1,32}$", example = "REF202601010000001")]
-    pub refund_number: Str<'a>,
+    pub refund_number: Input<UppNumber>,
     /// Amount in fen.
     #[schema(minimum = 1, maximum = 1_000_000_000, example = 500)]
     pub amount_fen: i64,
@@ -76,9 +64,7 @@ pub struct RefundUppRequest<'a> {
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = ConfirmUppOrder)]
-pub struct ConfirmUppRequest<'a> {
+pub struct ConfirmUppRequest {
     /// The payer's phone number, which determines the home province.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "18912345678")]
-    pub msisdn: Str<'a>,
+    pub msisdn: Input<PhoneNumber>,
 }

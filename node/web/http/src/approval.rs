@@ -3,6 +3,7 @@
 use axum::http::StatusCode;
 use axum::response::Response;
 use mpss_domain::{Outcome, Reply};
+use mpss_values::{ApprovalId, OperationStatus};
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -11,13 +12,11 @@ use crate::response;
 /// Result of an operation that was applied or awaits approval.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct OperationResult {
-    /// `done` or `waiting`.
-    #[schema(example = "waiting")]
-    status: &'static str,
+    /// Whether an operation has taken effect or awaits a checker.
+    status: OperationStatus,
     /// Id of the approval request, if the operation awaits approval.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "M20260101120000000-44-00001")]
-    approval_id: Option<String>,
+    approval_id: Option<ApprovalId>,
     /// The new token, or the path of the invitation on the operator listener; valid once the operation is applied. It
     /// is not stored, so the response to a repeated request omits it.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -30,14 +29,14 @@ pub struct OperationResult {
 /// omitted from a replayed response.
 pub fn operation_result(reply: &Reply, secret: Option<String>) -> Response {
     let done = OperationResult {
-        status: "done",
+        status: OperationStatus::Done,
         approval_id: None,
         secret: secret.filter(|_| !reply.replayed),
         log_index: reply.index,
     };
     match reply.outcome {
         Outcome::ApprovalPending(id) => response::accepted(
-            &OperationResult { status: "waiting", approval_id: Some(id.to_string()), ..done },
+            &OperationResult { status: OperationStatus::Waiting, approval_id: Some(id.into()), ..done },
             reply,
             &format!("/v1/approvals/{id}"),
         ),

@@ -10,6 +10,8 @@ use axum::response::{IntoResponse, Response};
 use mpss_core::accounting::import::ImportError;
 use mpss_core::request_error::RequestError;
 use mpss_domain::{ApprovalId, OrderId, Outcome, Refusal, Reply};
+use mpss_values as values;
+use mpss_values::Timestamp;
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -81,16 +83,13 @@ pub struct ProblemDocument<'a> {
     field: Option<&'a str>,
     /// The order that was recorded and declined, if any.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "O20260101120000000-44-00001")]
-    order_id: Option<String>,
+    order_id: Option<values::OrderId>,
     /// End of the lock or ban, if known.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, format = DateTime)]
-    until: Option<String>,
+    until: Option<Timestamp>,
     /// With `ticket_used`: the time of the ticket's first validation.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, format = DateTime)]
-    checked_at: Option<String>,
+    checked_at: Option<Timestamp>,
     /// With `not_visible`: which rule hides the product.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "visitors_only")]
@@ -260,12 +259,12 @@ impl Problem {
         let (until, cause, explained) = match self.cause {
             Cause::Refused(
                 Refusal::PasswordLocked(until) | Refusal::RechargeLocked(until) | Refusal::PaymentCodesLocked(until),
-            ) => (Some(until.to_string()), None, None),
+            ) => (Some(until.into()), None, None),
             Cause::Refused(Refusal::NotVisible(rule)) => (None, Some(rule.name()), Some(rule.explain())),
             _ => (None, None, None),
         };
         let checked_at = match self.cause {
-            Cause::Refused(Refusal::TicketUsed(at)) => Some(at.to_string()),
+            Cause::Refused(Refusal::TicketUsed(at)) => Some(at.into()),
             _ => None,
         };
         let with_subject = match self.cause {
@@ -284,7 +283,7 @@ impl Problem {
             number,
             retryable,
             field: self.field.as_deref(),
-            order_id: self.order.map(|order| order.to_string()),
+            order_id: self.order.map(Into::into),
             until,
             checked_at,
             cause,

@@ -1,5 +1,7 @@
 //! Strict parsing of query strings: unknown and duplicate parameters are rejected.
 
+use mpss_values::Value;
+
 use crate::percent::decode_percent;
 use crate::{ErrorCode, Problem};
 
@@ -42,6 +44,11 @@ impl Query {
     /// Returns the value of a required parameter.
     pub fn required(&self, name: &'static str) -> Result<&str, Problem> {
         self.get(name).ok_or_else(|| Problem::field(ErrorCode::MissingField, name, "this parameter is required"))
+    }
+
+    /// Parses an optional parameter.
+    pub fn value<T: Value>(&self, name: &'static str) -> Result<Option<T::Parsed>, Problem> {
+        self.get(name).map(|text| crate::validation::field::parse_as::<T>(name, text)).transpose()
     }
 
     /// Parses a boolean parameter, which defaults to `false`.

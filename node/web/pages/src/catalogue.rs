@@ -51,6 +51,8 @@ pub struct Operation {
     pub description: &'static str,
     /// The caller needs one of these.
     permissions: Vec<Permission>,
+    /// Whether the administrator of a corporate customer can use it for that customer alone.
+    is_of_one_company: bool,
     /// The kind of the request's body.
     pub body: Body,
     /// The inputs in display order.
@@ -185,15 +187,7 @@ impl Operation {
 
     /// Follows references, and skips the `null` of an optional value.
     fn resolve(&self, schema: &'static Value) -> &'static Value {
-        let mut choices = items(&schema["oneOf"]).filter(|choice| choice["type"] != "null");
-        match (
-            schema["$ref"].as_str().and_then(|path| self.document.pointer(&path[1..])),
-            choices.next(),
-            choices.next(),
-        ) {
-            (Some(target), ..) | (None, Some(target), None) => self.resolve(target),
-            _ => schema,
-        }
+        mpss_api::samples::target(self.document, schema)
     }
 
     fn parse(
@@ -223,6 +217,8 @@ impl Operation {
             tag: text(&spec["tags"][0]),
             summary: text(&spec["summary"]),
             description: text(&spec["description"]),
+            is_of_one_company: matches!(text(&spec["x-mpss-record"]), "Corporate" | "CorporateList")
+                || permissions.contains(&Permission::TokenCreate),
             permissions,
             body: match entries(content).next() {
                 None => Body::None,
@@ -306,8 +302,7 @@ impl Operation {
 
     /// Returns `true` if `user` may request the operation.
     pub fn is_open_to(&self, user: &Principal) -> bool {
-        let is_of_own_company = ["/v1/corporate-customers", "/v1/tokens"].iter().any(|own| self.path.starts_with(own));
-        (user.corporate.is_none() || is_of_own_company)
+        (user.corporate.is_none() || self.is_of_one_company)
             && self.permissions.iter().any(|permission| user.may_initiate(*permission))
     }
 

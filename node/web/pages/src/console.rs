@@ -13,6 +13,7 @@ use serde_json::Value;
 
 use crate::builder::{Cell, PageBuilder};
 use crate::lang::Lang;
+use crate::reads::Records;
 use crate::request::{ErrorPage, PageRequest, PageResult};
 use crate::routes::PENDING_APPROVALS;
 
@@ -24,8 +25,8 @@ pub struct Console<'a> {
     pub lang: Lang,
     /// Name of the signed-in user.
     pub name: String,
-    /// Copy-on-write snapshot, so long scans do not block writers.
-    pub state: State,
+    /// The state when the page was requested.
+    pub state: Records<'a>,
 }
 
 impl<'a> Console<'a> {
@@ -39,7 +40,7 @@ impl<'a> Console<'a> {
         if !request.can(permission) {
             return Err(request.not_found().into());
         }
-        let state = request.or_error_page(request.portal.api.read(State::clone).await)?;
+        let state = request.or_error_page(request.read(permission).await)?;
         Ok(Self { request, lang: request.lang, name, state })
     }
 

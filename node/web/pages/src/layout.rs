@@ -5,11 +5,13 @@ use axum::http::StatusCode;
 use mpss_api::ApiProblem;
 use mpss_domain::Refusal;
 use mpss_http::ErrorCode;
+use mpss_values::{Timestamp, YuanSum};
 
 use super::form::Fields;
-use super::labels::{Tone, error_text, label};
+use super::labels::{Tone, error_text};
 use super::lang::Lang;
 use super::navigation::{self, NavItem, NavSection};
+use crate::labelled::Labelled;
 
 /// UTC+8, in ms.
 const EIGHT_HOURS_MS: u64 = 28_800_000;
@@ -93,13 +95,13 @@ impl Layout {
     }
 
     /// Returns the label of an API enum value.
-    pub fn label<'a>(&self, value: &'a str) -> &'a str {
-        label(self.lang, value)
+    pub fn label(&self, value: impl Labelled) -> &'static str {
+        value.label(self.lang)
     }
 
     /// Returns the CSS class of a status.
-    pub fn tone(&self, status: &str) -> &'static str {
-        Tone::of(status).class()
+    pub fn tone(&self, status: impl Labelled) -> &'static str {
+        status.labels().2.class()
     }
 
     /// Returns the error if it concerns `field`.
@@ -141,23 +143,24 @@ impl Layout {
         (url.split(['?', '#']).next() != Some(self.here.as_str())).then(|| (url, self.t(zh, en)))
     }
 
-    /// Formats an API amount such as `12345.60` as `¥12,345.60`.
-    pub fn yuan(&self, amount: &str) -> String {
+    /// Formats an amount such as `12345.60` as `¥12,345.60`.
+    pub fn yuan(&self, amount: impl Into<YuanSum>) -> String {
         yuan(amount)
     }
 
     /// Formats a balance change with its sign.
-    pub fn change(&self, amount: &str) -> String {
-        if amount.starts_with('-') { yuan(amount) } else { format!("+{}", yuan(amount)) }
+    pub fn change(&self, amount: impl Into<YuanSum>) -> String {
+        let amount = amount.into();
+        if amount.0 < 0 { yuan(amount) } else { format!("+{}", yuan(amount)) }
     }
 
     /// Formats a timestamp in China Standard Time, to the second.
-    pub fn datetime(&self, time: &str) -> String {
+    pub fn datetime(&self, time: impl Into<Timestamp>) -> String {
         china_time(time, 19)
     }
 
     /// Formats a timestamp in China Standard Time, to the minute.
-    pub fn datetime_short(&self, time: &str) -> String {
+    pub fn datetime_short(&self, time: impl Into<Timestamp>) -> String {
         china_time(time, 16)
     }
 
@@ -223,9 +226,10 @@ fn sentence(text: &str) -> String {
     if text.is_ascii() || text.ends_with(['。', '！', '？']) { text.to_owned() } else { format!("{text}。") }
 }
 
-/// Formats an API amount such as `12345.60` as `¥12,345.60`.
-pub fn yuan(amount: &str) -> String {
-    let (sign, amount) = amount.strip_prefix('-').map_or(("", amount), |amount| ("-", amount));
+/// Formats an amount such as `12345.60` as `¥12,345.60`.
+pub fn yuan(amount: impl Into<YuanSum>) -> String {
+    let amount = amount.into().to_string();
+    let (sign, amount) = amount.strip_prefix('-').map_or(("", &*amount), |amount| ("-", amount));
     let (whole, places) = amount.split_once('.').unwrap_or((amount, "00"));
     let mut grouped = String::with_capacity(amount.len() + 4);
     for (index, digit) in whole.chars().enumerate() {
@@ -243,10 +247,9 @@ pub fn per_cent(ppm: i128) -> String {
     format!("{}%", text.trim_end_matches('0').trim_end_matches('.'))
 }
 
-/// Formats an RFC 3339 timestamp in China Standard Time, cut to `chars` characters. Other text is returned unchanged.
-pub fn china_time(time: &str, chars: usize) -> String {
-    let Ok(time) = mpss_http::validation::field::time("time", time) else { return time.to_owned() };
-    let mut text = time.plus_ms(EIGHT_HOURS_MS).to_string().replace('T', " ");
+/// Formats a time in China Standard Time, cut to `chars` characters.
+pub fn china_time(time: impl Into<Timestamp>, chars: usize) -> String {
+    let mut text = time.into().0.plus_ms(EIGHT_HOURS_MS).to_string().replace('T', " ");
     text.truncate(chars);
     text
 }
@@ -398,7 +401,7 @@ mod tests {
             ("1234567.89", "¥1,234,567.89"),
             ("-50000.10", "-¥50,000.10"),
         ] {
-            assert_eq!(yuan(amount), read);
+            assert_eq!(yuan(amount.parse::<YuanSum>().expect("an amount")), read);
         }
     }
 }

@@ -34,6 +34,7 @@ mod permissions;
 pub mod portal;
 pub mod products;
 mod qr;
+pub mod reads;
 pub mod request;
 pub mod routes;
 pub mod session;

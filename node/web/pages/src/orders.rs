@@ -3,10 +3,9 @@
 use mpss_client::OrderResponse;
 use mpss_client::support::Bilingual;
 use mpss_client::support::why::Explanation;
-use mpss_domain::base::ids::TerminalId;
 
 use crate::builder::{Cell, PageBuilder, Table};
-use crate::labels::label;
+use crate::labelled::Labelled;
 use crate::request::PageRequest;
 use crate::routes::HELP;
 
@@ -51,23 +50,21 @@ pub fn start<'a>(
 
 /// Returns the name of the till or sign at which `order` was placed, or its id if this province does not know it.
 pub fn terminal_name(request: &PageRequest, order: &OrderResponse) -> Option<String> {
-    let text = order.terminal_id.as_ref()?.as_str();
-    let name = text.parse::<TerminalId>().ok().and_then(|id| {
-        request.portal.context.replica.read(|state| state.terminal(id).map(|row| row.terms.name.clone()))
-    });
-    Some(name.unwrap_or_else(|| text.to_owned()))
+    let id = order.terminal_id.as_ref()?; // The API has shown the order to this user, who may be its buyer.
+    let name = request.portal.context.replica.read(|state| Some(state.terminal(id.value())?.terms.name.clone()));
+    Some(name.unwrap_or_else(|| id.to_string()))
 }
 
 /// Adds the facts of `order`, followed by `extra`. The API has masked the buyer's number.
 pub fn add_facts(page: &mut PageBuilder<'_>, order: &OrderResponse, extra: Vec<(&'static str, Cell)>) {
     let request = page.request;
     let mut facts = vec![
-        (request.t("状态", "Status"), Cell::status(request.lang, &order.status)),
-        (request.t("金额", "Amount"), Cell::yuan(&order.amount)),
-        (request.t("已退款", "Refunded"), Cell::yuan_if_any(&order.refunded)),
+        (request.t("状态", "Status"), order.status.badge(request.lang)),
+        (request.t("金额", "Amount"), Cell::yuan(order.amount)),
+        (request.t("已退款", "Refunded"), Cell::yuan_if_any(order.refunded)),
         (request.t("数量", "Quantity"), Cell::count(order.quantity)),
         (request.t("买家", "Buyer"), Cell::text(&order.msisdn)),
-        (request.t("下单时间", "Placed at"), Cell::timestamp(order.placed_at())),
+        (request.t("下单时间", "Placed at"), Cell::time(order.placed_at())),
         (request.t("收款终端", "Till or sign"), Cell::maybe(terminal_name(request, order))),
         (request.t("账单号", "Bill number"), Cell::maybe(order.bill_number.as_ref())),
         (request.t("订单号", "Order number"), Cell::text(&order.order_id)),
@@ -81,7 +78,7 @@ pub fn add_events(page: &mut PageBuilder<'_>, order: &OrderResponse) {
     let request = page.request;
     let mut timeline = Table::new([request.t("事件", "Event"), request.t("时间", "Time")]);
     for entry in &order.timeline {
-        timeline.row([Cell::text(label(request.lang, &entry.event)), Cell::timestamp(&entry.at)]);
+        timeline.row([Cell::text(entry.event.label(request.lang)), Cell::time(entry.at)]);
     }
     page.section(request.t("订单进度", "Timeline"), timeline);
 }

@@ -57,8 +57,22 @@ impl Page {
     fn on(mut self, method: Method, handler: Handler) -> Self {
         let filter = MethodFilter::try_from(method.clone()).expect("a standard method");
         self.methods.push(method);
-        Self { router: self.router.on(filter, move |request: PageRequest| handler(request)), ..self }
+        Self { router: self.router.on(filter, move |request| serve(handler, request)), ..self }
     }
+}
+
+/// Runs `handler`, and stores the audit records of its local reads before the page is sent.
+async fn serve(handler: Handler, request: PageRequest) -> Response {
+    let portal = request.portal.clone();
+    let pending = Arc::clone(&request.pending_audit);
+    let response = handler(request).await;
+    let events = std::mem::take(&mut *pending.lock());
+    for event in events {
+        if let Err(error) = portal.api.staff().audit_before(event).await {
+            return mpss_http::Problem::from(error).into_response();
+        }
+    }
+    response
 }
 
 fn erase<F: Future<Output: IntoResponse> + Send + 'static>(handler: fn(PageRequest) -> F) -> Handler {

@@ -1,12 +1,19 @@
 //! State shared by all page handlers of one listener.
 
 use std::sync::{Arc, LazyLock};
+use std::time::Duration;
 
+use mpss_api::ApiProblem;
 use mpss_api::InProcessClient;
-use mpss_config::PortalSettings;
+use mpss_config::{PortalSettings, Settings};
+use mpss_core::alarms::shared::Alarms;
 use mpss_core::context::Context;
+use mpss_core::request_error::RequestError;
+use mpss_domain::{ProvinceId, State};
+use mpss_gateways::tls::PartnerTls;
 use mpss_http::body::BodyLimits;
 use mpss_http::rate_limit::RateLimiter;
+use mpss_runtime::Env;
 
 use crate::capability::Capability;
 use crate::catalogue::Catalogue;
@@ -20,8 +27,8 @@ pub struct Portal(pub Arc<PortalParts>);
 
 /// The contents of a [`Portal`].
 pub struct PortalParts {
-    /// The node's settings, replica and environment.
-    pub context: Context,
+    /// The node. Pages read its replica through [`crate::reads`].
+    pub(crate) context: Context,
     /// The API client without a caller. Pages normally use that of their request.
     pub api: InProcessClient,
     /// The keys of cookies and forms.
@@ -62,7 +69,58 @@ impl std::ops::Deref for Portal {
 }
 
 impl PortalParts {
-    pub(crate) fn settings(&self) -> &PortalSettings {
+    /// Creates the state of one listener.
+    pub fn new(
+        context: Context,
+        api: InProcessClient,
+        session_keys: SessionKeys,
+        site: Site,
+        help: KnowledgeBase,
+        map: &'static SiteMap,
+        upload_routes: Vec<&'static str>,
+    ) -> Self {
+        let settings = &context.settings;
+        let timeout = Duration::from_millis(settings.http.header_timeout_ms);
+        let body = BodyLimits { bytes_max: settings.portal.form_bytes_max, timeout };
+        let addresses = RateLimiter::new(settings.portal.address_requests_per_second, &*context.env.random);
+        Self { context, api, session_keys, body, addresses, site, help, map, upload_routes }
+    }
+
+    /// Returns the node's province.
+    pub const fn province(&self) -> ProvinceId {
+        self.context.province
+    }
+
+    /// Returns the node's settings.
+    pub fn settings(&self) -> &Settings {
+        &self.context.settings
+    }
+
+    /// Returns the node's clock, randomness and tasks.
+    pub const fn env(&self) -> &Env {
+        &self.context.env
+    }
+
+    /// Returns the node's alarms.
+    pub const fn alarms(&self) -> &Alarms {
+        &self.context.alarms
+    }
+
+    /// Returns the TLS settings for calls to partners.
+    pub const fn partner_tls(&self) -> &PartnerTls {
+        &self.context.partner_tls
+    }
+
+    /// Returns `true` if the province is connected to the UPP.
+    pub const fn has_upp(&self) -> bool {
+        self.context.rails.upp.is_some()
+    }
+
+    pub(crate) async fn read_newest<R>(&self, query: impl FnOnce(&State) -> R) -> Result<R, ApiProblem> {
+        Ok(self.context.replica.read_linearizable(query).await.map_err(RequestError::from)?)
+    }
+
+    pub(crate) fn own_settings(&self) -> &PortalSettings {
         &self.context.settings.portal
     }
 

@@ -1,10 +1,12 @@
 //! Product rows shared by the merchant and reviewer pages.
 
-use mpss_core::amount::Yuan;
 use mpss_domain::products::{Product, ProductStatus};
 use mpss_domain::{SpId, State};
+use mpss_values as values;
+use mpss_values::{Application, Scope, Timestamp, Yuan};
 
 use crate::builder::{Cell, Form, Tone};
+use crate::labelled::Labelled;
 use crate::lang::Lang;
 
 /// A product with its merchant's name.
@@ -24,21 +26,21 @@ pub struct ProductRow {
     /// True if the merchant is suspended, in which case the product cannot be bought in any status.
     pub(crate) is_suspended: bool,
     /// The application, as the API spells it.
-    pub application: &'static str,
+    pub application: Application,
     /// The scope, as the API spells it.
-    pub scope: &'static str,
+    pub scope: Scope,
     /// The price, in yuan.
-    pub price: String,
+    pub price: Yuan,
     /// The time allowed for delivery, in ms.
     pub delivery_deadline_ms: u32,
     /// The status, as the API spells it.
-    pub status: &'static str,
+    pub status: values::ProductStatus,
     /// The reviewer's reason, if the product was rejected.
     pub rejected_because: Option<String>,
     /// The user who uploaded the product.
     pub uploaded_by: String,
     /// The time of the upload, in RFC 3339.
-    pub uploaded_at: String,
+    pub uploaded_at: Timestamp,
 }
 
 impl ProductRow {
@@ -54,17 +56,17 @@ impl ProductRow {
             sp: terms.sp,
             merchant: sp.map_or_else(String::new, |sp| sp.name.clone()),
             is_suspended: sp.is_some_and(|sp| sp.suspended),
-            application: terms.application.name(),
-            scope: terms.scope.name(),
-            price: Yuan(terms.price).to_string(),
+            application: terms.application.into(),
+            scope: terms.scope.into(),
+            price: Yuan(terms.price),
             delivery_deadline_ms: terms.delivery_deadline_ms,
-            status: product.status.name(),
+            status: (&product.status).into(),
             rejected_because: match &product.status {
                 ProductStatus::Rejected { reason } => Some(reason.clone()),
                 _ => None,
             },
             uploaded_by: product.uploaded_by.clone(),
-            uploaded_at: product.uploaded_at.to_string(),
+            uploaded_at: product.uploaded_at.into(),
         }
     }
 
@@ -73,7 +75,7 @@ impl ProductRow {
         let badge = if self.is_suspended {
             Cell::badge(lang.t("商户已停用", "Merchant suspended"), Tone::Bad)
         } else {
-            Cell::status(lang, self.status)
+            self.status.badge(lang)
         };
         badge.caption(self.rejected_because.as_deref().unwrap_or_default())
     }

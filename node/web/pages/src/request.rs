@@ -18,7 +18,7 @@ use mpss_api::{ApiProblem, InProcessClient};
 use mpss_core::caller::{AuthMethod, Caller, CallerIdentity};
 use mpss_core::staff::principal_in_session;
 use mpss_domain::audit::events::AuditEvent;
-use mpss_domain::staff::{Permission, Principal};
+use mpss_domain::staff::Principal;
 use mpss_domain::{Msisdn, State, WorkOrderId};
 use mpss_http::ErrorCode;
 use mpss_http::accept::{RemoteAddress, address_key};
@@ -105,6 +105,8 @@ pub struct PageRequest {
     /// The request's headers.
     pub headers: Arc<HeaderMap>,
     id: String,
+    /// The template of the path.
+    pub(crate) route: String,
     subscriber: Option<Session>,
     buyer: Option<Session>,
     staff: Option<Session>,
@@ -116,6 +118,8 @@ pub struct PageRequest {
     /// True if the browser sent no cookies.
     without_cookies: bool,
     cookies: Vec<HeaderValue>,
+    /// Audit records that must be stored before the response is sent.
+    pub(crate) pending_audit: Arc<parking_lot::Mutex<Vec<AuditEvent>>>,
 }
 
 impl FromRequest<Portal> for PageRequest {
@@ -139,11 +143,12 @@ impl PageRequest {
             let id =
                 params.and_then(|params| params.iter().next().map(|(_, value)| value.to_owned())).unwrap_or_default();
             // Only `portal.listen` is behind the proxy that sets this header.
-            let header = if portal.site == Site::Staff { "" } else { &portal.settings().address_header };
+            let header = if portal.site == Site::Staff { "" } else { &portal.own_settings().address_header };
             let address = address_of(&parts.headers, parts.extensions.get::<RemoteAddress>(), header);
             let mut request =
                 Self::begin(portal, parts.uri.path(), parts.uri.query().unwrap_or_default(), &parts.headers);
             (request.id, request.address) = (id, address);
+            request.route = parts.extensions.get::<MatchedPath>().map_or("", MatchedPath::as_str).to_owned();
             request.client = parts.extensions.get::<Client>().cloned().map(Box::new);
             request.headers = Arc::new(parts.headers.clone());
             let key = address_key(request.address.parse().ok());
@@ -157,7 +162,7 @@ impl PageRequest {
             // The local state may not have a sign-out at another node yet.
             for cookie in [Cookie::Subscriber, Cookie::Buyer] {
                 let Some(holder) = request.slot(cookie).and_then(Session::holder) else { continue };
-                let revoked = portal.api.read(move |state| is_revoked(state, holder)).await;
+                let revoked = portal.read_newest(move |state| is_revoked(state, holder)).await;
                 if revoked.map_err(|problem| request.error_page(&problem))? {
                     request.session_expired = true;
                     request.set(cookie, None);
@@ -179,7 +184,7 @@ impl PageRequest {
             let name = portal.cookie_name(cookie);
             let found = cookies_of(headers).find(|(known, _)| *known == name);
             let session = portal.session_keys.decrypt(&name, found?.1)?;
-            let valid = session.is_valid(now, portal.settings()) && portal.is_unrevoked(&session);
+            let valid = session.is_valid(now, portal.own_settings()) && portal.is_unrevoked(&session);
             let valid = valid && !portal.context.precedes_restore(session.begun_ms);
             session_expired |= !valid;
             valid.then_some(session)
@@ -208,6 +213,7 @@ impl PageRequest {
             client: None,
             headers: Arc::default(),
             id: String::new(),
+            route: String::new(),
             subscriber,
             buyer,
             staff,
@@ -216,6 +222,7 @@ impl PageRequest {
             session_expired,
             without_cookies: cookies_of(headers).next().is_none(),
             cookies: Vec::new(),
+            pending_audit: Arc::default(),
         };
         if new_guest {
             request.set(Cookie::Guest, Some(request.guest.clone()));
@@ -242,7 +249,7 @@ impl PageRequest {
         let is_monitoring =
             !is_write(method) && navigation::current([CLUSTER, ALARMS].into_iter(), &self.path).is_some();
         if !is_monitoring || self.principal.is_none() {
-            self.principal = self.portal.api.read(read).await.map_err(|problem| self.error_page(&problem))?;
+            self.principal = self.portal.read_newest(read).await.map_err(|problem| self.error_page(&problem))?;
         }
         if self.principal.is_none() {
             self.session_expired = true;
@@ -266,25 +273,9 @@ impl PageRequest {
         format!("{list}/{}{query}", mpss_http::percent::encoded(id))
     }
 
-    /// Audits a read of the record `about` that does not go through the API.
-    pub fn audit_read(
-        &self,
-        permission: Permission,
-        about: String,
-        customer: Option<Msisdn>,
-    ) -> BoxFuture<'_, Result<(), ApiProblem>> {
-        Box::pin(async move {
-            let Some(principal) = &self.principal else { return Ok(()) };
-            let (action, actor) = (permission.rule().name.to_owned(), principal.to_string());
-            let (about, work_order) = (vec![about], principal.work_order);
-            let note = AuditEvent { action, actor, about, customer, work_order, ..AuditEvent::default() };
-            Ok(self.portal.api.staff().audit_before(note).await?)
-        })
-    }
-
     /// Reissues session cookies, so that active sessions do not reach the idle timeout.
     fn renew(&mut self, now: u64) {
-        let after = self.portal.settings().idle_ms / RENEW;
+        let after = self.portal.own_settings().idle_ms / RENEW;
         for cookie in [Cookie::Subscriber, Cookie::Buyer, Cookie::Staff, Cookie::Guest] {
             let Some(session) = self.slot(cookie).filter(|session| now.saturating_sub(session.used_ms) > after) else {
                 continue;
@@ -493,7 +484,7 @@ impl PageRequest {
         let (value, age_s) = match &session {
             Some(session) => {
                 let value = self.portal.session_keys.encrypt(&name, session, &*self.portal.context.env.random);
-                (value, self.portal.settings().session_ms / 1_000)
+                (value, self.portal.own_settings().session_ms / 1_000)
             }
             None => (String::new(), 0),
         };

@@ -66,7 +66,7 @@ fn value(lang: Lang, field: &str, text: &str) -> Cell {
     let is_amount = !text.is_empty() && AMOUNTS.iter().any(|ending| field.ends_with(ending));
     match text.parse::<i128>() {
         Ok(fen) if is_amount => Cell::fen(fen),
-        Err(_) if is_amount => Cell::yuan(text),
+        Err(_) if is_amount => mpss_core::amount::parse_yuan(text).map_or_else(|| Cell::text(text), Cell::fen),
         Ok(ppm) if field.ends_with("ppm") => Cell::text(per_cent(ppm)),
         // Audit records spell the place with a capital.
         _ if field == "second_line" && text.eq_ignore_ascii_case("platform") => {

@@ -3,23 +3,28 @@
 use futures::future::BoxFuture;
 use mpss_client::{WebhookAttemptInfo, WebhookLogResponse, endpoints};
 use mpss_domain::SpId;
+use mpss_values::{Timestamp, WebhookAttemptResult, WebhookEvent};
 
 use crate::builder::{Cell, PageBuilder, Table, Tone};
 use crate::lang::Lang;
 use crate::layout::{FormError, china_time};
 
-fn event(lang: Lang, name: &str) -> Cell {
-    Cell::text(if name == "cancel" { lang.t("撤销通知", "Cancel") } else { lang.t("发货通知", "Deliver") })
+fn event(lang: Lang, event: WebhookEvent) -> Cell {
+    Cell::text(if event == WebhookEvent::Cancel {
+        lang.t("撤销通知", "Cancel")
+    } else {
+        lang.t("发货通知", "Deliver")
+    })
 }
 
 fn result(lang: Lang, attempt: &WebhookAttemptInfo) -> Cell {
-    let (tone, zh, en) = match (attempt.http_status, attempt.result.as_str()) {
+    let (tone, zh, en) = match (attempt.http_status, attempt.result) {
         (Some(status), _) => return Cell::badge(&format!("HTTP {status}"), Tone::Bad),
-        (_, "accepted") => (Tone::Good, "商户已接受", "Accepted"),
-        (_, "refused") => (Tone::Warn, "商户拒绝", "Refused"),
-        (_, "no_result") => (Tone::Bad, "应答中缺少该订单", "Missing from the response"),
-        (_, "invalid_response") => (Tone::Bad, "应答格式错误", "Invalid response"),
-        (_, "timed_out") => (Tone::Bad, "应答超时", "Timed out"),
+        (_, WebhookAttemptResult::Accepted) => (Tone::Good, "商户已接受", "Accepted"),
+        (_, WebhookAttemptResult::Refused) => (Tone::Warn, "商户拒绝", "Refused"),
+        (_, WebhookAttemptResult::NoResult) => (Tone::Bad, "应答中缺少该订单", "Missing from the response"),
+        (_, WebhookAttemptResult::InvalidResponse) => (Tone::Bad, "应答格式错误", "Invalid response"),
+        (_, WebhookAttemptResult::TimedOut) => (Tone::Bad, "应答超时", "Timed out"),
         _ => (Tone::Bad, "连接失败", "Connection failed"),
     };
     Cell::badge(lang.t(zh, en), tone)
@@ -70,11 +75,11 @@ pub fn add(page: &mut PageBuilder<'_>, sp: SpId, log: WebhookLogResponse, orders
         let last = webhook.last_failure.as_ref();
         [
             order(&webhook.order_id, &webhook.webhook_id),
-            event(lang, &webhook.event),
-            Cell::timestamp(&webhook.created_at),
+            event(lang, webhook.event),
+            Cell::time(webhook.created_at),
             Cell::count(last.map_or(0, |attempt| attempt.attempt)),
-            last.map(|attempt| result(lang, attempt).caption(china_time(&attempt.at, 19))).unwrap_or_default(),
-            webhook.next_attempt_at.as_deref().map_or_else(|| Cell::text(lang.t("即将发送", "Due")), Cell::timestamp),
+            last.map(|attempt| result(lang, attempt).caption(china_time(attempt.at, 19))).unwrap_or_default(),
+            webhook.next_attempt_at.map_or_else(|| Cell::text(lang.t("即将发送", "Due")), Cell::time),
         ]
     });
     let table = Table::new([
@@ -93,7 +98,7 @@ pub fn add(page: &mut PageBuilder<'_>, sp: SpId, log: WebhookLogResponse, orders
         );
     }
     if log.pending.iter().any(|webhook| webhook.last_failure.is_some()) {
-        add_retry(page, sp, log.retry_allowed_at.as_deref());
+        add_retry(page, sp, log.retry_allowed_at);
     }
 
     page.heading(lang.t("最近的发送记录", "Recent attempts"));
@@ -107,8 +112,8 @@ pub fn add(page: &mut PageBuilder<'_>, sp: SpId, log: WebhookLogResponse, orders
     let table = page.listing(table, log.attempts, |attempt| {
         [
             order(&attempt.order_id, &attempt.webhook_id),
-            event(lang, &attempt.event),
-            Cell::timestamp(&attempt.at),
+            event(lang, attempt.event),
+            Cell::time(attempt.at),
             Cell::count(attempt.attempt),
             result(lang, &attempt),
         ]
@@ -120,7 +125,7 @@ pub fn add(page: &mut PageBuilder<'_>, sp: SpId, log: WebhookLogResponse, orders
     ));
 }
 
-fn add_retry(page: &mut PageBuilder<'_>, sp: SpId, allowed_at: Option<&str>) {
+fn add_retry(page: &mut PageBuilder<'_>, sp: SpId, allowed_at: Option<Timestamp>) {
     let request = page.request;
     let Some(form) = request.row_action("retry_webhooks", &page.layout.here, &[("id", &sp.to_string())]) else {
         return;

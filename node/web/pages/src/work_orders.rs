@@ -8,8 +8,11 @@ use mpss_client::support::work_orders::{
     EscalateRequest, LinkRequest, OpenWorkOrderRequest, WorkOrderEntry, WorkOrderResponse,
 };
 use mpss_http::ErrorCode;
+use mpss_values as values;
+use mpss_values::{Audience, Timestamp, WorkOrderActionKind, WorkOrderAuthor, WorkOrderCustomer, WorkOrderId};
 
-use crate::builder::{Cell, History, HistoryItem, Tone};
+use crate::builder::{Cell, History, HistoryItem};
+use crate::labelled::Labelled;
 use crate::lang::Lang;
 use crate::layout::china_time;
 use crate::request::{PageRequest, PageResult};
@@ -32,73 +35,6 @@ impl Names {
     }
 }
 
-/// The kinds of work order.
-pub const KINDS: Names = Names(&[
-    ("question", "咨询", "Question"),
-    ("complaint", "投诉", "Complaint"),
-    ("refund", "退款申请", "Refund request"),
-    ("fault", "故障申告", "Service fault"),
-    ("dispute", "交易争议", "Dispute"),
-    ("loss_report", "挂失", "Loss report"),
-    ("password", "支付密码", "Payment password"),
-    ("merchant", "商户业务", "Merchant request"),
-    ("risk_case", "风险事件", "Risk case"),
-]);
-
-/// The statuses of a work order.
-pub const STATUSES: Names = Names(&[
-    ("new", "待处理", "New"),
-    ("in_progress", "处理中", "In progress"),
-    ("waiting_customer", "待客户回复", "Waiting for the customer"),
-    ("waiting_merchant", "待商户回复", "Waiting for the merchant"),
-    ("solved", "已解决", "Solved"),
-    ("closed", "已关闭", "Closed"),
-]);
-
-/// The topics of a merchant's work order.
-pub const TOPICS: Names = Names(&[
-    ("orders", "订单与发货", "Orders and delivery"),
-    ("settlement", "结算", "Settlement"),
-    ("products", "商品与审核", "Products and their review"),
-    ("admission", "准入与资质", "Admission and documents"),
-    ("other", "其他", "Other"),
-]);
-
-/// The reasons for an escalation.
-pub const REASONS: Names = Names(&[
-    ("provinces_disagree", "两省记录不一致", "Two provinces disagree"),
-    ("sp_of_other_province", "涉及外省商户", "The merchant is in another province"),
-    ("money_in_suspense", "款项挂账", "Money is in suspense"),
-    ("large_dispute", "争议金额较大", "The disputed amount is large"),
-    ("half_time_gone", "处理时限已过半", "Half of the time has passed"),
-    ("customer_asked_again", "客户再次反映", "The customer has asked again"),
-]);
-
-/// The queues.
-pub const QUEUES: Names = Names(&[
-    ("first_line", "一线", "First line"),
-    ("second_line", "二线", "Second line"),
-    ("reviewers", "审核员", "Reviewers"),
-    ("compliance", "合规", "Compliance"),
-]);
-
-/// The channels through which a work order is opened.
-pub const CHANNELS: Names = Names(&[
-    ("staff", "客服录入", "Entered by staff"),
-    ("web", "网页或接口", "Web or API"),
-    ("sms", "短信", "SMS"),
-    ("voice", "语音", "Voice"),
-    ("system", "系统生成", "Opened automatically"),
-]);
-
-/// The deadlines of a work order.
-pub const DEADLINES: Names = Names(&[
-    ("first_reply", "首次答复超时", "First reply overdue"),
-    ("resolution", "处理超时", "Resolution overdue"),
-    ("pick_up", "二线接单超时", "Pick-up overdue"),
-    ("call_back", "回电超时", "Call-back overdue"),
-]);
-
 /// The ratings that a customer can give.
 pub const RATINGS: Names = Names(&[
     ("", "暂不评价", "No rating"),
@@ -109,32 +45,9 @@ pub const RATINGS: Names = Names(&[
     ("1", "非常不满意", "Very dissatisfied"),
 ]);
 
-/// The kinds of entry, except for those that need no name: messages, notes and attachments.
-const EVENTS: Names = Names(&[
-    ("opened", "提交了工单", "opened the work order"),
-    ("assigned", "指定了处理人", "assigned it"),
-    ("linked", "添加了关联", "added a link"),
-    ("moved", "转交了工单", "moved it to the other team"),
-    ("escalated", "升级至二线", "escalated it"),
-    ("picked_up", "已接单", "picked it up"),
-    ("returned", "退回一线补充材料", "returned it to the first line"),
-    ("answered", "给出了二线意见", "answered the escalation"),
-    ("solved", "给出了处理结果", "solved it"),
-    ("objected", "提出了异议", "objected"),
-    ("closed", "关闭了工单", "closed it"),
-    ("call_transferred", "已将来电转接人工", "transferred a call to an agent"),
-    ("call_back_promised", "已登记回电", "booked a call-back"),
-    ("called", "记录了通话", "recorded a call"),
-]);
-
 /// Returns the badge of a work order's status.
 pub fn status(lang: Lang, row: &WorkOrderResponse) -> Cell {
-    let tone = match row.status.as_str() {
-        "waiting_customer" | "waiting_merchant" => Tone::Warn,
-        "solved" => Tone::Good,
-        _ => Tone::Plain,
-    };
-    Cell::badge(STATUSES.of(lang, &row.status), tone)
+    row.status.badge(lang)
 }
 
 /// Returns the start of a work order's text, which links to its page under `list`.
@@ -144,30 +57,31 @@ pub fn subject(lang: Lang, row: &WorkOrderResponse, list: &str) -> Cell {
 
 /// Returns `true` if the deadlines are running and concern the reader, unlike a merchant whom staff have only asked.
 pub fn has_deadlines(request: &PageRequest, row: &WorkOrderResponse) -> bool {
-    !matches!(row.status.as_str(), "solved" | "closed") && (request.own_sp().is_none() || row.customer == "merchant")
+    !matches!(row.status, values::WorkOrderStatus::Solved | values::WorkOrderStatus::Closed)
+        && (request.own_sp().is_none() || row.customer == WorkOrderCustomer::Merchant)
 }
 
 /// Returns `true` if the reader of `row` may take `action` now.
-pub fn allows(row: &WorkOrderResponse, action: &str) -> bool {
-    row.actions.iter().any(|allowed| allowed == action)
+pub fn allows(row: &WorkOrderResponse, action: WorkOrderActionKind) -> bool {
+    row.actions.contains(&action)
 }
 
 /// Returns the facts that every reader sees: status, kind and the deadlines that are still running.
 pub fn facts(request: &PageRequest, row: &WorkOrderResponse) -> Vec<(&'static str, Cell)> {
     let lang = request.lang;
-    let time = |at: Option<&String>| Cell::maybe(at.map(|at| china_time(at, 16)));
-    let running = |due: &str| Cell::maybe(has_deadlines(request, row).then(|| china_time(due, 16)));
-    let reply_due = if row.replied_at.is_none() { running(&row.reply_due) } else { Cell::default() };
+    let time = |at: Option<Timestamp>| Cell::maybe(at.map(|at| china_time(at, 16)));
+    let running = |due: Timestamp| Cell::maybe(has_deadlines(request, row).then(|| china_time(due, 16)));
+    let reply_due = if row.replied_at.is_none() { running(row.reply_due) } else { Cell::default() };
     let mut facts = vec![
         (lang.t("状态", "Status"), status(lang, row)),
         (lang.t("工单号", "Work order ID"), Cell::text(&row.work_order_id)),
-        (lang.t("类型", "Kind"), Cell::text(KINDS.of(lang, &row.kind))),
-        (lang.t("事项", "Topic"), Cell::maybe(row.topic.as_ref().map(|topic| TOPICS.of(lang, topic)))),
-        (lang.t("提交时间", "Opened"), time(Some(&row.opened_at))),
-        (lang.t("回电时限", "Call-back by"), time(row.call_back_due.as_ref())),
+        (lang.t("类型", "Kind"), Cell::text(row.kind.label(lang))),
+        (lang.t("事项", "Topic"), Cell::maybe(row.topic.as_ref().map(|topic| topic.label(lang)))),
+        (lang.t("提交时间", "Opened"), time(Some(row.opened_at))),
+        (lang.t("回电时限", "Call-back by"), time(row.call_back_due)),
         (lang.t("答复时限", "First reply by"), reply_due),
-        (lang.t("处理时限", "Resolution by"), running(&row.resolution_due)),
-        (lang.t("异议期限", "Open to objection until"), time(row.closes_at.as_ref())),
+        (lang.t("处理时限", "Resolution by"), running(row.resolution_due)),
+        (lang.t("异议期限", "Open to objection until"), time(row.closes_at)),
         (lang.t("评价", "Rating"), Cell::maybe(row.rating.map(|rating| RATINGS.of(lang, &rating.to_string())))),
     ];
     facts.retain(|(_, cell)| !cell.is_empty());
@@ -178,29 +92,29 @@ pub fn facts(request: &PageRequest, row: &WorkOrderResponse) -> Vec<(&'static st
 pub fn history(lang: Lang, row: &WorkOrderResponse, path: &str) -> History {
     let is_staff = row.handling.is_some();
     let item = |entry: &WorkOrderEntry| {
-        let author = match (entry.author.as_str(), &entry.staff) {
-            ("staff", Some(name)) if is_staff => name.clone(),
-            ("staff", Some(number)) => format!("{} {number}", lang.t("客服", "Agent")),
-            ("staff", None) => lang.t("客服", "Customer service").to_owned(),
-            ("subscriber", _) if is_staff => lang.t("用户", "The subscriber").to_owned(),
-            ("merchant", _) if is_staff => lang.t("商户", "The merchant").to_owned(),
-            ("subscriber" | "merchant", _) => lang.t("您", "You").to_owned(),
+        let author = match (entry.author, &entry.staff) {
+            (WorkOrderAuthor::Staff, Some(name)) if is_staff => name.clone(),
+            (WorkOrderAuthor::Staff, Some(number)) => format!("{} {number}", lang.t("客服", "Agent")),
+            (WorkOrderAuthor::Staff, None) => lang.t("客服", "Customer service").to_owned(),
+            (WorkOrderAuthor::Subscriber, _) if is_staff => lang.t("用户", "The subscriber").to_owned(),
+            (WorkOrderAuthor::Merchant, _) if is_staff => lang.t("商户", "The merchant").to_owned(),
+            (WorkOrderAuthor::Subscriber | WorkOrderAuthor::Merchant, _) => lang.t("您", "You").to_owned(),
             _ => lang.t("系统", "The system").to_owned(),
         };
         let mut paragraphs: Vec<String> = entry.text.iter().cloned().collect();
         paragraphs.extend(entry.system_text.as_ref().map(|text| lang.t(&text.zh, &text.en).clone()));
         if let Some(escalation) = &entry.escalation {
             let parts = [
-                (lang.t("升级原因：", "Reason: "), REASONS.of(lang, &escalation.reason)),
+                (lang.t("升级原因：", "Reason: "), escalation.reason.label(lang)),
                 (lang.t("客户诉求：", "The customer wants: "), escalation.wanted.as_str()),
                 (lang.t("已核实情况：", "Checked: "), escalation.checked.as_str()),
             ];
             let given = parts.into_iter().filter(|(_, text)| !text.is_empty());
             paragraphs.extend(given.map(|(label, text)| format!("{label}{text}")));
         }
-        let readers = match entry.audience.as_str() {
-            "internal" => lang.t("仅内部可见", "Internal"),
-            "merchant" if is_staff => lang.t("与商户往来", "With the merchant"),
+        let readers = match entry.audience {
+            Audience::Internal => lang.t("仅内部可见", "Internal"),
+            Audience::Merchant if is_staff => lang.t("与商户往来", "With the merchant"),
             _ => "",
         };
         let file = entry.attachment.as_ref().map(|file| {
@@ -209,7 +123,7 @@ pub fn history(lang: Lang, row: &WorkOrderResponse, path: &str) -> History {
                 format!("{path}/file?entry={}", entry.number),
             )
         });
-        let (event, time) = (EVENTS.of(lang, &entry.kind), china_time(&entry.at, 16));
+        let (event, time) = (entry.kind.label(lang), china_time(entry.at, 16));
         HistoryItem { author, event, time, readers, paragraphs, file }
     };
     History { items: row.entries.iter().map(item).collect() }
@@ -226,16 +140,18 @@ pub fn entered<'a>(request: &'a PageRequest, name: &str) -> &'a str {
 }
 
 /// Opens the work order of the submitted form as `user`, and returns its id.
-pub fn open<'a>(request: &'a PageRequest, user: &'a str) -> BoxFuture<'a, Result<String, ApiProblem>> {
+pub fn open<'a>(request: &'a PageRequest, user: &'a str) -> BoxFuture<'a, Result<WorkOrderId, ApiProblem>> {
     Box::pin(async move {
         let (form, field) = (&request.form, |name: &str| request.form.non_empty(name).map(str::to_owned));
         let body = OpenWorkOrderRequest {
-            kind: form.get("kind").to_owned(),
+            kind: form.get("kind").into(),
             text: form.get("text").to_owned(),
-            msisdn: form.non_empty("msisdn").map(|_| form.number("msisdn")),
-            order_id: field("order"),
-            sp_id: field("sp"),
-            topic: field("topic").filter(|_| request.own_sp().is_some() || form.get("kind") == "merchant"),
+            msisdn: form.non_empty("msisdn").map(|_| form.number("msisdn")).map(Into::into),
+            order_id: field("order").map(Into::into),
+            sp_id: field("sp").map(Into::into),
+            topic: field("topic")
+                .filter(|_| request.own_sp().is_some() || form.get("kind") == "merchant")
+                .map(Into::into),
         };
         let call = api::open_work_order(&body).with_key(request.idempotency_key(user)?);
         Ok(request.api().call(call).await?.work_order_id)
@@ -259,10 +175,13 @@ pub fn submit<'a>(request: &'a mut PageRequest, user: &'a str) -> BoxFuture<'a, 
                 return request.api().upload(call.with_key(key), file.into_body()).await.map(drop);
             }
             "assign" => api::assign(id, form.non_empty("assignee")),
-            "link" => api::link(id, &LinkRequest { order_id: optional("order"), sp_id: optional("sp") }),
+            "link" => api::link(
+                id,
+                &LinkRequest { order_id: optional("order").map(Into::into), sp_id: optional("sp").map(Into::into) },
+            ),
             "escalate" => api::escalate(
                 id,
-                &EscalateRequest { reason: text("cause"), wanted: text("wanted"), checked: text("checked") },
+                &EscalateRequest { reason: text("cause").into(), wanted: text("wanted"), checked: text("checked") },
             ),
             "pick_up" => api::pick_up(id),
             "close" => api::close(id, form.get("rating").parse().ok()),
@@ -279,32 +198,4 @@ pub fn download(request: &PageRequest) -> BoxFuture<'_, PageResult> {
         let file = request.or_error_page(request.api().download(api::attachment(request.id(), number)).await)?;
         Ok(request.with_cookies(file))
     })
-}
-
-#[cfg(test)]
-mod tests {
-    use mpss_domain::support::work_orders::{
-        Deadline, EntryKind, EscalationReason, MerchantTopic, Queue, WorkOrderChannel, WorkOrderKind, WorkOrderStatus,
-    };
-
-    use super::*;
-
-    #[test]
-    fn every_value_has_a_name() {
-        fn check<T: Copy>(names: &Names, all: &[T], name: fn(T) -> &'static str) {
-            for value in all.iter().map(|value| name(*value)) {
-                assert!(!names.of(Lang::Chinese, value).is_ascii(), "{value}");
-            }
-        }
-        check(&KINDS, &WorkOrderKind::ALL, WorkOrderKind::name);
-        check(&STATUSES, &WorkOrderStatus::ALL, WorkOrderStatus::name);
-        check(&TOPICS, &MerchantTopic::ALL, MerchantTopic::name);
-        check(&REASONS, &EscalationReason::ALL, EscalationReason::name);
-        check(&QUEUES, &Queue::ALL, Queue::name);
-        check(&CHANNELS, &WorkOrderChannel::ALL, WorkOrderChannel::name);
-        check(&DEADLINES, &Deadline::ALL, Deadline::name);
-        let plain = [EntryKind::Message, EntryKind::Note, EntryKind::System, EntryKind::Attachment];
-        let events: Vec<_> = EntryKind::ALL.iter().copied().filter(|kind| !plain.contains(kind)).collect();
-        check(&EVENTS, &events, EntryKind::name);
-    }
 }

@@ -176,7 +176,13 @@ impl Cluster {
         Ok(())
     }
 
-    async fn wait_for_success(&self, node: &Node, client: &Client, url: &str, request: Request) -> Result<(), Failure> {
+    async fn wait_for_success<T>(
+        &self,
+        node: &Node,
+        client: &Client,
+        url: &str,
+        request: Request<T>,
+    ) -> Result<(), Failure> {
         let (deadline, mut backoff) = (Instant::now() + READY_TIMEOUT, Backoff::default());
         loop {
             let reason = match client.probe(url, request.clone(), PROBE_TIMEOUT).await {
@@ -215,13 +221,21 @@ impl Cluster {
     /// Returns `true` if `node` runs and reports that it is the leader.
     pub async fn is_leader(&self, node: &Node) -> bool {
         node.is_running()
-            && self.probe(node, endpoints::cluster()).await.is_ok_and(|status| status["leader"] == node.number)
+            && self.probe(node, endpoints::cluster()).await.is_ok_and(|status| status.leader == Some(node.number))
     }
 
     /// Reads one node's own view, in one attempt.
-    pub(super) async fn probe(&self, node: &Node, request: Request) -> Result<serde_json::Value, String> {
+    pub(super) async fn probe<T: serde::de::DeserializeOwned>(
+        &self,
+        node: &Node,
+        request: Request<T>,
+    ) -> Result<T, String> {
         let response = self.probes.probe(&node.url(), request, PROBE_TIMEOUT).await?;
-        if response.is_success() { Ok(response.body) } else { Err(response.to_string()) }
+        if response.is_success() {
+            response.parse().map_err(|error| error.to_string())
+        } else {
+            Err(response.to_string())
+        }
     }
 
     /// Starts a replica that is not an initial member and waits to be added to its group.

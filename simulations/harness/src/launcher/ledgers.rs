@@ -39,7 +39,7 @@ impl Ledgers {
         }
         let bodies = futures::future::join_all(reads).await;
         let replicas = nodes.iter().zip(bodies).map(|(node, body)| {
-            let trial_balance = body.and_then(|body| TrialBalance::read(&body).ok_or_else(|| body.to_string()));
+            let trial_balance = body.map(TrialBalance::of);
             (node.province_id(), node.number, trial_balance)
         });
         Self::check(&cluster.province_ids(), replicas)
@@ -144,7 +144,6 @@ fn title(province: ProvinceId) -> String {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
 
     use super::*;
 
@@ -195,11 +194,5 @@ mod tests {
         assert_eq!(counts(check([Ok(matching()), other(8)])), (0, 1));
         assert_eq!(counts(check([Ok(matching()), Err("timeout".to_owned())])), (0, 1));
         assert_eq!(counts(check([])), (0, 1));
-    }
-
-    #[test]
-    fn malformed_trial_balance_is_rejected() {
-        assert!(TrialBalance::read(&json!({ "accounts": [], "debits": "1" })).is_none());
-        assert!(TrialBalance::read(&json!({ "code": "unavailable" })).is_none());
     }
 }

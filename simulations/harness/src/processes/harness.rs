@@ -326,7 +326,7 @@ impl<'a> Harness<'a> {
     pub async fn set_payment_timeout(&self, province: &str, timeout_ms: u64) {
         const TAKEOVER_MS: u64 = 5_000;
         let active = self.send_ok(province, &endpoints::policy()).await.body.to_string();
-        let mut policy: PolicyDocument<'_> = serde_json::from_str(&active).expect("a policy");
+        let mut policy: PolicyDocument = serde_json::from_str(&active).expect("a policy");
         policy.version += 1;
         policy.payment_takeover_ms = TAKEOVER_MS.min(timeout_ms / 3);
         policy.payment_timeout_ms = timeout_ms;

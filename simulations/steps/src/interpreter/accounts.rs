@@ -1,6 +1,6 @@
 //! Steps that open and use accounts.
 
-use mpss_client::{BankBindRequest, ChangeAccountRequest, OpenAccountRequest, Request, Str, TopUpRequest, endpoints};
+use mpss_client::{BankBindRequest, ChangeAccountRequest, OpenAccountRequest, Request, TopUpRequest, endpoints};
 use mpss_core::staff::built_in::CHANNEL;
 use mpss_domain::{ProvinceId, Refusal};
 use serde_json::json;
@@ -24,8 +24,8 @@ impl Interpreter<'_> {
             self.note_balance(step, ExternalAccount::Line).await?;
         }
         let request: Request = endpoints::open_account(&OpenAccountRequest {
-            daily_limit: step.get("daily").map(Str::from),
-            per_payment_limit: step.get("per_payment").map(Str::from),
+            daily_limit: step.get("daily").map(Into::into),
+            per_payment_limit: step.get("per_payment").map(Into::into),
             ..OpenAccountRequest::new(&number, kind, password(step))
         })
         .header("authorization", format!("Bearer {}", CHANNEL.token))
@@ -87,8 +87,8 @@ impl Interpreter<'_> {
                 let body = ChangeAccountRequest {
                     payment_password: password.into(),
                     new_payment_password: None,
-                    daily_limit: step.get("daily").map(Str::from),
-                    per_payment_limit: step.get("per_payment").map(Str::from),
+                    daily_limit: step.get("daily").map(Into::into),
+                    per_payment_limit: step.get("per_payment").map(Into::into),
                 };
                 endpoints::change_account(account, &body).cast()
             }

@@ -1,8 +1,9 @@
 //! Orders of subscribers, requests that SPs sign, and orders of the UPP.
 
-use mpss_client::{OrderResponse, PayUppRequest, PlaceOrderRequest, Request, Str, endpoints};
+use mpss_client::{OrderResponse, PayUppRequest, PlaceOrderRequest, Request, endpoints};
 use mpss_domain::{ProvinceId, Refusal};
 use mpss_partners::sms::code_in;
+use mpss_values::{OrderEvent, OrderStatus};
 use serde::Deserialize;
 use serde_json::json;
 
@@ -16,11 +17,11 @@ use crate::test_bed::{ApiCall, Caller, PartnerChange, UppOperation, UppOperation
 
 /// Returns the result of an order's payment; `None` while it is open or its money is on the way back.
 fn payment_result(order: &OrderResponse) -> Option<Actual> {
-    let status = format!("status {}", order.status.as_str());
+    let status = format!("status {}", order.status.name());
     let outcome = match order.declined_because() {
-        _ if order.has("paid") => Outcome::Accepted,
+        _ if order.has(OrderEvent::Paid) => Outcome::Accepted,
         Some(code) => Outcome::Refused(code.to_owned()),
-        None if order.status.as_str() == "reversed" => Outcome::Refused(Refusal::AlreadyReversed.code().to_owned()),
+        None if order.status == OrderStatus::Reversed => Outcome::Refused(Refusal::AlreadyReversed.code().to_owned()),
         None => return None,
     };
     Some(Actual::new(outcome, status))
@@ -35,7 +36,7 @@ impl Interpreter<'_> {
         let number = msisdn.to_string();
         let request: Request = endpoints::place_order(&PlaceOrderRequest {
             quantity: step.count("quantity").unwrap_or(1),
-            account_kind: step.get("account").map(Str::from),
+            account_kind: step.get("account").map(Into::into),
             ..PlaceOrderRequest::new(&number, &product.id, password(step))
         })
         .cast();
@@ -62,7 +63,7 @@ impl Interpreter<'_> {
             let last = match self.read_order(id).await {
                 Ok(order) => match payment_result(&order) {
                     Some(actual) => return actual,
-                    None => format!("the order has status {}", order.status.as_str()),
+                    None => format!("the order has status {}", order.status.name()),
                 },
                 Err(reason) => reason,
             };
@@ -150,7 +151,7 @@ impl Interpreter<'_> {
                 let request = endpoints::upp_pay(&PayUppRequest {
                     order_number: number.into(),
                     msisdn: payer.as_str().into(),
-                    account_kind: step.get("account").map(Str::from),
+                    account_kind: step.get("account").map(Into::into),
                     amount_fen: amount.as_fen(),
                     title: step.get("title").unwrap_or(step.name()).into(),
                     payment_password: password(step).into(),

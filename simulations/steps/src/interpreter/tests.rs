@@ -111,16 +111,19 @@ async fn run_steps(steps: &str, responses: Vec<(u16, Value)>) -> (RunResult, Vec
 }
 
 /// Returns the response for an order that has `events` in its timeline.
-fn order(id: &str, status: &str, events: &[(&str, &str)]) -> (u16, Value) {
-    let item = |(event, detail): &(&str, &str)| json!({ "at": "", "event": event, "detail": detail, "log_index": 1 });
+fn order(number: u32, status: &str, events: &[(&str, &str)]) -> (u16, Value) {
+    let at = "2026-01-01T04:00:00.000Z";
+    let item = |(event, detail): &(&str, &str)| json!({ "at": at, "event": event, "detail": detail, "log_index": 1 });
     let product = json!({
-        "product_id": "", "version": 1, "sp_id": "", "sp_name": "", "title": "", "application": "", "price": "",
+        "product_id": "G20260101120000000-44-00001", "version": 1, "sp_id": "S20260101120000000-44-00001",
+        "sp_name": "", "title": "", "application": "card_sale", "price": "3.00",
     });
     let timeline: Vec<Value> = events.iter().map(item).collect();
     let body = json!({
-        "order_id": id, "status": status, "msisdn": "", "serving_province": "", "home_province": "", "location": "",
-        "scope": "", "product": product, "quantity": 1, "amount": "3.00", "refunded": "", "refund_pending": "0.00",
-        "payment_id": "", "account_kind": null, "channel": "", "timeline": timeline, "log_index": 1,
+        "order_id": format!("O20260101120000000-44-{number:05}"), "status": status, "msisdn": "18912345678",
+        "serving_province": "44", "home_province": "44", "location": "44", "scope": "local", "product": product,
+        "quantity": 1, "amount": "3.00", "refunded": "0.00", "refund_pending": "0.00", "account_kind": null,
+        "payment_id": "P20260101120000000-44-00001", "channel": "api", "timeline": timeline, "log_index": 1,
     });
     (200, body)
 }
@@ -137,7 +140,7 @@ async fn indefinite_response_is_retried_with_the_same_key() {
 #[tokio::test(start_paused = true)]
 async fn unexpected_result_is_described_and_later_steps_are_skipped() {
     let steps = "order o1 buyer=alice product=tea -> refused unavailable\nheal";
-    let (result, _) = run_steps(steps, vec![order("O1-44-1", "paying", &[])]).await;
+    let (result, _) = run_steps(steps, vec![order(1, "paying", &[])]).await;
     let failed = result.failed_step().expect("a failed step");
     assert_eq!((failed.expected.as_str(), failed.actual.as_str()), ("refused unavailable", "accepted, status paying"));
     assert_eq!(result.steps().last().map(|step| step.status), Some(StepStatus::Skipped));
@@ -149,18 +152,18 @@ async fn assertion_that_never_holds_fails_with_the_last_value() {
     let (result, _) = run_steps("account alice balance=2.00", responses).await;
     assert_eq!(result.failed_step().map(|step| step.actual.as_str()), Some("balance=1.00"));
     let (result, _) =
-        run_steps("order o1 buyer=alice product=tea\nsee-cdrs o1 charge=3.00", vec![order("O1", "", &[])]).await;
+        run_steps("order o1 buyer=alice product=tea\nsee-cdrs o1 charge=3.00", vec![order(1, "", &[])]).await;
     assert_eq!(result.failed_step().map(|step| step.actual.as_str()), Some("none"));
 }
 
 #[tokio::test(start_paused = true)]
 async fn order_is_placed_again_after_a_timeout_but_not_after_a_refusal() {
     let responses = vec![
-        order("O1-44-1", "paying", &[]),
-        order("O1-44-1", "reversing", &[]),
-        order("O1-44-1", "reversed", &[("late_payment", "")]),
-        order("O1-44-2", "paying", &[]),
-        order("O1-44-2", "declined", &[("declined", "insufficient_funds: too low")]),
+        order(1, "paying", &[]),
+        order(1, "reversing", &[]),
+        order(1, "reversed", &[("late_payment", "")]),
+        order(2, "paying", &[]),
+        order(2, "declined", &[("declined", "insufficient_funds: too low")]),
     ];
     let (result, keys) = run_steps("order o1 buyer=alice product=tea attempts=5", responses).await;
     let actual = result.failed_step().map(|step| step.actual.as_str());
@@ -171,9 +174,9 @@ async fn order_is_placed_again_after_a_timeout_but_not_after_a_refusal() {
 #[tokio::test(start_paused = true)]
 async fn assertion_fails_at_once_if_the_order_has_ended_otherwise() {
     for (options, pending, has_passed) in [("", "0.00", false), ("", "3.00", true), ("within=5s", "0.00", true)] {
-        let mut delivered = order("O1-44-1", "delivered", &[]);
+        let mut delivered = order(1, "delivered", &[]);
         delivered.1["refund_pending"] = json!(pending);
-        let responses = vec![order("O1-44-1", "paying", &[]), delivered, order("O1-44-1", "refunded", &[])];
+        let responses = vec![order(1, "paying", &[]), delivered, order(1, "refunded", &[])];
         let steps = format!("order o1 buyer=alice product=tea\nsee-order o1 status=refunded {options}");
         let (result, _) = run_steps(&steps, responses).await;
         assert_eq!(result.has_passed(), has_passed, "{options} {pending}: {result:#?}");

@@ -1,11 +1,11 @@
 //! Products of the benchmark, one per SP.
 
-use mpss_client::{ProductRequest, endpoints, yuan};
+use mpss_client::{ProductRequest, yuan};
+use mpss_harness::set_up::SetUp;
 
 use super::http1::ID_BYTES;
 use super::processes::Province;
 use crate::command_line::Failure;
-use crate::products::put_on_sale;
 
 /// Price of every product, in fen.
 pub(super) const PRICE: i64 = 1;
@@ -33,21 +33,20 @@ impl Shop {
 pub(super) async fn open(province: &Province, count: u32) -> Result<Shop, Failure> {
     let leader = province.leader().await?.url();
     let urls = [leader];
+    let set_up = SetUp::new(&province.caller, &urls);
     let mut shop = Shop { products: Vec::new(), roaming_products: Vec::new(), sps: Vec::new() };
     for number in 0..count {
         let webhook_url = format!("{}/sps/bench-{count}-{number}/webhooks", province.sp_url);
-        let sp =
-            province.caller.call(&urls, &endpoints::admit_sp(&format!("SP {number} of {count}"), &webhook_url)).await?;
-        let sp = sp["sp_id"].as_str().unwrap_or_default().to_owned();
+        let sp = set_up.admit_sp(&format!("SP {number} of {count}"), &webhook_url).await?;
         let shelves = [("local", &mut shop.products), ("roaming", &mut shop.roaming_products)];
         for (scope, products) in shelves.into_iter().take(province.with_home().count()) {
             let mut product = ProductRequest::new(&sp, TITLE, "pay_per_use", scope, yuan(PRICE));
             product.delivery_deadline_ms = Some(DELIVERY_DEADLINE_MS);
-            let product = put_on_sale(&province.caller, &urls, &product).await?;
+            let product = set_up.put_on_sale(&product).await?;
             let id = product.as_bytes().try_into();
             products.push(id.map_err(|_| Failure::start(format!("{product:?} is not a product id")))?);
         }
-        shop.sps.push(sp);
+        shop.sps.push(sp.to_string());
     }
     Ok(shop)
 }

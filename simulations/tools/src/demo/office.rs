@@ -5,13 +5,13 @@ use std::time::{Duration, Instant};
 
 use mpss_client::{Client, ProductRequest, Request, Response, endpoints};
 use mpss_domain::{BusinessDay, ProvinceId};
+use mpss_harness::set_up::SetUp;
 use serde_json::{Value, json};
 
 use crate::command_line::Failure;
 use crate::demo::cluster::{DemoCluster, POLL_INTERVAL, province};
 use crate::demo::payout_account::BANK;
 use crate::demo::runner::DayRunner;
-use crate::products::put_on_sale;
 
 /// Timeout for work that a node does in the background.
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -102,9 +102,14 @@ impl Office {
         self.wait_for(what, &format!("/v1/{list}"), select).await
     }
 
+    /// Admits an SP, and returns its id.
+    pub(super) async fn admit_sp(&self, name: &str, webhook_url: &str) -> Result<String, Failure> {
+        Ok(SetUp::new(&self.caller, &self.nodes).admit_sp(name, webhook_url).await?.to_string())
+    }
+
     /// Uploads, approves and publishes a product, and returns its id.
     pub(super) async fn put_on_sale(&self, product: &ProductRequest<'_>) -> Result<String, Failure> {
-        Ok(put_on_sale(&self.caller, &self.nodes, product).await?)
+        Ok(SetUp::new(&self.caller, &self.nodes).put_on_sale(product).await?.to_string())
     }
 
     /// Approves the request that a settlement or an adjustment has opened.

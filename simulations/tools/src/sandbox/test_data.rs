@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 
 use mpss_client::{Client, OpenAccountRequest, ProductRequest, Request, Response, endpoints};
 use mpss_domain::ProvinceId;
+use mpss_harness::set_up::SetUp;
 use mpss_routing::{national_plan, subscribers_of};
 use serde_json::{Value, json};
 
 use crate::command_line::{Failure, pepper};
 use crate::demo::payout_account;
-use crate::products::put_on_sale;
 
 /// Payment password of all subscribers.
 pub(super) const PASSWORD: &str = "482913";
@@ -59,13 +59,14 @@ impl TestData {
 /// Creates the test data in the province at `nodes`. `url` is the sandbox's own address.
 pub(super) async fn create(caller: &Client, nodes: &[String], url: &str) -> Result<TestData, Failure> {
     let done = async |request: Request| must(&request.path, caller.send(nodes, &request).await?);
-    let sp = done(endpoints::admit_sp("沙箱商户", &format!("{url}{WEBHOOKS_PATH}"))).await?.text("sp_id").to_owned();
+    let set_up = SetUp::new(caller, nodes);
+    let sp = set_up.admit_sp("沙箱商户", &format!("{url}{WEBHOOKS_PATH}")).await?;
     let secret = pepper();
     let set_key = endpoints::set_sp_secret(&sp, KEY, "hmac-sha256", &secret);
     let key_id = done(set_key).await?.text("signature_key_id").to_owned();
     let mut product = ProductRequest::new(&sp, "沙箱商品", "pay_per_use", "local", PRICE);
     product.delivery_deadline_ms = Some(DELIVERY_MS);
-    let product = put_on_sale(caller, nodes, &product).await?;
+    let product = set_up.put_on_sale(&product).await?;
     let plan = national_plan();
     let mut numbers = subscribers_of(&plan, home());
     let mut subscribers = BTreeMap::new();
@@ -74,8 +75,7 @@ pub(super) async fn create(caller: &Client, nodes: &[String], url: &str) -> Resu
         for msisdn in &those {
             let mut account = OpenAccountRequest::new(msisdn, "virtual", PASSWORD);
             account.daily_limit = Some("5000.00".into());
-            let account = caller.call(nodes, &endpoints::open_account(&account)).await?;
-            done(endpoints::top_up_in_cash(&account.account_id, money)).await?;
+            set_up.open_wallet(&account, money).await?;
         }
         subscribers.insert(response, those);
     }
@@ -84,7 +84,7 @@ pub(super) async fn create(caller: &Client, nodes: &[String], url: &str) -> Resu
     // An SP needs only the keys that sign webhooks.
     let platform_keys =
         shown["keys"].as_array().into_iter().flatten().filter(|key| key["status"] != "certifies").cloned().collect();
-    Ok(TestData { sp, key_id, secret, product, subscribers, platform_keys })
+    Ok(TestData { sp: sp.to_string(), key_id, secret, product: product.to_string(), subscribers, platform_keys })
 }
 
 fn must(what: &str, response: Response) -> Result<Response, Failure> {

@@ -10,6 +10,7 @@ use futures::stream::FuturesUnordered;
 use mpss_client::{Client, PlaceOrderRequest, Request, Response, StatementResponse, endpoints};
 use mpss_harness::launcher::poll::ticker;
 use mpss_harness::launcher::{Ledgers, TrialBalance};
+use mpss_values::StatementKind;
 
 use super::nation::{GROUPS, Group, HOME, NATIONAL, SERVING, wait_for};
 use super::state::{SeedState, Wallet};
@@ -142,7 +143,8 @@ impl<'a> Shop<'a> {
             let page = self.statement(wallet, &session, cursor.as_deref()).await?;
             for entry in page.entries.iter().filter(|entry| entry.log_index > since) {
                 if let Some(order) = entry.order() {
-                    *debits.entry(order.to_owned()).or_default() += if entry.kind == "purchase" { 1 } else { -1 };
+                    *debits.entry(order.to_owned()).or_default() +=
+                        if entry.kind == StatementKind::Purchase { 1 } else { -1 };
                 }
             }
             if page.next_cursor.is_none() || page.entries.iter().any(|entry| entry.log_index <= since) {
@@ -256,7 +258,7 @@ async fn check_books(groups: [&Group; 3]) -> Result<usize, String> {
     let mut replicas = Vec::new();
     for group in groups {
         for (number, body) in group.probe_all(&endpoints::trial_balance()).await {
-            replicas.push((group.plan.province(), number, TrialBalance::read(&body).ok_or_else(|| body.to_string())));
+            replicas.push((group.plan.province(), number, Ok(TrialBalance::of(body))));
         }
     }
     let ledgers = Ledgers::check(&GROUPS.map(|plan| plan.province()), replicas);

@@ -46,8 +46,8 @@ fn until_stopped(step: impl Future<Output = Result<(), Failure>>) -> Result<(), 
 async fn leader(group: &Group, printer: &mut Printer) -> Result<(), Failure> {
     let find = async || {
         let views = group.probe_all(&endpoints::cluster()).await;
-        let leaders = views.into_iter().filter(|(number, view)| view["leader"] == *number);
-        leaders.max_by_key(|(_, view)| view["term"].as_u64()).map(|(number, _)| number).ok_or("no node leads")
+        let leaders = views.into_iter().filter(|(number, view)| view.leader == Some(*number));
+        leaders.max_by_key(|(_, view)| view.term).map(|(number, _)| number).ok_or("no node leads")
     };
     let number = wait_for(&format!("a leader of {}", group.plan.name), find).await?;
     printer.conclude(group.plan.host(number));

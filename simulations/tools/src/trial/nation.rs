@@ -8,7 +8,6 @@ use futures::future::join_all;
 use mpss_client::{Client, Request};
 use mpss_domain::ProvinceId;
 use mpss_harness::launcher::poll::{Backoff, try_until_with};
-use serde_json::Value;
 
 use crate::command_line::{Failure, error_chain, pepper};
 
@@ -107,13 +106,13 @@ impl Group {
     }
 
     /// Reads each node's own view with the monitor token. Returns the number and the body of those that respond.
-    pub(super) async fn probe_all(&self, request: &Request) -> Vec<(u64, Value)> {
+    pub(super) async fn probe_all<T: serde::de::DeserializeOwned>(&self, request: &Request<T>) -> Vec<(u64, T)> {
         let probes = self.operator.iter().map(|url| self.monitor.probe(url, request.clone(), PROBE_TIMEOUT));
         let responses = NODES.into_iter().zip(join_all(probes).await);
         let responses = responses.filter_map(|(number, response)| Some((number, response.ok()?)));
         responses
             .filter(|(_, response)| response.is_success())
-            .map(|(number, response)| (number, response.body))
+            .filter_map(|(number, response)| Some((number, response.parse().ok()?)))
             .collect()
     }
 }

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use mpss_client::{ChannelTerms, Client, OpenAccountRequest, ProductRequest, Request, endpoints};
+use mpss_harness::set_up::SetUp;
 use mpss_routing::{national_plan, subscribers_of};
 use serde_json::json;
 
@@ -12,7 +13,6 @@ use super::staff::{Staff, enrol_all};
 use super::state::{SeedState, Wallet};
 use crate::command_line::{Align, Failure, Printer, Table};
 use crate::demo::subscribers::PASSWORD;
-use crate::products::put_on_sale_as;
 
 const WEBHOOK_URL: &str = "http://sp:9100/sps/tea-house/webhooks";
 const SMSC_URL: &str = "http://sms:9101";
@@ -80,7 +80,7 @@ async fn open_for_business(
 ) -> Result<(), Failure> {
     let (plan, staff) = (group.plan, Box::pin(Staff::sign_in(group, state)).await?);
     if state.of(plan).channel.is_empty() {
-        let terms = ChannelTerms { daily_limit: Some("100000.00".to_owned()), days: 730, from: Vec::new() };
+        let terms = ChannelTerms { daily_limit: Some("100000.00".into()), days: 730, from: Vec::new() };
         let response = Box::pin(staff.approved(&endpoints::set_channel("counter", &terms))).await?;
         state.of(plan).channel = response["secret"].as_str().unwrap_or_default().to_owned();
         state.save()?;
@@ -118,8 +118,9 @@ async fn open_shop(group: &Group, staff: &Staff<'_>) -> Result<String, Failure> 
     let mut roaming = ProductRequest::new(sp, "游客茶券", "pay_per_use", "roaming", "0.10");
     // An order should outlast a stopped container, instead of being reversed.
     roaming.delivery_deadline_ms = Some(600_000);
-    Box::pin(put_on_sale_as(&staff.maker, &staff.checker, &group.operator, &local)).await?;
-    Ok(Box::pin(put_on_sale_as(&staff.maker, &staff.checker, &group.operator, &roaming)).await?)
+    let set_up = SetUp { maker: &staff.maker, checker: &staff.checker, nodes: &group.operator };
+    Box::pin(set_up.put_on_sale(&local)).await?;
+    Ok(Box::pin(set_up.put_on_sale(&roaming)).await?.to_string())
 }
 
 /// Opens an account with the code that the simulated SMSC has received, and tops it up in cash.
@@ -138,7 +139,7 @@ async fn open_wallet(group: &Group, channel: &Client, msisdn: String) -> Result<
     let code = wait_for(&format!("the SMS to {msisdn}"), read_code).await?;
     let account_id = channel.call(&group.public, &opening.with_field("sms_code", code)).await?.account_id;
     channel.call(&group.public, &endpoints::top_up_in_cash(&account_id, TOP_UP)).await?;
-    Ok(Wallet { msisdn, account_id })
+    Ok(Wallet { msisdn, account_id: account_id.to_string() })
 }
 
 /// Returns the id of a delivered order. Orders are refused until the provinces have found each other in the directory.

@@ -14,6 +14,8 @@ use mpss_domain::command::{ApplyCash, ReturnReceipt};
 use mpss_domain::{Command, DifferenceId, Money, Refusal, RunId, State as ProvinceState};
 use mpss_http::validation::{field, text};
 use mpss_http::{Problem, response};
+use mpss_values as values;
+use mpss_values::{CashTarget, Day, Input};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -38,8 +40,7 @@ pub(super) fn routes() -> Vec<Route> {
 struct CashAllocation {
     /// `settlement:ID`, `payout:REFERENCE`, `fees:ID`, `movement:NUMBER`, `entry:ID`, `on_account:COUNTERPARTY`,
     /// `bank_charges`, `interest_income`, `own_funds` or `written_off`.
-    #[schema(example = "settlement:N20260101120000000-44-00001")]
-    target: String,
+    target: Input<CashTarget>,
     /// Amount in fen; positive for money received, negative for money paid out or withheld.
     #[schema(minimum = -1000000000000.0, maximum = 1000000000000.0, example = 4000)]
     amount_fen: i64,
@@ -49,17 +50,13 @@ struct CashAllocation {
 #[derive(Debug, Serialize, ToSchema)]
 struct CustodyEntry {
     /// Id of the entry, and of the difference for its unapplied amount.
-    #[schema(example = "D20260101120000000-44-00001")]
-    entry_id: String,
+    entry_id: values::DifferenceId,
     /// The custody account.
-    #[schema(example = "custody")]
-    counterparty: String,
+    counterparty: values::Counterparty,
     /// The run of the statement.
-    #[schema(example = "X20260101120000000-44-00001")]
-    run_id: String,
+    run_id: values::RunId,
     /// The day on which the bank booked it.
-    #[schema(format = Date, example = "2026-11-24")]
-    day: String,
+    day: Day,
     /// `payout`, `expected_in`, `charge`, `interest`, or `opening` for the first opening balance.
     #[schema(example = "expected_in")]
     kind: String,
@@ -94,12 +91,12 @@ impl CustodyEntry {
         let allocations = row
             .allocations
             .iter()
-            .map(|(target, amount)| CashAllocation { target: target.to_string(), amount_fen: amount.as_fen() });
+            .map(|(target, amount)| CashAllocation { target: target.to_string().into(), amount_fen: amount.as_fen() });
         Self {
-            entry_id: row.id.to_string(),
-            counterparty: row.custody.to_string(),
-            run_id: row.run.to_string(),
-            day: row.day.to_string(),
+            entry_id: row.id.into(),
+            counterparty: (&row.custody).into(),
+            run_id: row.run.into(),
+            day: row.day.into(),
             kind: row.line.kind.clone(),
             our_id: row.line.our_id.clone(),
             their_id: row.line.their_id.clone(),
@@ -127,9 +124,9 @@ struct CustodyEntryPage {
 #[utoipa::path(
     get, path = "/v1/statement-entries", tag = "accounting", operation_id = "list_statement_entries",
     params(
-        ("run_id" = Option<String>, Query, description = "Filter by statement", example = "X20260101120000000-44-00001"),
-        ("status" = Option<String>, Query, description = "Filter by status: `applied` or `unapplied`", example = "unapplied"),
-        ("cursor" = Option<String>, Query, description = "`next_cursor` of the previous page", example = "D20260101120000000-44-00001"),
+        ("run_id" = Option<values::RunId>, Query, description = "Filter by statement", example = "X20260101120000000-44-00001"),
+        ("status" = Option<values::CashStatus>, Query, description = "Filter by status", example = "unapplied"),
+        ("cursor" = Option<values::DifferenceId>, Query, description = "`next_cursor` of the previous page", example = "D20260101120000000-44-00001"),
         ("limit" = Option<u32>, Query, description = "Page size, 1 to 5000; default 1000", minimum = 1, maximum = 5000, example = 1000),
     ),
     responses((status = 200, description = "A page", body = CustodyEntryPage)),
@@ -137,9 +134,7 @@ struct CustodyEntryPage {
 async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let query = call.query(&["run_id", "status", "cursor", "limit"])?;
     let run = rows::optional(&query, "run_id", field::id::<RunId>)?;
-    let is_applied = rows::optional(&query, "status", |name, value| {
-        field::choice(name, value, &[("applied", true), ("unapplied", false)])
-    })?;
+    let is_applied = query.value::<values::CashStatus>("status")?.map(|status| status == values::CashStatus::Applied);
     let state = rows::newest(&api).await?;
     let wanted = state.statement_entries().filter(|row| {
         run.is_none_or(|run| row.run == run)
@@ -153,7 +148,7 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 /// Get an entry of a custody statement.
 #[utoipa::path(
     get, path = "/v1/statement-entries/{id}", tag = "accounting", operation_id = "get_statement_entry",
-    params(("id" = String, Path, description = "The entry or its difference", example = "D20260101120000000-44-00001")),
+    params(("id" = values::DifferenceId, Path, description = "The entry or its difference", example = "D20260101120000000-44-00001")),
     responses((status = 200, description = "The entry", body = CustodyEntry)),
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -177,7 +172,7 @@ struct ApplyCashRequest {
     #[schema(example = false)]
     undo: bool,
     /// The entry's version that the request is based on; by default the current one.
-    #[schema(maximum = 2147483647, example = 0)]
+    #[schema(maximum = 2147483647_u64, example = 0)]
     version: Option<u32>,
     /// Reason, shown to the checker and kept for audit.
     #[schema(min_length = 1, max_length = 200, example = "confirmed with the bank")]
@@ -189,7 +184,7 @@ struct ApplyCashRequest {
 /// Always needs approval, which fails if the entry has been applied in the meantime. The custody account does not move.
 #[utoipa::path(
     post, path = "/v1/statement-entries/{id}/allocations", tag = "accounting", operation_id = "apply_cash",
-    params(("id" = String, Path, description = "The entry or its difference", example = "D20260101120000000-44-00001")),
+    params(("id" = values::DifferenceId, Path, description = "The entry or its difference", example = "D20260101120000000-44-00001")),
     request_body = ApplyCashRequest, responses(),
 )]
 async fn apply(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -199,7 +194,7 @@ async fn apply(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (mut allocations, fen_max) = (Vec::new(), ALLOCATION_AMOUNT_MAX.as_fen());
     for line in &request.allocations {
         let amount = Money::fen(field::within("amount_fen", line.amount_fen, -fen_max..=fen_max)?);
-        allocations.push((field::id("target", &line.target)?, amount));
+        allocations.push((field::parse("target", &line.target)?, amount));
     }
     let note = text::text("note", &request.note, text::REASON_CHARS_MAX)?;
     let version = match request.version {
@@ -215,7 +210,7 @@ async fn apply(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 /// After approval, the return is a settlement of the counterparty `sender:ID`, and is instructed like any payout.
 #[utoipa::path(
     post, path = "/v1/statement-entries/{id}/return", tag = "accounting", operation_id = "return_receipt",
-    params(("id" = String, Path, description = "The entry or its difference", example = "D20260101120000000-44-00001")),
+    params(("id" = values::DifferenceId, Path, description = "The entry or its difference", example = "D20260101120000000-44-00001")),
     request_body = ReturnReceiptRequest<'_>, responses(),
 )]
 async fn return_receipt(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -236,17 +231,14 @@ async fn return_receipt(State(api): State<ApiState>, call: ApiRequest) -> Handle
 #[derive(Debug, Serialize, ToSchema)]
 struct OpenItem {
     /// The target of the allocation that clears it.
-    #[schema(example = "settlement:N20260101120000000-44-00001")]
-    target: String,
+    target: CashTarget,
     /// The payer or payee.
-    #[schema(example = "bank")]
-    counterparty: String,
+    counterparty: values::Counterparty,
     /// Open amount in fen; positive for money to be received.
     #[schema(example = 8000)]
     amount_fen: i64,
     /// First day of the business that is paid.
-    #[schema(format = Date, example = "2026-11-23")]
-    from_day: String,
+    from_day: Day,
 }
 
 /// A list of open items.
@@ -262,7 +254,7 @@ struct OpenItems {
 /// List the open items that statement entries can be applied to.
 #[utoipa::path(
     get, path = "/v1/open-items", tag = "accounting", operation_id = "list_open_items",
-    params(("counterparty" = Option<String>, Query, description = "Filter by counterparty", example = "bank")),
+    params(("counterparty" = Option<values::Counterparty>, Query, description = "Filter by counterparty", example = "bank")),
     responses((status = 200, description = "The items", body = OpenItems)),
 )]
 async fn open_items(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -270,10 +262,10 @@ async fn open_items(State(api): State<ApiState>, call: ApiRequest) -> HandlerRes
     let state = rows::newest(&api).await?;
     let mut wanted = state.open_items().filter(|item| party.as_ref().is_none_or(|party| item.counterparty == *party));
     let items = wanted.by_ref().take(ITEMS_MAX).map(|item| OpenItem {
-        target: item.target.to_string(),
-        counterparty: item.counterparty.to_string(),
+        target: item.target.into(),
+        counterparty: item.counterparty.into(),
         amount_fen: item.amount.as_fen(),
-        from_day: item.since.to_string(),
+        from_day: item.since.into(),
     });
     let items = items.collect();
     Ok(response::found(&OpenItems { items, truncated: wanted.next().is_some() }))

@@ -4,6 +4,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE, ETAG};
 use axum::response::IntoResponse;
+use mpss_api::access::record::Record;
 use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
@@ -14,6 +15,7 @@ use mpss_domain::accounting::cdrs::{Receipt, RenderedDigest};
 use mpss_domain::{Command, Outcome};
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
+use mpss_values::Day;
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -22,8 +24,8 @@ use super::uploads::request_of_file;
 pub(super) fn routes() -> Vec<Route> {
     vec![
         route!(list, CdrRead),
-        route!(show, CdrRead).unmasked(),
-        route!(receipt, CdrReceipt).body_limit(RECEIPT_BYTES_MAX),
+        route!(show, CdrRead).record(Record::CdrFile).unmasked(),
+        route!(receipt, CdrReceipt).record(Record::CdrFile).body_limit(RECEIPT_BYTES_MAX),
         route!(close, CdrClose),
     ]
 }
@@ -54,8 +56,7 @@ struct CdrFileResponse {
     #[schema(example = "CDR-44-20261123-0000000057.txt")]
     name: String,
     /// The day of all its records.
-    #[schema(format = Date)]
-    day: String,
+    day: Day,
     /// Number of its first record; of the next record when it is empty.
     first: u64,
     /// Number of its last record; one less than the first when it is empty.
@@ -103,7 +104,7 @@ impl CdrFileResponse {
         Ok(Self {
             number,
             name: cdr_files::name(&file, lost),
-            day: file.day.to_string(),
+            day: file.day.into(),
             first: file.first,
             last: file.last(),
             records: file.records,
@@ -133,7 +134,7 @@ async fn newest(api: &ApiState) -> Result<u64, RequestError> {
     get, path = "/v1/cdr-files", tag = "accounting", operation_id = "list_cdr_files",
     params(
         ("after" = Option<u64>, Query, description = "Only files with a higher number"),
-        ("limit" = Option<u64>, Query, description = "Page size, 1 to 1000; default 100"),
+        ("limit" = Option<u64>, Query, minimum = 1, maximum = 1000, description = "Page size, 1 to 1000; default 100"),
     ),
     responses((status = 200, description = "A page", body = CdrFilePage)),
 )]

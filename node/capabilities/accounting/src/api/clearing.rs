@@ -17,6 +17,7 @@ use mpss_domain::accounting::clearing::{ClearingEntry, ClearingKind};
 use mpss_formats::{CanonicalWriter, Line};
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem};
+use mpss_values as values;
 
 use super::uploads::day_of;
 
@@ -52,8 +53,8 @@ fn write(file: &mut CanonicalWriter, at: LogTime, line: &ClearingEntry) {
 #[utoipa::path(
     get, path = "/v1/reconciliations/{counterparty}/lines", tag = "accounting", operation_id = "get_our_entries",
     params(
-        ("counterparty" = String, Path, description = "The counterparty, such as `bank` or `sp:ID`", example = "bank"),
-        ("day" = String, Query, format = Date, description = "The day", example = "2026-11-23"),
+        ("counterparty" = values::Counterparty, Path, description = "The counterparty, such as `bank` or `sp:ID`", example = "bank"),
+        ("day" = values::Day, Query, description = "The day", example = "2026-11-23"),
     ),
     responses((status = 200, description = "The file", body = String, content_type = "text/csv")),
 )]

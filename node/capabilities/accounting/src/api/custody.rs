@@ -6,6 +6,8 @@ use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
 use mpss_domain::Money;
 use mpss_http::response;
+use mpss_values as values;
+use mpss_values::{BalanceStatus, Counterparty, CustodyCoverage, Day, DifferenceId, LiabilityKind};
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -20,8 +22,7 @@ pub(super) fn routes() -> Vec<Route> {
 #[schema(as = Custody)]
 struct CustodyResponse {
     /// The date in China.
-    #[schema(example = "2026-11-23")]
-    day: String,
+    day: Day,
     /// Money held for clients, in fen.
     client_fen: i64,
     /// The non-zero parts of `client_fen`.
@@ -35,14 +36,12 @@ struct CustodyResponse {
     provisional: bool,
     /// Money that counterparties have collected for us and that is not overdue, in fen.
     due_fen: i64,
-    /// Result of the check against the balance alone: `passed`, `failed` or `unknown`.
-    #[schema(example = "passed")]
-    strict: &'static str,
+    /// Result of the check against the balance alone.
+    strict: CustodyCoverage,
     /// Credits that were booked as income but could be payments of `due_fen`, in fen.
     unverified_income_fen: i64,
     /// Result of the check against the balance plus `due_fen`, less `unverified_income_fen`.
-    #[schema(example = "passed")]
-    with_due: &'static str,
+    with_due: CustodyCoverage,
     /// The 50 largest receivables, overdue ones first.
     receivables: Vec<Receivable>,
     /// The amount by which `with_due` fails, in fen; otherwise 0.
@@ -60,10 +59,9 @@ struct CustodyResponse {
 #[schema(as = CustodyCharge)]
 struct Charge {
     /// The statement entry.
-    entry_id: String,
+    entry_id: DifferenceId,
     /// The account.
-    #[schema(example = "custody")]
-    counterparty: String,
+    counterparty: Counterparty,
     /// Amount in fen; positive.
     fen: i64,
 }
@@ -72,9 +70,8 @@ struct Charge {
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = CustodyLiability)]
 struct Liability {
-    /// `wallets`, `payables`, `reserves`, `prizes`, `tax`, `refunds`, `payouts` or `suspense`.
-    #[schema(example = "wallets")]
-    kind: &'static str,
+    /// Kind of money that is held for others.
+    kind: LiabilityKind,
     /// Amount in fen.
     fen: i64,
 }
@@ -84,17 +81,14 @@ struct Liability {
 #[schema(as = CustodyBalance)]
 struct AccountBalance {
     /// The account.
-    #[schema(example = "custody")]
-    counterparty: String,
+    counterparty: Counterparty,
     /// Balance in fen; `null` if it is unknown.
     balance_fen: Option<i64>,
     /// `stated`, `carried`, `provisional` or `interim` with a balance;
     /// otherwise `missing`, `gap`, `unmatched` or `other_account`. A `missing` account may show its last balance.
-    #[schema(example = "stated")]
-    status: &'static str,
+    status: BalanceStatus,
     /// The last day whose statement is missing, or was created or imported before the day ended.
-    #[schema(example = "2026-11-23")]
-    missing_day: Option<String>,
+    missing_day: Option<Day>,
 }
 
 /// A debit on a custody statement that nothing accounts for.
@@ -102,13 +96,11 @@ struct AccountBalance {
 #[schema(as = CustodyDebit)]
 struct UnexplainedDebit {
     /// The difference to resolve.
-    difference_id: String,
+    difference_id: DifferenceId,
     /// The account.
-    #[schema(example = "custody")]
-    counterparty: String,
+    counterparty: Counterparty,
     /// The bank's booking day.
-    #[schema(example = "2026-11-23")]
-    day: String,
+    day: Day,
     /// Amount in fen; positive.
     fen: i64,
 }
@@ -118,13 +110,11 @@ struct UnexplainedDebit {
 #[schema(as = CustodyReceivable)]
 struct Receivable {
     /// The party that has collected the money and not paid it in yet.
-    #[schema(example = "bank")]
-    counterparty: String,
+    counterparty: Counterparty,
     /// Amount in fen.
     fen: i64,
     /// Day of the oldest unpaid entry.
-    #[schema(example = "2026-11-23")]
-    since: String,
+    since: Day,
     /// Whether its due date has passed.
     overdue: bool,
 }
@@ -134,7 +124,7 @@ struct Receivable {
 /// Refused as `day_open` until the day is cut.
 #[utoipa::path(
     get, path = "/v1/custody/{day}", tag = "accounting", operation_id = "get_custody",
-    params(("day" = String, Path, format = Date, description = "The date in China", example = "2026-11-23")),
+    params(("day" = values::Day, Path, description = "The date in China", example = "2026-11-23")),
     responses((status = 200, description = "The figures", body = CustodyResponse)),
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -142,37 +132,37 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let custody =
         state.custody(day).ok_or_else(|| missing_day(&state, day, "the day is unknown or no longer retained"))?;
     let receivables = custody.money.receivables.iter().map(|row| Receivable {
-        counterparty: row.counterparty.to_string(),
+        counterparty: (&row.counterparty).into(),
         fen: row.amount.as_fen(),
-        since: row.since.to_string(),
+        since: row.since.into(),
         overdue: row.overdue,
     });
     let liabilities =
-        custody.money.liabilities.iter().map(|(kind, amount)| Liability { kind: kind.name(), fen: amount.as_fen() });
+        custody.money.liabilities.iter().map(|(kind, amount)| Liability { kind: kind.into(), fen: amount.as_fen() });
     let accounts = custody.accounts.iter().map(|row| AccountBalance {
-        counterparty: row.account.to_string(),
+        counterparty: (&row.account).into(),
         balance_fen: row.balance.map(Money::as_fen),
-        status: row.status.name(),
-        missing_day: row.missing_day.map(|day| day.to_string()),
+        status: row.status.into(),
+        missing_day: row.missing_day.map(Into::into),
     });
     let debits = custody.unexplained_debits.iter().map(|row| UnexplainedDebit {
-        difference_id: row.difference.to_string(),
-        counterparty: row.account.to_string(),
-        day: row.day.to_string(),
+        difference_id: row.difference.into(),
+        counterparty: (&row.account).into(),
+        day: row.day.into(),
         fen: -row.amount.as_fen(),
     });
     let charges = state.automatic_charges(day..=day).into_iter().map(|(entry, charge)| Charge {
-        entry_id: entry.id.to_string(),
-        counterparty: entry.custody.to_string(),
+        entry_id: entry.id.into(),
+        counterparty: (&entry.custody).into(),
         fen: charge.as_fen(),
     });
     Ok(response::found(&CustodyResponse {
-        day: day.to_string(),
+        day: day.into(),
         client_fen: custody.money.client.as_fen(),
         balance_fen: custody.balance.map(Money::as_fen),
         due_fen: custody.money.due.as_fen(),
-        strict: custody.strict.name(),
-        with_due: custody.with_due.name(),
+        strict: custody.strict.into(),
+        with_due: custody.with_due.into(),
         receivables: receivables.collect(),
         liabilities: liabilities.collect(),
         accounts: accounts.collect(),

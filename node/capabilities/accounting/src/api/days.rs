@@ -14,6 +14,8 @@ use mpss_domain::accounting::days::{Check, Day, DayStatus};
 use mpss_domain::state::journal::JournalBody;
 use mpss_domain::{BusinessDay, Refusal};
 use mpss_http::{ErrorCode, Problem, response};
+use mpss_values as values;
+use mpss_values::{DayCheckId, ProvinceId};
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -28,11 +30,9 @@ pub(super) fn routes() -> Vec<Route> {
 #[schema(as = AccountingDayHead)]
 struct DaySummary {
     /// The date in China.
-    #[schema(example = "2026-11-23")]
-    day: String,
-    /// `open`, `cut`, `checked`, `netted` or `certified`. A day whose check fails stays `cut`.
-    #[schema(example = "certified")]
-    status: &'static str,
+    day: values::Day,
+    /// Progress of the close of a business day. A day whose check fails stays `cut`.
+    status: values::DayStatus,
     /// Index of its first log entry.
     first_index: u64,
     /// Index of its last log entry so far; less than `first_index` if it has none.
@@ -47,9 +47,8 @@ struct DaySummary {
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = DayCheck)]
 struct CheckResult {
-    /// `K1`, `K2`, `K3`, `K4`, `K5`, `K6`, `K7`, `K8` or `K9`.
-    #[schema(example = "K1")]
-    id: String,
+    /// Check of the close of a business day.
+    id: DayCheckId,
     /// Whether the check passes for every account.
     ok: bool,
     /// Figure according to the books, of the first failing account if there is one. K8 counts records, K9 overdue
@@ -102,8 +101,7 @@ struct AccountTotals {
 #[schema(as = DayDisagreement)]
 struct Disagreement {
     /// The responding province.
-    #[schema(example = "51")]
-    province: String,
+    province: ProvinceId,
     /// The province that had recorded it, its kind, id and amount, and its resolution.
     detail: String,
 }
@@ -119,15 +117,15 @@ struct DaysResponse {
 impl DaySummary {
     fn of(row: &Day) -> Self {
         let check = |check: &Check| CheckResult {
-            id: format!("K{}", check.number),
+            id: format!("K{}", check.number).parse().expect("an open enumeration accepts any short name"),
             ok: check.ok,
             books_fen: check.books,
             other_fen: check.other,
             detail: check.detail.clone(),
         };
         Self {
-            day: row.cut.day.to_string(),
-            status: row.status.name(),
+            day: row.cut.day.into(),
+            status: row.status.into(),
             first_index: row.cut.entries.0,
             last_index: row.cut.entries.1,
             checks: row.report.iter().flat_map(|report| &report.checks).map(check).collect(),
@@ -137,8 +135,8 @@ impl DaySummary {
 
     fn open(state: &mpss_domain::State) -> Self {
         Self {
-            day: state.open_day().to_string(),
-            status: DayStatus::Open.name(),
+            day: state.open_day().into(),
+            status: DayStatus::Open.into(),
             first_index: state.open_day_first_entry(),
             last_index: state.index(),
             checks: Vec::new(),
@@ -164,7 +162,7 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 /// Returns the day of the responding node's province. A day that has not begun is refused as `day_open`.
 #[utoipa::path(
     get, path = "/v1/accounting/days/{day}", tag = "accounting", operation_id = "get_accounting_day",
-    params(("day" = String, Path, format = Date, description = "The date in China", example = "2026-11-23")),
+    params(("day" = values::Day, Path, description = "The date in China", example = "2026-11-23")),
     responses((status = 200, description = "The day", body = DayResponse)),
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -187,7 +185,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
         positions: row.iter().flat_map(|row| &row.positions).map(PairPosition::of).collect(),
         deferred: row.iter().flat_map(|row| &row.deferred).map(ToString::to_string).collect(),
         disagreements: disagreements
-            .map(|(peer, detail)| Disagreement { province: peer.to_string(), detail: detail.clone() })
+            .map(|(peer, detail)| Disagreement { province: peer.into(), detail: detail.clone() })
             .collect(),
     }))
 }
@@ -199,7 +197,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 /// offline.
 #[utoipa::path(
     get, path = "/v1/accounting/days/{day}/certificate", tag = "accounting", operation_id = "get_day_certificate",
-    params(("day" = String, Path, format = Date, description = "The date in China", example = "2026-11-23")),
+    params(("day" = values::Day, Path, description = "The date in China", example = "2026-11-23")),
     responses((status = 200, description = "The JWS", body = Object, content_type = "application/json")),
 )]
 async fn certificate(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {

@@ -9,6 +9,8 @@ use mpss_api::api_state::ApiState;
 use mpss_domain::accounting::days::{DayStatus, Netting, Position};
 use mpss_domain::{BusinessDay, ProvinceId};
 use mpss_http::response;
+use mpss_values as values;
+use mpss_values::Day;
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -23,28 +25,25 @@ pub(super) fn routes() -> Vec<Route> {
 #[schema(as = PositionPair)]
 pub(super) struct PairPosition {
     /// The province with the lower code.
-    #[schema(example = "44")]
-    one: String,
+    one: values::ProvinceId,
     /// The province with the higher code.
-    #[schema(example = "51")]
-    other: String,
+    other: values::ProvinceId,
     /// Amount that `one` owes `other`, in fen.
     one_owes_fen: i64,
     /// Amount that `other` owes `one`, in fen.
     other_owes_fen: i64,
     /// The day of the entries. It is an earlier day if a province was down.
-    #[schema(example = "2026-11-23")]
-    from_day: String,
+    from_day: Day,
 }
 
 impl PairPosition {
     pub(super) fn of(pair: &Position) -> Self {
         Self {
-            one: pair.one.to_string(),
-            other: pair.other.to_string(),
+            one: pair.one.into(),
+            other: pair.other.into(),
             one_owes_fen: pair.one_owes.as_fen(),
             other_owes_fen: pair.other_owes.as_fen(),
-            from_day: pair.from_day.to_string(),
+            from_day: pair.from_day.into(),
         }
     }
 }
@@ -54,8 +53,7 @@ impl PairPosition {
 #[schema(as = PositionNet)]
 struct NetPosition {
     /// Code of the province.
-    #[schema(example = "44")]
-    province: String,
+    province: values::ProvinceId,
     /// Amount owed to the province, in fen; negative if the province owes.
     net_fen: i64,
 }
@@ -65,8 +63,7 @@ struct NetPosition {
 #[schema(as = Positions)]
 struct PositionsResponse {
     /// The date in China.
-    #[schema(example = "2026-11-23")]
-    day: String,
+    day: Day,
     /// False while a province reports only the sums of its own entries.
     netted: bool,
     /// The positions of this netting: one for each pair of provinces and day of origin.
@@ -78,7 +75,7 @@ struct PositionsResponse {
     /// Sum of the nets: 0.
     sum_fen: i64,
     /// Provinces whose positions are deferred to a later day.
-    absent: Vec<String>,
+    absent: Vec<values::ProvinceId>,
     /// Pairs whose entries disagree; both provinces are deferred.
     differing: Vec<Vec<String>>,
 }
@@ -89,7 +86,7 @@ struct PositionsResponse {
 /// netting.
 #[utoipa::path(
     get, path = "/v1/positions/{day}", tag = "accounting", operation_id = "get_positions",
-    params(("day" = String, Path, format = Date, description = "The date in China", example = "2026-11-23")),
+    params(("day" = values::Day, Path, description = "The date in China", example = "2026-11-23")),
     responses((status = 200, description = "The positions", body = PositionsResponse)),
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -106,15 +103,15 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     };
     let nets = netting.nets().into_iter();
     let nets: Vec<_> =
-        nets.map(|(province, net)| NetPosition { province: province.to_string(), net_fen: net.as_fen() }).collect();
+        nets.map(|(province, net)| NetPosition { province: province.into(), net_fen: net.as_fen() }).collect();
     Ok(response::found(&PositionsResponse {
-        day: day.to_string(),
+        day: day.into(),
         netted,
         pairs: netting.pairs.iter().map(PairPosition::of).collect(),
         netted_later: later.into_iter().filter(|pair| pair.from_day == day).map(PairPosition::of).collect(),
         sum_fen: nets.iter().map(|net| net.net_fen).sum(),
         nets,
-        absent: netting.absent.iter().map(ToString::to_string).collect(),
+        absent: netting.absent.iter().map(Into::into).collect(),
         differing: netting.differing.iter().map(|(one, other)| vec![one.to_string(), other.to_string()]).collect(),
     }))
 }

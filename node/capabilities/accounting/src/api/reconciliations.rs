@@ -1,12 +1,10 @@
 //! Reconciliation runs (对账批次, accounting 3.4): the results of matching a counterparty's file for one day.
 
-use std::collections::BTreeMap;
-
 use axum::extract::State;
 use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
-use mpss_client::MatchProgress;
+use mpss_client::{ImportedFileInfo, MatchProgress, RunResponse};
 use mpss_core::accounting::local_state::Phase;
 use mpss_core::request_error::RequestError;
 use mpss_core::wait_for_state::wait_for_state;
@@ -17,6 +15,8 @@ use mpss_domain::{LogTime, Money, Refusal, State as ProvinceState};
 use mpss_http::prefer::{preference_applied, requested_wait};
 use mpss_http::validation::field;
 use mpss_http::{Problem, response};
+use mpss_values as values;
+use mpss_values::MatchPhase;
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -39,117 +39,52 @@ struct RunPage {
     next_after: Option<String>,
 }
 
-/// The reconciliation of one counterparty and one day.
-#[derive(Debug, Serialize, ToSchema)]
-#[schema(as = Reconciliation)]
-struct RunResponse {
-    /// Run id.
-    #[schema(example = "X20261124020000000-44-00001")]
-    run_id: String,
-    /// The counterparty.
-    #[schema(example = "bank")]
-    counterparty: String,
-    /// The day of the file.
-    #[schema(format = Date)]
-    day: String,
-    /// Version of the current file; 0 before the first.
-    version: usize,
-    /// `waiting_for_file`, `reading`, `matching`, `matched`, `differs` or `closed`.
-    #[schema(example = "matched")]
-    status: &'static str,
-    /// The current file; null before the first.
-    file: Option<ImportedFileInfo>,
-    /// The current dispute file; null if there is none.
-    dispute_file: Option<ImportedFileInfo>,
-    /// Fees in the files, net of returned fees, in fen.
-    fees_fen: i64,
-    /// Amount by which the fees of matching transactions exceed those agreed, in fen.
-    excess_fees_fen: i64,
-    /// Number of lines in each class, in the newest complete result.
-    #[schema(value_type = BTreeMap<String, u64>)]
-    counts: BTreeMap<&'static str, u64>,
-    /// Sum of each class, in fen.
-    #[schema(value_type = BTreeMap<String, i64>)]
-    sums_fen: BTreeMap<&'static str, i64>,
-    /// Progress of the matching.
-    progress: MatchProgress,
-    /// True when differences of this run were parked in suspense.
-    posted: bool,
-    /// Amount that its differences currently hold in suspense, in fen; positive for a credit.
-    parked_fen: i64,
-    /// True when it was matched without an agreement: nothing is posted.
-    no_agreement: bool,
-    /// True if so many lines differ that the file or layout is probably wrong. Nothing is posted.
-    too_many_differences: bool,
-    /// True if some of our entries are lost, so that their lines appear one-sided and are not posted; otherwise absent.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    incomplete: Option<bool>,
-}
-
-/// An imported file of a counterparty.
-#[derive(Debug, Serialize, ToSchema)]
-#[schema(as = ReconciliationFile)]
-struct ImportedFileInfo {
-    /// SHA-256 of its bytes, in hex.
-    sha256: String,
-    /// Number of its lines, without the total.
-    lines: u64,
-    /// Unsigned sum of its completed lines, in fen.
-    sum_fen: i64,
-    /// The layout with which it is parsed.
-    layout: String,
-    /// The uploader; may be empty.
-    by: String,
-    /// Time of the import.
-    #[schema(format = DateTime)]
-    imported_at: String,
-}
-
-impl ImportedFileInfo {
-    fn of((file, at, by): &(ImportedFile, LogTime, String)) -> Self {
-        Self {
-            sha256: hex::encode(file.sha256),
-            lines: file.lines,
-            sum_fen: file.sum.as_fen(),
-            layout: file.layout.to_string(),
-            by: by.clone(),
-            imported_at: at.to_string(),
-        }
+fn describe_file((file, at, by): &(ImportedFile, LogTime, String)) -> ImportedFileInfo {
+    ImportedFileInfo {
+        sha256: hex::encode(file.sha256),
+        lines: file.lines,
+        sum_fen: file.sum.as_fen(),
+        layout: file.layout.to_string(),
+        by: by.clone(),
+        imported_at: at.into(),
     }
 }
 
-impl RunResponse {
-    fn of(api: &ApiState, state: &ProvinceState, run: &Run) -> Self {
-        let (status, lines) = (status_of(api, state, run), run.file().map_or(0, |file| file.lines));
-        let progress = match (api.context.accounting.progress_of(run.id), status) {
-            (_, RunStatus::Matched | RunStatus::Differs | RunStatus::Closed) => {
-                MatchProgress { phase: "done".to_owned(), done: lines, of: lines }
-            }
-            (Some(progress), _) => {
-                MatchProgress { phase: progress.phase.name().to_owned(), done: progress.done, of: progress.of }
-            }
-            (None, _) => MatchProgress { phase: "waiting".to_owned(), done: 0, of: lines },
-        };
-        let (counts, result) = (state.run_counts(run), run.result.as_deref());
-        Self {
-            run_id: run.id.to_string(),
-            counterparty: run.counterparty.to_string(),
-            day: run.day.to_string(),
-            version: run.files.len(),
-            status: status.name(),
-            file: run.files.last().map(ImportedFileInfo::of),
-            dispute_file: run.dispute_files.last().map(ImportedFileInfo::of),
-            fees_fen: result.map_or(0, |result| result.fees.as_fen()),
-            excess_fees_fen: result.map_or(0, |result| result.excess_fees.as_fen()),
-            counts: counts.iter().map(|(class, count)| (class.name(), count.lines)).collect(),
-            sums_fen: counts.iter().map(|(class, count)| (class.name(), count.sum.as_fen())).collect(),
-            progress,
-            posted: state.differences_of(run.id).any(|row| row.parked != Money::ZERO),
-            parked_fen: state.differences_of(run.id).map(|row| row.item).sum::<Money>().as_fen(),
-            no_agreement: result.is_some_and(|result| result.no_agreement),
-            too_many_differences: result.is_some_and(|result| result.flooded),
-            incomplete: result.and_then(|result| result.incomplete.then_some(true)),
+fn describe_run(api: &ApiState, state: &ProvinceState, run: &Run) -> RunResponse {
+    let (status, lines) = (status_of(api, state, run), run.file().map_or(0, |file| file.lines));
+    let progress = match (api.context.accounting.progress_of(run.id), status) {
+        (_, RunStatus::Matched | RunStatus::Differs | RunStatus::Closed) => {
+            MatchProgress { phase: MatchPhase::Done, done: lines, of: lines }
         }
+        (Some(progress), _) => {
+            let phase = match progress.phase {
+                Phase::Reading => MatchPhase::Reading,
+                Phase::Matching => MatchPhase::Matching,
+                Phase::Recording => MatchPhase::Recording,
+            };
+            MatchProgress { phase, done: progress.done, of: progress.of }
+        }
+        (None, _) => MatchProgress { phase: MatchPhase::Waiting, done: 0, of: lines },
+    };
+    let (counts, result) = (state.run_counts(run), run.result.as_deref());
+    RunResponse {
+        run_id: run.id.into(),
+        counterparty: (&run.counterparty).into(),
+        day: run.day.into(),
+        version: run.files.len(),
+        status: status.into(),
+        file: run.files.last().map(describe_file),
+        dispute_file: run.dispute_files.last().map(describe_file),
+        fees_fen: result.map_or(0, |result| result.fees.as_fen()),
+        excess_fees_fen: result.map_or(0, |result| result.excess_fees.as_fen()),
+        counts: counts.iter().map(|(class, count)| (class.name().to_owned(), count.lines)).collect(),
+        sums_fen: counts.iter().map(|(class, count)| (class.name().to_owned(), count.sum.as_fen())).collect(),
+        progress,
+        posted: state.differences_of(run.id).any(|row| row.parked != Money::ZERO),
+        parked_fen: state.differences_of(run.id).map(|row| row.item).sum::<Money>().as_fen(),
+        no_agreement: result.is_some_and(|result| result.no_agreement),
+        too_many_differences: result.is_some_and(|result| result.flooded),
+        incomplete: result.and_then(|result| result.incomplete.then_some(true)),
     }
 }
 
@@ -166,11 +101,11 @@ fn status_of(api: &ApiState, state: &ProvinceState, run: &Run) -> RunStatus {
 #[utoipa::path(
     get, path = "/v1/reconciliations", tag = "accounting", operation_id = "list_reconciliations",
     params(
-        ("day" = Option<String>, Query, format = Date, description = "Filter by day", example = "2026-11-23"),
-        ("counterparty" = Option<String>, Query, description = "Filter by counterparty, such as `bank`", example = "bank"),
-        ("status" = Option<String>, Query, description = "`waiting_for_file`, `reading`, `matching`, `matched`, `differs` or `closed`", example = "differs"),
-        ("after" = Option<String>, Query, description = "Only runs after this one", example = "X20261124020000000-44-00001"),
-        ("limit" = Option<u64>, Query, description = "Page size, 1 to 1000; default 200"),
+        ("day" = Option<values::Day>, Query, description = "Filter by day", example = "2026-11-23"),
+        ("counterparty" = Option<values::Counterparty>, Query, description = "Filter by counterparty, such as `bank`", example = "bank"),
+        ("status" = Option<values::RunStatus>, Query, description = "Status of a reconciliation run", example = "differs"),
+        ("after" = Option<values::RunId>, Query, description = "Only runs after this one", example = "X20261124020000000-44-00001"),
+        ("limit" = Option<u64>, Query, minimum = 1, maximum = 1000, description = "Page size, 1 to 1000; default 200"),
     ),
     responses((status = 200, description = "A page", body = RunPage)),
 )]
@@ -179,8 +114,7 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let day = query.get("day").map(day_of).transpose()?;
     let party: Option<Counterparty> =
         query.get("counterparty").map(|text| field::id("counterparty", text)).transpose()?;
-    let names: Vec<_> = RunStatus::ALL.iter().map(|status| (status.name(), *status)).collect();
-    let status = query.get("status").map(|name| field::choice("status", name, &names)).transpose()?;
+    let status = query.value::<values::RunStatus>("status")?;
     let after: Option<RunId> = query.get("after").map(|text| field::id("after", text)).transpose()?;
     let limit = query.limit("limit", PAGE.0, PAGE.1)?;
 
@@ -192,8 +126,8 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
             && party.as_ref().is_none_or(|party| *party == run.counterparty)
             && status.is_none_or(|status| status == status_of(&api, &state, run))
     });
-    let runs: Vec<_> = found.by_ref().take(limit).map(|run| RunResponse::of(&api, &state, run)).collect();
-    let next_after = found.next().and(runs.last()).map(|run| run.run_id.clone());
+    let runs: Vec<_> = found.by_ref().take(limit).map(|run| describe_run(&api, &state, run)).collect();
+    let next_after = found.next().and(runs.last()).map(|run| run.run_id.to_string());
     Ok(response::found(&RunPage { runs, next_after }))
 }
 
@@ -201,7 +135,7 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 #[utoipa::path(
     get, path = "/v1/reconciliations/{run_id}", tag = "accounting", operation_id = "get_reconciliation",
     params(
-        ("run_id" = String, Path, description = "Run id", example = "X20261124020000000-44-00001"),
+        ("run_id" = values::RunId, Path, description = "Run id", example = "X20261124020000000-44-00001"),
         ("Prefer" = Option<String>, Header, description = "`wait=N`: wait up to N seconds (60 at most) until all runs of its counterparty are matched"),
     ),
     responses((status = 200, description = "The run", body = RunResponse)),
@@ -220,7 +154,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     }
     let state = context.replica.read(ProvinceState::clone);
     let run = state.run(id).ok_or_else(missing)?;
-    let mut response = response::found(&RunResponse::of(&api, &state, run));
+    let mut response = response::found(&describe_run(&api, &state, run));
     if let Some((wait, _)) = wait {
         preference_applied(&mut response, wait);
     }

@@ -12,8 +12,9 @@ use mpss_core::accounting::reports::{ALL_ACCOUNTS, REPORTS, Report, Scope};
 use mpss_domain::Refusal;
 use mpss_domain::base::time::IdError;
 use mpss_http::query::Query;
-use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem};
+use mpss_values as values;
+use utoipa::openapi::{ObjectBuilder, RefOr, Schema, Type};
 
 use super::rows;
 
@@ -27,11 +28,11 @@ pub(super) fn routes() -> Vec<Route> {
 #[utoipa::path(
     get, path = "/v1/reports/{name}", tag = "accounting", operation_id = "get_report",
     params(
-        ("name" = String, Path, example = "fees", description = "`trial-balance`, `account-balances`, `bank-reconciliation`, `journal`, `fees`, `channel-costs`, `channel-fees`, `turnover`, `settlement-time`, `refund-time`, `ageing` or `tax-withheld`"),
-        ("from" = Option<String>, Query, format = Date, description = "The first day; defaults to `to`", example = "2026-11-23"),
-        ("to" = Option<String>, Query, format = Date, description = "The last day; defaults to today", example = "2026-11-24"),
+        ("name" = inline(ReportName), Path, example = "fees", description = "The report"),
+        ("from" = Option<values::Day>, Query, description = "The first day; defaults to `to`", example = "2026-11-23"),
+        ("to" = Option<values::Day>, Query, description = "The last day; defaults to today", example = "2026-11-24"),
         ("period" = Option<String>, Query, pattern = "^[0-9]{4}(-[0-9]{2}){0,2}$", description = "A year, month or day, in place of `from` and `to`", example = "2026-11"),
-        ("by" = Option<String>, Query, description = "For the trial balance: separate rows for each `day`, `month` or `year`", example = "day"),
+        ("by" = Option<values::PeriodUnit>, Query, description = "For the trial balance: separate rows for each `day`, `month` or `year`", example = "day"),
         ("account" = Option<String>, Query, description = "Required for the journal: an account of the trial balance, its name up to the colon, or `*` for all", example = "suspense"),
     ),
     responses((status = 200, description = "The report", body = String, content_type = "text/csv")),
@@ -77,6 +78,23 @@ pub(super) fn period(query: &Query, state: &mpss_domain::State) -> Result<Period
 
 /// Parses `by`.
 pub(super) fn unit(query: &Query) -> Result<Option<PeriodUnit>, Problem> {
-    let units = [("day", PeriodUnit::Day), ("month", PeriodUnit::Month), ("year", PeriodUnit::Year)];
-    rows::optional(query, "by", |name, text| field::choice(name, text, &units))
+    Ok(query.value::<values::PeriodUnit>("by")?.map(|unit| match unit {
+        values::PeriodUnit::Day => PeriodUnit::Day,
+        values::PeriodUnit::Month => PeriodUnit::Month,
+        values::PeriodUnit::Year => PeriodUnit::Year,
+    }))
+}
+
+/// The schema of the names of [`REPORTS`].
+struct ReportName;
+
+impl utoipa::ToSchema for ReportName {}
+
+impl utoipa::PartialSchema for ReportName {
+    fn schema() -> RefOr<Schema> {
+        ObjectBuilder::new()
+            .schema_type(Type::String)
+            .enum_values(Some(REPORTS.iter().map(|report| report.name)))
+            .into()
+    }
 }

@@ -9,6 +9,7 @@ use mpss_domain::{BusinessDay, Reply, State};
 use mpss_http::query::Query;
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem};
+use mpss_values::Day;
 
 /// Default and maximum page size.
 const PAGE: (usize, usize) = (1_000, 5_000);
@@ -24,17 +25,7 @@ pub(super) async fn after(api: &ApiParts, reply: &Reply) -> Result<State, Proble
 }
 
 pub(super) fn day(name: &'static str, text: &str) -> Result<BusinessDay, Problem> {
-    text.parse().map_err(|IdError(reason)| Problem::field(ErrorCode::InvalidTime, name, reason))
-}
-
-/// Returns the element of `all` whose name is `text`.
-pub(super) fn by_name<T: Copy>(
-    name: &'static str,
-    text: &str,
-    all: &[T],
-    name_of: fn(T) -> &'static str,
-) -> Result<T, Problem> {
-    field::choice(name, text, &all.iter().map(|one| (name_of(*one), *one)).collect::<Vec<_>>())
+    field::parse_as::<Day>(name, text)
 }
 
 /// Parses an optional query parameter.

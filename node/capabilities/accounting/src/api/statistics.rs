@@ -8,7 +8,7 @@ use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
 use mpss_api::download;
-use mpss_client::{Figures, LedgerCheck, StatisticsGroup, StatisticsResponse, StatisticsStatusResponse, yuan};
+use mpss_client::{Figures, LedgerCheck, StatisticsGroup, StatisticsResponse, StatisticsStatusResponse};
 use mpss_core::statistics::query::{DayCheck, Dimension, Query, Summary};
 use mpss_core::statistics::{self, Status};
 use mpss_domain::statistics::{Measure, Measures};
@@ -16,6 +16,8 @@ use mpss_domain::{ProvinceId, Refusal};
 use mpss_formats::csv::{Cell, Writer};
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
+use mpss_values as values;
+use mpss_values::{ProductId, SpId, Value, YuanSum};
 use utoipa::IntoParams;
 use utoipa::openapi::Required;
 use utoipa::openapi::path::{Parameter, ParameterBuilder, ParameterIn};
@@ -50,13 +52,6 @@ pub(super) fn routes() -> Vec<Route> {
     all.into_iter().map(Route::unmasked).collect()
 }
 
-#[derive(Clone, Copy, PartialEq)]
-enum Area {
-    Province,
-    Nation,
-    Away,
-}
-
 /// The parameters that name dimensions or their values. Their schemas come from [`Dimension`].
 struct DimensionParameters;
 
@@ -77,14 +72,13 @@ impl IntoParams for DimensionParameters {
         let list = || text().pattern(Some(format!("^(({0})(,({0})){{0,3}})?$", names.join("|"))));
         let hour = text().pattern(Some("^[0-9]{4}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3])$"));
         let filter = |dimension: Dimension, description: &str, example: &str| {
-            let values = BTreeSet::from_iter(dimension.values());
-            // An id has no list of values; its example selects its pattern.
-            parameter(
-                dimension.name(),
-                description,
-                example,
-                text().enum_values((!values.is_empty()).then_some(values)),
-            )
+            let schema = match dimension {
+                Dimension::Sp => SpId::FORMAT.request_schema().into(),
+                Dimension::Product => ProductId::FORMAT.request_schema().into(),
+                Dimension::Serving | Dimension::Home => values::ProvinceId::FORMAT.request_schema().into(),
+                _ => text().enum_values(Some(BTreeSet::from_iter(dimension.values()))),
+            };
+            parameter(dimension.name(), description, example, schema)
         };
         vec![
             parameter("rows", &format!("Dimensions, separated by commas: {}", names.join(", ")), "sp,day", list()),
@@ -120,11 +114,11 @@ impl IntoParams for DimensionParameters {
     get, path = "/v1/statistics", tag = "accounting", operation_id = "get_statistics",
     params(
         DimensionParameters,
-        ("from" = Option<String>, Query, format = Date, description = "The first day; defaults to `to`. A period has at most 366 days, or 2 with `hour`", example = "2026-11-23"),
-        ("to" = Option<String>, Query, format = Date, description = "The last day; defaults to today", example = "2026-11-24"),
-        ("area" = Option<String>, Query, description = "`province` (default): its sales. `away`: its subscribers' purchases in other provinces. `nation`: the sales of all provinces; only at the national platform", example = "province"),
-        ("format" = Option<String>, Query, description = "`json` (default) or `csv`", example = "json"),
-        ("day" = Option<String>, Query, format = Date, description = "One day, in place of `from` and `to`"),
+        ("from" = Option<values::Day>, Query, description = "The first day; defaults to `to`. A period has at most 366 days, or 2 with `hour`", example = "2026-11-23"),
+        ("to" = Option<values::Day>, Query, description = "The last day; defaults to today", example = "2026-11-24"),
+        ("area" = Option<values::StatisticsArea>, Query, description = "`province` (default): its sales. `away`: its subscribers' purchases in other provinces. `nation`: the sales of all provinces; only at the national platform", example = "province"),
+        ("format" = Option<values::ResponseFormat>, Query, description = "`json` (default) or `csv`", example = "json"),
+        ("day" = Option<values::Day>, Query, description = "One day, in place of `from` and `to`"),
     ),
     responses((status = 200, description = "The figures", content((StatisticsResponse = "application/json"), (String = "text/csv")))),
 )]
@@ -135,9 +129,8 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
         names.map(|one| field::choice(name, one, &Dimension::ALL)).collect()
     };
     let (row_dimensions, column_dimensions) = (dimensions("rows")?, dimensions("columns")?);
-    let areas = [("province", Area::Province), ("nation", Area::Nation), ("away", Area::Away)];
-    let area = field::choice("area", given.get("area").unwrap_or("province"), &areas)?;
-    let is_csv = field::choice("format", given.get("format").unwrap_or("json"), &[("json", false), ("csv", true)])?;
+    let area = given.value::<values::StatisticsArea>("area")?.unwrap_or(values::StatisticsArea::Province);
+    let is_csv = given.value::<values::ResponseFormat>("format")? == Some(values::ResponseFormat::Csv);
     let [day, from, to] = ["day", "from", "to"].map(|name| rows::optional(&given, name, rows::day));
     let day = day?;
     let from = from?;
@@ -152,22 +145,26 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
         to,
         dimensions: [&row_dimensions[..], &column_dimensions[..]].concat(),
         filters: filters.collect(),
-        is_away: area == Area::Away,
+        is_away: area == values::StatisticsArea::Away,
     };
 
     let own_sp = call.caller.principal().and_then(|principal| principal.sp).map(|sp| sp.to_string());
     if let Some(own) = &own_sp {
-        if area != Area::Province || given.get("sp").is_some_and(|sp| sp != own) {
+        if area != values::StatisticsArea::Province || given.get("sp").is_some_and(|sp| sp != own) {
             return Err(Refusal::NotPermitted.into());
         }
         query.filters.push((Dimension::Sp, own.clone()));
     }
     let provinces = match area {
-        Area::Nation if context.province.is_national() => statistics::of_nation(context, &query).await?,
-        Area::Nation => {
+        values::StatisticsArea::Nation if context.province.is_national() => {
+            statistics::of_nation(context, &query).await?
+        }
+        values::StatisticsArea::Nation => {
             return Err(Problem::field(ErrorCode::InvalidChoice, "area", "only the national platform has `nation`"));
         }
-        Area::Province | Area::Away => vec![(context.province, Some(statistics::of_province(context, &query).await?))],
+        values::StatisticsArea::Province | values::StatisticsArea::Away => {
+            vec![(context.province, Some(statistics::of_province(context, &query).await?))]
+        }
     };
     // A large table takes too long for a thread that serves purchases.
     let render = move || {
@@ -186,18 +183,21 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 
 /// Sums the provinces' groups into cells and totals. The first `rows` dimensions are those of the rows.
 fn tabulate(query: &Query, rows: usize, provinces: Vec<(ProvinceId, Option<Summary>)>) -> StatisticsResponse {
-    let mut table = StatisticsResponse::default();
+    let (mut included, mut missing_provinces) = (Vec::new(), Vec::new());
+    let mut known_names = BTreeMap::new();
+    let mut checks = Vec::new();
+    let mut incomplete = false;
     let mut groups = Vec::new();
     let all = query.dimensions.len();
     for (province, summary) in provinces {
         let Some(summary) = summary else {
-            table.missing_provinces.push(province.to_string());
+            missing_provinces.push(province.into());
             continue;
         };
-        table.provinces.push(province.to_string());
-        table.names.extend(summary.names);
-        table.checks.extend(summary.checks.iter().map(ledger_check));
-        table.incomplete |= summary.is_incomplete;
+        included.push(province.into());
+        known_names.extend(summary.names);
+        checks.extend(summary.checks.iter().map(ledger_check));
+        incomplete |= summary.is_incomplete;
         groups.extend(summary.groups);
     }
     let sum_by = |range: std::ops::Range<usize>| -> Vec<StatisticsGroup> {
@@ -211,15 +211,19 @@ fn tabulate(query: &Query, rows: usize, provinces: Vec<(ProvinceId, Option<Summa
     let names = |dimensions: &[Dimension]| dimensions.iter().map(|one| one.name().to_owned()).collect();
     let nothing = || figures(&Measures::default(), query.buyers_measure(&[]));
     StatisticsResponse {
-        from: query.from.to_string(),
-        to: query.to.to_string(),
+        from: query.from.into(),
+        to: query.to.into(),
         rows: names(&query.dimensions[..rows]),
         columns: names(&query.dimensions[rows..]),
         cells: sum_by(0..all),
         row_totals: sum_by(0..rows),
         column_totals: sum_by(rows..all),
         total: sum_by(0..0).pop().map_or_else(nothing, |group| group.figures),
-        ..table
+        names: known_names,
+        provinces: included,
+        missing_provinces,
+        incomplete,
+        checks,
     }
 }
 
@@ -229,24 +233,24 @@ fn figures(sums: &Measures, buyers: Option<Measure>) -> Figures {
         orders: count(Measure::Orders),
         rejected: count(Measure::Rejected),
         units: count(Measure::Units),
-        amount: yuan(sums[Measure::Amount]),
-        reversed: yuan(sums[Measure::Reversed]),
-        refunded: yuan(sums[Measure::Refunded]),
-        prizes: yuan(sums[Measure::Prizes]),
-        fees: yuan(sums[Measure::Fees]),
+        amount: YuanSum(sums[Measure::Amount].into()),
+        reversed: YuanSum(sums[Measure::Reversed].into()),
+        refunded: YuanSum(sums[Measure::Refunded].into()),
+        prizes: YuanSum(sums[Measure::Prizes].into()),
+        fees: YuanSum(sums[Measure::Fees].into()),
         buyers: buyers.map(count),
     }
 }
 
 fn ledger_check(check: &DayCheck) -> LedgerCheck {
     LedgerCheck {
-        province: check.province.to_string(),
-        day: check.day.to_string(),
+        province: check.province.into(),
+        day: check.day.into(),
         equal: check.ledger == Some(check.counted),
-        net: yuan(check.counted.net.as_fen()),
-        ledger_net: check.ledger.map(|ledger| yuan(ledger.net.as_fen())),
-        fees: yuan(check.counted.fees.as_fen()),
-        ledger_fees: check.ledger.map(|ledger| yuan(ledger.fees.as_fen())),
+        net: check.counted.net.into(),
+        ledger_net: check.ledger.map(|ledger| ledger.net.into()),
+        fees: check.counted.fees.into(),
+        ledger_fees: check.ledger.map(|ledger| ledger.fees.into()),
     }
 }
 
@@ -275,7 +279,8 @@ fn csv(table: &StatisticsResponse) -> Vec<u8> {
             let text = keys.get(*index).and_then(|key| if *is_name { table.names.get(key) } else { Some(key) });
             text.map_or(Cell::Empty, |text| Cell::Named(text))
         });
-        let amounts = [&of.amount, &of.reversed, &of.refunded, &of.prizes, &of.fees].map(|amount| Cell::Plain(amount));
+        let amounts = [&of.amount, &of.reversed, &of.refunded, &of.prizes, &of.fees].map(ToString::to_string);
+        let amounts = amounts.iter().map(|amount| Cell::Plain(amount));
         let line = keys.chain([of.orders, of.rejected, of.units].map(Cell::Count)).chain(amounts);
         writer.row(&line.chain([of.buyers.map_or(Cell::Empty, Cell::Count), Cell::Plain(note)]).collect::<Vec<_>>());
     }
@@ -314,7 +319,7 @@ async fn status(api: &ApiState) -> HandlerResult {
         node: api.context.number,
         batches_read,
         batches,
-        stored_until: stored.map(|(day, _)| day.to_string()),
+        stored_until: stored.map(|(day, _)| day.into()),
         stored_digest: stored.map(|(_, digest)| hex::encode(digest)),
         digest: digest.map(hex::encode),
     }))

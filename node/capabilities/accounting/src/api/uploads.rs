@@ -20,6 +20,7 @@ use mpss_http::query::Query;
 use mpss_http::validation::field;
 use mpss_http::validation::request_id::IDEMPOTENCY_KEY;
 use mpss_http::{ErrorCode, Problem, response};
+use mpss_values as values;
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -88,8 +89,8 @@ fn check_response(CheckReport { summary, mut unreadable, faults, refusal }: Chec
 #[utoipa::path(
     post, path = "/v1/reconciliations/{counterparty}/files", tag = "accounting", operation_id = "send_reconciliation_file",
     params(
-        ("counterparty" = String, Path, description = "The counterparty, such as `bank` or `sp:ID`", example = "bank"),
-        ("day" = String, Query, format = Date, description = "Day of the file", example = "2026-11-23"),
+        ("counterparty" = values::Counterparty, Path, description = "The counterparty, such as `bank` or `sp:ID`", example = "bank"),
+        ("day" = values::Day, Query, description = "Day of the file", example = "2026-11-23"),
         ("layout" = Option<String>, Query, description = "Layout of the file; defaults to the agreement's, or else the canonical layout", example = "canonical"),
         ("check" = Option<bool>, Query, description = "Only validate the file; nothing is stored"),
         ("Idempotency-Key" = Option<String>, Header, description = "Not needed: the same bytes again change nothing"),
@@ -118,7 +119,7 @@ async fn send(State(api): State<ApiState>, request: Request) -> HandlerResult {
 #[utoipa::path(
     post, path = "/v1/sp/reconciliation-files/{day}", tag = "sp", operation_id = "sp_send_reconciliation_file",
     params(
-        ("day" = String, Path, format = Date, description = "Day of the file", example = "2026-11-23"),
+        ("day" = values::Day, Path, description = "Day of the file", example = "2026-11-23"),
         ("layout" = Option<String>, Query, description = "Layout of the file; defaults to the agreement's, or else the canonical layout", example = "canonical"),
         ("check" = Option<bool>, Query, description = "Only validate the file; nothing is stored"),
     ),
@@ -165,7 +166,7 @@ async fn import(
     let Outcome::FileImported { run, version, repeated } = reply.outcome else {
         return Err(ErrorCode::Internal.into());
     };
-    let body = FileImportResponse { run_id: run.to_string(), version, repeated };
+    let body = FileImportResponse { run_id: run.into(), version, repeated };
     Ok(if repeated {
         response::changed(StatusCode::OK, &UploadResponse::Repeated(body), &reply)
     } else {

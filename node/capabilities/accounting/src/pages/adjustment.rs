@@ -49,7 +49,7 @@ pub(super) fn cells(console: &Console<'_>, row: &Adjustment) -> [Cell; 6] {
     [
         Cell::text(title(console, row)).link(format!("{ADJUSTMENTS}/{}", row.id)).caption(note),
         Cell::count(row.decisions.len()),
-        Cell::money(row.fen()),
+        Cell::yuan(row.fen()),
         maker(console, row),
         Cell::time(row.at),
         row.status.badge(console.lang).caption(&row.decided_by),
@@ -81,7 +81,7 @@ fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> PageResult {
     let other = |id: Option<_>| id.map(|id| Cell::text(id).link(format!("{ADJUSTMENTS}/{id}"))).unwrap_or_default();
     page.facts(vec![
         (console.t("状态", "Status"), row.status.badge(lang)),
-        (console.t("金额", "Amount"), Cell::money(row.fen())),
+        (console.t("金额", "Amount"), Cell::yuan(row.fen())),
         (console.t("经办人", "Maker"), maker(console, row)),
         (console.t("复核人", "Checker"), Cell::text(&row.decided_by)),
         (console.t("时间", "Time"), Cell::time(row.at)),

@@ -120,7 +120,7 @@ pub(super) async fn list(request: PageRequest) -> PageResult {
                     Cell::day(terms.valid_from).caption(class),
                     Cell::text(terms.authority.label(console.lang)),
                     Cell::text(period),
-                    Cell::money(terms.approval_from),
+                    Cell::yuan(terms.approval_from),
                 ]
             });
             [console.party_at(AGREEMENTS, &counterparty)].into_iter().chain(cells)
@@ -207,9 +207,9 @@ fn add_fee_plan(console: &Console<'_>, page: &mut PageBuilder<'_>, plan: &FeePla
         table.row([
             Cell::text(product.or(application).unwrap_or_else(|| console.t("全部商品", "All products").to_owned())),
             Cell::text(rate(console, rule)),
-            Cell::money_if_any(rule.fixed),
-            Cell::money_if_any(rule.min),
-            rule.max.map(Cell::money).unwrap_or_default(),
+            Cell::yuan_if_any(rule.fixed),
+            Cell::yuan_if_any(rule.min),
+            rule.max.map(Cell::yuan).unwrap_or_default(),
             Cell::text(refund_fee(console, rule.refund_fee.unwrap_or(plan.refund_fee))),
         ]);
     }
@@ -223,7 +223,7 @@ fn add_fee_plan(console: &Console<'_>, page: &mut PageBuilder<'_>, plan: &FeePla
 }
 
 fn rate(console: &Console<'_>, rule: &FeeRule) -> String {
-    let tier = |upto: Option<Money>, rate: String| match upto.map(|upto| Cell::money(upto).plain_text()) {
+    let tier = |upto: Option<Money>, rate: String| match upto.map(|upto| Cell::yuan(upto).plain_text()) {
         Some(upto) => console.t(format!("当月 {upto} 以内 {rate}"), format!("{rate} up to {upto} a month")),
         None => console.t(format!("超出部分 {rate}"), format!("{rate} beyond")),
     };

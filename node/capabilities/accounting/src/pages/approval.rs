@@ -16,13 +16,14 @@ use mpss_pages::approval::Description;
 use mpss_pages::builder::{Cell, Table};
 use mpss_pages::console::Console;
 use mpss_pages::routes::{ADJUSTMENTS, CASH};
+use mpss_values::Yuan;
 
 use super::{adjustment, agreements, cash, days, payouts, statement};
 
 /// Returns `None` for a request that is not about accounting, or whose subject no longer exists.
 pub fn describe(console: &Console<'_>, approval: &ApprovalResponse) -> Option<Description> {
     let state = &console.state;
-    let Some(command) = state.approval_request(approval.approval_id.parse().ok()?)?.command() else {
+    let Some(command) = state.approval_request(approval.approval_id.value())?.command() else {
         return pending_row(console, approval);
     };
     let about = |subject: Cell| Description { subject, ..Description::default() };
@@ -45,7 +46,7 @@ pub fn describe(console: &Console<'_>, approval: &ApprovalResponse) -> Option<De
         }
         Command::SweepFees(sweep) => {
             let facts = vec![
-                (console.t("金额", "Amount"), Cell::money(sweep.amount)),
+                (console.t("金额", "Amount"), Cell::yuan(sweep.amount)),
                 (console.t("自有资金账户", "Company account"), payout_account(console, &Counterparty::OwnFunds)),
             ];
             Description { facts, covered: &["account", "amount"], ..titled("手续费结转", "Fee sweep") }
@@ -85,7 +86,7 @@ fn pending_row(console: &Console<'_>, approval: &ApprovalResponse) -> Option<Des
             Some(Description {
                 subject: subject.link(format!("{ADJUSTMENTS}/{id}")),
                 facts: vec![
-                    (console.t("金额", "Amount"), Cell::money(row.fen())),
+                    (console.t("金额", "Amount"), Cell::yuan(row.fen())),
                     (console.t("差错笔数", "Differences"), Cell::count(row.decisions.len())),
                     (console.t("原调账单", "Reverses"), Cell::maybe(row.reverses)),
                 ],
@@ -98,9 +99,9 @@ fn pending_row(console: &Console<'_>, approval: &ApprovalResponse) -> Option<Des
             Some(Description {
                 subject: statement::link(console, row),
                 facts: vec![
-                    (console.t("应付", "We pay"), Cell::money(row.payout)),
-                    (console.t("应收", "We receive"), Cell::money_if_any(row.expected)),
-                    (console.t("手续费", "Fees"), Cell::money(row.sums.fees)),
+                    (console.t("应付", "We pay"), Cell::yuan(row.payout)),
+                    (console.t("应收", "We receive"), Cell::yuan_if_any(row.expected)),
+                    (console.t("手续费", "Fees"), Cell::yuan(row.sums.fees)),
                 ],
                 tables: Vec::new(),
                 covered: &["expected", "fees", "from_day", "payout", "upto_day"],
@@ -113,7 +114,7 @@ fn pending_row(console: &Console<'_>, approval: &ApprovalResponse) -> Option<Des
 /// Describes a held refund.
 fn held_refund(console: &Console<'_>, approval: &ApprovalResponse) -> Option<Description> {
     let [order, sp, ..] = approval.about.as_slice() else { return None };
-    let amount = &approval.changes.iter().find(|change| change.field == "amount")?.after;
+    let amount: Yuan = approval.changes.iter().find(|change| change.field == "amount")?.after.parse().ok()?;
     let author = console.t("商户填写，未经核实", "The merchant; not verified");
     let facts = vec![
         (console.t("事由来源", "Source of the reason"), Cell::text(author)),
@@ -133,7 +134,7 @@ fn draw_cancellation(console: &Console<'_>, command: &CancelDraw) -> Option<Desc
     };
     let facts = vec![
         (console.t("期号", "Draw"), Cell::text(command.draw).caption(status)),
-        (console.t("最多退还投注额", "Stakes to refund, at most"), Cell::money(draw.stakes)),
+        (console.t("最多退还投注额", "Stakes to refund, at most"), Cell::yuan(draw.stakes)),
     ];
     merchant_return(console, terms.sp, &terms.title, facts)
 }
@@ -165,8 +166,8 @@ fn merchant_return(
     };
     facts.extend([
         (console.t("商户状态", "Merchant's status"), status),
-        (balance, Cell::money(debt.abs())),
-        (console.t("敞口限额", "Exposure limit"), Cell::money(state.exposure_limit(&Counterparty::Sp(sp))?)),
+        (balance, Cell::yuan(debt.abs())),
+        (console.t("敞口限额", "Exposure limit"), Cell::yuan(state.exposure_limit(&Counterparty::Sp(sp))?)),
     ]);
     Some(Description {
         subject: Cell::text(console.sp_name(sp)).caption(caption),
@@ -180,7 +181,7 @@ fn merchant_return(
 fn replacement(console: &Console<'_>, approval: &ApprovalResponse, command: &ImportFile) -> Description {
     let row = |name: &str, file: &ImportedFile| {
         let (opening, closing) = file.balances.unwrap_or_default();
-        [Cell::text(name), Cell::text(file.lines), Cell::money(opening), Cell::money(closing)]
+        [Cell::text(name), Cell::text(file.lines), Cell::yuan(opening), Cell::yuan(closing)]
     };
     let mut table = Table::new([
         console.t("版本", "Version"),
@@ -206,7 +207,7 @@ fn statement_entry(console: &Console<'_>, entry: &StatementEntry) -> Description
     let subject = Cell::text(format!("{} · {}", console.party(&entry.custody), entry.day));
     Description {
         subject: subject.link(format!("{CASH}/{}", entry.id)),
-        facts: vec![(console.t("银行流水", "Statement entry"), Cell::money(entry.amount).caption(&entry.line.note))],
+        facts: vec![(console.t("银行流水", "Statement entry"), Cell::yuan(entry.amount).caption(&entry.line.note))],
         ..Description::default()
     }
 }
@@ -219,7 +220,7 @@ fn receipt_return(console: &Console<'_>, approval: &ApprovalResponse, command: &
     let number = decrypted.map_or_else(|| format!("****{}", payee.account.last_four), |change| change.after.clone());
     let advice = console.t("请与银行回单核对汇款账户", "Compare the account with the bank's credit advice");
     description.facts.extend([
-        (console.t("误入款退回", "Return to sender"), Cell::money(command.amount)),
+        (console.t("误入款退回", "Return to sender"), Cell::yuan(command.amount)),
         (console.t("户名", "Account holder"), Cell::text(&payee.holder)),
         (console.t("开户行", "Bank"), Cell::text(&payee.account.bank)),
         (console.t("账号", "Account number"), Cell::text(number).caption(advice)),
@@ -249,7 +250,7 @@ fn payout_table(console: &Console<'_>, heading: &str, rows: impl Iterator<Item =
     let mut table = Table::new([console.t("收款方", "Payee"), heading, console.t("金额", "Amount")]);
     let mut total = 0_i128;
     for (payee, value, amount) in rows {
-        table.row([payee, value, Cell::money(amount)]);
+        table.row([payee, value, Cell::yuan(amount)]);
         total += i128::from(amount.as_fen());
     }
     table.total([Cell::text(console.t("合计", "Total")), Cell::default(), Cell::fen(total)]);

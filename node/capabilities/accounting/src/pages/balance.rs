@@ -54,26 +54,26 @@ pub fn add_figures(console: &Console<'_>, page: &mut PageBuilder<'_>, counterpar
     let is_unpaid = |row: &&Settlement| {
         matches!(row.status, SettlementStatus::Approved | SettlementStatus::Instructed | SettlementStatus::Returned)
     };
-    let unpaid =
+    let unpaid: mpss_domain::Money =
         console.state.settlements_of(counterparty).filter(is_unpaid).map(|row| row.payout + row.expected).sum();
     let mut figures = vec![
-        (label, Cell::money(amount).caption(when.unwrap_or_default())),
-        (console.t("已结算，待到账", "Settled, awaiting payment"), Cell::money(unpaid)),
+        (label, Cell::yuan(amount).caption(when.unwrap_or_default())),
+        (console.t("已结算，待到账", "Settled, awaiting payment"), Cell::yuan(unpaid)),
     ];
     if let Some(party) = party.filter(|_| matches!(counterparty, Counterparty::Sp(_))) {
         let since = party.debt_since.map(|day| console.t(format!("自 {day} 起"), format!("since {day}")));
         figures.extend([
-            (console.t("待交付订单", "Pending delivery"), Cell::money(party.pending)),
-            (console.t("风险准备金", "Reserve"), Cell::money(party.reserve())),
+            (console.t("待交付订单", "Pending delivery"), Cell::yuan(party.pending)),
+            (console.t("风险准备金", "Reserve"), Cell::yuan(party.reserve())),
         ]);
         if debt(party).is_positive() {
             figures.push((
                 console.t("欠款", "Debt"),
-                Cell::money(debt(party)).highlighted(true).caption(since.unwrap_or_default()),
+                Cell::yuan(debt(party)).highlighted(true).caption(since.unwrap_or_default()),
             ));
         }
         if party.pool != Money::ZERO {
-            figures.push((console.t("奖池余额", "Prize pool balance"), Cell::money(party.pool)));
+            figures.push((console.t("奖池余额", "Prize pool balance"), Cell::yuan(party.pool)));
         }
     }
     page.figures(figures);
@@ -96,13 +96,13 @@ pub fn add_lists(console: &Console<'_>, page: &mut PageBuilder<'_>, counterparty
     ]);
     for (day, sums) in console.state.unsettled(counterparty) {
         let amounts = [sums.sales, -sums.returns, -sums.fees, sums.sales - sums.returns - sums.fees];
-        days.row([Cell::day(day)].into_iter().chain(amounts.map(Cell::money)));
+        days.row([Cell::day(day)].into_iter().chain(amounts.map(Cell::yuan)));
     }
     page.section(console.t("未结算交易", "Unsettled"), days);
 
     let mut reserves = Table::new([console.t("返还日期", "Release date"), console.t("金额", "Amount")]);
     for (day, amount) in console.state.party(counterparty).iter().flat_map(|party| &party.reserves) {
-        reserves.row([Cell::day(*day), Cell::money(*amount)]);
+        reserves.row([Cell::day(*day), Cell::yuan(*amount)]);
     }
     page.section(console.t("风险准备金", "Reserve"), reserves);
 

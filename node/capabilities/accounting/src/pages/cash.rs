@@ -39,16 +39,16 @@ pub(super) async fn list(request: PageRequest) -> PageResult {
         Cell::text(console.t("合计", "Total")),
         Cell::default(),
         Cell::default(),
-        Cell::money(entries.iter().map(|row| row.amount).sum()),
-        Cell::money(entries.iter().map(|row| state.unapplied(row.id)).sum()),
+        Cell::yuan(entries.iter().map(|row| row.amount).sum::<Money>()),
+        Cell::yuan(entries.iter().map(|row| state.unapplied(row.id)).sum::<Money>()),
     ];
     let mut table = page.listing(table, entries, |row| {
         [
             Cell::day(row.day).link(format!("{CASH}/{}", row.id)),
             Cell::nowrap(console.party(&row.custody)),
             Cell::text(&row.line.note).caption(&row.line.our_id),
-            Cell::money(row.amount),
-            Cell::money_if_any(state.unapplied(row.id)),
+            Cell::yuan(row.amount),
+            Cell::yuan_if_any(state.unapplied(row.id)),
         ]
     });
     table.total(total);
@@ -129,7 +129,7 @@ pub(super) fn allocations(console: &Console<'_>, all: &[Allocation]) -> Table {
             (None, CashTarget::Entry(id)) => name.link(format!("{CASH}/{id}")),
             (None, _) => name,
         };
-        table.row([name, Cell::money(*amount)]);
+        table.row([name, Cell::yuan(*amount)]);
     }
     table
 }
@@ -139,8 +139,8 @@ fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Result<Respons
     let here = format!("{CASH}/{}", entry.id);
     let mut page = console.page(console.t("银行流水", "Statement entry"), &here);
     page.figures(vec![
-        (console.t("金额", "Amount"), Cell::money(entry.amount)),
-        (console.t("未认款", "Unapplied"), Cell::money(console.state.unapplied(entry.id))),
+        (console.t("金额", "Amount"), Cell::yuan(entry.amount)),
+        (console.t("未认款", "Unapplied"), Cell::yuan(console.state.unapplied(entry.id))),
     ]);
     page.facts(vec![
         (console.t("账户", "Account"), Cell::text(console.party(&entry.custody))),
@@ -219,7 +219,7 @@ fn add_forms(console: &Console<'_>, page: &mut PageBuilder<'_>, entry: &Statemen
             Cell::text(label(console, &item.target)).selectable(format!("{}/{}", item.target, item.amount.as_fen())),
             Cell::text(console.party(&item.counterparty)),
             Cell::day(item.since),
-            Cell::money(item.amount),
+            Cell::yuan(item.amount),
         ]);
     }
     let parties = console.state.parties().map(|party| party.counterparty.clone()).filter(|party| {

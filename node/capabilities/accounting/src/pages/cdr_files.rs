@@ -35,7 +35,7 @@ fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Response {
         ),
         (console.t("未出文件话单", "Records in the open file"), Cell::count(open)),
     ];
-    if !console.request.portal.context.settings.accounting.cdr_push_url.is_empty() {
+    if !console.request.portal.settings().accounting.cdr_push_url.is_empty() {
         figures.push((
             console.t("尚未推送的文件", "Not yet pushed"),
             Cell::count(state.skipped_cdr_files().count(state.last_cdr_file_pushed() + 1..=state.last_cdr_file())),
@@ -71,7 +71,7 @@ fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Response {
 }
 
 fn receipt(console: &Console<'_>, row: &CdrFileRow) -> Cell {
-    let due = row.closed_at.plus_ms(console.request.portal.context.settings.accounting.receipt_due_ms);
+    let due = row.closed_at.plus_ms(console.request.portal.settings().accounting.receipt_due_ms);
     match row.receipt.as_ref().map(|receipt| receipt.rejected.len()) {
         None if due <= console.now() => Cell::badge(console.t("回执逾期", "Overdue"), Tone::Bad),
         None => Cell::badge(console.t("待回执", "Pending"), Tone::Plain),
@@ -88,7 +88,9 @@ pub(super) async fn close(request: PageRequest) -> PageResult {
 }
 
 pub(super) async fn file(request: PageRequest) -> PageResult {
-    let console = Console::open(&request, Permission::CdrRead).await?;
+    request.require_staff(Permission::CdrRead)?;
+    // The API audits the download.
+    let console = Console::open(&request, Permission::SpRead).await?;
     let row = console.lookup(|state, number| state.cdr_file(number))?;
     console.download(&["cdr-files", request.id()], &[], &row.file.name()).await
 }

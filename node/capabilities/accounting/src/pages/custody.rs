@@ -44,14 +44,14 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     let cells = |custody: &Custody| {
         let source =
             custody.accounts.iter().map(|row| row.status).filter(|status| *status != BalanceStatus::Stated).max();
-        let balance = custody.balance.map_or_else(|| Cell::count("—"), Cell::money);
+        let balance = custody.balance.map_or_else(|| Cell::count("—"), Cell::yuan);
         [
-            Cell::money(custody.money.client),
+            Cell::yuan(custody.money.client),
             balance.caption(source.map_or("", |status| status.label(lang))),
-            Cell::money(custody.money.due),
+            Cell::yuan(custody.money.due),
             custody.strict.badge(lang),
             custody.with_due.badge(lang),
-            Cell::money(custody.unexplained).highlighted(custody.unexplained.is_positive()),
+            Cell::yuan(custody.unexplained).highlighted(custody.unexplained.is_positive()),
         ]
     };
     page.hint(&lang.t(format!("{day} 日终。客户备付金是代用户、商户和他省保管的资金，须由存管账户余额和未到期应收足额覆盖。"), format!("As of the end of {day}. Client funds are held for subscribers, merchants and other provinces. The custody account balance plus receivables not yet due must cover them.")));
@@ -78,7 +78,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
         owing.row([
             Cell::text(console.party(&row.counterparty)),
             Cell::day(row.since),
-            Cell::money(row.amount).highlighted(row.overdue).caption(overdue),
+            Cell::yuan(row.amount).highlighted(row.overdue).caption(overdue),
         ]);
     }
     page.section(console.t("已代收、尚未划入的款项", "Collected but not yet remitted"), owing);
@@ -96,27 +96,27 @@ fn add_details(console: &Console<'_>, page: &mut PageBuilder<'_>, custody: &Cust
     let mut debits = Table::new([account, console.t("日期", "Date"), amount]);
     for row in console.state.unexplained_entries().filter(|row| row.amount.is_negative()).take(ROWS) {
         let name = Cell::text(console.party(&row.account)).link(format!("{DIFFERENCES}/{}", row.difference));
-        debits.row([name, Cell::day(row.day), Cell::money(-row.amount)]);
+        debits.row([name, Cell::day(row.day), Cell::yuan(-row.amount)]);
     }
     page.section(console.t("不明支出", "Unexplained debits"), debits);
 
     let mut charges = Table::new([account, console.t("日期", "Date"), amount]);
     for (entry, charge) in console.state.automatic_charges(console.days_ago(DAYS)..=console.today()) {
         let name = Cell::text(console.party(&entry.custody)).link(format!("{CASH}/{}", entry.id));
-        charges.row([name, Cell::day(entry.day), Cell::money(charge)]);
+        charges.row([name, Cell::day(entry.day), Cell::yuan(charge)]);
     }
     page.section(console.t("自动入账的银行手续费", "Bank charges booked automatically"), charges);
 
     let mut accounts = Table::new([account, console.t("状态", "Status"), amount]);
     for row in &custody.accounts {
-        let balance = row.balance.map(Cell::money).unwrap_or_default();
+        let balance = row.balance.map(Cell::yuan).unwrap_or_default();
         accounts.row([Cell::text(console.party(&row.account)), row.status.badge(console.lang), balance]);
     }
     page.section(console.t("各账户余额", "Balances by account"), accounts);
 
     let mut parts = Table::new([console.t("项目", "Item"), amount]);
     for (liability, sum) in &custody.money.liabilities {
-        parts.row([Cell::text(liability.label(console.lang)), Cell::money(*sum)]);
+        parts.row([Cell::text(liability.label(console.lang)), Cell::yuan(*sum)]);
     }
     page.section(console.t("客户备付金构成", "Client funds by kind"), parts);
 }

@@ -70,7 +70,7 @@ pub(super) async fn list(request: PageRequest) -> PageResult {
             [
                 Cell::count(passed.map_or_else(String::new, |passed| format!("{passed} / {}", CHECKS.len()))),
                 Cell::count(console.state.skipped_cdrs().count(row.cut.cdrs.0..=row.cut.cdrs.1)),
-                Cell::money_if_any(positions::net(&row.positions, request.portal.context.province)),
+                Cell::yuan_if_any(positions::net(&row.positions, request.portal.province())),
                 suspense::with_side(&console, row.suspense),
             ]
         });
@@ -86,7 +86,7 @@ pub(super) async fn list(request: PageRequest) -> PageResult {
 pub(super) async fn show(request: PageRequest) -> PageResult {
     let console = Console::open(&request, Permission::DayRead).await?;
     let day = console.lookup(|state, day| (day == state.open_day() || state.day(day).is_some()).then_some(day))?;
-    let lines = balances::at(&request.portal.context, &console.state, day).await;
+    let lines = balances::at(console.state.context(), &console.state, day).await;
     let lines = request.or_error_page(lines.map_err(ApiProblem::from))?;
     let mut page =
         console.page(&format!("{} · {day}", console.t("日终轧账", "Day-end close")), &format!("{DAYS}/{day}"));
@@ -186,6 +186,6 @@ fn add_trial_balance(console: &Console<'_>, page: &mut PageBuilder<'_>, lines: V
 
 pub(super) async fn certificate(request: PageRequest) -> PageResult {
     let console = Console::open(&request, Permission::DayRead).await?;
-    let name = format!("certificate-{}-{}.json", request.portal.context.province, request.id());
+    let name = format!("certificate-{}-{}.json", request.portal.province(), request.id());
     console.download(&["accounting", "days", request.id(), "certificate"], &[], &name).await
 }

@@ -29,7 +29,7 @@ fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Result<Respons
     let here = format!("{DIFFERENCES}/{}", row.id);
     let mut page = console.page(&format!("{} · {}", row.class.label(lang), console.party(&row.counterparty)), &here);
     page.figures(vec![
-        (console.t("差额（对方减我方）", "Difference (theirs − ours)"), Cell::money(row.fen)),
+        (console.t("差额（对方减我方）", "Difference (theirs − ours)"), Cell::yuan(row.fen)),
         (console.t("挂账", "In suspense"), suspense::with_side(console, row.item)),
         (console.t("状态", "Status"), row.status.badge(lang)),
     ]);
@@ -116,7 +116,7 @@ pub(super) fn side_status(console: &Console<'_>, side: &Side) -> String {
 fn sides(console: &Console<'_>, row: &Difference) -> Table {
     let fields = |side: &Side| {
         let kind = ClearingKind::from_name(&side.kind).map_or(side.kind.as_str(), |kind| kind.label(console.lang));
-        let amount = |money| if row.class == Class::BillingRejected { Cell::default() } else { Cell::money(money) };
+        let amount = |money| if row.class == Class::BillingRejected { Cell::default() } else { Cell::yuan(money) };
         [
             Cell::text(kind),
             amount(side.amount),
@@ -190,7 +190,7 @@ fn add_resolution_form(console: &Console<'_>, page: &mut PageBuilder<'_>, row: &
             Field::select("sp_id", label, [Default::default()].into_iter().chain(sps)).value(submitted.get("sp_id")),
         );
     }
-    let from = Cell::money(console.state.terms_on(&row.counterparty, console.today()).approval_from).plain_text();
+    let from = Cell::yuan(console.state.terms_on(&row.counterparty, console.today()).approval_from).plain_text();
     page.heading(console.t("差错处理", "Resolve"));
     page.hint(&console.t(
         format!("24 小时内累计金额达到 {from} 须由他人复核。"),

@@ -40,7 +40,7 @@ fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Response {
     };
     let mut found = filter.select(&console.state);
     found.retain(|row| query.non_empty("status").is_some() || !row.status.is_final());
-    let (count, sum) = (found.len(), Cell::money(found.iter().map(|row| row.fen.abs()).sum()).plain_text());
+    let (count, sum) = (found.len(), Cell::yuan(found.iter().map(|row| row.fen.abs()).sum::<Money>()).plain_text());
 
     let may_decide = console.request.can(Permission::ReconAdjust);
     let mut resolutions = BTreeSet::new();
@@ -157,12 +157,12 @@ pub fn cells(console: &Console<'_>, row: &Difference) -> [Cell; 5] {
         Some(side) if row.class == Class::BillingRejected => Cell::count("").caption(&side.note),
         Some(side) => {
             let below = match row.class {
-                Class::FeeDiffers => format!("{} {}", console.t("手续费", "fee"), Cell::money(side.fee).plain_text()),
+                Class::FeeDiffers => format!("{} {}", console.t("手续费", "fee"), Cell::yuan(side.fee).plain_text()),
                 Class::StatusDiffers => difference::side_status(console, side),
                 Class::WrongDay => Cell::maybe(side.day).plain_text(),
                 _ => String::new(),
             };
-            Cell::money(side.amount).caption(below).highlighted(row.class == Class::AmountDiffers)
+            Cell::yuan(side.amount).caption(below).highlighted(row.class == Class::AmountDiffers)
         }
     };
     let claim = row.claim_due.filter(|_| !row.status.is_final());
@@ -171,7 +171,7 @@ pub fn cells(console: &Console<'_>, row: &Difference) -> [Cell; 5] {
         Cell::text(row.class.label(console.lang)),
         side(row.ours.as_deref()),
         side(row.theirs.as_deref()),
-        if row.fen == Money::ZERO { Cell::count("—") } else { Cell::money(row.fen) },
+        if row.fen == Money::ZERO { Cell::count("—") } else { Cell::yuan(row.fen) },
         row.status.badge(console.lang).caption(claim.unwrap_or_default()),
     ]
 }
@@ -220,7 +220,7 @@ pub(super) async fn upload_file(mut request: PageRequest) -> PageResult {
     let mut table =
         Table::new([console.t("行", "Line"), console.t("差错编号", "Difference ID"), console.t("结果", "Result")]);
     for line in lines {
-        let status = mpss_domain::accounting::balancing::AdjustmentStatus::from_name(&line.status);
+        let status = mpss_domain::accounting::balancing::AdjustmentStatus::from_name(line.status.name());
         let result = match (line.refused, line.adjustment_id.zip(status)) {
             (Some(code), _) => {
                 Cell::badge(console.t("未受理", "Rejected"), Tone::Bad).caption(page.layout.error_message(&code))

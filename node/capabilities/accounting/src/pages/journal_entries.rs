@@ -75,7 +75,7 @@ fn add_form(console: &Console<'_>, page: &mut PageBuilder<'_>) {
 fn cells(console: &Console<'_>, page: &PageBuilder<'_>, row: &JournalEntry) -> [Cell; 8] {
     let [debits, credits] = [true, false].map(|is_debit| {
         let lines = row.lines.iter().filter(|(_, amount)| amount.is_positive() == is_debit).map(|(account, amount)| {
-            format!("{} {}", days::account(console, &account.to_string()), Cell::money(amount.abs()).plain_text())
+            format!("{} {}", days::account(console, &account.to_string()), Cell::yuan(amount.abs()).plain_text())
         });
         Cell::text(lines.collect::<Vec<_>>().join(console.t("；", "; ")))
     });
@@ -96,7 +96,7 @@ fn cells(console: &Console<'_>, page: &PageBuilder<'_>, row: &JournalEntry) -> [
         Cell::time(row.at),
         debits,
         credits,
-        Cell::money(total),
+        Cell::yuan(total),
         Cell::text(&row.maker),
         Cell::text(&row.checker),
         reversal,

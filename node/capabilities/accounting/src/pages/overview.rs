@@ -34,7 +34,7 @@ pub(super) fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> axu
     let is_pending =
         |row: &&ApprovalRequest| row.status == ApprovalStatus::Pending && row.approvers.contains(&Role::Finance);
     let makers: Vec<_> = state.approval_requests().filter(is_pending).map(|row| row.maker.to_string()).collect();
-    let payable = payouts::payable(state).map(|row| row.payout).sum();
+    let payable: mpss_domain::Money = payouts::payable(state).map(|row| row.payout).sum();
     let unapplied = state.open_differences().filter(|row| is_unapplied_entry(state, row)).count();
     page.figures(vec![
         (
@@ -44,7 +44,7 @@ pub(super) fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> axu
         (console.t("未认款流水", "Unapplied entries"), Cell::count(unapplied).link(CASH)),
         (console.t("挂账余额", "Suspense balance"), super::suspense::balance(console).link(SUSPENSE)),
         (console.t("待复核", "Pending approval"), Cell::count(makers.len()).link(PENDING_APPROVALS)),
-        (console.t("待出款", "Pending payouts"), Cell::money(payable).link(SETTLEMENTS)),
+        (console.t("待出款", "Pending payouts"), Cell::yuan(payable).link(SETTLEMENTS)),
     ]);
 
     add_alarms(console, &mut page);
@@ -81,7 +81,7 @@ fn page_of(console: &Console<'_>, code: AlarmCode) -> Option<&'static str> {
 
 /// Adds one row per accounting alarm, with its first three instances.
 fn add_alarms(console: &Console<'_>, page: &mut PageBuilder<'_>) {
-    let open = console.request.portal.context.alarms.open();
+    let open = console.request.portal.alarms().open();
     let line = |&code: &AlarmCode| {
         let same: Vec<_> = open.iter().filter(|alarm| alarm.name == code.name()).collect();
         let path = page_of(console, code).filter(|_| !same.is_empty())?;

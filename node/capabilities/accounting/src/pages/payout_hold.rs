@@ -38,7 +38,7 @@ pub(super) fn add(console: &Console<'_>, page: &mut PageBuilder<'_>) {
     if !lost.is_empty() {
         let mut table = Table::new([console.t("出款参考号", "Payout reference"), console.t("金额", "Amount")]);
         for (reference, amount) in &lost {
-            table.row([Cell::text(format!("{reference:016}")), Cell::money(*amount)]);
+            table.row([Cell::text(format!("{reference:016}")), Cell::yuan(*amount)]);
         }
         page.section(console.t("丢失的出款", "Lost payouts"), table);
         if lost.len() > PARTIAL_RELEASE_MIN {
@@ -69,7 +69,7 @@ pub(super) fn add(console: &Console<'_>, page: &mut PageBuilder<'_>) {
         ]);
         for row in &sweeps {
             let theirs = row.theirs.as_ref().map_or("", |line| line.their_id.as_str());
-            table.row([Cell::text(row.id), Cell::text(theirs), Cell::money(-row.item)]);
+            table.row([Cell::text(row.id), Cell::text(theirs), Cell::yuan(-row.item)]);
         }
         page.section(console.t("丢失的 UPP 划转（每次最多 20 笔）", "Lost sweeps to the UPP (20 per request)"), table);
         let label = console.t(

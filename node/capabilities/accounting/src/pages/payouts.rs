@@ -65,7 +65,7 @@ pub(super) fn add_payable(console: &Console<'_>, page: &mut PageBuilder<'_>) {
             if can_instruct && account.is_some() && debit.is_none() { link.selectable(row.id) } else { link },
             account.map_or_else(|| Cell::badge(console.t("无可用账户", "No usable account"), Tone::Bad), Cell::text),
             Cell::day(row.due_on).highlighted(row.due_on < console.today()),
-            Cell::money(row.payout),
+            Cell::yuan(row.payout),
             debit.map_or_else(
                 || row.status.badge(console.lang),
                 |entry| Cell::text(console.t("疑似已扣款", "Possibly debited")).link(format!("{CASH}/{entry}")),
@@ -116,14 +116,15 @@ pub(super) fn files<'a>(console: &Console<'_>, files: impl Iterator<Item = &'a P
             made.caption(if has_cancelled { console.t("含已撤销的出款", "has cancelled payouts") } else { "" }),
             Cell::text(&file.by),
             Cell::count(file.payouts.len()),
-            Cell::money(sum(&console.state, file)),
+            Cell::yuan(sum(&console.state, file)),
         ]);
     }
     table
 }
 
 pub(super) async fn instruct(request: PageRequest) -> PageResult {
-    let console = Console::open(&request, Permission::PayoutRelease).await?;
+    request.require_staff(Permission::PayoutRelease)?;
+    let console = Console::open(&request, Permission::AccountingRead).await?;
     let (format, from) = (request.form.get("format"), request.form.non_empty("from"));
     let made = async {
         console
@@ -161,7 +162,7 @@ fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> PageResult {
     let here = format!("{PAYOUTS}/{}", file.id);
     let mut page = console.page(console.t("出款文件", "Payout file"), &here);
     page.facts(vec![
-        (console.t("金额", "Amount"), Cell::money(sum(state, file))),
+        (console.t("金额", "Amount"), Cell::yuan(sum(state, file))),
         (console.t("付款账户", "Paying account"), Cell::text(console.party(&file.custody))),
         (console.t("文件格式", "File format"), Cell::text(file.format.name())),
         (console.t("出款人", "Released by"), Cell::text(&file.by)),
@@ -205,7 +206,7 @@ fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> PageResult {
             if is_selectable { link.selectable(row.id) } else { link },
             Cell::maybe(agreements::account(console, &row.counterparty, payout.account)),
             Cell::text(format!("{:016}", payout.reference)),
-            Cell::money(payout.amount).caption(format!("{} {}", console.t("执行日", "pay on"), payout.execute_on)),
+            Cell::yuan(payout.amount).caption(format!("{} {}", console.t("执行日", "pay on"), payout.execute_on)),
             if payout.is_cancelled {
                 Cell::badge(console.t("已撤销", "Cancelled"), Tone::Plain)
             } else {
@@ -234,7 +235,8 @@ fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> PageResult {
 }
 
 pub(super) async fn file(request: PageRequest) -> PageResult {
-    let console = Console::open(&request, Permission::PayoutRelease).await?;
+    request.require_staff(Permission::PayoutRelease)?;
+    let console = Console::open(&request, Permission::AccountingRead).await?;
     let file = console.lookup(|state, id| state.payout_file(id))?;
     let ending = if file.format == PayoutFormat::Csv { "csv" } else { "xml" };
     console.download(&["payout-files", request.id()], &[], &format!("payouts-{}.{ending}", file.id)).await

@@ -25,11 +25,11 @@ pub(super) fn show(console: &Console<'_>, page: &mut PageBuilder<'_>, row: &Day)
     for &province in &provinces {
         let owes = provinces.iter().map(|other| {
             let days = pairs.iter().filter_map(|pair| pair.seen_by(province)).filter(|(peer, ..)| peer == other);
-            days.map(|(_, owes, _)| owes).reduce(|sum, owes| sum + owes).map_or_else(|| Cell::count(""), Cell::money)
+            days.map(|(_, owes, _)| owes).reduce(|sum, owes| sum + owes).map_or_else(|| Cell::count(""), Cell::yuan)
         });
-        table.row([Cell::text(name(&province))].into_iter().chain(owes).chain([Cell::money(net(pairs, province))]));
+        table.row([Cell::text(name(&province))].into_iter().chain(owes).chain([Cell::yuan(net(pairs, province))]));
     }
-    let sum = Cell::money(provinces.iter().map(|province| net(pairs, *province)).sum());
+    let sum = Cell::yuan(provinces.iter().map(|province| net(pairs, *province)).sum::<Money>());
     table.total(
         [Cell::text(console.t("合计", "Total"))]
             .into_iter()
@@ -55,7 +55,7 @@ pub(super) fn show(console: &Console<'_>, page: &mut PageBuilder<'_>, row: &Day)
             Cell::day(pair.from_day),
             Cell::text(name(&pair.one)),
             Cell::text(name(&pair.other)),
-            Cell::money(pair.one_owes - pair.other_owes),
+            Cell::yuan(pair.one_owes - pair.other_owes),
         ]);
     }
     page.section(console.t("其中：以前日期顺延", "Included from deferred days"), earlier);

@@ -16,6 +16,7 @@ use mpss_pages::console::Console;
 use mpss_pages::labelled::Labelled;
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{AGREEMENTS, DIFFERENCES, RUNS};
+use mpss_values::MatchPhase;
 use serde::Deserialize;
 
 /// Chunk size for streaming a file, in bytes.
@@ -98,9 +99,9 @@ async fn add_progress(console: &Console<'_>, page: &mut PageBuilder<'_>) {
     let response =
         console.request.api().call(Request::<RunResponse>::at("GET", &["reconciliations", console.request.id()])).await;
     let progress = response.ok().and_then(|response| response.progress).filter(|progress| progress.of > 0);
-    let phase = match progress.as_ref().map(|progress| progress.phase.as_str()) {
-        Some("reading") => console.t("正在读取我方流水", "Reading our records"),
-        Some("recording") => console.t("正在记录结果", "Recording the result"),
+    let phase = match progress.as_ref().map(|progress| progress.phase) {
+        Some(MatchPhase::Reading) => console.t("正在读取我方流水", "Reading our records"),
+        Some(MatchPhase::Recording) => console.t("正在记录结果", "Recording the result"),
         _ => console.t("正在对账", "Matching"),
     };
     let done_and_total = progress.map(|progress| (progress.done, progress.of));
@@ -136,12 +137,12 @@ fn add_results(console: &Console<'_>, page: &mut PageBuilder<'_>, run: &Run) {
             (!rows.is_empty()).then(|| format!("{DIFFERENCES}?run_id={}&class={}&status=all", run.id, class.name()));
         let name = list.into_iter().fold(Cell::text(class.label(console.lang)), Cell::link);
         let open = if open == 0 { Cell::default() } else { Cell::count(open).highlighted(true) };
-        table.row([name, Cell::count(count.lines), Cell::money(count.sum), Cell::money_if_any(parked), open]);
+        table.row([name, Cell::count(count.lines), Cell::yuan(count.sum), Cell::yuan_if_any(parked), open]);
     }
     let all = Cell::text(console.t("全部差错", "All differences"))
         .link(format!("{DIFFERENCES}?run_id={}&status=all", run.id));
     if console.state.differences_of(run.id).next().is_some() {
-        table.total([all, Cell::default(), Cell::default(), Cell::money(parked_in_all), Cell::count(open_in_all)]);
+        table.total([all, Cell::default(), Cell::default(), Cell::yuan(parked_in_all), Cell::count(open_in_all)]);
     }
     page.section(console.t("对账结果", "Results"), table);
     if parked_in_all != Money::ZERO {
@@ -154,10 +155,10 @@ fn add_fees(console: &Console<'_>, page: &mut PageBuilder<'_>, run: &Run) {
     if (result.fees, result.accrued_fees) != (Money::ZERO, Money::ZERO) {
         page.heading(console.t("渠道手续费", "Channel fees"));
         page.figures(vec![
-            (console.t("对方收取", "Charged"), Cell::money(result.fees)),
-            (console.t("已计提", "Accrued"), Cell::money(result.accrued_fees)),
-            (console.t("按文件补记", "Added from the file"), Cell::money(run.posted.fees)),
-            (console.t("超出协议", "Above the agreement"), Cell::money(result.excess_fees)),
+            (console.t("对方收取", "Charged"), Cell::yuan(result.fees)),
+            (console.t("已计提", "Accrued"), Cell::yuan(result.accrued_fees)),
+            (console.t("按文件补记", "Added from the file"), Cell::yuan(run.posted.fees)),
+            (console.t("超出协议", "Above the agreement"), Cell::yuan(result.excess_fees)),
         ]);
     }
 }
@@ -182,7 +183,7 @@ fn add_files(console: &Console<'_>, page: &mut PageBuilder<'_>, run: &Run, here:
                 Cell::time(*at).caption(by),
                 Cell::text(file.layout),
                 Cell::count(file.lines),
-                Cell::money(file.sum),
+                Cell::yuan(file.sum),
                 Cell::default().caption(HEXLOWER.encode(&file.sha256)),
             ]);
         }
@@ -218,8 +219,7 @@ pub(super) async fn theirs(request: PageRequest) -> PageResult {
         let files = if wants_disputes { &run.dispute_files } else { &run.files };
         Some((run, &files.last()?.0))
     })?;
-    request.or_error_page(request.audit_read(Permission::PayoutRelease, run.id.to_string(), None).await)?;
-    let context = &request.portal.context;
+    let context = console.state.context();
     let blob = context.replica.blobs().open(file.sha256).await.map_err(|error| {
         tracing::warn!(%error, run = %run.id, "failed to read a reconciliation file");
         request.error_page(&ErrorCode::Unavailable.into())

@@ -47,11 +47,17 @@ pub(super) fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Res
     let (state, mut page) = (&console.state, console.nav_page(SETTLEMENTS));
     let mut parties: Vec<_> = state.parties().filter(|party| party.counterparty.is_settled()).collect();
     let sum = |of: fn(&mpss_domain::accounting::clearing::Party) -> Money| {
-        Cell::money(parties.iter().map(|party| of(party)).sum())
+        Cell::yuan(parties.iter().map(|party| of(party)).sum::<Money>())
     };
     page.figures(vec![
-        (console.t("待出款", "Pending payouts"), Cell::money(payouts::payable(state).map(|row| row.payout).sum())),
-        (console.t("待收款", "Pending receipts"), Cell::money(state.parties().map(|party| party.expected).sum())),
+        (
+            console.t("待出款", "Pending payouts"),
+            Cell::yuan(payouts::payable(state).map(|row| row.payout).sum::<Money>()),
+        ),
+        (
+            console.t("待收款", "Pending receipts"),
+            Cell::yuan(state.parties().map(|party| party.expected).sum::<Money>()),
+        ),
         (console.t("商户风险准备金", "Merchant reserves"), sum(|party| party.reserve())),
         (console.t("商户欠款", "Merchant debt"), sum(balance::debt)),
     ]);
@@ -90,11 +96,11 @@ pub(super) fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Res
         };
         [
             console.party_at(BALANCES, counterparty),
-            Cell::money_if_any(next.as_ref().map_or(Money::ZERO, |next| next.payout)),
-            Cell::money_if_any(next.as_ref().map_or(Money::ZERO, |next| next.expected)),
+            Cell::yuan_if_any(next.as_ref().map_or(Money::ZERO, |next| next.payout)),
+            Cell::yuan_if_any(next.as_ref().map_or(Money::ZERO, |next| next.expected)),
             next.map(|next| Cell::day(next.due_on)).unwrap_or_default(),
-            Cell::money_if_any(party.reserve()),
-            Cell::money_if_any(balance::debt(party)),
+            Cell::yuan_if_any(party.reserve()),
+            Cell::yuan_if_any(balance::debt(party)),
             status,
         ]
     });

@@ -60,9 +60,9 @@ pub(super) fn cells(console: &Console<'_>, row: &Settlement) -> [Cell; 6] {
     let direction = if row.expected.is_positive() { console.t("应收", "receivable") } else { "" };
     [
         link(console, row),
-        Cell::money_if_any(row.sums.sales - row.sums.returns),
-        Cell::money_if_any(row.sums.fees),
-        Cell::money(row.payout + row.expected).caption(direction),
+        Cell::yuan_if_any(row.sums.sales - row.sums.returns),
+        Cell::yuan_if_any(row.sums.fees),
+        Cell::yuan(row.payout + row.expected).caption(direction),
         Cell::day(row.due_on),
         row.status.badge(console.lang),
     ]
@@ -91,7 +91,7 @@ pub fn head<'a>(console: &Console<'a>, row: &Settlement) -> PageBuilder<'a> {
         (console.t("付款日", "Due date"), Cell::day(row.due_on)),
         (
             console.t("未收金额", "Outstanding"),
-            console.state.movement_of(row.id).map(|movement| Cell::money(movement.outstanding())).unwrap_or_default(),
+            console.state.movement_of(row.id).map(|movement| Cell::yuan(movement.outstanding())).unwrap_or_default(),
         ),
         (console.t("到账日", "Paid on"), Cell::maybe(row.paid_on)),
         (
@@ -149,11 +149,9 @@ fn sum(console: &Console<'_>, row: &Settlement) -> Vec<(&'static str, Cell)> {
     } else {
         console.t("＝ 出款金额", "= Payout")
     };
-    let parts = parts
-        .into_iter()
-        .filter(|(_, amount)| *amount != Money::ZERO)
-        .map(|(name, amount)| (name, Cell::money(amount)));
-    parts.chain([(last, Cell::money(row.payout + row.expected).highlighted(true))]).collect()
+    let parts =
+        parts.into_iter().filter(|(_, amount)| *amount != Money::ZERO).map(|(name, amount)| (name, Cell::yuan(amount)));
+    parts.chain([(last, Cell::yuan(row.payout + row.expected).highlighted(true))]).collect()
 }
 
 /// Adds the first chargebacks and adjustments of the amount brought forward, if there are any.
@@ -162,7 +160,7 @@ async fn add_memos(console: &Console<'_>, page: &mut PageBuilder<'_>, row: &Sett
     if numbers.is_empty() {
         return Ok(());
     }
-    let memos = journal::next_memos(&console.request.portal.context, &row.counterparty, &mut numbers).await;
+    let memos = journal::next_memos(console.state.context(), &row.counterparty, &mut numbers).await;
     let mut table = Table::new([
         console.t("项目", "Item"),
         console.t("时间", "Time"),
@@ -176,7 +174,7 @@ async fn add_memos(console: &Console<'_>, page: &mut PageBuilder<'_>, row: &Sett
             Cell::text(console.t(zh, en)).caption(id),
             Cell::time(at),
             Cell::text(memo.reference),
-            Cell::money(memo.owed),
+            Cell::yuan(memo.owed),
         ]);
     }
     if !numbers.is_empty() {
@@ -194,7 +192,7 @@ pub async fn add_lines(console: &Console<'_>, page: &mut PageBuilder<'_>, row: &
     let (statement, (settlements, orders)) = (Statement::of_settlement(&console.state, row), parent_paths(console));
     // Zero-sized items stand in for the transactions, of which there may be millions.
     let (expected, paged) = page.paginate(vec![(); usize::try_from(statement.entries()).unwrap_or(usize::MAX)]);
-    let rows = statement.rows(&console.request.portal.context, ((paged.page - 1) * ROWS) as u64, ROWS).await;
+    let rows = statement.rows(console.state.context(), ((paged.page - 1) * ROWS) as u64, ROWS).await;
 
     let mut table = Table::new([
         console.t("交易", "Transaction"),
@@ -230,11 +228,11 @@ pub async fn add_lines(console: &Console<'_>, page: &mut PageBuilder<'_>, row: &
         table.row([
             link.into_iter().fold(description, Cell::link).caption(id),
             Cell::time(at).caption(earlier.unwrap_or_default()),
-            Cell::money(entry.kind.signed(entry.amount)),
-            Cell::money_if_any(-entry.kind.signed(entry.fee)),
+            Cell::yuan(entry.kind.signed(entry.amount)),
+            Cell::yuan_if_any(-entry.kind.signed(entry.fee)),
             net.map_or_else(
                 || Cell::count("—").caption(console.t("奖池，不计入结算", "prize pool, not paid out")),
-                Cell::money,
+                Cell::yuan,
             ),
         ]);
     }
@@ -288,7 +286,8 @@ async fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> PageResu
 }
 
 pub(super) async fn record_payout(request: PageRequest) -> PageResult {
-    let console = Console::open(&request, Permission::PayoutRelease).await?;
+    request.require_staff(Permission::PayoutRelease)?;
+    let console = Console::open(&request, Permission::AccountingRead).await?;
     let result =
         console.change(&["settlements", request.id(), "payout"], json!({ "result": request.form.get("result") })).await;
     match result {

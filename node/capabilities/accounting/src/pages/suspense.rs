@@ -22,7 +22,7 @@ pub(super) fn with_side(console: &Console<'_>, amount: Money) -> Cell {
         -1 => console.t("借方", "debit"),
         _ => "",
     };
-    Cell::money(amount.abs()).caption(side)
+    Cell::yuan(amount.abs()).caption(side)
 }
 
 pub(super) fn balance(console: &Console<'_>) -> Cell {
@@ -44,8 +44,8 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     let (credit, debit) = (sum(Money::is_positive), sum(Money::is_negative));
     page.figures(vec![
         (console.t("余额", "Balance"), balance(&console)),
-        (console.t("贷方合计", "Total credits"), Cell::money(credit)),
-        (console.t("借方合计", "Total debits"), Cell::money(-debit)),
+        (console.t("贷方合计", "Total credits"), Cell::yuan(credit)),
+        (console.t("借方合计", "Total debits"), Cell::yuan(-debit)),
         (console.t("笔数", "Items"), Cell::count(items.len())),
     ]);
 
@@ -75,7 +75,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
             difference_cell.link(format!("{DIFFERENCES}/{}", row.id)).caption(row.day),
             Cell::text(console.party(&row.counterparty)),
             Cell::count(row.age_days(today)).highlighted(is_old),
-            Cell::money(row.item),
+            Cell::yuan(row.item),
             status,
         ]
     });
@@ -96,8 +96,8 @@ fn ageing(console: &Console<'_>) -> Table {
     let cells = |bands: Bands| {
         bands.map(|(count, sum)| match count {
             0 => Cell::count(""),
-            1 => Cell::money(sum).caption(console.t("1 笔", "1 item")),
-            _ => Cell::money(sum).caption(console.t(format!("{count} 笔"), format!("{count} items"))),
+            1 => Cell::yuan(sum).caption(console.t("1 笔", "1 item")),
+            _ => Cell::yuan(sum).caption(console.t(format!("{count} 笔"), format!("{count} items"))),
         })
     };
 

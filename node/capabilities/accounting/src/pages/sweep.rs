@@ -36,9 +36,9 @@ fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Response {
     let (state, payee) = (&console.state, Counterparty::OwnFunds);
     let (limits, mut page) = (state.sweep_limits(), console.page(console.t("手续费结转", "Fee sweep"), SWEEP));
     page.figures(vec![
-        (console.t("未结转净收入", "Net income not swept"), Cell::money(limits.earned)),
-        (console.t("备付金盈余", "Custody surplus"), Cell::money(limits.surplus)),
-        (console.t("可结转金额", "Available"), Cell::money(limits.available()).highlighted(true)),
+        (console.t("未结转净收入", "Net income not swept"), Cell::yuan(limits.earned)),
+        (console.t("备付金盈余", "Custody surplus"), Cell::yuan(limits.surplus)),
+        (console.t("可结转金额", "Available"), Cell::yuan(limits.available()).highlighted(true)),
     ]);
     let account = agreements::account(console, &payee, state.payout_account_version(&payee));
     let account = account.map_or_else(|| Cell::text(console.t("未设置", "Not set")), Cell::text);
@@ -46,11 +46,11 @@ fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Response {
     if let Ok(surplus) = limits.calculation {
         page.facts(vec![
             (console.t("对账单日期", "Statement date"), Cell::text(surplus.day)),
-            (console.t("备付金余额", "Custody balance"), Cell::money(surplus.balance)),
-            (console.t("减：客户资金", "Less client money"), Cell::money(surplus.client)),
-            (console.t("加：未逾期在途资金", "Plus money in transit, not overdue"), Cell::money(surplus.in_transit)),
-            (console.t("减：未到账手续费", "Less fees not collected yet"), Cell::money(surplus.uncollected_fees)),
-            (console.t("减：此后的结转及费用", "Less later sweeps and costs"), Cell::money(surplus.spent_since)),
+            (console.t("备付金余额", "Custody balance"), Cell::yuan(surplus.balance)),
+            (console.t("减：客户资金", "Less client money"), Cell::yuan(surplus.client)),
+            (console.t("加：未逾期在途资金", "Plus money in transit, not overdue"), Cell::yuan(surplus.in_transit)),
+            (console.t("减：未到账手续费", "Less fees not collected yet"), Cell::yuan(surplus.uncollected_fees)),
+            (console.t("减：此后的结转及费用", "Less later sweeps and costs"), Cell::yuan(surplus.spent_since)),
         ]);
     }
     let (zh, en) = limits.constraint().explain();

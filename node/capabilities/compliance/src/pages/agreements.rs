@@ -8,6 +8,7 @@ use mpss_pages::lang::Lang;
 use mpss_pages::page::Page;
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::SERVICE_AGREEMENTS;
+use mpss_values::AgreementStatus;
 
 use crate::pages::forms;
 
@@ -22,10 +23,10 @@ pub(crate) fn pages() -> Vec<Page> {
 }
 
 fn status(lang: Lang, row: &ServiceAgreementResponse) -> Cell {
-    match row.status.as_str() {
-        "active" => Cell::badge(lang.t("现行", "Active"), Tone::Good),
-        "announced" => Cell::badge(lang.t("已公告", "Announced"), Tone::Warn),
-        "withdrawn" => Cell::badge(lang.t("已撤回", "Withdrawn"), Tone::Plain),
+    match row.status {
+        AgreementStatus::Active => Cell::badge(lang.t("现行", "Active"), Tone::Good),
+        AgreementStatus::Announced => Cell::badge(lang.t("已公告", "Announced"), Tone::Warn),
+        AgreementStatus::Withdrawn => Cell::badge(lang.t("已撤回", "Withdrawn"), Tone::Plain),
         _ => Cell::badge(lang.t("已被取代", "Superseded"), Tone::Plain),
     }
 }
@@ -55,7 +56,7 @@ async fn list(request: PageRequest) -> PageResult {
         [
             name.caption(lang.t(&row.changes.zh, &row.changes.en)),
             status(lang, row),
-            row.published_at.as_deref().map_or_else(Cell::default, Cell::timestamp),
+            row.published_at.map_or_else(Cell::default, Cell::time),
             Cell::nowrap(row.effective_on.as_deref().unwrap_or_default()),
         ]
     });
@@ -75,7 +76,7 @@ async fn show(request: PageRequest) -> PageResult {
     let mut page = PageBuilder::new(&request, &title(lang, version), &format!("{SERVICE_AGREEMENTS}/{version}"));
     page.facts(vec![
         (lang.t("状态", "Status"), status(lang, &row)),
-        (lang.t("公告时间", "Announced"), row.published_at.as_deref().map_or_else(Cell::default, Cell::timestamp)),
+        (lang.t("公告时间", "Announced"), row.published_at.map_or_else(Cell::default, Cell::time)),
         (lang.t("生效日期", "First day"), Cell::maybe(row.effective_on.as_ref())),
         (lang.t("修改摘要", "Changes"), Cell::text(lang.t(&row.changes.zh, &row.changes.en))),
         ("SHA-256", Cell::text(&row.sha256)),
@@ -102,7 +103,7 @@ async fn publish(request: PageRequest) -> PageResult {
         text_en: text("text_en"),
         changes_zh: text("changes_zh"),
         changes_en: text("changes_en"),
-        effective_on: request.form.non_empty("effective_on").map(str::to_owned),
+        effective_on: request.form.non_empty("effective_on").map(Into::into),
     });
     match forms::submit(&request, call, SERVICE_AGREEMENTS, "change_saved").await {
         Ok(redirect) => Ok(redirect),
@@ -123,7 +124,7 @@ async fn render_form(request: &PageRequest, problem: Option<&ApiProblem>) -> Pag
         format!("每行为一段。复核通过后，系统将短信通知本省全部用户。如今日通过复核，最早于 {earliest} 生效。"),
         format!("Each line is a paragraph. After the approval, every subscriber of this province gets an SMS. A version that is approved today applies from {earliest} at the earliest."),
     ));
-    if newest.status == "announced" {
+    if newest.status == AgreementStatus::Announced {
         page.note(&lang.t(
             format!("第 {version} 版已公告但尚未生效，发布新版本将撤回该版。"),
             format!("Version {version} is announced and not active yet. A new version withdraws it."),

@@ -6,12 +6,14 @@ use mpss_domain::staff::Permission;
 use mpss_domain::{Command, SpId, State, WorkOrderId};
 use mpss_pages::approval::Description;
 use mpss_pages::builder::{Cell, Table, Tone};
+use mpss_pages::labelled::{self, Selectable};
 use mpss_pages::lang::Lang;
 use mpss_pages::request::PageRequest;
 use mpss_pages::routes::{MERCHANTS, POLICY_FILE, RISK_CASES, SERVICE_AGREEMENTS};
 use mpss_pages::work_orders::Names;
+use mpss_values::{BlocklistMode, BlocklistStatus, BlocklistTargetKind, RiskCaseStatus, Timestamp};
 
-use crate::pages::labels::{CASE_STATUSES, ENTRY_STATUSES, MODES, PARTIES, name};
+use crate::pages::labels::name;
 use crate::pages::policy;
 
 /// The fields of the requests.
@@ -60,7 +62,7 @@ fn policy_change(request: &PageRequest, approval: &ApprovalResponse) -> Descript
         // A cancellation has the values of its change as the old ones.
         let (before, after) = if is_cancellation { (after, before) } else { (before, after) };
         if field == "active_from" {
-            from = Cell::timestamp(after);
+            from = after.parse::<Timestamp>().map_or_else(|_| Cell::text(after), Cell::time);
         } else {
             changes.push(PolicyFileChange { key: field.clone(), before: before.clone(), after: after.clone() });
         }
@@ -86,7 +88,7 @@ fn measure(request: &PageRequest, approval: &ApprovalResponse) -> Description {
     let case = approval.about.iter().find_map(|id| id.parse::<WorkOrderId>().ok());
     let sentence =
         |state: &State| Some(state.visible_risk_case(request.principal.as_deref()?, case?)?.finding.sentence());
-    let seen = case.zip(request.portal.context.replica.read(sentence)).map(|(id, sentence)| {
+    let seen = case.zip(request.read_local(Permission::RiskCaseRead, sentence)).map(|(id, sentence)| {
         Cell::text(lang.t(&sentence.zh, &sentence.en)).link(format!("{RISK_CASES}/{id}")).caption(id)
     });
     let parties = approval.about.iter().filter(|word| *word != "blocklist" && word.parse::<WorkOrderId>().is_err());
@@ -101,7 +103,7 @@ fn measure(request: &PageRequest, approval: &ApprovalResponse) -> Description {
 /// Describes a change of a merchant's risk grade, with a link to its supervision.
 fn grade_change(request: &PageRequest, approval: &ApprovalResponse) -> Option<Description> {
     let (lang, id) = (request.lang, approval.about.first()?.parse::<SpId>().ok()?);
-    let merchant = request.portal.context.replica.read(|state| state.sp(id).map(|sp| sp.name.clone()))?;
+    let merchant = request.read_local(Permission::SpRead, |state| state.sp(id).map(|sp| sp.name.clone()))?;
     Some(Description {
         subject: Cell::text(merchant).link(format!("{MERCHANTS}/{id}/supervision")).caption(id),
         tables: vec![(lang.t("申请内容", "Request"), fields(lang, &approval.changes))],
@@ -118,9 +120,7 @@ fn fields(lang: Lang, changes: &[ApprovalChange]) -> Table {
             }
             Cell::text(match change.field.as_str() {
                 "action" => name(&ACTIONS, lang, text),
-                "status" => name(&CASE_STATUSES, lang, name(&ENTRY_STATUSES, lang, text)),
-                "kind" => name(&PARTIES, lang, text),
-                "mode" => name(&MODES, lang, text),
+                "status" | "kind" | "mode" => labelled::find(lang, text, TYPES).unwrap_or(text),
                 _ => text,
             })
         };
@@ -130,13 +130,13 @@ fn fields(lang: Lang, changes: &[ApprovalChange]) -> Table {
 }
 
 fn agreement(request: &PageRequest, approval: &ApprovalResponse) -> Option<Description> {
-    let (lang, id) = (request.lang, approval.approval_id.parse().ok()?);
+    let (lang, id) = (request.lang, approval.approval_id.value());
     let texts = |state: &State| {
         let Command::PublishServiceAgreement(draft) = state.approval_request(id)?.command()? else { return None };
         let active = &state.active_agreement().text;
         Some([paragraphs(lang, &active.zh, &draft.text.zh), paragraphs(lang, &active.en, &draft.text.en)])
     };
-    let [zh, en] = request.portal.context.replica.read(texts)?;
+    let [zh, en] = request.read_local(Permission::ApprovalRead, texts)?;
     Some(Description {
         subject: Cell::text(lang.t("服务协议", "Service agreement")).link(SERVICE_AGREEMENTS),
         tables: vec![
@@ -159,3 +159,7 @@ fn paragraphs(lang: Lang, active: &[String], draft: &[String]) -> Table {
     Table::new(lang.t(["对比现行版本", "段落"], ["Against the active version", "Paragraph"]))
         .with_rows(kept.chain(removed))
 }
+
+/// The enumerations whose values occur in approval requests.
+const TYPES: &[labelled::Options] =
+    &[BlocklistStatus::options, RiskCaseStatus::options, BlocklistTargetKind::options, BlocklistMode::options];

@@ -8,13 +8,14 @@ use mpss_domain::staff::Permission;
 use mpss_domain::{BusinessDay, LogTime, State};
 use mpss_http::{ErrorCode, Problem};
 use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Table, Tone};
+use mpss_pages::labelled::{Labelled, Selectable};
 use mpss_pages::lang::Lang;
 use mpss_pages::orders::in_language;
 use mpss_pages::page::Page;
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{BACKTESTS, RISK_CASES};
+use mpss_values::{BacktestStatus, RiskPattern};
 
-use crate::pages::labels::{PATTERNS, case_status};
 use crate::pages::rules::{self, MINUTE_MS, THRESHOLDS};
 use crate::pages::{cases, forms};
 
@@ -27,14 +28,13 @@ pub(crate) fn pages() -> Vec<Page> {
 
 /// Returns the keys of the active policy, with the thresholds of the backtest `number` if that is kept.
 fn keys_of(request: &PageRequest, number: Option<u32>) -> Vec<PolicyKey> {
-    let read = |state: &State| {
-        let mut policies = state.policies();
-        if let Some(row) = state.backtests().find(|row| Some(row.number) == number) {
-            policies.compliance.risk.clone_from(&row.thresholds.policy);
-        }
-        policies
-    };
-    request.portal.context.replica.read(read).keys()
+    let mut policies = request.policies(|policies| policies.all());
+    let tested =
+        |state: &State| Some(state.backtests().find(|row| Some(row.number) == number)?.thresholds.policy.clone());
+    if let Some(risk) = request.read_local(Permission::BooksRead, tested) {
+        policies.compliance.risk = risk;
+    }
+    policies.keys()
 }
 
 async fn list(request: PageRequest) -> PageResult {
@@ -66,7 +66,7 @@ async fn send(request: &PageRequest) -> Result<u32, ApiProblem> {
         let value = value.ok_or_else(|| Problem::field(ErrorCode::InvalidValue, key, "a threshold is a number"))?;
         policy_file += &format!("{key} = {value}\n");
     }
-    let body = RiskBacktestRequest { policy_file, from: form.get("from").to_owned(), to: form.get("to").to_owned() };
+    let body = RiskBacktestRequest { policy_file, from: form.get("from").into(), to: form.get("to").into() };
     let started = request.api().call(risk::start_backtest(&body).with_key(forms::key(request)?)).await;
     started.map(|receipt| receipt.number).map_err(|problem| {
         // The message of an invalid file names the key, which is also the name of its field.
@@ -76,9 +76,11 @@ async fn send(request: &PageRequest) -> Result<u32, ApiProblem> {
 }
 
 fn status(lang: Lang, backtest: &RiskBacktestResponse) -> Cell {
-    match backtest.status.as_str() {
-        "done" => Cell::badge(lang.t("已完成", "Done"), Tone::Good),
-        "running" => Cell::badge(&format!("{} {}%", lang.t("进行中", "Running"), backtest.percent), Tone::Warn),
+    match backtest.status {
+        BacktestStatus::Done => Cell::badge(lang.t("已完成", "Done"), Tone::Good),
+        BacktestStatus::Running => {
+            Cell::badge(&format!("{} {}%", lang.t("进行中", "Running"), backtest.percent), Tone::Warn)
+        }
         _ => Cell::badge(lang.t("已被新的回测中止", "Stopped by a later backtest"), Tone::Plain),
     }
 }
@@ -125,14 +127,14 @@ fn form(request: &PageRequest, model: Option<&RiskBacktestResponse>) -> Form {
     let (lang, today) = (request.lang, LogTime(request.portal.now_ms()).business_day());
     let entered = |name: &str, default: String| request.form.non_empty(name).map_or(default, str::to_owned);
     let (from, to) = match model {
-        Some(model) => (model.from.clone(), model.to.clone()),
+        Some(model) => (model.from.to_string(), model.to.to_string()),
         None => (BusinessDay(today.0.saturating_sub(DAYS - 1)).to_string(), today.to_string()),
     };
     let mut form = Form::post(BACKTESTS)
         .field(Field::day("from", lang.t("开始日期", "From")).value(entered("from", from)).required())
         .field(Field::day("to", lang.t("结束日期", "To")).value(entered("to", to)).required());
     let keys = keys_of(request, model.map(|model| model.number));
-    for (pattern, name) in PATTERNS.options(lang) {
+    for (pattern, name) in RiskPattern::options(lang) {
         let mut group = Some(name);
         for (key, label, value) in rules::thresholds(lang, pattern, &keys) {
             let field = Field::input(key, label, "class=sum inputmode=decimal autocomplete=off");
@@ -151,14 +153,14 @@ async fn show(request: PageRequest) -> PageResult {
         page.button(lang.t("调整阈值再试", "Adjust and run again"), format!("{BACKTESTS}?like={number}"));
     }
     page.facts(vec![(lang.t("状态", "Status"), status(lang, &found)), (lang.t("期间", "Period"), period(&found))]);
-    if found.status == "running" {
+    if found.status == BacktestStatus::Running {
         let label = lang.t("正在读取历史交易…", "Reading past transactions…");
         page.progress(label.to_owned(), Some((found.percent.into(), 100)));
     }
     let keys = keys_of(&request, Some(number));
     let rows = found.rules.iter().map(|rule| {
         [
-            Cell::text(PATTERNS.of(lang, &rule.pattern)).caption(rules::describe(lang, &rule.pattern, &keys)),
+            Cell::text(rule.pattern.label(lang)).caption(rules::describe(lang, rule.pattern.name(), &keys)),
             Cell::count(rule.hits),
             Cell::count(rule.cases).highlighted(rule.cases != rule.actual_cases),
             Cell::count(rule.actual_cases),
@@ -171,13 +173,13 @@ async fn show(request: PageRequest) -> PageResult {
     page.section(lang.t("结果", "Result"), Table::new(headings).with_rows(rows));
     let rows = found.cases.iter().map(|case| {
         let actual = match case.case_id.as_ref().zip(case.case_status.as_ref()) {
-            Some((id, status)) => case_status(lang, status).link(format!("{RISK_CASES}/{id}")),
+            Some((id, status)) => status.badge(lang).link(format!("{RISK_CASES}/{id}")),
             None => Cell::text(lang.t("未生成", "None")),
         };
         [
-            Cell::text(in_language(&request, &case.summary)).caption(PATTERNS.of(lang, &case.pattern)),
+            Cell::text(in_language(&request, &case.summary)).caption(case.pattern.label(lang)),
             cases::subject(&request, &case.subject),
-            Cell::timestamp(&case.at),
+            Cell::time(case.at),
             actual,
         ]
     });

@@ -6,14 +6,15 @@ use mpss_client::compliance::blocklist::{
 };
 use mpss_domain::staff::Permission;
 use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Tab, Table, Tone};
+use mpss_pages::labelled::{Labelled, Selectable};
 use mpss_pages::lang::Lang;
 use mpss_pages::layout::china_time;
 use mpss_pages::page::Page;
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{BLOCKLIST, RISK_CASES};
 use mpss_pages::work_orders::entered;
+use mpss_values::{BlocklistMode, BlocklistStatus, BlocklistTargetKind};
 
-use crate::pages::labels::{ENTRY_STATUSES, MODES, PARTIES};
 use crate::pages::{cases, forms};
 
 pub(crate) const NEW: &str = "/compliance/blocklist/new";
@@ -38,16 +39,16 @@ fn party(entry: &BlocklistEntryResponse) -> Cell {
         _ => Cell::maybe(
             entry
                 .msisdn
-                .as_ref()
-                .or(entry.customer_code.as_ref())
-                .or(entry.account_id.as_ref())
-                .or(entry.id_reference.as_ref()),
+                .as_deref()
+                .or(entry.customer_code.as_deref())
+                .or(entry.account_id.as_deref())
+                .or(entry.id_reference.as_deref()),
         ),
     }
 }
 
 fn status(lang: Lang, entry: &BlocklistEntryResponse) -> Cell {
-    Cell::badge(ENTRY_STATUSES.of(lang, &entry.status), if entry.status == "active" { Tone::Bad } else { Tone::Plain })
+    Cell::badge(entry.status.label(lang), if entry.status == BlocklistStatus::Active { Tone::Bad } else { Tone::Plain })
 }
 
 fn title(lang: Lang, entry: &BlocklistEntryResponse) -> String {
@@ -59,11 +60,11 @@ pub(crate) fn table(lang: Lang, entries: &[BlocklistEntryResponse]) -> Table {
         let name = Cell::text(title(lang, entry)).link(format!("{BLOCKLIST}/{}", entry.entry));
         [
             name.caption(&entry.added.reason),
-            Cell::text(PARTIES.of(lang, &entry.kind)),
+            Cell::text(entry.kind.label(lang)),
             party(entry),
-            Cell::text(MODES.of(lang, &entry.mode)),
+            Cell::text(entry.mode.label(lang)),
             status(lang, entry),
-            Cell::nowrap(china_time(&entry.expires_at, 16)),
+            Cell::nowrap(china_time(entry.expires_at, 16)),
         ]
     });
     let headings = lang.t(
@@ -90,7 +91,7 @@ async fn list(request: PageRequest) -> PageResult {
         page.quiet_button(lang.t("按身份证号码查找", "Find by ID number"), "/operations/search_person");
     }
     forms::add_pending(&mut page, &approvals);
-    let views = ENTRY_STATUSES.options(lang).into_iter().chain([("all", lang.t("全部", "All"))]);
+    let views = BlocklistStatus::options(lang).into_iter().chain([("all", lang.t("全部", "All"))]);
     let tabs = views.map(|(name, label)| Tab {
         label,
         count: None,
@@ -126,12 +127,12 @@ async fn add(request: PageRequest) -> PageResult {
     let form = &request.form;
     let party = |kind: &str| (form.get("kind") == kind).then(|| form.get("party").to_owned());
     let body = AddBlocklistEntryRequest {
-        msisdn: party("number").map(|_| form.number("party")),
+        msisdn: party("number").map(|_| form.number("party")).map(Into::into),
         customer_code: party("person").filter(|text| !is_id_number(text)),
         id_number: party("person").filter(|text| is_id_number(text)),
-        account_id: party("card"),
-        sp_id: party("sp"),
-        mode: form.get("mode").to_owned(),
+        account_id: party("card").map(Into::into),
+        sp_id: party("sp").map(Into::into),
+        mode: form.get("mode").into(),
         days: form.get("days").parse().unwrap_or(0),
         reason: form.get("reason").to_owned(),
         case_id: None,
@@ -164,11 +165,12 @@ fn render_form(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResul
             "A merchant ID of this province; its sales and payouts count as receiving",
         ],
     );
-    let kinds = PARTIES.options(lang).into_iter().zip(explanations).map(|((kind, name), how)| (kind, name, how));
+    let kinds =
+        BlocklistTargetKind::options(lang).into_iter().zip(explanations).map(|((kind, name), how)| (kind, name, how));
     let fields = [
         Field::radio("kind", lang.t("对象类型", "Kind of party"), kinds.collect()).value(value("kind", "number")),
         Field::text("party", lang.t("号码或编号", "Number or ID")).value(value("party", "")),
-        Field::select("mode", lang.t("限制方式", "Mode"), MODES.options(lang)).value(value("mode", "both")),
+        Field::select("mode", lang.t("限制方式", "Mode"), BlocklistMode::options(lang)).value(value("mode", "both")),
         Field::input("days", lang.t("有效天数", "Days"), "type=number min=1 max=3650").value(value("days", "180")),
         Field::text("reason", lang.t("原因（客服可见，请勿写入姓名）", "Reason (customer service reads it; no names)"))
             .value(request.form.get("reason")),
@@ -202,7 +204,7 @@ async fn render_entry(request: &PageRequest, problem: Option<&ApiProblem>) -> Pa
     let entry = request.or_error_page(request.api_for_display().call(blocklist::entry(request.id())).await)?;
     let path = format!("{BLOCKLIST}/{}", entry.entry);
     let decision = |row: &BlocklistDecisionResponse| {
-        let at = china_time(&row.at, 16);
+        let at = china_time(row.at, 16);
         let maker = &row.maker;
         let checker = row.checker.as_deref().unwrap_or("—");
         Cell::text(&row.reason).caption(lang.t(
@@ -214,16 +216,16 @@ async fn render_entry(request: &PageRequest, problem: Option<&ApiProblem>) -> Pa
     let mut page = PageBuilder::new(request, &title(lang, &entry), &path);
     page.facts(vec![
         (lang.t("状态", "Status"), status(lang, &entry)),
-        (PARTIES.of(lang, &entry.kind), party(&entry)),
-        (lang.t("限制方式", "Mode"), Cell::text(MODES.of(lang, &entry.mode))),
-        (lang.t("到期时间", "Expires"), Cell::timestamp(&entry.expires_at)),
+        (entry.kind.label(lang), party(&entry)),
+        (lang.t("限制方式", "Mode"), Cell::text(entry.mode.label(lang))),
+        (lang.t("到期时间", "Expires"), Cell::time(entry.expires_at)),
         (lang.t("加入原因", "Added because"), decision(&entry.added)),
         (lang.t("移出原因", "Removed because"), entry.removed.as_ref().map(decision).unwrap_or_default()),
         (lang.t("风险事件", "Risk case"), case.unwrap_or_default()),
     ]);
     page.hint(lang.t("不得向当事人透露本条目。", "Do not tell the party about this entry."));
     page.button_row(|page| {
-        if entry.status == "active" && request.can(Permission::BlocklistSet) {
+        if entry.status == BlocklistStatus::Active && request.can(Permission::BlocklistSet) {
             let reason = Field::text("reason", lang.t("理由", "Reason")).value(request.form.get("reason")).required();
             let effect = lang.t(
                 "复核通过后解除限制，条目仍可查询。",

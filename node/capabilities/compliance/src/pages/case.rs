@@ -10,13 +10,15 @@ use mpss_domain::compliance::risk::RiskSubject;
 use mpss_domain::staff::Permission;
 use mpss_domain::{OrderId, State};
 use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Table, Tone};
+use mpss_pages::labelled::{Labelled, Selectable};
 use mpss_pages::orders::in_language;
 use mpss_pages::page::Page;
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{BLOCKLIST, ORDERS, REGULATOR_REPORTS, RISK_CASES, RISK_RULES, SEARCH, SUBSCRIBERS};
-use mpss_pages::work_orders::{self, Names, OPERATION, allows};
+use mpss_pages::work_orders::{self, OPERATION, allows};
+use mpss_values as values;
+use mpss_values::{RiskCaseStatus, Timestamp, WorkOrderActionKind};
 
-use crate::pages::labels::{MODES, PATTERNS, case_status};
 use crate::pages::{cases, forms};
 
 /// The name of an action, then its label and its effect in Chinese and in English.
@@ -88,15 +90,6 @@ const DECISIONS: [Action; 3] = [
     ),
 ];
 
-const TRANSACTIONS: Names = Names(&[
-    ("purchase", "消费", "Purchase"),
-    ("transfer_out", "转出", "Transfer sent"),
-    ("transfer_in", "转入", "Transfer received"),
-    ("pay_out", "提现", "Payout"),
-    ("sale", "销售", "Sale"),
-    ("refund", "退款", "Refund"),
-]);
-
 pub(crate) fn pages() -> Vec<Page> {
     vec![
         Page::at("/compliance/cases/{id}").get(show).post(show),
@@ -158,28 +151,28 @@ fn block(request: &PageRequest) -> Option<Request> {
     let entry = |state: &State| {
         let case = state.visible_risk_case(user, id)?;
         let mut body = AddBlocklistEntryRequest {
-            mode: request.form.get("mode").to_owned(),
+            mode: request.form.get("mode").into(),
             days: request.form.get("days").parse().unwrap_or(0),
             reason: request.form.get("reason").to_owned(),
-            case_id: Some(request.id().to_owned()),
+            case_id: Some(request.id().into()),
             ..AddBlocklistEntryRequest::default()
         };
         match case.subject {
             RiskSubject::Number(_) if state.risk_numbers(case).is_empty() => return None,
-            RiskSubject::Number(msisdn) => body.msisdn = Some(msisdn.to_string()),
+            RiskSubject::Number(msisdn) => body.msisdn = Some(msisdn.to_string().into()),
             RiskSubject::Person(key) => body.customer_code = Some(state.person(key)?.code.to_string()),
-            RiskSubject::Sp(sp) => body.sp_id = Some(state.sp(sp)?.id.to_string()),
+            RiskSubject::Sp(sp) => body.sp_id = Some(state.sp(sp)?.id.to_string().into()),
         }
         Some(body)
     };
-    request.portal.context.replica.read(entry).map(|body| blocklist::add(&body))
+    request.read_local(Permission::BlocklistSet, entry).map(|body| blocklist::add(&body))
 }
 
 /// Returns the number of an active entry that blocks the subject of the case. An entry that only alerts, or that is
 /// about a card, does not count.
 fn blocking_entry(request: &PageRequest) -> Option<u64> {
     let (user, id) = (request.principal.as_deref()?, request.id().parse().ok()?);
-    request.portal.context.replica.read(|state: &State| {
+    request.read_local(Permission::BlocklistRead, |state: &State| {
         let target = match state.visible_risk_case(user, id)?.subject {
             RiskSubject::Number(msisdn) => BlocklistTarget::Number(msisdn),
             RiskSubject::Person(key) => BlocklistTarget::Person(state.person(key)?.code),
@@ -201,9 +194,9 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
     let case = request.or_error_page(request.api_for_display().call(risk::risk_case(request.id())).await)?;
     let history = request.api().call(work_order(&case.case_id)).await;
     let mut approvals = forms::pending(request).await;
-    approvals.retain(|approval| approval.about.contains(&case.case_id));
+    approvals.retain(|approval| approval.about.contains(&case.case_id.to_string()));
 
-    let title = format!("{}{}", lang.t("风险事件：", "Risk case: "), PATTERNS.of(lang, &case.pattern));
+    let title = format!("{}{}", lang.t("风险事件：", "Risk case: "), case.pattern.label(lang));
     let mut page = PageBuilder::new(request, &title, &format!("{RISK_CASES}/{}", case.case_id));
     page.quiet_button(lang.t("← 待认定的事件", "← Open cases"), RISK_CASES);
     page.card("case", |page| {
@@ -222,12 +215,12 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
             format!("The subject is on the blocklist (entry {entry})"),
         );
         page.links(vec![Cell::text(text).link(format!("{BLOCKLIST}/{entry}"))]);
-    } else if may_block && case.status != "false_alarm" && block(request).is_some() {
+    } else if may_block && case.status != RiskCaseStatus::FalseAlarm && block(request).is_some() {
         actions.push("block");
     }
     add_actions(&mut page, lang.t("管控措施", "Measures"), &MEASURES, &actions);
     add_actions(&mut page, lang.t("认定", "Decision"), &DECISIONS, &actions);
-    if case.status == "reported" {
+    if case.status == RiskCaseStatus::Reported {
         let text = lang.t(
             "本事件将列入认定当月的监管报表",
             "The regulatory report for the month of the decision will list this case",
@@ -251,9 +244,9 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
 
 fn facts(request: &PageRequest, case: &RiskCaseResponse) -> Vec<(&'static str, Cell)> {
     let (lang, subject) = (request.lang, &case.subject);
-    let time = |at: &Option<String>| at.as_deref().map_or_else(Cell::default, Cell::timestamp);
+    let time = |at: Option<Timestamp>| at.map_or_else(Cell::default, Cell::time);
     let mut facts = vec![
-        (lang.t("状态", "Status"), case_status(lang, &case.status)),
+        (lang.t("状态", "Status"), case.status.badge(lang)),
         (lang.t("认定时限", "Decide by"), cases::deadline(request, case)),
         (lang.t("对象", "Subject"), cases::subject(request, subject)),
     ];
@@ -265,17 +258,17 @@ fn facts(request: &PageRequest, case: &RiskCaseResponse) -> Vec<(&'static str, C
     if case.actions.iter().any(|action| action == "unfreeze") {
         facts.push((lang.t("账户", "Accounts"), Cell::badge(lang.t("已冻结", "Frozen"), Tone::Bad)));
     }
-    let party = [("sp_id", &subject.sp_id), ("customer_code", &subject.customer_code)];
-    let entries = party.into_iter().find_map(|(name, id)| Some(format!("{BLOCKLIST}?{name}={}", id.as_ref()?)));
+    let party = [("sp_id", subject.sp_id.as_deref()), ("customer_code", subject.customer_code.as_deref())];
+    let entries = party.into_iter().find_map(|(name, id)| Some(format!("{BLOCKLIST}?{name}={}", id?)));
     let entries = entries.map(|link| Cell::text(lang.t("查看该对象的条目", "See the subject's entries")).link(link));
     let hits = lang.t(format!("共命中 {} 次", case.hits), format!("Hits: {}", case.hits));
     facts.extend([
         (lang.t("黑名单", "Blocklist"), entries.unwrap_or_default()),
-        (lang.t("暂时忽略至", "Ignored until"), time(&case.ignored_until)),
-        (lang.t("监测规则", "Rule"), Cell::text(PATTERNS.of(lang, &case.pattern)).link(RISK_RULES)),
-        (lang.t("最近命中", "Last hit"), Cell::timestamp(&case.last_hit_at).caption(hits)),
+        (lang.t("暂时忽略至", "Ignored until"), time(case.ignored_until)),
+        (lang.t("监测规则", "Rule"), Cell::text(case.pattern.label(lang)).link(RISK_RULES)),
+        (lang.t("最近命中", "Last hit"), Cell::time(case.last_hit_at).caption(hits)),
         (lang.t("处理人", "Assignee"), Cell::maybe(case.assignee.as_ref())),
-        (lang.t("认定时间", "Decided"), time(&case.decided_at)),
+        (lang.t("认定时间", "Decided"), time(case.decided_at)),
         (lang.t("监管回执编号", "Regulator's receipt"), Cell::maybe(case.receipt_number.as_ref())),
         (lang.t("事件编号", "Case ID"), Cell::text(&case.case_id)),
     ]);
@@ -295,7 +288,8 @@ fn add_actions(page: &mut PageBuilder<'_>, heading: &str, all: &[Action], possib
         };
         let mut fields = match action {
             "block" => vec![
-                Field::select("mode", lang.t("限制方式", "Mode"), MODES.options(lang)).value(value("mode", "both")),
+                Field::select("mode", lang.t("限制方式", "Mode"), values::BlocklistMode::options(lang))
+                    .value(value("mode", "both")),
                 days("type=number min=1 max=3650", "180"),
             ],
             "ignore" => vec![days("type=number min=1 max=90", "30")],
@@ -325,15 +319,15 @@ fn evidence(request: &PageRequest, transactions: &[RiskEvidence]) -> Table {
         });
         let seller = row.sp_id.as_deref().map(|id| {
             let name = |state: &State| Some(state.sp(id.parse().ok()?)?.name.clone());
-            cases::merchant(id, request.portal.context.replica.read(name).as_deref())
+            cases::merchant(id, request.read_local(Permission::SpRead, name).as_deref())
         });
-        let kind = Cell::text(TRANSACTIONS.of(lang, &row.kind)).link_if(link);
+        let kind = Cell::text(row.kind.label(lang)).link_if(link);
         [
             kind.caption(row.reference.as_deref().unwrap_or_default()),
-            Cell::timestamp(&row.at),
+            Cell::time(row.at),
             Cell::maybe(row.msisdn.as_ref()),
             seller.unwrap_or_else(|| Cell::maybe(row.other_msisdn.as_ref())),
-            Cell::yuan(&row.amount),
+            Cell::yuan(row.amount),
         ]
     });
     let headings = lang
@@ -348,15 +342,15 @@ fn add_history(page: &mut PageBuilder<'_>, row: &WorkOrderResponse) {
     let path = page.layout.here.clone();
     let form = |operation: &str| Form::post(format!("{path}/history")).hidden(OPERATION, [operation]);
     page.history(work_orders::history(lang, row, &path));
-    if allows(row, "note") {
+    if allows(row, WorkOrderActionKind::Note) {
         let text = Field::text_area("text", lang.t("调查记录", "Note")).value(request.form.get("text")).required();
         page.form(form("note").field(text).vertical().quiet(lang.t("保存记录", "Save note")));
     }
-    if allows(row, "attach") {
+    if allows(row, WorkOrderActionKind::Attach) {
         let upload = Form::post(format!("{path}/upload")).hidden(OPERATION, ["attach"]).hidden("internal", [true]);
         page.form(upload.field(Field::file(work_orders::file_label(lang))).quiet(lang.t("上传", "Upload")));
     }
-    if allows(row, "assign") {
+    if allows(row, WorkOrderActionKind::Assign) {
         let label = lang.t("处理人（留空则由我处理）", "Assignee (empty for yourself)");
         let assignee = Field::text("assignee", label).value(request.form.get("assignee"));
         page.form(form("assign").field(assignee).quiet(lang.t("指派", "Assign")));

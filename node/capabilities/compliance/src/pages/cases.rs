@@ -3,14 +3,14 @@
 use mpss_client::compliance::risk::{self, RiskCaseResponse, RiskSubjectInfo};
 use mpss_domain::staff::Permission;
 use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Tab, Table, Tone};
+use mpss_pages::labelled::{Labelled, Selectable};
 use mpss_pages::layout::china_time;
 use mpss_pages::orders::in_language;
 use mpss_pages::page::Page;
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{MERCHANTS, RISK_CASES};
 use mpss_pages::work_orders::Names;
-
-use crate::pages::labels::{PATTERNS, case_status};
+use mpss_values::{RiskCaseStatus, RiskPattern};
 
 const VIEWS: Names = Names(&[
     ("open", "待认定", "Open"),
@@ -48,7 +48,7 @@ async fn list(request: PageRequest) -> PageResult {
         is_current: name == view,
     });
     page.tabs(tabs.collect());
-    let patterns = [("", lang.t("全部", "All"))].into_iter().chain(PATTERNS.options(lang));
+    let patterns = [("", lang.t("全部", "All"))].into_iter().chain(RiskPattern::options(lang));
     let form = Form::get(RISK_CASES)
         .hidden("view", [view])
         .field(Field::select("pattern", lang.t("监测规则", "Rule"), patterns).value(query.get("pattern")))
@@ -67,9 +67,9 @@ pub(crate) fn table(request: &PageRequest, cases: &[RiskCaseResponse]) -> Table 
     let rows = cases.iter().map(|case| {
         let seen = Cell::text(in_language(request, &case.summary)).link(format!("{RISK_CASES}/{}", case.case_id));
         [
-            seen.caption(format!("{} · {}", PATTERNS.of(lang, &case.pattern), china_time(&case.opened_at, 16))),
+            seen.caption(format!("{} · {}", case.pattern.label(lang), china_time(case.opened_at, 16))),
             subject(request, &case.subject),
-            case_status(lang, &case.status).caption(case.assignee.as_deref().unwrap_or_default()),
+            case.status.badge(lang).caption(case.assignee.as_deref().unwrap_or_default()),
             deadline(request, case),
         ]
     });
@@ -79,10 +79,10 @@ pub(crate) fn table(request: &PageRequest, cases: &[RiskCaseResponse]) -> Table 
 
 /// Returns the deadline of an open case; empty for a decided one.
 pub(crate) fn deadline(request: &PageRequest, case: &RiskCaseResponse) -> Cell {
-    let due = china_time(&case.due, 16);
-    match case.status.as_str() {
-        "open" if case.is_overdue => Cell::badge(request.t("已超时", "Overdue"), Tone::Bad).caption(due),
-        "open" => Cell::nowrap(due),
+    let due = china_time(case.due, 16);
+    match case.status {
+        RiskCaseStatus::Open if case.is_overdue => Cell::badge(request.t("已超时", "Overdue"), Tone::Bad).caption(due),
+        RiskCaseStatus::Open => Cell::nowrap(due),
         _ => Cell::default(),
     }
 }

@@ -49,7 +49,7 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
         let person = state.person_with_code(code.parse().ok()?)?;
         Some(person.is_readable_by(request.principal.as_deref()?.name, state.now()))
     };
-    let is_readable = request.portal.context.replica.read(is_readable).ok_or_else(|| request.not_found())?;
+    let is_readable = request.read_local(Permission::PersonAccess, is_readable).ok_or_else(|| request.not_found())?;
     let path = format!("{PERSONS}/{code}");
     let mut approvals = forms::pending(request).await;
     approvals.retain(|approval| approval.about.contains(&format!("person:{code}")));

@@ -51,11 +51,11 @@ pub fn decision_facts(
             rule
         }
     });
-    let (name, context) = (request.province_name(province), &request.portal.context);
+    let name = request.province_name(province);
     // The policy's page has only the active values of this province.
     let is_shown = request.can(Permission::BooksRead)
-        && context.province.to_string() == province
-        && context.replica.read(|state| state.policy_version()) == version;
+        && request.portal.province().to_string() == province
+        && request.policies(|policies| policies.version()) == version;
     let link = rule.filter(|key| is_shown && key.contains('.')).map(|key| format!("{POLICY_FILE}?q={key}"));
     [
         (request.t("策略版本", "Policy version"), Cell::text(version).caption(name)),
@@ -75,13 +75,13 @@ pub(crate) fn changes_table(request: &PageRequest, changes: &[PolicyFileChange])
 
 /// Returns the keys of the active policy that the user may read.
 fn active_keys(request: &PageRequest) -> Vec<PolicyKey> {
-    let mut keys = request.portal.context.replica.read(|state| state.policies()).keys();
+    let mut keys = request.policies(|policies| policies.all()).keys();
     keys.retain(|row| request.can(Permission::AccountingRead) || !is_accounting_key(&row.key));
     keys
 }
 
 fn may_publish(request: &PageRequest) -> bool {
-    request.portal.context.province.is_national() && request.can(Permission::PolicyPublish)
+    request.portal.province().is_national() && request.can(Permission::PolicyPublish)
 }
 
 async fn show(request: PageRequest) -> PageResult {
@@ -92,7 +92,7 @@ async fn show(request: PageRequest) -> PageResult {
 
     let mut page = PageBuilder::named(&request, POLICY_FILE);
     page.button(lang.t("下载策略文件", "Download the file"), format!("{POLICY_FILE}/file"));
-    let since = found.history.first().map(|row| Cell::text(china_time(&row.active_from, 16)));
+    let since = found.history.first().map(|row| Cell::text(china_time(row.active_from, 16)));
     page.figures(vec![
         (lang.t("当前版本", "Active version"), Cell::count(found.version)),
         (lang.t("生效时间", "Active since"), since.unwrap_or_else(|| Cell::text(lang.t("默认策略", "Default policy")))),
@@ -103,7 +103,7 @@ async fn show(request: PageRequest) -> PageResult {
         add_scheduled(&mut page, change);
     }
     if let Some(dropped) = &found.dropped {
-        let at = china_time(&dropped.active_from, 16);
+        let at = china_time(dropped.active_from, 16);
         page.note(&lang.t(
             format!("原定于 {at} 生效的以下变更与当时的其他配置冲突，未能生效。"),
             format!("This change, which was due at {at}, contradicted the other values and was dropped."),
@@ -146,7 +146,7 @@ fn origin(lang: Lang, is_national: bool) -> &'static str {
 
 fn add_scheduled(page: &mut PageBuilder<'_>, change: &PolicyFileScheduled) {
     let (request, lang) = (page.request, page.layout.lang);
-    let (at, origin) = (china_time(&change.active_from, 16), origin(lang, change.national));
+    let (at, origin) = (china_time(change.active_from, 16), origin(lang, change.national));
     let title = lang.t(format!("{at} 起生效 · {origin}"), format!("From {at} · {origin}"));
     let may_cancel = if change.national { may_publish(request) } else { request.can(Permission::PolicySet) };
     let cancel = request.row_action("cancel_policy_change", POLICY_FILE, &[("number", &change.number.to_string())]);
@@ -175,9 +175,10 @@ fn add_values(page: &mut PageBuilder<'_>) {
 
 fn add_versions(page: &mut PageBuilder<'_>, found: &PolicyFileResponse) {
     let (request, lang) = (page.request, page.layout.lang);
-    let rows = found.history.iter().map(|row| {
-        [Cell::text(row.version), Cell::timestamp(&row.active_from), Cell::text(origin(lang, row.national))]
-    });
+    let rows = found
+        .history
+        .iter()
+        .map(|row| [Cell::text(row.version), Cell::time(row.active_from), Cell::text(origin(lang, row.national))]);
     let table = Table::new(lang.t(["版本", "生效时间", "来源"], ["Version", "Active from", "Origin"])).with_rows(rows);
     page.table_or(table, lang.t("策略尚未修改过。", "The policy has never been changed."));
     let rows = found.provinces.iter().map(|row| {
@@ -196,14 +197,14 @@ fn add_versions(page: &mut PageBuilder<'_>, found: &PolicyFileResponse) {
 async fn download(request: PageRequest) -> PageResult {
     request.require_staff(Permission::BooksRead)?;
     let found = request.or_error_page(request.api().call(policy::policy_file()).await)?;
-    let name = format!("policy-{}-v{}.toml", request.portal.context.province, found.version);
+    let name = format!("policy-{}-v{}.toml", request.portal.province(), found.version);
     Ok(request.attachment(([(CONTENT_TYPE, "application/toml; charset=utf-8")], found.file).into_response(), &name))
 }
 
 async fn upload(mut request: PageRequest) -> PageResult {
     request.require_staff(Permission::BooksRead)?;
     let upload = request.upload.take().ok_or_else(|| request.error_page(&ErrorCode::BodyIncomplete.into()))?;
-    let bytes = axum::body::to_bytes(upload.into_body(), request.portal.context.settings.http.body_bytes_max).await;
+    let bytes = axum::body::to_bytes(upload.into_body(), request.portal.settings().http.body_bytes_max).await;
     let bytes = bytes.map_err(|_| request.error_page(&ErrorCode::BodyTooLarge.into()))?;
     let Ok(text) = std::str::from_utf8(&bytes) else {
         let advice = request.t("请将文件另存为 UTF-8 编码后重新上传。", "Save the file as UTF-8, and upload it again.");
@@ -217,7 +218,7 @@ async fn apply(request: PageRequest) -> PageResult {
     // Browsers send CRLF, and omit the seconds of a time.
     let file = request.form.get("text").replace("\r\n", "\n");
     let active_from = request.form.non_empty("active_from").map(|time| format!("{time}:00+08:00"));
-    let body = PolicyFileRequest { file, active_from };
+    let body = PolicyFileRequest { file, active_from: active_from.map(Into::into) };
     let call = match request.form.get("scope") {
         "national" => policy::publish_policy_file(&body),
         _ => policy::apply_policy_file(&body),

@@ -10,6 +10,7 @@ use mpss_pages::page::Page;
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::REGULATOR_REPORTS;
 use mpss_pages::work_orders::Names;
+use mpss_values::ReportEditionStatus;
 
 use crate::pages::forms;
 use crate::pages::labels::name;
@@ -79,13 +80,13 @@ pub(crate) fn pages() -> Vec<Page> {
 }
 
 fn is_pending(report: &RegulatorReportResponse) -> bool {
-    report.editions.iter().any(|edition| edition.status == "pending")
+    report.editions.iter().any(|edition| edition.status == ReportEditionStatus::Pending)
 }
 
 /// Adds a warning if the active policy does not name the operator.
 fn add_operator_warning(page: &mut PageBuilder<'_>) {
     let request = page.request;
-    if request.portal.context.replica.read(|state| state.compliance_policy().disclosures.operator.name.is_empty()) {
+    if request.policies(|policies| policies.compliance().disclosures.operator.name.is_empty()) {
         page.warning(request.t(
             "尚未填写运营机构名称。报表采用月末时的名称，请在月末前由运维人员设置策略配置项 disclosures.operator.name。",
             "The operator has no name. A report takes the name at the end of its month, so have the policy key disclosures.operator.name set before then.",
@@ -101,7 +102,7 @@ async fn list(request: PageRequest) -> PageResult {
     let mut page = PageBuilder::named(&request, REGULATOR_REPORTS);
     add_operator_warning(&mut page);
     let rows = found.reports.iter().map(|report| {
-        let issued = report.editions.iter().rev().find_map(|edition| edition.issued_at.as_deref());
+        let issued = report.editions.iter().rev().find_map(|edition| edition.issued_at);
         let status = match issued {
             _ if is_pending(report) => Cell::badge(lang.t("生成中", "Generating"), Tone::Plain),
             Some(_) => Cell::badge(lang.t("已生成", "Issued"), Tone::Good),
@@ -111,7 +112,7 @@ async fn list(request: PageRequest) -> PageResult {
             Cell::nowrap(&report.month).link(format!("{REGULATOR_REPORTS}/{}", report.month)),
             status,
             Cell::count(report.editions.len()),
-            issued.map_or_else(Cell::default, Cell::timestamp),
+            issued.map_or_else(Cell::default, Cell::time),
         ]
     });
     let table =
@@ -157,9 +158,9 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
     let mut page =
         PageBuilder::new(request, &format!("{} {}", lang.t("监管报表", "Regulatory report"), report.month), &path);
     let is_unnamed = |state: &State| {
-        state.report_months().any(|(month, row)| row.figures.operator.is_empty() && month.to_string() == report.month)
+        state.report_months().any(|(month, row)| row.figures.operator.is_empty() && month == report.month.value())
     };
-    if request.portal.context.replica.read(is_unnamed) {
+    if request.read_local(Permission::BooksRead, |state| Some(is_unnamed(state))) == Some(true) {
         page.warning(lang.t(
             "该月月末时策略配置项 disclosures.operator.name 为空，因此该月各版报表均无运营机构名称。设置该配置项只对此后结束的月份有效。",
             "No edition of this report names the operator, because the policy key disclosures.operator.name was empty when the month ended. Setting it affects only months that end afterwards.",
@@ -182,7 +183,7 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
         let digest = row.summary.as_ref().map(|summary| format!("SHA-256 {}", summary.file_sha256));
         Some([
             Cell::text(row.edition),
-            Cell::timestamp(row.issued_at.as_deref()?),
+            Cell::time(row.issued_at?),
             Cell::text(lang.t("下载 CSV", "Download CSV")).link(link("file")).caption(digest.unwrap_or_default()),
             Cell::text(lang.t("下载 JWS", "Download JWS")).link(link("signature")),
         ])

@@ -4,12 +4,12 @@ use mpss_client::compliance::risk::{self, RiskRuleInfo};
 use mpss_domain::policy::{PolicyKey, PolicyValue};
 use mpss_domain::staff::Permission;
 use mpss_pages::builder::{Cell, Chart, PageBuilder, Series, Table, Tone, Unit};
+use mpss_pages::labelled::Labelled;
 use mpss_pages::lang::Lang;
 use mpss_pages::page::Page;
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{BACKTESTS, POLICY_FILE, RISK_CASES, RISK_RULES};
-
-use crate::pages::labels::{CASE_STATUSES, PATTERNS};
+use mpss_values::RiskCaseStatus;
 
 /// Pages show durations in minutes; the policy has them in ms.
 pub(crate) const MINUTE_MS: i64 = 60_000;
@@ -72,7 +72,7 @@ pub(crate) fn add_disabled_note(page: &mut PageBuilder<'_>) {
 async fn show(request: PageRequest) -> PageResult {
     request.require_staff(Permission::RiskCaseRead)?;
     let (lang, found) = (request.lang, request.or_error_page(request.api().call(risk::risk_rules()).await)?);
-    let policies = request.portal.context.replica.read(|state| state.policies());
+    let policies = request.policies(|policies| policies.all());
     let mut page = PageBuilder::named(&request, RISK_RULES);
     if request.can(Permission::RiskBacktest) {
         page.button(lang.t("试用其他阈值", "Try other thresholds"), BACKTESTS);
@@ -88,11 +88,7 @@ async fn show(request: PageRequest) -> PageResult {
         let cases = |view: &str| format!("{RISK_CASES}?pattern={}&view={view}", rule.pattern);
         let rate = |percent: u64| Cell::count(format!("{percent}%")).share(percent.into(), 100);
         [
-            Cell::text(PATTERNS.of(lang, &rule.pattern)).link(cases("all")).caption(describe(
-                lang,
-                &rule.pattern,
-                &keys,
-            )),
+            Cell::text(rule.pattern.label(lang)).link(cases("all")).caption(describe(lang, rule.pattern.name(), &keys)),
             match rule.is_enabled {
                 true => Cell::badge(lang.t("已启用", "On"), Tone::Good),
                 false => Cell::badge(lang.t("未启用", "Off"), Tone::Plain),
@@ -114,22 +110,22 @@ async fn show(request: PageRequest) -> PageResult {
         "The rate is the share of false alarms among the decided cases. Further hits before a decision open no new case.",
     ));
     if let Some(at) = &found.checked_until {
-        page.facts(vec![(lang.t("交易已监测至", "Transactions checked until"), Cell::timestamp(at))]);
+        page.facts(vec![(lang.t("交易已监测至", "Transactions checked until"), Cell::time(at))]);
     }
     Ok(page.render(None))
 }
 
 fn chart(lang: Lang, rules: &[RiskRuleInfo]) -> Chart {
-    let series = |status: &str, count: fn(&RiskRuleInfo) -> u64| -> Series {
-        (CASE_STATUSES.of(lang, status).to_owned(), rules.iter().map(|rule| Some(count(rule).into())).collect())
+    let series = |status: RiskCaseStatus, count: fn(&RiskRuleInfo) -> u64| -> Series {
+        (status.label(lang).to_owned(), rules.iter().map(|rule| Some(count(rule).into())).collect())
     };
     let bars = [
-        series("reported", |rule| rule.reported),
-        series("confirmed", |rule| rule.confirmed),
-        series("false_alarm", |rule| rule.false_alarms),
-        series("open", |rule| rule.open),
+        series(RiskCaseStatus::Reported, |rule| rule.reported),
+        series(RiskCaseStatus::Confirmed, |rule| rule.confirmed),
+        series(RiskCaseStatus::FalseAlarm, |rule| rule.false_alarms),
+        series(RiskCaseStatus::Open, |rule| rule.open),
     ];
-    let labels: Vec<String> = rules.iter().map(|rule| PATTERNS.of(lang, &rule.pattern).to_owned()).collect();
+    let labels: Vec<String> = rules.iter().map(|rule| rule.pattern.label(lang).to_owned()).collect();
     Chart::new(lang, Unit::Count, (lang.t("规则", "Rule"), &labels), &bars, None)
 }
 

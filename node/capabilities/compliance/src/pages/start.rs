@@ -7,6 +7,7 @@ use mpss_pages::builder::{Cell, PageBuilder, Table};
 use mpss_pages::page::Page;
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{COMPLIANCE, PENDING_APPROVALS, POLICY_FILE, REGULATOR_REPORTS, RISK_CASES};
+use mpss_values::AutomaticLimitStatus;
 
 use crate::pages::{cases, forms, rules};
 
@@ -24,7 +25,7 @@ async fn show(request: PageRequest) -> PageResult {
     let approvals = forms::pending(&request).await;
     let decidable = approvals.iter().filter(|approval| approval.refusal.is_none()).count();
     let (version, is_monitoring) =
-        request.portal.context.replica.read(|state| (state.policy_version(), state.compliance_policy().risk.enabled));
+        request.policies(|policies| (policies.version(), policies.compliance().risk.enabled));
 
     let mut page = PageBuilder::named(&request, COMPLIANCE);
     page.figures(vec![
@@ -55,14 +56,14 @@ async fn show(request: PageRequest) -> PageResult {
 
 /// Adds the number of subscribers in each grade of the automatic limits, if those apply.
 fn add_grades(page: &mut PageBuilder<'_>, limits: &AutomaticLimitSummary) {
-    if limits.status != "on" {
+    if limits.status != AutomaticLimitStatus::On {
         return;
     }
     let lang = page.layout.lang;
     let total: i128 = limits.grades.iter().map(|row| i128::from(row.subscribers)).sum();
     let rows = limits.grades.iter().map(|row| {
         [
-            Cell::text(&row.grade),
+            Cell::text(row.grade),
             Cell::count(format!("{}%", row.percent)),
             Cell::count(row.subscribers).share(row.subscribers.into(), total),
         ]
@@ -71,6 +72,6 @@ fn add_grades(page: &mut PageBuilder<'_>, limits: &AutomaticLimitSummary) {
         lang.t(["等级", "占实名等级日限额", "用户数"], ["Grade", "Share of the tier's daily limit", "Subscribers"]);
     page.section(lang.t("自动限额", "Automatic limits"), Table::new(headings).with_rows(rows));
     let running = || Cell::text(lang.t("正在评定", "Running now"));
-    let next = limits.next_grading_at.as_deref().map_or_else(running, Cell::timestamp);
+    let next = limits.next_grading_at.map_or_else(running, Cell::time);
     page.facts(vec![(lang.t("下次评定", "Next grading"), next)]);
 }

@@ -5,28 +5,16 @@ use mpss_client::compliance::persons::{self, PersonInfo, PersonStatusResponse};
 use mpss_client::compliance::{blocklist, risk};
 use mpss_domain::staff::Permission;
 use mpss_pages::builder::{Cell, PageBuilder, Table, Tone};
-use mpss_pages::labels::label;
+use mpss_pages::labelled::Labelled;
 use mpss_pages::lang::Lang;
 use mpss_pages::layout::{china_time, yuan};
 use mpss_pages::orders::in_language;
 use mpss_pages::work_orders::Names;
+use mpss_values::{IdDocumentStatus, SpendingPeriod, Tier};
 
 use crate::pages::cases;
-use crate::pages::labels::name;
 
 const TIERS: Names = Names(&[("anonymous", "Ⅰ类", "Ⅰ"), ("basic", "Ⅱ类", "Ⅱ"), ("full", "Ⅲ类", "Ⅲ")]);
-
-/// The sources that confirm an identity.
-const SOURCES: Names = Names(&[
-    ("operator", "运营商", "Carrier"),
-    ("police", "公安", "Police"),
-    ("bank", "银行", "Bank"),
-    ("social_insurance", "社保", "Social insurance"),
-    ("housing_fund", "公积金", "Housing fund"),
-    ("tax", "税务", "Tax office"),
-    ("credit_bureau", "征信", "Credit bureau"),
-    ("in_person", "面对面核验", "In person"),
-]);
 
 /// Adds the identity and the automatic limit of the subscriber `number`, and the blocklist entries and risk cases that
 /// the user may see.
@@ -66,7 +54,7 @@ pub async fn subscriber_sections(page: &mut PageBuilder<'_>, number: &str) {
 
 fn add_identity(page: &mut PageBuilder<'_>, status: &PersonStatusResponse) {
     let (request, lang) = (page.request, page.layout.lang);
-    let tier = Cell::text(TIERS.of(lang, &status.tier)).caption(label(lang, &status.tier));
+    let tier = Cell::text(TIERS.of(lang, status.tier.name())).caption(status.tier.label(lang));
     let mut facts = vec![(lang.t("账户类别", "Account class"), tier)];
     match &status.person {
         Some(person) => facts.extend(person_facts(lang, person)),
@@ -75,22 +63,22 @@ fn add_identity(page: &mut PageBuilder<'_>, status: &PersonStatusResponse) {
     }
     facts.extend(crate::pages::identity::link(request, &status.customer_code).filter(|_| status.person.is_some()));
     if let Some(spending) = &status.spending {
-        let name = match spending.period.as_str() {
-            "year" => lang.t("本年余额支付：已用 / 限额", "Spent from the balance this year / limit"),
+        let name = match spending.period {
+            SpendingPeriod::Year => lang.t("本年余额支付：已用 / 限额", "Spent from the balance this year / limit"),
             _ => lang.t("累计余额支付：已用 / 限额", "Spent from the balance in total / limit"),
         };
         let note = match spending.transfers_allowed {
             true => lang.t("按该客户在本省的全部号码合计", "Summed over the person's numbers in the province"),
             false => lang.t("该类别不能转账", "This class cannot send transfers"),
         };
-        facts.push((name, Cell::text(format!("{} / {}", yuan(&spending.used), yuan(&spending.limit))).caption(note)));
+        facts.push((name, Cell::text(format!("{} / {}", yuan(spending.used), yuan(spending.limit))).caption(note)));
     }
     if status.attempts_left == Some(0) {
         let locked = Cell::badge(lang.t("失败次数过多，今日已锁定", "Locked for today after failed checks"), Tone::Bad);
         facts.push((lang.t("在线认证", "Online verification"), locked));
     }
     page.facts(facts);
-    if status.tier != "full" && request.can(Permission::IdDocumentRecord) {
+    if status.tier != Tier::Full && request.can(Permission::IdDocumentRecord) {
         if status.online_checks {
             let (basic, full) = (status.basic_sources, status.full_sources);
             page.hint(&lang.t(
@@ -107,9 +95,9 @@ fn add_identity(page: &mut PageBuilder<'_>, status: &PersonStatusResponse) {
 
 fn person_facts(lang: Lang, person: &PersonInfo) -> [(&'static str, Cell); 4] {
     let until = person.valid_until.as_deref().unwrap_or_else(|| lang.t("长期", "No expiry"));
-    let validity = match person.document_status.as_str() {
-        "valid" => Cell::text(until),
-        "expired" => {
+    let validity = match person.document_status {
+        IdDocumentStatus::Valid => Cell::text(until),
+        IdDocumentStatus::Expired => {
             let day = person.lapses_on.as_ref();
             let note = day.map(|day| lang.t(format!("{day} 起按Ⅰ类管理"), format!("Class Ⅰ applies from {day}")));
             Cell::badge(&lang.t(format!("已于 {until} 到期"), format!("Expired on {until}")), Tone::Warn)
@@ -119,8 +107,8 @@ fn person_facts(lang: Lang, person: &PersonInfo) -> [(&'static str, Cell); 4] {
             .caption(lang.t("更新证件前按Ⅰ类管理", "Class Ⅰ applies until the document is renewed")),
     };
     let separator = lang.t("、", ", ");
-    let sources: Vec<&str> = person.checks.iter().map(|check| name(&SOURCES, lang, &check.source)).collect();
-    let last = person.checks.iter().map(|check| china_time(&check.at, 16)).max().unwrap_or_default();
+    let sources: Vec<&str> = person.checks.iter().map(|check| check.source.label(lang)).collect();
+    let last = person.checks.iter().map(|check| china_time(check.at, 16)).max().unwrap_or_default();
     [
         (lang.t("身份信息", "Name and document"), Cell::text(&person.name_masked).caption(&person.id_number_masked)),
         (lang.t("证件有效期", "Document valid until"), validity),
@@ -146,7 +134,7 @@ fn add_automatic_limit(page: &mut PageBuilder<'_>, limits: &AutomaticLimitRespon
     });
     page.heading(lang.t("自动限额", "Automatic limit"));
     page.facts(vec![
-        (lang.t("等级", "Grade"), Cell::text(&assessment.grade).caption(share)),
+        (lang.t("等级", "Grade"), Cell::text(assessment.grade).caption(share)),
         (lang.t("评定日期", "Graded on"), Cell::text(&assessment.assessed_on)),
         (
             lang.t("告知用户的原因", "Reason given to the subscriber"),
@@ -156,11 +144,11 @@ fn add_automatic_limit(page: &mut PageBuilder<'_>, limits: &AutomaticLimitRespon
     ]);
     let rows = limits.accounts.iter().map(|account| {
         [
-            Cell::text(label(lang, &account.kind)),
-            Cell::yuan(&account.tier_limit),
-            account.automatic_limit.as_deref().map_or_else(Cell::default, Cell::yuan),
-            Cell::yuan(&account.own_limit),
-            Cell::yuan(&account.daily_limit).highlighted(true),
+            Cell::text(account.kind.label(lang)),
+            Cell::yuan(account.tier_limit),
+            account.automatic_limit.map_or_else(Cell::default, Cell::yuan),
+            Cell::yuan(account.own_limit),
+            Cell::yuan(account.daily_limit).highlighted(true),
         ]
     });
     let headings = lang.t(

@@ -8,16 +8,14 @@ use mpss_api::submit::submit;
 use mpss_client::corporate::payers::{CollectionListResponse, CollectionResponse, ReleaseCollectionRequest};
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::command::{ReleaseCollection, RetryCollection};
-use mpss_domain::corporate::payers::{Collection, CollectionStatus};
+use mpss_domain::corporate::payers::Collection;
 use mpss_domain::{Command, CorporateId, Month, PayerId, State as ProvinceState};
 use mpss_http::approval::OperationResult;
 use mpss_http::validation::field;
 use mpss_http::{Problem, response};
+use mpss_values as values;
 
 use crate::api::payers::{self, PAGE_DEFAULT, PAGE_MAX};
-
-/// The status that the API shows in place of any other while a collection is held.
-const HELD: &str = "held";
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![
@@ -28,27 +26,27 @@ pub(crate) fn routes() -> Vec<Route> {
     ]
 }
 
-fn status_of(state: &ProvinceState, row: &Collection) -> &'static str {
-    if state.is_collection_held(row) { HELD } else { row.status.name() }
+fn status_of(state: &ProvinceState, row: &Collection) -> values::CollectionStatus {
+    if state.is_collection_held(row) { values::CollectionStatus::Held } else { row.status.into() }
 }
 
 fn render(state: &ProvinceState, row: &Collection) -> Option<CollectionResponse> {
     let payer = state.payer(row.payer)?;
     Some(CollectionResponse {
-        corporate_id: payer.customer.to_string(),
+        corporate_id: payer.customer.into(),
         corporate_name: state.corporate_customer(payer.customer)?.name.clone(),
-        payer_id: payer.id.to_string(),
+        payer_id: payer.id.into(),
         payer_name: payer.name.clone(),
-        cycle: row.cycle.to_string(),
-        amount: row.amount.to_string(),
-        settlement_id: row.settlement.to_string(),
-        status: status_of(state, row).to_owned(),
+        cycle: row.cycle.into(),
+        amount: row.amount.into(),
+        settlement_id: row.settlement.into(),
+        status: status_of(state, row),
         attempts: row.attempts,
         failure: row.failure.map(|refusal| refusal.code().to_owned()),
-        attempted_at: row.attempted_at.map(|(_, latest)| latest.to_string()),
-        next_attempt_at: row.next_attempt_at.map(|at| at.to_string()),
-        overdue_since: row.overdue_since.map(|at| at.to_string()),
-        collected_at: row.collected_at.map(|at| at.to_string()),
+        attempted_at: row.attempted_at.map(|(_, latest)| latest.into()),
+        next_attempt_at: row.next_attempt_at.map(Into::into),
+        overdue_since: row.overdue_since.map(Into::into),
+        collected_at: row.collected_at.map(Into::into),
     })
 }
 
@@ -62,9 +60,7 @@ fn key_after(cursor: &str) -> Result<(PayerId, Month), Problem> {
 fn page(state: &ProvinceState, call: &ApiRequest, payer: Option<PayerId>) -> HandlerResult {
     let query = call.query(&["status", "cursor", "limit"])?;
     let limit = query.limit("limit", PAGE_DEFAULT, PAGE_MAX)?;
-    let names = CollectionStatus::ALL.iter().map(|status| status.name()).chain([HELD]);
-    let choices: Vec<_> = names.map(|name| (name, name)).collect();
-    let status = query.get("status").map(|text| field::choice("status", text, &choices)).transpose()?;
+    let status = query.value::<values::CollectionStatus>("status")?;
     let start = (payer.unwrap_or(PayerId::from_bits(0)), Month::MIN);
     let first = query.get("cursor").map_or(Ok(start), key_after)?.max(start);
     let in_scope = state.collections_from(first).take_while(|row| payer.is_none_or(|payer| row.payer == payer));
@@ -81,11 +77,11 @@ fn page(state: &ProvinceState, call: &ApiRequest, payer: Option<PayerId>) -> Han
 #[utoipa::path(
     get, path = "/v1/corporate-customers/{id}/payer-accounts/{payer}/collections", tag = "corporate", operation_id = "list_payer_collections",
     params(
-        ("id" = String, Path, description = "The corporate customer", example = "F20260101120000000-44-00001"),
-        ("payer" = String, Path, description = "The payer account", example = "H20260101120000000-44-00001"),
-        ("status" = Option<String>, Query, description = "Only collections that are `open`, `reversing`, `in_doubt`, `refused`, `overdue`, `held` or `collected`", example = "overdue"),
+        ("id" = values::CorporateId, Path, description = "The corporate customer", example = "F20260101120000000-44-00001"),
+        ("payer" = values::PayerId, Path, description = "The payer account", example = "H20260101120000000-44-00001"),
+        ("status" = Option<values::CollectionStatus>, Query, description = "Only collections with this status", example = "overdue"),
         ("cursor" = Option<String>, Query, description = "The cursor from the previous page", pattern = "^H<id>[.]20([2-7][0-9]|8[0-8])-(0[1-9]|1[0-2])$", example = "H20260101120000000-44-00001.2026-11"),
-        ("limit" = Option<u32>, Query, description = "Maximum number of rows, 1 to 200; default 50"),
+        ("limit" = Option<u32>, Query, minimum = 1, maximum = 200, description = "Maximum number of rows, 1 to 200; default 50"),
     ),
     responses((status = 200, description = "A page of collections", body = CollectionListResponse)),
 )]
@@ -98,9 +94,9 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 #[utoipa::path(
     get, path = "/v1/corporate-collections", tag = "corporate", operation_id = "list_corporate_collections",
     params(
-        ("status" = Option<String>, Query, description = "Only collections that are `open`, `reversing`, `in_doubt`, `refused`, `overdue`, `held` or `collected`", example = "overdue"),
+        ("status" = Option<values::CollectionStatus>, Query, description = "Only collections with this status", example = "overdue"),
         ("cursor" = Option<String>, Query, description = "The cursor from the previous page", pattern = "^H<id>[.]20([2-7][0-9]|8[0-8])-(0[1-9]|1[0-2])$", example = "H20260101120000000-44-00001.2026-11"),
-        ("limit" = Option<u32>, Query, description = "Maximum number of rows, 1 to 200; default 50"),
+        ("limit" = Option<u32>, Query, minimum = 1, maximum = 200, description = "Maximum number of rows, 1 to 200; default 50"),
     ),
     responses((status = 200, description = "A page of collections", body = CollectionListResponse)),
 )]
@@ -116,9 +112,9 @@ async fn list_all(State(api): State<ApiState>, call: ApiRequest) -> HandlerResul
 #[utoipa::path(
     post, path = "/v1/corporate-customers/{id}/payer-accounts/{payer}/collections/{cycle}/attempts", tag = "corporate", operation_id = "retry_collection",
     params(
-        ("id" = String, Path, description = "The corporate customer", example = "F20260101120000000-44-00001"),
-        ("payer" = String, Path, description = "The payer account", example = "H20260101120000000-44-00001"),
-        ("cycle" = String, Path, description = "The cycle", pattern = "^20([2-7][0-9]|8[0-8])-?(0[1-9]|1[0-2])$", example = "2026-11"),
+        ("id" = values::CorporateId, Path, description = "The corporate customer", example = "F20260101120000000-44-00001"),
+        ("payer" = values::PayerId, Path, description = "The payer account", example = "H20260101120000000-44-00001"),
+        ("cycle" = values::Month, Path, description = "The cycle", example = "2026-11"),
     ),
     responses((status = 200, description = "The debit is queued; the list of collections shows its result", body = OperationResult)),
 )]
@@ -136,9 +132,9 @@ async fn retry(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 #[utoipa::path(
     post, path = "/v1/corporate-customers/{id}/payer-accounts/{payer}/collections/{cycle}/release", tag = "corporate", operation_id = "release_collection",
     params(
-        ("id" = String, Path, description = "The corporate customer", example = "F20260101120000000-44-00001"),
-        ("payer" = String, Path, description = "The payer account", example = "H20260101120000000-44-00001"),
-        ("cycle" = String, Path, description = "The cycle", pattern = "^20([2-7][0-9]|8[0-8])-?(0[1-9]|1[0-2])$", example = "2026-11"),
+        ("id" = values::CorporateId, Path, description = "The corporate customer", example = "F20260101120000000-44-00001"),
+        ("payer" = values::PayerId, Path, description = "The payer account", example = "H20260101120000000-44-00001"),
+        ("cycle" = values::Month, Path, description = "The cycle", example = "2026-11"),
     ),
     request_body = ReleaseCollectionRequest,
     responses((status = 200, description = "Approved; the response to a repeated request", body = OperationResult)),
@@ -147,7 +143,7 @@ async fn release(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult
     let key = call.key()?;
     let (customer, payer) = payers::ids(&call)?;
     let body = call.json::<ReleaseCollectionRequest>()?;
-    let lost_debit = body.difference_id.as_deref().map(|text| field::id("difference_id", text)).transpose()?;
+    let lost_debit = field::optional("difference_id", &body.difference_id)?;
     let command = ReleaseCollection { customer, payer, cycle: field::id("cycle", call.param("cycle"))?, lost_debit };
     submit(&api, call.request(key, &body), Command::ReleaseCollection(command), None).await
 }

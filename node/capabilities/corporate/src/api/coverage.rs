@@ -16,6 +16,7 @@ use mpss_http::approval::operation_result;
 use mpss_http::validation::amount::amount;
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem};
+use mpss_values::{CoverageKind, MemberConsent, Yuan};
 
 /// Number of past months whose use is shown.
 const USED_MONTHS: u32 = 3;
@@ -95,7 +96,10 @@ pub(crate) fn since(text: Option<&str>) -> Result<Option<Month>, Problem> {
 
 /// Parses the way in which new members consent.
 pub(crate) fn consent(text: Option<&str>) -> Result<Consent, Problem> {
-    field::choice("consent", text.unwrap_or("sms"), &[("sms", Consent::BySms), ("signed", Consent::Signed)])
+    Ok(match text.map(|text| field::parse_as::<MemberConsent>("consent", text)).transpose()? {
+        None | Some(MemberConsent::Sms) => Consent::BySms,
+        Some(MemberConsent::Signed) => Consent::Signed,
+    })
 }
 
 /// Parses a cursor that is a position.
@@ -111,8 +115,10 @@ fn positive(name: &'static str, text: &str) -> Result<Money, Problem> {
 
 /// Parses a rule from its name, its amount in yuan and its items.
 pub(crate) fn rule(name: &str, fixed: Option<&str>, items: &[CorporateCoveredItem]) -> Result<CoverageRule, Problem> {
-    let name = field::choice("rule", name, &[("full", "full"), ("fixed", "fixed"), ("by_item", "by_item")])?;
-    for (field, owner, is_given) in [("amount", "fixed", fixed.is_some()), ("items", "by_item", !items.is_empty())] {
+    let name = field::parse_as::<CoverageKind>("rule", name)?;
+    for (field, owner, is_given) in
+        [("amount", CoverageKind::Fixed, fixed.is_some()), ("items", CoverageKind::ByItem, !items.is_empty())]
+    {
         if is_given && name != owner {
             return Err(Problem::field(ErrorCode::ConflictingFields, field, format!("only for the rule {owner}")));
         }
@@ -123,10 +129,9 @@ pub(crate) fn rule(name: &str, fixed: Option<&str>, items: &[CorporateCoveredIte
     if let Some(fixed) = fixed {
         return positive("amount", fixed).map(CoverageRule::Fixed);
     }
-    let choices: Vec<_> = FeeItem::ALL.iter().map(|item| (item.name(), *item)).collect();
     let mut covered: Vec<CoveredItem> = Vec::new();
     for CorporateCoveredItem { item, cap } in items {
-        let item = field::choice("items", item, &choices)?;
+        let item = field::parse("items", item)?;
         if covered.iter().any(|known| known.item == item) {
             return Err(Problem::field(ErrorCode::DuplicateField, "items", format!("{} occurs twice", item.name())));
         }
@@ -145,20 +150,20 @@ pub(crate) fn render(
 ) -> CorporateCoverage {
     let (amount, items) = match &coverage.rule {
         CoverageRule::Full => (None, &[][..]),
-        CoverageRule::Fixed(amount) => (Some(amount.to_string()), &[][..]),
+        CoverageRule::Fixed(amount) => (Some(Yuan(*amount)), &[][..]),
         CoverageRule::ByItem(items) => (None, &items[..]),
     };
     let item = |covered: &CoveredItem| CorporateCoveredItem {
-        item: covered.item.name().to_owned(),
-        cap: covered.cap.map(|cap| cap.to_string()),
+        item: covered.item.name().into(),
+        cap: covered.cap.map(|cap| cap.to_string()).map(Into::into),
     };
     let periods = (1..=USED_MONTHS).map(|months| Month::at(state.now()).minus(months));
     CorporateCoverage {
-        payer_id: coverage.payer.to_string(),
-        rule: coverage.rule.name().to_owned(),
+        payer_id: coverage.payer.into(),
+        rule: (&coverage.rule).into(),
         amount,
         items: items.iter().map(item).collect(),
-        since: coverage.since.to_string(),
+        since: coverage.since.into(),
         awaits_consent: state.coverage_by(customer, number).is_none(),
         paused: !state.is_covering(coverage.payer),
         used: periods.filter_map(|period| use_in(state, customer, number, period)).collect(),
@@ -173,11 +178,9 @@ fn use_in(state: &State, customer: CorporateId, number: BilledNumber, period: Mo
     let covered = bill.covered;
     let items = FeeItem::ALL.iter().zip(covered).filter(|(_, amount)| amount.is_positive());
     Some(CorporateUse {
-        period: period.to_string(),
-        status: bill.status.name().to_owned(),
-        amount: covered.into_iter().sum::<Money>().to_string(),
-        items: items
-            .map(|(item, amount)| CorporateItemUse { item: item.name().to_owned(), amount: amount.to_string() })
-            .collect(),
+        period: period.into(),
+        status: bill.status.into(),
+        amount: covered.into_iter().sum::<Money>().into(),
+        items: items.map(|(item, amount)| CorporateItemUse { item: item.into(), amount: amount.into() }).collect(),
     })
 }

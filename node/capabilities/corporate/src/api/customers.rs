@@ -2,6 +2,7 @@
 //! and in the messages to the bank.
 
 use axum::extract::State;
+use mpss_api::access::record::Record;
 use mpss_api::access::{Route, route};
 use mpss_api::admission::{document_response, encrypt_account, validate_document};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
@@ -18,16 +19,17 @@ use mpss_domain::base::credit_code::CreditCode;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::base::time::IdError;
 use mpss_domain::command::{AdmitCorporate, ChangeCorporate, CustomerChange};
-use mpss_domain::corporate::customers::{Customer, CustomerKind, CustomerStatus, Mandate, MandateTerms};
+use mpss_domain::corporate::customers::{Customer, CustomerStatus, Mandate, MandateTerms};
 use mpss_domain::{Command, CorporateId, Outcome, Refusal, State as ProvinceState};
 use mpss_http::approval::OperationResult;
 use mpss_http::validation::{field, text};
 use mpss_http::{ErrorCode, Problem, response};
+use mpss_values as values;
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![
         route!(admit, CorporateAdmit),
-        route!(list, CorporateRead),
+        route!(list, CorporateRead).record(Record::CorporateList),
         route!(show, CorporateRead).forward_by_id::<CorporateId>(),
         route!(suspend, CorporateSuspend).forward_by_id::<CorporateId>(),
         route!(resume, CorporateChange).forward_by_id::<CorporateId>(),
@@ -83,7 +85,7 @@ fn mandate_terms(
 
 fn mandate_response(mandate: &Mandate) -> CorporateMandateResponse {
     CorporateMandateResponse {
-        status: mandate.status.name().to_owned(),
+        status: mandate.status.into(),
         bank: mandate.account.bank.clone(),
         last_four: mandate.account.last_four.clone(),
         reference: mandate.reference.clone(),
@@ -93,18 +95,18 @@ fn mandate_response(mandate: &Mandate) -> CorporateMandateResponse {
 
 fn customer_response(state: &ProvinceState, row: &Customer) -> CorporateCustomerResponse {
     CorporateCustomerResponse {
-        corporate_id: row.id.to_string(),
+        corporate_id: row.id.into(),
         name: row.name.clone(),
-        kind: row.kind.name().to_owned(),
+        kind: row.kind.into(),
         credit_code: row.credit_code.to_string(),
-        status: row.status.name().to_owned(),
-        contact_msisdn: row.contact.to_string(),
+        status: row.status.into(),
+        contact_msisdn: row.contact.into(),
         documents: row.documents.iter().map(document_response).collect(),
         mandate: mandate_response(row.current_mandate()),
         changing_mandate: row.standby.is_some().then(|| mandate_response(&row.mandate)),
         mandate_refusal: row.mandate_refusal.map(|refusal| refusal.code().to_owned()),
-        returns_held_until: row.returns_held_until().filter(|until| *until > state.now()).map(|at| at.to_string()),
-        created_at: row.id.issued_at().to_string(),
+        returns_held_until: row.returns_held_until().filter(|until| *until > state.now()).map(Into::into),
+        created_at: row.id.issued_at().into(),
         log_index: state.index(),
     }
 }
@@ -141,10 +143,9 @@ async fn admit(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let key = call.key()?;
     let input: CorporateAdmissionRequest<'_> = call.json()?;
     let name = text::text("name", &input.name, NAME_CHARS_MAX)?;
-    let kinds: Vec<_> = CustomerKind::ALL.iter().map(|kind| (kind.name(), *kind)).collect();
-    let kind = field::choice("kind", &input.kind, &kinds)?;
+    let kind = field::parse("kind", &input.kind)?;
     let credit_code = parse_credit_code(&input.credit_code)?;
-    let contact = field::msisdn("contact_msisdn", &input.contact_msisdn)?;
+    let contact = field::parse("contact_msisdn", &input.contact_msisdn)?;
     let documents = input.documents.iter().map(validate_document).collect::<Result<Vec<_>, _>>()?;
     let fields = ["mandate.bank", "mandate.account_number", "mandate.reference", "mandate.bank_name"];
     let (mandate, digest) = mandate_terms(&api, &name, &input.mandate, fields)?;
@@ -152,8 +153,8 @@ async fn admit(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let request = call.request(key, &(&input, digest));
     let reply = api.propose(request, Command::AdmitCorporate(Box::new(command))).await?;
     let Outcome::Corporate(id) = reply.outcome else { return Err(unexpected(&reply)) };
-    let status = CustomerStatus::InReview.name().to_owned();
-    let body = CorporateAdmissionResponse { corporate_id: id.to_string(), status, log_index: reply.index };
+    let status = CustomerStatus::InReview.into();
+    let body = CorporateAdmissionResponse { corporate_id: id.into(), status, log_index: reply.index };
     Ok(response::created(&body, &reply, &format!("/v1/corporate-customers/{id}")))
 }
 
@@ -165,9 +166,9 @@ async fn admit(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     params(
         ("name" = Option<String>, Query, description = "Only names that contain this text, in either case", example = "珠江"),
         ("credit_code" = Option<String>, Query, description = "Only this unified social credit code", example = "91440101MA5900001Y"),
-        ("status" = Option<String>, Query, description = "Only this status: `in_review`, `active`, `suspended`, `closed` or `rejected`", example = "active"),
-        ("cursor" = Option<String>, Query, description = "`next_cursor` of the previous page", example = "F20260101120000000-44-00001"),
-        ("limit" = Option<u32>, Query, description = "Customers on the page, 1 to 200; default 50"),
+        ("status" = Option<values::CorporateStatus>, Query, description = "Only this status", example = "active"),
+        ("cursor" = Option<values::CorporateId>, Query, description = "`next_cursor` of the previous page", example = "F20260101120000000-44-00001"),
+        ("limit" = Option<u32>, Query, minimum = 1, maximum = 200, description = "Customers on the page, 1 to 200; default 50"),
     ),
     responses((status = 200, description = "A page", body = CorporateCustomerListResponse)),
 )]
@@ -175,8 +176,7 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let query = call.query(&["name", "credit_code", "status", "cursor", "limit"])?;
     let limit = query.limit("limit", PAGE_DEFAULT, PAGE_MAX)?;
     let after: Option<CorporateId> = query.get("cursor").map(|text| field::id("cursor", text)).transpose()?;
-    let statuses: Vec<_> = CustomerStatus::ALL.iter().map(|status| (status.name(), *status)).collect();
-    let status = query.get("status").map(|text| field::choice("status", text, &statuses)).transpose()?;
+    let status = query.value::<values::CorporateStatus>("status")?;
     let code = query.get("credit_code").map(parse_credit_code).transpose()?;
     let name = query.get("name").map(|name| name.trim().to_lowercase());
     let own = call.staff()?.corporate;
@@ -189,14 +189,14 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     });
     let customers: Vec<_> = found.by_ref().take(limit).map(|row| customer_response(&view, row)).collect();
     let has_more = found.next().is_some();
-    let next_cursor = customers.last().filter(|_| has_more).map(|last| last.corporate_id.clone());
+    let next_cursor = customers.last().filter(|_| has_more).map(|last| last.corporate_id.to_string());
     Ok(response::found(&CorporateCustomerListResponse { customers, next_cursor, log_index: view.index() }))
 }
 
 /// Get a corporate customer.
 #[utoipa::path(
     get, path = "/v1/corporate-customers/{id}", tag = "corporate", operation_id = "get_corporate_customer",
-    params(("id" = String, Path, description = "The corporate customer", example = "F20260101120000000-44-00001")),
+    params(("id" = values::CorporateId, Path, description = "The corporate customer", example = "F20260101120000000-44-00001")),
     responses((status = 200, description = "The customer", body = CorporateCustomerResponse)),
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -209,7 +209,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 /// No bill is covered while the customer is suspended, and its members are told. Collections continue.
 #[utoipa::path(
     post, path = "/v1/corporate-customers/{id}/suspension", tag = "corporate", operation_id = "suspend_corporate_customer",
-    params(("id" = String, Path, description = "The corporate customer", example = "F20260101120000000-44-00001")),
+    params(("id" = values::CorporateId, Path, description = "The corporate customer", example = "F20260101120000000-44-00001")),
     responses((status = 200, description = "Suspended", body = OperationResult)),
 )]
 async fn suspend(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -222,7 +222,7 @@ async fn suspend(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult
 /// Bills that were decided during the suspension stay with the members.
 #[utoipa::path(
     post, path = "/v1/corporate-customers/{id}/resumption", tag = "corporate", operation_id = "resume_corporate_customer",
-    params(("id" = String, Path, description = "The corporate customer", example = "F20260101120000000-44-00001")),
+    params(("id" = values::CorporateId, Path, description = "The corporate customer", example = "F20260101120000000-44-00001")),
     responses((status = 200, description = "Approved; the response to a repeated request", body = OperationResult)),
 )]
 async fn resume(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -236,7 +236,7 @@ async fn resume(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult 
 /// asked to end the mandate.
 #[utoipa::path(
     post, path = "/v1/corporate-customers/{id}/closure", tag = "corporate", operation_id = "close_corporate_customer",
-    params(("id" = String, Path, description = "The corporate customer", example = "F20260101120000000-44-00001")),
+    params(("id" = values::CorporateId, Path, description = "The corporate customer", example = "F20260101120000000-44-00001")),
     responses((status = 200, description = "Approved; the response to a repeated request", body = OperationResult)),
 )]
 async fn close(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -250,7 +250,7 @@ async fn close(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 /// one. The contact is then told by SMS, and no prepaid money is returned for 7 days.
 #[utoipa::path(
     put, path = "/v1/corporate-customers/{id}/mandate", tag = "corporate", operation_id = "replace_corporate_mandate",
-    params(("id" = String, Path, description = "The corporate customer", example = "F20260101120000000-44-00001")),
+    params(("id" = values::CorporateId, Path, description = "The corporate customer", example = "F20260101120000000-44-00001")),
     request_body = CorporateMandateRequest<'_>,
     responses((status = 200, description = "Approved; the response to a repeated request", body = OperationResult)),
 )]
@@ -267,7 +267,7 @@ async fn replace_mandate(State(api): State<ApiState>, call: ApiRequest) -> Handl
 /// The document replaces any existing one of the same kind.
 #[utoipa::path(
     post, path = "/v1/corporate-customers/{id}/documents", tag = "corporate", operation_id = "renew_corporate_document",
-    params(("id" = String, Path, description = "The corporate customer", example = "F20260101120000000-44-00001")),
+    params(("id" = values::CorporateId, Path, description = "The corporate customer", example = "F20260101120000000-44-00001")),
     request_body = CorporateDocumentRequest,
     responses((status = 200, description = "Approved; the response to a repeated request", body = OperationResult)),
 )]
@@ -283,13 +283,13 @@ async fn renew_document(State(api): State<ApiState>, call: ApiRequest) -> Handle
 /// The previous contact is told by SMS.
 #[utoipa::path(
     put, path = "/v1/corporate-customers/{id}/contact", tag = "corporate", operation_id = "replace_corporate_contact",
-    params(("id" = String, Path, description = "The corporate customer", example = "F20260101120000000-44-00001")),
+    params(("id" = values::CorporateId, Path, description = "The corporate customer", example = "F20260101120000000-44-00001")),
     request_body = CorporateContactRequest,
     responses((status = 200, description = "Approved; the response to a repeated request", body = OperationResult)),
 )]
 async fn replace_contact(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let key = call.key()?;
     let input: CorporateContactRequest = call.json()?;
-    let contact = field::msisdn("contact_msisdn", &input.contact_msisdn)?;
+    let contact = field::parse("contact_msisdn", &input.contact_msisdn)?;
     propose_change(&api, &call, call.request(key, &input), CustomerChange::Contact(contact)).await
 }

@@ -12,6 +12,7 @@ use mpss_domain::staff::{ApprovalRequest, ApprovalStatus};
 use mpss_domain::{Command, Msisdn, Refusal, State as ProvinceState};
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
+use mpss_values::{Input, LineChangeKind, LineChangeStatus, PhoneNumber};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -27,12 +28,10 @@ pub(crate) fn routes() -> Vec<Route> {
 #[schema(as = CorporateLineChange)]
 struct LineChangeRequest {
     /// The number before the change. Omit it for the `termination` of a corporate product.
-    #[schema(example = "18912345678")]
-    msisdn: Option<String>,
+    msisdn: Option<Input<PhoneNumber>>,
     /// `termination` (预约销户), `new_owner` (过户), `new_number` (改号), `family_plan` (加入家庭套餐) or
     /// `pay_for_product` (为集团产品付费).
-    #[schema(example = "new_owner")]
-    change: String,
+    change: Input<LineChangeKind>,
     /// The corporate product that the number is to pay for, or that is to be terminated.
     #[schema(pattern = "^[0-9]{8,18}$", example = "02012345678")]
     product_number: Option<String>,
@@ -43,8 +42,7 @@ struct LineChangeRequest {
 #[schema(as = CorporateLineChangeAllowed)]
 struct LineChangeResponse {
     /// Always `allowed`; a rejection is a problem document.
-    #[schema(example = "allowed")]
-    status: &'static str,
+    status: LineChangeStatus,
     /// The home province's log index at which this was read.
     log_index: u64,
 }
@@ -70,14 +68,7 @@ fn awaits_coverage(state: &ProvinceState, msisdn: Msisdn) -> bool {
 )]
 async fn check(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (_, input) = (call.key()?, call.json::<LineChangeRequest>()?);
-    let changes = [
-        ("termination", false),
-        ("new_owner", false),
-        ("new_number", false),
-        ("family_plan", false),
-        ("pay_for_product", true),
-    ];
-    let is_for_product = field::choice("change", &input.change, &changes)?;
+    let is_for_product = field::parse("change", &input.change)? == LineChangeKind::PayForProduct;
     let product =
         input.product_number.as_deref().map(|text| field::id::<ProductNumber>("product_number", text)).transpose()?;
     let Some(msisdn) = &input.msisdn else {
@@ -88,10 +79,13 @@ async fn check(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
                 "required, except for the termination of a product_number",
             )
         };
-        let product = product.filter(|_| input.change == "termination").ok_or_else(missing)?;
+        let product = product.filter(|_| input.change == "termination".into()).ok_or_else(missing)?;
         let state = coverage::view(&api).await?;
         state.check_not_covered(BilledNumber::Product(product))?;
-        return Ok(response::found(&LineChangeResponse { status: "allowed", log_index: state.index() }));
+        return Ok(response::found(&LineChangeResponse {
+            status: LineChangeStatus::Allowed,
+            log_index: state.index(),
+        }));
     };
     let msisdn = field::msisdn("msisdn", msisdn)?;
     if product.is_some() && !is_for_product {
@@ -107,12 +101,12 @@ async fn check(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let state = coverage::view(&api).await?;
     state.check_not_covered(BilledNumber::Mobile(msisdn))?;
     // The approval uses the answer that the ISMP gave when the request was made.
-    if input.change == "family_plan" && awaits_coverage(&state, msisdn) {
+    if input.change == "family_plan".into() && awaits_coverage(&state, msisdn) {
         let detail = "a request to cover this number awaits approval, for at most a day";
         return Err(Problem::refused(Refusal::CoveredByCorporate).with_detail(detail));
     }
     if product.is_some_and(|product| state.coverage(BilledNumber::Product(product)).is_some()) {
         return Err(Refusal::CoveredByHandset.into());
     }
-    Ok(response::found(&LineChangeResponse { status: "allowed", log_index: state.index() }))
+    Ok(response::found(&LineChangeResponse { status: LineChangeStatus::Allowed, log_index: state.index() }))
 }

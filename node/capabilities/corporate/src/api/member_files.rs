@@ -24,6 +24,7 @@ use mpss_http::approval::operation_result;
 use mpss_http::validation::csv_file::{CsvFile, column_indexes};
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem};
+use mpss_values as values;
 
 use crate::api::coverage::{self, member_field};
 
@@ -56,10 +57,10 @@ struct Line {
 #[utoipa::path(
     post, path = "/v1/corporate-customers/{id}/member-files", tag = "corporate", operation_id = "send_member_file",
     params(
-        ("id" = String, Path, description = "The corporate customer", example = "F20260101120000000-44-00001"),
-        ("payer_id" = Option<String>, Query, description = "The payer account of the lines that name none", example = "H20260101120000000-44-00001"),
-        ("since" = Option<String>, Query, description = "The first month; by default the current one. Staff may also name the previous one", pattern = "^20([2-7][0-9]|8[0-8])-?(0[1-9]|1[0-2])$", example = "2026-11"),
-        ("consent" = Option<String>, Query, description = "How new members consent: `sms` (the default) sends invitations; with `signed`, staff confirm that they hold each owner's signed consent", example = "sms"),
+        ("id" = values::CorporateId, Path, description = "The corporate customer", example = "F20260101120000000-44-00001"),
+        ("payer_id" = Option<values::PayerId>, Query, description = "The payer account of the lines that name none", example = "H20260101120000000-44-00001"),
+        ("since" = Option<values::Month>, Query, description = "The first month; by default the current one. Staff may also name the previous one", example = "2026-11"),
+        ("consent" = Option<values::MemberConsent>, Query, description = "How new members consent: `sms` (the default) sends invitations; with `signed`, staff confirm that they hold each owner's signed consent", example = "sms"),
     ),
     request_body(content = String, content_type = "text/csv"),
     responses((
@@ -141,7 +142,7 @@ fn parse_terms(
     let items = items.split([';', ',', '|', '、', ' ']).filter(|item| !item.is_empty()).map(|item| {
         let (name, cap) = item.split_once(':').map_or((item, None), |(name, cap)| (name, Some(cap.to_owned())));
         let known = FeeItem::ALL.iter().find(|known| known.chinese() == name);
-        CorporateCoveredItem { item: known.map_or(name, |known| known.name()).to_owned(), cap }
+        CorporateCoveredItem { item: known.map_or(name, |known| known.name()).into(), cap: cap.map(Into::into) }
     });
     let rule = coverage::rule(rule, amount, &items.collect::<Vec<_>>())?;
     let payer = payer.map(|id| field::id::<PayerId>("payer_id", id)).transpose()?.or(default_payer);
@@ -190,7 +191,7 @@ fn results(lines: Vec<Line>, outcome: &Result<Vec<Option<Refusal>>, FileLineErro
                 None => line_error(&Problem::new(ErrorCode::Internal), true),
             },
         };
-        let line = CorporateMemberLine { line: number, msisdn: msisdn.map(|msisdn| msisdn.to_string()), error };
+        let line = CorporateMemberLine { line: number, msisdn: msisdn.map(Into::into), error };
         LineResult::new(&line, &line.error)
     };
     lines.into_iter().map(result).collect()

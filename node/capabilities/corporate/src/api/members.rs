@@ -14,6 +14,7 @@ use mpss_domain::{Command, CorporateId, Msisdn, PayerId, Refusal, State as Provi
 use mpss_http::approval::OperationResult;
 use mpss_http::validation::field;
 use mpss_http::{Problem, response};
+use mpss_values as values;
 
 use crate::api::coverage::{self, member_field};
 
@@ -32,7 +33,7 @@ fn member(state: &ProvinceState, customer: CorporateId, msisdn: Msisdn) -> Optio
     let number = BilledNumber::Mobile(msisdn);
     let offered = state.coverage_invitation(customer, msisdn).map(|invitation| &invitation.coverage);
     let coverage = coverage::render(state, customer, number, state.coverage_by(customer, number).or(offered)?);
-    Some(CorporateMemberResponse { msisdn: msisdn.to_string(), coverage })
+    Some(CorporateMemberResponse { msisdn: msisdn.into(), coverage })
 }
 
 /// List the members of a corporate customer.
@@ -41,11 +42,11 @@ fn member(state: &ProvinceState, customer: CorporateId, msisdn: Msisdn) -> Optio
 #[utoipa::path(
     get, path = "/v1/corporate-customers/{id}/members", tag = "corporate", operation_id = "list_members",
     params(
-        ("id" = String, Path, description = "The corporate customer", example = "F20260101120000000-44-00001"),
-        ("payer_id" = Option<String>, Query, description = "Only the members of this payer account", example = "H20260101120000000-44-00001"),
-        ("msisdn" = Option<String>, Query, description = "Only the member with this number", example = "18912345678"),
+        ("id" = values::CorporateId, Path, description = "The corporate customer", example = "F20260101120000000-44-00001"),
+        ("payer_id" = Option<values::PayerId>, Query, description = "Only the members of this payer account", example = "H20260101120000000-44-00001"),
+        ("msisdn" = Option<values::PhoneNumber>, Query, description = "Only the member with this number", example = "18912345678"),
         ("cursor" = Option<String>, Query, description = "The cursor from the previous page", pattern = "^[0-9]{1,18}$", example = "1"),
-        ("limit" = Option<u32>, Query, description = "Maximum number of members, 1 to 500; default 50"),
+        ("limit" = Option<u32>, Query, minimum = 1, maximum = 500, description = "Maximum number of members, 1 to 500; default 50"),
     ),
     responses((status = 200, description = "A page of members", body = CorporateMemberListResponse)),
 )]
@@ -67,8 +68,8 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 #[utoipa::path(
     get, path = "/v1/corporate-customers/{id}/members/{msisdn}", tag = "corporate", operation_id = "get_member",
     params(
-        ("id" = String, Path, description = "The corporate customer", example = "F20260101120000000-44-00001"),
-        ("msisdn" = String, Path, description = "The member's number", example = "18912345678"),
+        ("id" = values::CorporateId, Path, description = "The corporate customer", example = "F20260101120000000-44-00001"),
+        ("msisdn" = values::PhoneNumber, Path, description = "The member's number", example = "18912345678"),
     ),
     responses((status = 200, description = "The member", body = CorporateMemberResponse)),
 )]
@@ -90,8 +91,8 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 #[utoipa::path(
     put, path = "/v1/corporate-customers/{id}/members/{msisdn}", tag = "corporate", operation_id = "set_member",
     params(
-        ("id" = String, Path, description = "The corporate customer", example = "F20260101120000000-44-00001"),
-        ("msisdn" = String, Path, description = "The member's number", example = "18912345678"),
+        ("id" = values::CorporateId, Path, description = "The corporate customer", example = "F20260101120000000-44-00001"),
+        ("msisdn" = values::PhoneNumber, Path, description = "The member's number", example = "18912345678"),
     ),
     request_body = CorporateMemberRequest,
     responses((status = 200, description = "The number has this coverage, or is invited to it", body = OperationResult)),
@@ -102,7 +103,7 @@ async fn set(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let body = call.json::<CorporateMemberRequest>()?;
     let mut lines = vec![MemberLine {
         msisdn: call.msisdn()?,
-        payer: field::id("payer_id", &body.payer_id)?,
+        payer: field::parse("payer_id", &body.payer_id)?,
         rule: coverage::rule(&body.rule, body.amount.as_deref(), &body.items)?,
         since: coverage::since(body.since.as_deref())?,
         consent: coverage::consent(body.consent.as_deref())?,
@@ -119,8 +120,8 @@ async fn set(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 #[utoipa::path(
     post, path = "/v1/corporate-customers/{id}/members/{msisdn}/removal", tag = "corporate", operation_id = "remove_member",
     params(
-        ("id" = String, Path, description = "The corporate customer", example = "F20260101120000000-44-00001"),
-        ("msisdn" = String, Path, description = "The member's number", example = "18912345678"),
+        ("id" = values::CorporateId, Path, description = "The corporate customer", example = "F20260101120000000-44-00001"),
+        ("msisdn" = values::PhoneNumber, Path, description = "The member's number", example = "18912345678"),
     ),
     responses((status = 200, description = "Ended", body = OperationResult)),
 )]
@@ -134,9 +135,9 @@ async fn remove(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult 
 #[utoipa::path(
     get, path = "/v1/corporate-customers/{id}/ended-coverages", tag = "corporate", operation_id = "list_ended_coverages",
     params(
-        ("id" = String, Path, description = "The corporate customer", example = "F20260101120000000-44-00001"),
+        ("id" = values::CorporateId, Path, description = "The corporate customer", example = "F20260101120000000-44-00001"),
         ("cursor" = Option<String>, Query, description = "The cursor from the previous page", pattern = "^[0-9]{1,18}$", example = "1"),
-        ("limit" = Option<u32>, Query, description = "Maximum number of coverages, 1 to 500; default 50"),
+        ("limit" = Option<u32>, Query, minimum = 1, maximum = 500, description = "Maximum number of coverages, 1 to 500; default 50"),
     ),
     responses((status = 200, description = "A page of ended coverages", body = CorporateEndedListResponse)),
 )]
@@ -147,9 +148,9 @@ async fn list_ended(State(api): State<ApiState>, call: ApiRequest) -> HandlerRes
     let mut rows = state.ended_coverages(customer, from);
     let page = rows.by_ref().take(limit).map(|(_, row)| CorporateEndedCoverage {
         number: row.number.to_string(),
-        payer_id: row.payer.to_string(),
-        reason: row.reason.name().to_owned(),
-        ended_at: row.at.to_string(),
+        payer_id: row.payer.into(),
+        reason: row.reason.into(),
+        ended_at: row.at.into(),
     });
     let ended = page.collect();
     let next_cursor = rows.next().map(|(position, _)| position.to_string());
@@ -161,7 +162,7 @@ async fn list_ended(State(api): State<ApiState>, call: ApiRequest) -> HandlerRes
 /// For the subscriber and for customer service. The number needs no account.
 #[utoipa::path(
     get, path = "/v1/subscribers/{msisdn}/coverage", tag = "corporate", operation_id = "get_subscriber_coverage",
-    params(("msisdn" = String, Path, description = "The number", example = "18912345678")),
+    params(("msisdn" = values::PhoneNumber, Path, description = "The number", example = "18912345678")),
     responses((status = 200, description = "The coverage", body = SubscriberCoverageResponse)),
 )]
 async fn of_subscriber(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -170,7 +171,7 @@ async fn of_subscriber(State(api): State<ApiState>, call: ApiRequest) -> Handler
     let found = state.coverage(number).and_then(|current| {
         let customer = state.corporate_customer(state.payer(current.payer)?.customer)?;
         Some(SubscriberCoverageResponse {
-            corporate_id: customer.id.to_string(),
+            corporate_id: customer.id.into(),
             corporate_name: customer.name.clone(),
             coverage: coverage::render(&state, customer.id, number, current),
         })

@@ -16,9 +16,9 @@ use mpss_domain::command::{BookLostPrepayment, ChangePayer, ClosePayer, OpenPaye
 use mpss_domain::corporate::payers::{Bonus, CollectionStatus, Payer, Prepayment, bonus_for, collection_time};
 use mpss_domain::{Command, CorporateId, Money, Month, Outcome, PayerId, Refusal, State as ProvinceState};
 use mpss_http::approval::OperationResult;
-use mpss_http::validation::amount::amount;
 use mpss_http::validation::{field, text};
 use mpss_http::{Problem, response};
+use mpss_values as values;
 
 /// The default page size.
 pub(crate) const PAGE_DEFAULT: usize = 50;
@@ -66,27 +66,27 @@ fn render(state: &ProvinceState, row: &Payer) -> PayerResponse {
     let retries = unpaid().filter(|one| one.status != CollectionStatus::Overdue && !state.is_collection_held(one));
     let next_cycle = (due > drawn).then(|| collection_time(row.next_cycle));
     let next_collection_at = retries.filter_map(|one| one.next_attempt_at).chain(next_cycle).min();
-    let bonus = |one: &Bonus| PayerBonus { amount: one.amount.to_string(), expires_at: one.expires_at.to_string() };
+    let bonus = |one: &Bonus| PayerBonus { amount: one.amount.into(), expires_at: one.expires_at.into() };
     PayerResponse {
-        payer_id: row.id.to_string(),
-        corporate_id: row.customer.to_string(),
+        payer_id: row.id.into(),
+        corporate_id: row.customer.into(),
         name: row.name.clone(),
-        status: row.status.name().to_owned(),
+        status: row.status.into(),
         is_covering: state.is_covering(row.id),
         members: state.covered_count(row.id),
-        monthly_limit: row.monthly_limit.to_string(),
-        period: period.to_string(),
-        used: row.used_in(period).to_string(),
-        credit_line: row.credit_line.to_string(),
-        credit_available: available.credit.to_string(),
-        prepaid: available.prepaid.to_string(),
-        bonus: available.bonus.to_string(),
+        monthly_limit: row.monthly_limit.into(),
+        period: period.into(),
+        used: row.used_in(period).into(),
+        credit_line: row.credit_line.into(),
+        credit_available: available.credit.into(),
+        prepaid: available.prepaid.into(),
+        bonus: available.bonus.into(),
         bonuses: row.bonuses.iter().map(bonus).collect(),
-        reserved: row.reserved.total().to_string(),
-        amount_due: due.to_string(),
-        amount_overdue: overdue.to_string(),
-        next_collection_at: next_collection_at.map(|at| at.to_string()),
-        opened_at: row.id.issued_at().to_string(),
+        reserved: row.reserved.total().into(),
+        amount_due: due.into(),
+        amount_overdue: overdue.into(),
+        next_collection_at: next_collection_at.map(Into::into),
+        opened_at: row.id.issued_at().into(),
     }
 }
 
@@ -95,7 +95,7 @@ fn render(state: &ProvinceState, row: &Payer) -> PayerResponse {
 /// Takes effect once finance staff approve. The bank must have confirmed the customer's mandate.
 #[utoipa::path(
     post, path = "/v1/corporate-customers/{id}/payer-accounts", tag = "corporate", operation_id = "open_payer_account",
-    params(("id" = String, Path, description = "The corporate customer", example = "F20260101120000000-44-00001")),
+    params(("id" = values::CorporateId, Path, description = "The corporate customer", example = "F20260101120000000-44-00001")),
     request_body = OpenPayerRequest,
     responses((status = 201, description = "Opened; the response to a repeated request", body = PayerReceipt)),
 )]
@@ -106,12 +106,12 @@ async fn open(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let command = Command::OpenPayer(Box::new(OpenPayer {
         customer,
         name: text::text("name", &body.name, NAME_CHARS_MAX)?,
-        monthly_limit: amount("monthly_limit", &body.monthly_limit)?,
-        credit_line: amount("credit_line", &body.credit_line)?,
+        monthly_limit: field::parse("monthly_limit", &body.monthly_limit)?,
+        credit_line: field::parse("credit_line", &body.credit_line)?,
     }));
     let reply = api.propose(call.request(key, &body), command).await.map_err(Problem::for_path_resource)?;
     let Outcome::Payer(payer) = reply.outcome else { return Err(unexpected(&reply)) };
-    let receipt = PayerReceipt { payer_id: payer.to_string(), log_index: reply.index };
+    let receipt = PayerReceipt { payer_id: payer.into(), log_index: reply.index };
     Ok(response::created(&receipt, &reply, &format!("/v1/corporate-customers/{customer}/payer-accounts/{payer}")))
 }
 
@@ -119,9 +119,9 @@ async fn open(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 #[utoipa::path(
     get, path = "/v1/corporate-customers/{id}/payer-accounts", tag = "corporate", operation_id = "list_payer_accounts",
     params(
-        ("id" = String, Path, description = "The corporate customer", example = "F20260101120000000-44-00001"),
-        ("cursor" = Option<String>, Query, description = "The cursor from the previous page", example = "H20260101120000000-44-00001"),
-        ("limit" = Option<u32>, Query, description = "Maximum number of rows, 1 to 200; default 50"),
+        ("id" = values::CorporateId, Path, description = "The corporate customer", example = "F20260101120000000-44-00001"),
+        ("cursor" = Option<values::PayerId>, Query, description = "The cursor from the previous page", example = "H20260101120000000-44-00001"),
+        ("limit" = Option<u32>, Query, minimum = 1, maximum = 200, description = "Maximum number of rows, 1 to 200; default 50"),
     ),
     responses((status = 200, description = "A page of payer accounts", body = PayerListResponse)),
 )]
@@ -135,7 +135,7 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     }
     let mut rows = state.payers_of(customer).filter(|row| Some(row.id) > after);
     let payer_accounts: Vec<_> = rows.by_ref().take(limit).map(|row| render(&state, row)).collect();
-    let next_cursor = rows.next().and(payer_accounts.last()).map(|last| last.payer_id.clone());
+    let next_cursor = rows.next().and(payer_accounts.last()).map(|last| last.payer_id.to_string());
     Ok(response::found(&PayerListResponse { payer_accounts, next_cursor }))
 }
 
@@ -145,8 +145,8 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 #[utoipa::path(
     get, path = "/v1/corporate-customers/{id}/payer-accounts/{payer}", tag = "corporate", operation_id = "get_payer_account",
     params(
-        ("id" = String, Path, description = "The corporate customer", example = "F20260101120000000-44-00001"),
-        ("payer" = String, Path, description = "The payer account", example = "H20260101120000000-44-00001"),
+        ("id" = values::CorporateId, Path, description = "The corporate customer", example = "F20260101120000000-44-00001"),
+        ("payer" = values::PayerId, Path, description = "The payer account", example = "H20260101120000000-44-00001"),
     ),
     responses((status = 200, description = "The payer account", body = PayerResponse)),
 )]
@@ -163,8 +163,8 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 #[utoipa::path(
     patch, path = "/v1/corporate-customers/{id}/payer-accounts/{payer}", tag = "corporate", operation_id = "change_payer_account",
     params(
-        ("id" = String, Path, description = "The corporate customer", example = "F20260101120000000-44-00001"),
-        ("payer" = String, Path, description = "The payer account", example = "H20260101120000000-44-00001"),
+        ("id" = values::CorporateId, Path, description = "The corporate customer", example = "F20260101120000000-44-00001"),
+        ("payer" = values::PayerId, Path, description = "The payer account", example = "H20260101120000000-44-00001"),
     ),
     request_body = ChangePayerRequest,
     responses((status = 200, description = "Approved; the response to a repeated request", body = OperationResult)),
@@ -177,8 +177,8 @@ async fn change(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult 
         customer,
         payer,
         name: body.name.as_deref().map(|name| text::text("name", name, NAME_CHARS_MAX)).transpose()?,
-        monthly_limit: body.monthly_limit.as_deref().map(|yuan| amount("monthly_limit", yuan)).transpose()?,
-        credit_line: body.credit_line.as_deref().map(|yuan| amount("credit_line", yuan)).transpose()?,
+        monthly_limit: field::optional("monthly_limit", &body.monthly_limit)?,
+        credit_line: field::optional("credit_line", &body.credit_line)?,
     }));
     submit(&api, call.request(key, &body), command, None).await
 }
@@ -192,8 +192,8 @@ async fn change(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult 
 #[utoipa::path(
     post, path = "/v1/corporate-customers/{id}/payer-accounts/{payer}/closure", tag = "corporate", operation_id = "close_payer_account",
     params(
-        ("id" = String, Path, description = "The corporate customer", example = "F20260101120000000-44-00001"),
-        ("payer" = String, Path, description = "The payer account", example = "H20260101120000000-44-00001"),
+        ("id" = values::CorporateId, Path, description = "The corporate customer", example = "F20260101120000000-44-00001"),
+        ("payer" = values::PayerId, Path, description = "The payer account", example = "H20260101120000000-44-00001"),
     ),
     responses((status = 200, description = "Approved; the response to a repeated request", body = OperationResult)),
 )]
@@ -211,8 +211,8 @@ async fn close(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 #[utoipa::path(
     post, path = "/v1/corporate-customers/{id}/payer-accounts/{payer}/prepayments", tag = "corporate", operation_id = "prepay_payer_account",
     params(
-        ("id" = String, Path, description = "The corporate customer", example = "F20260101120000000-44-00001"),
-        ("payer" = String, Path, description = "The payer account", example = "H20260101120000000-44-00001"),
+        ("id" = values::CorporateId, Path, description = "The corporate customer", example = "F20260101120000000-44-00001"),
+        ("payer" = values::PayerId, Path, description = "The payer account", example = "H20260101120000000-44-00001"),
     ),
     request_body = PrepayRequest,
     responses((status = 201, description = "The debit is queued; the list of prepayments shows its result", body = PrepaymentReceipt)),
@@ -221,11 +221,11 @@ async fn prepay(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult 
     let key = call.key()?;
     let (customer, payer) = ids(&call)?;
     let body = call.json::<PrepayRequest>()?;
-    let amount = amount("amount", &body.amount)?;
+    let amount = field::parse("amount", &body.amount)?;
     let command = Command::Prepay(Prepay { customer, payer, amount });
     let reply = api.propose(call.request(key, &body), command).await.map_err(Problem::for_path_resource)?;
     let Outcome::Prepayment(_, number) = reply.outcome else { return Err(unexpected(&reply)) };
-    let receipt = PrepaymentReceipt { number, bonus: bonus_for(amount).to_string(), log_index: reply.index };
+    let receipt = PrepaymentReceipt { number, bonus: bonus_for(amount).into(), log_index: reply.index };
     let location = format!("/v1/corporate-customers/{customer}/payer-accounts/{payer}/prepayments");
     Ok(response::created(&receipt, &reply, &location))
 }
@@ -233,12 +233,12 @@ async fn prepay(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult 
 fn render_prepayment(row: &Prepayment) -> PrepaymentResponse {
     PrepaymentResponse {
         number: row.number,
-        kind: row.kind.name().to_owned(),
-        amount: row.amount.to_string(),
-        bonus: row.bonus.to_string(),
-        status: row.status.name().to_owned(),
+        kind: row.kind.into(),
+        amount: row.amount.into(),
+        bonus: row.bonus.into(),
+        status: row.status.into(),
         failure: row.failure.map(|refusal| refusal.code().to_owned()),
-        created_at: row.at.to_string(),
+        created_at: row.at.into(),
     }
 }
 
@@ -248,10 +248,10 @@ fn render_prepayment(row: &Prepayment) -> PrepaymentResponse {
 #[utoipa::path(
     get, path = "/v1/corporate-customers/{id}/payer-accounts/{payer}/prepayments", tag = "corporate", operation_id = "list_payer_prepayments",
     params(
-        ("id" = String, Path, description = "The corporate customer", example = "F20260101120000000-44-00001"),
-        ("payer" = String, Path, description = "The payer account", example = "H20260101120000000-44-00001"),
-        ("cursor" = Option<u32>, Query, description = "The cursor from the previous page, 1 to 1000000000"),
-        ("limit" = Option<u32>, Query, description = "Maximum number of rows, 1 to 200; default 50"),
+        ("id" = values::CorporateId, Path, description = "The corporate customer", example = "F20260101120000000-44-00001"),
+        ("payer" = values::PayerId, Path, description = "The payer account", example = "H20260101120000000-44-00001"),
+        ("cursor" = Option<u32>, Query, minimum = 1, maximum = 1000000000_u64, description = "The cursor from the previous page, 1 to 1000000000"),
+        ("limit" = Option<u32>, Query, minimum = 1, maximum = 200, description = "Maximum number of rows, 1 to 200; default 50"),
     ),
     responses((status = 200, description = "A page of prepayments", body = PrepaymentListResponse)),
 )]
@@ -274,8 +274,8 @@ async fn list_prepayments(State(api): State<ApiState>, call: ApiRequest) -> Hand
 #[utoipa::path(
     post, path = "/v1/corporate-customers/{id}/payer-accounts/{payer}/lost-prepayments", tag = "corporate", operation_id = "book_lost_prepayment",
     params(
-        ("id" = String, Path, description = "The corporate customer", example = "F20260101120000000-44-00001"),
-        ("payer" = String, Path, description = "The payer account", example = "H20260101120000000-44-00001"),
+        ("id" = values::CorporateId, Path, description = "The corporate customer", example = "F20260101120000000-44-00001"),
+        ("payer" = values::PayerId, Path, description = "The payer account", example = "H20260101120000000-44-00001"),
     ),
     request_body = LostPrepaymentRequest,
     responses((status = 200, description = "Approved; the response to a repeated request", body = OperationResult)),
@@ -284,6 +284,7 @@ async fn book_lost(State(api): State<ApiState>, call: ApiRequest) -> HandlerResu
     let key = call.key()?;
     let (customer, payer) = ids(&call)?;
     let body = call.json::<LostPrepaymentRequest>()?;
-    let command = BookLostPrepayment { customer, payer, difference: field::id("difference_id", &body.difference_id)? };
+    let command =
+        BookLostPrepayment { customer, payer, difference: field::parse("difference_id", &body.difference_id)? };
     submit(&api, call.request(key, &body), Command::BookLostPrepayment(command), None).await
 }

@@ -15,6 +15,8 @@ use mpss_domain::{Command, CorporateId, Money, Refusal};
 use mpss_http::approval::OperationResult;
 use mpss_http::validation::{field, text};
 use mpss_http::{ErrorCode, Problem, response};
+use mpss_values as values;
+use mpss_values::CoverageKind;
 
 use crate::api::coverage;
 
@@ -44,12 +46,12 @@ const fn field_of(refusal: Refusal) -> Option<&'static str> {
 }
 
 fn settlement_method(name: &str, handset: Option<&str>) -> Result<SettlementMethod, Problem> {
-    let methods = [
-        ("cash", Some(SettlementMethod::Cash)),
-        ("bank_transfer", Some(SettlementMethod::BankTransfer)),
-        ("handset", None),
-    ];
-    match (field::choice("settlement_method", name, &methods)?, handset) {
+    let method = match field::parse_as::<values::SettlementMethod>("settlement_method", name)? {
+        values::SettlementMethod::Cash => Some(SettlementMethod::Cash),
+        values::SettlementMethod::BankTransfer => Some(SettlementMethod::BankTransfer),
+        values::SettlementMethod::Handset => None,
+    };
+    match (method, handset) {
         (Some(method), None) => Ok(method),
         (None, Some(msisdn)) => field::msisdn("handset_msisdn", msisdn).map(SettlementMethod::Handset),
         (None, None) => Err(Problem::field(ErrorCode::MissingField, "handset_msisdn", "required if a handset pays")),
@@ -63,9 +65,9 @@ fn settlement_method(name: &str, handset: Option<&str>) -> Result<SettlementMeth
 #[utoipa::path(
     get, path = "/v1/corporate-customers/{id}/products", tag = "corporate", operation_id = "list_corporate_products",
     params(
-        ("id" = String, Path, description = "The corporate customer", example = "F20260101120000000-44-00001"),
+        ("id" = values::CorporateId, Path, description = "The corporate customer", example = "F20260101120000000-44-00001"),
         ("cursor" = Option<String>, Query, description = "The cursor from the previous page", pattern = "^[0-9]{8,18}$", example = "02012345678"),
-        ("limit" = Option<u32>, Query, description = "Maximum number of products, 1 to 500; default 50"),
+        ("limit" = Option<u32>, Query, minimum = 1, maximum = 500, description = "Maximum number of products, 1 to 500; default 50"),
     ),
     responses((status = 200, description = "A page of products", body = CorporateProductListResponse)),
 )]
@@ -80,9 +82,9 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
         CorporateProductResponse {
             product_number: row.number.to_string(),
             name: row.name.clone(),
-            method_before: row.before.name().to_owned(),
-            method_after: row.after.map(|method| method.name().to_owned()),
-            handset_msisdn: row.method().handset().map(|msisdn| msisdn.to_string()),
+            method_before: row.before.into(),
+            method_after: row.after.map(Into::into),
+            handset_msisdn: row.method().handset().map(Into::into),
             coverage: state.coverage(number).map(|current| coverage::render(&state, customer, number, current)),
         }
     });
@@ -98,7 +100,7 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 #[utoipa::path(
     put, path = "/v1/corporate-customers/{id}/products/{product}", tag = "corporate", operation_id = "set_corporate_product",
     params(
-        ("id" = String, Path, description = "The corporate customer", example = "F20260101120000000-44-00001"),
+        ("id" = values::CorporateId, Path, description = "The corporate customer", example = "F20260101120000000-44-00001"),
         ("product" = String, Path, description = "The product number", pattern = "^[0-9]{8,18}$", example = "02012345678"),
     ),
     request_body = CorporateProductRequest,
@@ -119,7 +121,7 @@ async fn set(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 #[utoipa::path(
     post, path = "/v1/corporate-customers/{id}/products/{product}/coverage", tag = "corporate", operation_id = "cover_corporate_product",
     params(
-        ("id" = String, Path, description = "The corporate customer", example = "F20260101120000000-44-00001"),
+        ("id" = values::CorporateId, Path, description = "The corporate customer", example = "F20260101120000000-44-00001"),
         ("product" = String, Path, description = "The product number", pattern = "^[0-9]{8,18}$", example = "02012345678"),
     ),
     request_body = CorporateProductCoverageRequest,
@@ -128,11 +130,13 @@ async fn set(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 async fn cover(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, body) = (call.key()?, call.json::<CorporateProductCoverageRequest>()?);
     // The state machine accepts only the first rule, so the others need no amount or items.
-    let rules = [CoverageRule::Full, CoverageRule::Fixed(Money::ZERO), CoverageRule::ByItem(Vec::new())];
-    let choices = rules.each_ref().map(|rule| (rule.name(), rule));
-    let rule = field::choice("rule", body.rule.as_deref().unwrap_or("full"), &choices)?.clone();
+    let rule = match field::optional("rule", &body.rule)? {
+        None | Some(CoverageKind::Full) => CoverageRule::Full,
+        Some(CoverageKind::Fixed) => CoverageRule::Fixed(Money::ZERO),
+        Some(CoverageKind::ByItem) => CoverageRule::ByItem(Vec::new()),
+    };
     let command =
-        command(&call, CorporateProductChange::Cover { payer: field::id("payer_id", &body.payer_id)?, rule })?;
+        command(&call, CorporateProductChange::Cover { payer: field::parse("payer_id", &body.payer_id)?, rule })?;
     coverage::submit(&api, call.request(key, &body), command, field_of).await
 }
 
@@ -143,7 +147,7 @@ async fn cover(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 #[utoipa::path(
     post, path = "/v1/corporate-customers/{id}/products/{product}/removal", tag = "corporate", operation_id = "uncover_corporate_product",
     params(
-        ("id" = String, Path, description = "The corporate customer", example = "F20260101120000000-44-00001"),
+        ("id" = values::CorporateId, Path, description = "The corporate customer", example = "F20260101120000000-44-00001"),
         ("product" = String, Path, description = "The product number", pattern = "^[0-9]{8,18}$", example = "02012345678"),
     ),
     request_body = CorporateProductRemovalRequest,
@@ -165,7 +169,7 @@ async fn uncover(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult
 #[utoipa::path(
     post, path = "/v1/corporate-customers/{id}/products/{product}/termination", tag = "corporate", operation_id = "terminate_corporate_product",
     params(
-        ("id" = String, Path, description = "The corporate customer", example = "F20260101120000000-44-00001"),
+        ("id" = values::CorporateId, Path, description = "The corporate customer", example = "F20260101120000000-44-00001"),
         ("product" = String, Path, description = "The product number", pattern = "^[0-9]{8,18}$", example = "02012345678"),
     ),
     responses((status = 200, description = "Approved and terminated", body = OperationResult)),

@@ -25,6 +25,8 @@ use mpss_domain::{BusinessDay, CorporateId, Money, Month, PayerId, State as Prov
 use mpss_formats::csv::{Cell, Writer};
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
+use mpss_values as values;
+use mpss_values::PayerStatementStatus;
 
 /// Maximum number of lines in a page, and in one part of a file.
 const LINES_MAX: usize = 500;
@@ -43,8 +45,8 @@ pub(crate) fn routes() -> Vec<Route> {
 #[utoipa::path(
     get, path = "/v1/corporate-customers/{id}/payer-accounts/{payer}/statements", tag = "corporate", operation_id = "list_payer_statements",
     params(
-        ("id" = String, Path, description = "The corporate customer", example = "F20260101120000000-44-00001"),
-        ("payer" = String, Path, description = "The payer account", example = "H20260101120000000-44-00001"),
+        ("id" = values::CorporateId, Path, description = "The corporate customer", example = "F20260101120000000-44-00001"),
+        ("payer" = values::PayerId, Path, description = "The payer account", example = "H20260101120000000-44-00001"),
     ),
     responses((status = 200, description = "The statements", body = PayerStatementList)),
 )]
@@ -65,11 +67,11 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 #[utoipa::path(
     get, path = "/v1/corporate-customers/{id}/payer-accounts/{payer}/statements/{cycle}", tag = "corporate", operation_id = "get_payer_statement",
     params(
-        ("id" = String, Path, description = "The corporate customer", example = "F20260101120000000-44-00001"),
-        ("payer" = String, Path, description = "The payer account", example = "H20260101120000000-44-00001"),
-        ("cycle" = String, Path, pattern = "^20[2-8][0-9]-(0[1-9]|1[0-2])$", description = "The cycle", example = "2026-11"),
+        ("id" = values::CorporateId, Path, description = "The corporate customer", example = "F20260101120000000-44-00001"),
+        ("payer" = values::PayerId, Path, description = "The payer account", example = "H20260101120000000-44-00001"),
+        ("cycle" = values::Month, Path, description = "The cycle", example = "2026-11"),
         ("cursor" = Option<String>, Query, pattern = "^[0-9]{1,19}$", description = "The cursor from the previous page"),
-        ("limit" = Option<u32>, Query, description = "Maximum number of lines, 1 to 500; default 100"),
+        ("limit" = Option<u32>, Query, minimum = 1, maximum = 500, description = "Maximum number of lines, 1 to 500; default 100"),
     ),
     responses((status = 200, description = "The statement", body = PayerStatementResponse)),
 )]
@@ -100,9 +102,9 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 #[utoipa::path(
     get, path = "/v1/corporate-customers/{id}/payer-accounts/{payer}/statements/{cycle}/file", tag = "corporate", operation_id = "get_payer_statement_file",
     params(
-        ("id" = String, Path, description = "The corporate customer", example = "F20260101120000000-44-00001"),
-        ("payer" = String, Path, description = "The payer account", example = "H20260101120000000-44-00001"),
-        ("cycle" = String, Path, pattern = "^20[2-8][0-9]-(0[1-9]|1[0-2])$", description = "The cycle", example = "2026-11"),
+        ("id" = values::CorporateId, Path, description = "The corporate customer", example = "F20260101120000000-44-00001"),
+        ("payer" = values::PayerId, Path, description = "The payer account", example = "H20260101120000000-44-00001"),
+        ("cycle" = values::Month, Path, description = "The cycle", example = "2026-11"),
     ),
     responses((status = 200, description = "The statement", body = String, content_type = "text/csv")),
 )]
@@ -144,30 +146,32 @@ async fn find_payer(api: &ApiState, call: &ApiRequest) -> Result<(ProvinceState,
 fn summary(state: &ProvinceState, cycle: Month, row: &PayerStatement) -> PayerStatementSummary {
     let days = CycleDays::of(cycle);
     let status = match row.settlement.map(|id| state.settlement(id).filter(|settlement| !settlement.is_final())) {
-        None => "provisional",
-        Some(Some(unpaid)) if unpaid.expected.is_positive() && days.due_on < state.open_day() => "overdue",
-        Some(Some(_)) => "unpaid",
-        Some(None) => "settled",
+        None => PayerStatementStatus::Provisional,
+        Some(Some(unpaid)) if unpaid.expected.is_positive() && days.due_on < state.open_day() => {
+            PayerStatementStatus::Overdue
+        }
+        Some(Some(_)) => PayerStatementStatus::Unpaid,
+        Some(None) => PayerStatementStatus::Settled,
     };
     PayerStatementSummary {
-        cycle: cycle.to_string(),
-        status: status.to_owned(),
-        from_day: days.from_day.to_string(),
-        upto_day: days.upto_day.to_string(),
-        due_on: days.due_on.to_string(),
+        cycle: cycle.into(),
+        status,
+        from_day: days.from_day.into(),
+        upto_day: days.upto_day.into(),
+        due_on: days.due_on.into(),
         bills: row.bills,
         items: items(&row.items),
-        covered: row.funding.total().to_string(),
-        from_bonus: row.funding.bonus.to_string(),
-        from_prepaid: row.funding.prepaid.to_string(),
-        adjustments: row.adjustments.to_string(),
-        amount_due: row.amount_due().to_string(),
-        settlement_id: row.settlement.map(|id| id.to_string()),
+        covered: row.funding.total().into(),
+        from_bonus: row.funding.bonus.into(),
+        from_prepaid: row.funding.prepaid.into(),
+        adjustments: row.adjustments.into(),
+        amount_due: row.amount_due().into(),
+        settlement_id: row.settlement.map(Into::into),
     }
 }
 
 fn items(amounts: &ItemAmounts) -> PayerStatementItems {
-    let [monthly, voice, messages, data, roaming, value_added] = amounts.map(|amount| amount.to_string());
+    let [monthly, voice, messages, data, roaming, value_added] = amounts.map(Into::into);
     PayerStatementItems { monthly, voice, messages, data, roaming, value_added }
 }
 
@@ -205,14 +209,14 @@ impl CoveredBill {
     fn line(&self) -> PayerStatementLine {
         PayerStatementLine {
             number: self.number.to_string(),
-            period: self.period.to_string(),
+            period: self.period.into(),
             reference: self.reference.clone(),
-            day: self.day.to_string(),
+            day: self.day.into(),
             items: items(&self.items),
-            covered: self.funding.total().to_string(),
-            from_bonus: self.funding.bonus.to_string(),
-            from_prepaid: self.funding.prepaid.to_string(),
-            amount_due: self.funding.credit.to_string(),
+            covered: self.funding.total().into(),
+            from_bonus: self.funding.bonus.into(),
+            from_prepaid: self.funding.prepaid.into(),
+            amount_due: self.funding.credit.into(),
         }
     }
 }

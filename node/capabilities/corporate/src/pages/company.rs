@@ -14,6 +14,7 @@ use mpss_pages::layout::status_of;
 use mpss_pages::notice;
 use mpss_pages::request::{ErrorPage, PageRequest};
 use mpss_pages::routes::{COMPANY, CORPORATE};
+use mpss_values::PayerStatus;
 use serde::de::DeserializeOwned;
 
 use super::labels;
@@ -87,7 +88,7 @@ impl<'a> Company<'a> {
     }
 
     pub(super) fn find_payer(&self, id: &str) -> Option<&PayerResponse> {
-        self.payers.iter().find(|payer| payer.payer_id == id)
+        self.payers.iter().find(|payer| payer.payer_id.as_str() == id)
     }
 
     /// Returns the name of a payer account, linked to its page.
@@ -97,7 +98,7 @@ impl<'a> Company<'a> {
 
     /// Returns the id and name of each payer account that is not closed.
     pub(super) fn usable_payers(&self) -> Vec<(&str, &str)> {
-        let usable = self.payers.iter().filter(|payer| payer.status != "closed");
+        let usable = self.payers.iter().filter(|payer| payer.status != PayerStatus::Closed);
         usable.map(|payer| (payer.payer_id.as_str(), payer.name.as_str())).collect()
     }
 

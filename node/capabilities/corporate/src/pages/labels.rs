@@ -6,38 +6,17 @@ use mpss_client::corporate::statements::PayerStatementItems;
 use mpss_http::ErrorCode;
 use mpss_pages::builder::Cell;
 use mpss_pages::builder::Tone::{self, Bad, Good, Plain, Warn};
+use mpss_pages::labelled::{self, Labelled, Options, Selectable};
 use mpss_pages::labels::result_name;
 use mpss_pages::lang::Lang;
 use mpss_pages::layout::{FormError, yuan};
+use mpss_values as values;
+use mpss_values::{
+    CorporateKind, CorporateStatus, CoverageEndReason, CoverageKind, PayerStatementStatus, SettlementMethod, Yuan,
+};
 
 /// The value in the API, its colour, Chinese and English.
 const STATUSES: &[(&str, Tone, &str, &str)] = &[
-    // Customers and mandates.
-    ("in_review", Warn, "待银行确认", "Awaiting the bank"),
-    ("active", Good, "正常", "Active"),
-    ("suspended", Bad, "已暂停", "Suspended"),
-    ("closed", Plain, "已注销", "Closed"),
-    ("rejected", Bad, "开户未通过", "Rejected"),
-    ("pending", Warn, "银行处理中", "Awaiting the bank"),
-    ("confirmed", Good, "已生效", "Confirmed"),
-    ("declined", Bad, "银行已拒绝", "Declined"),
-    ("ending", Warn, "解约中", "Ending"),
-    ("ended", Plain, "已解约", "Ended"),
-    // Payer accounts, collections and prepayments.
-    ("open", Good, "正常", "Open"),
-    ("overdue", Bad, "已欠费", "Overdue"),
-    ("collecting", Warn, "托收中", "Collecting"),
-    ("reversing", Warn, "冲正中", "Reversing"),
-    ("in_doubt", Warn, "待对账确认", "Awaiting reconciliation"),
-    ("refused", Warn, "扣款失败，待重试", "Refused, to be retried"),
-    ("held", Warn, "暂缓托收", "Held"),
-    ("collected", Good, "已收款", "Collected"),
-    ("completed", Good, "已完成", "Completed"),
-    ("failed", Bad, "失败", "Failed"),
-    // Statements.
-    ("provisional", Plain, "未出账", "Provisional"),
-    ("unpaid", Warn, "待结清", "Unpaid"),
-    ("settled", Good, "已结清", "Settled"),
     // Coverages and bills.
     ("invited", Warn, "待成员确认", "Awaiting consent"),
     ("covering", Good, "代付中", "Covered"),
@@ -48,41 +27,6 @@ const STATUSES: &[(&str, Tone, &str, &str)] = &[
     ("credited", Good, "已入账", "Credited"),
     ("credit_declined", Bad, "入账失败", "Credit declined"),
     ("credit_in_doubt", Warn, "入账待对账确认", "Awaiting reconciliation"),
-];
-
-/// The value in the API, Chinese and English.
-const NAMES: &[(&str, &str, &str)] = &[
-    // Kinds of customer.
-    ("government", "政府机关", "Government body"),
-    ("enterprise", "企业", "Enterprise"),
-    ("institution", "事业单位", "Institution"),
-    // Fee items.
-    ("monthly", "月租费", "Monthly fee"),
-    ("voice", "语音通话费", "Calls"),
-    ("messages", "短信费", "Messages"),
-    ("data", "流量费", "Data"),
-    ("roaming", "漫游费", "Roaming"),
-    ("value_added", "增值业务费", "Value-added services"),
-    // Rules.
-    ("full", "全额", "In full"),
-    ("fixed", "定额", "Fixed amount"),
-    ("by_item", "按费项", "By item"),
-    // Settlement methods.
-    ("cash", "现金", "Cash"),
-    ("bank_transfer", "银行转账", "Bank transfer"),
-    ("handset", "手机话费代付", "A mobile phone bill"),
-    // Kinds of prepayment.
-    ("deposit", "预存", "Prepayment"),
-    ("return", "退回银行账户", "Return to the bank account"),
-    // Reasons for the end of a coverage.
-    ("removed_by_company", "集团管理员移除", "Removed by the administrator"),
-    ("removed_by_staff", "运营商工作人员移除", "Removed by the operator's staff"),
-    ("opted_out", "成员发送 TC 退出", "The member replied TC"),
-    ("terminated", "号码已销户", "The line was terminated"),
-    ("new_owner", "号码已过户", "The line has a new owner"),
-    ("new_number", "已改号", "The line has a new number"),
-    ("ported", "已携号转网", "The number was ported"),
-    ("moved", "号码已迁至外省", "The number moved to another province"),
 ];
 
 /// Messages for invalid input: field, code (any when empty), Chinese and English. The first match applies.
@@ -147,24 +91,14 @@ const REMEDIES: &[(&str, &str, &str, &str)] = &[
 
 /// Returns the name of a value of the API, or the value itself if it has none.
 pub(crate) fn name(lang: Lang, value: &str) -> &str {
-    let statuses = STATUSES.iter().map(|&(known, _, zh, en)| (known, zh, en));
-    NAMES
-        .iter()
-        .copied()
-        .chain(statuses)
-        .find(|(known, ..)| *known == value)
-        .map_or(value, |(_, zh, en)| lang.t(zh, en))
+    let status = STATUSES.iter().find(|(known, ..)| *known == value);
+    status.map(|&(.., zh, en)| lang.t(zh, en)).or_else(|| labelled::find(lang, value, TYPES)).unwrap_or(value)
 }
 
 /// Returns the badge of a status. For that of a collection, use [`collection_status`].
 pub(crate) fn status(lang: Lang, value: &str) -> Cell {
     let tone = STATUSES.iter().find(|(known, ..)| *known == value).map_or(Plain, |(_, tone, ..)| *tone);
     Cell::badge(name(lang, value), tone)
-}
-
-/// Returns the badge of a collection's status.
-pub(crate) fn collection_status(lang: Lang, value: &str) -> Cell {
-    status(lang, if value == "open" { "collecting" } else { value })
 }
 
 /// Returns the badge that tells whether a coverage is paused.
@@ -177,19 +111,27 @@ pub(super) fn coverage_status(lang: Lang, coverage: &CorporateCoverage) -> Cell 
 
 /// Returns the rule of a coverage in words.
 pub(crate) fn rule(lang: Lang, coverage: &CorporateCoverage) -> String {
-    let item = |covered: &CorporateCoveredItem| match (name(lang, &covered.item), covered.cap.as_deref().map(yuan)) {
+    terms(lang, coverage.rule, coverage.amount, &coverage.items)
+}
+
+/// Puts a rule with its amount or its items into words.
+pub(crate) fn terms(lang: Lang, kind: CoverageKind, amount: Option<Yuan>, items: &[CorporateCoveredItem]) -> String {
+    let item = |covered: &CorporateCoveredItem| match (
+        name(lang, &covered.item),
+        covered.cap.as_ref().and_then(|cap| cap.value().ok()).map(yuan),
+    ) {
         (item, Some(cap)) => lang.t(format!("{item}（上限 {cap}）"), format!("{item} (up to {cap})")),
         (item, None) => item.to_owned(),
     };
-    match coverage.amount.as_deref().map(yuan) {
+    match amount.map(yuan) {
         Some(amount) => lang.t(format!("定额，每月最多 {amount}"), format!("Up to {amount} a month")),
-        None if coverage.items.is_empty() => name(lang, &coverage.rule).to_owned(),
-        None => coverage.items.iter().map(item).collect::<Vec<_>>().join(lang.t("、", ", ")),
+        None if items.is_empty() => kind.label(lang).to_owned(),
+        None => items.iter().map(item).collect::<Vec<_>>().join(lang.t("、", ", ")),
     }
 }
 
 /// Returns the name and the amount in yuan of each fee item, in the order of a bill.
-pub(super) fn items(lang: Lang, items: &PayerStatementItems) -> [(&'static str, &str); 6] {
+pub(super) fn items(lang: Lang, items: &PayerStatementItems) -> [(&'static str, Yuan); 6] {
     let PayerStatementItems { monthly, voice, messages, data, roaming, value_added } = items;
     [
         ("monthly", monthly),
@@ -199,7 +141,7 @@ pub(super) fn items(lang: Lang, items: &PayerStatementItems) -> [(&'static str, 
         ("roaming", roaming),
         ("value_added", value_added),
     ]
-    .map(|(item, amount)| (name(lang, item), amount.as_str()))
+    .map(|(item, amount)| (name(lang, item), *amount))
 }
 
 /// Returns the message of an error code; empty for `None`.
@@ -226,6 +168,22 @@ pub(super) fn form_error(lang: Lang, problem: &ApiProblem) -> FormError {
     remedy(lang, &problem.code, field)
         .map_or_else(|| FormError::of(problem, lang), |text| FormError::new(field, text, &problem.code))
 }
+
+/// The enumerations whose labels [`name`] knows.
+const TYPES: &[Options] = &[
+    CorporateKind::options,
+    CorporateStatus::options,
+    values::MandateStatus::options,
+    values::PayerStatus::options,
+    values::PrepaymentKind::options,
+    values::PrepaymentStatus::options,
+    values::CollectionStatus::options,
+    values::FeeItem::options,
+    CoverageKind::options,
+    CoverageEndReason::options,
+    SettlementMethod::options,
+    PayerStatementStatus::options,
+];
 
 #[cfg(test)]
 mod tests {

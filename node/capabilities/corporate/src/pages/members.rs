@@ -9,6 +9,7 @@ use mpss_domain::staff::Permission;
 use mpss_domain::{LogTime, Month};
 use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Tab, Table};
 use mpss_pages::form::Fields;
+use mpss_pages::labelled::Labelled;
 use mpss_pages::lang::Lang;
 use mpss_pages::layout::yuan;
 use mpss_pages::request::{ErrorPage, PageRequest, PageResult};
@@ -75,7 +76,7 @@ pub(super) async fn list(request: PageRequest) -> PageResult {
         ["Mobile number", "Payer account", "Rule", "Since", "Latest covered bill", "Status"],
     );
     let table = Table::new(headings).with_rows(found.members.iter().map(|member| {
-        let (coverage, full) = (&member.coverage, if number.is_empty() { &member.msisdn } else { &number });
+        let (coverage, full) = (&member.coverage, if number.is_empty() { member.msisdn.as_str() } else { &number });
         [
             Cell::nowrap(&member.msisdn).link_if((!is_masked).then(|| company.path(&format!("{MEMBERS}/{full}")))),
             company.payer_cell(&coverage.payer_id),
@@ -97,7 +98,7 @@ pub(super) async fn list(request: PageRequest) -> PageResult {
 
 /// Returns the covered part of the latest bill, with its month.
 pub(super) fn latest_use(coverage: &CorporateCoverage) -> Cell {
-    coverage.used.first().map(|bill| Cell::yuan(&bill.amount).caption(&bill.period)).unwrap_or_default()
+    coverage.used.first().map(|bill| Cell::yuan(bill.amount).caption(&bill.period)).unwrap_or_default()
 }
 
 pub(super) async fn list_ended(request: PageRequest) -> PageResult {
@@ -110,8 +111,8 @@ pub(super) async fn list_ended(request: PageRequest) -> PageResult {
         [
             Cell::nowrap(&row.number),
             company.payer_cell(&row.payer_id),
-            Cell::text(labels::name(lang, &row.reason)),
-            Cell::timestamp(&row.ended_at),
+            Cell::text(row.reason.label(lang)),
+            Cell::time(row.ended_at),
         ]
     }));
     page.table_or(table, lang.t("最近90天没有终止的代付。", "No coverage has ended in the last 90 days."));
@@ -181,12 +182,12 @@ fn render(company: &Company<'_>, member: Option<&CorporateMemberResponse>, probl
 fn use_table(lang: Lang, bills: &[CorporateUse]) -> Table {
     let headings = lang.t(["话费月份", "代付金额", "其中", "状态"], ["Month", "Covered", "By item", "Status"]);
     Table::new(headings).with_rows(bills.iter().map(|bill| {
-        let items = bill.items.iter().map(|used| format!("{} {}", labels::name(lang, &used.item), yuan(&used.amount)));
+        let items = bill.items.iter().map(|used| format!("{} {}", used.item.label(lang), yuan(used.amount)));
         [
             Cell::nowrap(&bill.period),
-            Cell::yuan(&bill.amount),
+            Cell::yuan(bill.amount),
             Cell::text(items.collect::<Vec<_>>().join(lang.t("、", ", "))),
-            labels::status(lang, &bill.status),
+            labels::status(lang, bill.status.name()),
         ]
     }))
 }
@@ -209,10 +210,11 @@ pub(super) fn consent_field(company: &Company<'_>) -> Field {
 
 /// Returns the values with which the form shows a coverage.
 fn fields_of(coverage: &CorporateCoverage) -> Fields {
-    let mut fields = vec![("payer_id", coverage.payer_id.as_str()), ("rule", coverage.rule.as_str())];
-    fields.extend(coverage.amount.as_deref().map(|amount| ("amount", amount)));
+    let mut fields = vec![("payer_id", coverage.payer_id.as_str()), ("rule", coverage.rule.name())];
+    let amount = coverage.amount.map(|amount| amount.to_string());
+    fields.extend(amount.as_deref().map(|amount| ("amount", amount)));
     for (item, cap_field, ..) in CAPS {
-        if let Some(covered) = coverage.items.iter().find(|covered| covered.item == item) {
+        if let Some(covered) = coverage.items.iter().find(|covered| covered.item.as_str() == item) {
             fields.extend([("items", item), (cap_field, covered.cap.as_deref().unwrap_or_default())]);
         }
     }
@@ -273,12 +275,14 @@ fn terms(form: &Fields) -> CorporateMemberRequest {
     let items =
         CAPS.into_iter().filter(|(item, cap, ..)| is_kept("by_item") && (ticked.contains(item) || is_stray(cap)));
     CorporateMemberRequest {
-        payer_id: form.get("payer_id").to_owned(),
-        rule: rule.to_owned(),
-        amount: text("amount").filter(|_| is_kept("fixed")),
-        items: items.map(|(item, cap, ..)| CorporateCoveredItem { item: item.to_owned(), cap: text(cap) }).collect(),
-        since: text("since"),
-        consent: text("consent"),
+        payer_id: form.get("payer_id").into(),
+        rule: rule.into(),
+        amount: text("amount").filter(|_| is_kept("fixed")).map(Into::into),
+        items: items
+            .map(|(item, cap, ..)| CorporateCoveredItem { item: item.into(), cap: text(cap).map(Into::into) })
+            .collect(),
+        since: text("since").map(Into::into),
+        consent: text("consent").map(Into::into),
     }
 }
 

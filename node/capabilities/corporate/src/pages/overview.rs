@@ -2,12 +2,12 @@
 
 use mpss_client::corporate::payers::PayerResponse;
 use mpss_client::corporate::statements::{self, PayerStatementSummary};
-use mpss_client::fen;
 use mpss_domain::staff::Permission;
 use mpss_pages::builder::{Cell, Chart, PageBuilder, Series, Unit};
 use mpss_pages::lang::Lang;
 use mpss_pages::paging::ListPage;
 use mpss_pages::request::{PageRequest, PageResult};
+use mpss_values::PayerStatus;
 
 use super::company::{Company, payer_path, read};
 use super::{labels, payer};
@@ -20,7 +20,7 @@ const CHART_CYCLES: usize = 12;
 pub(super) async fn show(request: PageRequest) -> PageResult {
     let company = Company::open(&request, Permission::CorporateRead).await?;
     let mut payers: Vec<_> = company.payers.iter().collect();
-    payers.sort_by_key(|payer| (payer.status != "overdue", payer.status == "closed"));
+    payers.sort_by_key(|payer| (payer.status != PayerStatus::Overdue, payer.status == PayerStatus::Closed));
     let ListPage { items, page: number, pages, before, after } =
         request.paged(&company.path(""), payers, PAYERS_PER_PAGE);
     let mut shown = Vec::new();
@@ -85,10 +85,10 @@ fn add_totals(
 fn chart(lang: Lang, cycles: &[PayerStatementSummary]) -> Chart {
     let (mut axis, mut bars) = (Vec::new(), vec![Series::default(); 6]);
     for cycle in cycles.iter().take(CHART_CYCLES).rev() {
-        axis.push(cycle.cycle.clone());
+        axis.push(cycle.cycle.to_string());
         for ((name, values), (item, amount)) in bars.iter_mut().zip(labels::items(lang, &cycle.items)) {
             item.clone_into(name);
-            values.push(fen(amount));
+            values.push(Some(amount.fen().into()));
         }
     }
     Chart::new(lang, Unit::Fen, (lang.t("账期", "Cycle"), &axis), &bars, None)

@@ -2,15 +2,16 @@
 
 use mpss_api::ApiProblem;
 use mpss_client::corporate::payers::{self, CollectionResponse, PayerBonus, PayerResponse, PrepaymentResponse};
-use mpss_client::fen;
 use mpss_core::amount::parse_amount;
 use mpss_domain::corporate::payers::bonus_for;
 use mpss_domain::staff::Permission;
 use mpss_http::{ErrorCode, Problem};
 use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Table};
+use mpss_pages::labelled::Labelled;
 use mpss_pages::lang::Lang;
 use mpss_pages::layout::{china_time, yuan};
 use mpss_pages::request::{ErrorPage, PageRequest, PageResult};
+use mpss_values::{CollectionStatus, CorporateStatus, PayerStatus, PrepaymentStatus, Timestamp};
 
 use super::company::{Company, payer_path, read};
 use super::labels;
@@ -36,13 +37,13 @@ pub(super) async fn collections(
 
 /// Adds a warning unless the customer is active.
 pub(super) fn add_customer_warning(company: &Company<'_>, page: &mut PageBuilder<'_>) {
-    page.warning(match company.customer.status.as_str() {
-        "active" => return,
-        "in_review" => company.t(
+    page.warning(match company.customer.status {
+        CorporateStatus::Active => return,
+        CorporateStatus::InReview => company.t(
             "银行尚未确认托收协议，确认后方可开立付费账户。",
             "The bank has not confirmed the direct-debit mandate yet. Payer accounts can be opened once it has.",
         ),
-        "suspended" => company.t(
+        CorporateStatus::Suspended => company.t(
             "集团代付已暂停，期间出账的话费由成员自付。如需恢复，请联系客户经理。",
             "Corporate pay is suspended, so members pay the bills that arrive meanwhile. Ask the account \
              manager to resume it.",
@@ -62,20 +63,24 @@ pub(super) fn add_warnings(
     collections: &[CollectionResponse],
 ) {
     let (lang, name) = (company.lang, &payer.name);
-    if payer.status == "overdue" {
-        let amount = yuan(&payer.amount_overdue);
+    if payer.status == PayerStatus::Overdue {
+        let amount = yuan(payer.amount_overdue);
         page.warning(&lang.t(
             format!("付费账户“{name}”欠费 {amount}，代付已暂停，结清后自动恢复。"),
             format!("The payer account {name} is overdue by {amount}. Its coverage is paused until that is paid."),
         ));
     }
-    for row in collections.iter().filter(|row| matches!(row.status.as_str(), "refused" | "overdue")) {
+    for row in
+        collections.iter().filter(|row| matches!(row.status, CollectionStatus::Refused | CollectionStatus::Overdue))
+    {
         let cycle = &row.cycle;
-        let amount = yuan(&row.amount);
+        let amount = yuan(row.amount);
         let reason = labels::failure(lang, row.failure.as_ref());
-        let time = china_time(row.next_attempt_at.as_deref().unwrap_or_default(), 16);
-        let next = match row.status.as_str() {
-            "refused" => lang.t(format!("将于 {time} 再次扣款"), format!("The next attempt is at {time}")),
+        let time = row.next_attempt_at.map(|at| china_time(at, 16)).unwrap_or_default();
+        let next = match row.status {
+            CollectionStatus::Refused => {
+                lang.t(format!("将于 {time} 再次扣款"), format!("The next attempt is at {time}"))
+            }
             _ => lang.t(format!("自 {time} 起可重新托收"), format!("It can be collected again from {time}")),
         };
         page.note(&lang.t(
@@ -85,7 +90,7 @@ pub(super) fn add_warnings(
                      bank account can pay it."
             ),
         ));
-        if row.status == "overdue" && company.request.can(Permission::CollectionRetry) {
+        if row.status == CollectionStatus::Overdue && company.request.can(Permission::CollectionRetry) {
             let form = Form::post(company.path(&payer_path(&payer.payer_id, "/collection")));
             page.form(form.hidden("cycle", [cycle]).button(lang.t("重新托收", "Collect again")));
         }
@@ -94,33 +99,33 @@ pub(super) fn add_warnings(
 
 /// Returns the amount due, with the day of its collection.
 pub(super) fn amount_due(lang: Lang, payer: &PayerResponse) -> Cell {
-    let day = payer.next_collection_at.as_deref().map(|time| china_time(time, 10));
+    let day = payer.next_collection_at.map(|time| china_time(time, 10));
     let caption = day.map(|day| lang.t(format!("{day} 托收"), format!("Collection on {day}")));
-    Cell::yuan(&payer.amount_due).caption(caption.unwrap_or_default())
+    Cell::yuan(payer.amount_due).caption(caption.unwrap_or_default())
 }
 
 /// Returns the status, limits and funds of a payer account.
 pub(super) fn facts(company: &Company<'_>, payer: &PayerResponse) -> Vec<(&'static str, Cell)> {
     let (lang, period) = (company.lang, &payer.period);
-    let (used, line) = (yuan(&payer.used), yuan(&payer.credit_line));
-    let limit = Cell::yuan(&payer.monthly_limit)
-        .share(fen(&payer.used).unwrap_or(0), fen(&payer.monthly_limit).unwrap_or(0))
+    let (used, line) = (yuan(payer.used), yuan(payer.credit_line));
+    let limit = Cell::yuan(payer.monthly_limit)
+        .share(payer.used.fen().into(), payer.monthly_limit.fen().into())
         .caption(lang.t(format!("{period} 话费已用 {used}"), format!("{used} used by the bills of {period}")));
-    let credit = Cell::yuan(&payer.credit_available).caption(lang.t(format!("总额度 {line}"), format!("of {line}")));
+    let credit = Cell::yuan(payer.credit_available).caption(lang.t(format!("总额度 {line}"), format!("of {line}")));
     let expiry = |bonus: &PayerBonus| {
-        let (amount, day) = (yuan(&bonus.amount), china_time(&bonus.expires_at, 10));
+        let (amount, day) = (yuan(bonus.amount), china_time(bonus.expires_at, 10));
         lang.t(format!("{amount} 于 {day} 到期"), format!("{amount} expires on {day}"))
     };
     let expiries: Vec<_> = payer.bonuses.iter().map(expiry).collect();
     let members = company.path(&format!("/members?payer_id={}", payer.payer_id));
     vec![
-        (lang.t("状态", "Status"), labels::status(lang, &payer.status)),
+        (lang.t("状态", "Status"), payer.status.badge(lang)),
         (lang.t("成员及产品", "Members and products"), Cell::count(payer.members).link(members)),
         (lang.t("月限额", "Monthly limit"), limit),
         (lang.t("可用信用额度", "Available credit"), credit),
-        (lang.t("预存款", "Prepaid money"), Cell::yuan(&payer.prepaid)),
-        (lang.t("预存优惠", "Bonuses"), Cell::yuan(&payer.bonus).caption(expiries.join(lang.t("；", "; ")))),
-        (lang.t("入账中", "Being credited"), Cell::yuan_if_any(&payer.reserved)),
+        (lang.t("预存款", "Prepaid money"), Cell::yuan(payer.prepaid)),
+        (lang.t("预存优惠", "Bonuses"), Cell::yuan(payer.bonus).caption(expiries.join(lang.t("；", "; ")))),
+        (lang.t("入账中", "Being credited"), Cell::yuan_if_any(payer.reserved)),
     ]
 }
 
@@ -141,7 +146,7 @@ async fn render(company: &Company<'_>, problem: Option<&ApiProblem>) -> PageResu
         lang.t("对账单", "Statements"),
         company.path(&format!("/statements?payer_id={}", payer.payer_id)),
     );
-    if payer.status != "closed" {
+    if payer.status != PayerStatus::Closed {
         let ids = [("id", company.id()), ("payer", payer.payer_id.as_str())];
         page.operation_buttons(&["change_payer_account", "close_payer_account"], &ids);
     }
@@ -156,7 +161,7 @@ async fn render(company: &Company<'_>, problem: Option<&ApiProblem>) -> PageResu
         });
         page.panel(lang.t("预存", "Prepay"), None, |page| {
             page.hint(bonus_terms(lang));
-            if prepayments.prepayments.iter().any(|row| row.status == "pending") {
+            if prepayments.prepayments.iter().any(|row| row.status == PrepaymentStatus::Pending) {
                 page.progress(lang.t("银行处理中…", "Waiting for the bank…").to_owned(), None);
             } else if !payer.is_covering {
                 page.hint(lang.t(
@@ -187,7 +192,7 @@ async fn render(company: &Company<'_>, problem: Option<&ApiProblem>) -> PageResu
 
 fn collection_table(company: &Company<'_>, rows: &[CollectionResponse]) -> Table {
     let lang = company.lang;
-    let time = |time: Option<&str>| time.map(Cell::timestamp).unwrap_or_default();
+    let time = |at: Option<Timestamp>| at.map(Cell::time).unwrap_or_default();
     let headings = lang.t(
         ["账期", "金额", "状态", "扣款次数", "最近扣款", "下次扣款"],
         ["Cycle", "Amount", "Status", "Attempts", "Latest attempt", "Next attempt"],
@@ -197,11 +202,11 @@ fn collection_table(company: &Company<'_>, rows: &[CollectionResponse]) -> Table
         let failure = row.failure.as_ref().filter(|_| row.collected_at.is_none());
         [
             Cell::nowrap(&row.cycle).link(statement),
-            Cell::yuan(&row.amount),
-            labels::collection_status(lang, &row.status).caption(labels::failure(lang, failure)),
+            Cell::yuan(row.amount),
+            row.status.badge(lang).caption(labels::failure(lang, failure)),
             Cell::count(row.attempts),
-            time(row.attempted_at.as_deref()),
-            time(row.next_attempt_at.as_deref().filter(|_| row.status == "refused")),
+            time(row.attempted_at),
+            time(row.next_attempt_at.filter(|_| row.status == CollectionStatus::Refused)),
         ]
     }))
 }
@@ -210,11 +215,11 @@ fn prepayment_table(lang: Lang, rows: &[PrepaymentResponse]) -> Table {
     let headings = lang.t(["时间", "类型", "金额", "赠送优惠", "状态"], ["Time", "Type", "Amount", "Bonus", "Status"]);
     Table::new(headings).with_rows(rows.iter().map(|row| {
         [
-            Cell::timestamp(&row.created_at),
-            Cell::text(labels::name(lang, &row.kind)),
-            Cell::yuan(&row.amount),
-            Cell::yuan_if_any(&row.bonus),
-            labels::status(lang, &row.status).caption(labels::failure(lang, row.failure.as_ref())),
+            Cell::time(row.created_at),
+            Cell::text(row.kind.label(lang)),
+            Cell::yuan(row.amount),
+            Cell::yuan_if_any(row.bonus),
+            row.status.badge(lang).caption(labels::failure(lang, row.failure.as_ref())),
         ]
     }))
 }
@@ -235,8 +240,8 @@ pub(super) async fn confirm(request: PageRequest) -> PageResult {
     let mut page = company.page(lang.t("核对预存信息", "Check the prepayment"), &here);
     page.facts(vec![
         (lang.t("付费账户", "Payer account"), Cell::text(&payer.name)),
-        (lang.t("预存金额", "Amount"), Cell::money(amount)),
-        (lang.t("赠送优惠", "Bonus"), Cell::money(bonus_for(amount))),
+        (lang.t("预存金额", "Amount"), Cell::yuan(amount)),
+        (lang.t("赠送优惠", "Bonus"), Cell::yuan(bonus_for(amount))),
         (
             lang.t("扣款账户", "Debited from"),
             Cell::text(lang.t(format!("{bank}，尾号 {last_four}"), format!("{bank}, ending in {last_four}"))),

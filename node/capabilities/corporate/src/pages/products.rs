@@ -4,6 +4,7 @@ use mpss_api::ApiProblem;
 use mpss_client::corporate::members::{self, CorporateProductRemovalRequest, CorporateProductResponse};
 use mpss_domain::staff::Permission;
 use mpss_pages::builder::{Cell, Field, Form, Table};
+use mpss_pages::labelled::Labelled;
 use mpss_pages::request::{PageRequest, PageResult};
 
 use super::company::{Company, read};
@@ -31,7 +32,7 @@ async fn render(company: &Company<'_>, problem: Option<&ApiProblem>) -> PageResu
         ["Product", "Paid by", "Latest covered bill", "Status", "Actions"],
     ));
     for product in &found.products {
-        let method = labels::name(lang, product.method_after.as_ref().unwrap_or(&product.method_before));
+        let method = product.method_after.as_ref().unwrap_or(&product.method_before).label(lang);
         let [paid_by, used, status] = match &product.coverage {
             Some(coverage) => {
                 [company.payer_cell(&coverage.payer_id), latest_use(coverage), labels::coverage_status(lang, coverage)]
@@ -107,8 +108,8 @@ pub(super) async fn change(request: PageRequest) -> PageResult {
         Some(payer) => (members::cover_product(company.id(), company.segment(1), payer), "product_covered"),
         None => {
             let body = CorporateProductRemovalRequest {
-                settlement_method: form.non_empty("settlement_method").map(str::to_owned),
-                handset_msisdn: form.non_empty("handset_msisdn").map(|_| form.number("handset_msisdn")),
+                settlement_method: form.non_empty("settlement_method").map(Into::into),
+                handset_msisdn: form.non_empty("handset_msisdn").map(|_| form.number("handset_msisdn")).map(Into::into),
             };
             (members::uncover_product(company.id(), company.segment(1), &body), "product_uncovered")
         }

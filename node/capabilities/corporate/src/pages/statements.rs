@@ -1,11 +1,12 @@
 //! The statements (对账单) of a customer's payer accounts. They hold covered sums by fee item, and no purchases.
 
 use mpss_client::corporate::statements::{self, PayerStatementResponse, PayerStatementSummary};
-use mpss_client::fen;
 use mpss_domain::staff::Permission;
 use mpss_pages::builder::{Cell, Field, Form, Table};
+use mpss_pages::labelled::Labelled;
 use mpss_pages::lang::Lang;
 use mpss_pages::request::{PageRequest, PageResult};
+use mpss_values::{PayerStatus, Yuan};
 
 use super::company::{Company, payer_path, read};
 use super::labels;
@@ -15,7 +16,7 @@ const PATH: &str = "/statements";
 pub(super) async fn list(request: PageRequest) -> PageResult {
     let company = Company::open(&request, Permission::CorporateRead).await?;
     let (lang, mut page) = (company.lang, company.page(company.t("对账单", "Statements"), PATH));
-    let default = company.payers.iter().min_by_key(|payer| payer.status == "closed");
+    let default = company.payers.iter().min_by_key(|payer| payer.status == PayerStatus::Closed);
     let Some(payer) = company.find_payer(request.query.get("payer_id")).or(default) else {
         page.empty_state(company.no_payer_text());
         return Ok(page.render(None));
@@ -32,11 +33,11 @@ pub(super) async fn list(request: PageRequest) -> PageResult {
         [
             Cell::nowrap(&row.cycle).link(company.path(&payer_path(&payer.payer_id, &format!("{PATH}/{}", row.cycle)))),
             Cell::count(row.bills),
-            Cell::yuan(&row.covered),
-            Cell::yuan(&row.from_bonus),
-            Cell::yuan(&row.from_prepaid),
-            Cell::yuan(&row.amount_due),
-            labels::status(lang, &row.status),
+            Cell::yuan(row.covered),
+            Cell::yuan(row.from_bonus),
+            Cell::yuan(row.from_prepaid),
+            Cell::yuan(row.amount_due),
+            row.status.badge(lang),
         ]
     });
     page.table_or(table, lang.t("暂无对账单。", "No statements yet."));
@@ -59,10 +60,10 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
         company.path(&format!("{PATH}?payer_id={}", payer.payer_id)),
     );
     page.figures(vec![
-        (lang.t("代付合计", "Covered"), Cell::yuan(&totals.covered)),
+        (lang.t("代付合计", "Covered"), Cell::yuan(totals.covered)),
         (lang.t("账单数", "Bills"), Cell::count(totals.bills)),
-        (lang.t("应付金额", "Amount due"), Cell::yuan(&totals.amount_due)),
-        (lang.t("状态", "Status"), labels::status(lang, &totals.status)),
+        (lang.t("应付金额", "Amount due"), Cell::yuan(totals.amount_due)),
+        (lang.t("状态", "Status"), totals.status.badge(lang)),
     ]);
     page.hint(&lang.t(
         format!("本账期包含 {from_day} 至 {upto_day} 入账的话费，应付金额于账期结束次日托收。"),
@@ -88,11 +89,11 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
 }
 
 fn by_item(lang: Lang, totals: &PayerStatementSummary) -> Table {
-    let whole = fen(&totals.covered).unwrap_or(0);
+    let whole = totals.covered.fen().into();
     let rows = labels::items(lang, &totals.items)
-        .map(|(item, amount)| [Cell::text(item), Cell::yuan(amount).share(fen(amount).unwrap_or(0), whole)]);
+        .map(|(item, amount)| [Cell::text(item), Cell::yuan(amount).share(amount.fen().into(), whole)]);
     let mut table = Table::new(lang.t(["费项", "金额"], ["Item", "Amount"])).with_rows(rows);
-    table.total([Cell::text(lang.t("代付合计", "Covered")), Cell::yuan(&totals.covered)]);
+    table.total([Cell::text(lang.t("代付合计", "Covered")), Cell::yuan(totals.covered)]);
     table
 }
 
@@ -104,16 +105,16 @@ fn by_source(lang: Lang, totals: &PayerStatementSummary) -> Table {
         (lang.t("预存款抵扣", "From prepaid money"), &totals.from_prepaid, -1),
         (lang.t("调账", "Adjustments"), &totals.adjustments, 1),
     ];
-    let rows = rows.map(|(name, amount, sign)| [Cell::text(name), Cell::fen(sign * fen(amount).unwrap_or(0))]);
+    let rows = rows.map(|(name, amount, sign)| [Cell::text(name), Cell::fen(sign * i128::from(amount.fen()))]);
     let mut table = Table::new(lang.t(["项目", "金额"], ["Entry", "Amount"])).with_rows(rows);
-    table.total([Cell::text(lang.t("应付金额", "Amount due")), Cell::yuan(&totals.amount_due)]);
+    table.total([Cell::text(lang.t("应付金额", "Amount due")), Cell::yuan(totals.amount_due)]);
     table
 }
 
 /// Returns one row for each bill, with a column for each fee item that the statement covers.
 fn by_member(lang: Lang, found: &PayerStatementResponse) -> Table {
     let totals = labels::items(lang, &found.statement.items);
-    let columns: Vec<_> = (0..totals.len()).filter(|index| fen(totals[*index].1) != Some(0)).collect();
+    let columns: Vec<_> = (0..totals.len()).filter(|index| totals[*index].1 != Yuan::ZERO).collect();
     let mut headings = lang.t(vec!["号码", "话费月份"], vec!["Number", "Month"]);
     headings.extend(columns.iter().map(|index| totals[*index].0));
     headings.extend(lang.t(["代付合计", "应付金额"], ["Covered", "Amount due"]));
@@ -121,7 +122,7 @@ fn by_member(lang: Lang, found: &PayerStatementResponse) -> Table {
         let (items, mut cells) =
             (labels::items(lang, &line.items), vec![Cell::nowrap(&line.number), Cell::nowrap(&line.period)]);
         cells.extend(columns.iter().map(|index| Cell::yuan_if_any(items[*index].1)));
-        cells.extend([Cell::yuan(&line.covered), Cell::yuan(&line.amount_due)]);
+        cells.extend([Cell::yuan(line.covered), Cell::yuan(line.amount_due)]);
         cells
     }))
 }

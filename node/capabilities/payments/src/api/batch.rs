@@ -11,15 +11,17 @@ use mpss_api::access::guesses::{Guess, Secret, Source};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
 use mpss_core::caller::CallerRequest;
-use mpss_domain::{AwardId, Msisdn, OrderId, Reply, SpId};
-use mpss_http::validation::field::AsString;
+use mpss_domain::{Msisdn, Reply, SpId};
 use mpss_http::validation::json::{self, Str};
 use mpss_http::validation::request_id::{IDEMPOTENCY_KEY, RequestContent, RequestKey};
 use mpss_http::{ErrorCode, Problem, response};
+use mpss_values as values;
+use mpss_values::{AwardStatus, OrderStatus};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use utoipa::ToSchema;
+use utoipa::openapi::{ObjectBuilder, RefOr, Schema, Type};
 
 const LINES_MAX: usize = 1_000;
 /// The number of lines processed concurrently: one full log entry.
@@ -28,7 +30,7 @@ const CONCURRENT_LINES: usize = 256;
 /// Declares the OpenAPI schema of a batch with this line body. The types are not used for parsing: each line is parsed
 /// separately, so that an invalid one does not affect the others.
 macro_rules! define_schema {
-    ($batch:ident of $line:ident with $body:ident) => {
+    ($batch:ident of $line:ident with $body:ident $(<$lifetime:lifetime>)?) => {
         /// A batch of requests, each with its own result.
         #[derive(utoipa::ToSchema, serde::Serialize)]
         #[serde(deny_unknown_fields)]
@@ -46,7 +48,7 @@ macro_rules! define_schema {
             #[schema(pattern = "^[!-~]{1,64}$", example = "c2b7-0017")]
             request_id: &'a str,
             /// The body of the single request.
-            body: $body<'a>,
+            body: $body $(<$lifetime>)?,
         }
     };
 }
@@ -116,15 +118,12 @@ impl<'a> Line<'a> {
 #[schema(as = AcceptedRequest)]
 pub(crate) struct AcceptedRequest {
     /// The order. For an award, the order of the bet.
-    #[schema(value_type = String, example = "O20260101120000000-44-00001")]
-    pub(super) order_id: AsString<OrderId>,
+    pub(super) order_id: values::OrderId,
     /// The award.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "W20260101120000000-44-00001")]
-    pub(super) award_id: Option<AsString<AwardId>>,
+    pub(super) award_id: Option<values::AwardId>,
     /// Status of the order or the award, such as `delivering`.
-    #[schema(example = "delivering")]
-    pub(super) status: &'static str,
+    pub(super) status: AcceptedStatus,
     /// Position of the change in the province's log.
     pub(super) log_index: u64,
 }
@@ -293,5 +292,26 @@ impl<'a> LineResult<'a> {
             LineOutcome::Refused(problem) => Self { problem: serde_json::from_slice(&problem.to_json()).ok(), ..blank },
             LineOutcome::RefusedRemotely(problem) => Self { problem: Some(problem), ..blank },
         }
+    }
+}
+
+/// The status of what a request has created.
+#[derive(Debug, Serialize)]
+#[serde(untagged)]
+pub(crate) enum AcceptedStatus {
+    Order(OrderStatus),
+    Award(AwardStatus),
+}
+
+impl ToSchema for AcceptedStatus {}
+
+/// One enumeration, because client generators handle that better than a union of two.
+impl utoipa::PartialSchema for AcceptedStatus {
+    fn schema() -> RefOr<Schema> {
+        let names =
+            OrderStatus::ALL.iter().map(OrderStatus::name).chain(AwardStatus::ALL.iter().map(AwardStatus::name));
+        let schema =
+            ObjectBuilder::new().schema_type(Type::String).description(Some("Status of an order or of an award."));
+        schema.enum_values(Some(names)).into()
     }
 }

@@ -22,6 +22,7 @@ use mpss_http::response::{self, LOG_INDEX};
 use mpss_http::validation::field;
 use mpss_http::validation::json::{Secret, Str};
 use mpss_http::{ErrorCode, Problem};
+use mpss_values::{CallAction, CallStatus, Input, PhoneNumber, PromptKind, Timestamp, WorkOrderId};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -42,8 +43,6 @@ const AHEAD_MS: u64 = 5 * 60_000;
 const FORM: &str = "application/x-www-form-urlencoded";
 const FORM_FIELDS: &[&str] = &["caller", "called", "started_at", "step", "state", "digits", "status"];
 
-const STATUSES: [(&str, bool); 2] = [("in_progress", false), ("ended", true)];
-
 /// A step of a call.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -51,16 +50,14 @@ const STATUSES: [(&str, bool); 2] = [("in_progress", false), ("ended", true)];
 pub(crate) struct StepRequest<'a> {
     /// The caller's phone number, as asserted by the gateway.
     #[serde(borrow)]
-    #[schema(value_type = String, example = "18912345678")]
+    #[schema(value_type = Input<PhoneNumber>)]
     caller: Str<'a>,
     /// The number that was dialled, up to 20 digits.
     #[serde(borrow, default)]
     #[schema(value_type = Option<String>, example = "10001")]
     called: Option<Str<'a>>,
     /// The start time of the call, identical in all its steps.
-    #[serde(borrow)]
-    #[schema(value_type = String, format = DateTime)]
-    started_at: Str<'a>,
+    started_at: Input<Timestamp>,
     /// The step number, starting at 1. Repeat a number if its response was lost.
     #[schema(minimum = 1, example = 2)]
     step: u32,
@@ -73,9 +70,8 @@ pub(crate) struct StepRequest<'a> {
     #[schema(value_type = Option<String>, format = Password, example = "1")]
     digits: Option<Secret<'a>>,
     /// `in_progress`, or `ended` when the caller has hung up.
-    #[serde(borrow, default)]
-    #[schema(value_type = Option<String>, example = "in_progress")]
-    status: Option<Str<'a>>,
+    #[serde(default)]
+    status: Option<Input<CallStatus>>,
 }
 
 /// The next step of a call, for the gateway.
@@ -86,9 +82,8 @@ pub(crate) struct StepResponse<'a> {
     call: &'a str,
     /// The step that this response belongs to.
     step: u32,
-    /// The action after the prompts: `collect`, `transfer` or `hang_up`.
-    #[schema(example = "collect")]
-    next: &'static str,
+    /// The action after the prompts.
+    next: CallAction,
     /// Language of the prompts.
     #[schema(example = "zh-CN")]
     language: &'static str,
@@ -103,8 +98,7 @@ pub(crate) struct StepResponse<'a> {
     transfer_to: Option<&'a str>,
     /// The work order of a call that has asked for an agent. Pass it on with a transfer.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "K20260101120000000-44-00001")]
-    work_order_id: Option<&'a str>,
+    work_order_id: Option<WorkOrderId>,
     /// With `collect`: the state to send with the next step.
     #[serde(skip_serializing_if = "Option::is_none")]
     state: Option<&'a str>,
@@ -117,9 +111,8 @@ pub(crate) struct PromptInfo {
     /// The stable name, for selecting a recording. A refusal is named `refusal.` followed by its code.
     #[schema(example = "menu")]
     id: String,
-    /// `prompt`, `amount`, `digits`, `name`, `date` or `time`.
-    #[schema(example = "prompt")]
-    kind: &'static str,
+    /// How the voice gateway speaks a prompt.
+    kind: PromptKind,
     /// The text to speak, in the language of the response.
     text: String,
     /// The raw value: an amount in yuan, digits, a name, a date, or a time of day in China.
@@ -194,7 +187,7 @@ pub(crate) async fn step(State(api): State<ApiState>, call: ApiRequest) -> Handl
     };
     api.admit(call.source(), parsed.of.caller.number())?;
     let step_result = advance_call(&api, &key, &parsed).await?;
-    metrics::counter!("mpss_ivr_steps_total", "next" => next_name(step_result.next.action)).increment(1);
+    metrics::counter!("mpss_ivr_steps_total", "next" => action_of(step_result.next.action).to_string()).increment(1);
     Ok(step_response(&api, &call, &key, &parsed, &step_result))
 }
 
@@ -252,7 +245,7 @@ fn step_response(
         response::found(&StepResponse {
             call: request.of.call,
             step: request.of.step,
-            next: next_name(next.action),
+            next: action_of(next.action),
             language: language_tag(next.language),
             prompts: next.prompts.iter().map(|part| prompt_info(part, step_result)).collect(),
             collect: match next.action {
@@ -260,7 +253,7 @@ fn step_response(
                 NextAction::Transfer | NextAction::HangUp => None,
             },
             transfer_to: (next.action == NextAction::Transfer).then_some(transfer_to),
-            work_order_id: work_order.as_deref(),
+            work_order_id: step_result.work_order.map(Into::into),
             state: state.as_deref(),
         })
     };
@@ -290,7 +283,7 @@ impl ParsedStep<'_> {
 }
 
 fn parse_json<'a>(input: &'a StepRequest<'_>, gateway: &'a str, call: &'a str) -> Result<ParsedStep<'a>, Problem> {
-    let status = input.status.as_ref().map_or(STATUSES[0].0, Str::as_str);
+    let status = input.status.as_deref().unwrap_or(CallStatus::InProgress.name());
     let fields = Fields {
         caller: input.caller.as_str(),
         called: input.called.as_ref().map(Str::as_str),
@@ -311,7 +304,7 @@ fn parse_form<'a>(form: &'a Query, gateway: &'a str, call: &'a str) -> Result<Pa
         started_at: form.required("started_at")?,
         state: form.get("state").filter(|state| !state.is_empty()),
         digits: form.get("digits"),
-        status: form.get("status").unwrap_or(STATUSES[0].0),
+        status: form.get("status").unwrap_or(CallStatus::InProgress.name()),
     };
     fields.checked(gateway, call, step)
 }
@@ -340,7 +333,7 @@ impl<'a> Fields<'a> {
             return Err(Problem::field(ErrorCode::OutOfRange, "step", "an integer of at least 1"));
         }
         let LogTime(started_at) = field::time("started_at", self.started_at)?;
-        let ended = field::choice("status", self.status, &STATUSES)?;
+        let ended = field::parse_as::<CallStatus>("status", self.status)? == CallStatus::Ended;
         let digits = self.digits.unwrap_or_default();
         // The form submits `?` if no grammar matched, which no menu accepts.
         let is_key = |byte: u8| byte.is_ascii_digit() || matches!(byte, b'*' | b'#' | b'?');
@@ -361,10 +354,10 @@ fn collect_info(details: CallState, timeout_ms: u64) -> CollectInfo {
     CollectInfo { digits_max: position.digits_max(), ends_with: "#", timeout_ms, secret: position.is_secret() }
 }
 
-const fn next_name(then: NextAction) -> &'static str {
+const fn action_of(then: NextAction) -> CallAction {
     match then {
-        NextAction::Collect(_) => "collect",
-        NextAction::Transfer => "transfer",
-        NextAction::HangUp => "hang_up",
+        NextAction::Collect(_) => CallAction::Collect,
+        NextAction::Transfer => CallAction::Transfer,
+        NextAction::HangUp => CallAction::HangUp,
     }
 }

@@ -2,15 +2,18 @@
 
 use axum::extract::State;
 use axum::http::StatusCode;
+use mpss_api::access::record::Record;
 use mpss_api::access::{MIB, Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
 use mpss_client::{NumberLookupResponse, PortNumberRequest};
 use mpss_core::request_error::RequestError;
-use mpss_domain::{Command, LogTime, Msisdn, Operator, Refusal, command};
-use mpss_http::validation::field::{self, AsString};
+use mpss_domain::{Command, Refusal, command};
+use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
-use mpss_routing::plan_file::{operator_name, parse_plan_bytes};
+use mpss_routing::plan_file::parse_plan_bytes;
+use mpss_values as values;
+use mpss_values::{PhoneNumber, Timestamp};
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -18,7 +21,7 @@ pub(super) fn routes() -> Vec<Route> {
     vec![
         // Several times the national table.
         route!(install, PlanInstall).body_limit(4 * MIB),
-        route!(look_up, CatalogueRead),
+        route!(look_up, CatalogueRead).record(Record::None),
         route!(port, NumberPort).unmasked(),
     ]
 }
@@ -26,7 +29,7 @@ pub(super) fn routes() -> Vec<Route> {
 /// Look up the home province of a number.
 #[utoipa::path(
     get, path = "/v1/number-plan/{msisdn}", tag = "number plan", operation_id = "look_up_number",
-    params(("msisdn" = String, Path, description = "The number", example = "18912345678")),
+    params(("msisdn" = values::PhoneNumber, Path, description = "The number", example = "18912345678")),
     responses((status = 200, description = "Home province and operator", body = NumberLookupResponse)),
 )]
 pub(crate) async fn look_up(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -37,9 +40,9 @@ pub(crate) async fn look_up(State(api): State<ApiState>, call: ApiRequest) -> Ha
     let found = api.context.replica.read_linearizable(read).await.map_err(RequestError::from)?;
     let number_info = found.ok_or_else(|| Problem::refused(Refusal::UnknownNumber).for_path_resource())?;
     Ok(response::found(&NumberLookupResponse {
-        msisdn: msisdn.to_string(),
-        home_province: number_info.home.to_string(),
-        operator: operator_name(number_info.operator).to_owned(),
+        msisdn: msisdn.into(),
+        home_province: number_info.home.into(),
+        operator: number_info.operator.into(),
         epoch: number_info.epoch,
     }))
 }
@@ -62,7 +65,7 @@ pub(crate) struct InstalledPlan {
 /// for an invalid file names the line.
 #[utoipa::path(
     put, path = "/v1/number-plan", tag = "number plan", operation_id = "install_number_plan",
-    params(("epoch" = u64, Query, description = "The plan's epoch, 1 to 9223372036854775807; higher than the active one", example = 2)),
+    params(("epoch" = u64, Query, minimum = 1, maximum = 9223372036854775807_u64, description = "The plan's epoch, 1 to 9223372036854775807; higher than the active one", example = 2)),
     request_body(content = String, content_type = "text/csv", description = "The plan, at most 4 MiB"),
     responses((status = 200, description = "The new version is active", body = InstalledPlan)),
 )]
@@ -88,52 +91,36 @@ pub(crate) async fn install(State(api): State<ApiState>, call: ApiRequest) -> Ha
 #[schema(as = PortedNumber)]
 pub(crate) struct PortedNumber {
     /// The phone number.
-    #[schema(value_type = String, example = "18912345678")]
-    msisdn: AsString<Msisdn>,
+    msisdn: PhoneNumber,
     /// The new operator.
-    #[schema(example = "china-mobile")]
-    operator: &'static str,
+    operator: values::Operator,
     /// Effective time; absent if effective immediately.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, format = DateTime)]
-    from: Option<AsString<LogTime>>,
+    from: Option<Timestamp>,
     /// Position in the province's log.
     log_index: u64,
 }
-
-const OPERATORS: [(&str, Operator); 7] = {
-    let all = Operator::ALL;
-    [
-        (operator_name(all[0]), all[0]),
-        (operator_name(all[1]), all[1]),
-        (operator_name(all[2]), all[2]),
-        (operator_name(all[3]), all[3]),
-        (operator_name(all[4]), all[4]),
-        (operator_name(all[5]), all[5]),
-        (operator_name(all[6]), all[6]),
-    ]
-};
 
 /// Record a ported number (携号转网).
 ///
 /// Applies to this province. The number's home province does not change.
 #[utoipa::path(
     post, path = "/v1/number-plan/portability", tag = "number plan", operation_id = "port_number",
-    request_body = PortNumberRequest<'_>,
+    request_body = PortNumberRequest,
     responses((status = 201, description = "Recorded", body = PortedNumber)),
 )]
 pub(crate) async fn port(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let key = call.key()?;
-    let input: PortNumberRequest<'_> = call.json()?;
-    let msisdn = field::msisdn("msisdn", input.msisdn.as_str())?;
-    let operator = field::choice("operator", input.operator.as_str(), &OPERATORS)?;
-    let from = input.from.as_ref().map(|text| field::time("from", text.as_str())).transpose()?;
+    let input: PortNumberRequest = call.json()?;
+    let msisdn = field::parse("msisdn", &input.msisdn)?;
+    let operator = field::parse("operator", &input.operator)?;
+    let from = field::optional("from", &input.from)?;
     let command = Command::PortNumber(command::PortNumber { msisdn, operator, from: from.unwrap_or_default() });
     let reply = api.propose(call.request(key, &input), command).await?;
     let body = PortedNumber {
-        msisdn: AsString(msisdn),
-        operator: operator_name(operator),
-        from: from.map(AsString),
+        msisdn: msisdn.into(),
+        operator: operator.into(),
+        from: from.map(Into::into),
         log_index: reply.index,
     };
     Ok(response::changed(StatusCode::CREATED, &body, &reply))

@@ -9,12 +9,11 @@ use mpss_core::request_error::RequestError;
 use mpss_domain::Command;
 use mpss_domain::support::policy::{SecondLine, ServicePolicy};
 use mpss_http::response;
-use mpss_http::validation::amount::amount;
 use mpss_http::validation::field;
+use mpss_values as values;
+use mpss_values::{Input, Yuan};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-
-const PLACES: [(&str, SecondLine); 2] = [("platform", SecondLine::Platform), ("province", SecondLine::Province)];
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![route!(show, BooksRead), route!(set, PolicySet)]
@@ -29,8 +28,7 @@ struct ServicePolicyDocument {
     #[schema(example = 1)]
     version: u64,
     /// The place of the second line: the national `platform`, or this `province`.
-    #[schema(example = "platform", pattern = "^(platform|province)$")]
-    second_line: String,
+    second_line: Input<values::SecondLine>,
     /// Time from the opening of a work order to the deadline of the first reply, in ms.
     #[schema(minimum = 3_600_000, maximum = 259_200_000, example = 86_400_000)]
     first_reply_ms: u64,
@@ -60,10 +58,11 @@ struct ServicePolicyDocument {
     reset_restriction_ms: u64,
     /// Maximum sum of all debits during that time, in yuan.
     #[schema(
+        value_type = String,
         example = "200.00",
         pattern = "^(0[.](0[1-9]|[1-9][0-9]?)|[1-9][0-9]{0,2}([.][0-9]{1,2})?|1000([.]0{1,2})?)$"
     )]
-    reset_payment_max: String,
+    reset_payment_max: Input<Yuan>,
     /// Number of working days in which the SP must answer a dispute.
     #[schema(minimum = 1, maximum = 10, example = 3)]
     dispute_answer_working_days: u8,
@@ -75,10 +74,11 @@ struct ServicePolicyDocument {
     dispute_appeal_ms: u64,
     /// Disputed amount from which a decision needs a checker, in yuan.
     #[schema(
+        value_type = String,
         example = "500.00",
         pattern = "^(0[.](0[1-9]|[1-9][0-9]?)|[1-9][0-9]{0,2}([.][0-9]{1,2})?|1000([.]0{1,2})?)$"
     )]
-    dispute_checker_from: String,
+    dispute_checker_from: Input<Yuan>,
     /// Time within which staff call back, in ms. A call that is too late for the service hours waits for the next day's.
     #[schema(minimum = 600_000, maximum = 14_400_000, example = 7_200_000)]
     call_back_ms: u64,
@@ -107,7 +107,10 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
         api.context.replica.read_linearizable(|state| *state.service_policy()).await.map_err(RequestError::from)?;
     Ok(response::found(&ServicePolicyDocument {
         version: policy.version,
-        second_line: PLACES[policy.second_line as usize].0.to_owned(),
+        second_line: match policy.second_line {
+            SecondLine::Platform => values::SecondLine::Platform.into(),
+            SecondLine::Province => values::SecondLine::Province.into(),
+        },
         first_reply_ms: policy.first_reply_ms,
         resolution_ms: policy.resolution_ms,
         pick_up_ms: policy.pick_up_ms,
@@ -117,11 +120,11 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
         reset_code_ms: policy.reset_code_ms,
         reset_after_line_change_ms: policy.reset_after_line_change_ms,
         reset_restriction_ms: policy.reset_restriction_ms,
-        reset_payment_max: policy.reset_payment_max.to_string(),
+        reset_payment_max: policy.reset_payment_max.to_string().into(),
         dispute_answer_working_days: policy.dispute_answer_working_days,
         dispute_decision_ms: policy.dispute_decision_ms,
         dispute_appeal_ms: policy.dispute_appeal_ms,
-        dispute_checker_from: policy.dispute_checker_from.to_string(),
+        dispute_checker_from: policy.dispute_checker_from.to_string().into(),
         call_back_ms: policy.call_back_ms,
         service_start_hour: policy.service_start_hour,
         service_end_hour: policy.service_end_hour,
@@ -138,7 +141,10 @@ async fn set(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let body = call.json::<ServicePolicyDocument>()?;
     let policy = ServicePolicy {
         version: field::within("version", body.version, 1..=field::NUMBER_MAX)?,
-        second_line: field::choice("second_line", &body.second_line, &PLACES)?,
+        second_line: match field::parse("second_line", &body.second_line)? {
+            values::SecondLine::Platform => SecondLine::Platform,
+            values::SecondLine::Province => SecondLine::Province,
+        },
         first_reply_ms: field::within("first_reply_ms", body.first_reply_ms, ServicePolicy::FIRST_REPLY_MS)?,
         resolution_ms: field::within("resolution_ms", body.resolution_ms, ServicePolicy::RESOLUTION_MS)?,
         pick_up_ms: field::within("pick_up_ms", body.pick_up_ms, ServicePolicy::PICK_UP_MS)?,
@@ -166,7 +172,7 @@ async fn set(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
         )?,
         reset_payment_max: field::within(
             "reset_payment_max",
-            amount("reset_payment_max", &body.reset_payment_max)?,
+            field::parse("reset_payment_max", &body.reset_payment_max)?,
             ServicePolicy::RESET_PAYMENT_MAX,
         )?,
         dispute_answer_working_days: field::within(
@@ -186,7 +192,7 @@ async fn set(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
         )?,
         dispute_checker_from: field::within(
             "dispute_checker_from",
-            amount("dispute_checker_from", &body.dispute_checker_from)?,
+            field::parse("dispute_checker_from", &body.dispute_checker_from)?,
             ServicePolicy::DISPUTE_CHECKER_FROM,
         )?,
         call_back_ms: field::within("call_back_ms", body.call_back_ms, ServicePolicy::CALL_BACK_MS)?,

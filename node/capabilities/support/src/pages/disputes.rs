@@ -5,10 +5,12 @@ use mpss_client::support::disputes::{self, DisputeDecisionRequest, DisputeRespon
 use mpss_domain::staff::Permission;
 use mpss_http::ErrorCode;
 use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Tab, Table, Tone};
-use mpss_pages::disputes::{REASONS, attach, next_step, open, send_entry, state_of, word};
+use mpss_pages::disputes::{attach, next_step, open, send_entry, state_of};
+use mpss_pages::labelled::{Labelled, Selectable};
 use mpss_pages::page::Page;
 use mpss_pages::request::{ErrorPage, PageRequest, PageResult};
 use mpss_pages::routes::{DIFFERENCES, DISPUTES, ORDERS, SP_DISPUTES, WORK_ORDERS};
+use mpss_values::{DisputeActionKind, DisputeEvent, DisputeGround, DisputeStatus};
 
 pub(super) fn pages() -> Vec<Page> {
     vec![
@@ -37,16 +39,16 @@ fn base(request: &PageRequest) -> Result<&'static str, ErrorPage> {
 }
 
 fn badge(request: &PageRequest, row: &DisputeResponse) -> Cell {
-    let tone = match row.status.as_str() {
+    let tone = match row.status {
         _ if row.is_overdue => Tone::Bad,
-        "closed" => Tone::Plain,
+        DisputeStatus::Closed => Tone::Plain,
         _ => Tone::Warn,
     };
     Cell::badge(state_of(request.lang, row), tone)
 }
 
 fn due(request: &PageRequest, row: &DisputeResponse) -> Cell {
-    let cell = row.due.as_deref().map(Cell::timestamp).unwrap_or_default();
+    let cell = row.due.map(Cell::time).unwrap_or_default();
     if row.is_overdue { cell.caption(request.t("已超期", "Overdue")) } else { cell }
 }
 
@@ -55,11 +57,11 @@ fn table(request: &PageRequest, base: &str, rows: &[DisputeResponse]) -> Table {
         request.t(["争议", "商品", "金额", "状态", "期限"], ["Dispute", "Product", "Amount", "Status", "Due"]);
     Table::new(headings).with_rows(rows.iter().map(|row| {
         [
-            Cell::text(word(request.lang, &row.reason))
+            Cell::text(row.reason.label(request.lang))
                 .link(request.record_link(base, &row.dispute_id))
                 .caption(&row.dispute_id),
             Cell::text(&row.title).caption(&row.sp_name),
-            Cell::yuan(&row.amount),
+            Cell::yuan(row.amount),
             badge(request, row),
             due(request, row),
         ]
@@ -128,9 +130,9 @@ async fn opening_page(request: &PageRequest, problem: Option<&ApiProblem>) -> Pa
     if let Some(obstacle) = &found.obstacle {
         page.note(lang.t(&obstacle.zh, &obstacle.en));
     }
-    if let Some(most) = found.disputable.as_deref() {
-        let reasons = REASONS.map(|reason| (reason, word(lang, reason)));
-        let amount = request.form.non_empty("amount").unwrap_or(most);
+    if let Some(most) = found.disputable {
+        let reasons = DisputeGround::options(lang);
+        let amount = request.form.non_empty("amount").map_or_else(|| most.to_string(), str::to_owned);
         let form = Form::post(request.link(&request.path, &[]))
             .field(Field::select("reason", lang.t("争议原因", "Ground"), reasons).value(request.form.get("reason")))
             .field(Field::amount("amount", lang.t("金额（元）", "Amount (yuan)")).value(amount))
@@ -155,7 +157,7 @@ async fn dispute_page(request: &PageRequest, problem: Option<&ApiProblem>) -> Pa
     let (base, lang) = (base(request)?, request.lang);
     let row = request.or_error_page(request.api_for_display().call(disputes::dispute(request.id())).await)?;
     let (path, is_staff) = (format!("{base}/{}", row.dispute_id), base == DISPUTES);
-    let title = format!("{}{}", lang.t("争议：", "Dispute: "), word(lang, &row.reason));
+    let title = format!("{}{}", lang.t("争议：", "Dispute: "), row.reason.label(lang));
     let mut page = PageBuilder::new(request, &title, &path);
     if request.query.get("pending") == "true" {
         page.status(
@@ -165,17 +167,17 @@ async fn dispute_page(request: &PageRequest, problem: Option<&ApiProblem>) -> Pa
     }
     page.figures(vec![
         (lang.t("状态", "Status"), badge(request, &row)),
-        (lang.t("争议金额", "Claimed"), Cell::yuan(&row.amount)),
-        (lang.t("商户承担", "Borne by the merchant"), Cell::yuan(&row.awarded)),
-        (lang.t("已退款", "Refunded"), Cell::yuan(&row.refunded)),
+        (lang.t("争议金额", "Claimed"), Cell::yuan(row.amount)),
+        (lang.t("商户承担", "Borne by the merchant"), Cell::yuan(row.awarded)),
+        (lang.t("已退款", "Refunded"), Cell::yuan(row.refunded)),
     ]);
     if let Some(next) = next_step(lang, &row) {
         page.note(&next);
     }
     let orders = if is_staff { ORDERS } else { "/sp/orders" };
-    let is_local = row.home_province == request.portal.context.province.to_string();
-    let record = |id: &Option<String>, list: &str, is_readable: bool| {
-        Cell::maybe(id.as_ref()).link_if(id.as_ref().filter(|_| is_readable).map(|id| format!("{list}/{id}")))
+    let is_local = row.home_province == request.portal.province().into();
+    let record = |id: Option<&str>, list: &str, is_readable: bool| {
+        Cell::maybe(id).link_if(id.filter(|_| is_readable).map(|id| format!("{list}/{id}")))
     };
     let order_link =
         (!is_staff || request.can(Permission::OrderRead)).then(|| request.record_link(orders, &row.order_id));
@@ -187,12 +189,15 @@ async fn dispute_page(request: &PageRequest, problem: Option<&ApiProblem>) -> Pa
         (lang.t("期限", "Due"), due(request, &row)),
         (
             lang.t("平台补付商户（须财务复核）", "Repayment, subject to approval"),
-            row.compensated.as_deref().map(Cell::yuan).unwrap_or_default(),
+            row.compensated.map(Cell::yuan).unwrap_or_default(),
         ),
-        (lang.t("工单", "Work order"), record(&row.work_order_id, WORK_ORDERS, request.can(Permission::WorkOrderRead))),
+        (
+            lang.t("工单", "Work order"),
+            record(row.work_order_id.as_deref(), WORK_ORDERS, request.can(Permission::WorkOrderRead)),
+        ),
         (
             lang.t("差错", "Difference"),
-            record(&row.difference_id, DIFFERENCES, is_local && request.can(Permission::AccountingRead)),
+            record(row.difference_id.as_deref(), DIFFERENCES, is_local && request.can(Permission::AccountingRead)),
         ),
         (lang.t("调账", "Adjustment"), Cell::maybe(row.adjustment_id.as_ref())),
     ]);
@@ -207,13 +212,14 @@ async fn dispute_page(request: &PageRequest, problem: Option<&ApiProblem>) -> Pa
 fn add_history(page: &mut PageBuilder<'_>, row: &DisputeResponse, path: &str) {
     let lang = page.request.lang;
     let entries = row.history.iter().map(|entry| {
-        let shows_amount = matches!(entry.event.as_str(), "decided" | "unanswered" | "closed");
-        let party = Cell::text(entry.party.as_deref().map_or(lang.t("平台", "Platform"), |party| word(lang, party)));
+        let shows_amount =
+            matches!(entry.event, DisputeEvent::Decided | DisputeEvent::Unanswered | DisputeEvent::Closed);
+        let party = Cell::text(entry.party.map_or(lang.t("平台", "Platform"), |party| party.label(lang)));
         [
-            Cell::timestamp(&entry.at),
-            Cell::text(word(lang, &entry.event)),
+            Cell::time(entry.at),
+            Cell::text(entry.event.label(lang)),
             party.caption(entry.by.as_deref().unwrap_or_default()),
-            if shows_amount { Cell::yuan(&entry.awarded) } else { Cell::default() },
+            if shows_amount { Cell::yuan(entry.awarded) } else { Cell::default() },
             Cell::text(&entry.text),
         ]
     });
@@ -221,7 +227,7 @@ fn add_history(page: &mut PageBuilder<'_>, row: &DisputeResponse, path: &str) {
     page.section(lang.t("处理经过", "History"), Table::new(headings).with_rows(entries));
     let files = row.evidence.iter().map(|evidence| {
         let file = Cell::text(&evidence.file.name).link(format!("{path}/file?number={}", evidence.number));
-        [file, Cell::text(word(lang, &evidence.party)), Cell::timestamp(&evidence.at)]
+        [file, Cell::text(evidence.party.label(lang)), Cell::time(evidence.at)]
     });
     let headings = lang.t(["文件", "提交方", "时间"], ["File", "By", "Time"]);
     page.section(lang.t("证据", "Evidence"), Table::new(headings).with_rows(files));
@@ -229,9 +235,9 @@ fn add_history(page: &mut PageBuilder<'_>, row: &DisputeResponse, path: &str) {
 
 fn add_forms(page: &mut PageBuilder<'_>, row: &DisputeResponse, path: &str) {
     let (request, lang) = (page.request, page.request.lang);
-    let may = |action: &str| row.actions.iter().any(|known| known == action);
+    let may = |action: DisputeActionKind| row.actions.contains(&action);
     let entry = |action: &str| Form::post(format!("{path}/entries")).hidden("action", [action]);
-    if may("decide") {
+    if may(DisputeActionKind::Decide) {
         page.heading(lang.t("裁定", "Decide"));
         let label =
             lang.t("商户承担的金额（元，含已退款；0 为驳回）", "Borne by the merchant (yuan, with refunds; 0 rejects)");
@@ -242,32 +248,32 @@ fn add_forms(page: &mut PageBuilder<'_>, row: &DisputeResponse, path: &str) {
         page.form(form.vertical().button(lang.t("作出裁定", "Decide")));
     }
     // The first possible statement is the one that matters most.
-    let statements = [
-        ("answer", lang.t("答复并提请审核", "Contest the claim")),
-        ("appeal", lang.t("申诉", "Appeal")),
-        ("comment", lang.t("补充说明", "Add a statement")),
+    let statements: [(DisputeActionKind, &str); _] = [
+        (DisputeActionKind::Answer, lang.t("答复并提请审核", "Contest the claim")),
+        (DisputeActionKind::Appeal, lang.t("申诉", "Appeal")),
+        (DisputeActionKind::Comment, lang.t("补充说明", "Add a statement")),
     ];
-    if let Some((action, label)) = statements.into_iter().find(|(action, _)| may(action)) {
+    if let Some((action, label)) = statements.into_iter().find(|(action, _)| may(*action)) {
         page.heading(label);
         let field = match request.own_sp() {
             Some(_) => lang.t("商户陈述（用户可见）", "Your statement, which the buyer sees"),
             None => lang.t("用户陈述（商户可见）", "The buyer's statement, which the merchant sees"),
         };
-        page.form(entry(action).field(text_field(request, field)).vertical().button(label));
+        page.form(entry(action.name()).field(text_field(request, field)).vertical().button(label));
     }
-    if may("attach") {
+    if may(DisputeActionKind::Attach) {
         let file =
             Field::file(lang.t("证据文件（双方可见，不超过 5 MB）", "Evidence, which both parties see (up to 5 MB)"));
         page.form(Form::post(format!("{path}/upload")).field(file).quiet(lang.t("上传", "Upload")));
     }
-    if may("accept") {
+    if may(DisputeActionKind::Accept) {
         let consequence = lang.t(
             "争议金额将从结算款中扣除，且不能申诉。",
             "The amount is deducted from your settlement, without appeal.",
         );
         page.form(entry("accept").confirm(lang.t("接受争议", "Accept the claim"), consequence));
     }
-    if may("withdraw") {
+    if may(DisputeActionKind::Withdraw) {
         let consequence = lang.t("争议将办结，不予退款。", "The dispute is closed without a refund.");
         page.form(entry("withdraw").confirm(lang.t("代用户撤回", "Withdraw for the buyer"), consequence));
     }
@@ -302,7 +308,7 @@ async fn decide(request: PageRequest) -> PageResult {
     request.require_staff(Permission::DisputeDecide)?;
     let body = DisputeDecisionRequest {
         version: request.form.get("version").parse().unwrap_or_default(),
-        amount: request.form.get("amount").to_owned(),
+        amount: request.form.get("amount").into(),
         text: request.form.get("text").to_owned(),
     };
     let key = request.or_error_page(mpss_pages::disputes::key(&request, "decision"))?;

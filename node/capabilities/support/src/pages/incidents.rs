@@ -8,7 +8,7 @@ use mpss_client::approvals::ApprovalResponse;
 use mpss_client::support::order_actions::{RefundIncidentRequest, incident, refund_incident};
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::staff::Permission;
-use mpss_domain::{Command, OrderId, State, half_width};
+use mpss_domain::{Command, OrderId, half_width};
 use mpss_http::percent::encoded;
 use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Table};
 use mpss_pages::layout::{FormError, status_of};
@@ -16,6 +16,7 @@ use mpss_pages::orders::in_language;
 use mpss_pages::page::Page;
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{INCIDENTS, ORDERS, PENDING_APPROVALS};
+use mpss_values::{ApprovalStatus, IncidentOrderStatus};
 
 pub(super) fn pages() -> Vec<Page> {
     vec![Page::at(INCIDENTS).get(new).post(submit), Page::at("/service/incidents/{id}").get(show)]
@@ -45,7 +46,7 @@ async fn render(request: &PageRequest, problem: Option<ApiProblem>) -> PageResul
             .field(reason.value(form.get("reason")).required())
             .button(request.t("提交复核", "Request approval")),
     );
-    let state = request.or_error_page(request.portal.api.read(State::clone).await)?;
+    let state = request.or_error_page(request.read(Permission::IncidentRefund).await)?;
     let mut rows = Vec::new();
     for row in state.approval_requests() {
         let is_own =
@@ -85,8 +86,8 @@ fn order_ids(request: &PageRequest) -> Vec<String> {
 async fn submit(request: PageRequest) -> PageResult {
     request.require_staff(Permission::IncidentRefund)?;
     let body = RefundIncidentRequest {
-        order_ids: order_ids(&request),
-        amount: request.form.non_empty("amount").map(str::to_owned),
+        order_ids: order_ids(&request).into_iter().map(Into::into).collect(),
+        amount: request.form.non_empty("amount").map(Into::into),
         reason: request.form.get("reason").to_owned(),
     };
     let key = request.or_error_page(request.idempotency_key(request.staff_name().unwrap_or_default()))?;
@@ -110,26 +111,28 @@ async fn show(request: PageRequest) -> PageResult {
     let title = request.t("批量退款", "Incident refund");
     let mut page = PageBuilder::new(&request, title, &format!("{INCIDENTS}/{}", encoded(id)));
     page.status(
-        match approval.status.as_str() {
-            "waiting" => request.t(
+        match approval.status {
+            ApprovalStatus::Waiting => request.t(
                 "等待复核，尚未退款。下表为此刻通过复核的结果。",
                 "Awaiting approval; nothing is refunded yet. The list shows what an approval would do now.",
             ),
-            "done" => request.t("已通过复核。", "Approved."),
-            "rejected" => request.t("申请已被驳回或撤回，未退款。", "Rejected or withdrawn; nothing was refunded."),
-            "expired" => request.t("申请已过期，未退款。", "Expired; nothing was refunded."),
+            ApprovalStatus::Done => request.t("已通过复核。", "Approved."),
+            ApprovalStatus::Rejected => {
+                request.t("申请已被驳回或撤回，未退款。", "Rejected or withdrawn; nothing was refunded.")
+            }
+            ApprovalStatus::Expired => request.t("申请已过期，未退款。", "Expired; nothing was refunded."),
             _ => request.t("复核时已没有可退款的订单。", "No order could be refunded at the time of the approval."),
         }
         .to_owned(),
     );
-    if approval.status == "waiting" {
+    if approval.status == ApprovalStatus::Waiting {
         page.button(request.t("前往复核", "Go to the approval"), format!("{PENDING_APPROVALS}?id={}", encoded(id)));
     }
     let refused = found.orders.iter().filter(|order| order.refusal.is_some()).count();
     page.figures(vec![
         (request.t("订单数", "Orders"), Cell::count(found.orders.len())),
         (request.t("不能退款", "Refused"), Cell::count(refused)),
-        (request.t("退款合计", "Total refund"), Cell::yuan(&found.amount)),
+        (request.t("退款合计", "Total refund"), Cell::yuan(found.amount)),
     ]);
     page.facts(vec![
         (request.t("事件说明", "Incident"), Cell::text(&found.reason)),
@@ -138,11 +141,11 @@ async fn show(request: PageRequest) -> PageResult {
     ]);
     let headings = request.t(["订单", "买家", "金额", "结果"], ["Order", "Buyer", "Amount", "Result"]);
     let table = page.listing(Table::new(headings), found.orders, |order| {
-        let result = match order.status.as_str() {
-            "waiting" => request.t("可以退款", "Refundable"),
-            "pending" => request.t("归属省处理中", "In progress at the home province"),
-            "refunded" => request.t("已退款", "Refunded"),
-            "refused" => request.t("不能退款", "Refused"),
+        let result = match order.status {
+            IncidentOrderStatus::Waiting => request.t("可以退款", "Refundable"),
+            IncidentOrderStatus::Pending => request.t("归属省处理中", "In progress at the home province"),
+            IncidentOrderStatus::Refunded => request.t("已退款", "Refunded"),
+            IncidentOrderStatus::Refused => request.t("不能退款", "Refused"),
             _ => request.t("未退款", "Not refunded"),
         };
         let reason = order.text.as_ref().map_or("", |text| in_language(&request, text));
@@ -150,7 +153,7 @@ async fn show(request: PageRequest) -> PageResult {
         [
             Cell::text(&order.order_id).link_if(link).caption(order.title.as_deref().unwrap_or_default()),
             Cell::maybe(order.msisdn.as_ref()),
-            Cell::yuan(&order.amount),
+            Cell::yuan(order.amount),
             Cell::text(result).highlighted(order.refusal.is_some()).caption(reason),
         ]
     });

@@ -7,11 +7,13 @@ use mpss_client::support::recovery::{RecoveryResponse, recovery};
 use mpss_domain::staff::Permission;
 use mpss_domain::{Msisdn, State};
 use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Tone};
+use mpss_pages::labelled::Labelled;
 use mpss_pages::labels::label;
 use mpss_pages::lang::Lang;
 use mpss_pages::layout::china_time;
 use mpss_pages::request::PageRequest;
 use mpss_pages::routes::WORK_ORDERS;
+use mpss_values::Timestamp;
 
 /// The operation whose refusals [`refused_check`] shows.
 pub const CHECK_IDENTITY: &str = "check_identity";
@@ -23,8 +25,8 @@ pub fn add_caller_status(page: &mut PageBuilder<'_>, msisdn: Msisdn) {
     let read = |state: &State| {
         state.subscriber(msisdn).map(|_| state.identity_proof(msisdn, agent.name, state.now()).map(|it| it.until))
     };
-    let Some(until) = request.portal.context.replica.read(read) else { return };
-    match until.map(|until| china_time(&until.to_string(), 16)) {
+    let Some(until) = request.read_local(Permission::IdentityCheck, read) else { return };
+    match until.map(|until| china_time(until, 16)) {
         Some(until) => page.note(&request.t(
             format!("您已核验来电人身份，有效至 {until}。再次来电须重新核验。"),
             format!("You have verified the caller, until {until}. A new call needs a new check."),
@@ -45,12 +47,8 @@ pub async fn subscriber_section(request: &PageRequest, page: &mut PageBuilder<'_
         Err(problem) => return page.warning(lang.t(problem.detail_zh.as_str(), problem.detail.as_str())),
     };
     page.facts(facts(lang, &status));
-    let is_local = request
-        .portal
-        .context
-        .replica
-        .read(|state| msisdn.parse::<Msisdn>().is_ok_and(|number| state.subscriber(number).is_some()));
-    if !is_local || !request.can(Permission::IdentityCheck) {
+    let at_home = |state: &State| state.subscriber(msisdn.parse().ok()?).map(drop);
+    if request.read_local(Permission::IdentityCheck, at_home).is_none() {
         return;
     }
     let back = page.layout.here.clone();
@@ -113,7 +111,7 @@ pub async fn refused_check(request: &PageRequest, back: &str, problem: &ApiProbl
     let masked = number.parse::<Msisdn>().ok()?.masked();
     let status = request.api().call(recovery(number)).await.ok()?;
     let form = request.row_action(CHECK_IDENTITY, back, &[("msisdn", number)])?;
-    let max = request.portal.context.replica.read(|state| state.service_policy().identity_failures_max);
+    let max = request.policies(|policies| policies.service().identity_failures_max);
     let failures = status.identity_failures;
     let mut page = PageBuilder::new(request, &format!("{} {masked}", lang.t("核验身份", "Check identity")), back);
     page.quiet_button(lang.t("← 返回", "← Back"), back);
@@ -167,20 +165,20 @@ fn identity_form(request: &PageRequest, form: Form, status: &RecoveryResponse) -
 }
 
 fn facts(lang: Lang, status: &RecoveryResponse) -> Vec<(&'static str, Cell)> {
-    let time = |at: &Option<String>| at.as_deref().map_or_else(Cell::default, Cell::timestamp);
+    let time = |at: Option<Timestamp>| at.map_or_else(Cell::default, Cell::time);
     let loss = status.loss_report.as_ref().map(|report| {
         let sim = match report.sim_replaced {
             true => lang.t("已换卡", "SIM replaced"),
             false => lang.t("尚未换卡，短信可能被他人收到", "SIM not replaced; the thief may receive SMS"),
         };
-        let cell = Cell::timestamp(&report.at).link(format!("{WORK_ORDERS}/{}", report.work_order_id));
+        let cell = Cell::time(report.at).link(format!("{WORK_ORDERS}/{}", report.work_order_id));
         cell.caption(format!("{} · {} · {sim}", report.agent, report.caller_number))
     });
     let check = status.identity_check.as_ref().map(|check| {
-        let questions = check.questions.iter().map(|question| label(lang, question));
+        let questions = check.questions.iter().map(|question| question.label(lang));
         let parts: Vec<&str> =
             [check.agent.as_str()].into_iter().chain(questions).chain(check.outlet.as_deref()).collect();
-        Cell::timestamp(&check.valid_until).caption(parts.join(" · "))
+        Cell::time(check.valid_until).caption(parts.join(" · "))
     });
     let failures = match (status.identity_checks_locked, status.identity_failures) {
         (true, _) => Cell::badge(
@@ -191,9 +189,7 @@ fn facts(lang: Lang, status: &RecoveryResponse) -> Vec<(&'static str, Cell)> {
         (false, failures) => Cell::text(failures),
     };
     let id_document = match &status.id_document_valid_from {
-        Some(from) => {
-            Cell::timestamp(from).caption(lang.t("证件已变更，届时方可用于核验", "Replaced; valid from then"))
-        }
+        Some(from) => Cell::time(from).caption(lang.t("证件已变更，届时方可用于核验", "Replaced; valid from then")),
         None if status.id_document_recorded => {
             Cell::text(lang.t("重置密码须核验后四位", "A reset needs its last four characters"))
         }
@@ -201,12 +197,12 @@ fn facts(lang: Lang, status: &RecoveryResponse) -> Vec<(&'static str, Cell)> {
     };
     vec![
         (lang.t("挂失", "Reported lost"), loss.unwrap_or_default()),
-        (lang.t("密码锁定至", "Password locked until"), time(&status.password_locked_until)),
-        (lang.t("支付受限至", "Payments restricted until"), time(&status.restricted_until)),
-        (lang.t("仅限本人到场重置，至", "Reset only in person until"), time(&status.in_person_until)),
+        (lang.t("密码锁定至", "Password locked until"), time(status.password_locked_until)),
+        (lang.t("支付受限至", "Payments restricted until"), time(status.restricted_until)),
+        (lang.t("仅限本人到场重置，至", "Reset only in person until"), time(status.in_person_until)),
         (lang.t("实名证件", "ID document"), id_document),
         (lang.t("今日核验失败", "Failed checks today"), failures),
         (lang.t("身份已核验，有效至", "Identity checked, valid until"), check.unwrap_or_default()),
-        (lang.t("验证码已发送，有效至", "Code sent, valid until"), time(&status.code_valid_until)),
+        (lang.t("验证码已发送，有效至", "Code sent, valid until"), time(status.code_valid_until)),
     ]
 }

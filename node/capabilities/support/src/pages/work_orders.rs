@@ -8,11 +8,14 @@ use mpss_client::support::work_orders::{AvailabilityResponse, WorkOrderResponse}
 use mpss_domain::staff::Permission;
 use mpss_domain::support::work_orders::WorkOrderKind;
 use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Tab, Table, Tone};
+use mpss_pages::labelled::{Labelled, Selectable};
 use mpss_pages::layout::china_time;
 use mpss_pages::page::Page;
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{SP_SUPPORT, WORK_ORDERS};
-use mpss_pages::work_orders::{self, DEADLINES, KINDS, QUEUES, STATUSES, TOPICS, entered};
+use mpss_pages::work_orders::{self, entered};
+use mpss_values as values;
+use mpss_values::{AgentStatus, MerchantTopic, SecondLineResult, WorkOrderStatus};
 
 use super::work_order::{self, authorize};
 
@@ -57,7 +60,7 @@ async fn list(request: PageRequest) -> PageResult {
 fn views(request: &PageRequest) -> &'static [&'static str] {
     if request.own_sp().is_some() {
         &["all"]
-    } else if request.portal.context.province.is_national() && request.can(Permission::DisputeDecide) {
+    } else if request.portal.province().is_national() && request.can(Permission::DisputeDecide) {
         &["second_line", "mine", "open", "unassigned", "overdue", "all"]
     } else if request.can(Permission::RiskCaseHandle) {
         &["open", "mine", "unassigned", "overdue", "all"]
@@ -72,7 +75,7 @@ async fn render_list(request: &PageRequest, problem: Option<&ApiProblem>) -> Pag
     let lang = request.lang;
     let (_, path) = authorize(request)?;
     let views = views(request);
-    let is_national = request.portal.context.province.is_national();
+    let is_national = request.portal.province().is_national();
     let view = views.iter().copied().find(|view| *view == request.query.get("view")).unwrap_or(views[0]);
     let number = request.query.number("msisdn");
     let mut filters = vec![("view", view), ("msisdn", number.as_str())];
@@ -121,9 +124,9 @@ fn filter_form(request: &PageRequest, path: &str) -> Form {
         Field::select(name, label, options).value(request.query.get(name))
     };
     let input = |name: &'static str, label| Field::text(name, label).value(request.query.get(name));
-    let mut form = Form::get(path).field(select("status", lang.t("状态", "Status"), STATUSES.options(lang)));
+    let mut form = Form::get(path).field(select("status", lang.t("状态", "Status"), WorkOrderStatus::options(lang)));
     if request.own_sp().is_none() {
-        form = form.field(select("kind", lang.t("类型", "Kind"), KINDS.options(lang)));
+        form = form.field(select("kind", lang.t("类型", "Kind"), values::WorkOrderKind::options(lang)));
         form = form.field(input("msisdn", lang.t("手机号码", "Phone number")));
     }
     form.field(input("order", lang.t("订单号", "Order ID"))).button(lang.t("查询", "Filter"))
@@ -139,22 +142,24 @@ fn table(request: &PageRequest, path: &str, rows: &[WorkOrderResponse]) -> Table
     }
     Table::new(headings).with_rows(rows.iter().map(|row| {
         let subject = work_orders::subject(lang, row, path);
-        let second_line = match row.handling.as_ref().and_then(|handling| handling.second_line_result.as_deref()) {
-            Some("answered") => lang.t("二线已答复，请告知客户", "The second line has answered; tell the customer"),
+        let second_line = match row.handling.as_ref().and_then(|handling| handling.second_line_result) {
+            Some(SecondLineResult::Answered) => {
+                lang.t("二线已答复，请告知客户", "The second line has answered; tell the customer")
+            }
             Some(_) => lang.t("二线已退回，请补充材料", "The second line has returned it; add what is missing"),
             None => "",
         };
         let mut cells = vec![
-            subject.caption(format!("{} · {}", KINDS.of(lang, &row.kind), row.work_order_id)),
+            subject.caption(format!("{} · {}", row.kind.label(lang), row.work_order_id)),
             work_orders::status(lang, row).caption(second_line),
             next_deadline(request, row),
-            Cell::nowrap(china_time(&row.updated_at, 16)),
+            Cell::nowrap(china_time(row.updated_at, 16)),
         ];
         if let Some(handling) = &row.handling {
-            let customer = Cell::maybe(row.msisdn.as_ref().or(row.sp_name.as_ref()));
+            let customer = Cell::maybe(row.msisdn.as_deref().or(row.sp_name.as_deref()));
             let assignee = handling.second_line_assignee.as_ref().or(handling.assignee.as_ref());
             cells.push(customer.caption(request.province_name(&row.province)));
-            cells.push(Cell::maybe(assignee).caption(QUEUES.of(lang, &handling.queue)));
+            cells.push(Cell::maybe(assignee).caption(handling.queue.label(lang)));
         }
         cells
     }))
@@ -174,7 +179,7 @@ fn next_deadline(request: &PageRequest, row: &WorkOrderResponse) -> Cell {
         return Cell::default();
     };
     let overdue = handling.into_iter().flat_map(|handling| &handling.overdue);
-    let missed: Vec<_> = overdue.map(|deadline| DEADLINES.of(request.lang, deadline)).collect();
+    let missed: Vec<_> = overdue.map(|deadline| deadline.label(request.lang)).collect();
     Cell::nowrap(china_time(due, 16)).highlighted(!missed.is_empty()).caption(missed.join(" · "))
 }
 
@@ -191,7 +196,7 @@ pub async fn subscriber_section(request: &PageRequest, page: &mut PageBuilder<'_
     page.table_or(table(request, WORK_ORDERS, &found.work_orders), request.t("暂无工单。", "No work orders."));
     let query = format!("msisdn={}", mpss_http::percent::encoded(msisdn));
     let mut links = Vec::new();
-    if request.can(Permission::WorkOrderOpen) && !request.portal.context.province.is_national() {
+    if request.can(Permission::WorkOrderOpen) && !request.portal.province().is_national() {
         links.push(Cell::text(request.t("新建工单", "New work order")).link(format!("{WORK_ORDERS}/new?{query}")));
     }
     if found.next_cursor.is_some() {
@@ -203,9 +208,9 @@ pub async fn subscriber_section(request: &PageRequest, page: &mut PageBuilder<'_
 
 fn add_availability(page: &mut PageBuilder<'_>, line: &AvailabilityResponse) {
     let (lang, action) = (page.request.lang, format!("{WORK_ORDERS}/availability"));
-    let (status, tone, label) = match line.status.as_str() {
-        "available" => (lang.t("空闲", "Available"), Tone::Good, lang.t("继续接听", "Stay available")),
-        "busy" => (lang.t("通话中", "On a call"), Tone::Warn, lang.t("通话结束", "Call finished")),
+    let (status, tone, label) = match line.status {
+        AgentStatus::Available => (lang.t("空闲", "Available"), Tone::Good, lang.t("继续接听", "Stay available")),
+        AgentStatus::Busy => (lang.t("通话中", "On a call"), Tone::Warn, lang.t("通话结束", "Call finished")),
         _ => (lang.t("未签入", "Away"), Tone::Plain, lang.t("签入接听", "Take calls")),
     };
     let call = line.work_order_id.as_ref().map(|id| Cell::text(id).link(format!("{WORK_ORDERS}/{id}")));
@@ -219,7 +224,7 @@ fn add_availability(page: &mut PageBuilder<'_>, line: &AvailabilityResponse) {
         let extension = extension.value(line.extension.as_deref().unwrap_or_default()).required();
         page.button_row(|page| {
             page.form(Form::post(&action).field(extension).button(label));
-            if line.status != "away" {
+            if line.status != AgentStatus::Away {
                 page.form(Form::post(&action).quiet(lang.t("签出", "Stop taking calls")));
             }
         });
@@ -264,14 +269,15 @@ fn render_form(request: &PageRequest, list: &str, problem: Option<&ApiProblem>) 
             "The customer sees the text, except that of a risk case. A work order changes no account: report a loss or \
              reset a password on the subscriber's page, and open a dispute on the order's.",
         ));
-        (KINDS.options(lang), lang.t("事项（仅商户业务）", "Topic (of a merchant request)"))
+        (values::WorkOrderKind::options(lang), lang.t("事项（仅商户业务）", "Topic (of a merchant request)"))
     } else {
-        let kinds = WorkOrderKind::OF_MERCHANTS.map(|kind| (kind.name(), KINDS.of(lang, kind.name())));
+        let kinds =
+            WorkOrderKind::OF_MERCHANTS.map(|kind| (kind.name(), values::WorkOrderKind::from(kind).label(lang)));
         (kinds.to_vec(), lang.t("事项", "Topic"))
     };
     let mut form = Form::post(&path)
         .field(Field::select("kind", lang.t("类型", "Kind"), kinds).value(entered(request, "kind")))
-        .field(Field::select("topic", topic, TOPICS.options(lang)).value(entered(request, "topic")))
+        .field(Field::select("topic", topic, MerchantTopic::options(lang)).value(entered(request, "topic")))
         .field(input("order", lang.t("订单号（选填）", "Order ID (optional)")));
     if is_staff {
         form = form.field(input("msisdn", lang.t("手机号码（内部工单不填）", "Phone number (none if internal)")));

@@ -1,8 +1,10 @@
 //! The topology that follows from the replicas' health.
 
+use mpss_values::Timestamp;
+
 use super::{START_MS, healthy};
-use crate::topology::TopologyState::{Degraded, Down, Draining, Unknown, Up};
-use crate::topology::{Member, Topology, TopologyState};
+use crate::topology::TopologyState::{self, Degraded, Down, Draining, Unknown, Up};
+use crate::topology::{Member, Topology};
 use crate::{LinkHealth, NodeHealth};
 
 /// Returns nodes 1 and 2 in the east and node 3 in the west. Node 1 leads; node N started at second N.
@@ -26,8 +28,8 @@ fn ms(second: u64) -> u64 {
     START_MS + second * 1_000
 }
 
-fn since(state: TopologyState, second: u64) -> (TopologyState, Option<String>) {
-    (state, Some(mpss_domain::LogTime(ms(second)).to_string()))
+fn since(state: TopologyState, second: u64) -> (TopologyState, Option<Timestamp>) {
+    (state, Some(mpss_domain::LogTime(ms(second)).into()))
 }
 
 fn health(members: &mut [Member], node: usize) -> &mut NodeHealth {
@@ -35,7 +37,7 @@ fn health(members: &mut [Member], node: usize) -> &mut NodeHealth {
 }
 
 fn describe(members: &[Member]) -> Topology {
-    Topology::new("44".to_owned(), 1, Some(1), members)
+    Topology::new("44".parse().expect("a province"), 1, Some(1), members)
 }
 
 #[test]

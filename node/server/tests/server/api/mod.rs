@@ -1,5 +1,6 @@
 //! Tests of the public API against a real replica.
 
+use std::cell::Cell;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -39,6 +40,7 @@ mod card_change;
 mod cold_rows;
 mod compliance;
 mod confirmations;
+mod contract;
 mod corporate;
 mod credentials;
 mod development_mode;
@@ -207,8 +209,20 @@ async fn execute(router: &Router, request: TestRequest) -> TestResponse {
     TestResponse { status: StatusCode::from_u16(reply.status).unwrap(), headers, bytes: reply.body }
 }
 
+/// Sends a request, and checks the response against the OpenAPI document, unless it may relay a scripted one.
 async fn send_once(router: &Router, call: PeerCall, caller: Option<Caller>) -> PeerReply {
-    let mut request = Request::builder().method(call.method.as_str()).uri(call.path);
+    let scripted_before = SCRIPTED_RESPONSES.get();
+    let reply = send_unchecked(router, call.clone(), caller).await;
+    if SCRIPTED_RESPONSES.get() == scripted_before
+        && let Err(error) = contract::check_response(&call.method, &call.path, &reply)
+    {
+        panic!("{} {}: {} violates the OpenAPI document: {error}", call.method, call.path, reply.status);
+    }
+    reply
+}
+
+async fn send_unchecked(router: &Router, call: PeerCall, caller: Option<Caller>) -> PeerReply {
+    let mut request = Request::builder().method(call.method.as_str()).uri(&call.path);
     for (name, value) in call.headers {
         request = request.header(name, value);
     }
@@ -338,6 +352,11 @@ enum Reply {
     Never,
 }
 
+thread_local! {
+    /// Number of responses that [`FakePeers`] has given in this test.
+    static SCRIPTED_RESPONSES: Cell<u32> = const { Cell::new(0) };
+}
+
 /// Fake transport to the other provinces.
 struct FakePeers {
     reply: Mutex<Reply>,
@@ -380,6 +399,7 @@ impl PeerTransport for FakePeers {
         Box::pin(async move {
             match reply {
                 Reply::Responds(status, headers, body) => {
+                    SCRIPTED_RESPONSES.set(SCRIPTED_RESPONSES.get() + 1);
                     let headers = headers.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned()));
                     Ok(PeerReply { status, headers: headers.collect(), body: body.into() })
                 }

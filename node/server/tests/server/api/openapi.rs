@@ -253,68 +253,29 @@ async fn responses_match_their_schemas() {
     let product = api.product(Scope::Local).await;
     let order = api.post("/v1/orders", "buy", purchase(1, &product)).await.is(201).json();
     let id = order["order_id"].as_str().unwrap();
-    let document = openapi_document();
-    for (path, schema) in [
-        (format!("/v1/accounts/{account}"), "Account"),
-        (format!("/v1/accounts/{account}/statement"), "Statement"),
-        (format!("/v1/subscribers/{}", local(1)), "Subscriber"),
-        (format!("/v1/orders/{id}"), "Order"),
-        (format!("/v1/products/{product}"), "Product"),
-        (format!("/v1/products/{product}/stock"), "Stock"),
-        ("/v1/products".to_owned(), "ProductPage"),
-        ("/v1/sps".to_owned(), "SpPage"),
-        ("/v1/policy".to_owned(), "Policy"),
-        ("/v1/bill-policy".to_owned(), "BillPolicy"),
-        ("/v1/cluster".to_owned(), "Cluster"),
-        ("/v1/storage".to_owned(), "Storage"),
-        ("/v1/topology".to_owned(), "Topology"),
-        ("/v1/trial-balance".to_owned(), "TrialBalance"),
-        ("/v1/clearing-postings".to_owned(), "ClearingPostingPage"),
-        (format!("/v1/number-plan/{}", local(1)), "Belonging"),
-        ("/v1/accounts/none".to_owned(), "Problem"),
+    for path in [
+        format!("accounts/{account}"),
+        format!("accounts/{account}/statement"),
+        format!("subscribers/{}", local(1)),
+        format!("orders/{id}"),
+        format!("products/{product}"),
+        format!("products/{product}/stock"),
+        format!("number-plan/{}", local(1)),
     ] {
-        let body = api.get(&path).await.json();
-        fits(&document, &document["components"]["schemas"][schema], &body, &path);
+        api.get(&format!("/v1/{path}")).await.is(200);
     }
-}
-
-/// Validates a subset of JSON Schema: types, required fields and the absence of undocumented fields.
-pub(super) fn fits(document: &Value, schema: &Value, value: &Value, position: &str) {
-    if let Some(reference) = schema["$ref"].as_str() {
-        let name = reference.rsplit('/').next().unwrap();
-        return fits(document, &document["components"]["schemas"][name], value, position);
-    }
-    let types: Vec<&str> = match &schema["type"] {
-        Value::String(one) => vec![one],
-        Value::Array(several) => several.iter().filter_map(Value::as_str).collect(),
-        _ => return,
-    };
-    let actual = match value {
-        Value::Null => "null",
-        Value::Bool(_) => "boolean",
-        Value::Number(_) => "integer",
-        Value::String(_) => "string",
-        Value::Array(_) => "array",
-        Value::Object(_) => "object",
-    };
-    assert!(types.contains(&actual), "{position} is {actual}, described as {types:?}");
-    match value {
-        Value::Object(fields) => {
-            for required in schema["required"].as_array().into_iter().flatten() {
-                assert!(fields.contains_key(required.as_str().unwrap()), "{position} lacks {required}");
-            }
-            for (name, value) in fields {
-                // A map has a schema for its values instead of named fields.
-                let others = &schema["additionalProperties"];
-                let described = schema["properties"].get(name).unwrap_or(others);
-                assert!(described.is_object(), "{position}.{name} is not described");
-                fits(document, described, value, &format!("{position}.{name}"));
-            }
-        }
-        Value::Array(values) => {
-            values.iter().for_each(|value| fits(document, &schema["items"], value, &format!("{position}[]")));
-        }
-        _ => {}
+    for path in [
+        "products",
+        "sps",
+        "policy",
+        "bill-policy",
+        "cluster",
+        "storage",
+        "topology",
+        "trial-balance",
+        "clearing-postings",
+    ] {
+        api.get(&format!("/v1/{path}")).await.is(200);
     }
 }
 
@@ -482,13 +443,17 @@ fn webhooks_match_their_schemas() {
     };
     let query = BillQuery { sp_id: text("S"), product_id: text("G"), bill_number: text("E") };
     for (name, sent) in [("Webhook", json!(webhook)), ("BillQuery", json!(query))] {
-        fits(&document, &schemas[name], &sent, name);
+        assert_eq!(super::contract::check(&json!({ "$ref": format!("#/components/schemas/{name}") }), &sent), Ok(()));
         let (described, sent) = (schemas[name]["properties"].as_object().unwrap(), sent.as_object().unwrap());
         assert!(described.keys().all(|field| sent.contains_key(field)), "{name} has what is never sent");
     }
     let sample = |name: &str| {
         let fields = schemas[name]["properties"].as_object().unwrap().iter();
-        Value::Object(fields.map(|(name, field)| (name.clone(), field["example"].clone())).collect())
+        Value::Object(
+            fields
+                .map(|(name, field)| (name.clone(), mpss_api::samples::examples(&document, field)[1].clone()))
+                .collect(),
+        )
     };
     assert!(
         serde_json::from_value::<WebhookResult>(sample("WebhookResult"))
@@ -502,11 +467,14 @@ fn webhooks_match_their_schemas() {
 fn documented_enum_values_are_complete() {
     let document = openapi_document();
     let reported = |schema: &str, field: &str| -> BTreeSet<String> {
-        let segments = document["components"]["schemas"][schema]["properties"][field]["enum"].as_array();
+        let field = &document["components"]["schemas"][schema]["properties"][field];
+        let segments = mpss_api::samples::target(&document, field)["enum"].as_array();
         segments.into_iter().flatten().filter_map(Value::as_str).map(str::to_owned).collect()
     };
     let names = |all: &[&str]| all.iter().map(|name| (*name).to_owned()).collect::<BTreeSet<_>>();
     assert_eq!(reported("Order", "status"), names(&mpss_domain::OrderStatus::ALL.map(mpss_domain::OrderStatus::name)));
+    assert_eq!(reported("Order", "channel"), names(&mpss_domain::Channel::ALL.map(mpss_domain::Channel::name)));
+    assert_eq!(reported("PlaceOrder", "account_kind"), names(&["virtual", "communication", "bank"]));
     assert_eq!(reported("Webhook", "application"), names(&Application::ALL.map(Application::name)));
     assert_eq!(reported("DayCheck", "id"), (1..=9).map(|number| format!("K{number}")).collect());
     assert!(reported("TrialBalanceLine", "name").is_empty(), "names of accounts are open");

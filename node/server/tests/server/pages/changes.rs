@@ -32,7 +32,7 @@ async fn suspension_is_explained_on_the_merchants_page_and_found_by_time() {
     site.staff_user("hua").await.submit("/merchants", "/operations/suspend_sp", &[("id", &sp.to_string())]).await;
     site.node.advance_time(180_000).await;
     let between = site.node.context.replica.read(State::now).0 - 90_000;
-    let minute = mpss_pages::layout::china_time(&mpss_domain::LogTime(between).to_string(), 16).replace(' ', "T");
+    let minute = mpss_pages::layout::china_time(mpss_domain::LogTime(between), 16).replace(' ', "T");
     let mut auditor = site.staff_user("shen").await;
     auditor.assert_contains("/merchants", &["Suspend an SP · hua"]).await;
     auditor.assert_contains(&format!("/merchants/{sp}"), &["merchant is suspended", "Suspend an SP · hua"]).await;

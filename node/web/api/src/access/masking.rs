@@ -142,6 +142,10 @@ mod tests {
     #[test]
     fn default_route_masks_for_staff_but_not_for_the_subscriber() {
         let operation = Operation {
+            body: Default::default(),
+            has_free_text: false,
+            record: crate::access::record::Record::None,
+            timeout: None,
             is_confirmed_in_log: false,
             method: "GET",
             id: String::new(),

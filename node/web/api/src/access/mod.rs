@@ -42,6 +42,7 @@ pub mod masking;
 pub mod operations;
 mod owner;
 mod rates;
+pub mod record;
 pub mod sp_signature;
 mod staff;
 
@@ -64,7 +65,6 @@ struct AccessCheck<'a> {
     /// `None` for an in-process request from the portal, which has already authenticated the caller.
     listener: Option<Listener>,
     operation: &'a Operation,
-    route: &'a str,
     parts: Parts,
 }
 
@@ -104,8 +104,8 @@ async fn handle(api: &ApiState, listener: Option<Listener>, request: Request, ne
     let replica = parts.extensions.get::<NodeName>().map(|node| node.number);
     let replica =
         replica.or_else(|| development::node(api, &parts.headers)).filter(|_| listener != Some(Listener::Forwarded));
-    let route = parts.extensions.get::<MatchedPath>().and_then(|path| api.operations.get_key_value(path.as_str()));
-    let (route, operations) = route.ok_or(ErrorCode::UnknownRoute)?;
+    let route = parts.extensions.get::<MatchedPath>().and_then(|path| api.operations.get(path.as_str()));
+    let operations = route.ok_or(ErrorCode::UnknownRoute)?;
     let is_served =
         |operation: &&Operation| replica.is_some() || listener.is_none_or(|listener| operation.is_served_at(listener));
     let method = if parts.method == Method::HEAD { "GET" } else { parts.method.as_str() };
@@ -126,7 +126,7 @@ async fn handle(api: &ApiState, listener: Option<Listener>, request: Request, ne
     if operation.body != OwnBodyLimits::default() {
         parts.extensions.insert(operation.body);
     }
-    let mut check = AccessCheck { api, listener, operation, route, parts };
+    let mut check = AccessCheck { api, listener, operation, parts };
     let (caller, session) = check.authorize().await?;
     let is_masked = operation.is_masked_for(&caller)
         && check.parts.extensions.get::<StaffRequest>().is_none_or(|request| !request.is_unmasked);

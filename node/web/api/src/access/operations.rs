@@ -5,6 +5,10 @@ use std::collections::BTreeMap;
 use std::str::FromStr;
 use std::time::Duration;
 
+use axum::extract::Request;
+use axum::handler::Handler;
+use axum::response::Response;
+use futures::future::BoxFuture;
 use mpss_domain::ProvinceId;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::base::ids::IssuedId;
@@ -22,6 +26,7 @@ use super::Listener;
 use super::credential::Credential;
 use super::guesses::Secret;
 use super::masking::Masking;
+use super::record::Record;
 use crate::api_state::{ApiParts, ApiState};
 
 /// One mebibyte, in bytes.
@@ -38,11 +43,15 @@ pub const LARGE_FILE_TIMEOUT: Duration = Duration::from_secs(3_600);
 /// ```
 #[macro_export]
 macro_rules! route {
+    (@erased $handler:ident) => {{
+        let $handler = $crate::access::operations::ErasedHandler::new($handler);
+        utoipa_axum::routes!($handler)
+    }};
     ($handler:ident, Credential::$credential:ident) => {
-        Route::new(utoipa_axum::routes!($handler), &[mpss_domain::staff::Permission::PartnerCall], Some(Credential::$credential))
+        Route::new($crate::route!(@erased $handler), &[mpss_domain::staff::Permission::PartnerCall], Some(Credential::$credential))
     };
     ($handler:ident, $($permission:ident)|+) => {
-        Route::new(utoipa_axum::routes!($handler), &[$(mpss_domain::staff::Permission::$permission),+], None)
+        Route::new($crate::route!(@erased $handler), &[$(mpss_domain::staff::Permission::$permission),+], None)
     };
 }
 
@@ -63,17 +72,12 @@ impl Route {
         permissions: &'static [Permission],
         credential: Option<Credential>,
     ) -> Self {
-        let (path, item) = handler.1.paths.iter_mut().next().expect("a handler has one path");
+        let (path, method, spec) = description(&mut handler);
         assert_eq!(
             permissions.contains(&PartnerCall),
             credential.is_some(),
             "{path}: declare the partner's `Credential`"
         );
-        let (method, spec) =
-            [("GET", &mut item.get), ("POST", &mut item.post), ("PUT", &mut item.put), ("PATCH", &mut item.patch)]
-                .into_iter()
-                .find_map(|(method, spec)| Some((method, spec.as_mut()?)))
-                .expect("a handler serves GET, POST, PUT or PATCH");
         let id = spec.operation_id.clone().unwrap_or_default();
         let operation = Operation {
             method,
@@ -85,12 +89,13 @@ impl Route {
             body: OwnBodyLimits::default(),
             timeout: None,
             owner: None,
+            record: Record::implied(path, spec),
             is_delegated: false,
             is_confirmed_in_log: false,
             is_audited_read: permissions[0].is_audited_read(),
         };
         operation.describe(spec);
-        let path = path.clone();
+        let path = path.to_owned();
         Self { handler, path, operation }
     }
 
@@ -144,6 +149,12 @@ impl Route {
         self
     }
 
+    /// Declares the kind of record that the request names, if the type of its first path parameter does not.
+    pub fn record(mut self, record: Record) -> Self {
+        self.operation.record = record;
+        self
+    }
+
     /// Turns off the masking of phone numbers for staff.
     ///
     /// Use this for a response that is not JSON, or that has a name or reference chosen by a caller: masking goes by format,
@@ -186,9 +197,44 @@ impl Route {
     }
 
     /// Adds the handler to `router` and its access rules to `operations`.
-    pub fn register(self, router: OpenApiRouter<ApiState>, operations: &mut Operations) -> OpenApiRouter<ApiState> {
+    pub fn register(mut self, router: OpenApiRouter<ApiState>, operations: &mut Operations) -> OpenApiRouter<ApiState> {
+        if self.operation.record != Record::None && self.operation.credential.is_none() {
+            let extensions = description(&mut self.handler).2.extensions.get_or_insert_default();
+            extensions.insert("x-mpss-record".to_owned(), format!("{:?}", self.operation.record).into());
+        }
         operations.entry(self.path).or_default().push(self.operation);
         router.routes(self.handler)
+    }
+}
+
+/// Returns the path, the method and the OpenAPI description of a handler.
+fn description(handler: &mut UtoipaMethodRouter<ApiState>) -> (&str, &'static str, &mut OpenApiOperation) {
+    let (path, item) = handler.1.paths.iter_mut().next().expect("a handler has one path");
+    [("GET", &mut item.get), ("POST", &mut item.post), ("PUT", &mut item.put), ("PATCH", &mut item.patch)]
+        .into_iter()
+        .find_map(|(method, spec)| Some((path.as_str(), method, spec.as_mut()?)))
+        .expect("a handler serves GET, POST, PUT or PATCH")
+}
+
+/// A handler without its type, so that axum's services are compiled once and not for each endpoint.
+#[derive(Clone, Copy)]
+pub struct ErasedHandler(&'static (dyn Fn(Request, ApiState) -> ResponseFuture + Send + Sync));
+
+type ResponseFuture = BoxFuture<'static, Response>;
+
+impl ErasedHandler {
+    /// Erases the type of `handler`.
+    pub fn new<T>(handler: impl Handler<T, ApiState, Future = ResponseFuture>) -> Self {
+        // A function has no size, so nothing is allocated.
+        Self(Box::leak(Box::new(move |request, state| handler.clone().call(request, state))))
+    }
+}
+
+impl Handler<(), ApiState> for ErasedHandler {
+    type Future = ResponseFuture;
+
+    fn call(self, request: Request, state: ApiState) -> ResponseFuture {
+        self.0(request, state)
     }
 }
 
@@ -223,6 +269,8 @@ pub struct Operation {
     pub(crate) timeout: Option<Duration>,
     /// `None` if the path does not determine the province that serves the request.
     pub(super) owner: Option<FindOwner>,
+    /// The kind of record that the request names.
+    pub record: Record,
     /// Whether the customer-service staff of other provinces may call the endpoint.
     pub is_delegated: bool,
     /// Whether `apply` confirms the credential, in place of a linearizable read.
@@ -295,10 +343,15 @@ impl Operation {
                 || permission.needs_approval_unless_administrator() && !spec.responses.responses.contains_key("202")
         };
         if self.permissions.iter().any(awaits_approval) {
-            let pending = ResponseBuilder::new()
-                .description("Pending approval by a second user; nothing has changed yet")
-                .content("application/json", Content::new(Some(Ref::from_schema_name("OperationResult"))));
-            spec.responses.responses.insert("202".to_owned(), pending.build().into());
+            let result = |description: &str| {
+                let body = Content::new(Some(Ref::from_schema_name("OperationResult")));
+                ResponseBuilder::new().description(description).content("application/json", body).build().into()
+            };
+            let responses = &mut spec.responses.responses;
+            if !responses.contains_key("200") && !responses.contains_key("201") {
+                responses.insert("200".to_owned(), result("Applied; the response to a retry after the approval"));
+            }
+            responses.insert("202".to_owned(), result("Pending approval by a second user; nothing has changed yet"));
         }
     }
 }

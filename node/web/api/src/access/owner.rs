@@ -18,6 +18,7 @@ use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem};
 
 use super::AccessCheck;
+use super::record::Record;
 
 /// The record named by a request, and its owners.
 #[derive(Default)]
@@ -63,7 +64,7 @@ impl AccessCheck<'_> {
         if let Some(own) = caller.principal().and_then(|principal| principal.corporate) {
             // The handler lists only the caller's customer, and the state machine checks whose credentials change.
             let is_own = row.corporate == Some(own)
-                || self.route == "/v1/corporate-customers"
+                || self.operation.record == Record::CorporateList
                 || matches!(self.operation.permissions, [Permission::SignOut | Permission::TokenCreate]);
             return if is_own { Ok(row) } else { Err(row.missing.unwrap_or_else(|| Refusal::NotPermitted.into())) };
         }
@@ -120,8 +121,8 @@ impl AccessCheck<'_> {
                 ..of_customer(field::msisdn("msisdn", text)?)
             })
         };
-        let kind = self.route.split('/').nth(2).unwrap_or_default();
-        if self.operation.id == "list_work_orders" {
+        let kind = self.operation.record;
+        if kind == Record::ListBySubscriber {
             // For the audit record. The handler validates the query.
             let given = self.parts.uri.query().unwrap_or_default().split('&').find(|part| part.starts_with("msisdn="));
             let query = Query::read(given.unwrap_or_default(), &["msisdn"])?;
@@ -129,7 +130,7 @@ impl AccessCheck<'_> {
                 .get("msisdn")
                 .map_or(Ok(Row::default()), |text| field::msisdn("msisdn", text).map(of_customer));
         }
-        if kind == "sms" {
+        if kind == Record::SubscriberInQuery {
             let query = Query::read(self.parts.uri.query().unwrap_or_default(), &["msisdn", "limit"])?;
             return query.get("msisdn").map_or_else(|| Ok(Row::default()), number);
         }
@@ -159,51 +160,57 @@ impl AccessCheck<'_> {
             Some(Row { sp: Some(row.sp), tenure: Some(Tenure::At(row.order.issued_at())), ..of_customer(row.msisdn) })
         };
         match kind {
-            "settlements" => self.find(id, Refusal::SettlementNotFound, settlement).await,
-            "payout-files" => self.find(id, Refusal::SettlementNotFound, |_, _: mpss_domain::PayoutFileId| None).await,
-            "approvals" => {
+            Record::Settlement => self.find(id, Refusal::SettlementNotFound, settlement).await,
+            Record::PayoutFile => {
+                self.find(id, Refusal::SettlementNotFound, |_, _: mpss_domain::PayoutFileId| None).await
+            }
+            Record::Approval => {
                 let id = id.parse::<mpss_domain::ApprovalId>().ok();
                 Ok(Row { id: id.map(|id| id.to_string()), ..Row::default() })
             }
-            "risk-cases" => {
+            Record::RiskCase => {
                 let id = id.parse::<mpss_domain::WorkOrderId>().ok();
                 Ok(Row { id: id.map(|id| id.to_string()), ..Row::default() })
             }
-            "cdr-files" => {
+            Record::CdrFile => {
                 Ok(Row { id: id.parse::<u64>().ok().map(|file| format!("cdr-file:{file}")), ..Row::default() })
             }
-            "persons" => {
+            Record::Person => {
                 let code = id.parse::<mpss_domain::CustomerCode>().ok();
                 Ok(Row { id: code.map(|code| format!("person:{code}")), ..Row::default() })
             }
-            "subscribers" => number(id),
-            "accounts" => self.find(id, Refusal::AccountNotFound, account).await,
-            "orders" => self.find(id, Refusal::OrderNotFound, order).await,
-            "top-ups" => self.find(id, Refusal::TopUpNotFound, top_up).await,
-            "transfers" => self.find(id, Refusal::TransferNotFound, transfer).await,
-            "bindings" => self.find(id, Refusal::BindingRequestNotFound, binding).await,
-            "work-orders" => {
+            Record::Subscriber => number(id),
+            Record::Account => self.find(id, Refusal::AccountNotFound, account).await,
+            Record::Order => self.find(id, Refusal::OrderNotFound, order).await,
+            Record::TopUp => self.find(id, Refusal::TopUpNotFound, top_up).await,
+            Record::Transfer => self.find(id, Refusal::TransferNotFound, transfer).await,
+            Record::BindingRequest => self.find(id, Refusal::BindingRequestNotFound, binding).await,
+            Record::WorkOrder => {
                 let owners = |state: &State, id| {
                     state.work_order(id).map(|row| Row { customer: row.msisdn, sp: row.sp, ..Row::default() })
                 };
                 self.find(id, Refusal::WorkOrderNotFound, owners).await
             }
-            "sps" => self.find(id, Refusal::SpNotFound, |_, id| Some(of_sp(id))).await,
-            "corporate-customers" => {
+            Record::Sp => self.find(id, Refusal::SpNotFound, |_, id| Some(of_sp(id))).await,
+            Record::Corporate => {
                 // For the audit record. The handler validates the number.
                 let member = params.iter().find(|(name, _)| *name == "msisdn").and_then(|(_, text)| text.parse().ok());
                 let owners = |_: &State, id| Some(Row { corporate: Some(id), customer: member, ..Row::default() });
                 self.find(id, Refusal::CorporateNotFound, owners).await
             }
-            "terminals" => {
+            Record::Terminal => {
                 let owner = |state: &State, id| state.terminal(id).map(|row| of_sp(row.terms.sp));
                 self.find(id, Refusal::TerminalNotFound, owner).await
             }
-            "disputes" => self.find(id, Refusal::DisputeNotFound, dispute).await,
-            "products" => self.find(id, Refusal::ProductNotFound, product).await,
-            "awards" => self.find(id, Refusal::AwardNotFound, award).await,
-            "sp-applications" => self.find(id, Refusal::SpNotFound, |_, _: mpss_domain::SpApplicationId| None).await,
-            _ => Ok(Row::default()),
+            Record::Dispute => self.find(id, Refusal::DisputeNotFound, dispute).await,
+            Record::Product => self.find(id, Refusal::ProductNotFound, product).await,
+            Record::Award => self.find(id, Refusal::AwardNotFound, award).await,
+            Record::SpApplication => {
+                self.find(id, Refusal::SpNotFound, |_, _: mpss_domain::SpApplicationId| None).await
+            }
+            Record::None | Record::SubscriberInQuery | Record::ListBySubscriber | Record::CorporateList => {
+                Ok(Row::default())
+            }
         }
     }
 

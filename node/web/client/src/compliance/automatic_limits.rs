@@ -1,5 +1,6 @@
 //! Types and requests for automatic limits (自动限额).
 
+use mpss_values::{AccountId, AccountKind, AutomaticLimitStatus, Day, LimitGrade, LimitReason, Timestamp, Yuan};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -22,17 +23,13 @@ pub struct AutomaticLimitResponse {
 #[schema(as = AutomaticLimitAssessment)]
 pub struct LimitAssessment {
     /// The day of the grading.
-    #[schema(format = Date, example = "2026-12-01")]
-    pub assessed_on: String,
-    /// `A`, `B`, `C` or `D`.
-    #[schema(example = "B")]
-    pub grade: String,
+    pub assessed_on: Day,
+    /// Grade that sets a subscriber's automatic limit.
+    pub grade: LimitGrade,
     /// The automatic limit as a share of the tier's daily limit, in percent.
     pub percent: u8,
-    /// The reason for the last change: `short_history`, `longer_use`, `more_purchases`, `fewer_purchases`,
-    /// `password_locked` or `review`.
-    #[schema(example = "longer_use")]
-    pub reason: String,
+    /// The reason for the last change.
+    pub reason: LimitReason,
     /// The reason as the SMS gave it.
     pub reason_text: Bilingual,
     /// The figures behind the grade. Present only for staff who may read risk cases, because the score reveals them.
@@ -61,23 +58,18 @@ pub struct LimitScore {
 #[schema(as = AutomaticLimitAccount)]
 pub struct AccountDailyLimits {
     /// The account.
-    pub account_id: String,
-    /// `communication`, `virtual` or `bank`.
-    #[schema(example = "virtual")]
-    pub kind: String,
+    pub account_id: AccountId,
+    /// Kind of account.
+    pub kind: AccountKind,
     /// The limit of the subscriber's real-name tier.
-    #[schema(example = "20000.00")]
-    pub tier_limit: String,
+    pub tier_limit: Yuan,
     /// The automatic limit, if the subscriber is graded.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "12000.00")]
-    pub automatic_limit: Option<String>,
+    pub automatic_limit: Option<Yuan>,
     /// The limit that the subscriber has set.
-    #[schema(example = "15000.00")]
-    pub own_limit: String,
+    pub own_limit: Yuan,
     /// The lowest of the three, which applies.
-    #[schema(example = "12000.00")]
-    pub daily_limit: String,
+    pub daily_limit: Yuan,
 }
 
 /// The state of automatic limits in a province.
@@ -85,25 +77,22 @@ pub struct AccountDailyLimits {
 #[schema(as = AutomaticLimitSummary)]
 pub struct AutomaticLimitSummary {
     /// `off`; `counting` if purchases are counted but no grade applies; or `on`.
-    #[schema(example = "on")]
-    pub status: String,
+    pub status: AutomaticLimitStatus,
     /// The grades, from A to D.
     pub grades: Vec<LimitGradeCount>,
     /// Whether subscribers are being graded now.
     pub is_grading: bool,
     /// When the next grading begins. Absent while one is running, and if automatic limits are off.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(format = DateTime)]
-    pub next_grading_at: Option<String>,
+    pub next_grading_at: Option<Timestamp>,
 }
 
 /// One grade and its number of subscribers.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[schema(as = AutomaticLimitGrade)]
 pub struct LimitGradeCount {
-    /// `A`, `B`, `C` or `D`.
-    #[schema(example = "B")]
-    pub grade: String,
+    /// Grade that sets a subscriber's automatic limit.
+    pub grade: LimitGrade,
     /// The grade's share of the tier's daily limit, in percent.
     pub percent: u8,
     /// The number of subscribers with this grade.

@@ -1,5 +1,8 @@
 //! Types and requests for the blocklist (黑名单).
 
+use mpss_values::{
+    AccountId, BlocklistMode, BlocklistStatus, BlocklistTargetKind, Input, PhoneNumber, SpId, Timestamp, WorkOrderId,
+};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -12,8 +15,7 @@ use crate::Request;
 pub struct AddBlocklistEntryRequest {
     /// A number of this province. The entry stays with the number, and also follows its subscriber to a new one.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "18912345678")]
-    pub msisdn: Option<String>,
+    pub msisdn: Option<Input<PhoneNumber>>,
     /// The customer code of a verified person. The entry applies to all the person's present and future numbers here.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(pattern = "^[0-9]{13}$")]
@@ -24,26 +26,22 @@ pub struct AddBlocklistEntryRequest {
     pub id_number: Option<String>,
     /// A bank account. The entry applies to its card, under every number that binds the card.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "A20260101120000000-44-00001")]
-    pub account_id: Option<String>,
+    pub account_id: Option<Input<AccountId>>,
     /// An SP of this province.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "S20260101120000000-44-00001")]
-    pub sp_id: Option<String>,
+    pub sp_id: Option<Input<SpId>>,
     /// `debit` stops money from leaving the party, `credit` stops money from reaching it, and `both` does both.
     /// `alert` stops nothing and opens a risk case. An SP's sales and payouts are credits.
-    #[schema(example = "both")]
-    pub mode: String,
+    pub mode: Input<BlocklistMode>,
     /// Days from the approval to the expiry, 1 to 3650.
-    #[schema(example = 180)]
+    #[schema(minimum = 1, maximum = 3650, example = 180)]
     pub days: u16,
     /// The reason. Customer service can read it, so do not include names. Long numbers in it are masked.
     #[schema(max_length = 200, example = "公安机关协查")]
     pub reason: String,
     /// The risk case that has led to the entry. Its history then shows the entry.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "K20260101120000000-44-00001")]
-    pub case_id: Option<String>,
+    pub case_id: Option<Input<WorkOrderId>>,
 }
 
 /// The removal of a blocklist entry.
@@ -61,8 +59,7 @@ pub struct RemoveBlocklistEntryRequest {
 #[schema(as = BlocklistDecision)]
 pub struct BlocklistDecisionResponse {
     /// When it took effect.
-    #[schema(format = DateTime)]
-    pub at: String,
+    pub at: Timestamp,
     /// The maker's reason.
     pub reason: String,
     /// The user who requested it.
@@ -78,13 +75,11 @@ pub struct BlocklistDecisionResponse {
 pub struct BlocklistEntryResponse {
     /// The entry's number within the province.
     pub entry: u64,
-    /// The kind of party: `number`, `person`, `card` or `sp`.
-    #[schema(example = "number")]
-    pub kind: String,
+    /// The kind of party.
+    pub kind: BlocklistTargetKind,
     /// The listed number.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "18912345678")]
-    pub msisdn: Option<String>,
+    pub msisdn: Option<PhoneNumber>,
     /// The customer code of the listed person.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub customer_code: Option<String>,
@@ -93,28 +88,25 @@ pub struct BlocklistEntryResponse {
     pub id_reference: Option<String>,
     /// The bank account by which the card was listed.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub account_id: Option<String>,
+    pub account_id: Option<AccountId>,
     /// The last four digits of the listed card.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub card_last_four: Option<String>,
     /// The listed SP.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub sp_id: Option<String>,
+    pub sp_id: Option<SpId>,
     /// The name of that SP.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub sp_name: Option<String>,
-    /// `debit`, `credit`, `both` or `alert`.
-    #[schema(example = "both")]
-    pub mode: String,
-    /// `active`, `expired` or `removed`.
-    #[schema(example = "active")]
-    pub status: String,
+    /// What a blocklist entry prevents.
+    pub mode: BlocklistMode,
+    /// Status of a blocklist entry.
+    pub status: BlocklistStatus,
     /// When the entry expires.
-    #[schema(format = DateTime)]
-    pub expires_at: String,
+    pub expires_at: Timestamp,
     /// The risk case that has led to the entry. Present only for a caller who may read that case.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub case_id: Option<String>,
+    pub case_id: Option<WorkOrderId>,
     /// The addition.
     pub added: BlocklistDecisionResponse,
     /// The removal, if the entry was removed.

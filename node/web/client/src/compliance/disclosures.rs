@@ -1,5 +1,9 @@
 //! Types and requests for the public disclosures and the service agreement.
 
+use mpss_values::{
+    AccountKind, AgreementStatus, Application, ChinaTimestamp, CustodyCoverage, Day, DisclosureTopic, Input,
+    ProvinceId, Tier, Yuan,
+};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -15,7 +19,7 @@ pub struct DisclosureText {
 }
 
 /// The public information about a province's service (信息披露).
-#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[schema(as = Disclosures)]
 pub struct DisclosuresResponse {
     /// The version of the policy from which the figures come.
@@ -23,8 +27,7 @@ pub struct DisclosuresResponse {
     /// SHA-256 of `operator`, `sections`, `fees` and `limits`, in hexadecimal. It changes if and only if one of them does.
     pub sha256: String,
     /// The province.
-    #[schema(example = "44")]
-    pub province: String,
+    pub province: ProvinceId,
     /// The company that operates the service.
     pub operator: DisclosureOperator,
     /// The texts, in reading order.
@@ -61,12 +64,10 @@ pub struct DisclosureOperator {
 }
 
 /// One topic of the disclosures.
-#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct DisclosureSection {
-    /// The topic: `operator`, `transactions`, `settlement`, `fees`, `custody`, `disputes`, `data_protection`,
-    /// `identity_changes`, `complaints` or `privacy`.
-    #[schema(example = "fees")]
-    pub topic: String,
+    /// The topic.
+    pub topic: DisclosureTopic,
     /// The heading.
     pub title: DisclosureText,
     /// The text.
@@ -74,62 +75,50 @@ pub struct DisclosureSection {
 }
 
 /// The standard fee for one delivered order. It never exceeds the order's amount.
-#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct DisclosureFee {
     /// The application of the product.
-    #[schema(example = "shopping")]
-    pub application: String,
+    pub application: Application,
     /// The rate, in parts per million.
     pub ppm: u32,
     /// The fixed fee that is added, in yuan.
-    #[schema(example = "0.10")]
-    pub fixed: String,
+    pub fixed: Yuan,
     /// The minimum fee, in yuan.
-    #[schema(example = "0.01")]
-    pub min: String,
+    pub min: Yuan,
     /// The maximum fee, in yuan, if there is one.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "20.00")]
-    pub max: Option<String>,
+    pub max: Option<Yuan>,
     /// Whether a refund returns its part of the fee.
     pub returned_on_refund: bool,
 }
 
 /// The maximum limits of one kind of account and real-name tier.
-#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct DisclosureLimit {
-    /// `virtual`, `communication` or `bank`.
-    #[schema(example = "virtual")]
-    pub account_kind: String,
-    /// `anonymous`, `basic` or `full`.
-    #[schema(example = "basic")]
-    pub tier: String,
+    /// Kind of account.
+    pub account_kind: AccountKind,
+    /// Tier of a subscriber, which follows from the proof of identity.
+    pub tier: Tier,
     /// The maximum of one payment, in yuan.
-    #[schema(example = "1000.00")]
-    pub per_payment: String,
+    pub per_payment: Yuan,
     /// The maximum of one day, in yuan.
-    #[schema(example = "5000.00")]
-    pub daily: String,
+    pub daily: Yuan,
     /// The maximum balance of a wallet, in yuan.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "10000.00")]
-    pub balance: Option<String>,
+    pub balance: Option<Yuan>,
 }
 
 /// The result of a custody check (备付金核对). It has no amounts, which are confidential.
-#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct DisclosureCustody {
     /// The day that was checked.
-    #[schema(format = Date)]
-    pub day: String,
-    /// Whether the custody accounts and the money in transit to them covered client money: `passed`, `failed` or
-    /// `unknown`.
-    #[schema(example = "passed")]
-    pub result: String,
+    pub day: Day,
+    /// Whether the custody accounts and the money in transit to them covered client money.
+    pub result: CustodyCoverage,
 }
 
 /// A version of the service agreement (服务协议).
-#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[schema(as = ServiceAgreement)]
 pub struct ServiceAgreementResponse {
     /// The version.
@@ -137,16 +126,13 @@ pub struct ServiceAgreementResponse {
     /// SHA-256 of the Chinese text, two line feeds, the English text and a line feed, in hexadecimal.
     pub sha256: String,
     /// `announced`, `active`, `superseded`, or `withdrawn` before its first day.
-    #[schema(example = "active")]
-    pub status: String,
+    pub status: AgreementStatus,
     /// The time of the publication; absent for the first version.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(format = DateTime)]
-    pub published_at: Option<String>,
+    pub published_at: Option<ChinaTimestamp>,
     /// The first day; absent for the first version.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(format = Date)]
-    pub effective_on: Option<String>,
+    pub effective_on: Option<Day>,
     /// A summary of the changes; empty for the first version.
     pub changes: DisclosureText,
     /// The text; absent in a list.
@@ -155,13 +141,12 @@ pub struct ServiceAgreementResponse {
 }
 
 /// A page of versions of the service agreement.
-#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct ServiceAgreementPage {
     /// The versions, newest first.
     pub versions: Vec<ServiceAgreementResponse>,
     /// The earliest first day of a version that is approved today.
-    #[schema(format = Date)]
-    pub earliest_effective_on: String,
+    pub earliest_effective_on: Day,
     /// Whether some subscribers still have to get the SMS about the newest version.
     pub sending_notices: bool,
     /// Cursor of the next page; absent on the last one.
@@ -195,8 +180,7 @@ pub struct ServiceAgreementDraft {
     pub changes_en: String,
     /// The first day. The default is the earliest day after the approval.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(format = Date)]
-    pub effective_on: Option<String>,
+    pub effective_on: Option<Input<Day>>,
 }
 
 /// The version of the service agreement that a subscriber accepts.
@@ -215,15 +199,14 @@ pub struct ServiceAgreementConsent {
 }
 
 /// A subscriber's acceptance of one version.
-#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct ServiceAgreementAcceptance {
     /// The version.
     pub version: u16,
     /// Its digest, in hexadecimal.
     pub sha256: String,
     /// The time of the acceptance.
-    #[schema(format = DateTime)]
-    pub accepted_at: String,
+    pub accepted_at: ChinaTimestamp,
     /// Whether the subscriber accepted it by opening an account.
     pub at_opening: bool,
 }

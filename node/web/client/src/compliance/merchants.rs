@@ -1,5 +1,9 @@
 //! Types and requests for the supervision of merchants: licences, periodic reviews, risk grades and their limits.
 
+use mpss_values::{
+    Day, DocumentKind, Input, RiskGrade, SpApplicationId, SpId, SpStatus, SupervisionEvent, Timestamp, WorkOrderId,
+    Yuan,
+};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -22,8 +26,7 @@ pub struct SpProfile {
     pub trade: Option<String>,
     /// Expected sales per month, in yuan.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(example = "300000.00")]
-    pub expected_monthly_sales: Option<String>,
+    pub expected_monthly_sales: Option<Input<Yuan>>,
     /// The assessment of the risks. The SP does not see it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(max_length = 1000, example = "已实地核查门店，经营三年，无处罚记录。")]
@@ -35,29 +38,23 @@ pub struct SpProfile {
 #[schema(as = SpStanding)]
 pub struct SpStandingResponse {
     /// The SP.
-    #[schema(example = "S20260101120000000-44-00001")]
-    pub sp_id: String,
-    /// `active` or `suspended`.
-    #[schema(example = "active")]
-    pub status: String,
+    pub sp_id: SpId,
+    /// Status of an SP.
+    pub status: SpStatus,
     /// True if an expired licence is the only reason for the suspension, so that a renewal ends it.
     pub suspended_for_licence: bool,
-    /// `a`, `b` or `c`; absent if the SP has no grade.
+    /// Risk grade of an SP; absent if the SP has no grade.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "b")]
-    pub risk_grade: Option<String>,
+    pub risk_grade: Option<RiskGrade>,
     /// The maximum unit price, in yuan; absent if it is unlimited.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "5000.00")]
-    pub price_max: Option<String>,
+    pub price_max: Option<Yuan>,
     /// The maximum sales per day, in yuan; absent if they are unlimited.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "200000.00")]
-    pub daily_limit: Option<String>,
+    pub daily_limit: Option<Yuan>,
     /// With `daily_limit`: today's orders that are not declined, expired or reversed, in yuan.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "1230.00")]
-    pub sales_today: Option<String>,
+    pub sales_today: Option<Yuan>,
     /// The licence that expires first; absent if the SP was admitted without documents.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub licence: Option<SpLicence>,
@@ -68,19 +65,16 @@ pub struct SpStandingResponse {
 /// A licence of an SP.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 pub struct SpLicence {
-    /// `business_licence`, `telecom_licence` or `trade_permit`.
-    #[schema(example = "business_licence")]
-    pub kind: String,
+    /// Kind of an SP's document.
+    pub kind: DocumentKind,
     /// The last valid day, in China.
-    #[schema(format = Date, example = "2027-12-31")]
-    pub valid_until: String,
+    pub valid_until: Day,
     /// True if the licence has expired.
     pub expired: bool,
     /// The day on which the SP is suspended unless it renews the licence; absent if the policy does not enforce
     /// licences.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(format = Date, example = "2028-01-16")]
-    pub suspension_on: Option<String>,
+    pub suspension_on: Option<Day>,
 }
 
 /// The supervision of an SP, for staff.
@@ -91,16 +85,13 @@ pub struct SpSupervisionResponse {
     pub standing: SpStandingResponse,
     /// The application, which has the profile and the documents; absent if the SP was admitted without one.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "L20260101120000000-44-00001")]
-    pub application_id: Option<String>,
+    pub application_id: Option<SpApplicationId>,
     /// The day of the latest review; absent if there was none.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(format = Date)]
-    pub reviewed_on: Option<String>,
+    pub reviewed_on: Option<Day>,
     /// The day on which the next review is due; absent if the policy requires none.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(format = Date)]
-    pub review_due_on: Option<String>,
+    pub review_due_on: Option<Day>,
     /// The terms that the grade proposes; absent if the SP has no grade. `PUT /v1/agreements/{counterparty}` sets them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub proposed_terms: Option<SpRiskTerms>,
@@ -125,16 +116,13 @@ pub struct SpRiskTerms {
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 pub struct SpSupervisionEntry {
     /// Time of the event.
-    #[schema(format = DateTime)]
-    pub at: String,
-    /// `reviewed`, `graded` or `case_confirmed`; for an expired licence, `suspended` or `resumed`. A caller without
+    pub at: Timestamp,
+    /// Event in the supervision of an SP; for an expired licence, `suspended` or `resumed`. A caller without
     /// `risk_case.read` gets `risk_control` in place of `case_confirmed`.
-    #[schema(example = "reviewed")]
-    pub event: String,
+    pub event: SupervisionEvent,
     /// The grade after the event.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "b")]
-    pub risk_grade: Option<String>,
+    pub risk_grade: Option<RiskGrade>,
     /// The staff user; absent if a rule has caused the event.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub by: Option<String>,
@@ -143,25 +131,21 @@ pub struct SpSupervisionEntry {
     pub note: Option<String>,
     /// With `case_confirmed`: the risk case.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "K20260101120000000-44-00001")]
-    pub work_order_id: Option<String>,
+    pub work_order_id: Option<WorkOrderId>,
 }
 
 /// A periodic review that is due.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 pub struct SpReviewTask {
     /// The SP.
-    #[schema(example = "S20260101120000000-44-00001")]
-    pub sp_id: String,
+    pub sp_id: SpId,
     /// The SP's name.
     pub name: String,
     /// The current grade; absent if the task is to set the first one.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "b")]
-    pub risk_grade: Option<String>,
+    pub risk_grade: Option<RiskGrade>,
     /// The day on which the review is due.
-    #[schema(format = Date)]
-    pub due_on: String,
+    pub due_on: Day,
     /// True if that day has passed.
     pub overdue: bool,
 }
@@ -196,9 +180,8 @@ pub struct SpReviewRequest {
 #[serde(deny_unknown_fields)]
 #[schema(as = SetSpGrade)]
 pub struct SpGradeRequest {
-    /// `a`, `b` or `c`.
-    #[schema(example = "c")]
-    pub risk_grade: String,
+    /// Risk grade of an SP.
+    pub risk_grade: Input<RiskGrade>,
     /// The reason. The SP does not see it.
     #[schema(max_length = 200, example = "退款率持续偏高")]
     pub reason: String,

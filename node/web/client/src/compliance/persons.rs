@@ -1,5 +1,6 @@
 //! Types for real-name verification and persons.
 
+use mpss_values::{Day, IdDocumentStatus, IdentitySource, Input, PhoneNumber, SpendingPeriod, Tier, Timestamp, Yuan};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -21,8 +22,7 @@ pub struct PersonDocumentRequest<'a> {
     pub id_number: Secret<'a>,
     /// The last day of the card's validity. Omit it for a card that does not expire (长期).
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(format = Date, example = "2046-05-20")]
-    pub valid_until: Option<String>,
+    pub valid_until: Option<Input<Day>>,
 }
 
 /// The real-name status of a customer.
@@ -33,8 +33,7 @@ pub struct PersonStatusResponse {
     #[schema(example = "4400000000016")]
     pub customer_code: String,
     /// The real-name tier that applies: `anonymous` (Ⅰ), `basic` (Ⅱ) or `full` (Ⅲ).
-    #[schema(example = "basic")]
-    pub tier: String,
+    pub tier: Tier,
     /// The verified person; absent for a number that is not verified.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub person: Option<PersonInfo>,
@@ -66,36 +65,29 @@ pub struct PersonInfo {
     pub id_number_masked: String,
     /// The last day of the document's validity; absent if it does not expire.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(format = Date)]
-    pub valid_until: Option<String>,
+    pub valid_until: Option<Day>,
     /// `valid`, `expired` (the tier is kept) or `lapsed` (the tier `anonymous` applies until a renewal).
-    #[schema(example = "valid")]
-    pub document_status: String,
+    pub document_status: IdDocumentStatus,
     /// The first day on which the expired document lowers the tier; absent if it never does.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(format = Date)]
-    pub lapses_on: Option<String>,
+    pub lapses_on: Option<Day>,
     /// The recorded checks.
     pub checks: Vec<PersonCheckInfo>,
     /// The person's numbers in this province; at most 20. A subscriber gets the others masked.
-    #[schema(example = json!(["18912345678"]))]
-    pub numbers: Vec<String>,
+    pub numbers: Vec<PhoneNumber>,
     /// The time at which the name and the ID number will be erased; absent while an account is open.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(format = DateTime)]
-    pub erased_at: Option<String>,
+    pub erased_at: Option<Timestamp>,
 }
 
 /// The latest confirmation of an identity by one source.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[schema(as = PersonCheck)]
 pub struct PersonCheckInfo {
-    /// `operator`, `police`, `bank`, `social_insurance`, `housing_fund`, `tax`, `credit_bureau` or `in_person`.
-    #[schema(example = "operator")]
-    pub source: String,
+    /// Source that has confirmed an identity.
+    pub source: IdentitySource,
     /// The time of the check.
-    #[schema(format = DateTime)]
-    pub at: String,
+    pub at: Timestamp,
 }
 
 /// The limit on spending from the balance, summed over a person's numbers in the province.
@@ -103,17 +95,13 @@ pub struct PersonCheckInfo {
 #[schema(as = PersonSpending)]
 pub struct PersonSpendingInfo {
     /// `total`, or `year` for the calendar year.
-    #[schema(example = "year")]
-    pub period: String,
+    pub period: SpendingPeriod,
     /// The limit, in yuan.
-    #[schema(example = "100000.00")]
-    pub limit: String,
+    pub limit: Yuan,
     /// The spending that counts against it, in yuan. A reversal lowers it; a refund does not.
-    #[schema(example = "250.00")]
-    pub used: String,
+    pub used: Yuan,
     /// The amount that can still be spent, in yuan.
-    #[schema(example = "99750.00")]
-    pub remaining: String,
+    pub remaining: Yuan,
     /// Whether the tier may send transfers.
     pub transfers_allowed: bool,
 }

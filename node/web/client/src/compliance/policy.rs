@@ -1,5 +1,6 @@
 //! Types and endpoints of the policy file.
 
+use mpss_values::{Input, ProvinceId, Timestamp};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -30,8 +31,7 @@ pub struct PolicyFileActivation {
     /// The version.
     pub version: u32,
     /// The time from which it applied.
-    #[schema(format = DateTime)]
-    pub active_from: String,
+    pub active_from: Timestamp,
     /// Whether the national platform has published it.
     pub national: bool,
 }
@@ -42,8 +42,7 @@ pub struct PolicyFileScheduled {
     /// The number by which it can be cancelled.
     pub number: u64,
     /// The time from which it applies.
-    #[schema(format = DateTime)]
-    pub active_from: String,
+    pub active_from: Timestamp,
     /// Whether the national platform has published it.
     pub national: bool,
     /// Its keys that differ from the active values.
@@ -66,14 +65,12 @@ pub struct PolicyFileChange {
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct PolicyFileProvince {
     /// The province.
-    #[schema(example = "44")]
-    pub province: String,
+    pub province: ProvinceId,
     /// Whether it has received all publications and withdrawals.
     pub up_to_date: bool,
     /// The time of the last publication that it has dropped, because it contradicted the province's other values.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(format = DateTime)]
-    pub dropped_publication: Option<String>,
+    pub dropped_publication: Option<Timestamp>,
 }
 
 /// A policy file. The keys that it omits keep their values.
@@ -86,8 +83,7 @@ pub struct PolicyFileRequest {
     /// The time from which the values apply, within 366 days. It replaces the file's `active_from`. Without either, or
     /// if the time has passed, they apply from the approval.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(format = DateTime)]
-    pub active_from: Option<String>,
+    pub active_from: Option<Input<Timestamp>>,
 }
 
 /// An error in a policy file.
@@ -125,7 +121,7 @@ pub struct PolicyFileCheck {
 #[serde(deny_unknown_fields)]
 pub struct PolicyFileCancellation {
     /// The number of the scheduled change, 1 to 2147483647.
-    #[schema(example = 1)]
+    #[schema(minimum = 1, maximum = 2147483647_u64, example = 1)]
     pub number: u32,
 }
 

@@ -1,17 +1,17 @@
 //! Types and requests for the regulator's monthly report.
 
+use mpss_values::{ChinaTimestamp, Input, Month, ProvinceId, ReportEditionStatus, Yuan};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::Request;
 
 /// A month that has ended, and the editions of its report.
-#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[schema(as = RegulatorReport)]
 pub struct RegulatorReportResponse {
     /// The month.
-    #[schema(example = "2026-11")]
-    pub month: String,
+    pub month: Month,
     /// Whether another edition may be requested.
     pub may_request: bool,
     /// The editions, oldest first; at most ten.
@@ -19,38 +19,33 @@ pub struct RegulatorReportResponse {
 }
 
 /// One edition of a month's report. It never changes once it is issued.
-#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct RegulatorReportEdition {
     /// The number of the edition, from 1.
     pub edition: u32,
-    /// `pending` or `issued`.
-    #[schema(example = "issued")]
-    pub status: String,
+    /// Status of an edition of a report to the regulator.
+    pub status: ReportEditionStatus,
     /// The time of the request.
-    #[schema(format = DateTime)]
-    pub requested_at: String,
+    pub requested_at: ChinaTimestamp,
     /// The time of the issue.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(format = DateTime)]
-    pub issued_at: Option<String>,
+    pub issued_at: Option<ChinaTimestamp>,
     /// The signed summary; absent in a list, and while the edition is pending.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub summary: Option<RegulatorReportSummary>,
 }
 
 /// The payload of a report's signature.
-#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct RegulatorReportSummary {
     /// Always `mpss-regulator-report`, which distinguishes the payload from that of a day-end certificate.
     pub document: String,
     /// The province.
-    #[schema(example = "44")]
-    pub province: String,
+    pub province: ProvinceId,
     /// The operator's registered name; may be empty.
     pub operator: String,
     /// The month.
-    #[schema(example = "2026-11")]
-    pub month: String,
+    pub month: Month,
     /// The number of the edition.
     pub edition: u32,
     /// SHA-256 of the CSV file, in hexadecimal.
@@ -75,8 +70,7 @@ pub struct RegulatorReportTotal {
     pub count: Option<u64>,
     /// The amount in yuan, if the item has one.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "92229.80")]
-    pub amount: Option<String>,
+    pub amount: Option<Yuan>,
 }
 
 /// A page of months.
@@ -94,8 +88,7 @@ pub struct RegulatorReportPage {
 #[serde(deny_unknown_fields)]
 pub struct RegulatorReportRequest {
     /// A month that has ended, and that began at most 120 days ago.
-    #[schema(example = "2026-11", pattern = "^20([2-7][0-9]|8[0-8])-?(0[1-9]|1[0-2])$")]
-    pub month: String,
+    pub month: Input<Month>,
 }
 
 /// Lists the months. The filters are `cursor` and `limit`.
@@ -105,7 +98,7 @@ pub fn reports(filters: &[(&str, &str)]) -> Request<RegulatorReportPage> {
 
 /// Requests the next edition of a month's report. [`report`] shows when it is issued.
 pub fn request(month: &str) -> Request {
-    Request::at("POST", &["regulator-reports"]).json(RegulatorReportRequest { month: month.to_owned() })
+    Request::at("POST", &["regulator-reports"]).json(RegulatorReportRequest { month: month.into() })
 }
 
 /// Reads the editions of a month's report, with their summaries.

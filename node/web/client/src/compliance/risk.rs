@@ -1,5 +1,9 @@
 //! Types and requests for risk cases (风险事件), the rules that open them, and backtests.
 
+use mpss_values::{
+    BacktestStatus, Day, Input, PhoneNumber, RiskCaseStatus, RiskPattern, RiskSubjectKind, RiskTransactionKind,
+    RiskVerdict, SpId, Timestamp, WorkOrderId, Yuan,
+};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -7,60 +11,49 @@ use crate::Request;
 use crate::support::Bilingual;
 
 /// The party that a risk case is about.
-#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct RiskSubjectInfo {
-    /// `number`, `person` or `sp`.
-    #[schema(example = "number")]
-    pub kind: String,
+    /// What a risk case is about.
+    pub kind: RiskSubjectKind,
     /// The subject's numbers. Empty for an SP, for an erased person, and for a number that has changed hands.
-    #[schema(example = json!(["18912345678"]))]
-    pub numbers: Vec<String>,
+    pub numbers: Vec<PhoneNumber>,
     /// The person's customer code.
     pub customer_code: Option<String>,
     /// The SP.
-    #[schema(example = "S20260101120000000-44-00001")]
-    pub sp_id: Option<String>,
+    pub sp_id: Option<SpId>,
     /// The SP's name, if it belongs to this province.
     pub sp_name: Option<String>,
 }
 
 /// A transaction in the evidence of a risk case.
-#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct RiskEvidence {
     /// The time of the transaction.
-    pub at: String,
-    /// `purchase`, `transfer_out`, `transfer_in`, `pay_out`, `sale` or `refund`.
-    #[schema(example = "purchase")]
-    pub kind: String,
+    pub at: Timestamp,
+    /// Kind of transaction in the evidence of a risk case.
+    pub kind: RiskTransactionKind,
     /// The id of the order, payment or transfer.
     pub reference: Option<String>,
     /// The amount in yuan.
-    pub amount: String,
+    pub amount: Yuan,
     /// The subscriber whose money moved.
-    #[schema(example = "18912345678")]
-    pub msisdn: Option<String>,
+    pub msisdn: Option<PhoneNumber>,
     /// The other subscriber of a transfer.
-    #[schema(example = "18912345679")]
-    pub other_msisdn: Option<String>,
+    pub other_msisdn: Option<PhoneNumber>,
     /// The seller.
-    #[schema(example = "S20260101120000000-44-00001")]
-    pub sp_id: Option<String>,
+    pub sp_id: Option<SpId>,
 }
 
 /// A risk case. Its history, notes, attachments and assignment are those of the work order with the same id.
-#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[schema(as = RiskCase)]
 pub struct RiskCaseResponse {
     /// The id of the case and of its work order.
-    #[schema(example = "K20260101120000000-44-00001")]
-    pub case_id: String,
-    /// `structuring`, `pass_through`, `many_to_one`, `merchant_refunds`, `merchant_spike`, `fake_trade` or
-    /// `blocklist_alert`.
-    #[schema(example = "structuring")]
-    pub pattern: String,
-    /// `open`, `false_alarm`, `confirmed` or `reported`.
-    #[schema(example = "open")]
-    pub status: String,
+    pub case_id: WorkOrderId,
+    /// Suspicious pattern.
+    pub pattern: RiskPattern,
+    /// Status of a risk case.
+    pub status: RiskCaseStatus,
     /// The subject.
     pub subject: RiskSubjectInfo,
     /// One sentence that says what was seen.
@@ -68,30 +61,30 @@ pub struct RiskCaseResponse {
     /// The number of hits before the first decision.
     pub hits: u32,
     /// The time of the transaction that completed the first hit.
-    pub first_hit_at: String,
+    pub first_hit_at: Timestamp,
     /// The same for the last hit.
-    pub last_hit_at: String,
+    pub last_hit_at: Timestamp,
     /// The time at which the case was opened.
-    pub opened_at: String,
+    pub opened_at: Timestamp,
     /// The deadline of the decision.
-    pub due: String,
+    pub due: Timestamp,
     /// Whether the case is open after its deadline.
     pub is_overdue: bool,
     /// The officer who has the case.
     pub assignee: Option<String>,
     /// The time of the last decision.
-    pub decided_at: Option<String>,
+    pub decided_at: Option<Timestamp>,
     /// The regulator's receipt number.
     pub receipt_number: Option<String>,
     /// The time until which no case is opened about the subject.
-    pub ignored_until: Option<String>,
+    pub ignored_until: Option<Timestamp>,
     /// The latest transactions of all its hits, oldest first; at most 30. Empty in a list.
     pub evidence: Vec<RiskEvidence>,
     /// What the caller can do now, out of false_alarm, confirm, report, freeze, unfreeze, suspend, ignore and
     /// stop_ignoring. Empty in a list.
     pub actions: Vec<String>,
     /// The ids of the latest 20 other cases about the subject, newest first. Empty in a list.
-    pub other_case_ids: Vec<String>,
+    pub other_case_ids: Vec<WorkOrderId>,
 }
 
 /// A page of risk cases.
@@ -111,9 +104,8 @@ pub struct RiskCaseListResponse {
 #[serde(deny_unknown_fields)]
 #[schema(as = RiskDecision)]
 pub struct RiskDecisionRequest {
-    /// `false_alarm` or `confirmed`.
-    #[schema(example = "confirmed")]
-    pub status: String,
+    /// Decision about a risk case.
+    pub status: Input<RiskVerdict>,
     /// The reason.
     #[schema(min_length = 1, max_length = 200, example = "付款人均为新开账户，资金随即转出")]
     pub reason: String,
@@ -148,7 +140,7 @@ pub struct RiskMeasureRequest {
 #[schema(as = RiskIgnore)]
 pub struct RiskIgnoreRequest {
     /// The number of days from the approval, 0 to 90. Zero ends the current period.
-    #[schema(example = 30)]
+    #[schema(minimum = 0, maximum = 90, example = 30)]
     pub days: u8,
     /// The reason.
     #[schema(min_length = 1, max_length = 200, example = "班级代收费用，已核实")]
@@ -156,10 +148,10 @@ pub struct RiskIgnoreRequest {
 }
 
 /// The results of one rule since the province began.
-#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct RiskRuleInfo {
     /// The pattern, as in a risk case.
-    pub pattern: String,
+    pub pattern: RiskPattern,
     /// Whether the rule is active.
     pub is_enabled: bool,
     /// The number of hits, including those that opened no case.
@@ -183,7 +175,7 @@ pub struct RiskRuleListResponse {
     /// All rules.
     pub rules: Vec<RiskRuleInfo>,
     /// The time up to which the journal has been searched; absent while the patterns are disabled.
-    pub checked_until: Option<String>,
+    pub checked_until: Option<Timestamp>,
 }
 
 /// A new backtest.
@@ -195,18 +187,16 @@ pub struct RiskBacktestRequest {
     #[schema(example = "[risk.structuring]\ndebits = 4\n")]
     pub policy_file: String,
     /// The first business day.
-    #[schema(format = Date, example = "2026-01-01")]
-    pub from: String,
+    pub from: Input<Day>,
     /// The last business day; the period has at most 366 days.
-    #[schema(format = Date, example = "2026-01-31")]
-    pub to: String,
+    pub to: Input<Day>,
 }
 
 /// The result of a backtest for one pattern.
-#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct RiskBacktestRule {
     /// The pattern, as in a risk case.
-    pub pattern: String,
+    pub pattern: RiskPattern,
     /// The number of hits.
     pub hits: u64,
     /// The number of cases: one for each subject with a hit. Counting stops at 100 000.
@@ -216,36 +206,34 @@ pub struct RiskBacktestRule {
 }
 
 /// A case that a backtest would have opened.
-#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct RiskBacktestCase {
     /// The time of the first hit.
-    pub at: String,
+    pub at: Timestamp,
     /// The pattern, as in a risk case.
-    pub pattern: String,
+    pub pattern: RiskPattern,
     /// The subject.
     pub subject: RiskSubjectInfo,
     /// One sentence that says what was seen.
     pub summary: Bilingual,
     /// The real case of this pattern and subject in the period, if there is one.
-    #[schema(example = "K20260101120000000-44-00001")]
-    pub case_id: Option<String>,
+    pub case_id: Option<WorkOrderId>,
     /// The status of that case.
-    pub case_status: Option<String>,
+    pub case_status: Option<RiskCaseStatus>,
 }
 
 /// A run of the patterns with other thresholds over past days.
-#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[schema(as = RiskBacktest)]
 pub struct RiskBacktestResponse {
     /// The backtest's number.
     pub number: u32,
     /// The first business day.
-    pub from: String,
+    pub from: Day,
     /// The last business day.
-    pub to: String,
-    /// `running`, `done` or `replaced`.
-    #[schema(example = "done")]
-    pub status: String,
+    pub to: Day,
+    /// Status of a backtest of risk rules.
+    pub status: BacktestStatus,
     /// The progress, 0 to 100.
     pub percent: u8,
     /// The result for each pattern. Empty until the backtest is done, and in a list.
@@ -281,7 +269,7 @@ pub fn risk_case(id: &str) -> Request<RiskCaseResponse> {
 
 /// Ends a case as `false_alarm` or `confirmed`.
 pub fn decide(id: &str, status: &str, reason: &str) -> Request {
-    let body = RiskDecisionRequest { status: status.to_owned(), reason: reason.to_owned() };
+    let body = RiskDecisionRequest { status: status.into(), reason: reason.to_owned() };
     Request::at("POST", &["risk-cases", id, "decision"]).json(body)
 }
 

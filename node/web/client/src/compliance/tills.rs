@@ -1,5 +1,9 @@
 //! Tills, printed signs and password-free payment codes. Amounts are in yuan.
 
+use mpss_values::{
+    AccountKind, Input, OrderId, PhoneNumber, ProductId, SpId, TerminalId, TerminalKind, TillSaleStatus, Timestamp,
+    Yuan,
+};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -15,15 +19,12 @@ pub struct TerminalRequest {
     pub name: String,
     /// `device` for a till with its own token, `portal` for the merchant portal's till page, `sign` for a printed QR
     /// code.
-    #[schema(example = "device", pattern = "^(device|portal|sign)$")]
-    pub kind: String,
+    pub kind: Input<TerminalKind>,
     /// The pay-per-use product that it sells. Its price is the most that one sale takes.
-    #[schema(example = "G20260101120000000-44-00001")]
-    pub product_id: String,
+    pub product_id: Input<ProductId>,
     /// The product that it sells to subscribers of other provinces, if that is another one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(example = "G20260101120000000-44-00002")]
-    pub roaming_product_id: Option<String>,
+    pub roaming_product_id: Option<Input<ProductId>>,
     /// Whether a sign takes only the product's price. A till always takes any amount up to the price.
     #[serde(default)]
     #[schema(example = false)]
@@ -35,30 +36,24 @@ pub struct TerminalRequest {
 #[schema(as = Terminal)]
 pub struct TerminalResponse {
     /// Id of the till or sign.
-    #[schema(example = "Y20260101120000000-44-00001")]
-    pub terminal_id: String,
+    pub terminal_id: TerminalId,
     /// The SP that owns it.
-    #[schema(example = "S20260101120000000-44-00001")]
-    pub sp_id: String,
+    pub sp_id: SpId,
     /// The SP's name for it.
     #[schema(example = "1 号收银台")]
     pub name: String,
-    /// `device`, `portal` or `sign`.
-    #[schema(example = "device")]
-    pub kind: String,
+    /// Kind of terminal.
+    pub kind: TerminalKind,
     /// The product that it sells.
-    #[schema(example = "G20260101120000000-44-00001")]
-    pub product_id: String,
+    pub product_id: ProductId,
     /// The product that it sells to subscribers of other provinces, if that is another one.
-    pub roaming_product_id: Option<String>,
+    pub roaming_product_id: Option<ProductId>,
     /// Whether it is a sign that takes only the product's price.
     pub fixed_price: bool,
     /// Time of the registration.
-    #[schema(format = DateTime)]
-    pub created_at: String,
+    pub created_at: Timestamp,
     /// Time at which it was blocked; null while it is in use.
-    #[schema(format = DateTime)]
-    pub blocked_at: Option<String>,
+    pub blocked_at: Option<Timestamp>,
     /// The bearer token of a device. Only the first response to the registration has it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secret: Option<String>,
@@ -88,13 +83,11 @@ pub struct TillSaleRequest<'a> {
     #[schema(value_type = String, required = true, format = Password, example = "514401234567890124")]
     pub payment_code: Secret<'a>,
     /// An amount up to the product's price, in yuan. Default: the price.
-    #[serde(borrow, default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "12.30")]
-    pub amount: Option<Str<'a>>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub amount: Option<Input<Yuan>>,
     /// Another pay-per-use product of the SP. Default: the till's own.
-    #[serde(borrow, default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "G20260101120000000-44-00001")]
-    pub product_id: Option<Str<'a>>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub product_id: Option<Input<ProductId>>,
 }
 
 /// A sale at a till or a sign. A sale that was reversed before it arrived has no order.
@@ -102,29 +95,22 @@ pub struct TillSaleRequest<'a> {
 #[schema(as = TillSale)]
 pub struct TillSaleResponse {
     /// The till or sign.
-    #[schema(example = "Y20260101120000000-44-00001")]
-    pub terminal_id: String,
+    pub terminal_id: TerminalId,
     /// The till's name for the sale; null at a sign.
     #[schema(example = "20260101-0042")]
     pub reference: Option<String>,
-    /// `paying`, `paid`, `declined`, `reversed`, `partly_refunded` or `refunded`; `cancelled` if a reversal found no sale.
-    #[schema(example = "paid")]
-    pub status: String,
+    /// Status of a sale at a till; `cancelled` if a reversal found no sale.
+    pub status: TillSaleStatus,
     /// The order, by which the SP refunds the sale.
-    #[schema(example = "O20260101120000000-44-00001")]
-    pub order_id: Option<String>,
+    pub order_id: Option<OrderId>,
     /// Amount in yuan.
-    #[schema(example = "12.30")]
-    pub amount: Option<String>,
+    pub amount: Option<Yuan>,
     /// Total refunded so far, in yuan.
-    #[schema(example = "0.00")]
-    pub refunded: Option<String>,
+    pub refunded: Option<Yuan>,
     /// The buyer's number without its middle digits.
-    #[schema(example = "189****5678")]
-    pub msisdn_masked: Option<String>,
+    pub msisdn_masked: Option<PhoneNumber>,
     /// Time at which the order was placed.
-    #[schema(format = DateTime)]
-    pub created_at: Option<String>,
+    pub created_at: Option<Timestamp>,
 }
 
 /// A page of the sales at a till or a sign.
@@ -142,8 +128,7 @@ pub struct TillSaleListResponse {
 #[schema(as = PrintedSign)]
 pub struct SignResponse {
     /// Id of the sign.
-    #[schema(example = "Y20260101120000000-44-00001")]
-    pub terminal_id: String,
+    pub terminal_id: TerminalId,
     /// The SP's name for the sign.
     #[schema(example = "东门水果摊")]
     pub name: String,
@@ -154,8 +139,7 @@ pub struct SignResponse {
     #[schema(example = "门店消费")]
     pub title: String,
     /// The product's price, in yuan: the amount if `fixed_price` is set, otherwise the highest amount.
-    #[schema(example = "500.00")]
-    pub price: String,
+    pub price: Yuan,
     /// Whether the sign takes only the price.
     pub fixed_price: bool,
 }
@@ -166,21 +150,16 @@ pub struct SignResponse {
 #[schema(as = PayAtSign)]
 pub struct SignPaymentRequest<'a> {
     /// The buyer's number.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "18912345678")]
-    pub msisdn: Str<'a>,
+    pub msisdn: Input<PhoneNumber>,
     /// Amount in yuan.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "12.30")]
-    pub amount: Str<'a>,
+    pub amount: Input<Yuan>,
     /// Six digits.
     #[serde(borrow)]
     #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{6}$")]
     pub payment_password: Secret<'a>,
-    /// `virtual`, `communication` or `bank`. Default: the buyer's default account.
-    #[serde(borrow, default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "virtual")]
-    pub account_kind: Option<Str<'a>>,
+    /// Kind of account. Default: the buyer's default account.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub account_kind: Option<Input<AccountKind>>,
 }
 
 /// A request to turn password-free codes on.
@@ -201,20 +180,15 @@ pub struct TillWalletResponse {
     /// Whether the subscriber allows password-free codes.
     pub password_free: bool,
     /// The end of the period in which codes need no password; null outside it.
-    #[schema(format = DateTime)]
-    pub password_free_until: Option<String>,
+    pub password_free_until: Option<Timestamp>,
     /// The most that one password-free code pays, in yuan.
-    #[schema(example = "200.00")]
-    pub password_free_per_payment: String,
+    pub password_free_per_payment: Yuan,
     /// What password-free codes can still pay today, in yuan.
-    #[schema(example = "1000.00")]
-    pub password_free_left: String,
+    pub password_free_left: Yuan,
     /// What the subscriber can still pay at printed signs today, in yuan.
-    #[schema(example = "500.00")]
-    pub signs_left: String,
+    pub signs_left: Yuan,
     /// The order that a code of the last ten minutes was last used for. It may have failed.
-    #[schema(example = "O20260101120000000-44-00001")]
-    pub last_order_id: Option<String>,
+    pub last_order_id: Option<OrderId>,
 }
 
 /// Registers a till or a sign of `sp`.
@@ -239,8 +213,12 @@ pub fn block_terminal(id: &str) -> Request<TerminalResponse> {
 
 /// Sells the till's product for `amount`, or for its price.
 pub fn sell(till: &str, reference: &str, code: &str, amount: Option<&str>) -> Request<TillSaleResponse> {
-    let amount = amount.map(Str::from);
-    let body = TillSaleRequest { reference: reference.into(), payment_code: code.into(), amount, product_id: None };
+    let body = TillSaleRequest {
+        reference: reference.into(),
+        payment_code: code.into(),
+        amount: amount.map(Into::into),
+        product_id: None,
+    };
     Request::at("POST", &["terminals", till, "sales"]).json(body)
 }
 

@@ -1,5 +1,6 @@
 //! Types and requests for corporate customers (集团客户) and their direct-debit mandates (托收协议).
 
+use mpss_values::{CorporateId, CorporateKind, CorporateStatus, Input, MandateStatus, PhoneNumber, Timestamp};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -13,15 +14,13 @@ pub struct CorporateAdmissionRequest<'a> {
     /// Registered name. The bank account must be held under this name.
     #[schema(max_length = 50, example = "广州珠江物流有限公司")]
     pub name: String,
-    /// `government`, `enterprise` or `institution`.
-    #[schema(example = "enterprise")]
-    pub kind: String,
+    /// Kind of corporate customer.
+    pub kind: Input<CorporateKind>,
     /// Unified social credit code (GB 32100), with its check character.
     #[schema(pattern = "^[0-9A-HJ-NP-RTUW-Y]{2}[0-9]{6}[0-9A-HJ-NP-RTUW-Y]{10}$", example = "91440101MA5900001Y")]
     pub credit_code: String,
     /// The mobile number that receives the customer's SMS.
-    #[schema(example = "18912345678")]
-    pub contact_msisdn: String,
+    pub contact_msisdn: Input<PhoneNumber>,
     /// At most one document of each kind. A business licence is required; a government body or an institution submits
     /// its registration certificate as one.
     #[schema(max_items = 20)]
@@ -67,8 +66,7 @@ pub struct CorporateDocumentRequest {
 #[schema(as = SetCorporateContact)]
 pub struct CorporateContactRequest {
     /// The mobile number that receives the customer's SMS.
-    #[schema(example = "18912345678")]
-    pub contact_msisdn: String,
+    pub contact_msisdn: Input<PhoneNumber>,
 }
 
 /// The result of an approved admission.
@@ -76,11 +74,9 @@ pub struct CorporateContactRequest {
 #[schema(as = CorporateAdmission)]
 pub struct CorporateAdmissionResponse {
     /// Id of the new customer.
-    #[schema(example = "F20260101120000000-44-00001")]
-    pub corporate_id: String,
+    pub corporate_id: CorporateId,
     /// Always `in_review`: the bank had not answered yet. Read the customer for its current status.
-    #[schema(example = "in_review")]
-    pub status: String,
+    pub status: CorporateStatus,
     /// Position in the province's log.
     pub log_index: u64,
 }
@@ -89,9 +85,8 @@ pub struct CorporateAdmissionResponse {
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[schema(as = CorporateMandate)]
 pub struct CorporateMandateResponse {
-    /// `pending`, `confirmed`, `declined`, `ending` or `ended`.
-    #[schema(example = "confirmed")]
-    pub status: String,
+    /// Status of a direct-debit mandate.
+    pub status: MandateStatus,
     /// The bank that keeps the account.
     pub bank: String,
     /// Last four digits of the account number.
@@ -109,23 +104,19 @@ pub struct CorporateMandateResponse {
 #[schema(as = CorporateCustomer)]
 pub struct CorporateCustomerResponse {
     /// Id of the customer.
-    #[schema(example = "F20260101120000000-44-00001")]
-    pub corporate_id: String,
+    pub corporate_id: CorporateId,
     /// Registered name.
     pub name: String,
-    /// `government`, `enterprise` or `institution`.
-    #[schema(example = "enterprise")]
-    pub kind: String,
+    /// Kind of corporate customer.
+    pub kind: CorporateKind,
     /// Unified social credit code.
     #[schema(example = "91440101MA5900001Y")]
     pub credit_code: String,
     /// `in_review` until the bank confirms the mandate, then `active`, `suspended` or `closed`; `rejected` if the bank
     /// declines it or never answers.
-    #[schema(example = "active")]
-    pub status: String,
+    pub status: CorporateStatus,
     /// The mobile number that receives the customer's SMS.
-    #[schema(example = "18912345678")]
-    pub contact_msisdn: String,
+    pub contact_msisdn: PhoneNumber,
     /// Its documents.
     pub documents: Vec<SpDocument>,
     /// The confirmed mandate, or the last one if none is confirmed.
@@ -139,9 +130,9 @@ pub struct CorporateCustomerResponse {
     pub mandate_refusal: Option<String>,
     /// After a replacement of the mandate, the time until which no prepaid money is returned.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub returns_held_until: Option<String>,
+    pub returns_held_until: Option<Timestamp>,
     /// The time at which the admission was approved.
-    pub created_at: String,
+    pub created_at: Timestamp,
     /// Position in the province's log at which this was read.
     pub log_index: u64,
 }

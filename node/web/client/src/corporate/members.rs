@@ -1,5 +1,9 @@
 //! Types and requests for members, corporate products and their coverage (代付关系).
 
+use mpss_values::{
+    CorporateId, CoverageEndReason, CoverageKind, FeeItem, Input, MemberConsent, Month, PayerId, PhoneBillStatus,
+    PhoneNumber, SettlementMethod, Timestamp, Yuan,
+};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -9,13 +13,11 @@ use crate::{FileLineCounts, FileLineError, Request};
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CorporateCoveredItem {
-    /// `monthly`, `voice`, `messages`, `data`, `roaming` or `value_added`.
-    #[schema(example = "data")]
-    pub item: String,
+    /// Item of a phone bill.
+    pub item: Input<FeeItem>,
     /// The most that is covered in a month, in yuan; by default the whole item.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "15.00")]
-    pub cap: Option<String>,
+    pub cap: Option<Input<Yuan>>,
 }
 
 /// The coverage that a member is to have.
@@ -24,53 +26,43 @@ pub struct CorporateCoveredItem {
 #[schema(as = SetCorporateMember)]
 pub struct CorporateMemberRequest {
     /// The payer account.
-    #[schema(example = "H20260101120000000-44-00001")]
-    pub payer_id: String,
+    pub payer_id: Input<PayerId>,
     /// `full` (全额), `fixed` (定额) or `by_item` (按费项).
-    #[schema(example = "full")]
-    pub rule: String,
+    pub rule: Input<CoverageKind>,
     /// The most that is covered in a month, in yuan. Required for a fixed rule, and only for that.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "50.00")]
-    pub amount: Option<String>,
+    pub amount: Option<Input<Yuan>>,
     /// The covered items, each once. Required for a rule by item, and only for that.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(max_items = 6)]
     pub items: Vec<CorporateCoveredItem>,
     /// The first month whose bill is covered; by default the current one. Staff may also name the previous one.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(pattern = "^20([2-7][0-9]|8[0-8])-?(0[1-9]|1[0-2])$", example = "2026-11")]
-    pub since: Option<String>,
+    pub since: Option<Input<Month>>,
     /// How a new member consents: `sms` (the default) sends an invitation; with `signed`, staff confirm that they hold
     /// the owner's signed consent.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "sms")]
-    pub consent: Option<String>,
+    pub consent: Option<Input<MemberConsent>>,
 }
 
 /// What a company has covered of one fee item.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct CorporateItemUse {
-    /// `monthly`, `voice`, `messages`, `data`, `roaming` or `value_added`.
-    #[schema(example = "data")]
-    pub item: String,
+    /// Item of a phone bill.
+    pub item: FeeItem,
     /// The amount, in yuan.
-    #[schema(example = "15.00")]
-    pub amount: String,
+    pub amount: Yuan,
 }
 
 /// What a company has covered of one month's bill.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct CorporateUse {
     /// The month of the bill.
-    #[schema(example = "2026-11")]
-    pub period: String,
+    pub period: Month,
     /// The status of the credit to the phone bill, such as `crediting`, `credited` or `credit_declined`.
-    #[schema(example = "credited")]
-    pub status: String,
+    pub status: PhoneBillStatus,
     /// The company's part, in yuan, without a change that was declined.
-    #[schema(example = "74.00")]
-    pub amount: String,
+    pub amount: Yuan,
     /// The items of which a part is covered.
     pub items: Vec<CorporateItemUse>,
 }
@@ -79,19 +71,15 @@ pub struct CorporateUse {
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct CorporateCoverage {
     /// The payer account.
-    #[schema(example = "H20260101120000000-44-00001")]
-    pub payer_id: String,
-    /// `full`, `fixed` or `by_item`.
-    #[schema(example = "by_item")]
-    pub rule: String,
+    pub payer_id: PayerId,
+    /// How much of a phone bill a company covers.
+    pub rule: CoverageKind,
     /// For a fixed rule, the most that is covered in a month, in yuan.
-    #[schema(example = "50.00")]
-    pub amount: Option<String>,
+    pub amount: Option<Yuan>,
     /// For a rule by item, the covered items.
     pub items: Vec<CorporateCoveredItem>,
     /// The first month to which these terms apply.
-    #[schema(example = "2026-11")]
-    pub since: String,
+    pub since: Month,
     /// True while these terms are only offered, because the number's owner has not consented.
     pub awaits_consent: bool,
     /// True while no bill is covered, because the payer account is overdue or its customer is suspended.
@@ -105,8 +93,7 @@ pub struct CorporateCoverage {
 #[schema(as = CorporateMember)]
 pub struct CorporateMemberResponse {
     /// The member's number; masked for staff.
-    #[schema(example = "18912345678")]
-    pub msisdn: String,
+    pub msisdn: PhoneNumber,
     /// The coverage.
     #[serde(flatten)]
     pub coverage: CorporateCoverage,
@@ -130,8 +117,7 @@ pub struct CorporateMemberLine {
     pub line: u64,
     /// The member's number, if it is valid.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "18912345678")]
-    pub msisdn: Option<String>,
+    pub msisdn: Option<PhoneNumber>,
     /// The error, unless the member now has the line's coverage.
     #[serde(flatten)]
     pub error: FileLineError,
@@ -154,15 +140,11 @@ pub struct CorporateEndedCoverage {
     #[schema(example = "18912345678")]
     pub number: String,
     /// The payer account that covered it.
-    #[schema(example = "H20260101120000000-44-00001")]
-    pub payer_id: String,
-    /// `removed_by_company`, `removed_by_staff`, `opted_out`, `terminated`, `new_owner`, `new_number`, `ported` or
-    /// `moved`.
-    #[schema(example = "opted_out")]
-    pub reason: String,
+    pub payer_id: PayerId,
+    /// Reason for which coverage ended.
+    pub reason: CoverageEndReason,
     /// The time of the end.
-    #[schema(format = DateTime)]
-    pub ended_at: String,
+    pub ended_at: Timestamp,
 }
 
 /// A page of ended coverages.
@@ -180,8 +162,7 @@ pub struct CorporateEndedListResponse {
 #[schema(as = CorporateSubscriberCoverage)]
 pub struct SubscriberCoverageResponse {
     /// The corporate customer.
-    #[schema(example = "F20260101120000000-44-00001")]
-    pub corporate_id: String,
+    pub corporate_id: CorporateId,
     /// Its name.
     pub corporate_name: String,
     /// The coverage.
@@ -197,13 +178,11 @@ pub struct CorporateProductRequest {
     /// A name for display.
     #[schema(max_length = 64, example = "总部互联网专线")]
     pub name: String,
-    /// How its fees are paid without coverage: `cash`, `bank_transfer` or `handset`.
-    #[schema(example = "bank_transfer")]
-    pub settlement_method: String,
+    /// How its fees are paid without coverage.
+    pub settlement_method: Input<SettlementMethod>,
     /// The number whose phone bill pays. Required if a handset pays, and only then.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "18912345678")]
-    pub handset_msisdn: Option<String>,
+    pub handset_msisdn: Option<Input<PhoneNumber>>,
 }
 
 /// The coverage that a corporate product is to have.
@@ -212,12 +191,10 @@ pub struct CorporateProductRequest {
 #[schema(as = CoverCorporateProduct)]
 pub struct CorporateProductCoverageRequest {
     /// The payer account.
-    #[schema(example = "H20260101120000000-44-00001")]
-    pub payer_id: String,
+    pub payer_id: Input<PayerId>,
     /// The rule, which can only be `full`.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(pattern = "^(full|fixed|by_item)$", example = "full")]
-    pub rule: Option<String>,
+    pub rule: Option<Input<CoverageKind>>,
 }
 
 /// The end of a corporate product's coverage.
@@ -228,12 +205,10 @@ pub struct CorporateProductRemovalRequest {
     /// How its fees are paid from the current month on: `cash`, `bank_transfer` or, only for staff, `handset`. The
     /// request is refused without it.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "bank_transfer")]
-    pub settlement_method: Option<String>,
+    pub settlement_method: Option<Input<SettlementMethod>>,
     /// The number whose phone bill pays. Required if a handset pays, and only then.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "18912345678")]
-    pub handset_msisdn: Option<String>,
+    pub handset_msisdn: Option<Input<PhoneNumber>>,
 }
 
 /// A corporate product (集团产品).
@@ -245,16 +220,12 @@ pub struct CorporateProductResponse {
     pub product_number: String,
     /// A name for display.
     pub name: String,
-    /// The settlement method before its latest coverage, or the current one if it was never covered: `cash`,
-    /// `bank_transfer` or `handset`.
-    #[schema(example = "cash")]
-    pub method_before: String,
-    /// The settlement method since its latest coverage has ended: `cash`, `bank_transfer` or `handset`.
-    #[schema(example = "bank_transfer")]
-    pub method_after: Option<String>,
+    /// The settlement method before its latest coverage, or the current one if it was never covered.
+    pub method_before: SettlementMethod,
+    /// The settlement method since its latest coverage has ended.
+    pub method_after: Option<SettlementMethod>,
     /// The number whose phone bill pays now, if any; masked for staff.
-    #[schema(example = "18912345678")]
-    pub handset_msisdn: Option<String>,
+    pub handset_msisdn: Option<PhoneNumber>,
     /// The coverage, if it has one.
     pub coverage: Option<CorporateCoverage>,
 }
@@ -317,7 +288,7 @@ pub fn set_product(customer: &str, product: &str, body: &CorporateProductRequest
 
 /// Covers a corporate product in full. A request by staff awaits a checker.
 pub fn cover_product(customer: &str, product: &str, payer: &str) -> Request {
-    let body = CorporateProductCoverageRequest { payer_id: payer.to_owned(), rule: None };
+    let body = CorporateProductCoverageRequest { payer_id: payer.into(), rule: None };
     Request::at("POST", &["corporate-customers", customer, "products", product, "coverage"]).json(body)
 }
 

@@ -1,5 +1,9 @@
 //! Types and requests for payer accounts (付费账户), prepayments (预存) and collections (托收).
 
+use mpss_values::{
+    CollectionStatus, CorporateId, DifferenceId, Input, Month, PayerId, PayerStatus, PrepaymentKind, PrepaymentStatus,
+    SettlementId, Timestamp, Yuan,
+};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -14,11 +18,9 @@ pub struct OpenPayerRequest {
     #[schema(max_length = 32, example = "研发部")]
     pub name: String,
     /// The most that is covered of one month's bills, in yuan.
-    #[schema(example = "100000.00")]
-    pub monthly_limit: String,
+    pub monthly_limit: Input<Yuan>,
     /// The most that the customer may owe, in yuan; zero for an account that is only prepaid.
-    #[schema(example = "100000.00")]
-    pub credit_line: String,
+    pub credit_line: Input<Yuan>,
 }
 
 /// A change of a payer account. An absent field keeps its value.
@@ -32,12 +34,10 @@ pub struct ChangePayerRequest {
     pub name: Option<String>,
     /// The new monthly limit, in yuan.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "150000.00")]
-    pub monthly_limit: Option<String>,
+    pub monthly_limit: Option<Input<Yuan>>,
     /// The new credit line, in yuan.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "150000.00")]
-    pub credit_line: Option<String>,
+    pub credit_line: Option<Input<Yuan>>,
 }
 
 /// A prepayment from the customer's bank account.
@@ -46,8 +46,7 @@ pub struct ChangePayerRequest {
 #[schema(as = PayerPrepaymentRequest)]
 pub struct PrepayRequest {
     /// The amount, in yuan.
-    #[schema(example = "10000.00")]
-    pub amount: String,
+    pub amount: Input<Yuan>,
 }
 
 /// The decision about a collection that is held after a restore.
@@ -58,8 +57,7 @@ pub struct ReleaseCollectionRequest {
     /// The difference of the unmatched debit in the bank's file, if the amount was collected in the lost period.
     /// Without it, the amount is debited.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "D20260101120000000-44-00001")]
-    pub difference_id: Option<String>,
+    pub difference_id: Option<Input<DifferenceId>>,
 }
 
 /// A prepayment, or a return of prepaid money, that a restore has lost.
@@ -68,16 +66,14 @@ pub struct ReleaseCollectionRequest {
 #[schema(as = PayerLostPrepayment)]
 pub struct LostPrepaymentRequest {
     /// The difference of the unmatched line in the bank's file: a debit for a prepayment, a credit for a return.
-    #[schema(example = "D20260101120000000-44-00001")]
-    pub difference_id: String,
+    pub difference_id: Input<DifferenceId>,
 }
 
 /// The id of a new payer account.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct PayerReceipt {
     /// The payer account.
-    #[schema(example = "H20260101120000000-44-00001")]
-    pub payer_id: String,
+    pub payer_id: PayerId,
     /// Position in the province's log.
     pub log_index: u64,
 }
@@ -89,8 +85,7 @@ pub struct PrepaymentReceipt {
     /// Its number in the list of the account's prepayments, which shows the result.
     pub number: u32,
     /// The bonus that it earns if the bank approves, in yuan.
-    #[schema(example = "500.00")]
-    pub bonus: String,
+    pub bonus: Yuan,
     /// Position in the province's log.
     pub log_index: u64,
 }
@@ -99,71 +94,54 @@ pub struct PrepaymentReceipt {
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct PayerBonus {
     /// The amount, in yuan.
-    #[schema(example = "500.00")]
-    pub amount: String,
+    pub amount: Yuan,
     /// The time from which it covers no bill.
-    #[schema(format = DateTime)]
-    pub expires_at: String,
+    pub expires_at: Timestamp,
 }
 
 /// A payer account. Amounts are in yuan.
-#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[schema(as = PayerAccount)]
 pub struct PayerResponse {
     /// The payer account.
-    #[schema(example = "H20260101120000000-44-00001")]
-    pub payer_id: String,
+    pub payer_id: PayerId,
     /// The customer.
-    #[schema(example = "F20260101120000000-44-00001")]
-    pub corporate_id: String,
+    pub corporate_id: CorporateId,
     /// The name for display.
     pub name: String,
-    /// `open`, `overdue` or `closed`.
-    #[schema(example = "open")]
-    pub status: String,
+    /// Status of a payer account.
+    pub status: PayerStatus,
     /// Whether bills are covered: the account is open, and the customer is active.
     pub is_covering: bool,
     /// Number of members and corporate products that it covers.
     pub members: u32,
     /// The most that is covered of one month's bills.
-    #[schema(example = "100000.00")]
-    pub monthly_limit: String,
+    pub monthly_limit: Yuan,
     /// The latest month that has ended, and can therefore have bills.
-    #[schema(example = "2026-11")]
-    pub period: String,
+    pub period: Month,
     /// The part of the monthly limit that the bills of that month have used.
-    #[schema(example = "77409.80")]
-    pub used: String,
+    pub used: Yuan,
     /// The most that the customer may owe.
-    #[schema(example = "100000.00")]
-    pub credit_line: String,
+    pub credit_line: Yuan,
     /// The part of the credit line that is neither owed nor reserved.
-    #[schema(example = "22590.20")]
-    pub credit_available: String,
+    pub credit_available: Yuan,
     /// Prepaid money that is neither spent nor reserved.
-    #[schema(example = "10000.00")]
-    pub prepaid: String,
+    pub prepaid: Yuan,
     /// The sum of the bonuses that are neither spent nor reserved.
-    #[schema(example = "500.00")]
-    pub bonus: String,
+    pub bonus: Yuan,
     /// The unspent bonuses, earliest expiry first.
     pub bonuses: Vec<PayerBonus>,
     /// The funds reserved for bills that are being credited.
-    #[schema(example = "0.00")]
-    pub reserved: String,
+    pub reserved: Yuan,
     /// The amount that was covered on credit and is not collected yet.
-    #[schema(example = "77409.80")]
-    pub amount_due: String,
+    pub amount_due: Yuan,
     /// The part of the amount due whose scheduled collections have all failed.
-    #[schema(example = "0.00")]
-    pub amount_overdue: String,
+    pub amount_overdue: Yuan,
     /// The time of the next scheduled debit; absent if there is none.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(format = DateTime)]
-    pub next_collection_at: Option<String>,
+    pub next_collection_at: Option<Timestamp>,
     /// Time of the opening.
-    #[schema(format = DateTime)]
-    pub opened_at: String,
+    pub opened_at: Timestamp,
 }
 
 /// A page of payer accounts.
@@ -178,30 +156,25 @@ pub struct PayerListResponse {
 }
 
 /// A prepayment, or the return of prepaid money.
-#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[schema(as = PayerPrepayment)]
 pub struct PrepaymentResponse {
     /// Sequence number within the payer account.
     pub number: u32,
     /// A `deposit` from the bank account, or the `return` to it when the payer account closes.
-    #[schema(example = "deposit")]
-    pub kind: String,
+    pub kind: PrepaymentKind,
     /// The amount, in yuan.
-    #[schema(example = "10000.00")]
-    pub amount: String,
+    pub amount: Yuan,
     /// The bonus that it has earned, in yuan.
-    #[schema(example = "500.00")]
-    pub bonus: String,
+    pub bonus: Yuan,
     /// `pending`, `reversing` (the bank did not answer), `in_doubt` (until reconciliation), `completed` or `failed`.
-    #[schema(example = "completed")]
-    pub status: String,
+    pub status: PrepaymentStatus,
     /// The error code of the failure.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "insufficient_funds")]
     pub failure: Option<String>,
     /// Time of the request.
-    #[schema(format = DateTime)]
-    pub created_at: String,
+    pub created_at: Timestamp,
 }
 
 /// A page of prepayments.
@@ -216,32 +189,26 @@ pub struct PrepaymentListResponse {
 }
 
 /// The collection of one cycle's amount due.
-#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[schema(as = CorporateCollection)]
 pub struct CollectionResponse {
     /// The customer.
-    #[schema(example = "F20260101120000000-44-00001")]
-    pub corporate_id: String,
+    pub corporate_id: CorporateId,
     /// The customer's name.
     pub corporate_name: String,
     /// The payer account.
-    #[schema(example = "H20260101120000000-44-00001")]
-    pub payer_id: String,
+    pub payer_id: PayerId,
     /// The name of the payer account.
     pub payer_name: String,
     /// The cycle.
-    #[schema(example = "2026-11")]
-    pub cycle: String,
+    pub cycle: Month,
     /// The amount, in yuan.
-    #[schema(example = "77409.80")]
-    pub amount: String,
+    pub amount: Yuan,
     /// The settlement whose statement explains the amount.
-    #[schema(example = "N20260101120000000-44-00001")]
-    pub settlement_id: String,
+    pub settlement_id: SettlementId,
     /// `open`, `reversing` (the bank did not answer), `in_doubt` (until reconciliation), `refused` (a retry is
     /// scheduled), `overdue`, `held` (after a restore, until finance staff release it) or `collected`.
-    #[schema(example = "collected")]
-    pub status: String,
+    pub status: CollectionStatus,
     /// Number of attempts that have started.
     pub attempts: u32,
     /// The error code of the latest failed attempt.
@@ -250,20 +217,16 @@ pub struct CollectionResponse {
     pub failure: Option<String>,
     /// Time of the latest attempt.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(format = DateTime)]
-    pub attempted_at: Option<String>,
+    pub attempted_at: Option<Timestamp>,
     /// Time of the next retry. If the collection is overdue, the time from which one can be requested.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(format = DateTime)]
-    pub next_attempt_at: Option<String>,
+    pub next_attempt_at: Option<Timestamp>,
     /// Time at which it became overdue.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(format = DateTime)]
-    pub overdue_since: Option<String>,
+    pub overdue_since: Option<Timestamp>,
     /// Time of the payment.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(format = DateTime)]
-    pub collected_at: Option<String>,
+    pub collected_at: Option<Timestamp>,
 }
 
 /// A page of collections.
@@ -308,7 +271,7 @@ pub fn close_payer(customer: &str, payer: &str) -> Request {
 
 /// Prepays `amount` yuan from the customer's bank account. A request of staff awaits a checker.
 pub fn prepay(customer: &str, payer: &str, amount: &str) -> Request<PrepaymentReceipt> {
-    at_payer("POST", customer, payer, &["prepayments"]).json(PrepayRequest { amount: amount.to_owned() })
+    at_payer("POST", customer, payer, &["prepayments"]).json(PrepayRequest { amount: amount.into() })
 }
 
 /// Lists the prepayments of a payer account. The filters are `cursor` and `limit`.

@@ -1,12 +1,15 @@
 //! Types and requests for billing's monthly files of phone bills.
 
+use mpss_values::{
+    ChinaTimestamp, FeeItem, Month, PayerId, PhoneBillFileStatus, PhoneBillLimit, PhoneBillStatus, Yuan,
+};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::Request;
 
 /// An imported phone bill file and its progress. A bill consists of the lines of one number and month.
-#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[schema(as = PhoneBillFile)]
 pub struct PhoneBillFileResponse {
     /// The number of the file.
@@ -16,14 +19,11 @@ pub struct PhoneBillFileResponse {
     pub sha256: String,
     /// `queued` behind an earlier file, `deciding`, `crediting` while the last credits await the ISMP, and then
     /// `done` or `cancelled`.
-    #[schema(example = "deciding")]
-    pub status: String,
+    pub status: PhoneBillFileStatus,
     /// The months of the bills.
-    #[schema(example = json!(["2026-10"]))]
-    pub periods: Vec<String>,
+    pub periods: Vec<Month>,
     /// The time of the approval.
-    #[schema(format = DateTime)]
-    pub imported_at: String,
+    pub imported_at: ChinaTimestamp,
     /// The user who uploaded the file.
     pub imported_by: String,
     /// The number of lines, without the header and empty lines.
@@ -35,8 +35,7 @@ pub struct PhoneBillFileResponse {
     /// The number of bills that the other lines form.
     pub bills: u32,
     /// The sum of the fees of these bills, in yuan.
-    #[schema(example = "92229.80")]
-    pub total: String,
+    pub total: Yuan,
     /// The number of bills that have been processed. It is the sum of the following eight counts.
     pub decided: u32,
     /// The number of bills that another file has decided, and that this one does not change.
@@ -58,8 +57,7 @@ pub struct PhoneBillFileResponse {
     /// The number of bills that were not processed, because the file was cancelled.
     pub cancelled: u32,
     /// The sum that companies have been charged, less what corrections have returned, in yuan; may be negative.
-    #[schema(example = "77409.80")]
-    pub covered: String,
+    pub covered: Yuan,
 }
 
 /// A page of phone bill files.
@@ -73,42 +71,36 @@ pub struct PhoneBillFilePage {
 }
 
 /// The result of one line of a phone bill file. A field that was invalid is absent.
-#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct PhoneBillLineResult {
     /// Line number; the header is line 1.
     pub line: u32,
     /// `rejected`; `held_back` because of a rejected line of the same bill; `pending`; `cancelled` with its file;
-    /// `expired` if the month is too old; `already_decided` by another file; or the status of the bill: `not_covered`,
-    /// `nothing_to_credit`, `crediting`, `credited`, `credit_declined` or `credit_in_doubt`.
-    #[schema(example = "credited")]
-    pub result: String,
+    /// `expired` if the month is too old; `already_decided` by another file; or the status of the bill.
+    pub result: PhoneBillStatus,
     /// The masked mobile number, or the product number.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "189****5678")]
     pub msisdn_masked: Option<String>,
     /// The billed month.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "2026-10")]
-    pub period: Option<String>,
+    pub period: Option<Month>,
     /// The fee item.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "voice")]
-    pub item: Option<String>,
+    pub item: Option<FeeItem>,
     /// The fee, in yuan.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "12.40")]
-    pub amount: Option<String>,
+    pub amount: Option<Yuan>,
     /// The company's part of the fee, in yuan, without a change that was declined.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "12.40")]
-    pub covered: Option<String>,
+    pub covered: Option<Yuan>,
     /// The payer account that covered the number in that month.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub payer_id: Option<String>,
+    pub payer_id: Option<PayerId>,
     /// The reason why the company pays less of the bill than its rule covers: `paused`, or `funds` if the monthly
     /// limit or the funds of the payer account are exhausted.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub limited_by: Option<String>,
+    pub limited_by: Option<PhoneBillLimit>,
     /// For `already_decided`, the number of the other file.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub decided_by_file: Option<u32>,

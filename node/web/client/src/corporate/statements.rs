@@ -1,5 +1,6 @@
 //! Types and requests for the statements (对账单) of payer accounts. Amounts are in yuan.
 
+use mpss_values::{Day, Month, PayerStatementStatus, SettlementId, Yuan};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -9,66 +10,49 @@ use crate::Request;
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct PayerStatementItems {
     /// The monthly fee.
-    #[schema(example = "59.00")]
-    pub monthly: String,
+    pub monthly: Yuan,
     /// Calls.
-    #[schema(example = "12.40")]
-    pub voice: String,
+    pub voice: Yuan,
     /// SMS and MMS.
-    #[schema(example = "0.00")]
-    pub messages: String,
+    pub messages: Yuan,
     /// Mobile data.
-    #[schema(example = "0.00")]
-    pub data: String,
+    pub data: Yuan,
     /// Roaming.
-    #[schema(example = "0.00")]
-    pub roaming: String,
+    pub roaming: Yuan,
     /// Value-added services.
-    #[schema(example = "0.00")]
-    pub value_added: String,
+    pub value_added: Yuan,
 }
 
 /// The totals of a payer account's statement.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct PayerStatementSummary {
     /// The cycle.
-    #[schema(example = "2026-11")]
-    pub cycle: String,
+    pub cycle: Month,
     /// `provisional` until the amount due is fixed, then `unpaid`, `overdue` or `settled`.
-    #[schema(example = "settled")]
-    pub status: String,
+    pub status: PayerStatementStatus,
     /// The first day whose credits are listed.
-    #[schema(format = Date, example = "2026-11-05")]
-    pub from_day: String,
+    pub from_day: Day,
     /// The last day whose credits are listed. The amount due is collected on the next day.
-    #[schema(format = Date, example = "2026-12-04")]
-    pub upto_day: String,
+    pub upto_day: Day,
     /// The day of the last attempt to collect.
-    #[schema(format = Date, example = "2026-12-12")]
-    pub due_on: String,
+    pub due_on: Day,
     /// Number of phone bills and corrections.
     pub bills: u32,
     /// The covered amounts.
     pub items: PayerStatementItems,
     /// The sum of the items, in yuan.
-    #[schema(example = "71.40")]
-    pub covered: String,
+    pub covered: Yuan,
     /// The part paid from bonuses, in yuan.
-    #[schema(example = "20.00")]
-    pub from_bonus: String,
+    pub from_bonus: Yuan,
     /// The part paid from prepaid money, in yuan.
-    #[schema(example = "0.00")]
-    pub from_prepaid: String,
+    pub from_prepaid: Yuan,
     /// Chargebacks and other adjustments, in yuan; negative in the customer's favour. The file lists each.
-    #[schema(example = "0.00")]
-    pub adjustments: String,
+    pub adjustments: Yuan,
     /// The amount of the collection, in yuan: what is covered on credit, plus adjustments. A negative one is paid out.
-    #[schema(example = "51.40")]
-    pub amount_due: String,
+    pub amount_due: Yuan,
     /// The settlement; absent while the statement is provisional.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(example = "N20260101120000000-44-00001")]
-    pub settlement_id: Option<String>,
+    pub settlement_id: Option<SettlementId>,
 }
 
 /// The statements of a payer account.
@@ -82,30 +66,24 @@ pub struct PayerStatementList {
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct PayerStatementLine {
     /// The member's number, which is masked for staff, or the number of a corporate product.
-    #[schema(example = "18912345678")]
+    #[schema(example = "189****5678")]
     pub number: String,
     /// The month of the bill.
-    #[schema(example = "2026-11")]
-    pub period: String,
+    pub period: Month,
     /// The id of the credit to the phone bill, which an adjustment of it quotes.
     pub reference: String,
     /// The day on which the payer account was charged.
-    #[schema(format = Date, example = "2026-12-02")]
-    pub day: String,
+    pub day: Day,
     /// The covered amounts.
     pub items: PayerStatementItems,
     /// The sum of the items, in yuan.
-    #[schema(example = "71.40")]
-    pub covered: String,
+    pub covered: Yuan,
     /// The part paid from bonuses, in yuan.
-    #[schema(example = "20.00")]
-    pub from_bonus: String,
+    pub from_bonus: Yuan,
     /// The part paid from prepaid money, in yuan.
-    #[schema(example = "0.00")]
-    pub from_prepaid: String,
+    pub from_prepaid: Yuan,
     /// The part that is collected, in yuan.
-    #[schema(example = "51.40")]
-    pub amount_due: String,
+    pub amount_due: Yuan,
 }
 
 /// A statement with one page of its lines.

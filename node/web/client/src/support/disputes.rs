@@ -1,5 +1,10 @@
 //! Types and requests for disputes (争议) and chargebacks.
 
+use mpss_values::{
+    AdjustmentId, DifferenceId, DisputeActionKind, DisputeEntryAction, DisputeEvent, DisputeGround, DisputeId,
+    DisputeOutcome, DisputeParty, DisputeReason, DisputeStatus, Input, OrderId, PhoneNumber, ProvinceId, SpId,
+    Timestamp, WorkOrderId, Yuan,
+};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -12,9 +17,8 @@ use crate::Request;
 #[serde(deny_unknown_fields)]
 #[schema(as = OpenDispute)]
 pub struct OpenDisputeRequest {
-    /// `not_delivered`, `not_as_described`, `duplicate`, `unauthorized` or `other`.
-    #[schema(example = "not_delivered")]
-    pub reason: String,
+    /// Reason for which a customer can open a dispute.
+    pub reason: Input<DisputeGround>,
     /// The buyer's statement, which may have several lines. The SP sees it.
     #[schema(
         min_length = 1,
@@ -25,8 +29,7 @@ pub struct OpenDisputeRequest {
     pub text: String,
     /// The amount claimed, in yuan; by default all that can be refunded.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "60.00")]
-    pub amount: Option<String>,
+    pub amount: Option<Input<Yuan>>,
 }
 
 /// An action of the buyer or of the SP.
@@ -36,8 +39,7 @@ pub struct OpenDisputeRequest {
 pub struct DisputeEntryRequest {
     /// The SP contests the claim with `answer`, or grants it with `accept`. The buyer can `withdraw` it. Either party can
     /// `comment`, and `appeal` against a decision.
-    #[schema(example = "comment")]
-    pub action: String,
+    pub action: Input<DisputeEntryAction>,
     /// The statement, which both parties see. Required, except to accept or to withdraw.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(
@@ -55,11 +57,10 @@ pub struct DisputeEntryRequest {
 #[schema(as = DecideDispute)]
 pub struct DisputeDecisionRequest {
     /// The version of the dispute that was reviewed, 1 to 1000. The decision is refused if there is a newer one.
-    #[schema(example = 2)]
+    #[schema(minimum = 1, maximum = 1000, example = 2)]
     pub version: u32,
     /// The part of the claim that the SP must bear, in yuan, including what is already refunded. Zero rejects the claim.
-    #[schema(example = "60.00")]
-    pub amount: String,
+    pub amount: Input<Yuan>,
     /// The reason, which both parties see.
     #[schema(
         min_length = 1,
@@ -75,129 +76,104 @@ pub struct DisputeDecisionRequest {
 #[schema(as = DisputeReceipt)]
 pub struct DisputeReceiptResponse {
     /// The dispute.
-    #[schema(example = "E20260101120000000-44-00001")]
-    pub dispute_id: String,
-    /// `awaiting_merchant`, `unanswered`, `under_review`, `decided`, `appealed` or `closed`.
-    #[schema(example = "awaiting_merchant")]
-    pub status: String,
+    pub dispute_id: DisputeId,
+    /// Status of a dispute.
+    pub status: DisputeStatus,
     /// Position in the serving province's log.
     pub log_index: u64,
 }
 
 /// A dispute, as the caller may see it. Amounts are in yuan.
-#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[schema(as = Dispute)]
 pub struct DisputeResponse {
     /// The dispute.
-    #[schema(example = "E20260101120000000-44-00001")]
-    pub dispute_id: String,
+    pub dispute_id: DisputeId,
     /// The number of events other than comments. A decision names it.
     pub version: u32,
     /// The order.
-    #[schema(example = "O20260101120000000-44-00001")]
-    pub order_id: String,
+    pub order_id: OrderId,
     /// The title of the product.
     pub title: String,
     /// The SP.
-    #[schema(example = "S20260101120000000-44-00001")]
-    pub sp_id: String,
+    pub sp_id: SpId,
     /// The SP's name.
     pub sp_name: String,
     /// The buyer's number; masked for all but the buyer.
-    #[schema(example = "18912345678")]
-    pub msisdn: String,
+    pub msisdn: PhoneNumber,
     /// The buyer's home province.
-    #[schema(example = "44")]
-    pub home_province: String,
+    pub home_province: ProvinceId,
     /// `not_delivered`, `not_as_described`, `duplicate`, `unauthorized`, `other`, or the bank's `chargeback`.
-    #[schema(example = "not_delivered")]
-    pub reason: String,
+    pub reason: DisputeReason,
     /// `awaiting_merchant`, `unanswered` (the SP has missed its deadline), `under_review`, `decided` (open to appeal),
     /// `appealed` or `closed`.
-    #[schema(example = "under_review")]
-    pub status: String,
+    pub status: DisputeStatus,
     /// Once it is closed: `accepted` by the SP, `unanswered`, `decided`, `withdrawn`, `returned` in another way,
     /// `not_refundable` any more, or `chargeback_resolved` by the bank or by finance staff.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "decided")]
-    pub outcome: Option<String>,
+    pub outcome: Option<DisputeOutcome>,
     /// The amount claimed.
-    #[schema(example = "60.00")]
-    pub amount: String,
+    pub amount: Yuan,
     /// The part that the SP must bear as things stand.
-    #[schema(example = "60.00")]
-    pub awarded: String,
+    pub awarded: Yuan,
     /// The sum of the completed refunds that the dispute has made.
-    #[schema(example = "60.00")]
-    pub refunded: String,
+    pub refunded: Yuan,
     /// The part of the refunds that the operator repays to the SP if its finance staff approve. Absent if there is none,
     /// and for the buyer.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "20.00")]
-    pub compensated: Option<String>,
+    pub compensated: Option<Yuan>,
     /// Time of the opening.
-    #[schema(format = DateTime)]
-    pub opened_at: String,
+    pub opened_at: Timestamp,
     /// The deadline of the next step: the answer, a late answer, the decision or an appeal. Absent once it is closed.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(format = DateTime)]
-    pub due: Option<String>,
+    pub due: Option<Timestamp>,
     /// Whether the second line has missed its deadline.
     pub is_overdue: bool,
     /// The chargeback's difference, in the home province. Only for staff.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "D20260101120000000-44-00001")]
-    pub difference_id: Option<String>,
+    pub difference_id: Option<DifferenceId>,
     /// The adjustment that posts a chargeback's result, or makes the repayment to the SP. Only for staff.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "J20260101120000000-44-00001")]
-    pub adjustment_id: Option<String>,
+    pub adjustment_id: Option<AdjustmentId>,
     /// The work order that follows the dispute, if it is in this province. Not for the SP.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "K20260101120000000-44-00001")]
-    pub work_order_id: Option<String>,
+    pub work_order_id: Option<WorkOrderId>,
     /// The events, oldest first. Empty in a list.
     pub history: Vec<DisputeEntry>,
     /// The attached files, oldest first. Empty in a list.
     pub evidence: Vec<DisputeEvidence>,
     /// What the caller may do now: the actions of an entry, and `attach` and `decide`. Empty in a list.
-    pub actions: Vec<String>,
+    pub actions: Vec<DisputeActionKind>,
 }
 
 /// One event in the history of a dispute.
-#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct DisputeEntry {
     /// Time of the event.
-    #[schema(format = DateTime)]
-    pub at: String,
-    /// `opened`, `answered`, `commented`, `unanswered`, `decided`, `appealed`, `refund_failed` or `closed`.
-    #[schema(example = "answered")]
-    pub event: String,
+    pub at: Timestamp,
+    /// Event in a dispute.
+    pub event: DisputeEvent,
     /// The party that caused the event, `customer` or `merchant`. Absent for the second line, the bank and deadlines.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "merchant")]
-    pub party: Option<String>,
+    pub party: Option<DisputeParty>,
     /// The user who caused it. Only for staff.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub by: Option<String>,
     /// The amount awarded after the event, in yuan.
-    #[schema(example = "0.00")]
-    pub awarded: String,
+    pub awarded: Yuan,
     /// The statement or the reason; may be empty.
     pub text: String,
 }
 
 /// A file that a party has attached.
-#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct DisputeEvidence {
     /// The position among the files, from 1.
     pub number: u32,
-    /// `customer` or `merchant`.
-    #[schema(example = "merchant")]
-    pub party: String,
+    /// Party to a dispute.
+    pub party: DisputeParty,
     /// The time at which it was attached.
-    #[schema(format = DateTime)]
-    pub at: String,
+    pub at: Timestamp,
     /// The file.
     pub file: AttachmentInfo,
 }
@@ -212,7 +188,7 @@ pub struct DisputeListResponse {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub next_cursor: Option<String>,
     /// The provinces that were asked and did not respond.
-    pub missing_provinces: Vec<String>,
+    pub missing_provinces: Vec<ProvinceId>,
 }
 
 /// The disputes about an order, and whether its buyer can open one.
@@ -223,8 +199,7 @@ pub struct OrderDisputesResponse {
     pub disputes: Vec<DisputeResponse>,
     /// The highest amount that the buyer can claim now, in yuan; absent if the order cannot be disputed.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "60.00")]
-    pub disputable: Option<String>,
+    pub disputable: Option<Yuan>,
     /// The reason why it cannot.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Bilingual, required = false)]
@@ -253,7 +228,7 @@ pub fn dispute(id: &str) -> Request<DisputeResponse> {
 
 /// Sends a party's action; see [`DisputeEntryRequest::action`].
 pub fn add_entry(id: &str, action: &str, text: Option<&str>) -> Request<DisputeReceiptResponse> {
-    let body = DisputeEntryRequest { action: action.to_owned(), text: text.map(str::to_owned) };
+    let body = DisputeEntryRequest { action: action.into(), text: text.map(str::to_owned) };
     Request::at("POST", &["disputes", id, "entries"]).json(body)
 }
 

@@ -1,5 +1,6 @@
 //! Types for the actions that staff can take on an order, and for refunds of an incident.
 
+use mpss_values::{IncidentOrderStatus, Input, OrderActionKind, OrderId, OrderStatus, PaymentId, PhoneNumber, Yuan};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -10,14 +11,11 @@ use crate::Request;
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct OrderActions {
     /// Id of the order.
-    #[schema(example = "O20260101120000000-44-00001")]
-    pub order_id: String,
+    pub order_id: OrderId,
     /// Id of its payment.
-    #[schema(example = "P20260101120000000-44-00002")]
-    pub payment_id: String,
+    pub payment_id: PaymentId,
     /// Status of the order.
-    #[schema(example = "delivered")]
-    pub status: String,
+    pub status: OrderStatus,
     /// The actions. Each also needs its permission.
     pub actions: Vec<OrderAction>,
 }
@@ -25,13 +23,11 @@ pub struct OrderActions {
 /// An action on an order, with its effect or the reason why it would be refused.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct OrderAction {
-    /// The operation: `refund_order`, `reverse_order` or `record_delivery`.
-    #[schema(example = "refund_order")]
-    pub action: String,
+    /// The operation.
+    pub action: OrderActionKind,
     /// The most that the action returns, in yuan. Absent if it would be refused.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(example = "60.00")]
-    pub amount: Option<String>,
+    pub amount: Option<Yuan>,
     /// The error code with which the action would be refused. Absent if it is possible.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(example = "reversal_window_closed")]
@@ -46,12 +42,11 @@ pub struct OrderAction {
 #[schema(as = RefundIncident)]
 pub struct RefundIncidentRequest {
     /// Ids of the orders, all of one serving province. A repeated id counts once.
-    #[schema(min_items = 1, max_items = 500, example = json!(["O20260101120000000-44-00001"]))]
-    pub order_ids: Vec<String>,
+    #[schema(min_items = 1, max_items = 500)]
+    pub order_ids: Vec<Input<OrderId>>,
     /// The amount to refund of each order, in yuan. By default, all that the order has left at the time of the request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(example = "2.00")]
-    pub amount: Option<String>,
+    pub amount: Option<Input<Yuan>>,
     /// Description of the incident, for the checker and the audit log.
     #[schema(max_length = 200, example = "The merchant confirmed orders that it did not deliver")]
     pub reason: String,
@@ -61,8 +56,7 @@ pub struct RefundIncidentRequest {
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct Incident {
     /// The sum of the orders that are neither refused nor cancelled, in yuan.
-    #[schema(example = "60.00")]
-    pub amount: String,
+    pub amount: Yuan,
     /// The maker.
     pub maker: String,
     /// The maker's description.
@@ -75,22 +69,18 @@ pub struct Incident {
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct IncidentOrder {
     /// Id of the order.
-    #[schema(example = "O20260101120000000-44-00001")]
-    pub order_id: String,
+    pub order_id: OrderId,
     /// The buyer's number, masked for staff. Absent if the order is unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(example = "18912345678")]
-    pub msisdn: Option<String>,
+    pub msisdn: Option<PhoneNumber>,
     /// Title of the product. Absent if the order is unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub title: Option<String>,
     /// The requested amount, in yuan.
-    #[schema(example = "60.00")]
-    pub amount: String,
+    pub amount: Yuan,
     /// `waiting` for the approval, `pending` at the buyer's home province, `refunded`, `refused` (before the approval:
     /// would be refused now), or `cancelled` because the request was rejected or has expired.
-    #[schema(example = "refunded")]
-    pub status: String,
+    pub status: IncidentOrderStatus,
     /// The error code of a refused order.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(example = "already_reversed")]

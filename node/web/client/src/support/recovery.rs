@@ -1,5 +1,8 @@
 //! Types for loss reports, identity checks, password resets and unlocks.
 
+use mpss_values::{
+    Day, IdentityQuestion, Input, Month, OrderId, PhoneNumber, Timestamp, TopUpMethod, WorkOrderId, Yuan,
+};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -14,22 +17,18 @@ pub struct RecoveryResponse {
     pub loss_report: Option<LossReportInfo>,
     /// End of the lock of the payment password.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(format = DateTime)]
-    pub password_locked_until: Option<String>,
+    pub password_locked_until: Option<Timestamp>,
     /// End of the restriction of payments after a reset or an unlock.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(format = DateTime)]
-    pub restricted_until: Option<String>,
+    pub restricted_until: Option<Timestamp>,
     /// End of the period in which the password is reset or unlocked only in person.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(format = DateTime)]
-    pub in_person_until: Option<String>,
+    pub in_person_until: Option<Timestamp>,
     /// Whether the number is verified for a person, whose ID document every reset then needs. If not, a reset needs a visit.
     pub id_document_recorded: bool,
     /// End of the wait before a replaced ID document answers an identity question.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(format = DateTime)]
-    pub id_document_valid_from: Option<String>,
+    pub id_document_valid_from: Option<Timestamp>,
     /// Number of today's failed identity checks of callers.
     pub identity_failures: u8,
     /// Whether those failures have locked the checks of callers until midnight.
@@ -39,8 +38,7 @@ pub struct RecoveryResponse {
     pub identity_check: Option<IdentityCheckInfo>,
     /// Expiry of the code of an approved reset, if it has not been used.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(format = DateTime)]
-    pub code_valid_until: Option<String>,
+    pub code_valid_until: Option<Timestamp>,
     /// Position in the home province's log.
     pub log_index: u64,
 }
@@ -50,18 +48,15 @@ pub struct RecoveryResponse {
 #[schema(as = LossReport)]
 pub struct LossReportInfo {
     /// Time of the report.
-    #[schema(format = DateTime)]
-    pub at: String,
+    pub at: Timestamp,
     /// The agent who took it.
     pub agent: String,
     /// The number from which the loss was reported.
-    #[schema(example = "13912345678")]
-    pub caller_number: String,
+    pub caller_number: PhoneNumber,
     /// Whether the SIM was replaced since the report.
     pub sim_replaced: bool,
     /// The work order that records the report.
-    #[schema(example = "K20260101120000000-44-00001")]
-    pub work_order_id: String,
+    pub work_order_id: WorkOrderId,
 }
 
 /// An identity check that was passed.
@@ -71,10 +66,9 @@ pub struct IdentityCheckInfo {
     /// The agent who made it, and who alone can rely on it.
     pub agent: String,
     /// Time by which a request that relies on it must be approved.
-    #[schema(format = DateTime)]
-    pub valid_until: String,
-    /// The questions that were answered: `last_top_up`, `opening_month`, `id_document` or `recent_order`.
-    pub questions: Vec<String>,
+    pub valid_until: Timestamp,
+    /// The questions that were answered.
+    pub questions: Vec<IdentityQuestion>,
     /// The service outlet, if the check was made in person.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub outlet: Option<String>,
@@ -86,8 +80,7 @@ pub struct IdentityCheckInfo {
 #[schema(as = ReportLoss)]
 pub struct ReportLossRequest {
     /// The number from which the person is calling or, at an outlet, can be reached.
-    #[schema(example = "13912345678")]
-    pub caller_number: String,
+    pub caller_number: Input<PhoneNumber>,
 }
 
 /// The answers of a person who claims to be the subscriber.
@@ -100,8 +93,7 @@ pub struct CheckIdentityRequest<'a> {
     pub last_top_up: Option<TopUpAnswer>,
     /// The month in which one of the accounts was opened.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(pattern = "^20[0-9]{2}-(0[1-9]|1[0-2])$", example = "2026-11")]
-    pub opening_month: Option<String>,
+    pub opening_month: Option<Input<Month>>,
     /// The last four characters of the verified ID number.
     #[serde(borrow, default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = Password, pattern = "^[0-9A-Za-z]{4}$", example = "002X")]
@@ -111,8 +103,7 @@ pub struct CheckIdentityRequest<'a> {
     pub recent_order: Option<OrderAnswer>,
     /// An order that was paid in the last 30 days, by its id. It answers the same question as the day and amount.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(example = "O20260101120000000-44-00001")]
-    pub order_id: Option<String>,
+    pub order_id: Option<Input<OrderId>>,
     /// The service outlet, only if the subscriber is there and has shown an ID document.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(max_length = 64)]
@@ -123,12 +114,10 @@ pub struct CheckIdentityRequest<'a> {
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct TopUpAnswer {
-    /// `cash`, `recharge_card` or `bank_card`.
-    #[schema(example = "cash")]
-    pub method: String,
+    /// Source of a top-up.
+    pub method: Input<TopUpMethod>,
     /// The day in China.
-    #[schema(format = Date, example = "2026-11-23")]
-    pub day: String,
+    pub day: Input<Day>,
 }
 
 /// The day and amount of an order.
@@ -136,11 +125,9 @@ pub struct TopUpAnswer {
 #[serde(deny_unknown_fields)]
 pub struct OrderAnswer {
     /// The day of the payment, in China.
-    #[schema(format = Date, example = "2026-11-23")]
-    pub day: String,
+    pub day: Input<Day>,
     /// The amount in yuan.
-    #[schema(example = "60.00")]
-    pub amount: String,
+    pub amount: Input<Yuan>,
 }
 
 /// A new payment password, with the code that allows it.
@@ -188,7 +175,7 @@ fn post(msisdn: &str, action: &str) -> Request {
 
 /// Reports a lost phone, as staff.
 pub fn report_loss(msisdn: &str, caller_number: &str) -> Request {
-    post(msisdn, "loss-report").json(ReportLossRequest { caller_number: caller_number.to_owned() })
+    post(msisdn, "loss-report").json(ReportLossRequest { caller_number: caller_number.into() })
 }
 
 /// Requests the lift of a loss report, as staff.

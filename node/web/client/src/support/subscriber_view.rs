@@ -1,5 +1,9 @@
 //! Types for the overview of a subscriber and for recent and rejected purchases.
 
+use mpss_values::{
+    AccountId, AccountKind, AccountStatus, Channel, FreezeOrigin, Language, OrderId, OrderStatus, PhoneNumber,
+    ProvinceId, SmsStatus, SmsTopic, Tier, Timestamp, Yuan,
+};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -10,23 +14,18 @@ use crate::Request;
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct SubscriberOverview {
     /// The subscriber's number.
-    #[schema(example = "18912345678")]
-    pub msisdn: String,
+    pub msisdn: PhoneNumber,
     /// The home province.
-    #[schema(example = "44")]
-    pub home_province: String,
+    pub home_province: ProvinceId,
     /// Nationally unique customer code.
     pub customer_code: String,
-    /// Real-name tier: `anonymous`, `basic` or `full`.
-    #[schema(example = "basic")]
-    pub tier: String,
-    /// Language of the subscriber's SMS: `zh` or `en`.
-    #[schema(example = "zh")]
-    pub language: String,
+    /// Real-name tier.
+    pub tier: Tier,
+    /// Language of the subscriber's SMS.
+    pub language: Language,
     /// End of the lock after too many wrong payment passwords, while it lasts.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(format = DateTime)]
-    pub password_locked_until: Option<String>,
+    pub password_locked_until: Option<Timestamp>,
     /// Number of wrong payment passwords today that count towards a lock.
     pub password_failures: u8,
     /// Number of wrong payment passwords in one day that causes a lock.
@@ -35,12 +34,10 @@ pub struct SubscriberOverview {
     pub has_new_sim: bool,
     /// Time of the loss report, unless it was lifted.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(format = DateTime)]
-    pub loss_reported_at: Option<String>,
+    pub loss_reported_at: Option<Timestamp>,
     /// End of the restrictions after a password reset or unlock, while they last.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(format = DateTime)]
-    pub restricted_until: Option<String>,
+    pub restricted_until: Option<Timestamp>,
     /// The newest account of each kind, the default account first.
     pub accounts: Vec<AccountOverview>,
     /// The newest SMS, newest first; at most 20.
@@ -53,14 +50,11 @@ pub struct SubscriberOverview {
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct AccountOverview {
     /// Id of the account.
-    #[schema(example = "A20260101120000000-44-00001")]
-    pub account_id: String,
-    /// `virtual`, `communication` or `bank`.
-    #[schema(example = "virtual")]
-    pub kind: String,
-    /// `pending`, `active`, `frozen` or `closed`.
-    #[schema(example = "active")]
-    pub status: String,
+    pub account_id: AccountId,
+    /// Kind of account.
+    pub kind: AccountKind,
+    /// Status of an account.
+    pub status: AccountStatus,
     /// Whether the account pays if a purchase names none.
     pub is_default: bool,
     /// Last four digits of a bank account's card.
@@ -69,41 +63,31 @@ pub struct AccountOverview {
     pub card_last_four: Option<String>,
     /// Available balance of a wallet, in yuan. Absent if the UPP keeps the wallet and has not responded.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "100.00")]
-    pub balance: Option<String>,
+    pub balance: Option<Yuan>,
     /// Amount on hold in a wallet that this platform keeps, in yuan.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "0.00")]
-    pub held: Option<String>,
+    pub held: Option<Yuan>,
     /// Limit for one payment, in yuan: the subscriber's own, or the tier's maximum if that is lower.
-    #[schema(example = "1000.00")]
-    pub per_payment_limit: String,
+    pub per_payment_limit: Yuan,
     /// Daily limit in yuan: the subscriber's own, or the tier's maximum if that is lower.
-    #[schema(example = "5000.00")]
-    pub daily_limit: String,
+    pub daily_limit: Yuan,
     /// Part of the daily limit that is used today, in yuan.
-    #[schema(example = "0.00")]
-    pub used_today: String,
+    pub used_today: Yuan,
     /// Daily limit for bills, which are counted separately, in yuan.
-    #[schema(example = "10000.00")]
-    pub bill_daily_limit: String,
+    pub bill_daily_limit: Yuan,
     /// Amount of the bills paid today, in yuan.
-    #[schema(example = "0.00")]
-    pub bills_today: String,
+    pub bills_today: Yuan,
     /// The largest purchase that this platform would accept now, in yuan. A bank, the ISMP or the UPP may decline it.
-    #[schema(example = "100.00")]
-    pub payable: String,
-    /// The party that has frozen the account: `subscriber`, `bank`, `staff` or `loss_report`.
+    pub payable: Yuan,
+    /// The party that has frozen the account.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "bank")]
-    pub frozen_by: Option<String>,
+    pub frozen_by: Option<FreezeOrigin>,
     /// Name of the staff user or additional bank that has frozen it; only in responses to staff.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub frozen_by_name: Option<String>,
     /// Time at which the account is unfrozen automatically, if set.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(format = DateTime)]
-    pub frozen_until: Option<String>,
+    pub frozen_until: Option<Timestamp>,
     /// The rule that would refuse a purchase of the requested amount now, if any.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Explanation, required = false)]
@@ -114,36 +98,28 @@ pub struct AccountOverview {
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct SmsOverview {
     /// When the SMS was queued.
-    #[schema(format = DateTime)]
-    pub at: String,
-    /// `payment`, `refund`, `top_up`, `transfer`, `prize`, `shipment`, `confirmation`, `code`, `security`, `service`,
-    /// `reply`, `merchant` or `account`.
-    #[schema(example = "payment")]
-    pub topic: String,
-    /// `waiting`, `sending`, `sent`, `delivered`, `failed`, `superseded` or `unknown`.
-    #[schema(example = "delivered")]
-    pub status: String,
+    pub at: Timestamp,
+    /// Subject of an SMS.
+    pub topic: SmsTopic,
+    /// Delivery status of an SMS.
+    pub status: SmsStatus,
     /// The SMSC's reason for a failure.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
 }
 
 /// A purchase in any status, with or without an order.
-#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct RecentPurchase {
     /// When the purchase was made.
-    #[schema(format = DateTime)]
-    pub at: String,
+    pub at: Timestamp,
     /// Id of the order. Absent if the purchase was refused without one, and for an order of the UPP.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "O20260101120000000-44-00001")]
-    pub order_id: Option<String>,
+    pub order_id: Option<OrderId>,
     /// The serving province; `00` for the national platform.
-    #[schema(example = "44")]
-    pub serving_province: String,
+    pub serving_province: ProvinceId,
     /// The status of the order. Without an order or a `title`, the status as far as the home province knows it.
-    #[schema(example = "declined")]
-    pub status: String,
+    pub status: OrderStatus,
     /// Whether the purchase was made at the UPP.
     pub at_upp: bool,
     /// Present and `true` for a refused transfer, which has no order or product.
@@ -161,16 +137,13 @@ pub struct RecentPurchase {
     pub quantity: Option<u32>,
     /// Amount in yuan. Absent if the product does not exist.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "60.00")]
-    pub amount: Option<String>,
+    pub amount: Option<Yuan>,
     /// The kind of the paying account.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "virtual")]
-    pub account_kind: Option<String>,
+    pub account_kind: Option<AccountKind>,
     /// Sales channel.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "app")]
-    pub channel: Option<String>,
+    pub channel: Option<Channel>,
     /// The reason, if the purchase ended before it was paid. `GET /v1/orders/{id}/why` explains every order.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Explanation, required = false)]
@@ -184,10 +157,9 @@ pub struct SubscriberPurchases {
     pub purchases: Vec<RecentPurchase>,
     /// The time since which the number has had its current owner, if it has had another.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(format = DateTime)]
-    pub owned_since: Option<String>,
+    pub owned_since: Option<Timestamp>,
     /// The provinces that were asked and have not answered.
-    pub missing_provinces: Vec<String>,
+    pub missing_provinces: Vec<ProvinceId>,
     /// Whether a lost journal record may hide purchases.
     pub incomplete: bool,
 }
@@ -198,15 +170,13 @@ pub struct RejectedPurchase {
     /// The purchase, with its explanation.
     pub purchase: RecentPurchase,
     /// The province that has the record. The serving and the home province of an order may each have one.
-    #[schema(example = "44")]
-    pub recorded_in: String,
+    pub recorded_in: ProvinceId,
     /// The error code.
     #[schema(example = "daily_limit_exceeded")]
     pub code: String,
     /// The buyer's province at the time, if it was reported.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "44")]
-    pub location: Option<String>,
+    pub location: Option<ProvinceId>,
     /// The version of the recording province's policy.
     pub policy_version: u32,
     /// For staff: the key or table of the policy that decided the rejection, or else the error code.
@@ -215,12 +185,10 @@ pub struct RejectedPurchase {
     pub rule: Option<String>,
     /// The limit or available balance that refused the purchase, in yuan.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "500.00")]
-    pub limit: Option<String>,
+    pub limit: Option<Yuan>,
     /// For a daily limit, the amount that was used already, in yuan.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "480.00")]
-    pub used: Option<String>,
+    pub used: Option<Yuan>,
 }
 
 /// The rejected purchases of a number in the last 30 days.
@@ -230,10 +198,9 @@ pub struct RejectedPurchases {
     pub rejections: Vec<RejectedPurchase>,
     /// The time since which the number has had its current owner, if it has had another.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(format = DateTime)]
-    pub owned_since: Option<String>,
+    pub owned_since: Option<Timestamp>,
     /// The provinces that were asked and have not answered.
-    pub missing_provinces: Vec<String>,
+    pub missing_provinces: Vec<ProvinceId>,
 }
 
 /// Gets the overview of a subscriber.

@@ -1,5 +1,6 @@
 //! The explanation of an order's outcome, and its timeline across provinces.
 
+use mpss_values::{OrderId, OrderStatus, ProvinceId, TimelineParty, TimelineStepKind, Timestamp, Yuan};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -29,24 +30,21 @@ pub struct Explanation {
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct OrderSummary {
     /// Id of the order.
-    #[schema(example = "O20260101120000000-44-00001")]
-    pub order_id: String,
+    pub order_id: OrderId,
     /// The serving province.
-    #[schema(example = "44")]
-    pub serving_province: String,
+    pub serving_province: ProvinceId,
     /// The buyer's home province.
-    #[schema(example = "11")]
-    pub home_province: String,
+    pub home_province: ProvinceId,
     /// The buyer's number; masked except for the buyer.
+    /// Empty if no province that has responded knows it.
+    #[schema(example = "189****5678")]
     #[schema(example = "18912345678")]
     pub msisdn: String,
     /// Amount in yuan.
-    #[schema(example = "60.00")]
-    pub amount: String,
+    pub amount: Yuan,
     /// Status of the order.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(example = "reversed")]
-    pub status: Option<String>,
+    pub status: Option<OrderStatus>,
     /// Title of the product.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(example = "游戏点卡")]
@@ -66,8 +64,7 @@ pub struct OrderSummary {
 pub struct TimelineParticipant {
     /// `subscriber`, `serving`, `home`, `provider` (a bank, the ISMP or the UPP), `merchant` or `staff`. A local order
     /// has no `home`.
-    #[schema(example = "serving")]
-    pub id: String,
+    pub id: TimelineParty,
     /// The name to show.
     pub name: Bilingual,
 }
@@ -77,21 +74,15 @@ pub struct TimelineParticipant {
 pub struct TimelineStep {
     /// Time of the step, by the clock of `province`. Absent if the step describes a present state or has not happened.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(format = DateTime)]
-    pub at: Option<String>,
+    pub at: Option<Timestamp>,
     /// The province that recorded the step, or that has not answered.
-    #[schema(example = "44")]
-    pub province: String,
+    pub province: ProvinceId,
     /// Id of the participant that took the step.
-    #[schema(example = "serving")]
-    pub from: String,
+    pub from: TimelineParty,
     /// Id of the participant that was addressed; the same as `from` for an internal step.
-    #[schema(example = "merchant")]
-    pub to: String,
-    /// `order`, `visibility`, `password`, `limit`, `payment`, `rail_call`, `webhook`, `sms`, `staff`, `dispute`,
-    /// `reconciliation`, `settlement` or `no_answer`.
-    #[schema(example = "webhook")]
-    pub kind: String,
+    pub to: TimelineParty,
+    /// Kind of step in the timeline of an order.
+    pub kind: TimelineStepKind,
     /// Description of the step.
     pub text: Bilingual,
     /// Whether the step failed or was refused.
@@ -111,7 +102,7 @@ pub struct WhyResponse {
     /// The steps, ordered by causality and then by time.
     pub timeline: Vec<TimelineStep>,
     /// The provinces whose records are missing. Each also has a step of the kind `no_answer`.
-    pub missing_provinces: Vec<String>,
+    pub missing_provinces: Vec<ProvinceId>,
     /// For staff: the version of the home province's policy that decided the payment.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub policy_version: Option<u32>,

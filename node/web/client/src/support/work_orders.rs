@@ -1,6 +1,12 @@
 //! Types and requests for work orders (工单).
 
 use bytes::Bytes;
+use mpss_values::{
+    AgentStatus, Audience, DisputeId, EscalationReason, Input, MerchantTopic, OrderId, PhoneNumber, ProvinceId,
+    SecondLineResult, SpId, Timestamp, WorkOrderActionKind, WorkOrderAuthor, WorkOrderChannel, WorkOrderCustomer,
+    WorkOrderDeadline, WorkOrderEntryKind, WorkOrderId, WorkOrderKind, WorkOrderQueue, WorkOrderStatus,
+    WorkOrderTextAction,
+};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -14,28 +20,23 @@ use crate::Request;
 pub struct OpenWorkOrderRequest {
     /// `question`, `complaint` or `fault`. Also `refund` for subscribers, and `merchant` for SPs. Staff can open those
     /// and `dispute`, `loss_report`, `password` and `risk_case`, which the subscriber does not see.
-    #[schema(example = "complaint")]
-    pub kind: String,
+    pub kind: Input<WorkOrderKind>,
     /// The request, which may have several lines. The customer sees it.
     #[schema(min_length = 1, max_length = 1000, pattern = r"\S", example = "已扣款，但没有收到卡密")]
     pub text: String,
     /// The subscriber's number; for staff only. Without it the work order is internal, unless it is a merchant's.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "18912345678")]
-    pub msisdn: Option<String>,
+    pub msisdn: Option<Input<PhoneNumber>>,
     /// The order that it is about.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "O20260101120000000-44-00001")]
-    pub order_id: Option<String>,
+    pub order_id: Option<Input<OrderId>>,
     /// The SP that it is about, by default the order's; for staff only. Required for a merchant's work order.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "S20260101120000000-44-00001")]
-    pub sp_id: Option<String>,
+    pub sp_id: Option<Input<SpId>>,
     /// The topic of a merchant's work order. `products` and `admission` go to the reviewers; `orders`, `settlement` and
     /// `other` to customer service.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "other")]
-    pub topic: Option<String>,
+    pub topic: Option<Input<MerchantTopic>>,
 }
 
 /// A text to add to a work order, and its effect.
@@ -47,8 +48,7 @@ pub struct WorkOrderEntryRequest {
     /// staff only: `ask_customer` and `ask_merchant` wait for an answer; `note` is internal; `record_call` is the
     /// internal summary of a call; `move` passes a merchant's work order to the reviewers or back; `solve` gives the
     /// resolution. The second line ends an escalation with `answer`, or once with `return`.
-    #[schema(example = "reply")]
-    pub action: String,
+    pub action: Input<WorkOrderTextAction>,
     /// The text, which may have several lines.
     #[schema(min_length = 1, max_length = 1000, pattern = r"\S", example = "已向商户核实，卡密将在今天补发")]
     pub text: String,
@@ -59,10 +59,8 @@ pub struct WorkOrderEntryRequest {
 #[serde(deny_unknown_fields)]
 #[schema(as = EscalateWorkOrder)]
 pub struct EscalateRequest {
-    /// `provinces_disagree`, `sp_of_other_province`, `money_in_suspense`, `large_dispute`, `half_time_gone` or
-    /// `customer_asked_again`.
-    #[schema(example = "sp_of_other_province")]
-    pub reason: String,
+    /// Reason for an escalation to the second line.
+    pub reason: Input<EscalationReason>,
     /// What the customer wants.
     #[schema(min_length = 1, max_length = 1000, pattern = r"\S", example = "退回 60.00 元")]
     pub wanted: String,
@@ -89,12 +87,10 @@ pub struct AssignRequest {
 pub struct LinkRequest {
     /// The order.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "O20260101120000000-44-00001")]
-    pub order_id: Option<String>,
+    pub order_id: Option<Input<OrderId>>,
     /// The SP; by default the order's.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "S20260101120000000-44-00001")]
-    pub sp_id: Option<String>,
+    pub sp_id: Option<Input<SpId>>,
 }
 
 /// The customer's closing of a work order.
@@ -104,7 +100,7 @@ pub struct LinkRequest {
 pub struct CloseRequest {
     /// The rating, 1 to 5; higher is better.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = 5)]
+    #[schema(minimum = 1, maximum = 5, example = 5)]
     pub rating: Option<u8>,
 }
 
@@ -113,90 +109,68 @@ pub struct CloseRequest {
 #[schema(as = WorkOrderReceipt)]
 pub struct WorkOrderReceiptResponse {
     /// The work order.
-    #[schema(example = "K20260101120000000-44-00001")]
-    pub work_order_id: String,
-    /// `new`, `in_progress`, `waiting_customer`, `waiting_merchant`, `solved` or `closed`.
-    #[schema(example = "new")]
-    pub status: String,
+    pub work_order_id: WorkOrderId,
+    /// Status of a work order.
+    pub status: WorkOrderStatus,
     /// Deadline of the first reply.
-    #[schema(format = DateTime)]
-    pub reply_due: String,
+    pub reply_due: Timestamp,
     /// Deadline of the resolution.
-    #[schema(format = DateTime)]
-    pub resolution_due: String,
+    pub resolution_due: Timestamp,
 }
 
 /// A work order, as the caller may see it.
-#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[schema(as = WorkOrder)]
 pub struct WorkOrderResponse {
     /// The work order.
-    #[schema(example = "K20260101120000000-44-00001")]
-    pub work_order_id: String,
+    pub work_order_id: WorkOrderId,
     /// The province that stores it.
-    #[schema(example = "44")]
-    pub province: String,
-    /// `question`, `complaint`, `dispute`, `loss_report`, `password`, `refund`, `merchant`, `fault` or `risk_case`.
-    #[schema(example = "complaint")]
-    pub kind: String,
-    /// `new`, `in_progress`, `waiting_customer`, `waiting_merchant`, `solved` or `closed`.
-    #[schema(example = "in_progress")]
-    pub status: String,
+    pub province: ProvinceId,
+    /// Kind of work order.
+    pub kind: WorkOrderKind,
+    /// Status of a work order.
+    pub status: WorkOrderStatus,
     /// How it was opened: by `staff`, on the `web` or through the API, by `sms`, by `voice`, or by the `system`.
-    #[schema(example = "web")]
-    pub channel: String,
+    pub channel: WorkOrderChannel,
     /// The party that gets the replies: the `subscriber`, the `merchant`, or `none` for an internal work order.
-    #[schema(example = "subscriber")]
-    pub customer: String,
+    pub customer: WorkOrderCustomer,
     /// The start of the first text that the caller sees. Only a text from the system differs between the languages.
     pub summary: Bilingual,
     /// The linked number. Not for merchants.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "18912345678")]
-    pub msisdn: Option<String>,
+    pub msisdn: Option<PhoneNumber>,
     /// The linked order.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "O20260101120000000-44-00001")]
-    pub order_id: Option<String>,
+    pub order_id: Option<OrderId>,
     /// The linked SP.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "S20260101120000000-44-00001")]
-    pub sp_id: Option<String>,
+    pub sp_id: Option<SpId>,
     /// The SP's name, if it is of this province.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub sp_name: Option<String>,
     /// The dispute that the work order follows.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "E20260101120000000-44-00001")]
-    pub dispute_id: Option<String>,
-    /// For a merchant's work order: `products`, `admission`, `orders`, `settlement` or `other`.
+    pub dispute_id: Option<DisputeId>,
+    /// The topic of a merchant's work order.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "products")]
-    pub topic: Option<String>,
+    pub topic: Option<MerchantTopic>,
     /// Time of the opening.
-    #[schema(format = DateTime)]
-    pub opened_at: String,
+    pub opened_at: Timestamp,
     /// Time of the last entry that the caller sees.
-    #[schema(format = DateTime)]
-    pub updated_at: String,
+    pub updated_at: Timestamp,
     /// Deadline of the first reply. An objection sets a new one.
-    #[schema(format = DateTime)]
-    pub reply_due: String,
+    pub reply_due: Timestamp,
     /// Time of that reply.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(format = DateTime)]
-    pub replied_at: Option<String>,
+    pub replied_at: Option<Timestamp>,
     /// Deadline of the resolution. An objection sets a new one.
-    #[schema(format = DateTime)]
-    pub resolution_due: String,
+    pub resolution_due: Timestamp,
     /// The time by which staff have promised to call back.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(format = DateTime)]
-    pub call_back_due: Option<String>,
+    pub call_back_due: Option<Timestamp>,
     /// For a solved work order, the time at which it is closed; the customer can object until then.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(format = DateTime)]
-    pub closes_at: Option<String>,
+    pub closes_at: Option<Timestamp>,
     /// The customer's rating, from 1 (worst) to 5.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rating: Option<u8>,
@@ -208,66 +182,55 @@ pub struct WorkOrderResponse {
     pub entries: Vec<WorkOrderEntry>,
     /// What the caller may do now: the actions of an entry, and `attach`, `assign`, `link`, `escalate`, `pick_up` and
     /// `close`. Empty in a list.
-    pub actions: Vec<String>,
+    pub actions: Vec<WorkOrderActionKind>,
 }
 
 /// The internal state of a work order.
-#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct WorkOrderHandling {
-    /// `first_line`, `second_line`, `reviewers` or `compliance`.
-    #[schema(example = "first_line")]
-    pub queue: String,
+    /// Team that handles a work order.
+    pub queue: WorkOrderQueue,
     /// The user who is the customer's contact.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "mei")]
     pub assignee: Option<String>,
-    /// While it is with the second line: `provinces_disagree`, `sp_of_other_province`, `money_in_suspense`,
-    /// `large_dispute`, `half_time_gone` or `customer_asked_again`.
+    /// The reason for the escalation, while the work order is with the second line.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "half_time_gone")]
-    pub escalation_reason: Option<String>,
+    pub escalation_reason: Option<EscalationReason>,
     /// Deadline of the second line's pick-up, until that has happened.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(format = DateTime)]
-    pub pick_up_due: Option<String>,
+    pub pick_up_due: Option<Timestamp>,
     /// The second-line user who has picked it up.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "chen@00")]
     pub second_line_assignee: Option<String>,
     /// How the second line has ended the last escalation, `answered` or `returned`, until staff next address the customer.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "answered")]
-    pub second_line_result: Option<String>,
+    pub second_line_result: Option<SecondLineResult>,
     /// A reason to escalate that the work order's links show.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "sp_of_other_province")]
-    pub suggested_escalation: Option<String>,
+    pub suggested_escalation: Option<EscalationReason>,
     /// The missed deadlines, of `first_reply`, `resolution`, `pick_up` and `call_back`.
-    pub overdue: Vec<String>,
+    pub overdue: Vec<WorkOrderDeadline>,
 }
 
 /// One event in the history of a work order.
-#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct WorkOrderEntry {
     /// The position in the history that the caller sees, from 1.
     pub number: u32,
     /// Time of the event.
-    #[schema(format = DateTime)]
-    pub at: String,
-    /// `opened`, `message`, `note`, `system`, `attachment`, `assigned`, `linked`, `moved`, `escalated`, `picked_up`,
-    /// `returned`, `answered`, `solved`, `objected`, `closed`, `call_transferred`, `call_back_promised` or `called`.
-    #[schema(example = "message")]
-    pub kind: String,
-    /// `subscriber`, `merchant`, `staff` or `system`.
-    #[schema(example = "staff")]
-    pub author: String,
+    pub at: Timestamp,
+    /// Kind of entry of a work order.
+    pub kind: WorkOrderEntryKind,
+    /// Author of an entry of a work order.
+    pub author: WorkOrderAuthor,
     /// The staff user: for staff the sign-in name, for customers the staff number (工号).
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "1001")]
     pub staff: Option<String>,
     /// The readers besides staff: none if it is `internal`, the `customer`, or the `merchant` whom staff have asked.
-    #[schema(example = "customer")]
-    pub audience: String,
+    pub audience: Audience,
     /// A person's text. For an assignment it is the assignee, and for a link the ids.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub text: Option<String>,
@@ -286,12 +249,10 @@ pub struct WorkOrderEntry {
 }
 
 /// What the first line has told the second.
-#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct WorkOrderEscalation {
-    /// `provinces_disagree`, `sp_of_other_province`, `money_in_suspense`, `large_dispute`, `half_time_gone` or
-    /// `customer_asked_again`.
-    #[schema(example = "half_time_gone")]
-    pub reason: String,
+    /// Reason for an escalation to the second line.
+    pub reason: EscalationReason,
     /// What the customer wants. If the system has escalated, the customer's latest message, which may be empty.
     pub wanted: String,
     /// What was checked. If the system has escalated, the latest text from staff, which may be empty.
@@ -321,7 +282,7 @@ pub struct WorkOrderListResponse {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub next_cursor: Option<String>,
     /// The provinces that were asked and did not respond.
-    pub missing_provinces: Vec<String>,
+    pub missing_provinces: Vec<ProvinceId>,
 }
 
 /// An agent's availability for transferred calls.
@@ -336,24 +297,21 @@ pub struct AvailabilityRequest {
 }
 
 /// An agent's availability for transferred calls.
-#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[schema(as = AgentAvailability)]
 pub struct AvailabilityResponse {
     /// `available`, `busy` with a call, or `away`.
-    #[schema(example = "available")]
-    pub status: String,
+    pub status: AgentStatus,
     /// The extension that the agent gave last.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "8001")]
     pub extension: Option<String>,
     /// The time at which the availability ends, unless the agent is away.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(format = DateTime)]
-    pub until: Option<String>,
+    pub until: Option<Timestamp>,
     /// The work order of the last call that was transferred to the agent.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "K20260101120000000-44-00001")]
-    pub work_order_id: Option<String>,
+    pub work_order_id: Option<WorkOrderId>,
 }
 
 /// Opens a work order.
@@ -374,7 +332,7 @@ pub fn work_order(id: &str) -> Request<WorkOrderResponse> {
 
 /// Adds a text; see [`WorkOrderEntryRequest::action`].
 pub fn add_entry(id: &str, action: &str, text: &str) -> Request<WorkOrderReceiptResponse> {
-    let body = WorkOrderEntryRequest { action: action.to_owned(), text: text.to_owned() };
+    let body = WorkOrderEntryRequest { action: action.into(), text: text.to_owned() };
     Request::at("POST", &["work-orders", id, "entries"]).json(body)
 }
 

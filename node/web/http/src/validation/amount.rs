@@ -1,13 +1,12 @@
 //! Validation of amounts in requests.
 
-use mpss_core::amount::parse_amount;
 use mpss_domain::Money;
 
-use crate::{ErrorCode, Problem};
+use crate::Problem;
 
-/// Parses an amount in yuan with [`parse_amount`]. The error names `field`.
+/// Parses an amount in yuan. The error names `field`.
 pub fn amount(field: &'static str, text: &str) -> Result<Money, Problem> {
-    parse_amount(text).map_err(|error| Problem::field(ErrorCode::InvalidAmount, field, error.0))
+    super::field::parse_as::<mpss_values::Yuan>(field, text)
 }
 
 #[cfg(test)]

@@ -5,21 +5,43 @@ use std::ops::RangeInclusive;
 use std::str::FromStr;
 
 use mpss_domain::base::time::IdError;
-use mpss_domain::{AccountKind, LogTime, Msisdn, ProvinceId, half_width, without_grouping};
+use mpss_domain::{LogTime, Msisdn, ProvinceId, half_width, without_grouping};
 use mpss_secrets::password::PaymentPassword;
+use mpss_values::{Input, InvalidValue, Value, ValueKind};
 use serde::{Serialize, Serializer};
 use zeroize::Zeroizing;
 
 use crate::{ErrorCode, Problem};
 
-/// Maximum length of a time, in characters.
-const TIME_CHARS_MAX: usize = 40;
-/// 9999-12-31T23:59:59.999Z, the latest time that RFC 3339 can express.
-const TIME_MS_MAX: u64 = 253_402_300_799_999;
+/// Parses a field of a request.
+pub fn parse<T: Value>(field: &'static str, input: &Input<T>) -> Result<T::Parsed, Problem> {
+    parse_as::<T>(field, input)
+}
+
+/// Parses an optional field of a request.
+pub fn optional<T: Value>(field: &'static str, input: &Option<Input<T>>) -> Result<Option<T::Parsed>, Problem> {
+    input.as_ref().map(|input| parse(field, input)).transpose()
+}
+
+/// Parses a `T` that has no field in a request type, such as a path parameter or a cell of a file.
+pub fn parse_as<T: Value>(field: &'static str, text: &str) -> Result<T::Parsed, Problem> {
+    T::parse_input(text).map_err(|error| invalid(field, error))
+}
+
+fn invalid(field: &'static str, InvalidValue { kind, detail }: InvalidValue) -> Problem {
+    let code = match kind {
+        ValueKind::Amount => ErrorCode::InvalidAmount,
+        ValueKind::Time => ErrorCode::InvalidTime,
+        ValueKind::Id => ErrorCode::InvalidId,
+        ValueKind::PhoneNumber => ErrorCode::InvalidMsisdn,
+        ValueKind::Choice => ErrorCode::InvalidChoice,
+    };
+    Problem::field(code, field, detail)
+}
 
 /// Parses a subscriber number, removing the prefixes `+86`, `86` and `tel:`.
 pub fn msisdn(field: &'static str, text: &str) -> Result<Msisdn, Problem> {
-    text.parse().map_err(|IdError(detail)| Problem::field(ErrorCode::InvalidMsisdn, field, detail))
+    parse_as::<mpss_values::PhoneNumber>(field, text)
 }
 
 /// Parses an id.
@@ -29,7 +51,7 @@ pub fn id<T: FromStr<Err = IdError>>(field: &'static str, text: &str) -> Result<
 
 /// Parses a province code.
 pub fn province(field: &'static str, text: &str) -> Result<ProvinceId, Problem> {
-    text.parse().map_err(|IdError(detail)| Problem::field(ErrorCode::InvalidChoice, field, detail))
+    parse_as::<mpss_values::ProvinceId>(field, text)
 }
 
 /// Parses a six-digit code from an SMS. The error never echoes the input.
@@ -66,15 +88,7 @@ pub fn bank_account(field: &'static str, text: &str) -> Result<Zeroizing<String>
 
 /// Parses an RFC 3339 time, truncated to milliseconds.
 pub fn time(field: &'static str, text: &str) -> Result<LogTime, Problem> {
-    const DETAIL: &str = "a time is written as in RFC 3339, such as 2026-01-31T16:00:00+08:00, from 1970 on";
-    let reject = || Problem::field(ErrorCode::InvalidTime, field, DETAIL);
-    // `jiff` also accepts looser formats, but the API specifies RFC 3339.
-    let shape = text.len() <= TIME_CHARS_MAX
-        && text.is_ascii()
-        && text.as_bytes().get(10).is_some_and(|byte| matches!(byte, b'T' | b't'))
-        && !text.contains('[');
-    let at = shape.then(|| text.parse::<jiff::Timestamp>().ok()).flatten().ok_or_else(reject)?;
-    u64::try_from(at.as_millisecond()).ok().filter(|ms| *ms <= TIME_MS_MAX).map(LogTime).ok_or_else(reject)
+    parse_as::<mpss_values::Timestamp>(field, text)
 }
 
 /// Returns the value that `choices` has for `text`.
@@ -83,16 +97,6 @@ pub fn choice<T: Copy>(field: &'static str, text: &str, choices: &[(&'static str
         let choices: Vec<&str> = choices.iter().map(|(name, _)| *name).collect();
         Problem::field(ErrorCode::InvalidChoice, field, format!("must be one of: {}", choices.join(", ")))
     })
-}
-
-/// Parses an account kind.
-pub fn account_kind(field: &'static str, text: &str) -> Result<AccountKind, Problem> {
-    const KINDS: [(&str, AccountKind); 3] = [
-        (AccountKind::StoredValue.name(), AccountKind::StoredValue),
-        (AccountKind::Communication.name(), AccountKind::Communication),
-        (AccountKind::Bank.name(), AccountKind::Bank),
-    ];
-    choice(field, text, &KINDS)
 }
 
 /// Largest integer in the API. Most client languages have signed 64-bit integers.
@@ -142,7 +146,10 @@ mod tests {
         assert_eq!(rejection(id::<AccountId>("id", "O20260101120000000-44-00001")), ("invalid_id", "id".into()));
         assert_eq!(rejection(id::<OrderId>("id", "../../etc/passwd")), ("invalid_id", "id".into()));
         assert_eq!(rejection(province("location", "99")), ("invalid_choice", "location".into()));
-        assert_eq!(rejection(account_kind("kind", "Virtual")), ("invalid_choice", "kind".into()));
+        assert_eq!(
+            rejection(parse_as::<mpss_values::AccountKind>("kind", "Virtual")),
+            ("invalid_choice", "kind".into())
+        );
         assert_eq!(rejection(within("quantity", 0, 1..=100)), ("out_of_range", "quantity".into()));
     }
 

@@ -2,8 +2,8 @@
 
 use askama::Template;
 use askama::filters::HtmlSafe;
-use mpss_core::amount::YuanSum;
-use mpss_domain::{BusinessDay, LogTime, Money};
+use mpss_domain::BusinessDay;
+use mpss_values::{Timestamp, YuanSum};
 
 use crate::labels::{Tone, label};
 use crate::lang::Lang;
@@ -53,17 +53,7 @@ impl Cell {
 
     /// An amount in fen, shown in yuan.
     pub fn fen(fen: i128) -> Self {
-        Self::count(yuan(&YuanSum(fen).to_string()))
-    }
-
-    /// An amount, shown in yuan.
-    pub fn money(money: Money) -> Self {
-        Self::fen(money.as_fen().into())
-    }
-
-    /// An amount; empty if it is zero.
-    pub fn money_if_any(money: Money) -> Self {
-        if money == Money::ZERO { Self::count("") } else { Self::money(money) }
+        Self::yuan(YuanSum(fen))
     }
 
     /// A duration in ms, as [`Lang::duration`] rounds it.
@@ -86,11 +76,6 @@ impl Cell {
         Self::nowrap(day)
     }
 
-    /// A log time, shown in China Standard Time.
-    pub fn time(time: LogTime) -> Self {
-        Self::timestamp(&time.to_string())
-    }
-
     /// A badge in the colour of `tone`.
     pub fn badge(text: &str, tone: Tone) -> Self {
         Self { badge: Some(tone), ..Self::text(text) }
@@ -101,19 +86,21 @@ impl Cell {
         Self::badge(label(lang, status), Tone::of(status))
     }
 
-    /// An amount in yuan as the API spells it.
-    pub fn yuan(amount: &str) -> Self {
+    /// An amount, shown in yuan.
+    pub fn yuan(amount: impl Into<YuanSum>) -> Self {
         Self::count(yuan(amount))
     }
 
-    /// Like [`Cell::money_if_any`], for an amount in yuan.
-    pub fn yuan_if_any(amount: &str) -> Self {
-        let size = mpss_core::amount::parse_amount(amount.trim_start_matches('-')).unwrap_or(Money::ZERO);
-        Self::money_if_any(if amount.starts_with('-') { -size } else { size })
+    /// An amount; empty if it is zero.
+    pub fn yuan_if_any(amount: impl Into<YuanSum>) -> Self {
+        match amount.into() {
+            YuanSum(0) => Self::count(""),
+            amount => Self::yuan(amount),
+        }
     }
 
-    /// An RFC 3339 timestamp, shown in China Standard Time.
-    pub fn timestamp(time: &str) -> Self {
+    /// A time, shown in China Standard Time.
+    pub fn time(time: impl Into<Timestamp>) -> Self {
         Self::nowrap(china_time(time, 19))
     }
 

@@ -9,6 +9,7 @@ use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse, Response};
 use mpss_api::ApiProblem;
 use mpss_diagrams::sequence::{Captions, Diagram};
+use mpss_values::{ProvinceId, Yuan};
 
 use crate::layout::{FormError, Layout, ResultBanner, status_of};
 use crate::paging::ListPage;
@@ -61,7 +62,7 @@ enum Block {
     Codes(Vec<String>),
     Status(String),
     /// A result, its amount in yuan, and its status or error code.
-    Outcome(ResultBanner, Option<String>, String),
+    Outcome(ResultBanner, Option<Yuan>, String),
     /// Content of a QR code, and its label for screen readers.
     QrCode(String, &'static str),
     /// An error code.
@@ -194,7 +195,7 @@ impl<'a> PageBuilder<'a> {
 
     /// Adds a result that can be read from a distance, with its `amount` in yuan. `status` is a status or an error code
     /// of the API. A page has one such result.
-    pub fn outcome(&mut self, result: ResultBanner, amount: Option<String>, status: &str) {
+    pub fn outcome(&mut self, result: ResultBanner, amount: Option<Yuan>, status: &str) {
         self.blocks.push(Block::Outcome(result, amount, status.to_owned()));
     }
 
@@ -250,7 +251,7 @@ impl<'a> PageBuilder<'a> {
     }
 
     /// Adds a warning that the provinces with these `codes` did not respond, if there are any.
-    pub fn missing_provinces(&mut self, codes: &[String]) {
+    pub fn missing_provinces(&mut self, codes: &[ProvinceId]) {
         let request = self.request;
         let names: Vec<_> = codes.iter().map(|code| request.province_name(code)).collect();
         let names = names.join(request.t("、", ", "));

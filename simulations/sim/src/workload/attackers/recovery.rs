@@ -56,8 +56,8 @@ impl<'a> Holder<'a> {
     pub(super) fn identity_check(&self, presence: Presence, id_document: Option<&str>) -> Request {
         let day = self.attack.country().calendar().now_in(self.attack.target.home).business_day().to_string();
         let answers = CheckIdentityRequest {
-            opening_month: day.rsplit_once('-').map(|(month, _)| month.to_owned()),
-            last_top_up: Some(TopUpAnswer { method: "cash".to_owned(), day }),
+            opening_month: day.rsplit_once('-').map(|(month, _)| month.into()),
+            last_top_up: Some(TopUpAnswer { method: "cash".into(), day: day.into() }),
             id_document_end: id_document.map(Into::into),
             outlet: (presence == Presence::InPerson).then(|| "天河营业厅".to_owned()),
             ..CheckIdentityRequest::default()

@@ -121,7 +121,7 @@ impl Scene<'_> {
         }
         let entry = blocklist::add(&AddBlocklistEntryRequest {
             customer_code: Some(self.persons[Role::Listed as usize].customer_code.clone()),
-            mode: "debit".to_owned(),
+            mode: "debit".into(),
             days: 30,
             reason: "requested by the police".to_owned(),
             ..AddBlocklistEntryRequest::default()

@@ -144,7 +144,10 @@ impl ComplianceWorkload {
     }
 
     async fn publish(&self, file: &str, active_from: Option<LogTime>) -> Result<(), Failure> {
-        let body = PolicyFileRequest { file: file.to_owned(), active_from: active_from.map(|at| at.to_string()) };
+        let body = PolicyFileRequest {
+            file: file.to_owned(),
+            active_from: active_from.map(|at| at.to_string()).map(Into::into),
+        };
         self.national.call(STAFF, &publish_policy_file(&body)).await.map(drop)
     }
 

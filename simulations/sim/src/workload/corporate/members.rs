@@ -48,7 +48,11 @@ impl CorporateWorkload {
 
             let limit = if index == 1 { Money::yuan(30 * i64::from(self.section.members)) } else { PLENTY };
             let (monthly_limit, credit_line) = (limit.to_string(), PLENTY.to_string());
-            let terms = OpenPayerRequest { name: "总部".to_owned(), monthly_limit, credit_line };
+            let terms = OpenPayerRequest {
+                name: "总部".to_owned(),
+                monthly_limit: monthly_limit.into(),
+                credit_line: credit_line.into(),
+            };
             let opened = self.call(open_payer(&id, &terms).cast()).await?;
             let payer = opened.text("payer_id").parse::<PayerId>();
             let payer = payer.map_err(|_| (WORK, format!("{id} has no payer account: {}", opened.body)))?;
@@ -68,7 +72,8 @@ impl CorporateWorkload {
 
         let Company { id, payer, .. } = &self.model.companies[0];
         let (name, settlement_method) = ("互联网专线".to_owned(), "bank_transfer".to_owned());
-        let product = CorporateProductRequest { name, settlement_method, handset_msisdn: None };
+        let product =
+            CorporateProductRequest { name, settlement_method: settlement_method.into(), handset_msisdn: None };
         self.call(api::set_product(id, PRODUCT, &product)).await?;
         self.call(api::cover_product(id, PRODUCT, &payer.to_string())).await?;
         self.model.cover(PRODUCT, 0, Rule::Full);

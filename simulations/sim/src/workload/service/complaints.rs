@@ -13,9 +13,9 @@ pub(super) async fn complain(desk: Desk, buyer: &SimSubscriber, order: OrderId) 
     let second_line = Caller::Staff(SUPERVISORS[0], ProvinceId::NATIONAL);
     let (order, text) = (order.to_string(), desk.new_text());
     let body = OpenWorkOrderRequest {
-        kind: "complaint".to_owned(),
+        kind: "complaint".into(),
         text: text.clone(),
-        order_id: Some(order.clone()),
+        order_id: Some(order.as_str().into()),
         ..OpenWorkOrderRequest::default()
     };
     let id = desk.send(subscriber, &work_orders::open_work_order(&body)).await?.text("work_order_id");
@@ -61,7 +61,7 @@ async fn add_entry(desk: &Desk, caller: Caller<'_>, id: &str, action: &str) -> O
 
 async fn escalate(desk: &Desk, agent: Caller<'_>, id: &str) -> Option<()> {
     let (reason, wanted) = ("provinces_disagree".to_owned(), desk.new_text());
-    let body = EscalateRequest { reason, wanted, checked: "the order's timeline".to_owned() };
+    let body = EscalateRequest { reason: reason.into(), wanted, checked: "the order's timeline".to_owned() };
     desk.send(agent, &work_orders::escalate(id, &body)).await?;
     desk.note_text(id, body.wanted);
     Some(())

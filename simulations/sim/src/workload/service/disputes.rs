@@ -92,7 +92,11 @@ impl Case {
     pub(super) async fn open(&self) -> Option<()> {
         let (desk, order) = (&self.desk, self.order.to_string());
         let amount = desk.random.chance(500_000).then(|| self.draw_amount(self.paid_fen / 2));
-        let body = OpenDisputeRequest { reason: "not_delivered".to_owned(), text: desk.new_text(), amount };
+        let body = OpenDisputeRequest {
+            reason: "not_delivered".into(),
+            text: desk.new_text(),
+            amount: amount.map(Into::into),
+        };
         let opener = *desk.random.pick(&[self.subscriber(), Caller::Staff(AGENT, self.buyer.home)]);
         let id = desk.send(opener, &disputes::open_dispute(&order, &body)).await?.text("dispute_id");
         desk.note_text(&id, body.text);
@@ -154,7 +158,7 @@ impl Case {
     async fn add_entry(&self, party: Caller<'_>, id: &str, action: &str) -> Option<()> {
         let text = matches!(action, "answer" | "appeal").then(|| self.desk.new_text());
         let prefix = if matches!(party, Caller::Sp(..)) { "/v1/sp" } else { "/v1" };
-        let body = DisputeEntryRequest { action: action.to_owned(), text };
+        let body = DisputeEntryRequest { action: action.into(), text };
         self.desk.send(party, &Request::post(format!("{prefix}/disputes/{id}/entries"), &body)).await?;
         if let Some(text) = body.text {
             self.desk.note_text(id, text);
@@ -173,7 +177,8 @@ impl Case {
         };
         let [first, second] = SUPERVISORS.map(|user| Caller::Staff(user, ProvinceId::NATIONAL));
         let (maker, checker) = if is_appeal { (second, first) } else { (first, second) };
-        let body = DisputeDecisionRequest { version: row.version(), amount: yuan(fen), text: self.desk.new_text() };
+        let body =
+            DisputeDecisionRequest { version: row.version(), amount: yuan(fen).into(), text: self.desk.new_text() };
         let id = row.id.to_string();
         let request = disputes::decide(&id, &body).header(WORK_ORDER, work_order);
         if self.desk.send_approved(maker, checker, &request).await? {

@@ -55,8 +55,8 @@ impl Story<'_, '_> {
         let id = placed.text("order_id");
         Box::pin(self.wait_for_delivery(id)).await?;
         let entry = AddBlocklistEntryRequest {
-            sp_id: Some(self.merchant.sp.clone()),
-            mode: "debit".to_owned(),
+            sp_id: Some(self.merchant.sp.as_str().into()),
+            mode: "debit".into(),
             days: 1,
             reason: "核查异常退款".to_owned(),
             ..AddBlocklistEntryRequest::default()

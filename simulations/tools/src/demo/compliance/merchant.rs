@@ -34,7 +34,7 @@ impl Merchant {
     /// Admits the merchant and publishes its products.
     pub(super) async fn admit(cluster: &Cluster, office: &Office) -> Result<Self, Failure> {
         let webhook_url = format!("{}/sps/tea-house/webhooks", cluster.sp_url());
-        let sp = office.send(endpoints::admit_sp(NAME, &webhook_url)).await?.text("sp_id").to_owned();
+        let sp = office.admit_sp(NAME, &webhook_url).await?;
         office.send(endpoints::set_payout_account(&sp, BANK, &number_of(&sp))).await?;
         let tea = Box::pin(office.put_on_sale(&product(&sp, "普洱茶", TEA_PRICE))).await?;
         let in_store = Box::pin(office.put_on_sale(&product(&sp, "门店消费", IN_STORE_PRICE))).await?;
@@ -66,7 +66,13 @@ async fn registration(
     let id = sp.parse().map_err(|_| failed("not an SP's id".to_owned()))?;
     Box::pin(built_in::add_sp_user(&node, id)).await.map_err(|error| failed(error.to_string()))?;
     let [name, kind, product_id] = [name, kind, product].map(str::to_owned);
-    let terminal = TerminalRequest { name, kind, product_id, roaming_product_id: None, fixed_price: false };
+    let terminal = TerminalRequest {
+        name,
+        kind: kind.into(),
+        product_id: product_id.into(),
+        roaming_product_id: None,
+        fixed_price: false,
+    };
     Ok(with_token(tills::register_terminal(sp, &terminal).cast(), SP_USER.token))
 }
 
@@ -140,7 +146,7 @@ impl Story<'_, '_> {
         self.send(Request::get(format!("/v1/products?flagged=true&sp_id={sp}")), flagged).await?;
         (self.report)(NAME, &format!("uploads {title}: flagged for the reviewer with 代开发票"), None);
 
-        let grade = SpGradeRequest { risk_grade: "c".to_owned(), reason: "商品名称含违禁词".to_owned() };
+        let grade = SpGradeRequest { risk_grade: "c".into(), reason: "商品名称含违禁词".to_owned() };
         self.office.send(merchants::set_grade(sp, &grade)).await?;
         let limits = json!({ "/price_max": "500.00", "/daily_limit": "20000.00" });
         self.send(merchants::standing(sp).cast(), limits).await?;

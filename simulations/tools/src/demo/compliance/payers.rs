@@ -138,11 +138,11 @@ impl Story<'_, '_> {
             .await?;
 
         let entry = AddBlocklistEntryRequest {
-            msisdn: Some(payee.msisdn.clone()),
-            mode: "both".to_owned(),
+            msisdn: Some(payee.msisdn.as_str().into()),
+            mode: "both".into(),
             days: 180,
             reason: "公安机关协查".to_owned(),
-            case_id: Some(case.to_owned()),
+            case_id: Some(case.into()),
             ..AddBlocklistEntryRequest::default()
         };
         self.office.send(blocklist::add(&entry)).await?;
@@ -159,7 +159,7 @@ impl Story<'_, '_> {
     pub(super) async fn backtest(&mut self) -> Result<(), Failure> {
         let (today, policy_file) =
             (self.now().business_day().to_string(), "[risk.structuring]\ndebits = 4\n".to_owned());
-        let request = RiskBacktestRequest { policy_file, from: today.clone(), to: today };
+        let request = RiskBacktestRequest { policy_file, from: today.as_str().into(), to: today.into() };
         let started = self.office.send(risk::start_backtest(&request).cast()).await?;
         let result = json!({ "/rules/0/pattern": "structuring", "/rules/0/cases": 0, "/rules/0/actual_cases": 2 });
         self.office.expect(&format!("/v1/risk-backtests/{}", started.body["number"]), result).await?;

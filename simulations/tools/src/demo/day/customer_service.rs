@@ -61,7 +61,7 @@ async fn complain(
     let session = runner.session_of(buyer).await?;
     // A link to another province's order would escalate it.
     let complaint = OpenWorkOrderRequest {
-        kind: "complaint".to_owned(),
+        kind: "complaint".into(),
         text: "在广州机场付不了款".to_owned(),
         ..OpenWorkOrderRequest::default()
     };

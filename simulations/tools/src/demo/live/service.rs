@@ -53,7 +53,12 @@ async fn open(office: &Office, body: &OpenWorkOrderRequest) -> Result<String, Fa
 
 fn request_of(subscriber: &Subscriber, kind: &str, text: &str) -> OpenWorkOrderRequest {
     let msisdn = Some(subscriber.msisdn.clone());
-    OpenWorkOrderRequest { kind: kind.to_owned(), text: text.to_owned(), msisdn, ..OpenWorkOrderRequest::default() }
+    OpenWorkOrderRequest {
+        kind: kind.into(),
+        text: text.to_owned(),
+        msisdn: msisdn.map(Into::into),
+        ..OpenWorkOrderRequest::default()
+    }
 }
 
 /// Leaves one work order solved, one waiting for the customer, and one of the featured merchant.
@@ -66,10 +71,10 @@ async fn ask_questions(nation: &Nation, office: &Office, subscriber: &Subscriber
         office.send(work_orders::add_entry(&id, action, reply).cast()).await?;
     }
     let of_merchant = OpenWorkOrderRequest {
-        kind: "merchant".to_owned(),
+        kind: "merchant".into(),
         text: "前两天的订单为什么全部被冲正？".to_owned(),
-        sp_id: Some(nation.shop.featured.clone()),
-        topic: Some("orders".to_owned()),
+        sp_id: Some(nation.shop.featured.as_str().into()),
+        topic: Some("orders".into()),
         ..OpenWorkOrderRequest::default()
     };
     open(office, &of_merchant).await.map(drop)
@@ -80,20 +85,26 @@ async fn escalate_complaint(nation: &Nation, office: &Office, buyer: &Subscriber
     let order_id = Some(buy(nation, buyer, "熊猫基地门票", "delivered").await?);
     let id = open(office, &request_of(buyer, "complaint", "景区当天临时闭园，商户不同意退票。")).await?;
     let escalation = EscalateRequest {
-        reason: "sp_of_other_province".to_owned(),
+        reason: "sp_of_other_province".into(),
         wanted: "退回门票款 55.00 元。".to_owned(),
         checked: "订单已扣款，门票未使用；商户在四川，本省无法直接联系。".to_owned(),
     };
     office.send(work_orders::escalate(&id, &escalation).cast()).await?;
     // An earlier link would have escalated it without the agent's findings.
-    office.send(work_orders::link(&id, &LinkRequest { order_id, sp_id: None }).cast()).await.map(drop)
+    office
+        .send(work_orders::link(&id, &LinkRequest { order_id: order_id.map(Into::into), sp_id: None }).cast())
+        .await
+        .map(drop)
 }
 
 /// The featured merchant gets a dispute to answer.
 async fn dispute_ticket(nation: &Nation, office: &Office, buyer: &Subscriber) -> Result<(), Failure> {
     let order = buy(nation, buyer, "电影票", "delivered").await?;
     let (reason, text) = ("not_as_described".to_owned(), "该场次已取消，影院没有退票。".to_owned());
-    office.send(open_dispute(&order, &OpenDisputeRequest { reason, text, amount: None }).cast()).await.map(drop)
+    office
+        .send(open_dispute(&order, &OpenDisputeRequest { reason: reason.into(), text, amount: None }).cast())
+        .await
+        .map(drop)
 }
 
 /// Reports the loss of a further subscriber's phone, so that no buyer of the demo is frozen.

@@ -3,13 +3,13 @@
 use futures::future::try_join_all;
 use mpss_client::{Client, ProductRequest, Request, endpoints, yuan};
 use mpss_domain::ProvinceId;
+use mpss_harness::set_up::SetUp;
 use serde_json::json;
 
 use crate::command_line::Failure;
 use crate::demo::cluster::{DemoCluster, province};
 use crate::demo::office::Office;
 use crate::demo::payout_account::{BANK, number_of};
-use crate::products::put_on_sale;
 
 /// The simulator's name of the featured merchant, which the user can sign in as.
 pub(super) const FEATURED: &str = "pearl-river";
@@ -98,15 +98,15 @@ async fn admit(cluster: &DemoCluster, caller: &Client, merchant: Merchant) -> Re
     let serving = province(code);
     let (office, urls) = (Office::new(cluster, caller, serving), cluster.urls(serving));
     let webhook_url = format!("{}/sps/{simulated}/webhooks", cluster.sp_url());
-    let sp = office.send(endpoints::admit_sp(name, &webhook_url)).await?.text("sp_id").to_owned();
+    let sp = office.admit_sp(name, &webhook_url).await?;
     office.send(endpoints::set_payout_account(&sp, BANK, &number_of(&sp))).await?;
     office.send(Request::put(format!("/v1/sps/{sp}/fee-plan"), json!({ "rules": [{ "ppm": 20_000 }] }))).await?;
     let mut products = Vec::new();
     for &offer in offers {
         let (title, application, scope, price) = offer;
-        let id = Box::pin(put_on_sale(caller, &urls, &request_of(&sp, offer))).await?;
+        let id = Box::pin(SetUp::new(caller, &urls).put_on_sale(&request_of(&sp, offer))).await?;
         if application != "bill_payment" {
-            products.push(Product { id, title, serving, scope, price });
+            products.push(Product { id: id.to_string(), title, serving, scope, price });
         }
     }
     Ok((sp, products))

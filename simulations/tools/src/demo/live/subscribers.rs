@@ -7,6 +7,7 @@ use mpss_client::{BankBindRequest, Client, OpenAccountRequest, Request, endpoint
 use mpss_domain::ProvinceId;
 use mpss_harness::launcher::poll::try_until;
 use mpss_harness::launcher::{Secret, Simulator};
+use mpss_harness::set_up::SetUp;
 use mpss_routing::{national_plan, subscribers_of};
 use serde_json::json;
 
@@ -72,14 +73,13 @@ pub(super) async fn open(cluster: &DemoCluster, caller: &Client) -> Result<Vec<S
 
 async fn open_accounts(cluster: &DemoCluster, caller: &Client, subscriber: Subscriber) -> Result<Subscriber, Failure> {
     let urls = cluster.urls(subscriber.home);
-    let opening = |kind: &str| endpoints::open_account(&OpenAccountRequest::new(&subscriber.msisdn, kind, PASSWORD));
-    let wallet = caller.call(&urls, &opening("virtual")).await?.account_id;
-    caller.call(&urls, &endpoints::top_up_in_cash(&wallet, TOP_UP)).await?;
+    let opening = |kind| OpenAccountRequest::new(&subscriber.msisdn, kind, PASSWORD);
+    let wallet = SetUp::new(caller, &urls).open_wallet(&opening("virtual"), TOP_UP).await?;
     if subscriber.has_external_accounts {
-        caller.call(&urls, &opening("communication")).await?;
+        caller.call(&urls, &endpoints::open_account(&opening("communication"))).await?;
         Box::pin(bind_card(cluster, caller, &subscriber)).await?;
     }
-    Ok(Subscriber { wallet, ..subscriber })
+    Ok(Subscriber { wallet: wallet.to_string(), ..subscriber })
 }
 
 /// The bank requests a binding, and the subscriber confirms it with the code from the SMS.

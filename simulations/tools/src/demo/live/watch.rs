@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::time::Duration;
 
-use mpss_client::{Request, endpoints, fen};
+use mpss_client::{Request, endpoints};
 use mpss_domain::ProvinceId;
 use mpss_harness::launcher::Ledgers;
 use serde_json::json;
@@ -46,7 +46,7 @@ async fn flows(nation: &Nation) -> Option<Vec<(ProvinceId, ProvinceId, i128)>> {
     let statistics = nation.caller.call(&nation.cluster.urls(ProvinceId::NATIONAL), &request).await.ok()?;
     let mut flows: Vec<(ProvinceId, ProvinceId, i128)> = Vec::new();
     for cell in &statistics.cells {
-        flows.push((cell.keys.first()?.parse().ok()?, cell.keys.last()?.parse().ok()?, fen(&cell.figures.amount)?));
+        flows.push((cell.keys.first()?.parse().ok()?, cell.keys.last()?.parse().ok()?, cell.figures.amount.0));
     }
     flows.retain(|flow| flow.2 > 0);
     flows.sort_by_key(|flow| Reverse(flow.2));

@@ -7,11 +7,13 @@ use mpss_api::api_state::ApiState;
 use mpss_api::errors::unexpected;
 use mpss_client::AdjustmentSummary;
 use mpss_core::caller::CallerRequest;
-use mpss_domain::accounting::balancing::{Adjustment, AdjustmentStatus, DECISIONS_MAX, Decision, Resolution};
+use mpss_domain::accounting::balancing::{Adjustment, AdjustmentStatus, DECISIONS_MAX, Decision};
 use mpss_domain::command::{Adjust, ReverseAdjustment};
 use mpss_domain::{AdjustmentId, Command, Outcome, Refusal, Reply};
 use mpss_http::validation::{field, text};
 use mpss_http::{Problem, response};
+use mpss_values as values;
+use mpss_values::{DifferenceId, Input, SpId, Timestamp};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -32,26 +34,23 @@ pub(super) fn routes() -> Vec<Route> {
 #[schema(as = Adjust)]
 struct AdjustRequest {
     /// Ids of the differences.
-    #[schema(min_items = 1, max_items = 500, example = json!(["D20260101120000000-44-00001"]))]
-    difference_ids: Vec<String>,
-    /// `accept_counterparty`, `refund`, `credit_wallet`, `claim`, `charge_sp`, `charge_wallet`, `charge_payer`,
-    /// `write_off` or `explain`.
-    #[schema(example = "write_off")]
-    resolution: String,
+    #[schema(min_items = 1, max_items = 500)]
+    difference_ids: Vec<Input<DifferenceId>>,
+    /// Resolution of a difference.
+    resolution: Input<values::Resolution>,
     /// Reason, kept for audit.
     #[schema(max_length = 200, example = "confirmed with the bank")]
     note: Option<String>,
     /// The SP to charge for a difference that names no SP.
-    #[schema(example = "S20260101120000000-44-00001")]
-    sp_id: Option<String>,
+    sp_id: Option<Input<SpId>>,
 }
 
 fn summary(row: &Adjustment, status: AdjustmentStatus) -> AdjustmentSummary {
     AdjustmentSummary {
-        adjustment_id: row.id.to_string(),
-        status: status.name().to_owned(),
+        adjustment_id: row.id.into(),
+        status: status.into(),
         fen: row.fen().as_fen(),
-        approval_id: row.approval.map(|id| id.to_string()),
+        approval_id: row.approval.map(Into::into),
     }
 }
 
@@ -73,23 +72,20 @@ struct AdjustmentResponse<'a> {
     /// Staff user who approved or rejected it; empty if there is none.
     decided_by: &'a str,
     /// The adjustment that this one reverses.
-    reverses: Option<String>,
+    reverses: Option<values::AdjustmentId>,
     /// The newest adjustment that reverses this one, or proposes to.
-    reversal: Option<String>,
+    reversal: Option<values::AdjustmentId>,
     /// Time of its last change.
-    #[schema(format = DateTime)]
-    at: String,
+    at: Timestamp,
 }
 
 /// The resolution of one difference.
 #[derive(Debug, Serialize, ToSchema)]
 struct AdjustmentDecision<'a> {
     /// Id of the difference.
-    #[schema(example = "D20260101120000000-44-00001")]
-    difference_id: String,
+    difference_id: DifferenceId,
     /// The resolution.
-    #[schema(example = "write_off")]
-    resolution: &'static str,
+    resolution: values::Resolution,
     /// The reason; may be empty.
     note: &'a str,
     /// The suspense item at the time of the decision, in fen; positive for a credit.
@@ -99,8 +95,8 @@ struct AdjustmentDecision<'a> {
 impl<'a> AdjustmentResponse<'a> {
     fn of(row: &'a Adjustment) -> Self {
         let decisions = row.decisions.iter().map(|(decision, item)| AdjustmentDecision {
-            difference_id: decision.difference.to_string(),
-            resolution: decision.resolution.name(),
+            difference_id: decision.difference.into(),
+            resolution: decision.resolution.into(),
             note: &decision.note,
             item_fen: item.as_fen(),
         });
@@ -109,9 +105,9 @@ impl<'a> AdjustmentResponse<'a> {
             decisions: decisions.collect(),
             by: &row.by,
             decided_by: &row.decided_by,
-            reverses: row.reverses.map(|id| id.to_string()),
-            reversal: row.reversal.map(|id| id.to_string()),
-            at: row.at.to_string(),
+            reverses: row.reverses.map(Into::into),
+            reversal: row.reversal.map(Into::into),
+            at: row.at.into(),
         }
     }
 }
@@ -149,13 +145,16 @@ fn created_response((row, reply): (Adjustment, Reply)) -> axum::response::Respon
 async fn create(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, request) = (call.key()?, call.json::<AdjustRequest>()?);
     field::within("difference_ids", request.difference_ids.len(), 1..=DECISIONS_MAX)?;
-    let (resolution, note) = (
-        rows::by_name("resolution", &request.resolution, &Resolution::ALL, Resolution::name)?,
-        note(request.note.as_deref())?,
-    );
-    let sp = request.sp_id.as_deref().map(|id| field::id("sp_id", id)).transpose()?;
-    let decision =
-        |id: &String| Ok(Decision { difference: field::id("difference_ids", id)?, resolution, note: note.clone(), sp });
+    let (resolution, note) = (field::parse("resolution", &request.resolution)?, note(request.note.as_deref())?);
+    let sp = field::optional("sp_id", &request.sp_id)?;
+    let decision = |id| {
+        Ok(Decision {
+            difference: field::parse::<DifferenceId>("difference_ids", id)?,
+            resolution,
+            note: note.clone(),
+            sp,
+        })
+    };
     let decisions = request.difference_ids.iter().map(decision).collect::<Result<_, Problem>>()?;
     let command = Command::Adjust(Adjust { decisions });
     propose_adjustment(&api, call.request(key, &request), command).await.map(created_response)
@@ -175,17 +174,15 @@ struct AdjustmentPage<'a> {
 #[utoipa::path(
     get, path = "/v1/adjustments", tag = "accounting", operation_id = "list_adjustments",
     params(
-        ("status" = Option<String>, Query, description = "Filter by status: `proposed`, `posted`, `refused` or `reversed`", example = "proposed"),
-        ("cursor" = Option<String>, Query, description = "`next_cursor` of the previous page", example = "J20260101120000000-44-00001"),
-        ("limit" = Option<u32>, Query, description = "Page size, 1 to 5000; default 1000"),
+        ("status" = Option<values::AdjustmentStatus>, Query, description = "Filter by status", example = "proposed"),
+        ("cursor" = Option<values::AdjustmentId>, Query, description = "`next_cursor` of the previous page", example = "J20260101120000000-44-00001"),
+        ("limit" = Option<u32>, Query, minimum = 1, maximum = 5000, description = "Page size, 1 to 5000; default 1000"),
     ),
     responses((status = 200, description = "A page", body = AdjustmentPage<'_>)),
 )]
 async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let query = call.query(&["status", "cursor", "limit"])?;
-    let status = rows::optional(&query, "status", |name, value| {
-        rows::by_name(name, value, &AdjustmentStatus::ALL, AdjustmentStatus::name)
-    })?;
+    let status = query.value::<values::AdjustmentStatus>("status")?;
     let state = rows::newest(&api).await?;
     let wanted = state.adjustments().filter(|row| status.is_none_or(|status| row.status == status));
     let (page, next_cursor) = rows::page(&query, wanted, |row| row.id)?;
@@ -198,7 +195,7 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 /// Get an adjustment.
 #[utoipa::path(
     get, path = "/v1/adjustments/{id}", tag = "accounting", operation_id = "get_adjustment",
-    params(("id" = String, Path, description = "The adjustment", example = "J20260101120000000-44-00001")),
+    params(("id" = values::AdjustmentId, Path, description = "The adjustment", example = "J20260101120000000-44-00001")),
     responses((status = 200, description = "The adjustment, with its maker and checker", body = AdjustmentResponse<'_>)),
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -223,7 +220,7 @@ struct ReverseAdjustmentRequest {
 /// Creates a new adjustment that posts the opposite entries once it is approved.
 #[utoipa::path(
     post, path = "/v1/adjustments/{id}/reversal", tag = "accounting", operation_id = "reverse_adjustment",
-    params(("id" = String, Path, description = "The adjustment", example = "J20260101120000000-44-00001")),
+    params(("id" = values::AdjustmentId, Path, description = "The adjustment", example = "J20260101120000000-44-00001")),
     request_body = ReverseAdjustmentRequest, responses((status = 201, description = "The new adjustment", body = AdjustmentSummary)),
 )]
 async fn reverse(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {

@@ -10,12 +10,14 @@ use mpss_api::access::{MIB, Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
 use mpss_client::{AdjustmentSummary, DifferenceFileResult, DifferenceLine};
-use mpss_domain::accounting::balancing::{DECISIONS_MAX, Decision, Resolution};
+use mpss_domain::accounting::balancing::{DECISIONS_MAX, Decision};
 use mpss_domain::command::Adjust;
 use mpss_domain::{Command, Refusal, State as ProvinceState};
 use mpss_http::validation::csv_file::{self, CsvFile};
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
+use mpss_values as values;
+use mpss_values::AdjustmentStatus;
 use sha2::{Digest, Sha256};
 
 use super::adjustments;
@@ -57,7 +59,7 @@ fn read(content_type: &str, bytes: &[u8]) -> Result<(Vec<Line>, usize), Problem>
         }
         Ok(Some(Decision {
             difference: field::id("difference_id", id)?,
-            resolution: rows::by_name("resolution", resolution, &Resolution::ALL, Resolution::name)?,
+            resolution: field::parse_as::<values::Resolution>("resolution", resolution)?,
             note: adjustments::note(Some(note))?,
             sp: (!sp.is_empty()).then(|| field::id("sp_id", sp)).transpose()?,
         }))
@@ -140,14 +142,24 @@ fn line_result(accepted: Result<&AdjustmentSummary, Problem>) -> DifferenceLine 
     match accepted {
         Ok(summary) => DifferenceLine {
             adjustment_id: Some(summary.adjustment_id.clone()),
-            status: summary.status.clone(),
-            ..DifferenceLine::default()
+            status: summary.status,
+            line: 0,
+            difference_id: None,
+            refused: None,
+            detail: None,
         },
         Err(problem) => {
             let detail =
                 problem.field_name().zip(problem.detail_text()).map(|(name, reason)| format!("{name}: {reason}"));
             let refused = Some(problem.code().to_owned());
-            DifferenceLine { status: "refused".to_owned(), refused, detail, ..DifferenceLine::default() }
+            DifferenceLine {
+                status: AdjustmentStatus::Refused,
+                refused,
+                detail,
+                line: 0,
+                difference_id: None,
+                adjustment_id: None,
+            }
         }
     }
 }

@@ -6,11 +6,15 @@ use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
 use mpss_api::download;
 use mpss_core::accounting::differences::{Filter, resolutions_of};
-use mpss_domain::accounting::balancing::{Difference, DifferenceStatus, Resolution, Side};
-use mpss_domain::accounting::reconciliation::Class;
-use mpss_domain::{DifferenceId, Msisdn, Refusal, State as ProvinceState};
+use mpss_domain::accounting::balancing::{Difference, Side};
+use mpss_domain::{DifferenceId, Refusal, State as ProvinceState};
 use mpss_http::validation::field;
 use mpss_http::{Problem, response};
+use mpss_values as values;
+use mpss_values::{
+    AdjustmentId, ChinaTimestamp, Counterparty, Day, DifferenceClass, DoubtOutcome, OrderId, PhoneNumber, RunId, SpId,
+    Timestamp,
+};
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -28,22 +32,17 @@ pub(super) fn routes() -> Vec<Route> {
 #[schema(as = Difference)]
 struct DifferenceResponse<'a> {
     /// Id of the difference.
-    #[schema(example = "D20260101120000000-44-00001")]
-    difference_id: String,
+    difference_id: values::DifferenceId,
     /// The counterparty.
-    #[schema(example = "bank")]
-    counterparty: String,
+    counterparty: Counterparty,
     /// Day of the file that revealed it, or of the call.
-    #[schema(format = Date, example = "2026-11-23")]
-    day: String,
+    day: Day,
     /// The run that last reported it.
-    run_id: Option<String>,
+    run_id: Option<RunId>,
     /// Its class, such as `theirs_only` (长款), `ours_only` (短款), `amount_differs` or `in_doubt`.
-    #[schema(example = "theirs_only")]
-    class: &'static str,
-    /// `open`, `proposed`, `decided`, `needs_review` or `gone`.
-    #[schema(example = "open")]
-    status: &'static str,
+    class: DifferenceClass,
+    /// Status of a difference.
+    status: values::DifferenceStatus,
     /// Our entry; null if we have none.
     ours: Option<DifferenceSide<'a>>,
     /// The counterparty's entry; null if it has none.
@@ -53,30 +52,26 @@ struct DifferenceResponse<'a> {
     /// Amount currently in suspense, in fen; positive for a credit.
     item_fen: i64,
     /// Time at which it was found.
-    #[schema(format = DateTime)]
-    since: String,
+    since: Timestamp,
     /// Age in accounting days.
     age_days: u32,
-    /// Outcome of a call in doubt: `unknown`, `done`, `not_done`, `declined` or `disputed`.
-    #[schema(example = "unknown")]
-    doubt_outcome: &'static str,
+    /// Outcome of a call in doubt.
+    doubt_outcome: DoubtOutcome,
     /// The order concerned; its timeline is at /v1/orders/{id}.
-    order_id: Option<String>,
+    order_id: Option<OrderId>,
     /// The subscriber concerned.
-    #[schema(example = "189****5678")]
-    msisdn_masked: Option<String>,
+    msisdn_masked: Option<PhoneNumber>,
     /// The SP concerned.
-    sp_id: Option<String>,
+    sp_id: Option<SpId>,
     /// The newest adjustment that resolves it.
-    adjustment_id: Option<String>,
+    adjustment_id: Option<AdjustmentId>,
     /// Due date of a claim.
-    #[schema(format = Date)]
-    claim_due: Option<String>,
+    claim_due: Option<Day>,
     /// For an unapplied entry of a custody statement, the normal way to clear it.
     #[serde(skip_serializing_if = "Option::is_none")]
     advice: Option<&'static str>,
     /// The resolutions that an adjustment can currently use. Cash application is not an adjustment.
-    possible_resolutions: Vec<&'static str>,
+    possible_resolutions: Vec<values::Resolution>,
     /// For an entry of a custody statement, the path to POST its allocations to. Prefer that to a write-off;
     /// /v1/open-items lists what it can pay.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -97,7 +92,7 @@ struct DifferenceSide<'a> {
     /// Their id; may be empty.
     their_id: &'a str,
     /// Time according to this side.
-    time: Option<String>,
+    time: Option<ChinaTimestamp>,
     /// Amount in fen.
     amount_fen: i64,
     /// Fee in fen.
@@ -105,7 +100,7 @@ struct DifferenceSide<'a> {
     /// Status as written, or the phase of a call.
     status: &'a str,
     /// Day according to this side.
-    day: Option<String>,
+    day: Option<Day>,
     /// Why it is unreadable or rejected, or a statement's remittance text; may be empty.
     note: &'a str,
 }
@@ -117,11 +112,11 @@ impl<'a> DifferenceSide<'a> {
             kind: &side.kind,
             our_id: &side.our_id,
             their_id: &side.their_id,
-            time: side.time.map(|time| mpss_formats::china_time(time).to_string()),
+            time: side.time.map(ChinaTimestamp),
             amount_fen: side.amount.as_fen(),
             fee_fen: side.fee.as_fen(),
             status: &side.status,
-            day: side.day.map(|day| day.to_string()),
+            day: side.day.map(Into::into),
             note: &side.note,
         }
     }
@@ -130,28 +125,28 @@ impl<'a> DifferenceSide<'a> {
 impl<'a> DifferenceResponse<'a> {
     fn of(state: &ProvinceState, row: &'a Difference) -> Self {
         Self {
-            difference_id: row.id.to_string(),
-            counterparty: row.counterparty.to_string(),
-            day: row.day.to_string(),
-            run_id: row.run.map(|id| id.to_string()),
-            class: row.class.name(),
-            status: row.status.name(),
+            difference_id: row.id.into(),
+            counterparty: (&row.counterparty).into(),
+            day: row.day.into(),
+            run_id: row.run.map(Into::into),
+            class: row.class.into(),
+            status: row.status.into(),
             ours: row.ours.as_deref().map(DifferenceSide::of),
             theirs: row.theirs.as_deref().map(DifferenceSide::of),
             fen: row.fen.as_fen(),
             item_fen: row.item.as_fen(),
-            since: row.since.to_string(),
+            since: row.since.into(),
             age_days: row.age_days(state.open_day()),
-            doubt_outcome: row.doubt_outcome.name(),
-            order_id: row.order.map(|id| id.to_string()),
-            msisdn_masked: row.msisdn.map(Msisdn::masked),
-            sp_id: row.sp.map(|id| id.to_string()),
-            adjustment_id: row.adjustment.map(|id| id.to_string()),
-            claim_due: row.claim_due.map(|day| day.to_string()),
+            doubt_outcome: row.doubt_outcome.into(),
+            order_id: row.order.map(Into::into),
+            msisdn_masked: row.msisdn.map(PhoneNumber::masked),
+            sp_id: row.sp.map(Into::into),
+            adjustment_id: row.adjustment.map(Into::into),
+            claim_due: row.claim_due.map(Into::into),
 advice: (state.statement_entry(row.id).is_some() && row.fen.as_fen() != 0 && !row.status.is_final()).then_some(
 "Apply this entry: POST to cash_application. Return it if it is not ours. Write off only as a last resort.",
 ),
-            possible_resolutions: resolutions_of(state, row).into_iter().map(Resolution::name).collect(),
+            possible_resolutions: resolutions_of(state, row).into_iter().map(Into::into).collect(),
             cash_application: state
                 .statement_entry(row.id)
                 .map(|entry| format!("/v1/statement-entries/{}/allocations", entry.id)),
@@ -177,29 +172,27 @@ struct DifferencePage<'a> {
 #[utoipa::path(
     get, path = "/v1/differences", tag = "accounting", operation_id = "list_differences",
     params(
-        ("run_id" = Option<String>, Query, description = "Filter by run", example = "X20260101120000000-44-00001"),
-        ("class" = Option<String>, Query, example = "theirs_only", description = "Filter by class: `unreadable`, `repeated_line`, `chargeback`, `unknown_order`, `undone_here`, `late_acceptance`, `theirs_only`, `status_differs`, `amount_differs`, `fee_differs`, `wrong_day`, `matched`, `waiting`, `ours_only`, `in_doubt` or `billing_rejected`; `matched` is a difference within the tolerance"),
-        ("status" = Option<String>, Query, description = "Filter by status: `open`, `proposed`, `decided`, `needs_review` or `gone`", example = "open"),
-        ("counterparty" = Option<String>, Query, description = "Filter by counterparty", example = "bank"),
-        ("day" = Option<String>, Query, format = Date, description = "Filter by day", example = "2026-11-23"),
-        ("format" = Option<String>, Query, description = "`json` or `csv`; defaults to the Accept header", example = "json"),
-        ("cursor" = Option<String>, Query, description = "`next_cursor` of the previous page", example = "D20260101120000000-44-00001"),
-        ("limit" = Option<u32>, Query, description = "Page size, 1 to 5000; default 1000"),
+        ("run_id" = Option<values::RunId>, Query, description = "Filter by run", example = "X20260101120000000-44-00001"),
+        ("class" = Option<values::DifferenceClass>, Query, example = "theirs_only", description = "Filter by class; `matched` is a difference within the tolerance"),
+        ("status" = Option<values::DifferenceStatus>, Query, description = "Filter by status", example = "open"),
+        ("counterparty" = Option<values::Counterparty>, Query, description = "Filter by counterparty", example = "bank"),
+        ("day" = Option<values::Day>, Query, description = "Filter by day", example = "2026-11-23"),
+        ("format" = Option<values::ResponseFormat>, Query, description = "Format of a response; defaults to the Accept header", example = "json"),
+        ("cursor" = Option<values::DifferenceId>, Query, description = "`next_cursor` of the previous page", example = "D20260101120000000-44-00001"),
+        ("limit" = Option<u32>, Query, minimum = 1, maximum = 5000, description = "Page size, 1 to 5000; default 1000"),
     ),
     responses((status = 200, description = "A page, or the file", content((DifferencePage<'_> = "application/json"), (String = "text/csv")))),
 )]
 async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let query = call.query(&["run_id", "class", "status", "counterparty", "day", "format", "cursor", "limit"])?;
-    let status = |name, value: &str| rows::by_name(name, value, &DifferenceStatus::ALL, DifferenceStatus::name);
     let filter = Filter {
         run: rows::optional(&query, "run_id", field::id)?,
-        class: rows::optional(&query, "class", |name, value| rows::by_name(name, value, &Class::ALL, Class::name))?,
-        status: rows::optional(&query, "status", status)?,
+        class: query.value::<DifferenceClass>("class")?,
+        status: query.value::<values::DifferenceStatus>("status")?,
         counterparty: rows::optional(&query, "counterparty", field::id)?,
         day: rows::optional(&query, "day", rows::day)?,
     };
-    let is_csv =
-        rows::optional(&query, "format", |name, value| field::choice(name, value, &[("json", false), ("csv", true)]))?;
+    let is_csv = query.value::<values::ResponseFormat>("format")?.map(|format| format == values::ResponseFormat::Csv);
     let state = rows::newest(&api).await?;
     if filter.run.is_some_and(|run| state.run(run).is_none()) {
         return Err(Problem::refused(Refusal::RunNotFound).with_field("run_id"));
@@ -216,7 +209,7 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 /// Get a difference.
 #[utoipa::path(
     get, path = "/v1/differences/{id}", tag = "accounting", operation_id = "get_difference",
-    params(("id" = String, Path, description = "The difference", example = "D20260101120000000-44-00001")),
+    params(("id" = values::DifferenceId, Path, description = "The difference", example = "D20260101120000000-44-00001")),
     responses((status = 200, description = "The difference", body = DifferenceResponse<'_>)),
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {

@@ -4,9 +4,11 @@ use axum::extract::State;
 use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
-use mpss_core::accounting::differences::{BANDS, ageing};
+use mpss_core::accounting::differences::ageing;
 use mpss_domain::accounting::balancing::Difference;
 use mpss_http::response;
+use mpss_values as values;
+use mpss_values::{AgeBand, Counterparty, DifferenceClass, DifferenceId, Timestamp};
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -34,32 +36,26 @@ struct Suspense {
 #[derive(Debug, Serialize, ToSchema)]
 struct SuspenseItem {
     /// Id of the difference.
-    #[schema(example = "D20260101120000000-44-00001")]
-    difference_id: String,
+    difference_id: DifferenceId,
     /// The counterparty.
-    #[schema(example = "bank")]
-    counterparty: String,
+    counterparty: Counterparty,
     /// Amount in fen.
     fen: i64,
     /// Time at which the difference was found.
-    #[schema(format = DateTime)]
-    since: String,
+    since: Timestamp,
     /// Age in accounting days.
     age_days: u32,
     /// The class of the difference.
-    #[schema(example = "theirs_only")]
-    kind: &'static str,
+    kind: DifferenceClass,
 }
 
 /// The items of one counterparty in one age band.
 #[derive(Debug, Serialize, ToSchema)]
 struct SuspenseBand {
     /// The counterparty.
-    #[schema(example = "bank")]
-    counterparty: String,
-    /// In days: `0_to_1`, `2_to_3`, `4_to_7`, `8_to_30` or `over_30`.
-    #[schema(example = "0_to_1")]
-    band: &'static str,
+    counterparty: Counterparty,
+    /// The age, in days.
+    band: AgeBand,
     /// Number of items.
     items: u64,
     /// Sum of the debit items, in fen.
@@ -72,8 +68,8 @@ struct SuspenseBand {
 #[utoipa::path(
     get, path = "/v1/suspense", tag = "accounting", operation_id = "get_suspense",
     params(
-        ("cursor" = Option<String>, Query, description = "`next_cursor` of the previous page", example = "D20260101120000000-44-00001"),
-        ("limit" = Option<u32>, Query, description = "Page size, 1 to 5000; default 1000"),
+        ("cursor" = Option<values::DifferenceId>, Query, description = "`next_cursor` of the previous page", example = "D20260101120000000-44-00001"),
+        ("limit" = Option<u32>, Query, minimum = 1, maximum = 5000, description = "Page size, 1 to 5000; default 1000"),
     ),
     responses((status = 200, description = "The account of this node's province", body = Suspense)),
 )]
@@ -82,16 +78,16 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let state = rows::newest(&api).await?;
     let (page, next_cursor) = rows::page(&query, state.suspense_items(), |row| row.id)?;
     let item = |row: &Difference| SuspenseItem {
-        difference_id: row.id.to_string(),
-        counterparty: row.counterparty.to_string(),
+        difference_id: row.id.into(),
+        counterparty: (&row.counterparty).into(),
         fen: row.item.as_fen(),
-        since: row.since.to_string(),
+        since: row.since.into(),
         age_days: row.age_days(state.open_day()),
-        kind: row.class.name(),
+        kind: row.class.into(),
     };
     let bands = ageing(&state).into_iter().map(|((counterparty, band), aged)| SuspenseBand {
-        counterparty: counterparty.to_string(),
-        band: BANDS[band],
+        counterparty: counterparty.into(),
+        band: AgeBand::ALL[band],
         items: aged.items,
         debit_fen: aged.debit.as_fen(),
         credit_fen: aged.credit.as_fen(),

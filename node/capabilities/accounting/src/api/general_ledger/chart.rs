@@ -4,12 +4,14 @@ use axum::extract::State;
 use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
+use mpss_domain::accounting::general_ledger::ChartAccount;
 use mpss_domain::accounting::general_ledger::chart::{CHANGED_ROWS_MAX, SetChart, is_valid_code};
-use mpss_domain::accounting::general_ledger::{AccountClass, ChartAccount};
 use mpss_domain::{Command, Refusal};
 use mpss_http::approval::OperationResult;
-use mpss_http::validation::text;
+use mpss_http::validation::{field, text};
 use mpss_http::{ErrorCode, Problem, response};
+use mpss_values as values;
+use mpss_values::Input;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -41,9 +43,8 @@ struct ChartRow {
     /// Its name there.
     #[schema(max_length = 64, example = "手续费及佣金收入")]
     name: String,
-    /// `asset`, `liability`, `equity`, `income` or `expense`; unchanged if omitted.
-    #[schema(example = "income")]
-    class: Option<String>,
+    /// Class of an account of the general ledger; unchanged if omitted.
+    class: Option<Input<values::AccountClass>>,
 }
 
 /// Get the chart of accounts.
@@ -58,7 +59,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
         account,
         code,
         name,
-        class: Some(class.name().to_owned()),
+        class: Some(class.name().into()),
     });
     Ok(response::found(&ChartOfAccounts { accounts: accounts.collect() }))
 }
@@ -93,7 +94,7 @@ fn validate(request: &ChartOfAccounts, state: &mpss_domain::State) -> Result<Set
             return Err(Problem::refused(refusal).with_field("account").with_detail(detail));
         }
         let class = match &row.class {
-            Some(class) => rows::by_name("class", class, &AccountClass::ALL, AccountClass::name)?,
+            Some(class) => field::parse_as::<values::AccountClass>("class", class)?,
             None => state.chart_account(&row.account).class,
         };
         let name = text::text("name", &row.name, text::NAME_CHARS_MAX)?;

@@ -12,6 +12,8 @@ use mpss_domain::{ApprovalId, Command, LedgerAccount, Money, Refusal};
 use mpss_http::approval::OperationResult;
 use mpss_http::validation::{field, text};
 use mpss_http::{ErrorCode, Problem, response};
+use mpss_values as values;
+use mpss_values::Day;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -51,9 +53,11 @@ struct JournalEntryLine {
     account: String,
     /// The debit, 0 to 1000000000000.
     #[serde(default)]
+    #[schema(minimum = 0, maximum = 1000000000000_u64)]
     debit_fen: i64,
     /// The credit, 0 to 1000000000000.
     #[serde(default)]
+    #[schema(minimum = 0, maximum = 1000000000000_u64)]
     credit_fen: i64,
 }
 
@@ -73,8 +77,7 @@ struct EntryResponse {
     /// The id of its approval request.
     entry_id: String,
     /// The accounting day: that of its approval.
-    #[schema(example = "2026-11-23")]
-    day: String,
+    day: Day,
     /// The explanation.
     memo: String,
     /// The lines.
@@ -107,7 +110,7 @@ impl EntryResponse {
         });
         Self {
             entry_id: row.id.to_string(),
-            day: row.at.business_day().to_string(),
+            day: row.at.business_day().into(),
             memo: row.memo.clone(),
             lines: lines.collect(),
             maker: row.maker.clone(),
@@ -152,8 +155,8 @@ fn validate(request: &NewJournalEntry, state: &mpss_domain::State) -> Result<Pos
 #[utoipa::path(
     get, path = "/v1/journal-entries", tag = "accounting", operation_id = "list_journal_entries",
     params(
-        ("cursor" = Option<String>, Query, description = "The `next_cursor` of the previous page", example = "M20260101120000000-44-00001"),
-        ("limit" = Option<u32>, Query, description = "Maximum number of entries, 1 to 5000; default 1000"),
+        ("cursor" = Option<values::ApprovalId>, Query, description = "The `next_cursor` of the previous page", example = "M20260101120000000-44-00001"),
+        ("limit" = Option<u32>, Query, minimum = 1, maximum = 5000, description = "Maximum number of entries, 1 to 5000; default 1000"),
     ),
     responses((status = 200, description = "The posted entries", body = JournalEntryPage)),
 )]
@@ -180,7 +183,7 @@ async fn create(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult 
 /// Get a manual journal entry.
 #[utoipa::path(
     get, path = "/v1/journal-entries/{id}", tag = "accounting", operation_id = "get_journal_entry",
-    params(("id" = String, Path, description = "The entry", example = "M20260101120000000-44-00001")),
+    params(("id" = values::ApprovalId, Path, description = "The entry", example = "M20260101120000000-44-00001")),
     responses((status = 200, description = "The entry", body = EntryResponse)),
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -195,7 +198,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 /// The approval posts a new entry with debits and credits exchanged.
 #[utoipa::path(
     post, path = "/v1/journal-entries/{id}/reversal", tag = "accounting", operation_id = "reverse_journal_entry",
-    params(("id" = String, Path, description = "The entry", example = "M20260101120000000-44-00001")),
+    params(("id" = values::ApprovalId, Path, description = "The entry", example = "M20260101120000000-44-00001")),
     request_body = JournalEntryReversal,
     responses((status = 200, description = "Approved; the response to a repeated request", body = OperationResult)),
 )]

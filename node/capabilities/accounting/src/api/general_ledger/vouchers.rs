@@ -12,8 +12,8 @@ use mpss_domain::command::SetVoucherLayout;
 use mpss_domain::{Command, Refusal};
 use mpss_formats::voucher::VoucherLayout;
 use mpss_http::approval::OperationResult;
-use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
+use mpss_values as values;
 use serde_json::json;
 
 use crate::api::terms::layouts::{self, LayoutJson};
@@ -35,10 +35,10 @@ pub(super) fn routes() -> Vec<Route> {
     get, path = "/v1/vouchers", tag = "accounting", operation_id = "export_vouchers",
     params(
         ("period" = Option<String>, Query, pattern = "^[0-9]{4}(-[0-9]{2}){0,2}$", description = "A year, month or day, in place of `from` and `to`", example = "2026-11"),
-        ("from" = Option<String>, Query, format = Date, description = "The first day; defaults to `to`", example = "2026-11-23"),
-        ("to" = Option<String>, Query, format = Date, description = "The last day; defaults to today", example = "2026-11-24"),
-        ("level" = Option<String>, Query, description = "`detail` (default): a voucher for each transaction; `summary`: the totals of each account", example = "summary"),
-        ("by" = Option<String>, Query, description = "For a summary: one voucher for each `day`, `month` or `year`", example = "day"),
+        ("from" = Option<values::Day>, Query, description = "The first day; defaults to `to`", example = "2026-11-23"),
+        ("to" = Option<values::Day>, Query, description = "The last day; defaults to today", example = "2026-11-24"),
+        ("level" = Option<values::VoucherLevel>, Query, description = "`detail` (default): a voucher for each transaction; `summary`: the totals of each account", example = "summary"),
+        ("by" = Option<values::PeriodUnit>, Query, description = "For a summary: one voucher for each `day`, `month` or `year`", example = "day"),
         ("opening" = Option<bool>, Query, description = "Whether to begin with a voucher of the opening balances"),
         ("layout" = Option<String>, Query, pattern = "^[A-Za-z0-9_.-]{1,32}$", description = "A voucher layout, such as `standard` (default), `chinese`, `chinese_gbk` or `beancount`", example = "standard"),
     ),
@@ -47,8 +47,10 @@ pub(super) fn routes() -> Vec<Route> {
 async fn export(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let query = call.query(&["period", "from", "to", "level", "by", "opening", "layout"])?;
     let (unit, has_opening) = (reports::unit(&query)?, query.flag("opening")?);
-    let levels = [("detail", Level::Detail), ("summary", Level::Summary(unit))];
-    let level = field::choice("level", query.get("level").unwrap_or("detail"), &levels)?;
+    let level = match query.value::<values::VoucherLevel>("level")? {
+        None | Some(values::VoucherLevel::Detail) => Level::Detail,
+        Some(values::VoucherLevel::Summary) => Level::Summary(unit),
+    };
     if level == Level::Detail && unit.is_some() {
         return Err(Problem::field(ErrorCode::ConflictingFields, "by", "requires level=summary"));
     }

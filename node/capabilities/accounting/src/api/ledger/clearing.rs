@@ -10,6 +10,7 @@ use mpss_client::PostingPage;
 use mpss_domain::{LogTime, OrderId, RecordPosition};
 use mpss_http::response;
 use mpss_http::validation::field;
+use mpss_values as values;
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![route!(list, BooksRead)]
@@ -21,10 +22,10 @@ pub(crate) fn routes() -> Vec<Route> {
 #[utoipa::path(
     get, path = "/v1/clearing-postings", tag = "operation", operation_id = "list_clearing_postings",
     params(
-        ("from" = Option<String>, Query, format = DateTime, description = "Not before this time (RFC 3339)", example = "2026-01-01T00:00:00+08:00"),
+        ("from" = Option<values::Timestamp>, Query, description = "Not before this time (RFC 3339)", example = "2026-01-01T00:00:00+08:00"),
         ("cursor" = Option<String>, Query, description = "`next_cursor` of the previous page"),
-        ("booked_in" = Option<String>, Query, description = "Ask this province for its postings against this one", example = "51"),
-        ("order_id" = Option<String>, Query, description = "Instead of postings, return the status of this order of a visiting subscriber", example = "O20260101120000000-44-00001"),
+        ("booked_in" = Option<values::ProvinceId>, Query, description = "Ask this province for its postings against this one", example = "51"),
+        ("order_id" = Option<values::OrderId>, Query, description = "Instead of postings, return the status of this order of a visiting subscriber", example = "O20260101120000000-44-00001"),
     ),
     responses((status = 200, description = "A page", body = PostingPage)),
 )]

@@ -14,6 +14,8 @@ use mpss_domain::{Command, Outcome, Refusal, Reply, SettlementId, State as Provi
 use mpss_http::query::Query;
 use mpss_http::validation::field;
 use mpss_http::{Problem, response};
+use mpss_values as values;
+use mpss_values::{ApprovalId, Day, Input, PayoutFileId, SettlementKind};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
@@ -42,24 +44,18 @@ pub(super) fn routes() -> Vec<Route> {
 #[schema(as = Settlement)]
 struct SettlementResponse {
     /// Id of the settlement.
-    #[schema(example = "N20260101120000000-44-00001")]
-    settlement_id: String,
+    settlement_id: values::SettlementId,
     /// The counterparty.
-    #[schema(example = "sp:S20260101120000000-44-00001")]
-    counterparty: String,
+    counterparty: values::Counterparty,
     /// `period`, `reserve` (the release of a reserve), `positions` (between provinces), `sweep` (of fee income),
     /// `receipt_return` (of a stray receipt) or `claim` (to a wallet's balance).
-    #[schema(example = "period")]
-    kind: &'static str,
+    kind: SettlementKind,
     /// First day covered.
-    #[schema(format = Date, example = "2026-11-23")]
-    from_day: String,
+    from_day: Day,
     /// Last day covered.
-    #[schema(format = Date, example = "2026-11-23")]
-    upto_day: String,
+    upto_day: Day,
     /// `drawn` (pending approval), `approved`, `instructed`, `paid`, `returned` or `rejected`.
-    #[schema(example = "approved")]
-    status: &'static str,
+    status: values::SettlementStatus,
     /// Sales, debits or deposits, in fen.
     #[schema(example = 15030)]
     sales_fen: i64,
@@ -89,18 +85,15 @@ struct SettlementResponse {
     #[schema(example = 0)]
     expected_fen: i64,
     /// Due date of the payment.
-    #[schema(format = Date, example = "2026-11-24")]
-    due_on: String,
+    due_on: Day,
     /// The day on which it was paid.
-    #[schema(format = Date)]
-    paid_on: Option<String>,
+    paid_on: Option<Day>,
     /// Reference of its newest payout: 16 digits.
     #[schema(example = "4426112400000001")]
     payout_reference: Option<String>,
     /// The payout file that has this payout, if any. Hidden from SPs.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "I20260101120000000-44-00001")]
-    payout_file_id: Option<String>,
+    payout_file_id: Option<PayoutFileId>,
     /// Staff user who made it, or `node`; empty for `reserve` and `positions`. Hidden from SPs.
     #[serde(skip_serializing_if = "Option::is_none")]
     by: Option<String>,
@@ -109,8 +102,7 @@ struct SettlementResponse {
     decided_by: Option<String>,
     /// The approval request, if a checker is needed. It is decided at `POST /v1/approvals/{id}/decision`.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "M20260101120000000-44-00001")]
-    approval_id: Option<String>,
+    approval_id: Option<ApprovalId>,
 }
 
 impl SettlementResponse {
@@ -119,12 +111,12 @@ impl SettlementResponse {
         let is_sp = call.sp().is_ok() || call.caller.principal().is_some_and(|principal| principal.sp.is_some());
         let payout = row.payout_reference.and_then(|reference| state.payout(reference));
         Self {
-            settlement_id: row.id.to_string(),
-            counterparty: row.counterparty.to_string(),
-            kind: row.kind.name(),
-            from_day: row.from_day.to_string(),
-            upto_day: row.upto_day.to_string(),
-            status: row.status.name(),
+            settlement_id: row.id.into(),
+            counterparty: (&row.counterparty).into(),
+            kind: row.kind.into(),
+            from_day: row.from_day.into(),
+            upto_day: row.upto_day.into(),
+            status: row.status.into(),
             sales_fen: row.sums.sales.as_fen(),
             back_fen: row.sums.returns.as_fen(),
             fees_fen: row.sums.fees.as_fen(),
@@ -134,19 +126,19 @@ impl SettlementResponse {
             debt_fen: row.debt().as_fen(),
             payout_fen: row.payout.as_fen(),
             expected_fen: row.expected.as_fen(),
-            due_on: row.due_on.to_string(),
-            paid_on: row.paid_on.map(|day| day.to_string()),
+            due_on: row.due_on.into(),
+            paid_on: row.paid_on.map(Into::into),
             payout_reference: row.payout_reference.map(|reference| format!("{reference:016}")),
-            payout_file_id: payout.filter(|_| !is_sp).map(|payout| payout.file.to_string()),
+            payout_file_id: payout.filter(|_| !is_sp).map(|payout| payout.file.into()),
             by: (!is_sp).then(|| row.by.clone()),
             decided_by: (!is_sp).then(|| row.decided_by.clone()),
-            approval_id: row.approval.filter(|_| !is_sp).map(|id| id.to_string()),
+            approval_id: row.approval.filter(|_| !is_sp).map(Into::into),
         }
     }
 
     /// Resets it to `status` before any payout, so that a repeated request gets the first response.
     fn before_payout(self, status: SettlementStatus) -> Self {
-        Self { status: status.name(), paid_on: None, payout_reference: None, payout_file_id: None, ..self }
+        Self { status: status.into(), paid_on: None, payout_reference: None, payout_file_id: None, ..self }
     }
 }
 
@@ -174,11 +166,9 @@ fn found(state: &ProvinceState, id: SettlementId) -> Result<&Settlement, Problem
 #[schema(as = Settle)]
 struct SettleRequest {
     /// The counterparty, such as sp:ID, agent:NAME, bank, bank:NAME, ismp, recharge, upp or upp_accounts.
-    #[schema(example = "sp:S20260101120000000-44-00001")]
-    counterparty: String,
+    counterparty: Input<values::Counterparty>,
     /// Last day to settle, which must be cut. The settlement begins after the last settled day.
-    #[schema(format = Date, example = "2026-11-23")]
-    upto_day: String,
+    upto_day: Input<Day>,
 }
 
 /// Create a settlement.
@@ -191,8 +181,8 @@ struct SettleRequest {
 async fn create(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, request) = (call.key()?, call.json::<SettleRequest>()?);
     let settle = Settle {
-        counterparty: field::id("counterparty", &request.counterparty)?,
-        upto_day: rows::day("upto_day", &request.upto_day)?,
+        counterparty: field::parse("counterparty", &request.counterparty)?,
+        upto_day: field::parse("upto_day", &request.upto_day)?,
     };
     // The checker and the counterparty need the statement, so its entries must be readable or accepted as lost.
     if let Some(row) = api.context.replica.read(|state| state.settlement_preview(&settle.counterparty, settle.upto_day))
@@ -222,20 +212,18 @@ struct SettlementPage {
 #[into_params(parameter_in = Query)]
 #[expect(dead_code, reason = "describes what `page` reads")]
 struct ListParameters {
-    /// Filter by status: `drawn`, `approved`, `instructed`, `paid`, `returned` or `rejected`
+    /// Filter by status
     #[param(example = "approved")]
-    status: Option<String>,
+    status: Option<values::SettlementStatus>,
     /// `next_cursor` of the previous page
-    #[param(example = "N20260101120000000-44-00001")]
-    cursor: Option<String>,
-    /// Page size, 1 to 5000; default 1000
+    cursor: Option<values::SettlementId>,
+    /// Page size; default 1000
+    #[param(minimum = 1, maximum = 5000)]
     limit: Option<u32>,
 }
 
 async fn page(api: &ApiState, call: &ApiRequest, query: &Query, counterparty: Option<Counterparty>) -> HandlerResult {
-    let status = rows::optional(query, "status", |name, value| {
-        rows::by_name(name, value, &SettlementStatus::ALL, SettlementStatus::name)
-    })?;
+    let status = rows::optional(query, "status", field::parse_as::<values::SettlementStatus>)?;
     let state = rows::newest(api).await?;
     let all: Box<dyn Iterator<Item = &Settlement>> = match &counterparty {
         Some(counterparty) => Box::new(state.settlements_of(counterparty)),
@@ -250,7 +238,7 @@ async fn page(api: &ApiState, call: &ApiRequest, query: &Query, counterparty: Op
 /// List settlements.
 #[utoipa::path(
     get, path = "/v1/settlements", tag = "accounting", operation_id = "list_settlements",
-    params(("counterparty" = Option<String>, Query, description = "Filter by counterparty", example = "bank"), ListParameters),
+    params(("counterparty" = Option<values::Counterparty>, Query, description = "Filter by counterparty", example = "bank"), ListParameters),
     responses((status = 200, description = "A page", body = SettlementPage)),
 )]
 async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -261,7 +249,7 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 /// Get a settlement.
 #[utoipa::path(
     get, path = "/v1/settlements/{id}", tag = "accounting", operation_id = "get_settlement",
-    params(("id" = String, Path, description = "The settlement", example = "N20260101120000000-44-00001")),
+    params(("id" = values::SettlementId, Path, description = "The settlement", example = "N20260101120000000-44-00001")),
     responses((status = 200, description = "The settlement", body = SettlementResponse)),
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {

@@ -9,6 +9,7 @@ use mpss_domain::restore::sweeps::LostSweep;
 use mpss_domain::{Command, Money};
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem};
+use mpss_values::{Counterparty, DifferenceId, Input, PhoneNumber};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -38,11 +39,9 @@ struct ReleasePayoutsRequest {
 #[serde(deny_unknown_fields)]
 struct LostSweepLine {
     /// The difference of the credit in the UPP's file.
-    #[schema(example = "D20260101120000000-44-00001")]
-    difference_id: String,
+    difference_id: Input<DifferenceId>,
     /// The subscriber whose account the UPP credited.
-    #[schema(example = "18912345678")]
-    msisdn: String,
+    msisdn: Input<PhoneNumber>,
     /// Amount of the credit, in fen.
     #[schema(example = 700)]
     amount_fen: i64,
@@ -61,8 +60,7 @@ struct LostPayoutLine {
     #[schema(pattern = "^[0-9]{16}$", example = "4426112400000001")]
     payout_reference: String,
     /// The payee, such as `sp:` and an SP's id.
-    #[schema(example = "bank")]
-    counterparty: String,
+    counterparty: Input<Counterparty>,
     /// Amount in fen, as in the alarm: the debit less any return and any amount charged before.
     #[schema(example = 2559)]
     amount_fen: i64,
@@ -96,8 +94,8 @@ async fn release(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult
     }
     for line in &request.lost_sweeps {
         command.lost_sweeps.push(LostSweep {
-            difference: field::id("difference_id", &line.difference_id)?,
-            msisdn: field::msisdn("msisdn", &line.msisdn)?,
+            difference: field::parse("difference_id", &line.difference_id)?,
+            msisdn: field::parse("msisdn", &line.msisdn)?,
             amount: Money::fen(line.amount_fen),
         });
     }

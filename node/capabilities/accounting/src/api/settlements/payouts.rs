@@ -16,6 +16,8 @@ use mpss_domain::command::{CancelPayouts, InstructPayouts, RecordPayout};
 use mpss_domain::{Command, Outcome, PayoutFileId, Refusal, Reply, SettlementId, State as ProvinceState};
 use mpss_http::validation::{field, text};
 use mpss_http::{ErrorCode, Problem, response};
+use mpss_values as values;
+use mpss_values::{Day, Input, PayoutOutcome, RequestedPayoutFormat, Timestamp};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use utoipa::ToSchema;
@@ -39,23 +41,16 @@ const FILE_ID: HeaderName = HeaderName::from_static("mpss-payout-file-id");
 /// Default and maximum page size, which are small because a file has up to [`PAYOUTS_MAX`] payouts.
 const PAGE: (usize, usize) = (20, 100);
 
-const FORMATS: [(&str, PayoutFormat); 3] = [
-    (PayoutFormat::Pain001.name(), PayoutFormat::Pain001),
-    ("pain.001", PayoutFormat::Pain001),
-    (PayoutFormat::Csv.name(), PayoutFormat::Csv),
-];
-
 /// A request to pay settlements with one file.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = InstructPayouts)]
 struct InstructPayoutsRequest {
     /// Approved settlements, or returned ones whose account has been changed. Those with nothing to pay are skipped.
-    #[schema(min_items = 1, max_items = 1000, example = json!(["N20260101120000000-44-00001"]))]
-    settlement_ids: Vec<String>,
+    #[schema(min_items = 1, max_items = 1000)]
+    settlement_ids: Vec<Input<values::SettlementId>>,
     /// `pain.001.001.09` (default), its alias `pain.001`, or `csv`.
-    #[schema(example = "csv")]
-    format: Option<String>,
+    format: Option<Input<RequestedPayoutFormat>>,
     /// The paying account: `custody` (default) or `custody:NAME`.
     #[schema(pattern = "^custody(:[a-z0-9]{1,12})?$", example = "custody")]
     from: Option<String>,
@@ -66,42 +61,38 @@ struct InstructPayoutsRequest {
 #[schema(as = PayoutFile)]
 struct PayoutFileResponse {
     /// Id of the file.
-    #[schema(example = "I20260101120000000-44-00001")]
-    payout_file_id: String,
-    /// `pain.001.001.09` or `csv`.
-    #[schema(example = "csv")]
-    format: &'static str,
+    payout_file_id: values::PayoutFileId,
+    /// Format of a payout file.
+    format: values::PayoutFormat,
     /// SHA-256 of the file, as recorded in the log; null if it has not been rendered yet.
     sha256: Option<String>,
     /// The paying account.
-    #[schema(example = "custody")]
-    from: String,
+    from: values::Counterparty,
     /// Its payouts.
     payouts: Vec<PayoutLine>,
     /// Staff user who released it.
     by: String,
     /// Time of the release.
-    #[schema(format = DateTime)]
-    at: String,
+    at: Timestamp,
 }
 
 impl PayoutFileResponse {
     fn of(state: &ProvinceState, file: &PayoutFile) -> Self {
         let payouts = file.payouts.iter().filter_map(|reference| state.payout(*reference)).map(|payout| PayoutLine {
-            settlement_id: payout.settlement.to_string(),
+            settlement_id: payout.settlement.into(),
             payout_reference: format!("{:016}", payout.reference),
             amount_fen: payout.amount.as_fen(),
-            pay_on: payout.execute_on.to_string(),
+            pay_on: payout.execute_on.into(),
             cancelled: payout.is_cancelled,
         });
         Self {
-            payout_file_id: file.id.to_string(),
-            format: file.format.name(),
+            payout_file_id: file.id.into(),
+            format: file.format.into(),
             sha256: file.sha256.map(hex::encode),
-            from: file.custody.to_string(),
+            from: (&file.custody).into(),
             payouts: payouts.collect(),
             by: file.by.clone(),
-            at: file.at.to_string(),
+            at: file.at.into(),
         }
     }
 }
@@ -110,16 +101,14 @@ impl PayoutFileResponse {
 #[derive(Debug, Serialize, ToSchema)]
 struct PayoutLine {
     /// The settlement that it pays.
-    #[schema(example = "N20260101120000000-44-00001")]
-    settlement_id: String,
+    settlement_id: values::SettlementId,
     /// Reference of 16 digits, which the bank's statement repeats.
     #[schema(example = "4426112400000001")]
     payout_reference: String,
     /// Amount in fen.
     amount_fen: i64,
     /// The execution date requested from the bank.
-    #[schema(format = Date, example = "2026-11-24")]
-    pay_on: String,
+    pay_on: Day,
     /// True if the payout was cancelled.
     cancelled: bool,
 }
@@ -190,12 +179,12 @@ async fn instruct(State(api): State<ApiState>, call: ApiRequest) -> HandlerResul
         settlements: request
             .settlement_ids
             .iter()
-            .map(|id| field::id("settlement_ids", id))
+            .map(|id| field::parse("settlement_ids", id))
             .collect::<Result<_, _>>()?,
-        format: request
-            .format
-            .as_deref()
-            .map_or(Ok(PayoutFormat::Pain001), |name| field::choice("format", name, &FORMATS))?,
+        format: match field::optional("format", &request.format)? {
+            None | Some(RequestedPayoutFormat::Pain001 | RequestedPayoutFormat::Pain001V9) => PayoutFormat::Pain001,
+            Some(RequestedPayoutFormat::Csv) => PayoutFormat::Csv,
+        },
         from,
     });
     // A node that cannot write the file must not mark anything as sent.
@@ -221,8 +210,8 @@ struct PayoutFilePage {
 #[utoipa::path(
     get, path = "/v1/payout-files", tag = "accounting", operation_id = "list_payout_files",
     params(
-        ("cursor" = Option<String>, Query, description = "`next_cursor` of the previous page", example = "I20260101120000000-44-00001"),
-        ("limit" = Option<u32>, Query, description = "Page size, 1 to 100; default 20"),
+        ("cursor" = Option<values::PayoutFileId>, Query, description = "`next_cursor` of the previous page", example = "I20260101120000000-44-00001"),
+        ("limit" = Option<u32>, Query, minimum = 1, maximum = 100, description = "Page size, 1 to 100; default 20"),
     ),
     responses((status = 200, description = "A page", body = PayoutFilePage)),
 )]
@@ -240,7 +229,7 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 /// description is available. The same applies after an execution date, until a payout has a result.
 #[utoipa::path(
     get, path = "/v1/payout-files/{id}", tag = "accounting", operation_id = "get_payout_file",
-    params(("id" = String, Path, description = "The payout file", example = "I20260101120000000-44-00001")),
+    params(("id" = values::PayoutFileId, Path, description = "The payout file", example = "I20260101120000000-44-00001")),
     responses((status = 200, description = "The file", content((PayoutFileResponse = "application/json"), (String = "application/xml"), (String = "text/csv")))),
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -255,8 +244,8 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 #[schema(as = CancelPayouts)]
 struct CancelPayoutsRequest {
     /// The settlements whose payouts are cancelled. By default, the whole file.
-    #[schema(min_items = 1, max_items = 1000, example = json!(["N20260101120000000-44-00001"]))]
-    settlement_ids: Option<Vec<String>>,
+    #[schema(min_items = 1, max_items = 1000)]
+    settlement_ids: Option<Vec<Input<values::SettlementId>>>,
     /// The reason, such as the bank's rejection message.
     #[schema(min_length = 1, max_length = 200, example = "rejected by the bank: wrong debtor account")]
     reason: String,
@@ -268,7 +257,7 @@ struct CancelPayoutsRequest {
 /// can be instructed in a new file. The bank is not notified.
 #[utoipa::path(
     post, path = "/v1/payout-files/{id}/cancellation", tag = "accounting", operation_id = "cancel_payouts",
-    params(("id" = String, Path, description = "The payout file", example = "I20260101120000000-44-00001")),
+    params(("id" = values::PayoutFileId, Path, description = "The payout file", example = "I20260101120000000-44-00001")),
     request_body = CancelPayoutsRequest, responses(),
 )]
 async fn cancel(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -283,7 +272,7 @@ async fn cancel(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult 
             .settlement_ids
             .iter()
             .flatten()
-            .map(|id| field::id("settlement_ids", id))
+            .map(|id| field::parse("settlement_ids", id))
             .collect::<Result<_, _>>()?,
         reason: text::text("reason", &request.reason, text::REASON_CHARS_MAX)?,
     };
@@ -295,9 +284,8 @@ async fn cancel(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult 
 #[serde(deny_unknown_fields)]
 #[schema(as = RecordPayout)]
 struct PayoutResultRequest {
-    /// `paid` or `returned`.
-    #[schema(example = "paid")]
-    result: String,
+    /// Result of a payout according to the bank.
+    result: Input<PayoutOutcome>,
 }
 
 /// Record the bank's result of a payout.
@@ -305,18 +293,20 @@ struct PayoutResultRequest {
 /// For a result that is known before the custody statement, whose import records it automatically.
 #[utoipa::path(
     post, path = "/v1/settlements/{id}/payout", tag = "accounting", operation_id = "record_payout",
-    params(("id" = String, Path, description = "The settlement", example = "N20260101120000000-44-00001")),
+    params(("id" = values::SettlementId, Path, description = "The settlement", example = "N20260101120000000-44-00001")),
     request_body = PayoutResultRequest, responses((status = 200, description = "Recorded", body = SettlementResponse)),
 )]
 async fn record(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let key = call.key()?;
     let settlement: SettlementId = call.id()?;
     let request: PayoutResultRequest = call.json()?;
-    let results = [SettlementStatus::Paid, SettlementStatus::Returned];
-    let status = rows::by_name("result", &request.result, &results, SettlementStatus::name)?;
+    let status = match field::parse("result", &request.result)? {
+        PayoutOutcome::Paid => SettlementStatus::Paid,
+        PayoutOutcome::Returned => SettlementStatus::Returned,
+    };
     let command = Command::RecordPayout(RecordPayout { settlement, paid: status == SettlementStatus::Paid });
     let (body, reply) = super::propose_settlement(&api, &call, call.request(key, &request), command)
         .await
         .map_err(Problem::for_path_resource)?;
-    Ok(response::changed(StatusCode::OK, &SettlementResponse { status: status.name(), ..body }, &reply))
+    Ok(response::changed(StatusCode::OK, &SettlementResponse { status: status.into(), ..body }, &reply))
 }

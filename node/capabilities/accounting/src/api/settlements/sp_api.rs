@@ -6,6 +6,7 @@ use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
 use mpss_domain::accounting::Counterparty;
+use mpss_values as values;
 
 use super::{ListParameters, SettlementPage, statements};
 
@@ -35,7 +36,7 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 /// Signed. The column `net_fen` sums to the payout, which is the last line.
 #[utoipa::path(
     get, path = "/v1/sp/settlements/{id}/statement", tag = "sp", operation_id = "sp_get_settlement_statement",
-    params(("id" = String, Path, description = "The settlement", example = "N20260101120000000-44-00001")),
+    params(("id" = values::SettlementId, Path, description = "The settlement", example = "N20260101120000000-44-00001")),
     responses((status = 200, description = "The statement", body = String, content_type = "text/csv")),
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -48,7 +49,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 /// Signed. Refused with `day_open` until the day is cut.
 #[utoipa::path(
     get, path = "/v1/sp/statements/{day}", tag = "sp", operation_id = "sp_get_day_statement",
-    params(("day" = String, Path, format = Date, description = "The accounting day, China time", example = "2026-11-23")),
+    params(("day" = values::Day, Path, description = "The accounting day, China time", example = "2026-11-23")),
     responses((status = 200, description = "The statement", body = String, content_type = "text/csv")),
 )]
 async fn show_day(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -63,7 +64,7 @@ async fn show_day(State(api): State<ApiState>, call: ApiRequest) -> HandlerResul
 #[utoipa::path(
     get, path = "/v1/sp/monthly-statements/{month}", tag = "sp", operation_id = "sp_get_monthly_statement",
     params(
-        ("month" = String, Path, pattern = "^20[0-9]{2}-(0[1-9]|1[0-2])$", description = "A calendar month of which a day is cut", example = "2026-11"),
+        ("month" = values::Month, Path, description = "A calendar month of which a day is cut", example = "2026-11"),
     ),
     responses((status = 200, description = "The statement", body = String, content_type = "text/csv")),
 )]

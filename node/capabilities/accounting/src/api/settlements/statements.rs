@@ -11,6 +11,7 @@ use mpss_domain::accounting::Counterparty;
 use mpss_domain::{BusinessDay, Refusal, SettlementId, SpId};
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem};
+use mpss_values as values;
 
 use crate::api::rows;
 
@@ -70,7 +71,7 @@ pub(super) async fn of_month(api: &ApiState, call: &ApiRequest, counterparty: Co
 /// Lists every entry, then the reserve and carried amounts, then `total`. The column `net_fen` sums to the payout.
 #[utoipa::path(
     get, path = "/v1/settlements/{id}/statement", tag = "accounting", operation_id = "get_settlement_statement",
-    params(("id" = String, Path, description = "The settlement", example = "N20260101120000000-44-00001")),
+    params(("id" = values::SettlementId, Path, description = "The settlement", example = "N20260101120000000-44-00001")),
     responses((status = 200, description = "The statement", body = String, content_type = "text/csv")),
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -82,8 +83,8 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 #[utoipa::path(
     get, path = "/v1/sps/{id}/statements/{day}", tag = "accounting", operation_id = "get_day_statement",
     params(
-        ("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001"),
-        ("day" = String, Path, format = Date, description = "An accounting day that is cut", example = "2026-11-23"),
+        ("id" = values::SpId, Path, description = "The SP", example = "S20260101120000000-44-00001"),
+        ("day" = values::Day, Path, description = "An accounting day that is cut", example = "2026-11-23"),
     ),
     responses((status = 200, description = "The statement", body = String, content_type = "text/csv")),
 )]
@@ -99,8 +100,8 @@ async fn show_day(State(api): State<ApiState>, call: ApiRequest) -> HandlerResul
 #[utoipa::path(
     get, path = "/v1/sps/{id}/monthly-statements/{month}", tag = "accounting", operation_id = "get_sp_monthly_statement",
     params(
-        ("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001"),
-        ("month" = String, Path, pattern = "^20[0-9]{2}-(0[1-9]|1[0-2])$", description = "A calendar month of which a day is cut", example = "2026-11"),
+        ("id" = values::SpId, Path, description = "The SP", example = "S20260101120000000-44-00001"),
+        ("month" = values::Month, Path, description = "A calendar month of which a day is cut", example = "2026-11"),
     ),
     responses((status = 200, description = "The statement", body = String, content_type = "text/csv")),
 )]
@@ -115,8 +116,8 @@ async fn show_sp_month(State(api): State<ApiState>, call: ApiRequest) -> Handler
 #[utoipa::path(
     get, path = "/v1/agreements/{counterparty}/monthly-statements/{month}", tag = "accounting", operation_id = "get_monthly_statement",
     params(
-        ("counterparty" = String, Path, description = "The counterparty, such as `bank` or `sp:ID`", example = "bank"),
-        ("month" = String, Path, pattern = "^20[0-9]{2}-(0[1-9]|1[0-2])$", description = "A calendar month of which a day is cut", example = "2026-11"),
+        ("counterparty" = values::Counterparty, Path, description = "The counterparty, such as `bank` or `sp:ID`", example = "bank"),
+        ("month" = values::Month, Path, description = "A calendar month of which a day is cut", example = "2026-11"),
     ),
     responses((status = 200, description = "The statement", body = String, content_type = "text/csv")),
 )]

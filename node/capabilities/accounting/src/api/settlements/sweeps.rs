@@ -8,6 +8,7 @@ use mpss_domain::command::SweepFees;
 use mpss_domain::{Command, Money};
 use mpss_http::response;
 use mpss_http::validation::field;
+use mpss_values::{Day, SweepConstraint};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -27,9 +28,8 @@ struct SweepLimitsResponse {
     surplus_fen: i64,
     /// Largest amount that can be swept, in fen.
     available_fen: i64,
-    /// `income`, `surplus`, `statement_missing`, `statement_gap` or `debit_unexplained`.
-    #[schema(example = "surplus")]
-    limited_by: &'static str,
+    /// What limits a transfer of income to own funds.
+    limited_by: SweepConstraint,
     /// The reason why no more is available, and the remedy.
     explanation: &'static str,
     /// The parts of `surplus_fen`; absent without recent, reconciled statements.
@@ -41,8 +41,7 @@ struct SweepLimitsResponse {
 #[derive(Debug, Serialize, ToSchema)]
 struct SurplusCalculation {
     /// Newest day for which statements confirm every balance.
-    #[schema(format = Date, example = "2026-11-24")]
-    day: String,
+    day: Day,
     /// Custody balance at the end of that day.
     balance_fen: i64,
     /// Client money at that time, including unpaid sweeps.
@@ -67,10 +66,10 @@ async fn limits(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult 
         earned_fen: current.earned.as_fen(),
         surplus_fen: current.surplus.as_fen(),
         available_fen: current.available().as_fen(),
-        limited_by: current.constraint().name(),
+        limited_by: current.constraint().into(),
         explanation: current.constraint().explain().1,
         calculation: current.calculation.ok().map(|surplus| SurplusCalculation {
-            day: surplus.day.to_string(),
+            day: surplus.day.into(),
             balance_fen: surplus.balance.as_fen(),
             client_fen: surplus.client.as_fen(),
             in_transit_fen: surplus.in_transit.as_fen(),
@@ -86,7 +85,7 @@ async fn limits(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult 
 #[schema(as = SweepFees)]
 struct SweepFeesRequest {
     /// Amount in fen.
-    #[schema(minimum = 1, maximum = 1000000000, example = 714)]
+    #[schema(minimum = 1, maximum = 1000000000_u64, example = 714)]
     amount_fen: i64,
 }
 

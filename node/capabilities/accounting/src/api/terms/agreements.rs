@@ -7,19 +7,19 @@ use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
 use mpss_domain::accounting::Counterparty;
-use mpss_domain::accounting::balancing::Resolution;
-use mpss_domain::accounting::reconciliation::Class;
-use mpss_domain::accounting::terms::{Agreement, Authority, Period, SettleTerms};
+use mpss_domain::accounting::terms::{Agreement, Period, SettleTerms};
 use mpss_domain::{BusinessDay, Command, Money, Refusal, State as ProvinceState};
 use mpss_http::approval::OperationResult;
 use mpss_http::validation::{field, text};
 use mpss_http::{Problem, response};
+use mpss_values as values;
+use mpss_values::{Day, DifferenceClass, Input, SettlementPeriod};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use utoipa::{IntoParams, ToSchema};
 
 use super::channel_fees::ChannelFeesJson;
-use super::values::{self, Rate};
+use super::checks::{self, Rate};
 use super::{Terms, layouts};
 use crate::api::rows;
 
@@ -40,7 +40,7 @@ const LONG_AGO: BusinessDay = BusinessDay(18_262);
 pub(super) struct CounterpartyPath {
     /// The counterparty, such as bank, bank:NAME, wechat, alipay, ismp, recharge, upp, upp_accounts, custody,
     /// custody:NAME, sp:ID, agent:NAME or province:CODE; sp:* and agent:* apply to all without their own agreement
-    #[param(value_type = String, example = "bank")]
+    #[param(value_type = mpss_values::Counterparty, example = "bank")]
     pub(super) counterparty: Counterparty,
 }
 
@@ -61,11 +61,9 @@ struct AgreementJson {
     #[schema(minimum = 0)]
     version: Option<u64>,
     /// First day to which it applies. Defaults to today; a first version applies to all days by default.
-    #[schema(format = Date)]
-    valid_from: Option<String>,
-    /// The side whose books prevail: `theirs`, `ours` or `responder`.
-    #[schema(example = "theirs")]
-    authority: Option<String>,
+    valid_from: Option<Input<Day>>,
+    /// The side whose books prevail.
+    authority: Option<Input<values::Authority>>,
     /// Layout of their files.
     #[schema(example = "canonical")]
     layout: Option<String>,
@@ -77,12 +75,14 @@ struct AgreementJson {
     #[schema(value_type = Option<String>, pattern = "^([01][0-9]|2[0-3]):[0-5][0-9]$", example = "10:00")]
     file_due: Option<Option<String>>,
     /// Number of later files in which an entry of ours may still appear, 0 to 7.
+    #[schema(minimum = 0, maximum = 7)]
     wait_files: Option<u8>,
     /// Amounts that differ by no more than this are matched.
     tolerance_fen: Option<i64>,
     /// The fee plan of a channel. Without one, the fees in its files are accepted unchecked.
     channel_fees: Option<ChannelFeesJson>,
     /// Nothing is posted if a file has over 100 lines and more than this share differs; 0 to 1000000.
+    #[schema(minimum = 0, maximum = 1000000)]
     differences_max_ppm: Option<u32>,
     /// False leaves differences unposted even when the authority is theirs.
     park: Option<bool>,
@@ -97,6 +97,7 @@ struct AgreementJson {
     /// Largest item that is written off automatically, in fen.
     write_off_auto_fen: Option<i64>,
     /// Days after which an item in suspense raises an alarm, 0 to 65535.
+    #[schema(minimum = 0, maximum = 65535)]
     suspense_days: Option<u16>,
     /// True when the contract pays an SP for a sale that it accepted too late.
     pays_late_acceptance: Option<bool>,
@@ -119,9 +120,8 @@ struct AgreementJson {
 #[serde(deny_unknown_fields)]
 #[schema(as = SettlementTerms)]
 struct SettlementTermsJson {
-    /// `daily`, `weekly` or `monthly`.
-    #[schema(example = "daily")]
-    period: Option<String>,
+    /// How often a counterparty is settled.
+    period: Option<Input<SettlementPeriod>>,
     /// Last day of a period, as a day of the week (Monday is 1) or of the month. Defaults to the last.
     #[schema(maximum = 31)]
     day: Option<u8>,
@@ -144,32 +144,32 @@ struct SettlementTermsJson {
 
 impl AgreementJson {
     fn validate(&self, state: &ProvinceState, counterparty: Counterparty) -> Result<Agreement, Problem> {
-        values::as_in_path("counterparty", self.counterparty.as_deref(), &counterparty)?;
+        checks::as_in_path("counterparty", self.counterparty.as_deref(), &counterparty)?;
         let last = state.agreement_versions(&counterparty).last().map(|last| last.version);
         let mut new = Agreement::default_for(counterparty, if last.is_some() { state.open_day() } else { LONG_AGO });
         let version = self.version.unwrap_or(last.unwrap_or(0) + 1);
         new.version = field::within("version", version, 0..=field::NUMBER_MAX)?;
         if let Some(day) = &self.valid_from {
-            new.valid_from = rows::day("valid_from", day)?;
+            new.valid_from = field::parse("valid_from", day)?;
         }
         if let Some(value) = &self.authority {
-            new.authority = rows::by_name("authority", value, &Authority::ALL, Authority::name)?;
+            new.authority = field::parse_as::<values::Authority>("authority", value)?;
         }
         if let Some(name) = &self.layout {
             let known = name.parse().ok().filter(|name| layouts::newest(state, *name).is_some());
             new.layout = known.ok_or_else(|| Problem::refused(Refusal::LayoutUnknown).with_field("layout"))?;
         }
         if let Some(time) = &self.their_cut {
-            new.their_cut = values::minute("their_cut", time)?;
+            new.their_cut = checks::minute("their_cut", time)?;
         }
         if let Some(time) = &self.file_due {
-            new.file_due = time.as_deref().map(|time| values::minute("file_due", time)).transpose()?;
+            new.file_due = time.as_deref().map(|time| checks::minute("file_due", time)).transpose()?;
         }
         if let Some(auto) = &self.auto {
             new.auto.clear();
             for (class, resolution) in auto {
-                let class = rows::by_name("auto", class, &Class::ALL, Class::name)?;
-                new.auto.push((class, rows::by_name("auto", resolution, &Resolution::ALL, Resolution::name)?));
+                let class = field::parse_as::<DifferenceClass>("auto", class)?;
+                new.auto.push((class, field::parse_as::<values::Resolution>("auto", resolution)?));
             }
         }
         if let Some(payer) = self.payer.as_deref().filter(|payer| !payer.is_empty()) {
@@ -187,31 +187,31 @@ impl AgreementJson {
             exposure_limit: self.exposure_limit_fen.map(Money::fen),
             suspense_days: self.suspense_days.unwrap_or(new.suspense_days),
             pays_late_acceptance: self.pays_late_acceptance.unwrap_or(new.pays_late_acceptance),
-            merchant_number: values::registration_number(
+            merchant_number: checks::registration_number(
                 "merchant_number",
                 self.merchant_number.as_deref().unwrap_or(""),
             )?,
-            invoice_name: values::optional_name("invoice_name", self.invoice_name.as_deref().unwrap_or(""))?,
-            tax_id: values::registration_number("tax_id", self.tax_id.as_deref().unwrap_or(""))?,
+            invoice_name: checks::optional_name("invoice_name", self.invoice_name.as_deref().unwrap_or(""))?,
+            tax_id: checks::registration_number("tax_id", self.tax_id.as_deref().unwrap_or(""))?,
             settle: self.settle.as_ref().map_or(Ok(new.settle), |settle| settle.validate(new.settle))?,
             ..new
         };
-        values::check_valid(new.invalid_field()).map(|()| new)
+        checks::check_valid(new.invalid_field()).map(|()| new)
     }
 }
 
 impl SettlementTermsJson {
     fn validate(&self, defaults: SettleTerms) -> Result<SettleTerms, Problem> {
-        values::check_valid(self.day.filter(|day| *day > 31).map(|_| "settle.period"))?;
-        let periods = [
-            ("daily", Period::Daily),
-            ("weekly", Period::Weekly(self.day.unwrap_or(7))),
-            ("monthly", Period::Monthly(self.day.unwrap_or(31))),
-        ];
-        let period = self.period.as_deref().map(|name| field::choice("settle.period", name, &periods));
+        checks::check_valid(self.day.filter(|day| *day > 31).map(|_| "settle.period"))?;
+        let period = match field::optional("settle.period", &self.period)? {
+            None => defaults.period,
+            Some(SettlementPeriod::Daily) => Period::Daily,
+            Some(SettlementPeriod::Weekly) => Period::Weekly(self.day.unwrap_or(7)),
+            Some(SettlementPeriod::Monthly) => Period::Monthly(self.day.unwrap_or(31)),
+        };
         let reserve = self.reserve_ppm.as_ref().map(|rate| rate.ppm("settle.reserve_ppm"));
         Ok(SettleTerms {
-            period: period.unwrap_or(Ok(defaults.period))?,
+            period,
             automatic: self.automatic.unwrap_or(defaults.automatic),
             delay_days: self.delay_days.unwrap_or(defaults.delay_days),
             reserve_ppm: reserve.unwrap_or(Ok(defaults.reserve_ppm))?,

@@ -3,15 +3,16 @@
 use std::collections::BTreeMap;
 
 use mpss_domain::Money;
-use mpss_domain::accounting::clearing::ClearingKind;
 use mpss_domain::accounting::fees::RefundFee;
 use mpss_domain::accounting::fees::channel::{ChannelFees, PRICED_KINDS, Tariff};
 use mpss_http::Problem;
+use mpss_http::validation::field;
+use mpss_values as values;
+use mpss_values::Input;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::values::Rate;
-use crate::api::rows;
+use super::checks::Rate;
 
 /// The fees that a channel charges. The tariff applies to `debit`, `capture`, `payment` and `cash_in`.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
@@ -21,17 +22,16 @@ pub(super) struct ChannelFeesJson {
     /// The rate. Defaults to zero.
     ppm: Option<Rate>,
     /// Fixed fee for each transaction, in fen.
-    #[schema(minimum = 0, maximum = 1000000000)]
+    #[schema(minimum = 0, maximum = 1000000000_u64)]
     fixed_fen: Option<i64>,
     /// Minimum fee, in fen.
-    #[schema(minimum = 0, maximum = 1000000000)]
+    #[schema(minimum = 0, maximum = 1000000000_u64)]
     min_fen: Option<i64>,
     /// Maximum fee, in fen; not below the minimum.
     #[schema(minimum = 0)]
     max_fen: Option<i64>,
     /// Treatment of the proportional fee on a refund: `returned` (default) or `kept`.
-    #[schema(example = "returned")]
-    refund_fee: Option<String>,
+    refund_fee: Option<Input<values::RefundFee>>,
     /// Other tariffs, by kind: charged for `debit`, `capture`, `payment`, `cash_in`, `push`, `credit` or `cash_out`;
     /// returned for `void`, `reversal` or `refund`. That of `chargeback` is its handling fee.
     #[schema(example = json!({"credit": {"fixed_fen": 100}}))]
@@ -51,10 +51,10 @@ struct TariffJson {
     /// The rate. Defaults to zero.
     ppm: Option<Rate>,
     /// Fixed fee for each transaction, in fen.
-    #[schema(minimum = 0, maximum = 1000000000)]
+    #[schema(minimum = 0, maximum = 1000000000_u64)]
     fixed_fen: Option<i64>,
     /// Minimum fee, in fen.
-    #[schema(minimum = 0, maximum = 1000000000)]
+    #[schema(minimum = 0, maximum = 1000000000_u64)]
     min_fen: Option<i64>,
     /// Maximum fee, in fen; not below the minimum.
     #[schema(minimum = 0)]
@@ -79,13 +79,17 @@ impl ChannelFeesJson {
         let mut kinds = Vec::new();
         for (kind, tariff) in self.kinds.iter().flatten() {
             kinds.push((
-                rows::by_name("channel_fees.kinds", kind, PRICED_KINDS, ClearingKind::name)?,
+                field::choice(
+                    "channel_fees.kinds",
+                    kind,
+                    &Vec::from_iter(PRICED_KINDS.iter().map(|kind| (kind.name(), *kind))),
+                )?,
                 tariff.validate()?,
             ));
         }
         Ok(ChannelFees {
             tariff: TariffJson { ppm: self.ppm.clone(), fixed_fen, min_fen, max_fen }.validate()?,
-            refund_fee: rows::by_name("channel_fees.refund_fee", refund_fee, &RefundFee::ALL, RefundFee::name)?,
+            refund_fee: field::parse_as::<values::RefundFee>("channel_fees.refund_fee", refund_fee)?,
             kinds,
             tolerance: self.tolerance_fen.map_or(Money::ZERO, Money::fen),
             itemized: self.itemized.unwrap_or(true),

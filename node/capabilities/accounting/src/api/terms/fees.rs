@@ -5,17 +5,18 @@ use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
 use mpss_domain::accounting::fees::{FeePlan, FeeRule, RefundFee, Tier};
-use mpss_domain::products::Application;
 use mpss_domain::{Command, Money, SpId, State as ProvinceState};
 use mpss_http::Problem;
 use mpss_http::approval::OperationResult;
 use mpss_http::validation::field;
+use mpss_values as values;
+use mpss_values::{Day, Input, ProductId};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use utoipa::ToSchema;
 
 use super::Terms;
-use super::values::{self, Rate};
+use super::checks::{self, Rate};
 use crate::api::rows;
 
 pub(super) fn routes() -> Vec<Route> {
@@ -31,14 +32,11 @@ pub(super) fn routes() -> Vec<Route> {
 #[schema(as = FeePlan, example = json!({"rules": [{"ppm": 6000, "min_fen": 1}]}))]
 struct FeePlanJson {
     /// Id of the SP; must match the path.
-    #[schema(example = "S20260101120000000-44-00001")]
-    sp_id: Option<String>,
+    sp_id: Option<Input<values::SpId>>,
     /// First day to which it applies. Tomorrow is the earliest and the default.
-    #[schema(format = Date)]
-    valid_from: Option<String>,
+    valid_from: Option<Input<Day>>,
     /// Treatment of the fee on a refund: `returned` (default) or `kept`.
-    #[schema(example = "returned")]
-    refund_fee: Option<String>,
+    refund_fee: Option<Input<values::RefundFee>>,
     /// Fee rules. The most specific match applies: product, then application, then general. Without a match there is no
     /// fee.
     #[serde(default)]
@@ -60,12 +58,9 @@ struct FeePlanJson {
 #[schema(as = FeeRule)]
 struct FeeRuleJson {
     /// The product to which it applies.
-    #[schema(example = "G20260101120000000-44-00001")]
-    product_id: Option<String>,
-    /// The application to which it applies: `bill_payment`, `lottery`, `card_sale`, `shopping`, `pay_per_use` or
-    /// `ticketing`.
-    #[schema(example = "lottery")]
-    application: Option<String>,
+    product_id: Option<Input<ProductId>>,
+    /// The application to which it applies.
+    application: Option<Input<values::Application>>,
     /// The rate. Cannot be combined with `tiers`.
     ppm: Option<Rate>,
     /// Rates by the SP's delivered sales in the calendar month, ascending.
@@ -77,9 +72,8 @@ struct FeeRuleJson {
     min_fen: Option<i64>,
     /// Maximum fee for an order, in fen.
     max_fen: Option<i64>,
-    /// `returned` or `kept`. Defaults to the plan's setting.
-    #[schema(example = "kept")]
-    refund_fee: Option<String>,
+    /// What a refund does with the fee of the sale. Defaults to the plan's setting.
+    refund_fee: Option<Input<values::RefundFee>>,
 }
 
 /// A rate for the part of a month's sales up to an amount.
@@ -99,20 +93,19 @@ struct FeeTierJson {
 #[schema(as = RevenueShare)]
 struct ShareJson {
     /// The SP.
-    #[schema(example = "S20260101120000000-44-00001")]
-    sp_id: String,
+    sp_id: Input<values::SpId>,
     /// The SP's part.
     ppm: Rate,
 }
 
 fn refund_fee(name: &'static str, value: Option<&str>) -> Result<Option<RefundFee>, Problem> {
-    value.map(|value| rows::by_name(name, value, &RefundFee::ALL, RefundFee::name)).transpose()
+    value.map(|value| field::parse_as::<values::RefundFee>(name, value)).transpose()
 }
 
 impl FeePlanJson {
     fn validate(&self, state: &ProvinceState, sp: SpId) -> Result<FeePlan, Problem> {
-        values::as_in_path("sp_id", self.sp_id.as_deref(), &sp)?;
-        let share = |share: &ShareJson| Ok((field::id("shares.sp_id", &share.sp_id)?, share.ppm.ppm("shares.ppm")?));
+        checks::as_in_path("sp_id", self.sp_id.as_deref(), &sp)?;
+        let share = |share: &ShareJson| Ok((field::parse("shares.sp_id", &share.sp_id)?, share.ppm.ppm("shares.ppm")?));
         let tomorrow = state.open_day().next();
         Ok(FeePlan {
             sp,
@@ -129,9 +122,9 @@ impl FeeRuleJson {
         let tier = |tier: &FeeTierJson| {
             Ok(Tier { upto: tier.upto_fen.map(Money::fen), ppm: tier.ppm.ppm("rules.tiers.ppm")? })
         };
-        let application = |name| rows::by_name("rules.application", name, &Application::ALL, Application::name);
+        let application = |name| field::parse_as::<values::Application>("rules.application", name);
         Ok(FeeRule {
-            product: self.product_id.as_deref().map(|id| field::id("rules.product_id", id)).transpose()?,
+            product: field::optional("rules.product_id", &self.product_id)?,
             application: self.application.as_deref().map(application).transpose()?,
             ppm: self.ppm.as_ref().map_or(Ok(0), |rate| rate.ppm("rules.ppm"))?,
             tiers: self.tiers.iter().map(tier).collect::<Result<_, Problem>>()?,
@@ -148,7 +141,7 @@ impl FeeRuleJson {
 /// Returns the last approved plan, which has no rules if there is none, with today's plan and the next one.
 #[utoipa::path(
     get, path = "/v1/sps/{id}/fee-plan", tag = "accounting", operation_id = "get_fee_plan",
-    params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
+    params(("id" = values::SpId, Path, description = "The SP", example = "S20260101120000000-44-00001")),
     responses((status = 200, description = "The plan", body = FeePlanJson)),
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -169,7 +162,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 /// Propose a fee plan.
 #[utoipa::path(
     put, path = "/v1/sps/{id}/fee-plan", tag = "accounting", operation_id = "set_fee_plan", request_body = FeePlanJson,
-    params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
+    params(("id" = values::SpId, Path, description = "The SP", example = "S20260101120000000-44-00001")),
     responses((status = 200, description = "Approved; the response to a repeated request", body = OperationResult)),
 )]
 async fn set(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {

@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use utoipa::ToSchema;
 
-use super::{Terms, values};
+use super::{Terms, checks};
 
 pub(super) fn routes() -> Vec<Route> {
     vec![route!(show, AccountingRead).unmasked(), route!(set, AgreementSet).unmasked()]
@@ -96,7 +96,7 @@ pub(crate) async fn propose(
             std::str::from_utf8(&call.body).map_err(|_| Problem::field(ErrorCode::InvalidText, "body", "not UTF-8"))?;
         LayoutJson { text: text.trim_start_matches('\u{feff}').to_owned(), ..LayoutJson::default() }
     };
-    values::as_in_path("name", request.name.as_deref(), &name)?;
+    checks::as_in_path("name", request.name.as_deref(), &name)?;
     let make = |_: &ProvinceState| {
         let invalid = |reason: String| Problem::refused(Refusal::TermsInvalid).with_field("text").with_detail(reason);
         if request.text.len() > LAYOUT_BYTES_MAX {

@@ -14,11 +14,11 @@ use super::rows;
 
 mod agreements;
 mod channel_fees;
+mod checks;
 mod fees;
 pub(super) mod layouts;
 pub(crate) mod payout_accounts;
 mod policy;
-mod values;
 
 pub(super) fn routes() -> Vec<Route> {
     [agreements::routes(), fees::routes(), policy::routes(), layouts::routes(), payout_accounts::routes()]

@@ -14,6 +14,8 @@ use mpss_domain::{Command, Refusal, SpId, State as ProvinceState};
 use mpss_http::approval::OperationResult;
 use mpss_http::validation::{field, text};
 use mpss_http::{ErrorCode, Problem};
+use mpss_values as values;
+use mpss_values::PayoutAccountStatus;
 use serde::Serialize;
 use serde_json::{Value, json};
 use utoipa::ToSchema;
@@ -35,8 +37,7 @@ pub(super) fn routes() -> Vec<Route> {
 #[schema(as = PayoutAccount)]
 struct PayoutAccountResponse<'a> {
     /// The counterparty.
-    #[schema(example = "sp:S20260101120000000-44-00001")]
-    counterparty: String,
+    counterparty: values::Counterparty,
     /// Account holder.
     name: &'a str,
     /// The bank's 12-digit CNAPS code, its BIC, or its name.
@@ -45,13 +46,18 @@ struct PayoutAccountResponse<'a> {
     #[schema(example = "2345")]
     last_four: &'a str,
     /// `active`, or `returned` once a payout to it was returned.
-    #[schema(example = "active")]
-    status: &'static str,
+    status: PayoutAccountStatus,
 }
 
 fn account_json(counterparty: &Counterparty, name: &str, account: &SettlementAccount) -> Value {
     let SettlementAccount { bank, last_four, .. } = account;
-    json!(PayoutAccountResponse { counterparty: counterparty.to_string(), name, bank, last_four, status: "active" })
+    json!(PayoutAccountResponse {
+        counterparty: counterparty.into(),
+        name,
+        bank,
+        last_four,
+        status: PayoutAccountStatus::Active
+    })
 }
 
 fn newest<'a>(state: &'a ProvinceState, counterparty: &Counterparty) -> Option<(&'a str, &'a SettlementAccount)> {
@@ -102,7 +108,7 @@ async fn set_of(api: &ApiState, call: &ApiRequest, counterparty: Counterparty) -
 /// Get the account that an SP is paid into.
 #[utoipa::path(
     get, path = "/v1/sps/{id}/payout-account", tag = "accounting", operation_id = "get_sp_payout_account",
-    params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
+    params(("id" = values::SpId, Path, description = "The SP", example = "S20260101120000000-44-00001")),
     responses((status = 200, description = "The last approved account, or else the one in the application", body = PayoutAccountResponse<'_>)),
 )]
 async fn show_of_sp(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -112,7 +118,7 @@ async fn show_of_sp(State(api): State<ApiState>, call: ApiRequest) -> HandlerRes
 /// Propose another account for an SP.
 #[utoipa::path(
     put, path = "/v1/sps/{id}/payout-account", tag = "accounting", operation_id = "set_sp_payout_account",
-    params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
+    params(("id" = values::SpId, Path, description = "The SP", example = "S20260101120000000-44-00001")),
     request_body = PayoutAccountRequest<'_>,
     responses((status = 200, description = "Approved; the response to a repeated request", body = OperationResult)),
 )]

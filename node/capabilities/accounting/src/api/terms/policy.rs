@@ -12,9 +12,9 @@ use mpss_domain::{BankName, BusinessDay, Command, Money, State as ProvinceState}
 use mpss_http::Problem;
 use mpss_http::approval::OperationResult;
 use mpss_http::validation::{field, text};
+use mpss_values::{Day, Input};
 
-use super::{Terms, values};
-use crate::api::rows;
+use super::{Terms, checks};
 
 pub(super) fn routes() -> Vec<Route> {
     vec![route!(show, AccountingRead).unmasked(), route!(set, AgreementSet).unmasked()]
@@ -26,12 +26,12 @@ const NUMBER_CHARS_MAX: usize = 34;
 const YEAR_MS: u64 = 366 * 86_400_000;
 
 fn validate_policy(input: &AccountingPolicyDocument, old: &AccountingPolicy) -> Result<AccountingPolicy, Problem> {
-    let days = |name, new: &Option<Vec<String>>, old: &[BusinessDay]| match new {
-        Some(days) => days.iter().map(|day| rows::day(name, day)).collect::<Result<Vec<_>, _>>(),
+    let days = |name, new: &Option<Vec<Input<Day>>>, old: &[BusinessDay]| match new {
+        Some(days) => days.iter().map(|day| field::parse(name, day)).collect::<Result<Vec<_>, _>>(),
         None => Ok(old.to_vec()),
     };
     let version = input.version.filter(|version| *version != old.version).unwrap_or(old.version + 1);
-    let positions_due = input.positions_due.as_deref().map(|time| values::minute("positions_due", time));
+    let positions_due = input.positions_due.as_deref().map(|time| checks::minute("positions_due", time));
     let custody_account = input.custody_account.as_ref().map(validate_custody_account);
     let additional = input.additional_custody_accounts.as_ref().map(validate_additional_accounts);
     let empty_every = input.empty_every_open_ms.unwrap_or(old.empty_every_open_ms);
@@ -52,10 +52,10 @@ fn validate_policy(input: &AccountingPolicyDocument, old: &AccountingPolicy) -> 
         vat_ppm: input.vat_ppm.unwrap_or(old.vat_ppm),
         accrue_vat: input.accrue_vat.unwrap_or(old.accrue_vat),
         close_year: input.close_year.unwrap_or(old.close_year),
-        invoice_name: values::optional_name("invoice_name", input.invoice_name.as_ref().unwrap_or(&old.invoice_name))?,
-        tax_id: values::registration_number("tax_id", input.tax_id.as_ref().unwrap_or(&old.tax_id))?,
+        invoice_name: checks::optional_name("invoice_name", input.invoice_name.as_ref().unwrap_or(&old.invoice_name))?,
+        tax_id: checks::registration_number("tax_id", input.tax_id.as_ref().unwrap_or(&old.tax_id))?,
     };
-    values::check_valid(new.invalid_field()).map(|()| new)
+    checks::check_valid(new.invalid_field()).map(|()| new)
 }
 
 fn validate_additional_accounts(
@@ -64,7 +64,7 @@ fn validate_additional_accounts(
     let mut accounts = Vec::new();
     for (name, account) in input {
         let name = name.parse::<BankName>().ok();
-        values::check_valid(name.is_none().then_some("additional_custody_accounts"))?;
+        checks::check_valid(name.is_none().then_some("additional_custody_accounts"))?;
         accounts.extend(name.zip(Some(validate_custody_account(account)?)));
     }
     Ok(accounts)

@@ -8,20 +8,19 @@ use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
 use mpss_api::leader::{TO_LEADER, remote_leader};
-use mpss_client::{MembersRequest, Topology};
+use mpss_client::{ClusterResponse, ConnectedProvince, LogInfo, MembersRequest, NodeChecks, ReplicaInfo, Topology};
 use mpss_cluster::{Contact, Member, MembershipError, ReplicaStatus, Role};
 use mpss_core::request_error::{RequestError, accepted};
 use mpss_core::topology;
+use mpss_domain::Command;
 use mpss_domain::alarms::AlarmCode;
 use mpss_domain::command::PermitGroupChange;
 use mpss_domain::staff::Permission;
-use mpss_domain::{Command, ProvinceId};
-use mpss_http::validation::field::{self, AsString};
+use mpss_http::validation::field;
 use mpss_http::validation::json::Str;
 use mpss_http::validation::text;
 use mpss_http::{ErrorCode, Problem, response};
-use serde::Serialize;
-use utoipa::ToSchema;
+use mpss_values::{DrainStatus, MembershipChange, ReplicaCondition, ReplicaRole};
 
 use super::replicas::{forward_to_node, queried_node};
 use crate::api::staff::approvals::permit_group_change;
@@ -42,195 +41,74 @@ const VOTERS_MAX: usize = 9;
 /// The maximum length of an address.
 const ADDRESS_CHARS_MAX: usize = 255;
 
-/// The province's Raft group.
-#[derive(Debug, Serialize, ToSchema)]
-#[schema(as = Cluster)]
-pub(crate) struct ClusterResponse {
-    /// The province.
-    #[schema(value_type = String, example = "44")]
-    province: AsString<ProvinceId>,
-    /// The province's name in English.
-    #[schema(example = "Guangdong")]
-    name: &'static str,
-    /// The province's name in Chinese.
-    #[schema(example = "广东")]
-    name_zh: &'static str,
-    /// The reporting replica. Only the leader knows the progress of the others.
-    reported_by: u64,
-    /// A replica number that has never been used, for a new replica.
-    unused_number: u64,
-    /// Number of the leader; null while there is none.
-    leader: Option<u64>,
-    /// Raft term.
-    term: u64,
-    /// The active state version at the reporting replica, which selects the business rules.
-    #[schema(example = 2)]
-    state_version: u16,
-    /// Every replica of the group.
-    replicas: Vec<ReplicaInfo>,
-    /// Other provinces that this node is connected to, and the national platform (`00`).
-    provinces: Vec<ConnectedProvince>,
-    /// The log positions of the reporting replica.
-    log: LogInfo,
-    /// Number of requests in flight at the reporting node.
-    requests_in_flight: usize,
-    /// Fingerprints of the secrets that all nodes of a province share, by setting. A difference between two nodes is a
-    /// misconfiguration.
-    #[schema(example = json!({ "password.peppers.1": "5f3c09a1" }))]
-    secrets: BTreeMap<String, String>,
-    /// Whether payouts are held after a restore.
-    payouts_held: bool,
-    /// Number of SPs with the alarm `webhook_failing`.
-    sps_with_failing_webhooks: usize,
-    /// Checks of the reporting node; null unless the request has `node`.
-    checks: Option<NodeChecks>,
-}
-
-/// Readiness and state of one node.
-#[derive(Debug, Serialize, ToSchema)]
-pub(crate) struct NodeChecks {
-    /// Why `/readyz` fails; null if the node is ready.
-    not_ready: Option<String>,
-    /// `grace` while a draining node still serves clients, and then `complete`; null if it is not draining.
-    #[schema(example = "complete")]
-    drain: Option<&'static str>,
-    /// Whether the debits of its ledger equal the credits.
-    balanced: bool,
-    /// The log position of the ledger and the digest.
-    log_index: u64,
-    /// Digest of the state, as in the trial balance.
-    digest: String,
-}
-
-impl NodeChecks {
-    async fn run(api: &ApiState) -> Self {
-        let problem = super::health::ready(State(api.clone())).await.err();
-        let books = api.context.replica.view().trial_balance();
-        let drain = &api.context.drain;
-        Self {
-            drain: drain.since_ms().map(|_| if drain.refuses_clients() { "complete" } else { "grace" }),
-            not_ready: problem.map(|problem| problem.detail_text().unwrap_or_default().to_owned()),
-            balanced: books.debits == books.credits,
-            log_index: books.index,
-            digest: format!("{:032x}", books.digest),
-        }
+async fn run_checks(api: &ApiState) -> NodeChecks {
+    let problem = super::health::ready(State(api.clone())).await.err();
+    let books = api.context.replica.view().trial_balance();
+    let drain = &api.context.drain;
+    NodeChecks {
+        drain: drain
+            .since_ms()
+            .map(|_| if drain.refuses_clients() { DrainStatus::Complete } else { DrainStatus::Grace }),
+        not_ready: problem.map(|problem| problem.detail_text().unwrap_or_default().to_owned()),
+        balanced: books.debits == books.credits,
+        log_index: books.index,
+        digest: format!("{:032x}", books.digest),
     }
 }
 
-/// A province that this node is configured to exchange purchases with.
-#[derive(Debug, Serialize, ToSchema)]
-#[schema(as = ConnectedProvince)]
-pub(crate) struct ConnectedProvince {
-    /// The province.
-    #[schema(value_type = String, example = "51")]
-    province: AsString<ProvinceId>,
-}
-
-/// A replica of the group.
-#[derive(Debug, Serialize, ToSchema)]
-#[schema(as = ClusterReplica)]
-pub(crate) struct ReplicaInfo {
-    /// The replica's number.
-    pub(crate) node: u64,
-    /// `leader`, `follower`, `candidate`, `learner`, `stopped`, or `voter` if the role is unknown.
-    #[schema(example = "leader")]
-    pub(crate) role: &'static str,
-    /// Whether it is a voter.
-    pub(crate) votes: bool,
-    /// Raft address: `host:port`.
-    pub(crate) raft_address: String,
-    /// Base URL of its public API.
-    pub(crate) http_url: String,
-    /// The last log index that the replica is known to have; null if unknown.
-    pub(crate) replicated: Option<u64>,
-    /// The number of log entries that the replica is behind; null if unknown.
-    pub(crate) lag: Option<u64>,
-    /// `up_to_date`, `behind`, `unreachable` (no contact with the leader for several election timeouts) or `unknown`.
-    #[schema(example = "up_to_date")]
-    pub(crate) health: &'static str,
-    /// Time since the leader's last contact with the replica, in ms; null if unknown.
-    #[schema(example = 40)]
-    pub(crate) silent_ms: Option<u64>,
-    /// The oldest state version that the replica's binary supports; null if unknown.
-    #[schema(example = 1)]
-    pub(crate) oldest_state_version: Option<u16>,
-    /// The newest state version that the replica's binary supports. The group upgrades to the newest that all replicas
-    /// support.
-    #[schema(example = 2)]
-    pub(crate) newest_state_version: Option<u16>,
-}
-
-/// Log positions of a replica.
-#[derive(Debug, Serialize, ToSchema)]
-#[schema(as = ClusterLog)]
-pub(crate) struct LogInfo {
-    /// Oldest log entry it still has.
-    first: u64,
-    /// Last log entry it has.
-    last: u64,
-    /// Last log entry known to be on a quorum.
-    committed: u64,
-    /// Last log entry applied.
-    applied: u64,
-    /// Last log entry in its newest snapshot.
-    snapshot: u64,
-}
-
-impl ClusterResponse {
-    /// Returns this replica's view of the group.
-    pub(crate) fn new(api: &ApiState) -> Self {
-        let province = api.here();
-        let replica = &api.context.replica;
-        let requests_in_flight = api.in_flight.count();
-        let provinces =
-            api.context.peer_urls().into_keys().map(|province| ConnectedProvince { province: AsString(province) });
-        let status = &replica.watch().borrow().clone();
-        let (versions, contact) = (replica.versions(), replica.contact());
-        let replica = |node: &u64, member: &Member, votes: bool| ReplicaInfo {
-            oldest_state_version: versions.supported.get(node).map(|range| range.oldest.0),
-            newest_state_version: versions.supported.get(node).map(|range| range.newest.0),
-            ..self::replica((status, &contact), *node, member, votes)
-        };
-        let voters = status.voters.iter().map(|(node, member)| replica(node, member, true));
-        let learners = status.learners.iter().map(|(node, member)| replica(node, member, false));
-        Self {
-            province: AsString(province),
-            name: province.name_en(),
-            name_zh: province.name_zh(),
-            reported_by: status.node,
-            unused_number: api.context.replica.unused_number(),
-            leader: status.leader,
-            term: status.term,
-            state_version: versions.active.0,
-            replicas: voters.chain(learners).collect(),
-            provinces: provinces.collect(),
-            log: LogInfo {
-                first: status.first_log,
-                last: status.last_log,
-                committed: status.committed,
-                applied: status.applied,
-                snapshot: status.snapshot,
-            },
-            requests_in_flight,
-            secrets: mpss_secrets::fingerprints::of(&api.context.settings),
-            payouts_held: api.context.replica.read(|state| state.check_payouts_released().is_err()),
-            sps_with_failing_webhooks: api
-                .context
-                .alarms
-                .open()
-                .iter()
-                .filter(|alarm| alarm.name == AlarmCode::WebhookFailing.name())
-                .count(),
-            checks: None,
-        }
-    }
-
-    pub(crate) fn replicas(&self) -> &[ReplicaInfo] {
-        &self.replicas
+/// Returns this replica's view of the group.
+pub(crate) fn describe_group(api: &ApiState) -> ClusterResponse {
+    let province = api.here();
+    let replica = &api.context.replica;
+    let requests_in_flight = api.in_flight.count();
+    let provinces = api.context.peer_urls().into_keys().map(|province| ConnectedProvince { province: province.into() });
+    let status = &replica.watch().borrow().clone();
+    let (versions, contact) = (replica.versions(), replica.contact());
+    let replica = |node: &u64, member: &Member, votes: bool| ReplicaInfo {
+        oldest_state_version: versions.supported.get(node).map(|range| range.oldest.0),
+        newest_state_version: versions.supported.get(node).map(|range| range.newest.0),
+        ..describe_replica((status, &contact), *node, member, votes)
+    };
+    let voters = status.voters.iter().map(|(node, member)| replica(node, member, true));
+    let learners = status.learners.iter().map(|(node, member)| replica(node, member, false));
+    ClusterResponse {
+        province: province.into(),
+        name: province.name_en().to_owned(),
+        name_zh: province.name_zh().to_owned(),
+        reported_by: status.node,
+        unused_number: api.context.replica.unused_number(),
+        leader: status.leader,
+        term: status.term,
+        state_version: versions.active.0,
+        replicas: voters.chain(learners).collect(),
+        provinces: provinces.collect(),
+        log: LogInfo {
+            first: status.first_log,
+            last: status.last_log,
+            committed: status.committed,
+            applied: status.applied,
+            snapshot: status.snapshot,
+        },
+        requests_in_flight,
+        secrets: mpss_secrets::fingerprints::of(&api.context.settings),
+        payouts_held: api.context.replica.read(|state| state.check_payouts_released().is_err()),
+        sps_with_failing_webhooks: api
+            .context
+            .alarms
+            .open()
+            .iter()
+            .filter(|alarm| alarm.name == AlarmCode::WebhookFailing.name())
+            .count(),
+        checks: None,
     }
 }
 
-fn replica((status, contact): (&ReplicaStatus, &Contact), node: u64, member: &Member, votes: bool) -> ReplicaInfo {
+fn describe_replica(
+    (status, contact): (&ReplicaStatus, &Contact),
+    node: u64,
+    member: &Member,
+    votes: bool,
+) -> ReplicaInfo {
     let itself = node == status.node;
     let replicated = if itself { Some(status.last_log) } else { status.replicated.get(&node).copied() };
     // Measure against the commit index, because the leader's last entries may still be in flight.
@@ -238,11 +116,11 @@ fn replica((status, contact): (&ReplicaStatus, &Contact), node: u64, member: &Me
     ReplicaInfo {
         node,
         role: match (itself, status.leader == Some(node), votes) {
-            (true, ..) => role_name(status.role),
-            (_, true, _) => "leader",
-            (.., false) => "learner",
-            _ if status.leader.is_some() => "follower",
-            _ => "voter",
+            (true, ..) => role_of(status.role),
+            (_, true, _) => ReplicaRole::Leader,
+            (.., false) => ReplicaRole::Learner,
+            _ if status.leader.is_some() => ReplicaRole::Follower,
+            _ => ReplicaRole::Voter,
         },
         votes,
         raft_address: member.raft_address.clone(),
@@ -250,10 +128,10 @@ fn replica((status, contact): (&ReplicaStatus, &Contact), node: u64, member: &Me
         replicated,
         lag,
         health: match lag {
-            _ if contact.is_connected(node) == Some(false) => "unreachable",
-            Some(lag) if lag <= LAG_MAX => "up_to_date",
-            Some(_) => "behind",
-            None => "unknown",
+            _ if contact.is_connected(node) == Some(false) => ReplicaCondition::Unreachable,
+            Some(lag) if lag <= LAG_MAX => ReplicaCondition::UpToDate,
+            Some(_) => ReplicaCondition::Behind,
+            None => ReplicaCondition::Unknown,
         },
         silent_ms: contact.replicas.get(&node).map(|silent| silent.as_millis() as u64),
         oldest_state_version: None,
@@ -263,18 +141,19 @@ fn replica((status, contact): (&ReplicaStatus, &Contact), node: u64, member: &Me
 
 /// Returns `true` if a leader has at least two other voters, and all of them are reachable and up to date.
 pub(super) fn are_followers_healthy(status: &ReplicaStatus, contact: &Contact) -> bool {
-    let is_healthy =
-        |(node, member): (&u64, &Member)| replica((status, contact), *node, member, true).health == "up_to_date";
+    let is_healthy = |(node, member): (&u64, &Member)| {
+        describe_replica((status, contact), *node, member, true).health == ReplicaCondition::UpToDate
+    };
     status.voters.len() > 2 && status.voters.iter().all(is_healthy)
 }
 
-pub(crate) const fn role_name(role: Role) -> &'static str {
+pub(crate) const fn role_of(role: Role) -> ReplicaRole {
     match role {
-        Role::Leader => "leader",
-        Role::Follower => "follower",
-        Role::Candidate => "candidate",
-        Role::Learner => "learner",
-        Role::Stopped => "stopped",
+        Role::Leader => ReplicaRole::Leader,
+        Role::Follower => ReplicaRole::Follower,
+        Role::Candidate => ReplicaRole::Candidate,
+        Role::Learner => ReplicaRole::Learner,
+        Role::Stopped => ReplicaRole::Stopped,
     }
 }
 
@@ -291,8 +170,8 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
         if node != api.context.number {
             return forward_to_node(&api, &call, node).await;
         }
-        let checks = Some(NodeChecks::run(&api).await);
-        return Ok(response::found(&ClusterResponse { checks, ..ClusterResponse::new(&api) }));
+        let checks = Some(run_checks(&api).await);
+        return Ok(response::found(&ClusterResponse { checks, ..describe_group(&api) }));
     }
     let status = api.context.replica.watch().borrow().clone();
     if let Some(leader) = remote_leader(&status)
@@ -302,7 +181,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
     {
         return Ok(response);
     }
-    Ok(response::found(&ClusterResponse::new(&api)))
+    Ok(response::found(&describe_group(&api)))
 }
 
 /// Get the province's topology.
@@ -316,25 +195,6 @@ async fn show_topology(State(api): State<ApiState>, call: ApiRequest) -> Handler
     call.query(&[])?;
     Ok(response::found(&topology::describe(&api.context).await))
 }
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum MembersChange {
-    AddLearner,
-    ChangeVoters,
-    RemoveLearner,
-    TransferLeadership,
-    Drain,
-    Undrain,
-}
-
-const CHANGES: [(&str, MembersChange); 6] = [
-    ("add_learner", MembersChange::AddLearner),
-    ("change_voters", MembersChange::ChangeVoters),
-    ("remove_learner", MembersChange::RemoveLearner),
-    ("transfer_leadership", MembersChange::TransferLeadership),
-    ("drain", MembersChange::Drain),
-    ("undrain", MembersChange::Undrain),
-];
 
 /// Change the members of the cluster.
 ///
@@ -350,10 +210,10 @@ const CHANGES: [(&str, MembersChange); 6] = [
 pub(crate) async fn change_members(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let key = call.key()?;
     let input: MembersRequest<'_> = call.json()?;
-    let change = field::choice("change", input.change.as_str(), &CHANGES)?;
+    let change = field::parse("change", &input.change)?;
     check_fields(&input, change)?;
     let permit = permit_command(&input, change)?;
-    if !matches!(change, MembersChange::Drain | MembersChange::Undrain) || call.caller.principal().is_none() {
+    if !matches!(change, MembershipChange::Drain | MembershipChange::Undrain) || call.caller.principal().is_none() {
         return Box::pin(apply_change(&api, &call, &input, change, permit)).await;
     }
     // A drain is not in the replicated state, so a second command stores the key. That command follows the change,
@@ -364,7 +224,7 @@ pub(crate) async fn change_members(State(api): State<ApiState>, call: ApiRequest
     let id = request.command(record()).request;
     replica.recall_response(id).await.map_err(RequestError::from)?;
     if let Some(first) = replica.read(|state| id.and_then(|id| state.stored_reply(id))) {
-        return Ok(response::changed(StatusCode::OK, &ClusterResponse::new(&api), &accepted(first)?));
+        return Ok(response::changed(StatusCode::OK, &describe_group(&api), &accepted(first)?));
     }
     let applied = Box::pin(apply_change(&api, &call, &input, change, permit)).await?;
     if applied.status() == StatusCode::OK && api.context.propose(&request, record()).await.is_err() {
@@ -378,7 +238,7 @@ async fn apply_change(
     api: &ApiState,
     call: &ApiRequest,
     input: &MembersRequest<'_>,
-    change: MembersChange,
+    change: MembershipChange,
     permit: PermitGroupChange,
 ) -> HandlerResult {
     if call.caller.principal().is_some() {
@@ -389,15 +249,17 @@ async fn apply_change(
     }
     let replica = &api.context.replica;
     let done = match change {
-        MembersChange::AddLearner => replica.add_learner(requested_node(input)?, requested_member(input)?).await,
-        MembersChange::ChangeVoters => replica.change_voters(requested_voters(input)?).await,
-        MembersChange::RemoveLearner => replica.remove_learner(requested_node(input)?).await,
-        MembersChange::TransferLeadership => topology::transfer_leadership(&api.context, requested_node(input)?).await,
-        MembersChange::Drain | MembersChange::Undrain if requested_node(input)? != api.context.number => {
+        MembershipChange::AddLearner => replica.add_learner(requested_node(input)?, requested_member(input)?).await,
+        MembershipChange::ChangeVoters => replica.change_voters(requested_voters(input)?).await,
+        MembershipChange::RemoveLearner => replica.remove_learner(requested_node(input)?).await,
+        MembershipChange::TransferLeadership => {
+            topology::transfer_leadership(&api.context, requested_node(input)?).await
+        }
+        MembershipChange::Drain | MembershipChange::Undrain if requested_node(input)? != api.context.number => {
             return forward_to_node(api, call, requested_node(input)?).await;
         }
-        MembersChange::Drain => topology::drain(&api.context).await,
-        MembersChange::Undrain => {
+        MembershipChange::Drain => topology::drain(&api.context).await,
+        MembershipChange::Undrain => {
             api.context.drain.end();
             Ok(())
         }
@@ -405,7 +267,7 @@ async fn apply_change(
     match done {
         Ok(()) => {
             tracing::warn!(change = input.change.as_str(), node = input.node, voters = ?input.voters, "the group was changed");
-            Ok(response::found(&ClusterResponse::new(api)))
+            Ok(response::found(&describe_group(api)))
         }
         Err(MembershipError::NotLeader(Some(leader))) => api.leader.forward(call, &leader).await,
         Err(MembershipError::NotLeader(None)) => {
@@ -417,21 +279,21 @@ async fn apply_change(
 }
 
 /// Returns the command that authorizes this change, with the description that the checker reads.
-fn permit_command(input: &MembersRequest<'_>, change: MembersChange) -> Result<PermitGroupChange, Problem> {
+fn permit_command(input: &MembersRequest<'_>, change: MembershipChange) -> Result<PermitGroupChange, Problem> {
     let target = match change {
-        MembersChange::AddLearner => {
+        MembershipChange::AddLearner => {
             let Member { raft_address, http_url } = requested_member(input)?;
             format!("{} {raft_address} {http_url}", requested_node(input)?)
         }
-        MembersChange::ChangeVoters => format!("{:?}", requested_voters(input)?),
+        MembershipChange::ChangeVoters => format!("{:?}", requested_voters(input)?),
         _ => requested_node(input)?.to_string(),
     };
     let of_members =
-        !matches!(change, MembersChange::TransferLeadership | MembersChange::Drain | MembersChange::Undrain);
+        !matches!(change, MembershipChange::TransferLeadership | MembershipChange::Drain | MembershipChange::Undrain);
     Ok(PermitGroupChange { of_members, change: format!("{} {target}", input.change.as_str()) })
 }
 
-fn check_fields(input: &MembersRequest<'_>, change: MembersChange) -> Result<(), Problem> {
+fn check_fields(input: &MembersRequest<'_>, change: MembershipChange) -> Result<(), Problem> {
     let given = BTreeMap::from([
         ("node", input.node.is_some()),
         ("raft_address", input.raft_address.is_some()),
@@ -439,8 +301,8 @@ fn check_fields(input: &MembersRequest<'_>, change: MembersChange) -> Result<(),
         ("voters", input.voters.is_some()),
     ]);
     let wanted: &[&str] = match change {
-        MembersChange::AddLearner => &["node", "raft_address", "http_url"],
-        MembersChange::ChangeVoters => &["voters"],
+        MembershipChange::AddLearner => &["node", "raft_address", "http_url"],
+        MembershipChange::ChangeVoters => &["voters"],
         _ => &["node"],
     };
     for (field, given) in given {

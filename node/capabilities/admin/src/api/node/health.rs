@@ -8,12 +8,12 @@ use axum::response::{IntoResponse, Response};
 use mpss_api::access::{Route, route};
 use mpss_api::api_request::HandlerResult;
 use mpss_api::api_state::ApiState;
+use mpss_client::HealthResponse;
 use mpss_cluster::Role;
 use mpss_http::{ErrorCode, Problem, response};
-use serde::Serialize;
-use utoipa::ToSchema;
+use mpss_values::HealthStatus;
 
-use super::cluster::{are_followers_healthy, role_name};
+use super::cluster::{are_followers_healthy, role_of};
 
 /// The weight of a leader whose followers can take the requests, in percent. Replication and the outbox cost a leader
 /// about as much as a follower spends on its replica and half of the requests.
@@ -28,18 +28,6 @@ pub(crate) fn routes() -> Vec<Route> {
     ]
 }
 
-/// The result of a successful health check.
-#[derive(Debug, Serialize, ToSchema)]
-#[schema(as = Health)]
-pub(crate) struct HealthResponse {
-    /// `ok` for the liveness check, `ready` for the readiness check.
-    #[schema(example = "ok")]
-    status: &'static str,
-    /// Raft role of the node's replica.
-    #[schema(example = "follower")]
-    role: &'static str,
-}
-
 /// Liveness check.
 ///
 /// Returns 200 while the node's replica is running.
@@ -52,7 +40,7 @@ pub(crate) async fn live(State(api): State<ApiState>) -> HandlerResult {
     if role == Role::Stopped {
         return Err(Problem::detailed(ErrorCode::NotReady, "the replica has stopped"));
     }
-    Ok(response::found(&HealthResponse { status: "ok", role: role_name(role) }))
+    Ok(response::found(&HealthResponse { status: HealthStatus::Ok, role: role_of(role) }))
 }
 
 /// Readiness check.
@@ -103,7 +91,7 @@ pub(crate) async fn ready(State(api): State<ApiState>) -> HandlerResult {
     if !api.context.replica.is_quorum_confirmed().await {
         return not_ready("the leader has no timely contact with a quorum: check the network and the disks");
     }
-    Ok(response::found(&HealthResponse { status: "ready", role: role_name(role) }))
+    Ok(response::found(&HealthResponse { status: HealthStatus::Ready, role: role_of(role) }))
 }
 
 /// Weight for a load balancer.

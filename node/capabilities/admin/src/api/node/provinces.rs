@@ -9,6 +9,7 @@ use mpss_domain::Command;
 use mpss_domain::command::SetProvinceConnected;
 use mpss_http::approval::OperationResult;
 use mpss_http::validation::{field, text};
+use mpss_values as values;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -33,7 +34,7 @@ struct ConnectionRequest {
 /// the province from all provinces that copy the directory.
 #[utoipa::path(
     post, path = "/v1/provinces/{id}/disconnect", tag = "operation", operation_id = "disconnect_province",
-    params(("id" = String, Path, description = "The province", example = "51")),
+    params(("id" = values::ProvinceId, Path, description = "The province", example = "51")),
     request_body = ConnectionRequest,
     responses((status = 200, description = "The province is disconnected", body = OperationResult)),
 )]
@@ -46,7 +47,7 @@ async fn disconnect(State(api): State<ApiState>, call: ApiRequest) -> HandlerRes
 /// Undoes a disconnection that was made here. One that the national platform or the other province has made remains.
 #[utoipa::path(
     post, path = "/v1/provinces/{id}/connect", tag = "operation", operation_id = "connect_province",
-    params(("id" = String, Path, description = "The province", example = "51")),
+    params(("id" = values::ProvinceId, Path, description = "The province", example = "51")),
     request_body = ConnectionRequest,
     responses((status = 200, description = "A repeated request that has been approved", body = OperationResult)),
 )]

@@ -9,7 +9,6 @@ use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
 use mpss_client::{
     PurchasePeriod, RecentPurchasesResponse, ServiceIndicator, ServiceLevelDay, ServiceLevelsResponse, ServiceOutage,
-    yuan,
 };
 use mpss_config::ServiceLevelSettings;
 use mpss_core::service_levels::files::time_of;
@@ -18,6 +17,8 @@ use mpss_core::service_levels::{self, ProvinceHistory};
 use mpss_domain::base::time::IdError;
 use mpss_domain::{BusinessDay, LogTime};
 use mpss_http::{ErrorCode, Problem, response};
+use mpss_values as values;
+use mpss_values::{IndicatorName, YuanSum};
 
 /// Maximum number of outages in a report.
 const OUTAGES_MAX: usize = 100;
@@ -34,36 +35,32 @@ pub(crate) fn routes() -> Vec<Route> {
 #[utoipa::path(
     get, path = "/v1/service-levels", tag = "operation", operation_id = "get_service_levels",
     params(
-        ("month" = Option<String>, Query, pattern = "^20[0-9]{2}-(0[1-9]|1[0-2])$", description = "A calendar month in China; defaults to the current one", example = "2026-11"),
+        ("month" = Option<values::Month>, Query, description = "A calendar month in China; defaults to the current one", example = "2026-11"),
     ),
     responses((status = 200, description = "The report", body = ServiceLevelsResponse)),
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (given, context) = (call.query(&["month"])?, &api.context);
-    let today = LogTime(context.env.clock.wall_ms()).business_day().to_string();
-    let month = given.get("month").unwrap_or(&today[.."2026-11".len()]);
-    let first = format!("{month}-01").parse::<BusinessDay>().ok().filter(|_| month.starts_with("20"));
-    let first =
-        first.ok_or_else(|| Problem::field(ErrorCode::InvalidTime, "month", "a month is written as 2026-11"))?;
-    let days: Vec<_> = (first.0..first.0 + 31).map(BusinessDay).filter(|day| day.month() == first.month()).collect();
-    let last = days[days.len() - 1];
+    let month = given
+        .value::<values::Month>("month")?
+        .unwrap_or_else(|| mpss_domain::Month::at(LogTime(context.env.clock.wall_ms())));
+    let (first, last) = (month.first_day(), month.last_day());
 
     let (found, targets) = (service_levels::of_province(context, first, last).await, &context.settings.service_levels);
     let time = measured(&found, &time_of(first, last));
     let mut outages = found.history.outages(&time);
     outages.sort_by_key(|outage| Reverse(outage.end - outage.start));
-    let outages = outages.iter().take(OUTAGES_MAX).map(|outage| ServiceOutage {
-        from: LogTime(outage.start).to_string(),
-        duration_ms: outage.end - outage.start,
-    });
-    let days = days.into_iter().map(|day| ServiceLevelDay {
-        day: day.to_string(),
-        indicators: indicators(&found, &time_of(day, day), targets),
-    });
-    let shown = |at: u64| (!time.is_empty()).then(|| LogTime(at).to_string());
+    let outages = outages
+        .iter()
+        .take(OUTAGES_MAX)
+        .map(|outage| ServiceOutage { from: LogTime(outage.start).into(), duration_ms: outage.end - outage.start });
+    let days = (first.0..=last.0)
+        .map(BusinessDay)
+        .map(|day| ServiceLevelDay { day: day.into(), indicators: indicators(&found, &time_of(day, day), targets) });
+    let shown = |at: u64| (!time.is_empty()).then(|| LogTime(at).into());
     Ok(response::found(&ServiceLevelsResponse {
-        province: context.province.to_string(),
-        month: month.to_owned(),
+        province: context.province.into(),
+        month: month.into(),
         measured_from: shown(time.start),
         measured_until: shown(time.end),
         missing_nodes: found.missing_nodes.clone(),
@@ -80,21 +77,12 @@ fn measured(found: &ProvinceHistory, time: &Range<u64>) -> Range<u64> {
 }
 
 fn indicators(found: &ProvinceHistory, time: &Range<u64>, targets: &ServiceLevelSettings) -> Vec<ServiceIndicator> {
-    let share = |name: &str, target_ppm: u64, good: u64, total: u64| {
+    let share = |name: IndicatorName, target_ppm: u64, good: u64, total: u64| {
         let achieved_ppm = (u128::from(good) * 1_000_000).checked_div(u128::from(total)).map(|ppm| ppm as u64);
         let met = achieved_ppm.map(|achieved| achieved >= target_ppm);
-        ServiceIndicator {
-            name: name.to_owned(),
-            limit_ms: None,
-            target_ppm,
-            total,
-            good,
-            achieved_ppm,
-            met,
-            p99_ms: None,
-        }
+        ServiceIndicator { name, limit_ms: None, target_ppm, total, good, achieved_ppm, met, p99_ms: None }
     };
-    let timed = |name: &str, durations: &Durations, limit_ms: u64, target_ppm: u64| ServiceIndicator {
+    let timed = |name: IndicatorName, durations: &Durations, limit_ms: u64, target_ppm: u64| ServiceIndicator {
         limit_ms: Some(limit_ms),
         p99_ms: durations.p99_ms(),
         ..share(name, target_ppm, durations.within(limit_ms), durations.total())
@@ -104,10 +92,15 @@ fn indicators(found: &ProvinceHistory, time: &Range<u64>, targets: &ServiceLevel
     let unavailable_ms: u64 = found.history.outages(&time).iter().map(|outage| outage.end - outage.start).sum();
     let measured_ms = time.end - time.start;
     vec![
-        share("availability", targets.availability_ppm, measured_ms.saturating_sub(unavailable_ms), measured_ms),
-        timed("purchase_latency", &requests.latency, targets.purchase_ms, targets.purchase_ppm),
-        timed("delivery_time", &orders.delivery, targets.delivery_ms, targets.delivery_ppm),
-        timed("refund_time", &orders.refund, targets.refund_ms, targets.refund_ppm),
+        share(
+            IndicatorName::Availability,
+            targets.availability_ppm,
+            measured_ms.saturating_sub(unavailable_ms),
+            measured_ms,
+        ),
+        timed(IndicatorName::PurchaseLatency, &requests.latency, targets.purchase_ms, targets.purchase_ppm),
+        timed(IndicatorName::DeliveryTime, &orders.delivery, targets.delivery_ms, targets.delivery_ppm),
+        timed(IndicatorName::RefundTime, &orders.refund, targets.refund_ms, targets.refund_ppm),
     ]
 }
 
@@ -133,11 +126,11 @@ fn recent(periods: &Periods, now: LogTime, length_ms: u64, count: u64) -> (Purch
     let describe = |time: Range<u64>| {
         let PeriodFigures { requests, orders } = periods.sum(&time);
         PurchasePeriod {
-            from: LogTime(time.start).to_string(),
+            from: LogTime(time.start).into(),
             duration_ms: time.end.min(now.0).saturating_sub(time.start),
             delivered: orders.delivered,
             failed: orders.undelivered.saturating_add(requests.refused).saturating_add(requests.latency.failed),
-            amount: yuan(orders.amount_fen),
+            amount: YuanSum(orders.amount_fen.into()),
             p99_ms: requests.latency.p99_ms(),
         }
     };
@@ -153,8 +146,8 @@ fn recent(periods: &Periods, now: LogTime, length_ms: u64, count: u64) -> (Purch
 #[utoipa::path(
     get, path = "/v1/cluster/service-levels", tag = "operation", operation_id = "get_replica_service_levels",
     params(
-        ("from" = String, Query, format = Date, description = "The first day", example = "2026-11-23"),
-        ("to" = String, Query, format = Date, description = "The last day", example = "2026-11-24"),
+        ("from" = values::Day, Query, description = "The first day", example = "2026-11-23"),
+        ("to" = values::Day, Query, description = "The last day", example = "2026-11-24"),
     ),
     responses((status = 200, description = "The measurements, in an internal format", body = Object, content_type = "application/json")),
 )]

@@ -5,16 +5,16 @@ use std::collections::BTreeMap;
 
 use askama::Template;
 use axum::extract::State;
-use axum::response::{IntoResponse, Response};
+use axum::response::Response;
 use mpss_api::access::{Route, route};
 use mpss_api::api_state::ApiState;
 use mpss_api::daily_sales::DailySales;
 use mpss_api::html::html;
-use mpss_client::{StorageResponse, byte_size};
-use mpss_core::amount::YuanSum;
+use mpss_client::{ReplicaInfo, StorageResponse, byte_size};
 use mpss_domain::{RowCounts, State as ProvinceState};
+use mpss_values::{ReplicaCondition, YuanSum};
 
-use super::cluster::{ClusterResponse, ReplicaInfo};
+use super::cluster::describe_group;
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![route!(show, GroupRead).unmasked()]
@@ -128,7 +128,7 @@ fn groups(state: &ProvinceState) -> Vec<Group> {
 )]
 pub(crate) async fn show(State(api): State<ApiState>) -> Response {
     let term = api.context.replica.watch().borrow().term;
-    let cluster = ClusterResponse::new(&api);
+    let cluster = describe_group(&api);
     // Read locally, so that the page also works without a leader.
     let state = api.context.replica.view();
     let books = state.trial_balance();
@@ -140,14 +140,14 @@ pub(crate) async fn show(State(api): State<ApiState>) -> Response {
         zh,
         en,
         reported_by: api.context.replica.watch().borrow().node,
-        replicas: cluster.replicas(),
+        replicas: &cluster.replicas,
         links_replicas: api.context.settings.auth.is_development(),
         term,
         version: state.version().to_string(),
         index: state.index(),
         today: api.today.today(&state, api.wall_time(), api.context.env.clock.monotonic()),
         wallets: YuanSum(in_wallets.sum()).to_string(),
-        explains: cluster.replicas().iter().any(|replica| replica.health == "unknown"),
+        explains: cluster.replicas.iter().any(|replica| replica.health == ReplicaCondition::Unknown),
         balanced: books.debits == books.credits,
         groups: groups(&state),
         counts: state.row_counts(),

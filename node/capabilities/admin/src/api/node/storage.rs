@@ -72,11 +72,11 @@ fn loss_info(loss: JournalLoss) -> LossInfo {
     let LostRange { start, end, after, before } = lost_range(&loss.range);
     LossInfo {
         range: OffsetRange { start, end },
-        after: after.map(|at| at.to_string()),
-        before: before.map(|at| at.to_string()),
+        after: after.map(Into::into),
+        before: before.map(Into::into),
         unanswered: loss.unanswered,
         accepted: loss.is_accepted,
-        since: LogTime(loss.since_ms).to_string(),
+        since: LogTime(loss.since_ms).into(),
     }
 }
 
@@ -84,9 +84,9 @@ fn acceptance_info(acceptance: &LossAcceptance) -> AcceptedLossInfo {
     let LostRange { start, end, after, before } = acceptance.range;
     AcceptedLossInfo {
         range: OffsetRange { start, end },
-        after: after.map(|at| at.to_string()),
-        before: before.map(|at| at.to_string()),
-        accepted_at: acceptance.at.to_string(),
+        after: after.map(Into::into),
+        before: before.map(Into::into),
+        accepted_at: acceptance.at.into(),
         maker: acceptance.maker.clone(),
         reason: acceptance.reason.clone(),
     }
@@ -97,7 +97,7 @@ fn scrub_info((kind, status): (DataKind, ScrubStatus)) -> ScrubInfo {
         data: kind.name().to_owned(),
         passes: status.passes,
         served_request: status.served_request,
-        finished_at: status.finished_ms.map(|ms| LogTime(ms).to_string()),
+        finished_at: status.finished_ms.map(|ms| LogTime(ms).into()),
         bytes: status.bytes,
         repaired: status.repaired,
         unrepaired: status.unrepaired,

@@ -30,7 +30,7 @@ struct ShareTraceContext {
     )]
     traceparent: String,
     /// The party that chose to record the trace: `mpss=node` or `mpss=caller`.
-    #[schema(example = "mpss=node")]
+    #[schema(pattern = "^mpss=(node|caller)$", example = "mpss=node")]
     tracestate: String,
 }
 
@@ -56,7 +56,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.query(&[])?;
     let trace_id = parse_trace_id(call.param("trace_id"))
         .ok_or_else(|| Problem::field(ErrorCode::InvalidId, "trace_id", "expected 32 lower-case hexadecimal digits"))?;
-    let order_ids = traces::orders_of(&api.context, trace_id).iter().map(ToString::to_string).collect();
+    let order_ids = traces::orders_of(&api.context, trace_id).iter().map(Into::into).collect();
     Ok(response::found(&TraceResponse { order_ids }))
 }
 

@@ -22,9 +22,7 @@ use mpss_domain::{ApprovalId, Command, Effect, Msisdn, Outcome, Refusal, State a
 use mpss_http::approval::OperationResult;
 use mpss_http::validation::text;
 use mpss_http::{Problem, response};
-use utoipa::ToSchema;
-
-use super::names_of;
+use mpss_values as values;
 
 /// The time within which an approved change of the Raft group must be made, in ms.
 const PERMIT_MS: u64 = 3_600_000;
@@ -42,26 +40,30 @@ pub(super) fn routes() -> Vec<Route> {
 fn describe(api: &ApiState, state: &ProvinceState, row: &ApprovalRequest, caller: &Principal) -> ApprovalResponse {
     let case = row.case(state);
     let (status, checker) = match row.status {
-        ApprovalStatus::Pending => ("waiting", None),
-        ApprovalStatus::Approved(checker, _) => ("done", Some(checker)),
-        ApprovalStatus::Rejected(checker, _) => ("rejected", Some(checker)),
-        ApprovalStatus::Expired => ("expired", None),
-        ApprovalStatus::Failed(checker, ..) => ("failed", Some(checker)),
+        ApprovalStatus::Pending => (values::ApprovalStatus::Waiting, None),
+        ApprovalStatus::Approved(checker, _) => (values::ApprovalStatus::Done, Some(checker)),
+        ApprovalStatus::Rejected(checker, _) => (values::ApprovalStatus::Rejected, Some(checker)),
+        ApprovalStatus::Expired => (values::ApprovalStatus::Expired, None),
+        ApprovalStatus::Failed(checker, ..) => (values::ApprovalStatus::Failed, Some(checker)),
     };
     // In other requests, a long number is a bank's reference, which the checker needs.
     let is_personal = case.customer.is_some() || case.permission == Permission::IncidentRefund;
     let mut body = ApprovalResponse {
-        approval_id: row.id.to_string(),
+        approval_id: row.id.into(),
         permission: case.permission.rule().name.to_owned(),
-        status: status.to_owned(),
+        status,
         about: case.about.into_iter().chain(case.customer.map(Msisdn::masked)).collect(),
         maker: row.maker.to_string(),
         reason: if is_personal { mask_text(&row.reason) } else { row.reason.clone() },
-        work_order_id: row.work_order.map(|id| id.to_string()),
-        approvers: names_of(&row.approvers),
+        work_order_id: row.work_order.map(Into::into),
+        approvers: row.approvers.iter().map(Into::into).collect(),
         checker: checker.map(|name| state.actor_shown_to(caller.sp, &name.to_string())),
-        expires_at: row.expires_at.map(|at| at.to_string()),
-        ..ApprovalResponse::default()
+        expires_at: row.expires_at.map(Into::into),
+        changes: Vec::new(),
+        postings: Vec::new(),
+        sms: Vec::new(),
+        refusal: None,
+        approver_code: None,
     };
     let mut decision = match row.status {
         ApprovalStatus::Failed(.., refusal) => Err(refusal),
@@ -92,7 +94,7 @@ fn add_preview(body: &mut ApprovalResponse, state: &ProvinceState, row: &Approva
     for record in preview.journal {
         let JournalBody::Posted { postings, .. } = record.body else { continue };
         for (account, amount) in postings {
-            body.postings.push(ApprovalPosting { account: account.to_string(), amount: amount.to_string() });
+            body.postings.push(ApprovalPosting { account: account.to_string(), amount: amount.into() });
         }
     }
     for effect in preview.effects {
@@ -135,7 +137,7 @@ fn account_number_change(api: &ApiState, state: &ProvinceState, row: &ApprovalRe
 /// Writes an audit record if `body` has full account numbers.
 async fn audit_account_numbers(api: &ApiState, call: &ApiRequest, body: &ApprovalResponse) -> Result<(), Problem> {
     if body.changes.iter().any(|change| change.field == ACCOUNT_NUMBER) {
-        Box::pin(api.audit_request(call, Permission::ApprovalRead, body.approval_id.clone(), None)).await?;
+        Box::pin(api.audit_request(call, Permission::ApprovalRead, body.approval_id.to_string(), None)).await?;
     }
     Ok(())
 }
@@ -150,7 +152,7 @@ fn may_see(state: &ProvinceState, caller: &Principal, row: &ApprovalRequest) -> 
 #[utoipa::path(
     get, path = "/v1/approvals", tag = "staff", operation_id = "list_approvals",
     params(
-        ("after" = Option<String>, Query, description = "The last approval request of the previous page", example = "M20260101120000000-44-00001"),
+        ("after" = Option<values::ApprovalId>, Query, description = "The last approval request of the previous page", example = "M20260101120000000-44-00001"),
         ("everywhere" = Option<bool>, Query, description = "For customer-service staff: include the other provinces. The header `mpss-missing-provinces` lists those that did not respond"),
     ),
     responses((status = 200, description = "The oldest 50 pending requests", body = Vec<ApprovalResponse>)),
@@ -174,7 +176,7 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     for (province, rows) in api.ask_provinces::<Vec<ApprovalResponse>>(&call, &provinces, &target).await {
         // A decision goes to the province in the id, so no other province may describe that request.
         let own = |row: ApprovalResponse| {
-            let id = row.approval_id.parse::<ApprovalId>().ok()?;
+            let id = row.approval_id.value();
             (id.province() == Some(province) && Some(id) > after).then_some((id.bits(), Some(province), row))
         };
         match rows {
@@ -192,7 +194,7 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 /// Get an approval request with a preview of its effects.
 #[utoipa::path(
     get, path = "/v1/approvals/{id}", tag = "staff", operation_id = "get_approval",
-    params(("id" = String, Path, description = "The approval request", example = "M20260101120000000-44-00001")),
+    params(("id" = values::ApprovalId, Path, description = "The approval request", example = "M20260101120000000-44-00001")),
     responses((status = 200, description = "The approval request, which is retained for a week", body = ApprovalResponse)),
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -216,7 +218,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 /// Approve or reject an approval request.
 #[utoipa::path(
     post, path = "/v1/approvals/{id}/decision", tag = "staff", operation_id = "decide_approval", request_body = ApprovalDecision,
-    params(("id" = String, Path, description = "The approval request", example = "M20260101120000000-44-00001")),
+    params(("id" = values::ApprovalId, Path, description = "The approval request", example = "M20260101120000000-44-00001")),
     responses((status = 200, description = "Decided", body = OperationResult)),
 )]
 async fn decide(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {

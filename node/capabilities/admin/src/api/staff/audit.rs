@@ -4,7 +4,7 @@ use axum::extract::State;
 use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
-use mpss_api::change_index::{Changes, ObjectKind, line_of};
+use mpss_api::change_index::{Changes, line_of};
 use mpss_client::{AuditChanges, AuditCheckpoint, AuditPage};
 use mpss_core::accounting::journal;
 use mpss_core::request_error::RequestError;
@@ -18,6 +18,7 @@ use mpss_http::query::Query;
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
 use mpss_secrets::message_signature::between_provinces::{CoveredComponents, debit_leaf};
+use mpss_values as values;
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -50,7 +51,7 @@ fn after(query: &Query) -> Result<u64, Problem> {
     get, path = "/v1/audit", tag = "staff", operation_id = "read_audit",
     params(
         ("after" = Option<u64>, Query, description = "Return records after this number"),
-        ("msisdn" = Option<String>, Query, description = "Only records about this subscriber", example = "18912345678"),
+        ("msisdn" = Option<values::PhoneNumber>, Query, description = "Only records about this subscriber", example = "18912345678"),
     ),
     responses((status = 200, description = "The matching records among the next thousand", body = AuditPage)),
 )]
@@ -72,14 +73,14 @@ async fn lines(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 #[utoipa::path(
     get, path = "/v1/audit-changes", tag = "staff", operation_id = "read_audit_changes",
     params(
-        ("kind" = String, Query, description = "`sp`, `product`, `user`, `token`, `policy` or `number_plan`", example = "user"),
+        ("kind" = values::AuditObjectKind, Query, description = "Kind of object whose changes the audit log lists", example = "user"),
         ("object" = Option<String>, Query, description = "An id or a name; by default, all objects of the kind", example = "mei"),
     ),
     responses((status = 200, description = "The changes", body = AuditChanges)),
 )]
 async fn changes(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (_, query) = (call.staff()?, call.query(&["kind", "object"])?);
-    let kind = field::choice("kind", query.required("kind")?, &ObjectKind::ALL)?;
+    let kind = field::parse_as::<values::AuditObjectKind>("kind", query.required("kind")?)?;
     let newest = api.context.replica.read_linearizable(|state| state.audit_tree().size()).await;
     let newest = newest.map_err(RequestError::from)?;
     api.changes.update(&api.context, newest).await?;
@@ -108,7 +109,7 @@ async fn checkpoints(State(api): State<ApiState>, call: ApiRequest) -> HandlerRe
     let all = records.into_iter().filter_map(|record| match record.body {
         JournalBody::Checkpointed { number, checkpoint } => Some(AuditCheckpoint {
             number,
-            at: record.at.to_string(),
+            at: record.at.into(),
             note: checkpoint.note,
             keys: checkpoint.keys,
             edge: checkpoint.edge.iter().map(hex::encode).collect(),
@@ -124,7 +125,7 @@ async fn checkpoints(State(api): State<ApiState>, call: ApiRequest) -> HandlerRe
 /// if it conflicts with those witnessed before.
 #[utoipa::path(
     post, path = "/v1/witnessed/{id}/restart", tag = "staff", operation_id = "reset_witness",
-    params(("id" = String, Path, description = "The province", example = "51")), responses(),
+    params(("id" = values::ProvinceId, Path, description = "The province", example = "51")), responses(),
 )]
 async fn restart_witnessing(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.staff()?;
@@ -154,7 +155,7 @@ struct DebitEvidence {
 /// Get the serving province's signature of a debit from the payer's home province.
 #[utoipa::path(
     get, path = "/v1/payments/{id}/signature", tag = "staff", operation_id = "get_payment_signature",
-    params(("id" = String, Path, description = "The payment", example = "P20260101120000000-51-00001")),
+    params(("id" = values::PaymentId, Path, description = "The payment", example = "P20260101120000000-51-00001")),
     responses((status = 200, description = "The signature, which is retained as long as the journal", body = DebitEvidence)),
 )]
 async fn signature(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {

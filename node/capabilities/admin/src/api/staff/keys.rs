@@ -1,12 +1,10 @@
 //! Keys and certificates of the receiving node, for `mpss keys`, `mpss ca` and `mpss join`.
 
-use std::collections::BTreeMap;
-
 use axum::extract::State;
 use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
-use mpss_client::InstallCa;
+use mpss_client::{InstallCa, KeyVersions, NodeKeys};
 use mpss_core::caller::CallerRequest;
 use mpss_core::request_error::RequestError;
 use mpss_domain::Command;
@@ -28,55 +26,34 @@ pub(super) fn routes() -> Vec<Route> {
     vec![route!(show, GroupRead), route!(install, CaInstall), route!(reencrypt, SecretRotate)]
 }
 
-/// The certificates and key versions of one node. Contains no secrets.
-#[derive(Serialize, ToSchema)]
-struct NodeKeys {
-    /// The node's certificate, the province's CA, the root CA, the revocation list and certificates from other CAs, in
-    /// PEM. Empty without TLS.
-    certificates: String,
-    /// Key versions by key name. For `bank:NAME`, 1 is its `inbound_key` and 2 its `other_inbound_key`.
-    keys: BTreeMap<String, KeyVersions>,
-}
-
-/// The versions of one key.
-#[derive(Serialize, ToSchema)]
-struct KeyVersions {
-    /// The active version, which signs or encrypts.
-    in_use: String,
-    /// Key fingerprints by version.
-    versions: BTreeMap<String, String>,
-}
-
-impl NodeKeys {
-    fn of(api: &ApiState) -> Self {
-        let settings = &api.context.settings;
-        let older = [
-            ("password", &settings.password.peppers, 0),
-            ("password_encryption", &settings.password_encryption.keys, settings.password_encryption.active_version),
-        ];
-        let older = older.into_iter().filter_map(|(name, keys, active)| {
-            let highest = keys.keys().filter_map(|version| version.parse().ok()).max()?;
-            Some((name, keys, if active == 0 { highest } else { active }.to_string()))
-        });
-        let all =
-            settings.key_versions.iter().map(|(name, all)| (name.as_str(), &all.keys, all.in_use.clone())).chain(older);
-        let keys = all.map(|(name, keys, in_use)| {
-            let versions =
-                keys.iter().map(|(version, digits)| (version.clone(), fingerprints::one(name, digits))).collect();
-            (name.to_owned(), KeyVersions { in_use, versions })
-        });
-        let banks = settings.banks.iter().map(|(name, bank)| {
-            let versions = [("1", &bank.rails.bank_inbound_key), ("2", &bank.other_inbound_key)]
-                .into_iter()
-                .filter(|(_, digits)| !digits.is_empty())
-                .map(|(version, digits)| (version.to_owned(), fingerprints::one("bank", digits)))
-                .collect();
-            (format!("bank:{name}"), KeyVersions { in_use: "1".to_owned(), versions })
-        });
-        Self {
-            certificates: api.context.certificates.as_ref().map(|own| own.active()).unwrap_or_default(),
-            keys: keys.chain(banks).collect(),
-        }
+fn node_keys(api: &ApiState) -> NodeKeys {
+    let settings = &api.context.settings;
+    let older = [
+        ("password", &settings.password.peppers, 0),
+        ("password_encryption", &settings.password_encryption.keys, settings.password_encryption.active_version),
+    ];
+    let older = older.into_iter().filter_map(|(name, keys, active)| {
+        let highest = keys.keys().filter_map(|version| version.parse().ok()).max()?;
+        Some((name, keys, if active == 0 { highest } else { active }.to_string()))
+    });
+    let all =
+        settings.key_versions.iter().map(|(name, all)| (name.as_str(), &all.keys, all.in_use.clone())).chain(older);
+    let keys = all.map(|(name, keys, in_use)| {
+        let versions =
+            keys.iter().map(|(version, digits)| (version.clone(), fingerprints::one(name, digits))).collect();
+        (name.to_owned(), KeyVersions { in_use, versions })
+    });
+    let banks = settings.banks.iter().map(|(name, bank)| {
+        let versions = [("1", &bank.rails.bank_inbound_key), ("2", &bank.other_inbound_key)]
+            .into_iter()
+            .filter(|(_, digits)| !digits.is_empty())
+            .map(|(version, digits)| (version.to_owned(), fingerprints::one("bank", digits)))
+            .collect();
+        (format!("bank:{name}"), KeyVersions { in_use: "1".to_owned(), versions })
+    });
+    NodeKeys {
+        certificates: api.context.certificates.as_ref().map(|own| own.active()).unwrap_or_default(),
+        keys: keys.chain(banks).collect(),
     }
 }
 
@@ -89,7 +66,7 @@ impl NodeKeys {
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     match queried_node(&call)?.filter(|node| *node != api.context.number) {
         Some(node) => forward_to_node(&api, &call, node).await,
-        None => Ok(response::found(&NodeKeys::of(&api))),
+        None => Ok(response::found(&node_keys(&api))),
     }
 }
 
@@ -107,7 +84,7 @@ async fn install(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult
     api.audit_request(&call, Permission::CaInstall, format!("node:{} chain:{digest}", api.context.number), None)
         .await?;
     api.context.on_thread("ca", move || own.install(&body.chain, body.key.as_deref())).await?.map_err(refused)?;
-    Ok(response::found(&NodeKeys::of(&api)))
+    Ok(response::found(&node_keys(&api)))
 }
 
 /// The result of one re-encryption request.

@@ -4,6 +4,8 @@ use mpss_api::access::Route;
 use mpss_domain::staff::Role;
 use mpss_http::Problem;
 use mpss_http::validation::field;
+use mpss_values as values;
+use mpss_values::Input;
 
 pub(super) mod approvals;
 mod audit;
@@ -28,14 +30,9 @@ pub(super) fn routes() -> Vec<Route> {
     .collect()
 }
 
-fn roles(names: &[String]) -> Result<Vec<Role>, Problem> {
+fn roles(names: &[Input<values::Role>]) -> Result<Vec<Role>, Problem> {
     field::within("roles", names.len(), 1..=Role::ALL.len())?;
-    let known = Role::ALL.map(|role| (role.name(), role));
     let roles: std::collections::BTreeSet<_> =
-        names.iter().map(|name| field::choice("roles", name, &known)).collect::<Result<_, _>>()?;
+        names.iter().map(|name| field::parse("roles", name)).collect::<Result<_, _>>()?;
     Ok(roles.into_iter().collect())
-}
-
-fn names_of(roles: &[Role]) -> Vec<String> {
-    roles.iter().map(|role| role.name().to_owned()).collect()
 }

@@ -8,8 +8,8 @@ use mpss_core::request_error::RequestError;
 use mpss_domain::Command;
 use mpss_domain::staff::ApprovalPolicy;
 use mpss_http::response;
-use mpss_http::validation::amount::amount;
 use mpss_http::validation::field;
+use mpss_values::{Input, Yuan};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -28,10 +28,11 @@ struct ApprovalPolicyDocument {
     /// Once one user's refunds and reversals for one customer reach this amount in yuan within a day, the checker must
     /// have the role finance. At most 1000.00.
     #[schema(
+        value_type = String,
         example = "500.00",
         pattern = "^(0[.](0[1-9]|[1-9][0-9]?)|[1-9][0-9]{0,2}([.][0-9]{1,2})?|1000([.]0{1,2})?)$"
     )]
-    finance_from: String,
+    finance_from: Input<Yuan>,
     /// The time after which a pending approval request expires, in ms.
     #[schema(minimum = 600_000, maximum = 86_400_000, example = 3_600_000)]
     approval_ttl_ms: u64,
@@ -46,7 +47,11 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let _ = (call.staff()?, call.query(&[])?);
     let ApprovalPolicy { version, finance_from, approval_ttl_ms } =
         api.context.replica.read_linearizable(mpss_domain::State::approval_policy).await.map_err(RequestError::from)?;
-    Ok(response::found(&ApprovalPolicyDocument { version, finance_from: finance_from.to_string(), approval_ttl_ms }))
+    Ok(response::found(&ApprovalPolicyDocument {
+        version,
+        finance_from: finance_from.to_string().into(),
+        approval_ttl_ms,
+    }))
 }
 
 /// Replace the maker-checker policy.
@@ -58,7 +63,7 @@ async fn set(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let amounts = mpss_domain::Money::fen(1)..=ApprovalPolicy::default().finance_from;
     let policy = ApprovalPolicy {
         version: field::within("version", body.version, 1..=field::NUMBER_MAX)?,
-        finance_from: field::within("finance_from", amount("finance_from", &body.finance_from)?, amounts)?,
+        finance_from: field::within("finance_from", field::parse("finance_from", &body.finance_from)?, amounts)?,
         approval_ttl_ms: field::within("approval_ttl_ms", body.approval_ttl_ms, ApprovalPolicy::TTL_RANGE_MS)?,
     };
     mpss_api::submit::submit(&api, call.request(key, &body), Command::SetApprovalPolicy(policy), None).await

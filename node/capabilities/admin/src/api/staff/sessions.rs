@@ -14,6 +14,7 @@ use mpss_domain::staff::users::{ChangeUser, UserChange};
 use mpss_http::approval::OperationResult;
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, response};
+use mpss_values::PhoneNumber;
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -48,7 +49,7 @@ impl NewSession {
 async fn begin(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.key()?;
     let body: SessionRequest<'_> = call.json()?;
-    let msisdn = field::msisdn("msisdn", &body.msisdn)?;
+    let msisdn = field::parse("msisdn", &body.msisdn)?;
     let password = field::password("payment_password", body.payment_password.reveal())?;
     api.admit(call.source(), msisdn.number())?;
     if let Some(home_province) = api.remote_home(msisdn)? {
@@ -62,8 +63,7 @@ async fn begin(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 #[derive(Serialize, ToSchema)]
 struct SessionInfo {
     /// The subscriber's phone number.
-    #[schema(example = "18912345678")]
-    msisdn: String,
+    msisdn: PhoneNumber,
     /// For other provinces: `NUMBER;SINCE`, then `;NUMBER;SINCE;UNTIL` for each earlier number of the subscriber. The
     /// times, in ms since the Unix epoch, bound the records that belong to the subscriber.
     #[schema(example = "18912345678;0")]
@@ -80,7 +80,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
         return Err(ErrorCode::CredentialNeeded.into());
     };
     let number_history = api.number_history(&call.caller, msisdn).to_string();
-    Ok(response::found(&SessionInfo { msisdn: msisdn.to_string(), number_history }))
+    Ok(response::found(&SessionInfo { msisdn: msisdn.into(), number_history }))
 }
 
 /// Sign in as a staff user.

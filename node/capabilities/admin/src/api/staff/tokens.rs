@@ -8,21 +8,19 @@ use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
 use mpss_api::submit::submit;
-use mpss_client::{ChannelTerms, TokenTerms};
+use mpss_client::{ChannelTerms, Token, TokenTerms};
 use mpss_core::caller::CallerRequest;
 use mpss_core::request_error::RequestError;
 use mpss_domain::staff::tokens::RevokeToken;
-use mpss_domain::staff::{Actor, CreateToken, Holder, Role};
+use mpss_domain::staff::{Actor, CreateToken, Holder};
 use mpss_domain::{Command, Money};
 use mpss_http::approval::OperationResult;
 use mpss_http::validation::amount::amount;
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
 use mpss_secrets::staff_keys::{digest, draw_token};
-use serde::Serialize;
-use utoipa::ToSchema;
-
-use super::names_of;
+use mpss_values as values;
+use mpss_values::Yuan;
 
 const DAYS_MAX: u16 = 730;
 const NETWORKS_MAX: usize = 16;
@@ -110,27 +108,6 @@ async fn revoke(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult 
     .await
 }
 
-/// The token of a script or a channel.
-#[derive(Serialize, ToSchema)]
-struct Token {
-    /// The token's name.
-    name: String,
-    /// False if the token has expired or was unused for 60 days, or if its owner is suspended.
-    valid: bool,
-    /// For a script, the staff user who owns the token. The initial monitoring token has none.
-    maker: Option<String>,
-    /// For a script, the token's roles.
-    roles: Vec<String>,
-    /// For a channel, the daily limit of cash top-ups, in yuan.
-    daily_limit: Option<String>,
-    /// Allowed source networks. Empty allows all.
-    from: Vec<String>,
-    /// The time at which the token expires.
-    until: String,
-    /// The time of the last use, accurate to an hour; initially the creation time.
-    used_at: String,
-}
-
 /// List the tokens of scripts and channels.
 #[utoipa::path(
     get, path = "/v1/tokens", tag = "staff", operation_id = "list_tokens",
@@ -141,9 +118,9 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let state = api.context.replica.read_linearizable(Clone::clone).await.map_err(RequestError::from)?;
     let tokens = state.tokens().map(|row| {
         let (roles, daily_limit) = match &row.created.holder {
-            Holder::Script { roles, .. } => (names_of(roles), None),
-            Holder::Channel { daily_cash_limit } => (Vec::new(), Some(daily_cash_limit.to_string())),
-            Holder::Monitor => (names_of(&[Role::Monitor]), None),
+            Holder::Script { roles, .. } => (roles.iter().map(Into::into).collect(), None),
+            Holder::Channel { daily_cash_limit } => (Vec::new(), Some(Yuan(*daily_cash_limit))),
+            Holder::Monitor => (vec![values::Role::Monitor], None),
         };
         Token {
             name: row.created.name.to_string(),
@@ -152,8 +129,8 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
             roles,
             daily_limit,
             from: row.created.from.clone(),
-            until: row.until.to_string(),
-            used_at: row.used_at.to_string(),
+            until: row.until.into(),
+            used_at: row.used_at.into(),
         }
     });
     Ok(response::found(&tokens.collect::<Vec<_>>()))

@@ -5,7 +5,7 @@ use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
 use mpss_api::submit::submit;
-use mpss_client::UserRoles;
+use mpss_client::{UserInfo, UserRoles};
 use mpss_core::caller::{CallerIdentity, CallerRequest};
 use mpss_core::request_error::RequestError;
 use mpss_core::staff::NEEDS_APPROVER;
@@ -16,10 +16,7 @@ use mpss_http::approval::OperationResult;
 use mpss_http::validation::{field, text};
 use mpss_http::{ErrorCode, Problem, response};
 use mpss_secrets::staff_keys::{digest, draw};
-use serde::Serialize;
-use utoipa::ToSchema;
-
-use super::names_of;
+use mpss_values::{Input, UserStatus};
 
 /// The maximum length of an OpenID Connect `sub` claim, in characters.
 const ACCOUNT_CHARS_MAX: usize = 255;
@@ -37,33 +34,18 @@ pub(super) fn routes() -> Vec<Route> {
 
 /// Validates a grant. `current` is the number on file, which its masked form stands for.
 fn grant(user: &UserRoles, current: Option<Msisdn>) -> Result<Grant, Problem> {
-    let msisdn = |number: &String| {
+    let msisdn = |number: &str| {
         current.filter(|known| known.masked() == *number).map_or_else(|| field::msisdn("msisdn", number), Ok)
     };
     let account =
         user.company_account.as_ref().map(|account| text::text("company_account", account, ACCOUNT_CHARS_MAX));
     Ok(Grant {
         roles: super::roles(&user.roles)?,
-        sp: user.sp_id.as_ref().map(|id| field::id("sp_id", id)).transpose()?,
-        corporate: user.corporate_id.as_ref().map(|id| field::id("corporate_id", id)).transpose()?,
-        msisdn: user.msisdn.as_ref().map(msisdn).transpose()?,
+        sp: field::optional("sp_id", &user.sp_id)?,
+        corporate: field::optional("corporate_id", &user.corporate_id)?,
+        msisdn: user.msisdn.as_deref().map(msisdn).transpose()?,
         company_account: account.transpose()?,
     })
-}
-
-/// A staff user.
-#[derive(Serialize, ToSchema)]
-struct UserInfo {
-    /// The user name.
-    name: String,
-    /// The staff number (工号), which customers see instead of the name.
-    #[schema(example = 1001)]
-    staff_number: u32,
-    /// `invited`, `active` or `suspended`. The administrators of a closed or rejected corporate customer are suspended.
-    #[schema(example = "active")]
-    status: &'static str,
-    /// The user's current roles.
-    grant: UserRoles,
 }
 
 /// List the staff users of this province.
@@ -78,15 +60,15 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
         name: name.to_string(),
         staff_number: row.number,
         status: match (state.is_user_suspended(row), &row.factors, &row.grant.company_account) {
-            (true, ..) => "suspended",
-            (false, None, None) => "invited",
-            _ => "active",
+            (true, ..) => UserStatus::Suspended,
+            (false, None, None) => UserStatus::Invited,
+            _ => UserStatus::Active,
         },
         grant: UserRoles {
-            roles: names_of(&row.grant.roles),
-            sp_id: row.grant.sp.map(|sp| sp.to_string()),
-            corporate_id: row.grant.corporate.map(|id| id.to_string()),
-            msisdn: row.grant.msisdn.map(Msisdn::masked),
+            roles: row.grant.roles.iter().map(Input::of).collect(),
+            sp_id: row.grant.sp.map(|sp| sp.to_string()).map(Into::into),
+            corporate_id: row.grant.corporate.map(|id| id.to_string()).map(Into::into),
+            msisdn: row.grant.msisdn.map(Msisdn::masked).map(Into::into),
             company_account: row.grant.company_account.clone(),
         },
     });

@@ -12,6 +12,8 @@ use mpss_core::request_error::RequestError;
 use mpss_domain::compliance::automatic_limits::{Assessment, LimitGrade};
 use mpss_domain::{Account, AccountStatus, State as ProvinceState};
 use mpss_http::{ErrorCode, response};
+use mpss_values as values;
+use mpss_values::AutomaticLimitStatus;
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![route!(show, SubscriberRead).forward_by_msisdn().delegated(), route!(summarize, RiskCaseRead)]
@@ -23,7 +25,7 @@ pub(crate) fn routes() -> Vec<Route> {
 /// them applies.
 #[utoipa::path(
     get, path = "/v1/subscribers/{msisdn}/automatic-limit", tag = "compliance", operation_id = "get_automatic_limit",
-    params(("msisdn" = String, Path, description = "The number", example = "18912345678")),
+    params(("msisdn" = values::PhoneNumber, Path, description = "The number", example = "18912345678")),
     responses((status = 200, description = "The grade and the limits", body = AutomaticLimitResponse)),
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -33,12 +35,12 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let state = api.context.replica.read_linearizable(ProvinceState::clone).await.map_err(RequestError::from)?;
     let subscriber = state.subscriber(msisdn).ok_or(ErrorCode::SubscriberNotFound)?;
     let limits_of = |account: &Account| AccountDailyLimits {
-        account_id: account.id.to_string(),
-        kind: account.kind.name().to_owned(),
-        tier_limit: state.policy().limits(account.kind, subscriber.tier).daily.to_string(),
-        automatic_limit: state.automatic_limit(msisdn, account.kind).map(|limit| limit.to_string()),
-        own_limit: account.daily_limit.to_string(),
-        daily_limit: state.limits_of(account).1.to_string(),
+        account_id: account.id.into(),
+        kind: account.kind.into(),
+        tier_limit: state.policy().limits(account.kind, subscriber.tier).daily.into(),
+        automatic_limit: state.automatic_limit(msisdn, account.kind).map(Into::into),
+        own_limit: account.daily_limit.into(),
+        daily_limit: state.limits_of(account).1.into(),
     };
     let accounts = subscriber.accounts.into_iter().flatten().filter_map(|id| state.account(id));
     let subject = state.risk_subject_of(msisdn);
@@ -52,10 +54,10 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 fn describe(assessment: &Assessment, with_score: bool) -> LimitAssessment {
     let ((zh, en), facts) = (assessment.reason.phrases(), assessment.facts);
     LimitAssessment {
-        assessed_on: assessment.day.to_string(),
-        grade: assessment.grade.name().to_owned(),
+        assessed_on: assessment.day.into(),
+        grade: assessment.grade.into(),
         percent: assessment.percent,
-        reason: assessment.reason.name().to_owned(),
+        reason: assessment.reason.into(),
         reason_text: Bilingual::new(zh, en),
         score: with_score.then_some(LimitScore {
             points: assessment.score,
@@ -79,20 +81,20 @@ async fn summarize(State(api): State<ApiState>, call: ApiRequest) -> HandlerResu
     let state = api.context.replica.read_linearizable(ProvinceState::clone).await.map_err(RequestError::from)?;
     let (policy, counts) = (&state.compliance_policy().automatic_limits, state.subscribers_by_limit_grade());
     let grades = LimitGrade::ALL.iter().map(|grade| LimitGradeCount {
-        grade: grade.name().to_owned(),
+        grade: grade.into(),
         percent: policy.grade_percent[*grade as usize],
         subscribers: counts[*grade as usize],
     });
     let status = match (policy.enabled, policy.count_only) {
-        (false, _) => "off",
-        (true, true) => "counting",
-        (true, false) => "on",
+        (false, _) => AutomaticLimitStatus::Off,
+        (true, true) => AutomaticLimitStatus::Counting,
+        (true, false) => AutomaticLimitStatus::On,
     };
     let is_grading = state.limit_scan().is_some_and(|scan| scan.from.is_some() || scan.due <= state.now());
     Ok(response::found(&AutomaticLimitSummary {
-        status: status.to_owned(),
+        status,
         grades: grades.collect(),
         is_grading,
-        next_grading_at: state.limit_scan().filter(|_| !is_grading).map(|scan| scan.due.to_string()),
+        next_grading_at: state.limit_scan().filter(|_| !is_grading).map(|scan| scan.due.into()),
     }))
 }

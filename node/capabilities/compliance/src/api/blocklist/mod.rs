@@ -12,14 +12,14 @@ use mpss_client::compliance::blocklist::{
 };
 use mpss_core::request_error::RequestError;
 use mpss_domain::command::{AddBlocklistEntry, RemoveBlocklistEntry};
-use mpss_domain::compliance::blocklist::{
-    BlocklistDecision, BlocklistEntry, BlocklistMode, BlocklistStatus, BlocklistTarget, DAYS_MAX,
-};
+use mpss_domain::compliance::blocklist::{BlocklistDecision, BlocklistEntry, BlocklistTarget, DAYS_MAX};
 use mpss_domain::staff::Principal;
-use mpss_domain::{Command, LogTime, Refusal, State as ProvinceState, WorkOrderId};
+use mpss_domain::{Command, LogTime, Refusal, State as ProvinceState};
 use mpss_http::approval::OperationResult;
 use mpss_http::validation::{field, text};
 use mpss_http::{ErrorCode, Problem, response};
+use mpss_values as values;
+use mpss_values::BlocklistTargetKind;
 
 /// The fields that name a party, of which a request has at most one.
 const TARGET_FIELDS: [&str; 4] = ["msisdn", "customer_code", "account_id", "sp_id"];
@@ -80,14 +80,19 @@ async fn view(api: &ApiState) -> Result<ProvinceState, Problem> {
 
 fn describe(state: &ProvinceState, reader: &Principal, entry: &BlocklistEntry, now: LogTime) -> BlocklistEntryResponse {
     let decision = |row: &BlocklistDecision| BlocklistDecisionResponse {
-        at: row.at.to_string(),
+        at: row.at.into(),
         reason: row.reason.clone(),
         maker: row.maker.clone(),
         checker: row.checker.clone(),
     };
     let mut body = BlocklistEntryResponse {
         entry: entry.number,
-        kind: entry.target.kind().to_owned(),
+        kind: match entry.target {
+            BlocklistTarget::Number(_) => BlocklistTargetKind::Number,
+            BlocklistTarget::Person(_) | BlocklistTarget::IdNumber(_) => BlocklistTargetKind::Person,
+            BlocklistTarget::Card(_) => BlocklistTargetKind::Card,
+            BlocklistTarget::Sp(_) => BlocklistTargetKind::Sp,
+        },
         msisdn: None,
         customer_code: None,
         id_reference: None,
@@ -95,26 +100,23 @@ fn describe(state: &ProvinceState, reader: &Principal, entry: &BlocklistEntry, n
         card_last_four: entry.last_four.clone(),
         sp_id: None,
         sp_name: None,
-        mode: entry.mode.name().to_owned(),
-        status: entry.status(now).name().to_owned(),
-        expires_at: entry.until.to_string(),
-        case_id: entry
-            .case
-            .filter(|case| state.visible_risk_case(reader, *case).is_some())
-            .map(|case| case.to_string()),
+        mode: entry.mode.into(),
+        status: entry.status(now).into(),
+        expires_at: entry.until.into(),
+        case_id: entry.case.filter(|case| state.visible_risk_case(reader, *case).is_some()).map(Into::into),
         added: decision(&entry.added),
         removed: entry.removed.as_ref().map(decision),
     };
     match entry.target {
-        BlocklistTarget::Number(msisdn) => body.msisdn = Some(msisdn.to_string()),
+        BlocklistTarget::Number(msisdn) => body.msisdn = Some(msisdn.into()),
         BlocklistTarget::Person(code) => body.customer_code = Some(code.to_string()),
         BlocklistTarget::IdNumber(key) => {
             body.customer_code = state.person(key).map(|person| person.code.to_string());
             body.id_reference = Some(key.reference());
         }
-        BlocklistTarget::Card(account) => body.account_id = Some(account.to_string()),
+        BlocklistTarget::Card(account) => body.account_id = Some(account.into()),
         BlocklistTarget::Sp(sp) => {
-            (body.sp_id, body.sp_name) = (Some(sp.to_string()), state.sp(sp).map(|sp| sp.name.clone()))
+            (body.sp_id, body.sp_name) = (Some(sp.into()), state.sp(sp).map(|sp| sp.name.clone()))
         }
     }
     body
@@ -126,21 +128,20 @@ fn describe(state: &ProvinceState, reader: &Principal, entry: &BlocklistEntry, n
 #[utoipa::path(
     get, path = "/v1/blocklist", tag = "compliance", operation_id = "list_blocklist_entries",
     params(
-        ("msisdn" = Option<String>, Query, description = "Only the entries that concern this number", example = "18912345678"),
+        ("msisdn" = Option<values::PhoneNumber>, Query, description = "Only the entries that concern this number", example = "18912345678"),
         ("customer_code" = Option<String>, Query, description = "Only the entries of this person", pattern = "^[0-9]{13}$"),
-        ("account_id" = Option<String>, Query, description = "Only the entries of this bank account's card", example = "A20260101120000000-44-00001"),
-        ("sp_id" = Option<String>, Query, description = "Only the entries of this SP", example = "S20260101120000000-44-00001"),
-        ("status" = Option<String>, Query, description = "`active`, `expired` or `removed`", example = "active"),
+        ("account_id" = Option<values::AccountId>, Query, description = "Only the entries of this bank account's card", example = "A20260101120000000-44-00001"),
+        ("sp_id" = Option<values::SpId>, Query, description = "Only the entries of this SP", example = "S20260101120000000-44-00001"),
+        ("status" = Option<values::BlocklistStatus>, Query, description = "Status of a blocklist entry", example = "active"),
         ("cursor" = Option<String>, Query, description = "The cursor from the previous page", pattern = "^[0-9]{1,18}$", example = "51"),
-        ("limit" = Option<u32>, Query, description = "Maximum number of entries, 1 to 500; default 50"),
+        ("limit" = Option<u32>, Query, minimum = 1, maximum = 500, description = "Maximum number of entries, 1 to 500; default 50"),
     ),
     responses((status = 200, description = "A page of entries, oldest first", body = BlocklistResponse)),
 )]
 async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let query = call.query(&["msisdn", "customer_code", "account_id", "sp_id", "status", "cursor", "limit"])?;
     let target = parse_target(TARGET_FIELDS.map(|name| query.get(name)))?;
-    let statuses: Vec<_> = BlocklistStatus::ALL.iter().map(|status| (status.name(), *status)).collect();
-    let status = query.get("status").map(|name| field::choice("status", name, &statuses)).transpose()?;
+    let status = query.value::<values::BlocklistStatus>("status")?;
     let invalid_cursor =
         || Problem::field(ErrorCode::InvalidCursor, "cursor", "use the next_cursor of the previous page");
     let from = query.get("cursor").map_or(Some(0), entry_number).ok_or_else(invalid_cursor)?;
@@ -174,11 +175,11 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 )]
 async fn add(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, body) = (call.key()?, call.json::<AddBlocklistEntryRequest>()?);
-    let values = [&body.msisdn, &body.customer_code, &body.account_id, &body.sp_id].map(|value| value.as_deref());
+    let values =
+        [body.msisdn.as_deref(), body.customer_code.as_deref(), body.account_id.as_deref(), body.sp_id.as_deref()];
     let missing = || {
         Problem::field(ErrorCode::MissingField, "msisdn", "give msisdn, customer_code, id_number, account_id or sp_id")
     };
-    let modes: Vec<_> = BlocklistMode::ALL.iter().map(|mode| (mode.name(), *mode)).collect();
     let target = match (parse_target(values)?, body.id_number.as_deref()) {
         (Some(_), Some(_)) => return Err(Problem::field(ErrorCode::ConflictingFields, "id_number", "name one party")),
         (None, Some(number)) => BlocklistTarget::IdNumber(crate::api::persons::search::person_key(&api, number)?),
@@ -186,10 +187,10 @@ async fn add(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     };
     let entry = AddBlocklistEntry {
         target,
-        mode: field::choice("mode", &body.mode, &modes)?,
+        mode: field::parse("mode", &body.mode)?,
         days: field::within("days", body.days, 1..=DAYS_MAX)?,
         reason: parse_reason(&body.reason)?,
-        case: body.case_id.as_deref().map(|id| field::id::<WorkOrderId>("case_id", id)).transpose()?,
+        case: field::optional("case_id", &body.case_id)?,
     };
     if let Some(case) = entry.case {
         let state = view(&api).await?;

@@ -14,10 +14,11 @@ use mpss_domain::base::time::IdError;
 use mpss_domain::command::{AcceptServiceAgreement, PublishServiceAgreement};
 use mpss_domain::compliance::disclosures::{AgreementText, ServiceAgreement};
 use mpss_domain::{BusinessDay, Command, Refusal, State as ProvinceState};
-use mpss_formats::china_time;
 use mpss_http::approval::{OperationResult, operation_result};
 use mpss_http::validation::text::text;
 use mpss_http::{ErrorCode, Problem, response};
+use mpss_values as values;
+use mpss_values::ChinaTimestamp;
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
@@ -37,9 +38,9 @@ fn describe(state: &ProvinceState, row: &ServiceAgreement, with_text: bool) -> S
     ServiceAgreementResponse {
         version: row.version,
         sha256: hex::encode(row.sha256),
-        status: state.agreement_status(row).name().to_owned(),
-        published_at: row.announcement.map(|(at, _)| china_time(at).to_string()),
-        effective_on: row.announcement.map(|(_, day)| day.to_string()),
+        status: state.agreement_status(row).into(),
+        published_at: row.announcement.map(|(at, _)| ChinaTimestamp(at)),
+        effective_on: row.announcement.map(|(_, day)| day.into()),
         changes: joined(&row.changes),
         text: with_text.then(|| joined(&row.text)),
     }
@@ -69,7 +70,7 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     Ok(response::found(&ServiceAgreementPage {
         next_cursor: versions.last().filter(|_| older.len() > limit).map(|last| last.version.to_string()),
         versions,
-        earliest_effective_on: state.earliest_agreement_day().to_string(),
+        earliest_effective_on: state.earliest_agreement_day().into(),
         sending_notices: state.is_announcing_agreement(),
     }))
 }
@@ -132,7 +133,7 @@ async fn publish(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult
 /// A portal calls this after a sign-in, and shows `to_accept` if the response has it. Payments do not depend on it.
 #[utoipa::path(
     get, path = "/v1/subscribers/{msisdn}/service-agreement", tag = "compliance", operation_id = "get_accepted_terms",
-    params(("msisdn" = String, Path, description = "The number", example = "18912345678")),
+    params(("msisdn" = values::PhoneNumber, Path, description = "The number", example = "18912345678")),
     responses((status = 200, description = "The acceptances", body = ServiceAgreementStanding)),
 )]
 async fn standing(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -145,7 +146,7 @@ async fn standing(State(api): State<ApiState>, call: ApiRequest) -> HandlerResul
             Some(ServiceAgreementAcceptance {
                 version,
                 sha256: hex::encode(state.service_agreement(version)?.sha256),
-                accepted_at: china_time(row.at).to_string(),
+                accepted_at: ChinaTimestamp(row.at),
                 at_opening: row.at_opening,
             })
         });
@@ -162,7 +163,7 @@ async fn standing(State(api): State<ApiState>, call: ApiRequest) -> HandlerResul
 #[utoipa::path(
     post, path = "/v1/subscribers/{msisdn}/service-agreement/acceptances", tag = "compliance",
     operation_id = "accept_service_agreement", request_body = ServiceAgreementConsent,
-    params(("msisdn" = String, Path, description = "The number", example = "18912345678")),
+    params(("msisdn" = values::PhoneNumber, Path, description = "The number", example = "18912345678")),
     responses((status = 200, description = "Recorded", body = OperationResult)),
 )]
 async fn accept(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {

@@ -44,13 +44,12 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     Ok(response::found(&DisclosuresResponse {
         version: state.policy_version(),
         sha256: hex::encode(Sha256::digest(content)),
-        province: api.here().to_string(),
+        province: api.here().into(),
         operator,
         sections,
         fees,
         limits,
-        custody: custody
-            .map(|(day, result)| DisclosureCustody { day: day.to_string(), result: result.name().to_owned() }),
+        custody: custody.map(|(day, result)| DisclosureCustody { day: day.into(), result: result.into() }),
         agreement_version: state.active_agreement().version,
         announced_agreement_version: state.announced_agreement().map(|row| row.version),
     }))
@@ -73,11 +72,11 @@ fn operator(details: &OperatorDetails) -> DisclosureOperator {
 fn fees(standard: &StandardFees) -> Vec<DisclosureFee> {
     let fee = |application: Application| {
         standard.rule(application).map(|rule| DisclosureFee {
-            application: application.name().to_owned(),
+            application: application.into(),
             ppm: rule.ppm,
-            fixed: rule.fixed.to_string(),
-            min: rule.min.to_string(),
-            max: rule.max.map(|max| max.to_string()),
+            fixed: rule.fixed.into(),
+            min: rule.min.into(),
+            max: rule.max.map(Into::into),
             returned_on_refund: standard.returned_on_refund,
         })
     };
@@ -88,11 +87,11 @@ fn limits(state: &ProvinceState) -> Vec<DisclosureLimit> {
     let of = |kind: AccountKind, tier: Tier| {
         let limits = state.policy().limits(kind, tier);
         DisclosureLimit {
-            account_kind: kind.name().to_owned(),
-            tier: tier.name().to_owned(),
-            per_payment: limits.per_payment.to_string(),
-            daily: limits.daily.to_string(),
-            balance: (kind == AccountKind::StoredValue).then(|| limits.balance.to_string()),
+            account_kind: kind.into(),
+            tier: tier.into(),
+            per_payment: limits.per_payment.into(),
+            daily: limits.daily.into(),
+            balance: (kind == AccountKind::StoredValue).then(|| limits.balance.into()),
         }
     };
     let kinds = [AccountKind::StoredValue, AccountKind::Communication, AccountKind::Bank];

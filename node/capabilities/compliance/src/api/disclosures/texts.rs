@@ -7,6 +7,7 @@ use mpss_domain::accounting::terms::Period;
 use mpss_domain::accounts::Language;
 use mpss_domain::compliance::CompliancePolicy;
 use mpss_pages::knowledge_base::Figures;
+use mpss_values::DisclosureTopic;
 
 /// A text in Chinese and in English.
 type Pair = [&'static str; 2];
@@ -19,9 +20,9 @@ const fn always(_: &CompliancePolicy) -> bool {
 }
 
 /// Each section's topic, heading and paragraphs.
-const SECTIONS: &[(&str, Pair, &[Paragraph])] = &[
+const SECTIONS: &[(DisclosureTopic, Pair, &[Paragraph])] = &[
     (
-        "operator",
+        DisclosureTopic::Operator,
         ["关于我们", "Who we are"],
         &[(
             always,
@@ -32,7 +33,7 @@ const SECTIONS: &[(&str, Pair, &[Paragraph])] = &[
         )],
     ),
     (
-        "transactions",
+        DisclosureTopic::Transactions,
         ["交易类型、规则与授权方式", "Transactions, their rules and their authorisation"],
         &[
             (
@@ -80,7 +81,7 @@ const SECTIONS: &[(&str, Pair, &[Paragraph])] = &[
         ],
     ),
     (
-        "settlement",
+        DisclosureTopic::Settlement,
         ["到账与结算时间", "Settlement times"],
         &[
             (
@@ -100,7 +101,7 @@ const SECTIONS: &[(&str, Pair, &[Paragraph])] = &[
         ],
     ),
     (
-        "fees",
+        DisclosureTopic::Fees,
         ["收费标准", "Fees"],
         &[
             (
@@ -127,7 +128,7 @@ const SECTIONS: &[(&str, Pair, &[Paragraph])] = &[
         ],
     ),
     (
-        "custody",
+        DisclosureTopic::Custody,
         ["客户备付金", "Client money"],
         &[
             (
@@ -147,7 +148,7 @@ const SECTIONS: &[(&str, Pair, &[Paragraph])] = &[
         ],
     ),
     (
-        "disputes",
+        DisclosureTopic::Disputes,
         ["差错与争议处理", "Errors and disputes"],
         &[
             (
@@ -167,7 +168,7 @@ const SECTIONS: &[(&str, Pair, &[Paragraph])] = &[
         ],
     ),
     (
-        "data_protection",
+        DisclosureTopic::DataProtection,
         ["信息安全保护", "Data protection"],
         &[(
             always,
@@ -178,7 +179,7 @@ const SECTIONS: &[(&str, Pair, &[Paragraph])] = &[
         )],
     ),
     (
-        "identity_changes",
+        DisclosureTopic::IdentityChanges,
         ["身份信息变更", "Changes of identity data"],
         &[
             (
@@ -205,7 +206,7 @@ const SECTIONS: &[(&str, Pair, &[Paragraph])] = &[
         ],
     ),
     (
-        "complaints",
+        DisclosureTopic::Complaints,
         ["客户服务与投诉", "Service and complaints"],
         &[(
             always,
@@ -216,7 +217,7 @@ const SECTIONS: &[(&str, Pair, &[Paragraph])] = &[
         )],
     ),
     (
-        "privacy",
+        DisclosureTopic::Privacy,
         ["隐私声明", "Privacy notice"],
         &[
             (
@@ -263,14 +264,14 @@ pub(super) fn sections(state: &State, sms_number: &str) -> Vec<DisclosureSection
     let figures = Figures::new(state, sms_number);
     let own = own_figures(state);
     let policy = state.compliance_policy();
-    let section = |&(topic, [zh, en], paragraphs): &(&str, Pair, &[Paragraph])| {
+    let section = |&(topic, [zh, en], paragraphs): &(DisclosureTopic, Pair, &[Paragraph])| {
         let text = |index: usize, language: Language| {
             let shown = paragraphs.iter().filter(|(is_true, _)| is_true(policy)).map(|(_, pair)| pair[index]);
             let text = figures.fill(&shown.collect::<Vec<_>>().join("\n"), language);
             own.iter().fold(text, |text, (name, values)| text.replace(*name, &values[index]))
         };
         DisclosureSection {
-            topic: topic.to_owned(),
+            topic,
             title: DisclosureText { zh: zh.to_owned(), en: en.to_owned() },
             text: DisclosureText { zh: text(0, Language::Chinese), en: text(1, Language::English) },
         }

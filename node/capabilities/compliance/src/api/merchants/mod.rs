@@ -18,11 +18,12 @@ use mpss_domain::command::{ReviewSp, SetSpGrade};
 use mpss_domain::compliance::merchants::{SupervisionEntry, SupervisionEvent};
 use mpss_domain::compliance::risk::RiskSubject;
 use mpss_domain::sps::Sp;
-use mpss_domain::sps::admission::RiskGrade;
 use mpss_domain::{BusinessDay, Command, Refusal, SpId, State as ProvinceState};
 use mpss_http::approval::OperationResult;
 use mpss_http::validation::{field, text};
 use mpss_http::{Problem, response};
+use mpss_values as values;
+use mpss_values::SpStatus;
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![
@@ -48,25 +49,21 @@ fn find(state: &ProvinceState, id: SpId) -> Result<&Sp, Problem> {
     state.sp(id).ok_or_else(|| Problem::refused(Refusal::SpNotFound).for_path_resource())
 }
 
-fn grade_name(grade: Option<RiskGrade>) -> Option<String> {
-    grade.map(|grade| grade.name().to_owned())
-}
-
 fn standing_response(state: &ProvinceState, sp: &Sp, today: BusinessDay) -> SpStandingResponse {
     let (grade, daily_limit) = (state.grade_of(sp.id), state.sp_daily_limit(sp.id));
     SpStandingResponse {
-        sp_id: sp.id.to_string(),
-        status: if sp.suspended { "suspended" } else { "active" }.to_owned(),
+        sp_id: sp.id.into(),
+        status: if sp.suspended { SpStatus::Suspended } else { SpStatus::Active },
         suspended_for_licence: state.is_suspended_for_licence(sp.id),
-        risk_grade: grade_name(grade),
-        price_max: grade.and_then(|grade| state.admission_policy().price_max(grade)).map(|max| max.to_string()),
-        daily_limit: daily_limit.map(|limit| limit.to_string()),
-        sales_today: daily_limit.map(|_| state.sp_sales_on(sp.id, today).to_string()),
+        risk_grade: grade.map(Into::into),
+        price_max: grade.and_then(|grade| state.admission_policy().price_max(grade)).map(Into::into),
+        daily_limit: daily_limit.map(Into::into),
+        sales_today: daily_limit.map(|_| state.sp_sales_on(sp.id, today).into()),
         licence: state.licence_of(sp.id).map(|licence| SpLicence {
-            kind: licence.kind.name().to_owned(),
-            valid_until: licence.valid_until.to_string(),
+            kind: licence.kind.into(),
+            valid_until: licence.valid_until.into(),
             expired: licence.valid_until < today,
-            suspension_on: licence.suspension_on.map(|day| day.to_string()),
+            suspension_on: licence.suspension_on.map(Into::into),
         }),
         log_index: state.index(),
     }
@@ -77,12 +74,12 @@ fn entry_response(entry: &SupervisionEntry, with_cases: bool) -> SpSupervisionEn
     let is_hidden = matches!(entry.event, SupervisionEvent::CaseConfirmed) && !with_cases;
     let (by, note) = entry.note.clone().unzip();
     SpSupervisionEntry {
-        at: entry.at.to_string(),
-        event: if is_hidden { "risk_control" } else { entry.event.name() }.to_owned(),
-        risk_grade: grade_name(entry.grade),
+        at: entry.at.into(),
+        event: if is_hidden { values::SupervisionEvent::RiskControl } else { entry.event.into() },
+        risk_grade: entry.grade.map(Into::into),
         by,
         note,
-        work_order_id: entry.case.filter(|_| with_cases).map(|id| id.to_string()),
+        work_order_id: entry.case.filter(|_| with_cases).map(Into::into),
     }
 }
 
@@ -91,7 +88,7 @@ fn entry_response(entry: &SupervisionEntry, with_cases: bool) -> SpSupervisionEn
 /// Includes today's sales, and the day on which an expired licence suspends the SP.
 #[utoipa::path(
     get, path = "/v1/sps/{id}/standing", tag = "catalogue", operation_id = "get_sp_standing",
-    params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
+    params(("id" = values::SpId, Path, description = "The SP", example = "S20260101120000000-44-00001")),
     responses((status = 200, description = "The SP's standing", body = SpStandingResponse)),
 )]
 async fn standing(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -106,7 +103,7 @@ async fn standing(State(api): State<ApiState>, call: ApiRequest) -> HandlerResul
 /// Returns its reviews and changes of grade, and the reserve and payout delay that its grade proposes.
 #[utoipa::path(
     get, path = "/v1/sps/{id}/supervision", tag = "catalogue", operation_id = "get_sp_supervision",
-    params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
+    params(("id" = values::SpId, Path, description = "The SP", example = "S20260101120000000-44-00001")),
     responses((status = 200, description = "The SP's supervision", body = SpSupervisionResponse)),
 )]
 async fn supervision(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -120,9 +117,9 @@ async fn supervision(State(api): State<ApiState>, call: ApiRequest) -> HandlerRe
         call.caller.principal().is_some_and(|reader| state.may_see_risk_subject(reader, RiskSubject::Sp(id)));
     Ok(response::found(&SpSupervisionResponse {
         standing: standing_response(&state, find(&state, id)?, today),
-        application_id: state.application_of(id).map(|row| row.id.to_string()),
-        reviewed_on: state.sp_reviewed_on(id).map(|day| day.to_string()),
-        review_due_on: state.sp_review_due(id).map(|day| day.to_string()),
+        application_id: state.application_of(id).map(|row| row.id.into()),
+        reviewed_on: state.sp_reviewed_on(id).map(Into::into),
+        review_due_on: state.sp_review_due(id).map(Into::into),
         proposed_terms: state.grade_of(id).map(|grade| SpRiskTerms {
             reserve_ppm: proposed.reserve_ppm[grade as usize],
             reserve_days: proposed.reserve_days[grade as usize],
@@ -144,9 +141,9 @@ async fn supervision(State(api): State<ApiState>, call: ApiRequest) -> HandlerRe
 #[utoipa::path(
     get, path = "/v1/sp-reviews", tag = "catalogue", operation_id = "list_due_sp_reviews",
     params(
-        ("due_within_days" = Option<u32>, Query, description = "Days ahead, 1 to 3650; default 14"),
-        ("cursor" = Option<String>, Query, description = "`next_cursor` of the previous page", example = "S20260101120000000-44-00001"),
-        ("limit" = Option<u32>, Query, description = "Reviews on the page, 1 to 500; default 100"),
+        ("due_within_days" = Option<u32>, Query, minimum = 1, maximum = 3650, description = "Days ahead, 1 to 3650; default 14"),
+        ("cursor" = Option<values::SpId>, Query, description = "`next_cursor` of the previous page", example = "S20260101120000000-44-00001"),
+        ("limit" = Option<u32>, Query, minimum = 1, maximum = 500, description = "Reviews on the page, 1 to 500; default 100"),
     ),
     responses((status = 200, description = "A page", body = SpReviewTaskListResponse)),
 )]
@@ -161,14 +158,14 @@ async fn due_reviews(State(api): State<ApiState>, call: ApiRequest) -> HandlerRe
     let due: Vec<_> = state.sps().filter_map(|sp| Some((sp, state.sp_review_due(sp.id).filter(is_due)?))).collect();
     let rest = &due[due.partition_point(|(sp, _)| Some(sp.id) <= after)..];
     let reviews = rest.iter().take(limit).map(|(sp, due)| SpReviewTask {
-        sp_id: sp.id.to_string(),
+        sp_id: sp.id.into(),
         name: sp.name.clone(),
-        risk_grade: grade_name(state.grade_of(sp.id)),
-        due_on: due.to_string(),
+        risk_grade: state.grade_of(sp.id).map(Into::into),
+        due_on: due.into(),
         overdue: *due < today,
     });
     let reviews: Vec<_> = reviews.collect();
-    let next_cursor = reviews.last().filter(|_| rest.len() > limit).map(|last| last.sp_id.clone());
+    let next_cursor = reviews.last().filter(|_| rest.len() > limit).map(|last| last.sp_id.to_string());
     Ok(response::found(&SpReviewTaskListResponse { reviews, total: due.len(), next_cursor, log_index: state.index() }))
 }
 
@@ -177,7 +174,7 @@ async fn due_reviews(State(api): State<ApiState>, call: ApiRequest) -> HandlerRe
 /// The grade stays as it is, and the next review is counted from today. To change the grade, set it instead.
 #[utoipa::path(
     post, path = "/v1/sps/{id}/reviews", tag = "catalogue", operation_id = "record_sp_review",
-    params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
+    params(("id" = values::SpId, Path, description = "The SP", example = "S20260101120000000-44-00001")),
     request_body = SpReviewRequest,
     responses((status = 200, description = "Recorded", body = OperationResult)),
 )]
@@ -195,7 +192,7 @@ async fn record_review(State(api): State<ApiState>, call: ApiRequest) -> Handler
 /// the reason. Its agreement does not change.
 #[utoipa::path(
     put, path = "/v1/sps/{id}/grade", tag = "catalogue", operation_id = "set_sp_grade",
-    params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
+    params(("id" = values::SpId, Path, description = "The SP", example = "S20260101120000000-44-00001")),
     request_body = SpGradeRequest,
     responses((status = 200, description = "Approved; the response to a repeated request", body = OperationResult)),
 )]
@@ -203,7 +200,7 @@ async fn set_grade(State(api): State<ApiState>, call: ApiRequest) -> HandlerResu
     let key = call.key()?;
     let sp: SpId = call.id()?;
     let input: SpGradeRequest = call.json()?;
-    let grade = field::choice("risk_grade", &input.risk_grade, &RiskGrade::ALL.map(|grade| (grade.name(), grade)))?;
+    let grade = field::parse("risk_grade", &input.risk_grade)?;
     let reason = text::text("reason", &input.reason, text::REASON_CHARS_MAX)?;
     submit(&api, call.request(key, &input), Command::SetSpGrade(Box::new(SetSpGrade { sp, grade, reason })), None).await
 }

@@ -38,7 +38,7 @@ pub fn response(profile: &BusinessProfile) -> SpProfile {
     SpProfile {
         credit_code: profile.credit_code.map(|code| code.to_string()),
         trade: profile.trade.clone(),
-        expected_monthly_sales: profile.expected_monthly_sales.map(|sales| sales.to_string()),
+        expected_monthly_sales: profile.expected_monthly_sales.map(|sales| sales.to_string()).map(Into::into),
         risk_assessment: profile.risk_assessment.clone(),
     }
 }

@@ -2,6 +2,7 @@
 
 use axum::extract::State;
 use mpss_api::access::masking::mask_text;
+use mpss_api::access::record::Record;
 use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
@@ -15,7 +16,7 @@ use mpss_http::validation::text;
 use mpss_http::{ErrorCode, Problem, response};
 
 pub(super) fn routes() -> Vec<Route> {
-    vec![route!(request_access, PersonAccess), route!(show, PersonUnmask)]
+    vec![route!(request_access, PersonAccess).record(Record::Person), route!(show, PersonUnmask).record(Record::Person)]
 }
 
 /// Request access to a person's name and ID number.

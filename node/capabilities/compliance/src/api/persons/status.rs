@@ -1,6 +1,7 @@
 //! The real-name status of a number or a person.
 
 use axum::extract::State;
+use mpss_api::access::record::Record;
 use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
@@ -10,9 +11,14 @@ use mpss_domain::accounts::Tier;
 use mpss_domain::compliance::persons::{Person, PersonPolicy};
 use mpss_domain::{BusinessDay, CustomerCode, Money, Msisdn};
 use mpss_http::{ErrorCode, response};
+use mpss_values as values;
+use mpss_values::{IdDocumentStatus, IdentitySource, SpendingPeriod};
 
 pub(super) fn routes() -> Vec<Route> {
-    vec![route!(of_number, SubscriberRead).forward_by_msisdn().delegated(), route!(of_person, PersonRead)]
+    vec![
+        route!(of_number, SubscriberRead).forward_by_msisdn().delegated(),
+        route!(of_person, PersonRead).record(Record::Person),
+    ]
 }
 
 /// Get the real-name status of a number (实名信息).
@@ -20,7 +26,7 @@ pub(super) fn routes() -> Vec<Route> {
 /// Has the tier, the masked name and document, the recorded checks, the person's other numbers and the spending limit.
 #[utoipa::path(
     get, path = "/v1/subscribers/{msisdn}/identity", tag = "accounts", operation_id = "get_identity",
-    params(("msisdn" = String, Path, description = "The number", example = "18912345678")),
+    params(("msisdn" = values::PhoneNumber, Path, description = "The number", example = "18912345678")),
     responses((status = 200, description = "The current status", body = PersonStatusResponse)),
 )]
 async fn of_number(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -76,13 +82,13 @@ fn status(
     };
     Some(PersonStatusResponse {
         customer_code: code.to_string(),
-        tier: tier.name().to_owned(),
+        tier: tier.into(),
         person: state.person_with_code(code).map(|person| describe(api, person, policy, today, own)),
         spending: state.spending_limit(code, tier, today).map(|spending| PersonSpendingInfo {
-            period: if spending.is_yearly { "year" } else { "total" }.to_owned(),
-            limit: spending.limit.to_string(),
-            used: spending.used.to_string(),
-            remaining: (spending.limit - spending.used).max(Money::ZERO).to_string(),
+            period: if spending.is_yearly { SpendingPeriod::Year } else { SpendingPeriod::Total },
+            limit: spending.limit.into(),
+            used: spending.used.into(),
+            remaining: (spending.limit - spending.used).max(Money::ZERO).into(),
             transfers_allowed: tier != Tier::Anonymous || policy.spending.anonymous_transfers,
         }),
         basic_sources: policy.basic_sources,
@@ -104,22 +110,23 @@ fn describe(
     let (name_masked, id_number_masked) =
         masked.map_or_else(|| ("***".to_owned(), "*".repeat(18)), |masked| (masked.name, masked.id_number));
     let document_status = match person.identity.valid_until {
-        _ if person.is_lapsed => "lapsed",
-        Some(last) if last < today => "expired",
-        _ => "valid",
+        _ if person.is_lapsed => IdDocumentStatus::Lapsed,
+        Some(last) if last < today => IdDocumentStatus::Expired,
+        _ => IdDocumentStatus::Valid,
     };
-    let online = person.checks.iter().map(|(source, at)| (source.name(), *at));
-    let checks = online.chain(person.checked_in_person_at.map(|at| ("in_person", at)));
-    let shown =
-        |number: &Msisdn| if own.is_none_or(|own| own == *number) { number.to_string() } else { number.masked() };
+    let online = person.checks.iter().map(|(source, at)| (source.into(), *at));
+    let checks = online.chain(person.checked_in_person_at.map(|at| (IdentitySource::InPerson, at)));
+    let shown = |number: &Msisdn| {
+        if own.is_none_or(|own| own == *number) { (*number).into() } else { values::PhoneNumber::masked(*number) }
+    };
     PersonInfo {
         name_masked,
         id_number_masked,
-        valid_until: person.identity.valid_until.map(|day| day.to_string()),
-        document_status: document_status.to_owned(),
-        lapses_on: person.lapses_on(policy).map(|day| day.to_string()),
-        checks: checks.map(|(source, at)| PersonCheckInfo { source: source.to_owned(), at: at.to_string() }).collect(),
+        valid_until: person.identity.valid_until.map(Into::into),
+        document_status,
+        lapses_on: person.lapses_on(policy).map(Into::into),
+        checks: checks.map(|(source, at)| PersonCheckInfo { source, at: at.into() }).collect(),
         numbers: person.numbers.iter().map(shown).collect(),
-        erased_at: person.erased_at(policy).map(|at| at.to_string()),
+        erased_at: person.erased_at(policy).map(Into::into),
     }
 }

@@ -19,6 +19,7 @@ use mpss_gateways::identity::IdentityQuery;
 use mpss_http::approval::OperationResult;
 use mpss_http::{ErrorCode, Problem};
 use mpss_secrets::card_cipher::identity::{IdNumber, PersonName};
+use mpss_values as values;
 
 /// The longest remaining validity of a document, in days. A resident identity card is issued for at most 20 years.
 const VALIDITY_DAYS_MAX: u32 = 21 * 366;
@@ -66,7 +67,7 @@ fn read_document(api: &ApiState, call: &ApiRequest) -> Result<Document, Problem>
 /// failures lock the check until midnight; an invalid ID number and a missing answer are not failures.
 #[utoipa::path(
     post, path = "/v1/subscribers/{msisdn}/identity-verifications", tag = "accounts", operation_id = "verify_identity",
-    params(("msisdn" = String, Path, description = "The number", example = "18912345678")),
+    params(("msisdn" = values::PhoneNumber, Path, description = "The number", example = "18912345678")),
     request_body = PersonDocumentRequest<'_>,
     responses((status = 200, description = "Verified", body = OperationResult)),
 )]
@@ -118,7 +119,7 @@ async fn online(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult 
 /// for whom the number was verified. If the check did not include that person's document, the new one resets no password for 72 hours.
 #[utoipa::path(
     post, path = "/v1/subscribers/{msisdn}/in-person-verifications", tag = "support", operation_id = "verify_in_person",
-    params(("msisdn" = String, Path, description = "The number", example = "18912345678")),
+    params(("msisdn" = values::PhoneNumber, Path, description = "The number", example = "18912345678")),
     request_body = PersonDocumentRequest<'_>,
     responses((status = 200, description = "Verified", body = OperationResult)),
 )]

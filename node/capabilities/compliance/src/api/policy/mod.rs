@@ -90,21 +90,21 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     );
     let history = rows.history.iter().rev().map(|row| PolicyFileActivation {
         version: row.version,
-        active_from: row.at.to_string(),
+        active_from: row.at.into(),
         national: row.is_national,
     });
     let describe = |row: &ScheduledPolicy| PolicyFileScheduled {
         number: row.number,
-        active_from: row.active_from.to_string(),
+        active_from: row.active_from.into(),
         national: row.publication.is_some(),
         changes: changes(&keys, &row.settings),
     };
     let provinces = api.other_provinces().into_iter().filter(|_| rows.publications.revision.0 > 0).map(|province| {
         let receipt = rows.receipts.get(&province).copied().unwrap_or_default();
         PolicyFileProvince {
-            province: province.to_string(),
+            province: province.into(),
             up_to_date: receipt.revision >= rows.publications.revision,
-            dropped_publication: receipt.dropped.map(|id| id.to_string()),
+            dropped_publication: receipt.dropped.map(Into::into),
         }
     });
     Ok(response::found(&PolicyFileResponse {
@@ -127,7 +127,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 )]
 async fn check(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (_, body) = (call.key()?, call.json::<PolicyFileRequest>()?);
-    body.active_from.as_deref().map(|time| field::time("active_from", time)).transpose()?;
+    field::optional("active_from", &body.active_from)?;
     let state = current(&api).await?;
     let (version, active) = (state.policy_version(), state.policies());
     let result = match file::read(&body.file, &active) {
@@ -171,7 +171,7 @@ async fn publish(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult
 
 async fn propose(api: &ApiState, call: &ApiRequest, publish: bool) -> HandlerResult {
     let (key, body) = (call.key()?, call.json::<PolicyFileRequest>()?);
-    let requested = body.active_from.as_deref().map(|time| field::time("active_from", time)).transpose()?;
+    let requested = field::optional("active_from", &body.active_from)?;
     let command = command_of(&current(api).await?, &body.file, requested, publish)?;
     submit(api, call.request(key, &body), Command::ApplyPolicy(Box::new(command)), None).await
 }

@@ -16,10 +16,11 @@ use mpss_domain::base::time::IdError;
 use mpss_domain::command::RequestRegulatorReport;
 use mpss_domain::compliance::reports::{EDITIONS_MAX, ReportEdition, ReportMonth, SignedReport};
 use mpss_domain::{Command, Month, Refusal, State as ProvinceState};
-use mpss_formats::china_time;
 use mpss_http::approval::OperationResult;
 use mpss_http::{ErrorCode, Problem, response};
 use mpss_secrets::certificate::Certificate;
+use mpss_values as values;
+use mpss_values::{ChinaTimestamp, ReportEditionStatus};
 
 pub(crate) fn routes() -> Vec<Route> {
     // A report names customers only by their codes, and masking would break its signature.
@@ -52,13 +53,13 @@ fn summary(report: &SignedReport) -> Option<RegulatorReportSummary> {
 fn describe(state: &ProvinceState, month: Month, row: &ReportMonth, with_summaries: bool) -> RegulatorReportResponse {
     let edition = |(edition, row): (u32, &ReportEdition)| RegulatorReportEdition {
         edition,
-        status: if row.issued.is_some() { "issued" } else { "pending" }.to_owned(),
-        requested_at: china_time(row.requested_at).to_string(),
-        issued_at: row.issued.as_ref().map(|(at, _)| china_time(*at).to_string()),
+        status: if row.issued.is_some() { ReportEditionStatus::Issued } else { ReportEditionStatus::Pending },
+        requested_at: ChinaTimestamp(row.requested_at),
+        issued_at: row.issued.as_ref().map(|(at, _)| ChinaTimestamp(*at)),
         summary: row.issued.as_ref().filter(|_| with_summaries).and_then(|(_, report)| summary(report)),
     };
     RegulatorReportResponse {
-        month: month.to_string(),
+        month: month.into(),
         may_request: state.check_report_request(month).is_ok(),
         editions: (1..).zip(&row.editions).map(edition).collect(),
     }
@@ -83,7 +84,7 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
         state.report_months().filter(|(month, _)| before.is_none_or(|before| *month < before)).collect();
     let reports: Vec<_> =
         older.iter().rev().take(limit).map(|(month, row)| describe(&state, *month, row, false)).collect();
-    let next_cursor = reports.last().filter(|_| older.len() > limit).map(|last| last.month.clone());
+    let next_cursor = reports.last().filter(|_| older.len() > limit).map(|last| last.month.to_string());
     Ok(response::found(&RegulatorReportPage { reports, next_cursor }))
 }
 
@@ -107,7 +108,7 @@ async fn request(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult
 /// Get the editions of a month's report, with their summaries.
 #[utoipa::path(
     get, path = "/v1/regulator-reports/{month}", tag = "compliance", operation_id = "get_regulator_report",
-    params(("month" = String, Path, pattern = "^20([2-7][0-9]|8[0-8])-?(0[1-9]|1[0-2])$", description = "The month", example = "2026-11")),
+    params(("month" = values::Month, Path, description = "The month", example = "2026-11")),
     responses((status = 200, description = "The month", body = RegulatorReportResponse)),
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -135,7 +136,7 @@ async fn issued(api: &ApiState, call: &ApiRequest) -> Result<(String, SignedRepo
 #[utoipa::path(
     get, path = "/v1/regulator-reports/{month}/file", tag = "compliance", operation_id = "get_regulator_report_file",
     params(
-        ("month" = String, Path, pattern = "^20([2-7][0-9]|8[0-8])-?(0[1-9]|1[0-2])$", description = "The month", example = "2026-11"),
+        ("month" = values::Month, Path, description = "The month", example = "2026-11"),
         ("edition" = Option<u32>, Query, minimum = 1, maximum = 10, description = "The edition; by default the last issued one"),
     ),
     responses((status = 200, description = "The file", body = String, content_type = "text/csv")),
@@ -155,7 +156,7 @@ async fn download_file(State(api): State<ApiState>, call: ApiRequest) -> Handler
     get, path = "/v1/regulator-reports/{month}/signature", tag = "compliance",
     operation_id = "get_regulator_report_signature",
     params(
-        ("month" = String, Path, pattern = "^20([2-7][0-9]|8[0-8])-?(0[1-9]|1[0-2])$", description = "The month", example = "2026-11"),
+        ("month" = values::Month, Path, description = "The month", example = "2026-11"),
         ("edition" = Option<u32>, Query, minimum = 1, maximum = 10, description = "The edition; by default the last issued one"),
     ),
     responses((status = 200, description = "The JWS", body = Object, content_type = "application/json")),

@@ -2,6 +2,7 @@
 
 use axum::extract::State;
 use mpss_api::access::masking::mask_text;
+use mpss_api::access::record::Record;
 use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
@@ -12,17 +13,19 @@ use mpss_domain::{Command, Refusal, WorkOrderId};
 use mpss_http::Problem;
 use mpss_http::approval::OperationResult;
 use mpss_http::validation::{field, text};
+use mpss_values as values;
+use mpss_values::RiskVerdict;
 
 use super::{reader, view};
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        route!(decide, RiskCaseHandle).forward_by_id::<WorkOrderId>(),
-        route!(report, RiskCaseReport).forward_by_id::<WorkOrderId>(),
-        route!(freeze, RiskCaseHandle).forward_by_id::<WorkOrderId>(),
-        route!(unfreeze, RiskCaseRelax).forward_by_id::<WorkOrderId>(),
-        route!(suspend, RiskCaseHandle).forward_by_id::<WorkOrderId>(),
-        route!(ignore, RiskCaseRelax).forward_by_id::<WorkOrderId>(),
+        route!(decide, RiskCaseHandle).record(Record::RiskCase).forward_by_id::<WorkOrderId>(),
+        route!(report, RiskCaseReport).record(Record::RiskCase).forward_by_id::<WorkOrderId>(),
+        route!(freeze, RiskCaseHandle).record(Record::RiskCase).forward_by_id::<WorkOrderId>(),
+        route!(unfreeze, RiskCaseRelax).record(Record::RiskCase).forward_by_id::<WorkOrderId>(),
+        route!(suspend, RiskCaseHandle).record(Record::RiskCase).forward_by_id::<WorkOrderId>(),
+        route!(ignore, RiskCaseRelax).record(Record::RiskCase).forward_by_id::<WorkOrderId>(),
     ]
 }
 
@@ -44,13 +47,13 @@ async fn apply(api: &ApiState, call: &ApiRequest, change: CaseChange, reason: &s
 /// A confirmed case lowers a subscriber's automatic limit or a merchant's grade, and can still be reported.
 #[utoipa::path(
     post, path = "/v1/risk-cases/{id}/decision", tag = "compliance", operation_id = "decide_risk_case",
-    params(("id" = String, Path, description = "The risk case", example = "K20260101120000000-44-00001")),
+    params(("id" = values::WorkOrderId, Path, description = "The risk case", example = "K20260101120000000-44-00001")),
     request_body = RiskDecisionRequest,
     responses((status = 200, description = "Done", body = OperationResult)),
 )]
 async fn decide(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let body = call.json::<RiskDecisionRequest>()?;
-    let is_confirmed = field::choice("status", &body.status, &[("false_alarm", false), ("confirmed", true)])?;
+    let is_confirmed = field::parse("status", &body.status)? == RiskVerdict::Confirmed;
     let change = if is_confirmed { CaseChange::Confirm } else { CaseChange::FalseAlarm };
     Box::pin(apply(&api, &call, change, &body.reason)).await
 }
@@ -60,7 +63,7 @@ async fn decide(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult 
 /// An open case also counts as confirmed. The report itself is filed in the regulator's system, which issues the receipt.
 #[utoipa::path(
     post, path = "/v1/risk-cases/{id}/report", tag = "compliance", operation_id = "report_risk_case",
-    params(("id" = String, Path, description = "The risk case", example = "K20260101120000000-44-00001")),
+    params(("id" = values::WorkOrderId, Path, description = "The risk case", example = "K20260101120000000-44-00001")),
     request_body = RiskReportRequest,
     responses((status = 200, description = "Done", body = OperationResult)),
 )]
@@ -75,7 +78,7 @@ async fn report(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult 
 /// Adds a blocklist entry that covers the customer's former, present and future accounts. No SMS is sent.
 #[utoipa::path(
     post, path = "/v1/risk-cases/{id}/freeze", tag = "compliance", operation_id = "freeze_risk_subject",
-    params(("id" = String, Path, description = "The risk case", example = "K20260101120000000-44-00001")),
+    params(("id" = values::WorkOrderId, Path, description = "The risk case", example = "K20260101120000000-44-00001")),
     request_body = RiskMeasureRequest,
     responses((status = 200, description = "Done", body = OperationResult)),
 )]
@@ -89,7 +92,7 @@ async fn freeze(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult 
 /// An earlier freeze by the bank, and a loss report, remain.
 #[utoipa::path(
     post, path = "/v1/risk-cases/{id}/unfreeze", tag = "compliance", operation_id = "unfreeze_risk_subject",
-    params(("id" = String, Path, description = "The risk case", example = "K20260101120000000-44-00001")),
+    params(("id" = values::WorkOrderId, Path, description = "The risk case", example = "K20260101120000000-44-00001")),
     request_body = RiskMeasureRequest,
     responses((status = 200, description = "Done", body = OperationResult)),
 )]
@@ -103,7 +106,7 @@ async fn unfreeze(State(api): State<ApiState>, call: ApiRequest) -> HandlerResul
 /// The SP must belong to this province. It is resumed like any other suspended SP.
 #[utoipa::path(
     post, path = "/v1/risk-cases/{id}/suspend", tag = "compliance", operation_id = "suspend_risk_subject",
-    params(("id" = String, Path, description = "The risk case", example = "K20260101120000000-44-00001")),
+    params(("id" = values::WorkOrderId, Path, description = "The risk case", example = "K20260101120000000-44-00001")),
     request_body = RiskMeasureRequest,
     responses((status = 200, description = "Done", body = OperationResult)),
 )]
@@ -117,7 +120,7 @@ async fn suspend(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult
 /// Its hits are still counted, but open no case of any pattern. The case itself still needs a decision.
 #[utoipa::path(
     post, path = "/v1/risk-cases/{id}/ignore", tag = "compliance", operation_id = "ignore_risk_subject",
-    params(("id" = String, Path, description = "The risk case", example = "K20260101120000000-44-00001")),
+    params(("id" = values::WorkOrderId, Path, description = "The risk case", example = "K20260101120000000-44-00001")),
     request_body = RiskIgnoreRequest,
     responses((status = 200, description = "Done", body = OperationResult)),
 )]

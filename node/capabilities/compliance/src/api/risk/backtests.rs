@@ -9,10 +9,10 @@ use mpss_client::compliance::risk::{
     RiskBacktestCase, RiskBacktestListResponse, RiskBacktestReceipt, RiskBacktestRequest, RiskBacktestResponse,
     RiskBacktestRule,
 };
-use mpss_domain::base::time::IdError;
 use mpss_domain::command::StartBacktest;
 use mpss_domain::compliance::risk::{Backtest, BacktestStatus, Pattern, RiskCase, RiskSubject};
-use mpss_domain::{BusinessDay, Command, Outcome};
+use mpss_domain::{Command, Outcome};
+use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
 
 use super::{reader, subject_info, summary, view};
@@ -26,19 +26,16 @@ pub(super) fn routes() -> Vec<Route> {
     vec![route!(start, RiskBacktest), route!(list, RiskCaseRead), route!(show, RiskCaseRead)]
 }
 
-fn day(field: &'static str, text: &str) -> Result<BusinessDay, Problem> {
-    text.parse().map_err(|IdError(reason)| Problem::field(ErrorCode::InvalidTime, field, reason))
-}
-
 /// Returns a backtest without its result.
 fn document(row: &Backtest) -> RiskBacktestResponse {
     RiskBacktestResponse {
         number: row.number,
-        from: row.from.to_string(),
-        to: row.to.to_string(),
-        status: row.status.name().to_owned(),
+        from: row.from.into(),
+        to: row.to.into(),
+        status: row.status.into(),
         percent: row.percent,
-        ..RiskBacktestResponse::default()
+        rules: Vec::new(),
+        cases: Vec::new(),
     }
 }
 
@@ -53,7 +50,7 @@ fn document(row: &Backtest) -> RiskBacktestResponse {
 )]
 async fn start(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, body) = (call.key()?, call.json::<RiskBacktestRequest>()?);
-    let (from, to) = (day("from", &body.from)?, day("to", &body.to)?);
+    let (from, to) = (field::parse("from", &body.from)?, field::parse("to", &body.to)?);
     if to < from || to.0 - from.0 >= DAYS_MAX {
         return Err(Problem::field(ErrorCode::InvalidTime, "to", "not before from, and at most 365 days after it"));
     }
@@ -87,7 +84,7 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 /// The result counts one case for each pattern and subject, as if no case had been decided or ignored in the period.
 #[utoipa::path(
     get, path = "/v1/risk-backtests/{number}", tag = "compliance", operation_id = "get_risk_backtest",
-    params(("number" = u32, Path, description = "The backtest's number, 1 to 2147483647", example = 1)),
+    params(("number" = u32, Path, minimum = 1, maximum = 2147483647_u64, description = "The backtest's number, 1 to 2147483647", example = 1)),
     responses((status = 200, description = "The backtest", body = RiskBacktestResponse)),
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -104,7 +101,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let is_of_period = |case: &&RiskCase| (row.from..=row.to).contains(&case.first_hit_at.business_day());
     let rules = Pattern::SEARCHED.into_iter().zip(row.result.counts).map(|(pattern, (hits, cases))| {
         let actual = state.risk_cases().filter(is_of_period).filter(|case| case.pattern == pattern).count();
-        RiskBacktestRule { pattern: pattern.name().to_owned(), hits, cases, actual_cases: actual as u64 }
+        RiskBacktestRule { pattern: pattern.into(), hits, cases, actual_cases: actual as u64 }
     });
     let cases = row.result.cases.iter().filter(|hit| state.may_see_risk_subject(reader, hit.subject)).map(|hit| {
         let pattern = hit.finding.pattern();
@@ -115,12 +112,12 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
             RiskSubject::Sp(_) => Vec::new(),
         };
         RiskBacktestCase {
-            at: hit.at.to_string(),
-            pattern: pattern.name().to_owned(),
+            at: hit.at.into(),
+            pattern: pattern.into(),
             subject: subject_info(&state, hit.subject, &numbers),
             summary: summary(&hit.finding),
-            case_id: actual.map(|case| case.id.to_string()),
-            case_status: actual.map(|case| case.status.name().to_owned()),
+            case_id: actual.map(|case| case.id.into()),
+            case_status: actual.map(|case| case.status.into()),
         }
     });
     Ok(response::found(&RiskBacktestResponse { rules: rules.collect(), cases: cases.collect(), ..document(row) }))

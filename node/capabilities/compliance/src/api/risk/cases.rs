@@ -1,6 +1,7 @@
 //! Reads of risk cases, and of the results of each rule.
 
 use axum::extract::State;
+use mpss_api::access::record::Record;
 use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
@@ -15,6 +16,7 @@ use mpss_domain::staff::Permission;
 use mpss_domain::{LogTime, Refusal, SpId, State as ProvinceState, WorkOrderId};
 use mpss_http::validation::field;
 use mpss_http::{Problem, response};
+use mpss_values as values;
 
 use super::{reader, subject_info, summary, view};
 
@@ -24,7 +26,7 @@ const OTHER_CASES_MAX: usize = 20;
 pub(super) fn routes() -> Vec<Route> {
     vec![
         route!(list, RiskCaseRead),
-        route!(show, RiskCaseRead).forward_by_id::<WorkOrderId>(),
+        route!(show, RiskCaseRead).record(Record::RiskCase).forward_by_id::<WorkOrderId>(),
         route!(rules, RiskCaseRead),
     ]
 }
@@ -37,34 +39,36 @@ fn is_overdue(state: &ProvinceState, case: &RiskCase, now: LogTime) -> bool {
 fn document(state: &ProvinceState, case: &RiskCase, now: LogTime) -> RiskCaseResponse {
     let work_order = state.work_order(case.id);
     RiskCaseResponse {
-        case_id: case.id.to_string(),
-        pattern: case.pattern.name().to_owned(),
-        status: case.status.name().to_owned(),
+        case_id: case.id.into(),
+        pattern: case.pattern.into(),
+        status: case.status.into(),
         subject: subject_info(state, case.subject, &state.risk_numbers(case)),
         summary: summary(&case.finding),
         hits: case.hits,
-        first_hit_at: case.first_hit_at.to_string(),
-        last_hit_at: case.last_hit_at.to_string(),
-        opened_at: case.id.issued_at().to_string(),
-        due: work_order.map(|row| row.resolution_due.to_string()).unwrap_or_default(),
+        first_hit_at: case.first_hit_at.into(),
+        last_hit_at: case.last_hit_at.into(),
+        opened_at: case.id.issued_at().into(),
+        due: work_order.map_or_else(|| case.id.issued_at(), |row| row.resolution_due).into(),
         is_overdue: is_overdue(state, case, now),
         assignee: work_order.and_then(|row| row.assignee).map(|name| name.to_string()),
-        decided_at: case.decided_at.map(|at| at.to_string()),
+        decided_at: case.decided_at.map(Into::into),
         receipt_number: case.receipt.clone(),
-        ignored_until: state.ignored_until(case.subject, now).map(|at| at.to_string()),
-        ..RiskCaseResponse::default()
+        ignored_until: state.ignored_until(case.subject, now).map(Into::into),
+        evidence: Vec::new(),
+        actions: Vec::new(),
+        other_case_ids: Vec::new(),
     }
 }
 
 fn evidence(transaction: &Transaction) -> RiskEvidence {
     RiskEvidence {
-        at: transaction.at.to_string(),
-        kind: transaction.kind.name().to_owned(),
+        at: transaction.at.into(),
+        kind: transaction.kind.into(),
         reference: transaction.id.map(|id| id.to_string()),
-        amount: transaction.amount.to_string(),
-        msisdn: transaction.msisdn.map(|msisdn| msisdn.to_string()),
-        other_msisdn: transaction.other.map(|msisdn| msisdn.to_string()),
-        sp_id: transaction.sp.map(|sp| sp.to_string()),
+        amount: transaction.amount.into(),
+        msisdn: transaction.msisdn.map(Into::into),
+        other_msisdn: transaction.other.map(Into::into),
+        sp_id: transaction.sp.map(Into::into),
     }
 }
 
@@ -74,22 +78,20 @@ fn evidence(transaction: &Transaction) -> RiskEvidence {
 #[utoipa::path(
     get, path = "/v1/risk-cases", tag = "compliance", operation_id = "list_risk_cases",
     params(
-        ("status" = Option<String>, Query, description = "`open`, `false_alarm`, `confirmed` or `reported`", example = "open"),
-        ("pattern" = Option<String>, Query, description = "`structuring`, `pass_through`, `many_to_one`, `merchant_refunds`, `merchant_spike`, `fake_trade` or `blocklist_alert`", example = "structuring"),
-        ("msisdn" = Option<String>, Query, description = "Only those about this number or its person", example = "18912345678"),
-        ("sp" = Option<String>, Query, description = "Only those about this SP", example = "S20260101120000000-44-00001"),
+        ("status" = Option<values::RiskCaseStatus>, Query, description = "Status of a risk case", example = "open"),
+        ("pattern" = Option<values::RiskPattern>, Query, description = "Suspicious pattern", example = "structuring"),
+        ("msisdn" = Option<values::PhoneNumber>, Query, description = "Only those about this number or its person", example = "18912345678"),
+        ("sp" = Option<values::SpId>, Query, description = "Only those about this SP", example = "S20260101120000000-44-00001"),
         ("overdue" = Option<bool>, Query, description = "Only those that are open after their deadline"),
-        ("cursor" = Option<String>, Query, description = "The next_cursor of the previous page", example = "K20260101120000000-44-00001"),
-        ("limit" = Option<u32>, Query, description = "Maximum number of cases, 1 to 200; default 50"),
+        ("cursor" = Option<values::WorkOrderId>, Query, description = "The next_cursor of the previous page", example = "K20260101120000000-44-00001"),
+        ("limit" = Option<u32>, Query, minimum = 1, maximum = 200, description = "Maximum number of cases, 1 to 200; default 50"),
     ),
     responses((status = 200, description = "A page of risk cases", body = RiskCaseListResponse)),
 )]
 async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let query = call.query(&["status", "pattern", "msisdn", "sp", "overdue", "cursor", "limit"])?;
-    let statuses: Vec<_> = CaseStatus::ALL.iter().map(|status| (status.name(), *status)).collect();
-    let patterns: Vec<_> = Pattern::ALL.iter().map(|pattern| (pattern.name(), *pattern)).collect();
-    let status = query.get("status").map(|text| field::choice("status", text, &statuses)).transpose()?;
-    let pattern = query.get("pattern").map(|text| field::choice("pattern", text, &patterns)).transpose()?;
+    let status = query.value::<values::RiskCaseStatus>("status")?;
+    let pattern = query.value::<values::RiskPattern>("pattern")?;
     let msisdn = query.get("msisdn").map(|text| field::msisdn("msisdn", text)).transpose()?;
     let sp = query.get("sp").map(|text| field::id::<SpId>("sp", text)).transpose()?;
     let cursor = query.get("cursor").map(|text| field::id::<WorkOrderId>("cursor", text)).transpose()?;
@@ -112,7 +114,7 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     }
     rows.retain(|case| cursor.is_none_or(|cursor| if is_oldest_first { case.id > cursor } else { case.id < cursor }));
     let cases: Vec<_> = rows.iter().take(limit).map(|case| document(&state, case, now)).collect();
-    let next_cursor = cases.last().filter(|_| rows.len() > limit).map(|case| case.case_id.clone());
+    let next_cursor = cases.last().filter(|_| rows.len() > limit).map(|case| case.case_id.to_string());
     Ok(response::found(&RiskCaseListResponse { cases, total, next_cursor }))
 }
 
@@ -121,7 +123,7 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 /// The work order with the same id has the history, and takes notes, attachments and an assignee.
 #[utoipa::path(
     get, path = "/v1/risk-cases/{id}", tag = "compliance", operation_id = "get_risk_case",
-    params(("id" = String, Path, description = "The risk case", example = "K20260101120000000-44-00001")),
+    params(("id" = values::WorkOrderId, Path, description = "The risk case", example = "K20260101120000000-44-00001")),
     responses((status = 200, description = "The risk case", body = RiskCaseResponse)),
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -147,7 +149,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     Ok(response::found(&RiskCaseResponse {
         evidence: case.evidence.iter().map(evidence).collect(),
         actions: possible.map(|(name, _)| (*name).to_owned()).collect(),
-        other_case_ids: others.iter().rev().take(OTHER_CASES_MAX).map(WorkOrderId::to_string).collect(),
+        other_case_ids: others.iter().rev().take(OTHER_CASES_MAX).map(Into::into).collect(),
         ..document(&state, case, api.wall_time().max(state.now()))
     }))
 }
@@ -176,7 +178,7 @@ async fn rules(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
             Pattern::BlocklistAlert => false,
         };
         RiskRuleInfo {
-            pattern: pattern.name().to_owned(),
+            pattern: pattern.into(),
             is_enabled: policy.enabled && is_searched || pattern == Pattern::BlocklistAlert,
             hits: counts.hits,
             open,
@@ -186,6 +188,6 @@ async fn rules(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
             false_alarm_percent: counts.false_alarm_percent(),
         }
     });
-    let checked_until = state.risk_checked_until().map(|at| at.to_string());
+    let checked_until = state.risk_checked_until().map(Into::into);
     Ok(response::found(&RiskRuleListResponse { rules: rules.collect(), checked_until }))
 }

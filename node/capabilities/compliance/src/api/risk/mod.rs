@@ -11,6 +11,7 @@ use mpss_domain::compliance::risk::hit::RiskFinding;
 use mpss_domain::staff::Principal;
 use mpss_domain::{Msisdn, State};
 use mpss_http::{ErrorCode, Problem};
+use mpss_values::RiskSubjectKind;
 
 mod actions;
 mod backtests;
@@ -31,15 +32,15 @@ async fn view(api: &ApiState) -> Result<Box<State>, Problem> {
 
 fn subject_info(state: &State, subject: RiskSubject, numbers: &[Msisdn]) -> RiskSubjectInfo {
     let (kind, person, sp) = match subject {
-        RiskSubject::Number(_) => ("number", None, None),
-        RiskSubject::Person(key) => ("person", state.person(key), None),
-        RiskSubject::Sp(sp) => ("sp", None, Some(sp)),
+        RiskSubject::Number(_) => (RiskSubjectKind::Number, None, None),
+        RiskSubject::Person(key) => (RiskSubjectKind::Person, state.person(key), None),
+        RiskSubject::Sp(sp) => (RiskSubjectKind::Sp, None, Some(sp)),
     };
     RiskSubjectInfo {
-        kind: kind.to_owned(),
-        numbers: numbers.iter().map(Msisdn::to_string).collect(),
+        kind,
+        numbers: numbers.iter().copied().map(Into::into).collect(),
         customer_code: person.map(|person| person.code.to_string()),
-        sp_id: sp.map(|sp| sp.to_string()),
+        sp_id: sp.map(Into::into),
         sp_name: sp.and_then(|sp| state.sp(sp)).map(|sp| sp.name.clone()),
     }
 }

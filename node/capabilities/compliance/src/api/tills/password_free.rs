@@ -17,6 +17,7 @@ use mpss_http::approval::OperationResult;
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
 use mpss_secrets::code_digits::CodeDigits;
+use mpss_values as values;
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
@@ -30,7 +31,7 @@ pub(super) fn routes() -> Vec<Route> {
 /// Get a subscriber's switch and limits for tills and signs.
 #[utoipa::path(
     get, path = "/v1/subscribers/{msisdn}/till-wallet", tag = "accounts", operation_id = "get_till_wallet",
-    params(("msisdn" = String, Path, description = "The subscriber's number", example = "18912345678")),
+    params(("msisdn" = values::PhoneNumber, Path, description = "The subscriber's number", example = "18912345678")),
     responses((status = 200, description = "The switch and the limits", body = TillWalletResponse)),
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -41,17 +42,17 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let read = |state: &ProvinceState| {
         state.subscriber(msisdn)?;
         let now = state.now().max(wall);
-        let left = |allowance| state.allowance_left(msisdn, allowance, now.business_day()).to_string();
+        let left = |allowance| state.allowance_left(msisdn, allowance, now.business_day()).into();
         let last_order = state.last_code_payment(msisdn).and_then(|id| state.payment(id)?.order);
         Some(TillWalletResponse {
             password_free: state.allows_password_free(msisdn),
             password_free_until: session
                 .and_then(|session| state.password_free_until(msisdn, session, now))
-                .map(|until| until.to_string()),
-            password_free_per_payment: state.compliance_policy().tills.password_free_per_payment.to_string(),
+                .map(Into::into),
+            password_free_per_payment: state.compliance_policy().tills.password_free_per_payment.into(),
             password_free_left: left(Allowance::PasswordFree),
             signs_left: left(Allowance::Signs),
-            last_order_id: last_order.map(|id| id.to_string()),
+            last_order_id: last_order.map(Into::into),
         })
     };
     let body = api.context.replica.read_linearizable(read).await.map_err(RequestError::from)?;
@@ -64,7 +65,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 /// once, within a minute, and at most the `amount` in the response.
 #[utoipa::path(
     post, path = "/v1/accounts/{id}/password-free-codes", tag = "accounts", operation_id = "issue_password_free_code",
-    params(("id" = String, Path, description = "The account", example = "A20260101120000000-44-00001")),
+    params(("id" = values::AccountId, Path, description = "The account", example = "A20260101120000000-44-00001")),
     responses((status = 201, description = "The code", body = PaymentCodeResponse)),
 )]
 async fn issue(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -92,9 +93,9 @@ async fn issue(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let digits = cipher.decrypt_code(view.account, &view.encrypted).map_err(|_| ErrorCode::OutcomeUnknown)?;
     let body = PaymentCodeResponse {
         payment_code: digits.reveal().to_owned(),
-        account_id: view.account.to_string(),
-        amount: view.amount.to_string(),
-        until: view.until.to_string(),
+        account_id: view.account.into(),
+        amount: view.amount.into(),
+        until: view.until.into(),
         log_index: reply.index,
     };
     Ok(response::changed(StatusCode::CREATED, &body, &reply))
@@ -106,7 +107,7 @@ async fn issue(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 /// session in its header `mpss-session`.
 #[utoipa::path(
     post, path = "/v1/subscribers/{msisdn}/password-free/enable", tag = "accounts", operation_id = "enable_password_free",
-    params(("msisdn" = String, Path, description = "The subscriber's number", example = "18912345678")),
+    params(("msisdn" = values::PhoneNumber, Path, description = "The subscriber's number", example = "18912345678")),
     request_body = EnablePasswordFreeRequest<'_>,
     responses((status = 200, description = "Turned on", body = OperationResult)),
 )]
@@ -126,7 +127,7 @@ async fn enable(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult 
 /// The subscriber's open codes expire at once.
 #[utoipa::path(
     post, path = "/v1/subscribers/{msisdn}/password-free/disable", tag = "accounts", operation_id = "disable_password_free",
-    params(("msisdn" = String, Path, description = "The subscriber's number", example = "18912345678")),
+    params(("msisdn" = values::PhoneNumber, Path, description = "The subscriber's number", example = "18912345678")),
     responses((status = 200, description = "Turned off", body = OperationResult)),
 )]
 async fn disable(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {

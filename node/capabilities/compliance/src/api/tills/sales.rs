@@ -24,10 +24,11 @@ use mpss_domain::compliance::tills::{SaleRecord, TillSale};
 use mpss_domain::orders::OrderEvent;
 use mpss_domain::staff::{Actor, CallerType, Permission, Principal};
 use mpss_domain::{Command, Order, OrderId, OrderStatus, Outcome, ProductId, Refusal, Reply, State as ProvinceState};
-use mpss_http::validation::amount::amount;
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
 use mpss_secrets::code_digits::CodeDigits;
+use mpss_values as values;
+use mpss_values::{PhoneNumber, TillSaleStatus};
 
 use super::{PAGE_DEFAULT, PAGE_MAX};
 
@@ -59,21 +60,26 @@ pub(super) fn sale_response(
 ) -> TillSaleResponse {
     let then = order.map(|order| order.as_of(index));
     let status = match then.map(|then| then.status) {
-        None => "cancelled",
+        None => TillSaleStatus::Cancelled,
         // A reversal that has begun cannot fail.
-        Some(OrderStatus::Reversing) => "reversed",
-        Some(OrderStatus::Delivered) => "paid",
-        Some(status) => status.name(),
+        Some(OrderStatus::Reversing | OrderStatus::Reversed) => TillSaleStatus::Reversed,
+        Some(OrderStatus::Paid | OrderStatus::Delivering | OrderStatus::Delivered) => TillSaleStatus::Paid,
+        Some(
+            OrderStatus::Created | OrderStatus::AwaitingConfirmation | OrderStatus::Paying | OrderStatus::Reserved,
+        ) => TillSaleStatus::Paying,
+        Some(OrderStatus::Declined | OrderStatus::Expired) => TillSaleStatus::Declined,
+        Some(OrderStatus::PartlyRefunded) => TillSaleStatus::PartlyRefunded,
+        Some(OrderStatus::Refunded) => TillSaleStatus::Refunded,
     };
     TillSaleResponse {
-        terminal_id: terminal.to_string(),
+        terminal_id: terminal.into(),
         reference: reference.map(|reference| reference.to_string()),
-        status: status.to_owned(),
-        order_id: order.map(|order| order.id.to_string()),
-        amount: order.map(|order| order.amount.to_string()),
-        refunded: then.map(|then| then.refunded.to_string()),
-        msisdn_masked: order.map(|order| order.msisdn.masked()),
-        created_at: order.map(|order| order.id.issued_at().to_string()),
+        status,
+        order_id: order.map(|order| order.id.into()),
+        amount: order.map(|order| order.amount.into()),
+        refunded: then.map(|then| then.refunded.into()),
+        msisdn_masked: order.map(|order| PhoneNumber::masked(order.msisdn)),
+        created_at: order.map(|order| order.id.issued_at().into()),
     }
 }
 
@@ -106,7 +112,7 @@ fn paid_index(order: &Order) -> Option<u64> {
 /// request or reverse the sale by its reference. A repetition after a reversal or a full refund also gets `sale_reversed`.
 #[utoipa::path(
     post, path = "/v1/terminals/{id}/sales", tag = "orders", operation_id = "sell_at_till",
-    params(("id" = String, Path, description = "The till", example = "Y20260101120000000-44-00001")),
+    params(("id" = values::TerminalId, Path, description = "The till", example = "Y20260101120000000-44-00001")),
     request_body = TillSaleRequest<'_>,
     responses((status = 201, description = "Paid", body = TillSaleResponse)),
 )]
@@ -116,9 +122,8 @@ async fn sell(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let reference = parse_reference(input.reference.as_str())?;
     let malformed = || Problem::field(ErrorCode::InvalidValue, "payment_code", "not a valid payment code");
     let code = CodeDigits::parse(&field::ungrouped(input.payment_code.reveal())).ok_or_else(malformed)?;
-    let amount = input.amount.as_ref().map(|text| amount("amount", text.as_str())).transpose()?;
-    let named: Option<ProductId> =
-        input.product_id.as_ref().map(|id| field::id("product_id", id.as_str())).transpose()?;
+    let amount = field::optional("amount", &input.amount)?;
+    let named: Option<ProductId> = field::optional("product_id", &input.product_id)?;
     let is_visitor = code.home() != api.here();
     let (own, within_ms) = api.context.replica.read(|state| {
         let product = state.terminal(terminal).map(|row| row.product_for(is_visitor));
@@ -179,9 +184,9 @@ async fn sell(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 #[utoipa::path(
     get, path = "/v1/terminals/{id}/sales", tag = "orders", operation_id = "list_till_sales",
     params(
-        ("id" = String, Path, description = "The till or sign", example = "Y20260101120000000-44-00001"),
-        ("cursor" = Option<String>, Query, description = "`next_cursor` of the previous page", example = "O20260101120000000-44-00001"),
-        ("limit" = Option<u32>, Query, description = "Sales on the page, 1 to 200; default 50"),
+        ("id" = values::TerminalId, Path, description = "The till or sign", example = "Y20260101120000000-44-00001"),
+        ("cursor" = Option<values::OrderId>, Query, description = "`next_cursor` of the previous page", example = "O20260101120000000-44-00001"),
+        ("limit" = Option<u32>, Query, minimum = 1, maximum = 200, description = "Sales on the page, 1 to 200; default 50"),
     ),
     responses((status = 200, description = "A page", body = TillSaleListResponse)),
 )]
@@ -209,7 +214,7 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 #[utoipa::path(
     get, path = "/v1/terminals/{id}/sales/{reference}", tag = "orders", operation_id = "get_till_sale",
     params(
-        ("id" = String, Path, description = "The till", example = "Y20260101120000000-44-00001"),
+        ("id" = values::TerminalId, Path, description = "The till", example = "Y20260101120000000-44-00001"),
         ("reference" = String, Path, description = "The till's name for the sale", example = "20260101-0042", pattern = "^[A-Za-z0-9_-]{1,32}$"),
     ),
     responses((status = 200, description = "The sale", body = TillSaleResponse)),
@@ -237,7 +242,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 #[utoipa::path(
     post, path = "/v1/terminals/{id}/sales/{reference}/reversal", tag = "orders", operation_id = "reverse_till_sale",
     params(
-        ("id" = String, Path, description = "The till", example = "Y20260101120000000-44-00001"),
+        ("id" = values::TerminalId, Path, description = "The till", example = "Y20260101120000000-44-00001"),
         ("reference" = String, Path, description = "The till's name for the sale", example = "20260101-0042", pattern = "^[A-Za-z0-9_-]{1,32}$"),
     ),
     responses((status = 200, description = "The sale is `reversed` or `declined`, or its reference is `cancelled`", body = TillSaleResponse)),

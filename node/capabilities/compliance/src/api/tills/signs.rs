@@ -1,6 +1,7 @@
 //! Payments at printed signs (收款码). A sign's QR code opens the portal's payment page, which calls these endpoints.
 
 use axum::extract::State;
+use mpss_api::access::record::Record;
 use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
@@ -11,17 +12,18 @@ use mpss_core::serving::{Location, OrderKind, PlaceOrder};
 use mpss_domain::base::ids::TerminalId;
 use mpss_domain::compliance::tills::Terminal;
 use mpss_domain::{AccountSelector, Channel, Refusal, State as ProvinceState};
-use mpss_http::validation::amount::amount;
 use mpss_http::validation::field;
 use mpss_http::{Problem, response};
+use mpss_values as values;
 
 use super::sales::{order_of, sale_response};
 use super::terminals::has_fixed_price;
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        route!(show, CatalogueRead).forward_by_id::<TerminalId>(),
-        route!(pay, AccountUse).forward_by_id::<TerminalId>(),
+        // A sign is public, although its id is that of a merchant's terminal.
+        route!(show, CatalogueRead).record(Record::None).forward_by_id::<TerminalId>(),
+        route!(pay, AccountUse).record(Record::None).forward_by_id::<TerminalId>(),
     ]
 }
 
@@ -38,8 +40,8 @@ async fn find_sign(api: &ApiState, id: TerminalId) -> Result<Terminal, Problem> 
 #[utoipa::path(
     get, path = "/v1/signs/{id}", tag = "catalogue", operation_id = "get_sign",
     params(
-        ("id" = String, Path, description = "The sign", example = "Y20260101120000000-44-00001"),
-        ("home" = Option<String>, Query, description = "The buyer's home province, which selects the product; default: the sign's province", example = "51"),
+        ("id" = values::TerminalId, Path, description = "The sign", example = "Y20260101120000000-44-00001"),
+        ("home" = Option<values::ProvinceId>, Query, description = "The buyer's home province, which selects the product; default: the sign's province", example = "51"),
     ),
     responses((status = 200, description = "The sign", body = SignResponse)),
 )]
@@ -53,11 +55,11 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let body = api.context.replica.read(|state| {
         let terms = state.product(product)?.terms();
         Some(SignResponse {
-            terminal_id: sign.id.to_string(),
+            terminal_id: sign.id.into(),
             name: sign.terms.name.clone(),
             sp_name: state.sp(sign.terms.sp)?.name.clone(),
             title: terms.title.clone(),
-            price: terms.price.to_string(),
+            price: terms.price.into(),
             fixed_price: has_fixed_price(&sign),
         })
     });
@@ -70,18 +72,17 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 /// only its `status` says whether it is paid.
 #[utoipa::path(
     post, path = "/v1/signs/{id}/payments", tag = "orders", operation_id = "pay_at_sign",
-    params(("id" = String, Path, description = "The sign", example = "Y20260101120000000-44-00001")),
+    params(("id" = values::TerminalId, Path, description = "The sign", example = "Y20260101120000000-44-00001")),
     request_body = SignPaymentRequest<'_>,
     responses((status = 201, description = "Accepted", body = TillSaleResponse)),
 )]
 async fn pay(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, id): (_, TerminalId) = (call.key()?, call.id()?);
     let input: SignPaymentRequest<'_> = call.json()?;
-    let msisdn = field::msisdn("msisdn", input.msisdn.as_str())?;
-    let amount = amount("amount", input.amount.as_str())?;
+    let msisdn = field::parse("msisdn", &input.msisdn)?;
+    let amount = field::parse("amount", &input.amount)?;
     let password = field::password("payment_password", input.payment_password.reveal())?;
-    let kind =
-        input.account_kind.as_ref().map(|kind| field::account_kind("account_kind", kind.as_str())).transpose()?;
+    let kind = field::optional("account_kind", &input.account_kind)?;
     api.admit(call.source(), msisdn.number())?;
     let is_visitor = api.remote_home(msisdn)?.is_some();
     let params = PlaceOrder {

@@ -15,6 +15,7 @@ use mpss_domain::{Command, Outcome, Refusal, SpId, State as ProvinceState};
 use mpss_http::validation::{field, text};
 use mpss_http::{ErrorCode, Problem, response};
 use mpss_secrets::staff_keys::{digest, draw_token};
+use mpss_values as values;
 
 use super::{PAGE_DEFAULT, PAGE_MAX};
 
@@ -34,15 +35,15 @@ pub(super) fn has_fixed_price(row: &Terminal) -> bool {
 
 fn terminal_response(row: &Terminal) -> TerminalResponse {
     TerminalResponse {
-        terminal_id: row.id.to_string(),
-        sp_id: row.terms.sp.to_string(),
+        terminal_id: row.id.into(),
+        sp_id: row.terms.sp.into(),
         name: row.terms.name.clone(),
-        kind: row.terms.kind.name().to_owned(),
-        product_id: row.terms.product.to_string(),
-        roaming_product_id: row.terms.roaming_product.map(|id| id.to_string()),
+        kind: row.terms.kind.into(),
+        product_id: row.terms.product.into(),
+        roaming_product_id: row.terms.roaming_product.map(Into::into),
         fixed_price: has_fixed_price(row),
-        created_at: row.id.issued_at().to_string(),
-        blocked_at: row.blocked_at.map(|at| at.to_string()),
+        created_at: row.id.issued_at().into(),
+        blocked_at: row.blocked_at.map(Into::into),
         secret: None,
     }
 }
@@ -53,7 +54,7 @@ fn terminal_response(row: &Terminal) -> TerminalResponse {
 /// sales. If the token is lost, block the till and register another.
 #[utoipa::path(
     post, path = "/v1/sps/{id}/terminals", tag = "catalogue", operation_id = "register_terminal",
-    params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
+    params(("id" = values::SpId, Path, description = "The SP", example = "S20260101120000000-44-00001")),
     request_body = TerminalRequest,
     responses((status = 201, description = "Registered", body = TerminalResponse)),
 )]
@@ -61,21 +62,16 @@ async fn register(State(api): State<ApiState>, call: ApiRequest) -> HandlerResul
     let (key, sp): (_, SpId) = (call.key()?, call.id()?);
     let input: TerminalRequest = call.json()?;
     let token = draw_token(api.here(), &*api.context.env.random);
-    let kinds = [
-        TerminalKind::Device(digest(&token)),
-        TerminalKind::Portal,
-        TerminalKind::Sign { has_open_amount: !input.fixed_price },
-    ];
     let terms = TerminalTerms {
         sp,
         name: text::text("name", &input.name, text::NAME_CHARS_MAX)?,
-        kind: field::choice("kind", &input.kind, &kinds.map(|kind| (kind.name(), kind)))?,
-        product: field::id("product_id", &input.product_id)?,
-        roaming_product: input
-            .roaming_product_id
-            .as_deref()
-            .map(|id| field::id("roaming_product_id", id))
-            .transpose()?,
+        kind: match field::parse("kind", &input.kind)? {
+            values::TerminalKind::Device => TerminalKind::Device(digest(&token)),
+            values::TerminalKind::Portal => TerminalKind::Portal,
+            values::TerminalKind::Sign => TerminalKind::Sign { has_open_amount: !input.fixed_price },
+        },
+        product: field::parse("product_id", &input.product_id)?,
+        roaming_product: field::optional("roaming_product_id", &input.roaming_product_id)?,
     };
     let reply = api.propose(call.request(key, &input), Command::RegisterTerminal(Box::new(terms.clone()))).await?;
     let Outcome::Terminal(id) = reply.outcome else { return Err(unexpected(&reply)) };
@@ -91,9 +87,9 @@ async fn register(State(api): State<ApiState>, call: ApiRequest) -> HandlerResul
 #[utoipa::path(
     get, path = "/v1/sps/{id}/terminals", tag = "catalogue", operation_id = "list_terminals",
     params(
-        ("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001"),
-        ("cursor" = Option<String>, Query, description = "`next_cursor` of the previous page", example = "Y20260101120000000-44-00001"),
-        ("limit" = Option<u32>, Query, description = "Rows on the page, 1 to 200; default 50"),
+        ("id" = values::SpId, Path, description = "The SP", example = "S20260101120000000-44-00001"),
+        ("cursor" = Option<values::TerminalId>, Query, description = "`next_cursor` of the previous page", example = "Y20260101120000000-44-00001"),
+        ("limit" = Option<u32>, Query, minimum = 1, maximum = 200, description = "Rows on the page, 1 to 200; default 50"),
     ),
     responses((status = 200, description = "A page", body = TerminalListResponse)),
 )]
@@ -105,14 +101,14 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     view.sp(sp).ok_or_else(|| Problem::not_found(Refusal::SpNotFound))?;
     let mut found = view.terminals_of(sp, after);
     let terminals: Vec<_> = found.by_ref().take(limit).map(terminal_response).collect();
-    let next_cursor = found.next().and(terminals.last()).map(|last| last.terminal_id.clone());
+    let next_cursor = found.next().and(terminals.last()).map(|last| last.terminal_id.to_string());
     Ok(response::found(&TerminalListResponse { terminals, next_cursor }))
 }
 
 /// Get a till or a printed sign.
 #[utoipa::path(
     get, path = "/v1/terminals/{id}", tag = "catalogue", operation_id = "get_terminal",
-    params(("id" = String, Path, description = "The till or sign", example = "Y20260101120000000-44-00001")),
+    params(("id" = values::TerminalId, Path, description = "The till or sign", example = "Y20260101120000000-44-00001")),
     responses((status = 200, description = "The till or sign", body = TerminalResponse)),
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -128,7 +124,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 /// It stops selling at once on all nodes, and the token of a device becomes invalid. A block is final.
 #[utoipa::path(
     post, path = "/v1/terminals/{id}/block", tag = "catalogue", operation_id = "block_terminal",
-    params(("id" = String, Path, description = "The till or sign", example = "Y20260101120000000-44-00001")),
+    params(("id" = values::TerminalId, Path, description = "The till or sign", example = "Y20260101120000000-44-00001")),
     responses((status = 200, description = "Blocked", body = TerminalResponse)),
 )]
 async fn block(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {

@@ -66,7 +66,12 @@ impl Lines {
         ]);
         if line.day.is_empty() && (line.count.is_some() || amount.is_some()) {
             let (section, item) = (section.to_owned(), item.to_owned());
-            self.totals.push(RegulatorReportTotal { section, item, count: line.count, amount });
+            self.totals.push(RegulatorReportTotal {
+                section,
+                item,
+                count: line.count,
+                amount: line.fen.map(|fen| mpss_domain::Money::fen(fen).into()),
+            });
         }
     }
 

@@ -75,9 +75,9 @@ async fn issue(context: &Context, month: Month, edition: u32) -> Result<(), Requ
     Box::pin(blobs.replicate(file)).await.map_err(|error| not_stored(context, &error))?;
     let summary = RegulatorReportSummary {
         document: "mpss-regulator-report".to_owned(),
-        province: context.province.to_string(),
+        province: context.province.into(),
         operator: figures.operator.clone(),
-        month: month.to_string(),
+        month: month.into(),
         edition,
         file_sha256: hex::encode(file),
         incomplete,

@@ -6,12 +6,15 @@ use mpss_client::compliance::merchants::{SpProfile, SpStandingResponse};
 use mpss_domain::sps::admission::RiskGrade;
 use mpss_domain::{BusinessDay, LogTime, Money, SpId, State};
 use mpss_pages::builder::{Cell, PageBuilder, Table, Tone};
+use mpss_pages::labelled::Labelled;
 use mpss_pages::labels::label;
 use mpss_pages::lang::Lang;
 use mpss_pages::layout::per_cent;
 use mpss_pages::page::Page;
 use mpss_pages::request::PageRequest;
 use mpss_pages::routes::{MERCHANT_REVIEWS, SP_STANDING};
+use mpss_values as values;
+use mpss_values::Yuan;
 
 mod standing;
 mod supervision;
@@ -28,8 +31,8 @@ fn today(request: &PageRequest) -> BusinessDay {
     LogTime(request.portal.now_ms()).business_day()
 }
 
-fn grade(lang: Lang, name: Option<&str>) -> Cell {
-    Cell::text(name.map_or_else(|| lang.t("未评定", "Not graded").to_owned(), str::to_uppercase))
+fn grade(lang: Lang, grade: Option<values::RiskGrade>) -> Cell {
+    Cell::text(grade.map_or_else(|| lang.t("未评定", "Not graded").to_owned(), |grade| grade.name().to_uppercase()))
 }
 
 fn days(lang: Lang, days: u16) -> Cell {
@@ -57,10 +60,10 @@ pub fn grade_table(lang: Lang, state: &State) -> Table {
     let policy = &state.compliance_policy().merchants;
     let limits = lang.t(["风险等级", "单价上限", "每日收款限额"], ["Risk grade", "Maximum price", "Daily limit"]);
     let mut table = Table::new(limits.into_iter().chain(term_names(lang)));
-    let limit = |limit: Option<Money>| limit.map_or_else(|| Cell::text(lang.t("不限", "No limit")), Cell::money);
+    let limit = |limit: Option<Money>| limit.map_or_else(|| Cell::text(lang.t("不限", "No limit")), Cell::yuan);
     for (index, row) in RiskGrade::ALL.into_iter().enumerate() {
         let daily_max = policy.limits.daily_max[index].filter(|_| policy.limits.enabled);
-        let cells = [grade(lang, Some(row.name())), limit(state.admission_policy().price_max(row)), limit(daily_max)];
+        let cells = [grade(lang, Some(row.into())), limit(state.admission_policy().price_max(row)), limit(daily_max)];
         let terms = &policy.proposed_terms;
         let terms = term_values(lang, terms.reserve_ppm[index], terms.reserve_days[index], terms.delay_days[index]);
         table.row(cells.into_iter().chain(terms));
@@ -73,7 +76,8 @@ pub fn add_profile(page: &mut PageBuilder<'_>, profile: &SpProfile) {
     let lang = page.request.lang;
     let missing = || Cell::badge(lang.t("未填写", "Not stated"), Tone::Warn);
     let text = |value: Option<&str>| value.map_or_else(missing, Cell::text);
-    let sales = profile.expected_monthly_sales.as_deref().map_or_else(missing, Cell::yuan);
+    let sales =
+        profile.expected_monthly_sales.as_ref().and_then(|sales| sales.value().ok()).map_or_else(missing, Cell::yuan);
     page.facts(vec![
         (lang.t("统一社会信用代码", "Unified social credit code"), text(profile.credit_code.as_deref())),
         (lang.t("所属行业", "Trade"), text(profile.trade.as_deref())),
@@ -119,36 +123,23 @@ pub fn add_licence_notice(page: &mut PageBuilder<'_>, state: &State, sp: SpId) -
 /// Adds the grade, the limits, the status and the licence of a merchant.
 fn add_standing(page: &mut PageBuilder<'_>, standing: &SpStandingResponse) {
     let lang = page.request.lang;
-    let limit = |limit: Option<&str>| limit.map_or_else(|| Cell::text(lang.t("不限", "No limit")), Cell::yuan);
+    let limit = |limit: Option<Yuan>| limit.map_or_else(|| Cell::text(lang.t("不限", "No limit")), Cell::yuan);
     let mut figures = vec![
-        (lang.t("商户等级", "Grade"), grade(lang, standing.risk_grade.as_deref())),
-        (lang.t("单价上限", "Maximum price"), limit(standing.price_max.as_deref())),
-        (lang.t("每日收款限额", "Daily limit"), limit(standing.daily_limit.as_deref())),
+        (lang.t("商户等级", "Grade"), grade(lang, standing.risk_grade)),
+        (lang.t("单价上限", "Maximum price"), limit(standing.price_max)),
+        (lang.t("每日收款限额", "Daily limit"), limit(standing.daily_limit)),
     ];
     if let (Some(sales), Some(daily)) = (&standing.sales_today, &standing.daily_limit) {
-        let [part, whole] = [sales, daily].map(|amount| mpss_client::fen(amount).unwrap_or(0));
+        let [part, whole] = [sales, daily].map(|amount| amount.fen().into());
         figures.push((lang.t("今日已用额度", "Used today"), Cell::yuan(sales).share(part, whole)));
     }
     page.figures(figures);
     let licence = standing.licence.as_ref().map_or_else(
         || Cell::text(lang.t("未登记", "None on file")),
-        |licence| Cell::text(&licence.valid_until).highlighted(licence.expired).caption(label(lang, &licence.kind)),
+        |licence| Cell::text(&licence.valid_until).highlighted(licence.expired).caption(licence.kind.label(lang)),
     );
     page.facts(vec![
-        (lang.t("状态", "Status"), Cell::status(lang, &standing.status)),
+        (lang.t("状态", "Status"), standing.status.badge(lang)),
         (lang.t("证照有效期至", "Licence valid until"), licence),
     ]);
-}
-
-/// Returns the name of an event of the supervision as the API spells it.
-fn event_name(lang: Lang, event: &str) -> &str {
-    match event {
-        "reviewed" => lang.t("定期复审", "Periodic review"),
-        "graded" => lang.t("等级调整", "Grade changed"),
-        "case_confirmed" => lang.t("风险事件确认", "Risk case confirmed"),
-        "risk_control" => lang.t("风险控制", "Risk control"),
-        "suspended" => lang.t("证照过期，商户停用", "Suspended for an expired licence"),
-        "resumed" => lang.t("商户恢复", "Suspension ended"),
-        other => other,
-    }
 }

@@ -3,20 +3,23 @@
 use mpss_client::compliance::merchants;
 use mpss_domain::compliance::merchants::{HISTORY_MAX, SupervisionEvent};
 use mpss_domain::sps::admission::AdmissionStatus;
+use mpss_domain::staff::Permission;
 use mpss_domain::{SpId, State};
 use mpss_pages::builder::{Cell, PageBuilder, Table};
+use mpss_pages::labelled::Labelled;
 use mpss_pages::labels::label;
 use mpss_pages::lang::Lang;
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{SP_STANDING, SP_SUPPORT};
+use mpss_values as values;
 
-use super::{add_licence_notice, add_standing, event_name, grade};
+use super::{add_licence_notice, add_standing, grade};
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
     let (_, sp) = request.require_merchant()?;
     let standing = request.or_error_page(request.api().call(merchants::standing(&sp.to_string())).await)?;
     // The API has just made a linearizable read.
-    let state = request.portal.context.replica.read(State::clone);
+    let state = request.or_error_page(request.read(Permission::SpOwn).await)?;
     let (lang, mut page) = (request.lang, PageBuilder::named(&request, SP_STANDING));
     add_licence_notice(&mut page, &state, sp);
     add_standing(&mut page, &standing);
@@ -59,8 +62,8 @@ fn notices(lang: Lang, state: &State, sp: SpId) -> Table {
             _ if has_changed => SupervisionEvent::Graded,
             _ => continue,
         };
-        let after = grade(lang, entry.grade.map(|after| after.name()));
-        rows.push([Cell::text(event_name(lang, event.name())), after, Cell::time(entry.at)]);
+        let after = grade(lang, entry.grade.map(Into::into));
+        rows.push([Cell::text(values::SupervisionEvent::from(event).label(lang)), after, Cell::time(entry.at)]);
     }
     Table::new(lang.t(["事项", "商户等级", "时间"], ["Notice", "Grade", "Time"])).with_rows(rows.into_iter().rev())
 }

@@ -2,15 +2,17 @@
 
 use mpss_client::compliance::merchants::{self, REVIEW_DAYS_AHEAD, SpRiskTerms, SpSupervisionResponse};
 use mpss_client::{ApplicationResponse, Request};
+use mpss_domain::SpId;
 use mpss_domain::sps::admission::RiskGrade;
 use mpss_domain::staff::Permission;
-use mpss_domain::{SpId, State};
 use mpss_pages::builder::{Cell, Field, PageBuilder, Table, Tone};
+use mpss_pages::labelled::Labelled;
 use mpss_pages::labels::label;
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{MERCHANT_REVIEWS, MERCHANTS};
+use mpss_values as values;
 
-use super::{add_licence_notice, add_profile, add_standing, event_name, grade, grade_table, term_names, term_values};
+use super::{add_licence_notice, add_profile, add_standing, grade, grade_table, term_names, term_values};
 use crate::pages::forms;
 use crate::pages::till::terminals;
 
@@ -25,7 +27,7 @@ pub(super) async fn due_reviews(request: PageRequest) -> PageResult {
     due.reviews.sort_by_cached_key(|task| task.due_on.clone());
     let (lang, mut page) = (request.lang, PageBuilder::named(&request, MERCHANT_REVIEWS));
     page.operation_buttons(&["list_due_sp_documents"], &[]);
-    let is_enabled = request.portal.context.replica.read(|state| state.compliance_policy().merchants.reviews.enabled);
+    let is_enabled = request.policies(|policies| policies.compliance().merchants.reviews.enabled);
     page.hint(&match is_enabled {
         true => lang.t(
             format!("以下商户的复审已逾期，或将在 {REVIEW_DAYS_AHEAD} 天内到期。"),
@@ -38,7 +40,7 @@ pub(super) async fn due_reviews(request: PageRequest) -> PageResult {
     let table = page.listing(table, due.reviews, |task| {
         [
             Cell::text(&task.name).link(format!("{MERCHANTS}/{}/supervision", task.sp_id)).caption(&task.sp_id),
-            grade(lang, task.risk_grade.as_deref()),
+            grade(lang, task.risk_grade),
             Cell::nowrap(&task.due_on),
             match task.overdue {
                 true => Cell::badge(lang.t("已逾期", "Overdue"), Tone::Bad),
@@ -53,7 +55,7 @@ pub(super) async fn due_reviews(request: PageRequest) -> PageResult {
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
     request.require_staff(Permission::ApplicationRead)?;
-    let state = request.or_error_page(request.portal.api.read(State::clone).await)?;
+    let state = request.or_error_page(request.read(Permission::SpRead).await)?;
     let sp = request.id().parse::<SpId>().ok().and_then(|id| state.sp(id)).ok_or_else(|| request.not_found())?;
     let (id, api) = (sp.id.to_string(), request.api());
     let supervision = request.or_error_page(api.call(merchants::supervision(&id)).await)?;
@@ -111,7 +113,7 @@ fn add_review(page: &mut PageBuilder<'_>, supervision: &SpSupervisionResponse) {
         (request.t("下次复审期限", "Next review due"), Cell::maybe(supervision.review_due_on.as_ref())),
     ]);
     let action = |operation: &str| request.row_action(operation, &here, &[("id", standing.sp_id.as_str())]);
-    let current = standing.risk_grade.as_deref();
+    let current = standing.risk_grade;
     // The first review of a merchant without a grade is the setting of one.
     if let Some(form) = action("record_sp_review").filter(|_| current.is_some()) {
         let label =
@@ -125,7 +127,7 @@ fn add_review(page: &mut PageBuilder<'_>, supervision: &SpSupervisionResponse) {
         let options = ungraded.into_iter().chain(grades);
         let choice = Field::select("risk_grade", request.t("调整等级为", "Change the grade to"), options);
         let reason = Field::text("reason", request.t("调整原因（商户不可见）", "Reason (hidden from the merchant)"));
-        let form = form.field(choice.value(current.unwrap_or_default()).required());
+        let form = form.field(choice.value(current.as_ref().map_or("", values::RiskGrade::name)).required());
         page.form(form.field(reason.required()).vertical().quiet(request.t("提交复核", "Request approval")));
     }
 }
@@ -170,9 +172,9 @@ fn add_history(page: &mut PageBuilder<'_>, supervision: &SpSupervisionResponse) 
         .t(["事项", "时间", "风险等级", "经办人", "说明"], ["Event", "Time", "Risk grade", "By", "Finding or reason"]);
     let table = Table::new(headings).with_rows(supervision.history.iter().map(|entry| {
         [
-            Cell::text(event_name(lang, &entry.event)).caption(entry.work_order_id.as_deref().unwrap_or_default()),
-            Cell::timestamp(&entry.at),
-            grade(lang, entry.risk_grade.as_deref()),
+            Cell::text(entry.event.label(lang)).caption(entry.work_order_id.as_deref().unwrap_or_default()),
+            Cell::time(entry.at),
+            grade(lang, entry.risk_grade),
             Cell::text(entry.by.as_deref().unwrap_or(lang.t("系统", "System"))),
             Cell::maybe(entry.note.as_ref()),
         ]

@@ -1,10 +1,12 @@
 //! A merchant's till page, terminals and printed signs (compliance 5). Terminals of other merchants return 404.
 
 use mpss_client::compliance::tills::{self, TerminalResponse, TillSaleResponse};
+use mpss_domain::staff::Permission;
 use mpss_pages::builder::{Cell, PageBuilder, Table, Tone};
 use mpss_pages::page::Page;
 use mpss_pages::request::{ErrorPage, PageRequest};
 use mpss_pages::routes::{SP_TERMINALS, SP_TILL};
+use mpss_values::{TerminalKind, TillSaleStatus};
 
 mod sale;
 mod sign;
@@ -23,17 +25,17 @@ pub(crate) fn pages() -> Vec<Page> {
 }
 
 /// Returns the terminal in the path, or a 404 page unless it is the merchant's own and of one of these `kinds`.
-async fn own_terminal(request: &PageRequest, kinds: &[&str]) -> Result<TerminalResponse, ErrorPage> {
+async fn own_terminal(request: &PageRequest, kinds: &[TerminalKind]) -> Result<TerminalResponse, ErrorPage> {
     request.require_merchant()?;
     let terminal = request.or_error_page(request.api().call(tills::terminal(request.id())).await)?;
-    if kinds.contains(&terminal.kind.as_str()) { Ok(terminal) } else { Err(request.not_found().into()) }
+    if kinds.contains(&terminal.kind) { Ok(terminal) } else { Err(request.not_found().into()) }
 }
 
 /// Returns the title and the price in yuan of the product `id`.
-fn title_and_price(request: &PageRequest, id: &str) -> Option<(String, String)> {
-    request.portal.context.replica.read(|state| {
+fn title_and_price(request: &PageRequest, id: &str) -> Option<(String, mpss_domain::Money)> {
+    request.read_local(Permission::SpRead, |state| {
         let terms = state.product(id.parse().ok()?)?.terms();
-        Some((terms.title.clone(), terms.price.to_string()))
+        Some((terms.title.clone(), terms.price))
     })
 }
 
@@ -44,16 +46,16 @@ fn add_sales(page: &mut PageBuilder<'_>, sales: &[TillSaleResponse], link: &dyn 
         lang.t(["时间", "买家", "金额", "已退款", "状态"], ["Time", "Buyer", "Amount", "Refunded", "Status"]);
     let mut table = Table::new(headings);
     for sale in sales {
-        let time = sale.created_at.as_deref().map(Cell::timestamp).unwrap_or_default();
+        let time = sale.created_at.map(Cell::time).unwrap_or_default();
         table.row([
             time.link(link(sale)).caption(sale.reference.as_deref().unwrap_or_default()),
             Cell::maybe(sale.msisdn_masked.as_ref()),
-            sale.amount.as_deref().map(Cell::yuan).unwrap_or_default(),
-            sale.refunded.as_deref().map(Cell::yuan_if_any).unwrap_or_default(),
-            match sale.status.as_str() {
+            sale.amount.map(Cell::yuan).unwrap_or_default(),
+            sale.refunded.map(Cell::yuan_if_any).unwrap_or_default(),
+            match sale.status {
                 // For any other order, `paid` still awaits the delivery and is not shown as a success.
-                "paid" => Cell::badge(lang.t("收款成功", "Paid"), Tone::Good),
-                status => Cell::status(lang, status),
+                TillSaleStatus::Paid => Cell::badge(lang.t("收款成功", "Paid"), Tone::Good),
+                status => Cell::status(lang, status.name()),
             },
         ]);
     }

@@ -14,9 +14,10 @@
 
 use mpss_api::ApiProblem;
 use mpss_client::compliance::tills::{self, TerminalResponse, TillSaleResponse};
-use mpss_client::{endpoints, fen, yuan};
+use mpss_client::{endpoints, yuan};
+use mpss_domain::LogTime;
 use mpss_domain::compliance::tills::TerminalKind;
-use mpss_domain::{LogTime, State};
+use mpss_domain::staff::Permission;
 use mpss_formats::amount::parse_yuan;
 use mpss_pages::builder::{Cell, Field, Form, PageBuilder};
 use mpss_pages::layout::{self, Layout, ResultBanner};
@@ -24,6 +25,8 @@ use mpss_pages::notice;
 use mpss_pages::request::{ErrorPage, PageRequest, PageResult};
 use mpss_pages::routes::{SP_TERMINALS, SP_TILL};
 use mpss_pages::session::random_id;
+use mpss_values as values;
+use mpss_values::{TillSaleStatus, Yuan};
 
 use super::{add_sales, own_terminal, title_and_price};
 
@@ -40,7 +43,7 @@ const NEW_RESULT_MS: u64 = 5_000;
 /// The amount field, and the query parameter that keeps the amount of a refused sale.
 const AMOUNT: &str = "amount";
 /// The kinds of terminal that have a till page.
-const KINDS: &[&str] = &["portal"];
+const KINDS: &[values::TerminalKind] = &[values::TerminalKind::Portal];
 /// Length of a reference, in hex digits.
 const REFERENCE_CHARS: usize = 16;
 /// Number of recent sales shown.
@@ -54,7 +57,7 @@ fn url(request: &PageRequest, action: &str, sale: &str, next: &str) -> String {
 
 /// Returns the URL that shows `sale` and offers a new sale.
 fn url_after(request: &PageRequest, sale: &str) -> String {
-    let page = url(request, "", sale, &random_id(&*request.portal.context.env.random)[..REFERENCE_CHARS]);
+    let page = url(request, "", sale, &random_id(&*request.portal.env().random)[..REFERENCE_CHARS]);
     if sale.is_empty() { page } else { format!("{page}&{SHOWN}={}", request.portal.now_ms()) }
 }
 
@@ -82,12 +85,10 @@ async fn find(request: &PageRequest, name: &str) -> Result<Option<TillSaleRespon
 /// Opens the merchant's only till, or lists its tills.
 pub(super) async fn choose(request: PageRequest) -> PageResult {
     let (_, sp) = request.require_merchant()?;
-    let read = |state: &State| {
-        let all = state.terminals_of(sp, None);
-        let usable = all.filter(|row| row.terms.kind == TerminalKind::Portal && row.blocked_at.is_none());
-        usable.map(|row| (row.terms.name.clone(), format!("{SP_TILL}/{}", row.id))).collect::<Vec<_>>()
-    };
-    let found = request.or_error_page(request.portal.api.read(read).await)?;
+    let state = request.or_error_page(request.read(Permission::SpOwn).await)?;
+    let usable =
+        state.terminals_of(sp, None).filter(|row| row.terms.kind == TerminalKind::Portal && row.blocked_at.is_none());
+    let found: Vec<_> = usable.map(|row| (row.terms.name.clone(), format!("{SP_TILL}/{}", row.id))).collect();
     if let [(_, path)] = found.as_slice() {
         return Ok(request.redirect(path));
     }
@@ -172,7 +173,7 @@ async fn render(request: &PageRequest, till: &TerminalResponse, problem: Option<
         page.warning(request.t("该收银台已停用。", "This till is blocked."));
     }
     let is_shown = query.non_empty(SALE).is_some();
-    let is_paying = sale.as_ref().is_some_and(|sale| sale.status == "paying");
+    let is_paying = sale.as_ref().is_some_and(|sale| sale.status == TillSaleStatus::Paying);
     let is_unknown = is_shown && sale.is_none() && query.non_empty(FAILED).is_none();
     page.layout.refresh = is_paying;
     page.columns(|page| {
@@ -204,7 +205,7 @@ fn add_form(page: &mut PageBuilder<'_>, till: &TerminalResponse) {
         .field(Field::input("payment_code", code_label, code).required());
     page.form(form.vertical().button(request.t("收款", "Charge")));
     if let Some((title, price)) = title_and_price(request, &till.product_id) {
-        let price = layout::yuan(&price);
+        let price = layout::yuan(price);
         page.hint(&request.t(format!("{title}，单笔最高 {price}。"), format!("{title}, at most {price} a sale.")));
     }
     let consequence = request.t(
@@ -219,24 +220,31 @@ fn add_form(page: &mut PageBuilder<'_>, till: &TerminalResponse) {
 fn add_sale(page: &mut PageBuilder<'_>, sale: Option<&TillSaleResponse>) {
     let request = page.request;
     let (reference, next) = (request.query.get(SALE), request.query.get(NEXT));
-    let (status, failed) = (sale.map_or("unknown", |sale| sale.status.as_str()), request.query.non_empty(FAILED));
+    let (status, failed) = (sale.map(|sale| sale.status), request.query.non_empty(FAILED));
     let result = banner(&page.layout, status, failed, is_new_result(request));
-    page.outcome(result, sale.and_then(|sale| sale.amount.clone()), failed.unwrap_or(status));
+    page.outcome(
+        result,
+        sale.and_then(|sale| sale.amount),
+        failed.unwrap_or(status.as_ref().map_or("unknown", TillSaleStatus::name)),
+    );
 
     let order = sale.and_then(|sale| sale.order_id.as_deref());
     if let Some((sale, order)) = sale.zip(order) {
         page.facts(vec![
-            (request.t("时间", "Time"), sale.created_at.as_deref().map(Cell::timestamp).unwrap_or_default()),
+            (request.t("时间", "Time"), sale.created_at.map(Cell::time).unwrap_or_default()),
             (request.t("买家", "Buyer"), Cell::maybe(sale.msisdn_masked.as_ref())),
-            (request.t("已退款", "Refunded"), sale.refunded.as_deref().map(Cell::yuan_if_any).unwrap_or_default()),
+            (request.t("已退款", "Refunded"), sale.refunded.map(Cell::yuan_if_any).unwrap_or_default()),
             (request.t("订单号", "Order number"), Cell::text(order).link(format!("/sp/orders/{order}"))),
         ]);
     }
-    let is_unknown = status == "unknown" && failed.is_none();
+    let is_unknown = status.is_none() && failed.is_none();
     let now = LogTime(request.portal.now_ms());
     let is_reversible = order
         .and_then(|order| order.parse().ok())
-        .is_some_and(|order| request.portal.context.replica.read(|state| state.check_reversal(order, now).is_ok()));
+        .and_then(|order| {
+            request.read_local(Permission::SpOwn, |state| state.check_reversal(order, now).ok().map(drop))
+        })
+        .is_some();
     page.button_row(|page| {
         if is_unknown {
             // A URL without a next sale redirects, so its result is new.
@@ -258,7 +266,7 @@ fn add_sale(page: &mut PageBuilder<'_>, sale: Option<&TillSaleResponse>) {
                 "The money goes back to the account it was paid from. A refund can't be undone.",
             );
             let form = Form::post(url(request, "/refund", reference, next))
-                .field(amount.value(request.form.non_empty(AMOUNT).unwrap_or(&left)))
+                .field(amount.value(request.form.non_empty(AMOUNT).unwrap_or(&left.to_string())))
                 .field(reason.value(request.form.get("reason")).required());
             page.form(form.confirm(request.t("退款", "Refund"), consequence));
         }
@@ -266,20 +274,20 @@ fn add_sale(page: &mut PageBuilder<'_>, sale: Option<&TillSaleResponse>) {
 }
 
 /// Returns the part of a paid sale that is not refunded, in yuan.
-fn refundable(sale: &TillSaleResponse) -> Option<String> {
-    let left = fen(sale.amount.as_deref()?)? - fen(sale.refunded.as_deref()?)?;
-    matches!(sale.status.as_str(), "paid" | "partly_refunded").then(|| yuan(left))
+fn refundable(sale: &TillSaleResponse) -> Option<Yuan> {
+    let left = Yuan(sale.amount?.0 - sale.refunded?.0);
+    matches!(sale.status, TillSaleStatus::Paid | TillSaleStatus::PartlyRefunded).then_some(left)
 }
 
 /// Returns the result of a sale with `status`. `failed` is the error code of the attempt that has just been refused.
-fn banner(layout: &Layout, status: &str, failed: Option<&str>, is_new: bool) -> ResultBanner {
+fn banner(layout: &Layout, status: Option<TillSaleStatus>, failed: Option<&str>, is_new: bool) -> ResultBanner {
     let lang = layout.lang;
     let text = |zh: &str, en: &str| Some(lang.t(zh, en).to_owned());
     let not_paid = lang.t("收款失败", "Not paid");
     let warning =
         |title: &str, explanation| ResultBanner { icon: "alarm", ..ResultBanner::returned(title, explanation) };
     match (status, failed) {
-        ("unknown" | "declined" | "reversed" | "cancelled", Some(code)) => {
+        (None | Some(TillSaleStatus::Declined | TillSaleStatus::Reversed | TillSaleStatus::Cancelled), Some(code)) => {
             ResultBanner::failure(not_paid, Some(reason(layout, code)))
         }
         // The form was sent twice. A success would be mistaken for a second payment.
@@ -290,29 +298,31 @@ fn banner(layout: &Layout, status: &str, failed: Option<&str>, is_new: bool) -> 
                 "This form had already made this sale, so nothing more was charged.",
             ),
         ),
-        ("paid", None) if is_new => ResultBanner::success(lang.t("收款成功", "Paid")),
-        ("paid", None) => warning(
+        (Some(TillSaleStatus::Paid), None) if is_new => ResultBanner::success(lang.t("收款成功", "Paid")),
+        (Some(TillSaleStatus::Paid), None) => warning(
             lang.t("此前的收款", "Earlier sale"),
             text(
                 "这是下列时间已收到的款项。如果此后又点击过“收款”，新的一笔尚未到账：请勿交付商品，先点击“未收到结果，冲正”。",
                 "This sale was paid at the time below. If you have pressed Charge since, the new sale has not arrived: keep the goods, and choose “No answer: reverse”.",
             ),
         ),
-        ("paying", None) => ResultBanner::pending(lang),
-        ("declined", None) => ResultBanner::failure(not_paid, None),
-        ("reversed", None) => ResultBanner::returned(
+        (Some(TillSaleStatus::Paying), None) => ResultBanner::pending(lang),
+        (Some(TillSaleStatus::Declined), None) => ResultBanner::failure(not_paid, None),
+        (Some(TillSaleStatus::Reversed), None) => ResultBanner::returned(
             lang.t("已冲正", "Reversed"),
             text("本笔未收款，已扣的款项退回顾客。", "This sale is not paid. Any money goes back to the customer."),
         ),
-        ("cancelled", None) => ResultBanner::returned(
+        (Some(TillSaleStatus::Cancelled), None) => ResultBanner::returned(
             lang.t("已取消", "Cancelled"),
             text(
                 "未查到这笔收款，没有款项退回；此后也不会再扣款。",
                 "No such sale was found, so no money was returned. It can no longer be paid.",
             ),
         ),
-        ("partly_refunded", None) => ResultBanner::returned(lang.t("已部分退款", "Partially refunded"), None),
-        ("refunded", None) => ResultBanner::returned(lang.t("已全额退款", "Refunded"), None),
+        (Some(TillSaleStatus::PartlyRefunded), None) => {
+            ResultBanner::returned(lang.t("已部分退款", "Partially refunded"), None)
+        }
+        (Some(TillSaleStatus::Refunded), None) => ResultBanner::returned(lang.t("已全额退款", "Refunded"), None),
         (_, None) => warning(
             lang.t("结果未知", "Result unknown"),
             text(

@@ -5,12 +5,13 @@ use mpss_pages::builder::PageBuilder;
 use mpss_pages::layout::yuan;
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::SP_TERMINALS;
+use mpss_values::TerminalKind;
 
 use super::own_terminal;
 
 /// Returns the URL of the subscriber portal without a trailing slash, or `None` if it is unknown.
 fn portal_url(request: &PageRequest) -> Option<String> {
-    let settings = &request.portal.context.settings;
+    let settings = &request.portal.settings();
     match settings.portal.public_url.trim_end_matches('/') {
         "" if settings.auth.is_development() => settings.portal.address().map(|address| format!("http://{address}")),
         "" => None,
@@ -19,7 +20,7 @@ fn portal_url(request: &PageRequest) -> Option<String> {
 }
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
-    let id = own_terminal(&request, &["sign"]).await?.terminal_id;
+    let id = own_terminal(&request, &[TerminalKind::Sign]).await?.terminal_id;
     // This is the customer's view, so a sign that takes no payments cannot be printed.
     let sign = request.or_error_page(request.portal.api.call(tills::sign(&id)).await)?;
     let mut page = PageBuilder::new(&request, request.t("收款码", "QR sign"), &format!("{SP_TERMINALS}/{id}/sign"));
@@ -35,7 +36,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
         "请使用浏览器的打印功能打印本页。请定期检查张贴的收款码是否被替换，并以收款记录为准确认到账。",
         "Print this page from your browser. Check regularly that the posted sign has not been replaced, and confirm each payment in its list of sales.",
     ));
-    let price = yuan(&sign.price);
+    let price = yuan(sign.price);
     page.card("sign", |page| {
         page.heading(&sign.sp_name);
         page.note(&match sign.fixed_price {

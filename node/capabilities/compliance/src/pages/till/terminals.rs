@@ -3,14 +3,16 @@
 use axum::response::Response;
 use mpss_api::ApiProblem;
 use mpss_client::compliance::tills::{self, TerminalListResponse, TerminalRequest, TerminalResponse};
-use mpss_domain::products::Application;
+use mpss_domain::staff::Permission;
 use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Table, Tone};
-use mpss_pages::labels::label;
+use mpss_pages::labelled::Labelled;
 use mpss_pages::lang::Lang;
 use mpss_pages::layout::{china_time, yuan};
 use mpss_pages::request::{ErrorPage, PageRequest, PageResult};
 use mpss_pages::routes::{SP_TERMINALS, SP_TILL};
 use mpss_pages::{notice, products};
+use mpss_values as values;
+use mpss_values::{ProductStatus, Scope, TerminalKind};
 
 use super::{add_sales, own_terminal, title_and_price};
 
@@ -50,7 +52,7 @@ fn kinds(lang: Lang) -> [(&'static str, &'static str, &'static str); 4] {
 }
 
 fn kind(lang: Lang, terminal: &TerminalResponse) -> Cell {
-    let own = if terminal.fixed_price { FIXED_SIGN } else { terminal.kind.as_str() };
+    let own = if terminal.fixed_price { FIXED_SIGN } else { terminal.kind.name() };
     Cell::maybe(kinds(lang).into_iter().find(|(value, ..)| *value == own).map(|(_, name, _)| name))
 }
 
@@ -62,8 +64,7 @@ fn status(lang: Lang, terminal: &TerminalResponse) -> Cell {
 }
 
 fn product(request: &PageRequest, id: &str) -> Cell {
-    title_and_price(request, id)
-        .map_or_else(|| Cell::text(id), |(title, price)| Cell::text(title).caption(yuan(&price)))
+    title_and_price(request, id).map_or_else(|| Cell::text(id), |(title, price)| Cell::text(title).caption(yuan(price)))
 }
 
 /// Returns the form that blocks a terminal and returns to `back`, if it is in use and the user may block it.
@@ -115,8 +116,11 @@ async fn render_list(request: &PageRequest, problem: Option<&ApiProblem>) -> Pag
     add_table(&mut page, &list);
 
     page.heading(lang.t("登记终端或收款码", "Register a till or a sign"));
-    let mut rows = request.portal.context.replica.read(products::rows);
-    rows.retain(|row| row.sp == sp && row.application == Application::PayPerUse.name() && row.status != "rejected");
+    let state = request.or_error_page(request.read(Permission::SpOwn).await)?;
+    let mut rows = products::rows(&state);
+    rows.retain(|row| {
+        row.sp == sp && row.application == values::Application::PayPerUse && row.status != ProductStatus::Rejected
+    });
     page.hint(lang.t(
         "终端和收款码须关联一件“便捷支付”类商品，商品价格即单笔收款上限，商品上架后方可收款。",
         "A till or a sign sells a pay-per-use product, whose price is the most that one sale takes. The product must be on sale before the first payment.",
@@ -126,9 +130,9 @@ async fn render_list(request: &PageRequest, problem: Option<&ApiProblem>) -> Pag
         return Ok(page.render(problem));
     }
     let options = |for_visitors: bool| {
-        let listed = rows.iter().filter(|row| !for_visitors || row.scope != "local");
+        let listed = rows.iter().filter(|row| !for_visitors || row.scope != Scope::Local);
         let text = |row: &products::ProductRow| {
-            [row.title.as_str(), yuan(&row.price).as_str(), label(lang, row.scope), label(lang, row.status)].join(" · ")
+            [row.title.as_str(), yuan(row.price).as_str(), row.scope.label(lang), row.status.label(lang)].join(" · ")
         };
         listed.map(|row| (row.product_id.clone(), text(row))).collect::<Vec<_>>()
     };
@@ -159,16 +163,16 @@ pub(super) async fn register(request: PageRequest) -> PageResult {
     let fixed_price = form.get("kind") == FIXED_SIGN;
     let body = TerminalRequest {
         name: form.get("name").to_owned(),
-        kind: if fixed_price { "sign" } else { form.get("kind") }.to_owned(),
-        product_id: form.get("product_id").to_owned(),
-        roaming_product_id: form.non_empty("roaming_product_id").map(str::to_owned),
+        kind: if fixed_price { "sign" } else { form.get("kind") }.into(),
+        product_id: form.get("product_id").into(),
+        roaming_product_id: form.non_empty("roaming_product_id").map(Into::into),
         fixed_price,
     };
     let key = request.or_error_page(request.idempotency_key(&user))?;
     let call = tills::register_terminal(&sp.to_string(), &body).with_key(key);
     match request.api().call(call).await {
         // A redirect would have to carry the token.
-        Ok(terminal) if terminal.kind == "device" => Ok(render_token(&request, &terminal)),
+        Ok(terminal) if terminal.kind == TerminalKind::Device => Ok(render_token(&request, &terminal)),
         Ok(terminal) => {
             let path = format!("{SP_TERMINALS}/{}", terminal.terminal_id);
             Ok(request.redirect(&notice::link(&path, "terminal_registered")))
@@ -208,23 +212,23 @@ fn start<'a>(request: &'a PageRequest, terminal: &TerminalResponse) -> PageBuild
         (lang.t("编号", "ID"), Cell::text(&terminal.terminal_id)),
         (lang.t("商品", "Product"), product(request, &terminal.product_id)),
         (lang.t("外省用户购买的商品", "Product for other provinces"), roaming.unwrap_or_default()),
-        (lang.t("登记时间", "Registered at"), Cell::timestamp(&terminal.created_at)),
+        (lang.t("登记时间", "Registered at"), Cell::time(terminal.created_at)),
     ]);
     page
 }
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
-    let terminal = own_terminal(&request, &["portal", "device", "sign"]).await?;
+    let terminal = own_terminal(&request, &TerminalKind::ALL).await?;
     let call = tills::sales(request.id()).optional_query("cursor", request.query.non_empty("cursor"));
     let list = request.or_error_page(request.api().call(call).await)?;
     let mut page = start(&request, &terminal);
     let here = page.layout.here.clone();
-    match terminal.kind.as_str() {
+    match terminal.kind {
         _ if terminal.blocked_at.is_some() => {}
-        "portal" => {
+        TerminalKind::Portal => {
             page.button(request.t("打开收银台", "Open the till"), format!("{SP_TILL}/{}", terminal.terminal_id))
         }
-        "sign" => {
+        TerminalKind::Sign => {
             page.button(request.t("打印收款码", "Print the sign"), format!("{here}/sign"));
             // A sale at a sign has no webhook, so the merchant watches this list.
             page.live();

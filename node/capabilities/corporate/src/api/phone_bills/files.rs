@@ -16,9 +16,10 @@ use mpss_domain::alarms::AlarmCode;
 use mpss_domain::command::{CancelBillFile, ImportBillFile};
 use mpss_domain::corporate::bills::{BillFile, BillStatus};
 use mpss_domain::{Command, LogTime, Month, Outcome, Refusal, Reply};
+use mpss_formats::Fault;
 use mpss_formats::phone_bills::BYTES_MAX;
-use mpss_formats::{Fault, china_time};
 use mpss_http::{ErrorCode, Problem, response};
+use mpss_values::{ChinaTimestamp, PhoneBillFileStatus};
 
 use super::contents;
 
@@ -34,24 +35,24 @@ pub(super) fn routes() -> Vec<Route> {
 fn describe(state: &mpss_domain::State, file: &BillFile) -> PhoneBillFileResponse {
     let summary = &file.summary;
     let status = match file.remaining() {
-        0 if !file.is_done() => "crediting",
-        0 if file.cancelled > 0 => "cancelled",
-        0 => "done",
-        _ if state.next_bill_file().is_some_and(|next| next.number == file.number) => "deciding",
-        _ => "queued",
+        0 if !file.is_done() => PhoneBillFileStatus::Crediting,
+        0 if file.cancelled > 0 => PhoneBillFileStatus::Cancelled,
+        0 => PhoneBillFileStatus::Done,
+        _ if state.next_bill_file().is_some_and(|next| next.number == file.number) => PhoneBillFileStatus::Deciding,
+        _ => PhoneBillFileStatus::Queued,
     };
     PhoneBillFileResponse {
         number: file.number,
         sha256: hex::encode(summary.sha256),
-        status: status.to_owned(),
-        periods: summary.periods.iter().map(Month::to_string).collect(),
-        imported_at: china_time(file.imported_at).to_string(),
+        status,
+        periods: summary.periods.iter().map(Into::into).collect(),
+        imported_at: ChinaTimestamp(file.imported_at),
         imported_by: file.imported_by.clone(),
         lines: summary.lines,
         lines_rejected: summary.rejected,
         lines_held_back: summary.held_back,
         bills: summary.bills,
-        total: summary.total.to_string(),
+        total: summary.total.into(),
         decided: file.cursor,
         already_decided: file.already_decided,
         expired: file.expired,
@@ -62,7 +63,7 @@ fn describe(state: &mpss_domain::State, file: &BillFile) -> PhoneBillFileRespons
         credited: file.count(BillStatus::Credited),
         failed: file.count(BillStatus::CreditDeclined),
         in_doubt: file.count(BillStatus::CreditInDoubt),
-        covered: file.covered.to_string(),
+        covered: file.covered.into(),
     }
 }
 
@@ -157,7 +158,7 @@ async fn keep(context: &Context, blob: StagedBlob) -> Result<(), Problem> {
     get, path = "/v1/phone-bill-files", tag = "corporate", operation_id = "list_phone_bill_files",
     params(
         ("cursor" = Option<u32>, Query, description = "`next_cursor` of the previous page"),
-        ("limit" = Option<u32>, Query, description = "Page size, 1 to 500; default 50"),
+        ("limit" = Option<u32>, Query, minimum = 1, maximum = 500, description = "Page size, 1 to 500; default 50"),
     ),
     responses((status = 200, description = "A page", body = PhoneBillFilePage)),
 )]

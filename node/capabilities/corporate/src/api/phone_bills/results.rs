@@ -11,16 +11,15 @@ use mpss_client::corporate::phone_bills::{PhoneBillLineResult, PhoneBillResultPa
 use mpss_core::request_error::RequestError;
 use mpss_domain::Month;
 use mpss_domain::base::billed_number::BilledNumber;
-use mpss_domain::corporate::bills::{BillDecision, BillStatus, is_period_open};
+use mpss_domain::corporate::bills::{BillDecision, is_period_open};
 use mpss_formats::csv::{Cell, Writer};
 use mpss_formats::phone_bills::BillLine;
 use mpss_http::response;
 use mpss_http::validation::field;
+use mpss_values as values;
+use mpss_values::{FeeItem, PhoneBillLimit};
 
 use super::{contents, files};
-
-/// The results of lines whose bill this file has not decided.
-const UNDECIDED: [&str; 6] = ["rejected", "held_back", "pending", "cancelled", "expired", "already_decided"];
 
 const COLUMNS: [&str; 13] = [
     "line",
@@ -51,26 +50,26 @@ struct Selection {
     file: u32,
     is_cancelled: bool,
     has_remaining: bool,
-    result: Option<&'static str>,
+    result: Option<values::PhoneBillStatus>,
     number: Option<BilledNumber>,
 }
 
 impl Selection {
     /// Returns the result of a line, and the decision about its bill.
-    fn result_of(&self, line: &BillLine) -> (&'static str, Option<&BillDecision>) {
+    fn result_of(&self, line: &BillLine) -> (values::PhoneBillStatus, Option<&BillDecision>) {
         let (Some(period), None) = (line.period, line.fault) else {
-            return ("rejected", None);
+            return (values::PhoneBillStatus::Rejected, None);
         };
         match self.state.bill_decision(period, line.number) {
-            _ if line.is_held_back => ("held_back", None),
-            Some(decision) if decision.file == self.file => (decision.status.name(), Some(decision)),
-            Some(decision) if decision.waiting_file() == Some(self.file) => ("crediting", None),
+            _ if line.is_held_back => (values::PhoneBillStatus::HeldBack, None),
+            Some(decision) if decision.file == self.file => (decision.status.into(), Some(decision)),
+            Some(decision) if decision.waiting_file() == Some(self.file) => (values::PhoneBillStatus::Crediting, None),
             // This file may still correct the bill.
-            Some(_) if self.has_remaining => ("pending", None),
-            Some(decision) => ("already_decided", Some(decision)),
-            None if self.is_cancelled => ("cancelled", None),
-            None if is_period_open(period, Month::at(self.state.now())) => ("pending", None),
-            None => ("expired", None),
+            Some(_) if self.has_remaining => (values::PhoneBillStatus::Pending, None),
+            Some(decision) => (values::PhoneBillStatus::AlreadyDecided, Some(decision)),
+            None if self.is_cancelled => (values::PhoneBillStatus::Cancelled, None),
+            None if is_period_open(period, Month::at(self.state.now())) => (values::PhoneBillStatus::Pending, None),
+            None => (values::PhoneBillStatus::Expired, None),
         }
     }
 
@@ -88,17 +87,17 @@ impl Selection {
         let remedy = line.is_held_back.then_some("correct the rejected line of this number, and upload its bill again");
         Some(PhoneBillLineResult {
             line: line.line,
-            result: result.to_owned(),
+            result,
             msisdn_masked: Some(match line.number {
                 BilledNumber::Mobile(msisdn) => msisdn.masked(),
                 BilledNumber::Product(product) => product.to_string(),
             }),
-            period: line.period.map(|period| period.to_string()),
-            item: line.item.map(|item| item.name().to_owned()),
-            amount: line.fee.map(|fee| fee.to_string()),
-            covered: covered.map(|covered| covered.to_string()),
-            payer_id: own.and_then(|decision| decision.payer).map(|payer| payer.to_string()),
-            limited_by: own.and_then(|decision| decision.limit).map(|limit| limit.name().to_owned()),
+            period: line.period.map(Into::into),
+            item: line.item.map(Into::into),
+            amount: line.fee.map(Into::into),
+            covered: covered.map(Into::into),
+            payer_id: own.and_then(|decision| decision.payer).map(Into::into),
+            limited_by: own.and_then(|decision| decision.limit).map(Into::into),
             decided_by_file: decision.map(|decision| decision.file).filter(|file| *file != self.file),
             field: line.fault.map(|fault| fault.field.to_owned()),
             code: line.fault.map(|fault| fault.code.to_owned()),
@@ -115,14 +114,14 @@ fn cell(text: Option<&str>) -> Cell<'_> {
 fn write(writer: &mut Writer, row: &PhoneBillLineResult) {
     writer.row(&[
         Cell::Count(row.line.into()),
-        Cell::Plain(&row.result),
+        Cell::Plain(row.result.name()),
         row.msisdn_masked.as_deref().map_or(Cell::Empty, Cell::Named),
         cell(row.period.as_deref()),
-        cell(row.item.as_deref()),
-        cell(row.amount.as_deref()),
-        cell(row.covered.as_deref()),
+        cell(row.item.as_ref().map(FeeItem::name)),
+        cell(row.amount.map(|amount| amount.to_string()).as_deref()),
+        cell(row.covered.map(|amount| amount.to_string()).as_deref()),
         cell(row.payer_id.as_deref()),
-        cell(row.limited_by.as_deref()),
+        cell(row.limited_by.as_ref().map(PhoneBillLimit::name)),
         row.decided_by_file.map_or(Cell::Empty, |file| Cell::Count(file.into())),
         cell(row.field.as_deref()),
         cell(row.code.as_deref()),
@@ -137,22 +136,20 @@ fn write(writer: &mut Writer, row: &PhoneBillLineResult) {
     get, path = "/v1/phone-bill-files/{number}/results", tag = "corporate", operation_id = "list_phone_bill_results",
     params(
         ("number" = u32, Path, description = "The number of the file", example = 1),
-        ("result" = Option<String>, Query, description = "Filter by result: `rejected`, `held_back`, `pending`, `cancelled`, `expired`, `already_decided`, `not_covered`, `nothing_to_credit`, `crediting`, `credited`, `credit_declined` or `credit_in_doubt`", example = "rejected"),
-        ("msisdn" = Option<String>, Query, description = "Filter by mobile number or product number", example = "18912345678"),
-        ("format" = Option<String>, Query, description = "`json` or `csv`; defaults to the Accept header", example = "json"),
+        ("result" = Option<values::PhoneBillStatus>, Query, description = "Filter by result", example = "rejected"),
+        ("msisdn" = Option<String>, Query, pattern = "^((tel:)?([+]86)?(86)?1[0-9]{10}|0[0-9]{7,17})$", description = "Filter by mobile number or product number", example = "18912345678"),
+        ("format" = Option<values::ResponseFormat>, Query, description = "Format of a response; defaults to the Accept header", example = "json"),
         ("cursor" = Option<u32>, Query, description = "`next_cursor` of the previous page"),
-        ("limit" = Option<u32>, Query, description = "Page size, 1 to 5000; default 1000"),
+        ("limit" = Option<u32>, Query, minimum = 1, maximum = 5000, description = "Page size, 1 to 5000; default 1000"),
     ),
     responses((status = 200, description = "A page, or the file", content((PhoneBillResultPage = "application/json"), (String = "text/csv")))),
 )]
 async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let query = call.query(&["result", "msisdn", "format", "cursor", "limit"])?;
-    let names = UNDECIDED.into_iter().chain(BillStatus::ALL.iter().map(|status| status.name()));
-    let choices: Vec<_> = names.map(|name| (name, name)).collect();
-    let result = query.get("result").map(|text| field::choice("result", text, &choices)).transpose()?;
+    let result = query.value::<values::PhoneBillStatus>("result")?;
     let number = query.get("msisdn").map(|text| field::id::<BilledNumber>("msisdn", text)).transpose()?;
-    let is_csv = match query.get("format") {
-        Some(text) => field::choice("format", text, &[("json", false), ("csv", true)])?,
+    let is_csv = match query.value::<values::ResponseFormat>("format")? {
+        Some(format) => format == values::ResponseFormat::Csv,
         None => download::accepts_only(&call, "text/csv"),
     };
     let after = query.get("cursor").map_or(Ok(0), |text| files::number("cursor", text))?;

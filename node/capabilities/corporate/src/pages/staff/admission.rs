@@ -32,9 +32,9 @@ pub(super) async fn submit(request: PageRequest) -> PageResult {
     let form = &request.form;
     let call = customers::admit(&CorporateAdmissionRequest {
         name: form.get("name").to_owned(),
-        kind: form.get("kind").to_owned(),
+        kind: form.get("kind").into(),
         credit_code: normalized(form.get("credit_code")),
-        contact_msisdn: form.number("contact_msisdn"),
+        contact_msisdn: form.number("contact_msisdn").into(),
         documents: vec![SpDocument {
             kind: "business_licence".into(),
             number: form.get("licence_number").into(),
@@ -97,7 +97,7 @@ fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> Response {
         .field(text("bank", "开户行", "Bank"))
         .field(number.required())
         .field(text("reference", "托收协议号", "Mandate number"));
-    let others: Vec<_> = request.portal.context.settings.named_banks().map(|(name, _)| name.to_string()).collect();
+    let others: Vec<_> = request.portal.settings().named_banks().map(|(name, _)| name.to_string()).collect();
     if !others.is_empty() {
         let named = others.iter().map(|name| (name.as_str(), name.as_str()));
         let banks = [("", lang.t("默认", "Default"))].into_iter().chain(named);

@@ -1,7 +1,7 @@
 //! Describes the requests of corporate pay to their checker, with names instead of ids and amounts in yuan.
 
 use mpss_client::approvals::{ApprovalChange, ApprovalResponse};
-use mpss_client::corporate::members::{CorporateCoverage, CorporateCoveredItem};
+use mpss_client::corporate::members::CorporateCoveredItem;
 use mpss_domain::staff::Permission;
 use mpss_domain::{CorporateId, PayerId, State};
 use mpss_pages::approval::Description;
@@ -11,6 +11,7 @@ use mpss_pages::labels::label;
 use mpss_pages::lang::Lang;
 use mpss_pages::request::PageRequest;
 use mpss_pages::routes::CORPORATE;
+use mpss_values::{CoverageKind, Yuan};
 
 use super::super::labels;
 
@@ -57,7 +58,7 @@ pub fn describe(request: &PageRequest, approval: &ApprovalResponse) -> Option<De
     if !is_corporate(Permission::from_name(&approval.permission)?) && repair_title(lang, approval).is_none() {
         return None;
     }
-    let state = request.portal.context.replica.view();
+    let state = request.read_local(Permission::ApprovalRead, |state| Some(state.clone()))?;
     let subject = match customer_of(approval).and_then(|id| state.corporate_customer(id)) {
         Some(customer) => {
             let rest = approval.about[1..].iter().filter(|word| **word != customer.name);
@@ -83,24 +84,16 @@ fn payer_name<'a>(state: Option<&'a State>, word: &'a str) -> &'a str {
 fn terms(lang: Lang, state: Option<&State>, text: &str) -> Option<Cell> {
     let (text, since) = text.split_once(" since ").map_or((text, None), |(text, month)| (text, Some(month)));
     let mut words = text.split(' ');
-    let (payer, rule) = (words.next().filter(|id| id.parse::<PayerId>().is_ok())?, words.next()?);
-    let amount = if rule == "fixed" { words.next().map(str::to_owned) } else { None };
+    let (payer, rule) =
+        (words.next().filter(|id| id.parse::<PayerId>().is_ok())?, words.next()?.parse::<CoverageKind>().ok()?);
+    let amount = if rule == CoverageKind::Fixed { Some(words.next()?.parse().ok()?) } else { None };
     let items = words.map(|word| match word.split_once(':') {
-        Some((item, cap)) => CorporateCoveredItem { item: item.to_owned(), cap: Some(cap.to_owned()) },
-        None => CorporateCoveredItem { item: word.to_owned(), cap: None },
+        Some((item, cap)) => CorporateCoveredItem { item: item.into(), cap: Some(cap.into()) },
+        None => CorporateCoveredItem { item: word.into(), cap: None },
     });
-    let coverage = CorporateCoverage {
-        payer_id: payer.to_owned(),
-        rule: rule.to_owned(),
-        amount,
-        items: items.collect(),
-        since: String::new(),
-        awaits_consent: false,
-        paused: false,
-        used: Vec::new(),
-    };
+    let rule = labels::terms(lang, rule, amount, &Vec::from_iter(items));
     let since = since.map(|month| lang.t(format!(" · 自 {month} 起"), format!(" · from {month}"))).unwrap_or_default();
-    Some(Cell::text(format!("{} · {}{since}", payer_name(state, payer), labels::rule(lang, &coverage))))
+    Some(Cell::text(format!("{} · {}{since}", payer_name(state, payer), rule)))
 }
 
 /// Returns the label, the old value and the new value of a change that needs the permission called `action`. Without a
@@ -121,7 +114,7 @@ pub fn cells(lang: Lang, state: Option<&State>, action: &str, change: &ApprovalC
         "kind" | "status" | "settlement_method" => Cell::text(label(lang, labels::name(lang, text))),
         "payer_id" => Cell::text(payer_name(state, text)),
         "terminated" => Cell::text(lang.t("是", "Yes")),
-        last if AMOUNTS.contains(&last) => Cell::yuan(text),
+        last if AMOUNTS.contains(&last) => text.parse::<Yuan>().map_or_else(|_| Cell::text(text), Cell::yuan),
         _ => Cell::text(text),
     };
     let name = field_labels::find(lang, &format!("{action}/{field}"))

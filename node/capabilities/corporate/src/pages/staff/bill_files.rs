@@ -10,6 +10,7 @@ use mpss_pages::lang::Lang;
 use mpss_pages::request::{ErrorPage, PageRequest, PageResult};
 use mpss_pages::routes::BILL_FILES;
 use mpss_pages::upload::Upload;
+use mpss_values::PhoneBillFileStatus;
 
 use super::bill_results::result_name;
 use super::{present, purpose_field, request_approval};
@@ -27,10 +28,10 @@ pub(super) fn title(lang: Lang, number: u32) -> String {
 }
 
 fn status(lang: Lang, file: &PhoneBillFileResponse) -> Cell {
-    match file.status.as_str() {
-        "queued" => Cell::badge(lang.t("排队中", "Queued"), Tone::Plain),
-        "done" => Cell::badge(lang.t("已完成", "Done"), Tone::Good),
-        "cancelled" => Cell::badge(lang.t("已取消", "Cancelled"), Tone::Bad),
+    match file.status {
+        PhoneBillFileStatus::Queued => Cell::badge(lang.t("排队中", "Queued"), Tone::Plain),
+        PhoneBillFileStatus::Done => Cell::badge(lang.t("已完成", "Done"), Tone::Good),
+        PhoneBillFileStatus::Cancelled => Cell::badge(lang.t("已取消", "Cancelled"), Tone::Bad),
         _ => Cell::badge(lang.t("处理中", "In progress"), Tone::Warn),
     }
 }
@@ -85,11 +86,11 @@ fn render_list(request: &PageRequest, found: &PhoneBillFilePage, problem: Option
         let name = Cell::text(title(lang, file.number)).link(format!("{BILL_FILES}/{}", file.number));
         [
             name.caption(file.periods.join(", ")),
-            Cell::timestamp(&file.imported_at).caption(&file.imported_by),
+            Cell::time(file.imported_at).caption(&file.imported_by),
             Cell::count(file.bills),
             Cell::count(file.lines_rejected).highlighted(file.lines_rejected > 0),
-            Cell::yuan(&file.total),
-            Cell::yuan(&file.covered),
+            Cell::yuan(file.total),
+            Cell::yuan(file.covered),
             status(lang, file),
         ]
     });
@@ -108,10 +109,12 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     // The cancellation has its own page, because a reload would collapse a confirmation on this one.
     let cancellation =
         request.operation_link("cancel_phone_bill_file", &here, &[("number", number.to_string().as_str())]);
-    if let Some((_, link)) = cancellation.filter(|_| matches!(file.status.as_str(), "queued" | "deciding")) {
+    if let Some((_, link)) =
+        cancellation.filter(|_| matches!(file.status, PhoneBillFileStatus::Queued | PhoneBillFileStatus::Deciding))
+    {
         page.quiet_button(lang.t("取消未处理的账单", "Cancel the remaining bills"), link);
     }
-    if !matches!(file.status.as_str(), "done" | "cancelled") {
+    if !matches!(file.status, PhoneBillFileStatus::Done | PhoneBillFileStatus::Cancelled) {
         let (done, all) = (file.decided.saturating_sub(file.crediting), file.bills);
         let label = lang.t(
             format!("已处理 {done} 张账单，共 {all} 张。本页会自动刷新，离开本页不影响处理。"),
@@ -122,8 +125,8 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     page.figures(vec![
         (lang.t("状态", "Status"), status(lang, &file)),
         (lang.t("账单数", "Bills"), Cell::count(file.bills)),
-        (lang.t("费用合计", "Total fees"), Cell::yuan(&file.total)),
-        (lang.t("代付金额", "Covered"), Cell::yuan(&file.covered)),
+        (lang.t("费用合计", "Total fees"), Cell::yuan(file.total)),
+        (lang.t("代付金额", "Covered"), Cell::yuan(file.covered)),
     ]);
     let counts = |heading: &'static str, counts: &[(&str, u32)]| {
         let rows = counts.iter().filter(|(_, count)| *count > 0).map(|&(result, count)| {
@@ -152,7 +155,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     page.facts(vec![
         (lang.t("账单月份", "Bill periods"), Cell::text(file.periods.join(", "))),
         (lang.t("总行数", "Lines"), Cell::text(file.lines)),
-        (lang.t("导入时间", "Imported"), Cell::timestamp(&file.imported_at)),
+        (lang.t("导入时间", "Imported"), Cell::time(file.imported_at)),
         (lang.t("上传人", "Uploaded by"), Cell::text(&file.imported_by)),
         ("SHA-256", Cell::text(&file.sha256)),
     ]);

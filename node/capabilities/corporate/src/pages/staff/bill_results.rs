@@ -2,11 +2,12 @@
 
 use mpss_client::corporate::phone_bills::{self, PhoneBillLineResult};
 use mpss_pages::builder::{Cell, Field, Form, PageBuilder, ROWS, Table, Tone};
+use mpss_pages::labelled::Labelled;
 use mpss_pages::lang::Lang;
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{BILL_FILES, SEARCH};
+use mpss_values::{PhoneBillLimit, PhoneBillStatus};
 
-use super::super::labels;
 use super::{bill_files, present};
 
 /// The results, each with its colour and its Chinese and English name.
@@ -46,12 +47,12 @@ fn explanation(lang: Lang, line: &PhoneBillLineResult) -> Cell {
         return Cell::text(bill_files::title(lang, number)).link(format!("{BILL_FILES}/{number}"));
     }
     let detail = line.detail.as_deref().unwrap_or_default();
-    let text = match (line.code.as_deref(), line.limited_by.as_deref()) {
+    let text = match (line.code.as_deref(), line.limited_by) {
         (Some(code), _) => {
             lang.t(REMEDIES.iter().find(|(known, _)| *known == code).map_or(detail, |(_, zh)| *zh), detail)
         }
-        _ if line.result == "held_back" => lang.t("请更正该号码被拒绝的行，再重新上传整张账单", detail),
-        (_, Some("paused")) => lang.t("代付已暂停", "Coverage is paused"),
+        _ if line.result == PhoneBillStatus::HeldBack => lang.t("请更正该号码被拒绝的行，再重新上传整张账单", detail),
+        (_, Some(PhoneBillLimit::Paused)) => lang.t("代付已暂停", "Coverage is paused"),
         (_, Some(_)) => lang.t("每月代付限额或可用资金不足", "The monthly limit or the funds are exhausted"),
         (None, None) => "",
     };
@@ -61,15 +62,16 @@ fn explanation(lang: Lang, line: &PhoneBillLineResult) -> Cell {
 }
 
 fn row(lang: Lang, line: &PhoneBillLineResult) -> [Cell; 7] {
-    let tone = RESULTS.iter().find(|(known, ..)| *known == line.result).map_or(Tone::Plain, |(_, tone, ..)| *tone);
+    let tone =
+        RESULTS.iter().find(|(known, ..)| *known == line.result.name()).map_or(Tone::Plain, |(_, tone, ..)| *tone);
     let payer = line.payer_id.as_ref().map(|id| format!("{SEARCH}?for={id}"));
     [
         Cell::count(line.line),
         Cell::maybe(line.msisdn_masked.as_ref()).caption(line.period.as_deref().unwrap_or_default()),
-        Cell::maybe(line.item.as_deref().map(|item| labels::name(lang, item))),
-        line.amount.as_deref().map_or_else(Cell::default, Cell::yuan),
-        line.covered.as_deref().map_or_else(Cell::default, Cell::yuan).link_if(payer),
-        Cell::badge(result_name(lang, &line.result), tone),
+        Cell::maybe(line.item.map(|item| item.label(lang))),
+        line.amount.map_or_else(Cell::default, Cell::yuan),
+        line.covered.map_or_else(Cell::default, Cell::yuan).link_if(payer),
+        Cell::badge(result_name(lang, line.result.name()), tone),
         explanation(lang, line),
     ]
 }

@@ -3,9 +3,11 @@
 use mpss_client::corporate::payers::{self, CollectionResponse};
 use mpss_domain::staff::Permission;
 use mpss_pages::builder::{Cell, PageBuilder, Tab, Table};
+use mpss_pages::labelled::Labelled;
 use mpss_pages::layout::china_time;
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{COLLECTIONS, SETTLEMENTS, payer_link};
+use mpss_values::{CollectionStatus, Timestamp};
 
 use super::super::labels;
 use super::{customer_cell, present};
@@ -64,17 +66,17 @@ pub(super) async fn list(request: PageRequest) -> PageResult {
 fn cells(page: &PageBuilder<'_>, row: &CollectionResponse, back: &str) -> [Cell; 7] {
     let (request, lang) = (page.request, page.layout.lang);
     let ids = [("id", row.corporate_id.as_str()), ("payer", row.payer_id.as_str()), ("cycle", row.cycle.as_str())];
-    let action = match row.status.as_str() {
-        "overdue" => (request.row_action("retry_collection", back, &ids))
+    let action = match row.status {
+        CollectionStatus::Overdue => (request.row_action("retry_collection", back, &ids))
             .map(|form| page.actions(&[form.quiet(lang.t("重新托收", "Collect again"))])),
-        "held" => (request.operation_link("release_collection", back, &ids))
+        CollectionStatus::Held => (request.operation_link("release_collection", back, &ids))
             .map(|(_, link)| Cell::text(lang.t("放行", "Release")).link(link)),
         _ => None,
     };
-    let time = |at: &Option<String>| at.as_deref().map(|at| china_time(at, 16));
-    let when = match time(&row.next_attempt_at).filter(|_| row.status == "refused") {
+    let time = |at: Option<Timestamp>| at.map(|at| china_time(at, 16));
+    let when = match time(row.next_attempt_at).filter(|_| row.status == CollectionStatus::Refused) {
         Some(next) => Some(lang.t(format!("下次 {next}"), format!("Next {next}"))),
-        None => time(&row.attempted_at).map(|last| lang.t(format!("最近 {last}"), format!("Last {last}"))),
+        None => time(row.attempted_at).map(|last| lang.t(format!("最近 {last}"), format!("Last {last}"))),
     };
     let settlement = request.can(Permission::AccountingRead).then(|| format!("{SETTLEMENTS}/{}", row.settlement_id));
     let failure = row.failure.as_ref().filter(|_| row.collected_at.is_none());
@@ -82,9 +84,9 @@ fn cells(page: &PageBuilder<'_>, row: &CollectionResponse, back: &str) -> [Cell;
         customer_cell(&row.corporate_id, &row.corporate_name),
         Cell::text(&row.payer_name).link(payer_link(&row.corporate_id, &row.payer_id)),
         Cell::nowrap(&row.cycle),
-        Cell::yuan(&row.amount).link_if(settlement),
+        Cell::yuan(row.amount).link_if(settlement),
         Cell::count(row.attempts).caption(when.unwrap_or_default()),
-        labels::collection_status(lang, &row.status).caption(labels::failure(lang, failure)),
+        row.status.badge(lang).caption(labels::failure(lang, failure)),
         action.unwrap_or_default(),
     ]
 }

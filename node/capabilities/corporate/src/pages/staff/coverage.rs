@@ -24,7 +24,7 @@ pub async fn subscriber_section(request: &PageRequest, page: &mut PageBuilder<'_
     };
     // Staff reach only the customers of their own province.
     let is_local =
-        corporate_id.parse::<CorporateId>().ok().and_then(IssuedId::province) == Some(request.portal.context.province);
+        corporate_id.parse::<CorporateId>().ok().and_then(IssuedId::province) == Some(request.portal.province());
     let reason =
         lang.t("单位欠费或业务已暂停，话费由用户自付", "The company is overdue or suspended, so the member pays");
     let status = labels::coverage_status(lang, &coverage).caption(if coverage.paused { reason } else { "" });
@@ -38,8 +38,8 @@ pub async fn subscriber_section(request: &PageRequest, page: &mut PageBuilder<'_
         (lang.t("起始月份", "Since"), Cell::text(&coverage.since)),
     ];
     facts.extend(coverage.used.iter().map(|bill| {
-        let caption = format!("{} · {}", bill.period, labels::name(lang, &bill.status));
-        (lang.t("已代付", "Company's part"), Cell::text(yuan(&bill.amount)).caption(caption))
+        let caption = format!("{} · {}", bill.period, labels::name(lang, bill.status.name()));
+        (lang.t("已代付", "Company's part"), Cell::text(yuan(bill.amount)).caption(caption))
     }));
     let article = Cell::text(lang.t("查看知识库文章", "Read the help article")).link(format!("{HELP}/corporate-pay"));
     facts.push((lang.t("参考", "More"), article));
@@ -56,15 +56,12 @@ pub async fn subscriber_section(request: &PageRequest, page: &mut PageBuilder<'_
 
 /// Returns the sentences that tell a signed-in subscriber who pays the phone bill and how to end that.
 pub async fn notice(request: &PageRequest, msisdn: Msisdn) -> Option<String> {
-    let context = &request.portal.context;
     // Most subscribers have no coverage, and their page makes no further request.
-    if context.replica.read(|state| state.coverage(BilledNumber::Mobile(msisdn)).is_none()) {
-        return None;
-    }
+    request.read_own(|state, own| state.coverage(BilledNumber::Mobile(own)).map(drop))?;
     let found = request.api().call(members::subscriber_coverage(&msisdn.to_string())).await.ok()?;
     let lang = request.lang;
     let name = &found.corporate_name;
-    let short_code = &context.settings.smpp.source;
+    let short_code = &request.portal.settings().smpp.source;
     let rule = labels::rule(lang, &found.coverage);
     let paused =
         if found.coverage.paused { lang.t("代付目前已暂停。", " This is paused at present.") } else { "" };

@@ -7,6 +7,7 @@ use mpss_domain::corporate::customers::CustomerStatus;
 use mpss_domain::staff::Permission;
 use mpss_domain::{CorporateId, half_width};
 use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Table};
+use mpss_pages::labelled::Labelled;
 use mpss_pages::lang::Lang;
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::CORPORATE;
@@ -42,11 +43,11 @@ fn table(lang: Lang, rows: &[CorporateCustomerResponse]) -> Table {
     Table::new(headings).with_rows(rows.iter().map(|row| {
         [
             customer_cell(&row.corporate_id, &row.name).caption(&row.corporate_id),
-            Cell::text(labels::name(lang, &row.kind)),
+            Cell::text(row.kind.label(lang)),
             Cell::nowrap(&row.credit_code),
             Cell::text(&row.mandate.bank).caption(format!("****{}", row.mandate.last_four)),
-            Cell::timestamp(&row.created_at),
-            labels::status(lang, &row.status),
+            Cell::time(row.created_at),
+            row.status.badge(lang),
         ]
     }))
 }

@@ -2,14 +2,15 @@
 
 use mpss_client::corporate::customers::{CorporateCustomerResponse, CorporateMandateResponse};
 use mpss_client::corporate::payers::PayerResponse;
-use mpss_domain::State;
 use mpss_domain::staff::{Permission, Role};
 use mpss_pages::builder::{Cell, PageBuilder, Table};
+use mpss_pages::labelled::Labelled;
 use mpss_pages::labels::label;
 use mpss_pages::lang::Lang;
 use mpss_pages::layout::china_time;
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{OPERATIONS, payer_link};
+use mpss_values::{CorporateStatus, PayerStatus, Yuan};
 
 use super::super::company::Company;
 use super::super::labels;
@@ -19,9 +20,9 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     let (company, lang) = (Company::open(&request, Permission::CorporateRead).await?, request.lang);
     let customer = &company.customer;
     let mut page = company.page(lang.t("客户资料", "Profile"), "/profile");
-    let is_open = matches!(customer.status.as_str(), "active" | "suspended");
+    let is_open = matches!(customer.status, CorporateStatus::Active | CorporateStatus::Suspended);
     let id = [("id", customer.corporate_id.as_str())];
-    if customer.status == "active" {
+    if customer.status == CorporateStatus::Active {
         page.operation_buttons(&["open_payer_account"], &id);
     }
     if is_open {
@@ -29,11 +30,11 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     }
     page.facts(vec![
         (lang.t("单位名称", "Registered name"), Cell::text(&customer.name).caption(&customer.corporate_id)),
-        (lang.t("状态", "Status"), labels::status(lang, &customer.status)),
-        (lang.t("单位类型", "Kind"), Cell::text(labels::name(lang, &customer.kind))),
+        (lang.t("状态", "Status"), customer.status.badge(lang)),
+        (lang.t("单位类型", "Kind"), Cell::text(customer.kind.label(lang))),
         (lang.t("统一社会信用代码", "Unified social credit code"), Cell::text(&customer.credit_code)),
         (lang.t("联系人手机号", "Contact's mobile number"), Cell::text(&customer.contact_msisdn)),
-        (lang.t("开户时间", "Admitted"), Cell::timestamp(&customer.created_at)),
+        (lang.t("开户时间", "Admitted"), Cell::time(customer.created_at)),
     ]);
     if is_open {
         add_status_forms(&mut page, customer);
@@ -50,7 +51,7 @@ fn add_status_forms(page: &mut PageBuilder<'_>, customer: &CorporateCustomerResp
     let lang = page.layout.lang;
     let back = page.layout.here.clone();
     let action = |operation: &str| request.row_action(operation, &back, &[("id", customer.corporate_id.as_str())]);
-    let switch = if customer.status == "suspended" {
+    let switch = if customer.status == CorporateStatus::Suspended {
         action("resume_corporate_customer").map(|form| form.quiet(lang.t("恢复", "Resume")))
     } else {
         let consequence = lang.t(
@@ -84,18 +85,18 @@ fn add_payers(page: &mut PageBuilder<'_>, payers: &[PayerResponse]) {
     );
     for payer in payers {
         let ids = [("id", payer.corporate_id.as_str()), ("payer", payer.payer_id.as_str())];
-        let (back, is_closed) = (page.layout.here.as_str(), payer.status == "closed");
+        let (back, is_closed) = (page.layout.here.as_str(), payer.status == PayerStatus::Closed);
         let edit = request.operation_link("change_payer_account", back, &ids).filter(|_| !is_closed);
         // Closing again repeats a return of prepaid money that the bank has declined.
         let close =
-            request.row_action("close_payer_account", back, &ids).filter(|_| !is_closed || payer.prepaid != "0.00");
+            request.row_action("close_payer_account", back, &ids).filter(|_| !is_closed || payer.prepaid != Yuan::ZERO);
         let close = close.map(|form| form.confirm(lang.t("注销", "Close"), consequence));
         table.row([
             Cell::text(&payer.name).link(payer_link(&payer.corporate_id, &payer.payer_id)).caption(&payer.payer_id),
-            Cell::yuan(&payer.monthly_limit),
-            Cell::yuan(&payer.credit_line),
-            Cell::yuan(&payer.amount_due),
-            labels::status(lang, &payer.status),
+            Cell::yuan(payer.monthly_limit),
+            Cell::yuan(payer.credit_line),
+            Cell::yuan(payer.amount_due),
+            payer.status.badge(lang),
             edit.map(|(_, link)| Cell::text(lang.t("修改", "Edit")).link(link)).unwrap_or_default(),
             page.actions(close.as_slice()),
         ]);
@@ -109,7 +110,7 @@ fn mandate_row(lang: Lang, mandate: &CorporateMandateResponse) -> [Cell; 4] {
         Cell::text(&mandate.reference),
         Cell::text(&mandate.bank).caption(mandate.bank_name.as_deref().unwrap_or_default()),
         Cell::text(format!("****{}", mandate.last_four)),
-        labels::status(lang, &mandate.status),
+        mandate.status.badge(lang),
     ]
 }
 
@@ -132,7 +133,7 @@ fn add_mandates(page: &mut PageBuilder<'_>, customer: &CorporateCustomerResponse
             format!("The bank did not confirm the latest mandate: {reason}"),
         ));
     }
-    if let Some(until) = customer.returns_held_until.as_deref().map(|until| china_time(until, 16)) {
+    if let Some(until) = customer.returns_held_until.map(|until| china_time(until, 16)) {
         page.note(&lang.t(
             format!("银行账户近期有变更，{until} 之前不退回预存款。"),
             format!("The bank account was replaced recently, so no prepaid money is returned until {until}."),
@@ -142,7 +143,7 @@ fn add_mandates(page: &mut PageBuilder<'_>, customer: &CorporateCustomerResponse
 
 fn add_documents(page: &mut PageBuilder<'_>, customer: &CorporateCustomerResponse, is_open: bool) {
     let (request, lang) = (page.request, page.layout.lang);
-    let today = request.portal.context.replica.read(State::open_day).to_string();
+    let today = request.policies(|policies| policies.open_day()).to_string();
     let mut table =
         Table::new(lang.t(["证照", "证照编号", "有效期至", "操作"], ["Document", "Number", "Valid until", "Actions"]));
     for document in &customer.documents {
@@ -166,7 +167,7 @@ fn add_documents(page: &mut PageBuilder<'_>, customer: &CorporateCustomerRespons
 fn add_administrators(page: &mut PageBuilder<'_>, id: &str, is_open: bool) {
     let (request, lang) = (page.request, page.layout.lang);
     // The API's list of users is for security officers, so only names and statuses are read here.
-    let rows: Vec<_> = request.portal.context.replica.read(|state| {
+    let rows: Option<Vec<_>> = request.read_local(Permission::CorporateRead, |state| {
         let own = state.staff_users().filter(|(_, user)| user.grant.corporate.is_some_and(|own| own.to_string() == id));
         let rows = own.map(|(name, user)| {
             let status = match (state.is_user_suspended(user), &user.factors, &user.grant.company_account) {
@@ -176,8 +177,9 @@ fn add_administrators(page: &mut PageBuilder<'_>, id: &str, is_open: bool) {
             };
             [Cell::text(name), Cell::status(lang, status)]
         });
-        rows.collect()
+        Some(rows.collect())
     });
+    let rows = rows.unwrap_or_default();
     page.heading(lang.t("集团管理员", "Administrators"));
     let table = Table::new(lang.t(["用户名", "状态"], ["User", "Status"])).with_rows(rows);
     page.table_or(table, lang.t("尚无管理员。", "No administrators yet."));

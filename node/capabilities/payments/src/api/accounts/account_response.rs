@@ -4,7 +4,7 @@ use mpss_client::AccountResponse;
 use mpss_core::balance::wallet_balance;
 use mpss_core::context::Context;
 use mpss_domain::base::ids::IssuedId;
-use mpss_domain::{Account, AccountId, AccountStatus, BusinessDay, Money, ProvinceId, State};
+use mpss_domain::{Account, AccountStatus, BusinessDay, Money, ProvinceId, State};
 
 use super::withdrawals::withdrawal_info;
 
@@ -17,28 +17,28 @@ pub(crate) fn account_response(
     today: BusinessDay,
     log_index: u64,
 ) -> AccountResponse {
-    let money = |amount: Money| is_held_here.then(|| amount.to_string());
+    let money = |amount: Money| is_held_here.then(|| amount.into());
     let frozen_until = match account.status {
-        AccountStatus::Frozen { until } => until.map(|until| until.to_string()),
+        AccountStatus::Frozen { until } => until.map(Into::into),
         _ => None,
     };
     AccountResponse {
-        account_id: account.id.to_string(),
-        msisdn: account.msisdn.to_string(),
-        kind: account.kind.name().to_owned(),
-        status: account.status.name().to_owned(),
+        account_id: account.id.into(),
+        msisdn: account.msisdn.into(),
+        kind: account.kind.into(),
+        status: account.status.into(),
         frozen_until,
-        home_province: account.id.province().unwrap_or(ProvinceId::NATIONAL).to_string(),
+        home_province: account.id.province().unwrap_or(ProvinceId::NATIONAL).into(),
         balance: money(account.available),
         held: money(account.held),
         in_transit: None,
-        daily_limit: daily.to_string(),
-        per_payment_limit: per_payment.to_string(),
-        own_daily_limit: (account.daily_limit > daily).then(|| account.daily_limit.to_string()),
-        own_per_payment_limit: (account.per_payment_limit > per_payment).then(|| account.per_payment_limit.to_string()),
-        used_today: account.used_on(today).to_string(),
+        daily_limit: daily.into(),
+        per_payment_limit: per_payment.into(),
+        own_daily_limit: (account.daily_limit > daily).then(|| account.daily_limit.into()),
+        own_per_payment_limit: (account.per_payment_limit > per_payment).then(|| account.per_payment_limit.into()),
+        used_today: account.used_on(today).into(),
         open_orders: account.open_orders,
-        opened_at: account.opened_at.to_string(),
+        opened_at: account.opened_at.into(),
         paid_out: None,
         withdrawal: None,
         log_index,
@@ -56,13 +56,13 @@ pub(crate) fn current_account(state: &State, account: &Account, today: BusinessD
 
 /// Adds the amounts of a wallet that the UPP keeps. The balance is left out if the UPP does not report it.
 pub(crate) async fn add_upp_balance(context: &Context, body: &mut AccountResponse) {
-    let Ok(id) = body.account_id.parse::<AccountId>() else { return };
+    let id = body.account_id.value();
     let in_transit = context.replica.read(|state| {
         let account = state.account(id).filter(|_| state.is_kept_by_upp(id))?;
         Some(account.available + state.in_flight_to_upp(id))
     });
     if let Some(in_transit) = in_transit {
-        body.in_transit = Some(in_transit.to_string());
-        body.balance = Box::pin(wallet_balance(context, id)).await.ok().map(|balance| balance.to_string());
+        body.in_transit = Some(in_transit.into());
+        body.balance = Box::pin(wallet_balance(context, id)).await.ok().map(Into::into);
     }
 }

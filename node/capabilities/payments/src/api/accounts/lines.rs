@@ -11,12 +11,13 @@ use mpss_client::Secret;
 use mpss_core::request_error::RequestError;
 use mpss_domain::accounts::lines::FormerOwner;
 use mpss_domain::command::{ClaimBalance, ClaimPayee, LineEvent, RecordLineEvent};
-use mpss_domain::{AccountId, Command, LogTime, Msisdn};
+use mpss_domain::{AccountId, Command, Msisdn};
 use mpss_http::approval::{OperationResult, operation_result};
-use mpss_http::validation::amount::amount;
-use mpss_http::validation::field::{self, AsString, NUMBER_MAX};
+use mpss_http::validation::field::{self, NUMBER_MAX};
 use mpss_http::validation::text;
 use mpss_http::{ErrorCode, Problem, response};
+use mpss_values as values;
+use mpss_values::{Input, LineEventKind, PhoneNumber, Timestamp, Yuan};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -34,29 +35,26 @@ pub(crate) fn routes() -> Vec<Route> {
 #[schema(as = RecordLineEvent)]
 struct LineEventRequest {
     /// The number before the event.
-    #[schema(example = "18912345678")]
-    msisdn: String,
-    /// `terminated`, `new_owner`, `new_number` or `new_sim`.
-    #[schema(example = "terminated")]
-    event: String,
+    msisdn: Input<PhoneNumber>,
+    /// Change of a phone line.
+    event: Input<LineEventKind>,
     /// 1 to 9223372036854775807, and higher for each later event of the ISMP, such as the time of the event in ms.
-    #[schema(minimum = 1, example = 1)]
+    #[schema(minimum = 1, maximum = 9223372036854775807_u64, example = 1)]
     sequence: u64,
     /// The subscriber's new number; only for a change of number.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(example = "18987654321")]
-    new_msisdn: Option<String>,
+    new_msisdn: Option<Input<PhoneNumber>>,
 }
 
 fn validate_event(input: &LineEventRequest, msisdn: Msisdn) -> Result<LineEvent, Problem> {
-    let events = [
-        ("terminated", Some(LineEvent::Terminated)),
-        ("new_owner", Some(LineEvent::NewOwner)),
-        ("new_number", None),
-        ("new_sim", Some(LineEvent::NewSim)),
-    ];
-    let new = input.new_msisdn.as_deref().map(|new| field::msisdn("new_msisdn", new)).transpose()?;
-    match (field::choice("event", &input.event, &events)?, new) {
+    let new = field::optional("new_msisdn", &input.new_msisdn)?;
+    let event = match field::parse("event", &input.event)? {
+        LineEventKind::Terminated => Some(LineEvent::Terminated),
+        LineEventKind::NewOwner => Some(LineEvent::NewOwner),
+        LineEventKind::NewNumber => None,
+        LineEventKind::NewSim => Some(LineEvent::NewSim),
+    };
+    match (event, new) {
         (Some(event), None) => Ok(event),
         (None, Some(new)) if new != msisdn => Ok(LineEvent::NewNumber(new)),
         (None, None) => Err(Problem::field(ErrorCode::MissingField, "new_msisdn", "required for new_number")),
@@ -79,7 +77,7 @@ fn validate_event(input: &LineEventRequest, msisdn: Msisdn) -> Result<LineEvent,
 )]
 async fn record(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, input) = (call.key()?, call.json::<LineEventRequest>()?);
-    let msisdn = field::msisdn("msisdn", &input.msisdn)?;
+    let msisdn = field::parse("msisdn", &input.msisdn)?;
     let sequence = field::within("sequence", input.sequence, 1..=NUMBER_MAX)?;
     let event = validate_event(&input, msisdn)?;
     if let Some(home) = api.remote_home(msisdn)? {
@@ -95,15 +93,12 @@ async fn record(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult 
 #[schema(as = FormerOwner)]
 struct FormerOwnerInfo {
     /// When the ownership ended.
-    #[schema(value_type = String, format = DateTime)]
-    until: AsString<LogTime>,
+    until: Timestamp,
     /// The stored-value account that holds the owner's balance.
-    #[schema(value_type = String, example = "A20260101120000000-44-00001")]
-    account_id: AsString<AccountId>,
+    account_id: values::AccountId,
     /// The owner's last bank account, to which a claim can be paid.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "A20260101120000000-44-00002")]
-    bank_account_id: Option<AsString<AccountId>>,
+    bank_account_id: Option<values::AccountId>,
 }
 
 /// The former owners of a number.
@@ -119,7 +114,7 @@ struct FormerOwnersResponse {
 /// List the former owners of a number.
 #[utoipa::path(
     get, path = "/v1/subscribers/{msisdn}/former-owners", tag = "accounts", operation_id = "list_former_owners",
-    params(("msisdn" = String, Path, description = "The number", example = "18912345678")),
+    params(("msisdn" = values::PhoneNumber, Path, description = "The number", example = "18912345678")),
     responses((status = 200, description = "The former owners", body = FormerOwnersResponse)),
 )]
 async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -127,9 +122,9 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let msisdn = call.msisdn()?;
     let read = |state: &mpss_domain::State| {
         let info = |owner: &FormerOwner| FormerOwnerInfo {
-            until: AsString(owner.until),
-            account_id: AsString(owner.wallet),
-            bank_account_id: owner.card.map(AsString),
+            until: owner.until.into(),
+            account_id: owner.wallet.into(),
+            bank_account_id: owner.card.map(Into::into),
         };
         FormerOwnersResponse {
             former_owners: state.former_owners(msisdn).iter().map(info).collect(),
@@ -146,11 +141,10 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 #[schema(as = ClaimBalance)]
 struct ClaimRequest<'a> {
     /// Amount in yuan.
-    #[schema(example = "20.00")]
-    amount: String,
+    amount: Input<Yuan>,
     /// The id of one of the owner's bank accounts. If the owner has left the number, also the id of a wallet of this
     /// province, `bank` for the account in the next three fields or, for a payout in cash, `agent:` and the agent's name.
-    #[schema(example = "agent:counter")]
+    #[schema(pattern = "^(bank|agent:[a-z0-9_-]{1,32}|A<id>)$", example = "agent:counter")]
     to: String,
     /// Holder of the bank account. If the owner is verified, this must be the verified name.
     #[schema(min_length = 1, max_length = 64, example = "张三")]
@@ -169,7 +163,7 @@ struct ClaimRequest<'a> {
 /// Check the claimant's identity against the operator's customer records first.
 #[utoipa::path(
     post, path = "/v1/accounts/{id}/claims", tag = "accounts", operation_id = "claim_balance",
-    params(("id" = String, Path, description = "The wallet", example = "A20260101120000000-44-00001")),
+    params(("id" = values::AccountId, Path, description = "The wallet", example = "A20260101120000000-44-00001")),
     request_body = ClaimRequest<'_>,
     responses((status = 200, description = "Approved, and paid, sent to the bank or ready for a payout file", body = OperationResult)),
 )]
@@ -195,7 +189,8 @@ async fn claim(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
         }
         None => ClaimPayee::Account(field::id("to", &input.to)?),
     };
-    let command = Command::ClaimBalance(ClaimBalance { account, amount: amount("amount", &input.amount)?, payee });
+    let command =
+        Command::ClaimBalance(ClaimBalance { account, amount: field::parse("amount", &input.amount)?, payee });
     let content = (&input, number_digest);
     submit(&api, call.request(key, &content), command, None).await
 }

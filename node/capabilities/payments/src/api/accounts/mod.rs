@@ -16,9 +16,9 @@ use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::staff::Permission;
 use mpss_domain::{AccountId, AccountKind, LogTime, Outcome, Refusal, Reply};
-use mpss_http::validation::amount::amount;
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
+use mpss_values as values;
 
 use self::account_response::{account_response, add_upp_balance, current_account};
 use self::withdrawals::started_withdrawal;
@@ -80,7 +80,7 @@ pub(crate) async fn open(State(api): State<ApiState>, call: ApiRequest) -> Handl
 /// Get an account.
 #[utoipa::path(
     get, path = "/v1/accounts/{id}", tag = "accounts", operation_id = "get_account",
-    params(("id" = String, Path, description = "The account", example = "A20260101120000000-44-00001")),
+    params(("id" = values::AccountId, Path, description = "The account", example = "A20260101120000000-44-00001")),
     responses((status = 200, description = "The account", body = AccountResponse)),
 )]
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -100,7 +100,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
 /// Change limits or payment password.
 #[utoipa::path(
     patch, path = "/v1/accounts/{id}", tag = "accounts", operation_id = "change_account",
-    params(("id" = String, Path, description = "The account", example = "A20260101120000000-44-00001")),
+    params(("id" = values::AccountId, Path, description = "The account", example = "A20260101120000000-44-00001")),
     request_body = ChangeAccountRequest<'_>,
     responses((status = 200, description = "Changed", body = AccountResponse)),
 )]
@@ -113,10 +113,8 @@ pub(crate) async fn change(State(api): State<ApiState>, call: ApiRequest) -> Han
         new_password: (input.new_payment_password.as_ref())
             .map(|text| field::password("new_payment_password", text.reveal()))
             .transpose()?,
-        daily_limit: input.daily_limit.as_ref().map(|text| amount("daily_limit", text.as_str())).transpose()?,
-        per_payment_limit: (input.per_payment_limit.as_ref())
-            .map(|text| amount("per_payment_limit", text.as_str()))
-            .transpose()?,
+        daily_limit: field::optional("daily_limit", &input.daily_limit)?,
+        per_payment_limit: field::optional("per_payment_limit", &input.per_payment_limit)?,
     };
     if change.new_password.is_none() && change.daily_limit.is_none() && change.per_payment_limit.is_none() {
         let detail = "provide new_payment_password, daily_limit or per_payment_limit";
@@ -132,7 +130,7 @@ pub(crate) async fn change(State(api): State<ApiState>, call: ApiRequest) -> Han
 /// A frozen account cannot be used in new transactions.
 #[utoipa::path(
     post, path = "/v1/accounts/{id}/freeze", tag = "accounts", operation_id = "freeze_account",
-    params(("id" = String, Path, description = "The account", example = "A20260101120000000-44-00001")),
+    params(("id" = values::AccountId, Path, description = "The account", example = "A20260101120000000-44-00001")),
     request_body = FreezeAccountRequest<'_>,
     responses((status = 200, description = "Frozen", body = AccountResponse)),
 )]
@@ -140,7 +138,7 @@ pub(crate) async fn freeze(State(api): State<ApiState>, call: ApiRequest) -> Han
     let (key, account): (_, AccountId) = (call.key()?, call.id()?);
     let input: FreezeAccountRequest<'_> = call.json()?;
     let password = field::password("payment_password", input.payment_password.reveal())?;
-    let until: Option<LogTime> = input.until.as_ref().map(|text| field::time("until", text.as_str())).transpose()?;
+    let until: Option<LogTime> = field::optional("until", &input.until)?;
     api.admit(call.source(), account.bits())?;
     let reply = api.home.freeze(call.request(key, &input), account, password, until).await;
     account_changed(&api, StatusCode::OK, &reply.map_err(of_path)?).await
@@ -149,7 +147,7 @@ pub(crate) async fn freeze(State(api): State<ApiState>, call: ApiRequest) -> Han
 /// Unfreeze an account (解冻).
 #[utoipa::path(
     post, path = "/v1/accounts/{id}/unfreeze", tag = "accounts", operation_id = "unfreeze_account",
-    params(("id" = String, Path, description = "The account", example = "A20260101120000000-44-00001")),
+    params(("id" = values::AccountId, Path, description = "The account", example = "A20260101120000000-44-00001")),
     request_body = UnfreezeAccountRequest<'_>,
     responses((status = 200, description = "Unfrozen", body = AccountResponse)),
 )]
@@ -168,7 +166,7 @@ pub(crate) async fn unfreeze(State(api): State<ApiState>, call: ApiRequest) -> H
 /// chosen. If it is closed, the oldest open account replaces it.
 #[utoipa::path(
     post, path = "/v1/accounts/{id}/make-default", tag = "accounts", operation_id = "set_default_account",
-    params(("id" = String, Path, description = "The account", example = "A20260101120000000-44-00001")),
+    params(("id" = values::AccountId, Path, description = "The account", example = "A20260101120000000-44-00001")),
     request_body = SetDefaultAccountRequest<'_>,
     responses((status = 200, description = "The new default account", body = AccountResponse)),
 )]
@@ -188,7 +186,7 @@ pub(crate) async fn make_default(State(api): State<ApiState>, call: ApiRequest) 
 /// `sms_code` and a new idempotency key. The account's `withdrawal` reports the progress.
 #[utoipa::path(
     post, path = "/v1/accounts/{id}/withdrawals", tag = "accounts", operation_id = "withdraw_balance",
-    params(("id" = String, Path, description = "The wallet", example = "A20260101120000000-44-00001")),
+    params(("id" = values::AccountId, Path, description = "The wallet", example = "A20260101120000000-44-00001")),
     request_body = WithdrawRequest<'_>,
     responses((status = 200, description = "Debited; the bank's credit is in progress", body = AccountResponse)),
 )]
@@ -196,7 +194,7 @@ async fn withdraw(State(api): State<ApiState>, call: ApiRequest) -> HandlerResul
     let key = call.key()?;
     let account: AccountId = call.id()?;
     let input: WithdrawRequest<'_> = call.json()?;
-    let money = amount("amount", input.amount.as_str())?;
+    let money = field::parse("amount", &input.amount)?;
     let password = field::password("payment_password", input.payment_password.reveal())?;
     let code = input.sms_code.as_ref().map(|code| field::sms_code("sms_code", code.reveal())).transpose()?;
     api.admit(call.source(), account.bits())?;
@@ -211,7 +209,7 @@ async fn withdraw(State(api): State<ApiState>, call: ApiRequest) -> HandlerResul
 /// account is paid out by closing it again. Withdraw a larger balance first.
 #[utoipa::path(
     post, path = "/v1/accounts/{id}/close", tag = "accounts", operation_id = "close_account",
-    params(("id" = String, Path, description = "The account", example = "A20260101120000000-44-00001")),
+    params(("id" = values::AccountId, Path, description = "The account", example = "A20260101120000000-44-00001")),
     request_body = CloseAccountRequest<'_>,
     responses((status = 200, description = "Closed", body = AccountResponse)),
 )]
@@ -251,7 +249,7 @@ pub(crate) async fn account_changed(api: &ApiState, status: StatusCode, reply: &
     let mut body = account_response(&view.account, view.limits, is_held_here, view.account.used_day, reply.index);
     body.withdrawal = withdrawal;
     if view.paid_out.is_positive() {
-        body.paid_out = Some(view.paid_out.to_string());
+        body.paid_out = Some(view.paid_out.into());
     }
     if status == StatusCode::CREATED {
         return Ok(response::created(&body, reply, &format!("/v1/accounts/{}", view.account.id)));

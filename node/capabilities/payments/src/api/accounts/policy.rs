@@ -10,10 +10,9 @@ use mpss_core::request_error::RequestError;
 use mpss_domain::Command;
 use mpss_domain::accounts::Limits;
 use mpss_domain::accounts::policy::Policy;
-use mpss_http::validation::amount::amount;
 use mpss_http::validation::field;
-use mpss_http::validation::json::Str;
 use mpss_http::{ErrorCode, Problem, response};
+use mpss_values::Input;
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -24,19 +23,19 @@ pub(crate) fn routes() -> Vec<Route> {
 /// The maximum of a time window: ten years, in ms.
 pub(crate) const SPAN_MS_MAX: u64 = 10 * 366 * 86_400_000;
 
-fn show_limits(limits: &Limits) -> LimitsDocument<'static> {
+fn show_limits(limits: &Limits) -> LimitsDocument {
     LimitsDocument {
-        per_payment: Str::from_display(&limits.per_payment),
-        daily: Str::from_display(&limits.daily),
-        balance: Str::from_display(&limits.balance),
+        per_payment: Input::of(limits.per_payment),
+        daily: Input::of(limits.daily),
+        balance: Input::of(limits.balance),
     }
 }
 
-fn validate_limits(input: &LimitsDocument<'_>) -> Result<Limits, Problem> {
+fn validate_limits(input: &LimitsDocument) -> Result<Limits, Problem> {
     let limits = Limits {
-        per_payment: amount("limits.*.*.per_payment", input.per_payment.as_str())?,
-        daily: amount("limits.*.*.daily", input.daily.as_str())?,
-        balance: amount("limits.*.*.balance", input.balance.as_str())?,
+        per_payment: field::parse("limits.*.*.per_payment", &input.per_payment)?,
+        daily: field::parse("limits.*.*.daily", &input.daily)?,
+        balance: field::parse("limits.*.*.balance", &input.balance)?,
     };
     if limits.per_payment > limits.daily {
         let detail = "the limit per payment must not exceed the daily limit";
@@ -45,16 +44,16 @@ fn validate_limits(input: &LimitsDocument<'_>) -> Result<Limits, Problem> {
     Ok(limits)
 }
 
-fn show_tiers(limits: &[Limits; 3]) -> LimitsByTier<'static> {
+fn show_tiers(limits: &[Limits; 3]) -> LimitsByTier {
     let [anonymous, basic, full] = limits;
     LimitsByTier { anonymous: show_limits(anonymous), basic: show_limits(basic), full: show_limits(full) }
 }
 
-fn validate_tiers(input: &LimitsByTier<'_>) -> Result<[Limits; 3], Problem> {
+fn validate_tiers(input: &LimitsByTier) -> Result<[Limits; 3], Problem> {
     Ok([validate_limits(&input.anonymous)?, validate_limits(&input.basic)?, validate_limits(&input.full)?])
 }
 
-fn show_policy(policy: &Policy) -> PolicyDocument<'static> {
+fn show_policy(policy: &Policy) -> PolicyDocument {
     let [communication, stored_value, bank] = &policy.limits;
     PolicyDocument {
         version: policy.version,
@@ -69,11 +68,11 @@ fn show_policy(policy: &Policy) -> PolicyDocument<'static> {
         retention_ms: policy.retention_ms,
         payment_takeover_ms: policy.payment_takeover_ms,
         payment_timeout_ms: policy.payment_timeout_ms,
-        closing_refund_max: Str::from_display(&policy.closing_refund_max),
+        closing_refund_max: Input::of(policy.closing_refund_max),
     }
 }
 
-fn validate_policy(input: &PolicyDocument<'_>) -> Result<Policy, Problem> {
+fn validate_policy(input: &PolicyDocument) -> Result<Policy, Problem> {
     let span = |field: &'static str, ms: u64| field::within(field, ms, 1..=SPAN_MS_MAX);
     Ok(Policy {
         version: field::within("version", input.version, 1..=u32::MAX)?,
@@ -88,7 +87,7 @@ fn validate_policy(input: &PolicyDocument<'_>) -> Result<Policy, Problem> {
         retention_ms: span("retention_ms", input.retention_ms)?,
         payment_takeover_ms: span("payment_takeover_ms", input.payment_takeover_ms)?,
         payment_timeout_ms: span("payment_timeout_ms", input.payment_timeout_ms)?,
-        closing_refund_max: amount("closing_refund_max", input.closing_refund_max.as_str())?,
+        closing_refund_max: field::parse("closing_refund_max", &input.closing_refund_max)?,
     })
 }
 
@@ -97,7 +96,7 @@ fn validate_policy(input: &PolicyDocument<'_>) -> Result<Policy, Problem> {
 /// Returns the active limits and time windows of this province.
 #[utoipa::path(
     get, path = "/v1/policy", tag = "operation", operation_id = "get_policy",
-    responses((status = 200, description = "The policy", body = PolicyDocument<'_>)),
+    responses((status = 200, description = "The policy", body = PolicyDocument)),
 )]
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.query(&[])?;
@@ -121,12 +120,12 @@ pub(crate) struct PolicySet {
 /// Applies to this province. Send the complete policy, with a version higher than the active one.
 #[utoipa::path(
     put, path = "/v1/policy", tag = "operation", operation_id = "set_policy",
-    request_body = PolicyDocument<'_>,
+    request_body = PolicyDocument,
     responses((status = 200, description = "The new version is active", body = PolicySet)),
 )]
 pub(crate) async fn set(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let key = call.key()?;
-    let input: PolicyDocument<'_> = call.json()?;
+    let input: PolicyDocument = call.json()?;
     let policy = validate_policy(&input)?;
     let version = policy.version;
     let reply = api.propose(call.request(key, &input), Command::SetPolicy(Box::new(policy))).await?;

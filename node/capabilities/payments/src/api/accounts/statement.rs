@@ -11,9 +11,11 @@ use mpss_client::{AccountMonthResponse, AccountMonthTotal, StatementEntry, State
 use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::state::journal::{JournalBody, PostingReason, StatementLine};
-use mpss_domain::{AccountId, BusinessDay, JournalRecord, LogTime, Money, RecordPosition, Refusal};
+use mpss_domain::{AccountId, JournalRecord, LogTime, Money, RecordPosition, Refusal};
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
+use mpss_values as values;
+use mpss_values::{RefundId, StatementKind};
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![
@@ -45,33 +47,35 @@ fn statement_entry(record: &JournalRecord, account: AccountId) -> Option<Stateme
     }
     let (kind, reference, refund_id) = describe_reason(reason)?;
     Some(StatementEntry {
-        at: record.at.to_string(),
-        kind: kind.to_owned(),
-        amount: amount.to_string(),
-        balance: balance.to_string(),
+        at: record.at.into(),
+        kind,
+        amount: amount.into(),
+        balance: balance.into(),
         reference,
         refund_id,
-        counterparty: counterparty.as_ref().map(ToString::to_string),
-        sp_id: sp.as_ref().map(ToString::to_string),
-        province: province.as_ref().map(ToString::to_string),
+        counterparty: counterparty.map(Into::into),
+        sp_id: sp.map(Into::into),
+        province: province.map(Into::into),
         log_index: record.position.index(),
     })
 }
 
 /// Returns the kind, reference and refund id of a posting, as the API reports them.
-fn describe_reason(reason: &PostingReason) -> Option<(&'static str, Option<String>, Option<String>)> {
+fn describe_reason(reason: &PostingReason) -> Option<(StatementKind, Option<String>, Option<RefundId>)> {
     Some(match reason {
-        PostingReason::Purchase(order) => ("purchase", Some(order.to_string()), None),
-        PostingReason::Clearing(order) => ("clearing", Some(order.to_string()), None),
-        PostingReason::Reversal(order) => ("reversal", Some(order.to_string()), None),
-        PostingReason::Refund(order, refund) => ("refund", Some(order.to_string()), Some(refund.to_string())),
-        PostingReason::TopUp(top_up) => ("top_up", Some(top_up.to_string()), None),
-        PostingReason::PayOut(_) => ("pay_out", None, None),
-        PostingReason::Transfer(transfer) => ("transfer", Some(transfer.to_string()), None),
-        PostingReason::TransferReturned(transfer) => ("transfer_returned", Some(transfer.to_string()), None),
-        PostingReason::Settled(call) => ("returned", Some(call.to_string()), None),
-        PostingReason::Award(award) => ("award", Some(award.to_string()), None),
-        PostingReason::Adjustment(adjustment) => ("correction", Some(adjustment.to_string()), None),
+        PostingReason::Purchase(order) => (StatementKind::Purchase, Some(order.to_string()), None),
+        PostingReason::Clearing(order) => (StatementKind::Clearing, Some(order.to_string()), None),
+        PostingReason::Reversal(order) => (StatementKind::Reversal, Some(order.to_string()), None),
+        PostingReason::Refund(order, refund) => (StatementKind::Refund, Some(order.to_string()), Some(refund.into())),
+        PostingReason::TopUp(top_up) => (StatementKind::TopUp, Some(top_up.to_string()), None),
+        PostingReason::PayOut(_) => (StatementKind::PayOut, None, None),
+        PostingReason::Transfer(transfer) => (StatementKind::Transfer, Some(transfer.to_string()), None),
+        PostingReason::TransferReturned(transfer) => {
+            (StatementKind::TransferReturned, Some(transfer.to_string()), None)
+        }
+        PostingReason::Settled(call) => (StatementKind::Returned, Some(call.to_string()), None),
+        PostingReason::Award(award) => (StatementKind::Award, Some(award.to_string()), None),
+        PostingReason::Adjustment(adjustment) => (StatementKind::Correction, Some(adjustment.to_string()), None),
         // These postings do not touch a subscriber's account.
         PostingReason::PoolFunded(_)
         | PostingReason::JournalEntry(_)
@@ -103,11 +107,11 @@ struct Period {
 #[utoipa::path(
     get, path = "/v1/accounts/{id}/statement", tag = "accounts", operation_id = "get_statement",
     params(
-        ("id" = String, Path, description = "The account", example = "A20260101120000000-44-00001"),
-        ("from" = Option<String>, Query, format = DateTime, description = "Not before this time (RFC 3339)", example = "2026-01-01T00:00:00+08:00"),
-        ("to" = Option<String>, Query, format = DateTime, description = "Before this time (RFC 3339)", example = "2026-02-01T00:00:00+08:00"),
+        ("id" = values::AccountId, Path, description = "The account", example = "A20260101120000000-44-00001"),
+        ("from" = Option<values::Timestamp>, Query, description = "Not before this time (RFC 3339)", example = "2026-01-01T00:00:00+08:00"),
+        ("to" = Option<values::Timestamp>, Query, description = "Before this time (RFC 3339)", example = "2026-02-01T00:00:00+08:00"),
         ("cursor" = Option<String>, Query, description = "`next_cursor` of the previous page"),
-        ("limit" = Option<u32>, Query, description = "Entries on the page, 1 to 500; default 100"),
+        ("limit" = Option<u32>, Query, minimum = 1, maximum = 500, description = "Entries on the page, 1 to 500; default 100"),
     ),
     responses((status = 200, description = "A page", body = StatementResponse)),
 )]
@@ -125,13 +129,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
     }
     let (entries, next, incomplete) = statement(&api, account, cursor.or(newest), &period).await?;
     let next_cursor = next.map(|next| next.number().to_string());
-    Ok(response::found(&StatementResponse {
-        account_id: account.to_string(),
-        entries,
-        next_cursor,
-        log_index,
-        incomplete,
-    }))
+    Ok(response::found(&StatementResponse { account_id: account.into(), entries, next_cursor, log_index, incomplete }))
 }
 
 /// Returns the entries of `period` up to `newest`, oldest first, the position of the next page, and whether a
@@ -191,17 +189,16 @@ fn belongs_to(record: &JournalRecord, account: AccountId) -> bool {
 #[utoipa::path(
     get, path = "/v1/accounts/{id}/monthly-statements/{month}", tag = "accounts", operation_id = "get_account_month",
     params(
-        ("id" = String, Path, description = "The account", example = "A20260101120000000-44-00001"),
-        ("month" = String, Path, pattern = "^20[0-9]{2}-(0[1-9]|1[0-2])$", description = "A calendar month in China", example = "2026-11"),
+        ("id" = values::AccountId, Path, description = "The account", example = "A20260101120000000-44-00001"),
+        ("month" = values::Month, Path, description = "A calendar month in China", example = "2026-11"),
     ),
     responses((status = 200, description = "The statement", body = AccountMonthResponse)),
 )]
 pub(crate) async fn show_month(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.query(&[])?;
-    let (account, month): (AccountId, _) = (call.id()?, call.param("month"));
-    let first_day: BusinessDay = format!("{month}-01")
-        .parse()
-        .map_err(|_| Problem::field(ErrorCode::InvalidTime, "month", "a month is written as 2026-11"))?;
+    let account: AccountId = call.id()?;
+    let month = field::parse_as::<values::Month>("month", call.param("month"))?;
+    let first_day = month.first_day();
     api.admit(call.source(), account.bits())?;
     let read = |state: &mpss_domain::State| {
         Some((state.account(account)?.last_record, state.link(account).is_none(), state.now(), state.index()))
@@ -211,23 +208,25 @@ pub(crate) async fn show_month(State(api): State<ApiState>, call: ApiRequest) ->
         found.ok_or_else(|| Problem::refused(Refusal::AccountNotFound).for_path_resource())?;
     let mut scan = scan_month(&api, account, newest, first_day.month()).await?;
     scan.entries.reverse();
-    let balance = |amount: Option<Money>| amount.filter(|_| is_held_here).map(|amount| amount.to_string());
-    let total = |(kind, (count, debits, credits)): (&String, &(u32, Money, Money))| AccountMonthTotal {
-        kind: kind.clone(),
-        count: *count,
-        debits: debits.to_string(),
-        credits: credits.to_string(),
+    let balance = |amount: Option<Money>| amount.filter(|_| is_held_here).map(Into::into);
+    let total = |(&kind, &(count, debits, credits)): (&StatementKind, &(u32, Money, Money))| AccountMonthTotal {
+        kind,
+        count,
+        debits: debits.into(),
+        credits: credits.into(),
     };
+    let mut totals: Vec<_> = scan.totals.iter().map(total).collect();
+    totals.sort_by(|one, other| one.kind.name().cmp(other.kind.name()));
     Ok(response::found(&AccountMonthResponse {
-        account_id: account.to_string(),
-        month: month.to_owned(),
+        account_id: account.into(),
+        month: month.into(),
         provisional: now.max(api.wall_time()).business_day().month() <= first_day.month(),
         incomplete: scan.opening.is_none(),
         opening_balance: balance(scan.opening),
         closing_balance: balance(scan.closing.or(scan.opening)),
-        debits: scan.totals.values().map(|(_, debits, _)| *debits).sum::<Money>().to_string(),
-        credits: scan.totals.values().map(|(_, _, credits)| *credits).sum::<Money>().to_string(),
-        totals: scan.totals.iter().map(total).collect(),
+        debits: scan.totals.values().map(|(_, debits, _)| *debits).sum::<Money>().into(),
+        credits: scan.totals.values().map(|(_, _, credits)| *credits).sum::<Money>().into(),
+        totals,
         entries: scan.entries,
         entries_omitted: scan.omitted,
         log_index,
@@ -242,7 +241,7 @@ struct MonthScan {
     /// The balance after the month's last entry, if it has one.
     closing: Option<Money>,
     /// Number of entries, debits and credits by kind.
-    totals: BTreeMap<String, (u32, Money, Money)>,
+    totals: BTreeMap<StatementKind, (u32, Money, Money)>,
     /// Newest first.
     entries: Vec<StatementEntry>,
     omitted: u32,
@@ -252,7 +251,7 @@ impl MonthScan {
     /// Adds an entry that is older than all others.
     fn add(&mut self, line: &StatementLine, entry: StatementEntry) {
         self.closing = self.closing.or(Some(line.balance));
-        let (count, debits, credits) = self.totals.entry(entry.kind.clone()).or_default();
+        let (count, debits, credits) = self.totals.entry(entry.kind).or_default();
         *count += 1;
         *debits -= line.amount.min(Money::ZERO);
         *credits += line.amount.max(Money::ZERO);

@@ -7,12 +7,11 @@ use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
 use mpss_client::SubscriberResponse;
 use mpss_core::request_error::RequestError;
-use mpss_domain::accounts::Tier;
-use mpss_domain::{Command, Msisdn, NumberPlan, Refusal, command};
-use mpss_http::validation::field::{self, AsString};
-use mpss_http::validation::json::Str;
+use mpss_domain::{Command, NumberPlan, Refusal, command};
+use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
-use mpss_routing::plan_file::operator_name;
+use mpss_values as values;
+use mpss_values::{Input, PhoneNumber};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -28,7 +27,7 @@ pub(crate) fn routes() -> Vec<Route> {
 /// Get a subscriber with its accounts.
 #[utoipa::path(
     get, path = "/v1/subscribers/{msisdn}", tag = "accounts", operation_id = "get_subscriber",
-    params(("msisdn" = String, Path, description = "The number", example = "18912345678")),
+    params(("msisdn" = values::PhoneNumber, Path, description = "The number", example = "18912345678")),
     responses((status = 200, description = "The subscriber", body = SubscriberResponse)),
 )]
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -47,18 +46,14 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
         };
         let accounts = subscriber.accounts.iter().flatten().filter_map(|id| state.account(*id));
         Ok(Some(SubscriberResponse {
-            msisdn: msisdn.to_string(),
-            operator: operator_name(number_info.operator).to_owned(),
-            home_province: number_info.home.to_string(),
+            msisdn: msisdn.into(),
+            operator: number_info.operator.into(),
+            home_province: number_info.home.into(),
             customer_code: subscriber.customer_code.to_string(),
-            tier: subscriber.tier.name().to_owned(),
-            language: match subscriber.language {
-                mpss_domain::accounts::Language::Chinese => "zh",
-                mpss_domain::accounts::Language::English => "en",
-            }
-            .to_owned(),
+            tier: subscriber.tier.into(),
+            language: subscriber.language.into(),
             accounts: accounts.map(|account| current_account(state, account, now.business_day())).collect(),
-            default_kind: subscriber.default_kind.name().to_owned(),
+            default_kind: subscriber.default_kind.into(),
             log_index: state.index(),
         }))
     });
@@ -77,11 +72,9 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = RecordTier)]
-pub(crate) struct TierRequest<'a> {
-    /// The real-name tier established by the check: `anonymous`, `basic` or `full`.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "full")]
-    tier: Str<'a>,
+pub(crate) struct TierRequest {
+    /// The real-name tier established by the check.
+    tier: Input<values::Tier>,
 }
 
 /// The tier of a subscriber.
@@ -89,11 +82,9 @@ pub(crate) struct TierRequest<'a> {
 #[schema(as = RecordedTier)]
 pub(crate) struct TierResponse {
     /// The subscriber's phone number.
-    #[schema(value_type = String, example = "18912345678")]
-    msisdn: AsString<Msisdn>,
+    msisdn: PhoneNumber,
     /// The new real-name tier.
-    #[schema(example = "full")]
-    tier: &'static str,
+    tier: values::Tier,
     /// Position in the home province's log.
     log_index: u64,
 }
@@ -104,17 +95,16 @@ pub(crate) struct TierResponse {
 /// except that those which a verified person has never chosen rise with the tier.
 #[utoipa::path(
     put, path = "/v1/subscribers/{msisdn}/tier", tag = "accounts", operation_id = "record_tier",
-    params(("msisdn" = String, Path, description = "The number", example = "18912345678")),
-    request_body = TierRequest<'_>,
+    params(("msisdn" = values::PhoneNumber, Path, description = "The number", example = "18912345678")),
+    request_body = TierRequest,
     responses((status = 200, description = "Recorded", body = TierResponse)),
 )]
 pub(crate) async fn record_tier(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, msisdn) = (call.key()?, call.msisdn()?);
-    let input: TierRequest<'_> = call.json()?;
-    let tiers = Tier::ALL.map(|tier| (tier.name(), tier));
-    let tier = field::choice("tier", input.tier.as_str(), &tiers)?;
+    let input: TierRequest = call.json()?;
+    let tier = field::parse("tier", &input.tier)?;
     let command = Command::RecordTier(command::RecordTier { msisdn, tier });
     let reply = api.propose(call.request(key, &input), command).await.map_err(Problem::for_path_resource)?;
-    let body = TierResponse { msisdn: AsString(msisdn), tier: tier.name(), log_index: reply.index };
+    let body = TierResponse { msisdn: msisdn.into(), tier: tier.into(), log_index: reply.index };
     Ok(response::changed(StatusCode::OK, &body, &reply))
 }

@@ -2,12 +2,12 @@
 
 use axum::extract::State;
 use axum::http::StatusCode;
+use mpss_api::access::record::Record;
 use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::{ApiParts, ApiState};
 use mpss_api::errors::{of_path, unexpected};
 use mpss_client::{CardTopUpResponse, TopUpRequest};
-use mpss_core::amount::Yuan;
 use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::rails::bank_top_up::BankTopUpStatus;
@@ -18,11 +18,12 @@ use mpss_domain::{
     TopUpId,
 };
 use mpss_http::prefer::{preference_applied, requested_wait};
-use mpss_http::validation::amount::amount;
-use mpss_http::validation::field::{self, AsString};
+use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
 use mpss_secrets::card_cipher::CardPin;
 use mpss_secrets::password::PaymentPassword;
+use mpss_values as values;
+use mpss_values::{TopUpMethod, TopUpStatus, Yuan};
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -31,7 +32,10 @@ use crate::api::orders::order_response::call_info;
 use crate::api::rails::{bank_top_up, recharge};
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(create, AccountUse | CashTopUp), route!(show, SubscriberRead).forward_by_id::<TopUpId>().delegated()]
+    vec![
+        route!(create, AccountUse | CashTopUp).record(Record::Account),
+        route!(show, SubscriberRead).forward_by_id::<TopUpId>().delegated(),
+    ]
 }
 
 /// Rejects fields that the top-up method does not use.
@@ -60,13 +64,10 @@ pub(crate) fn required_field<T>(field: &'static str, given: Option<T>, method: &
 #[schema(as = TopUp)]
 pub(crate) struct CashTopUpResponse {
     /// The top-up's id.
-    #[schema(value_type = String, example = "U20260101120000000-44-00001")]
-    top_up_id: AsString<TopUpId>,
+    top_up_id: values::TopUpId,
     /// The account to credit.
-    #[schema(value_type = String, example = "A20260101120000000-44-00001")]
-    account_id: AsString<AccountId>,
+    account_id: values::AccountId,
     /// Amount in yuan.
-    #[schema(value_type = String, example = "100.00")]
     amount: Yuan,
     /// Position in the home province's log.
     log_index: u64,
@@ -77,7 +78,7 @@ pub(crate) struct CashTopUpResponse {
 pub(crate) struct TopUpSnapshot {
     /// The response at the time of acceptance, which never changes.
     initial: CardTopUpResponse,
-    status: &'static str,
+    status: TopUpStatus,
     amount: Money,
     balance: Option<Money>,
     refused: Option<Refusal>,
@@ -89,21 +90,21 @@ impl TopUpSnapshot {
     fn find(state: &ProvinceState, id: TopUpId) -> Option<Self> {
         let by_recharge_card = state.recharge(id).map(|row| Self {
             initial: CardTopUpResponse {
-                top_up_id: id.to_string(),
-                method: "recharge_card".to_owned(),
-                status: RechargeStatus::Checking.name().to_owned(),
-                account_id: row.account.to_string(),
+                top_up_id: id.into(),
+                method: TopUpMethod::RechargeCard,
+                status: RechargeStatus::Checking.into(),
+                account_id: row.account.into(),
                 bank_account_id: None,
-                msisdn: Some(row.msisdn.to_string()),
+                msisdn: Some(row.msisdn.into()),
                 amount: None,
                 balance: None,
                 refused_because: None,
-                at: row.at.to_string(),
+                at: row.at.into(),
                 final_at: None,
                 calls: Vec::new(),
                 log_index: 0,
             },
-            status: row.status.name(),
+            status: row.status.into(),
             amount: row.amount,
             balance: (row.status == RechargeStatus::Credited && !state.is_kept_by_upp(row.account))
                 .then_some(row.balance),
@@ -117,21 +118,21 @@ impl TopUpSnapshot {
         let by_bank_card = || {
             state.bank_top_up(id).map(|row| Self {
                 initial: CardTopUpResponse {
-                    top_up_id: id.to_string(),
-                    method: "bank_card".to_owned(),
-                    status: BankTopUpStatus::Pending.name().to_owned(),
-                    account_id: row.account.to_string(),
-                    bank_account_id: Some(row.bank.to_string()),
-                    msisdn: Some(row.msisdn.to_string()),
-                    amount: Some(row.amount.to_string()),
+                    top_up_id: id.into(),
+                    method: TopUpMethod::BankCard,
+                    status: BankTopUpStatus::Pending.into(),
+                    account_id: row.account.into(),
+                    bank_account_id: Some(row.bank.into()),
+                    msisdn: Some(row.msisdn.into()),
+                    amount: Some(row.amount.into()),
                     balance: None,
                     refused_because: None,
-                    at: row.at.to_string(),
+                    at: row.at.into(),
                     final_at: None,
                     calls: Vec::new(),
                     log_index: 0,
                 },
-                status: row.status.name(),
+                status: row.status.into(),
                 amount: row.amount,
                 balance: (row.status == BankTopUpStatus::Credited && !state.is_kept_by_upp(row.account))
                     .then_some(row.balance),
@@ -153,28 +154,17 @@ impl TopUpSnapshot {
 
     fn into_current(self, log_index: u64) -> CardTopUpResponse {
         CardTopUpResponse {
-            status: self.status.to_owned(),
-            amount: self.amount.is_positive().then(|| self.amount.to_string()),
-            balance: self.balance.as_ref().map(ToString::to_string),
+            status: self.status,
+            amount: self.amount.is_positive().then(|| self.amount.into()),
+            balance: self.balance.map(Into::into),
             refused_because: self.refused.map(Refusal::code).map(str::to_owned),
-            final_at: self.final_at.map(|(at, _)| at.to_string()),
+            final_at: self.final_at.map(|(at, _)| at.into()),
             calls: self.calls.iter().map(call_info).collect(),
             log_index,
             ..self.initial
         }
     }
 }
-
-/// Payment method of a top-up.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Method {
-    Cash,
-    RechargeCard,
-    BankCard,
-}
-
-const METHODS: [(&str, Method); 3] =
-    [("cash", Method::Cash), ("recharge_card", Method::RechargeCard), ("bank_card", Method::BankCard)];
 
 /// Data of a top-up, by payment method.
 enum TopUpPayment {
@@ -209,16 +199,16 @@ pub(crate) async fn create(State(api): State<ApiState>, call: ApiRequest) -> Han
         Err(_) => call.id()?,
     };
     let input: TopUpRequest<'_> = call.json()?;
-    let money = input.amount.as_ref().map(|text| amount("amount", text.as_str())).transpose()?;
-    let paid = match field::choice("method", input.method.as_str(), &METHODS)? {
-        Method::Cash => {
+    let money = field::optional("amount", &input.amount)?;
+    let paid = match field::parse("method", &input.method)? {
+        TopUpMethod::Cash => {
             only_fields(&input, &["amount"], IN_CASH)?;
             let money = required_field("amount", money, IN_CASH)?;
             api.cash_agent(&call, account.province())?;
             TopUpPayment::Cash(money)
         }
-        Method::RechargeCard => TopUpPayment::RechargeCard(recharge::card_of(&input)?),
-        Method::BankCard => {
+        TopUpMethod::RechargeCard => TopUpPayment::RechargeCard(recharge::card_of(&input)?),
+        TopUpMethod::BankCard => {
             let (money, password) = bank_top_up::paid_by(&input, money)?;
             TopUpPayment::BankCard(money, password)
         }
@@ -243,8 +233,8 @@ pub(crate) async fn create(State(api): State<ApiState>, call: ApiRequest) -> Han
         return Err(unexpected(&reply));
     };
     let body = CashTopUpResponse {
-        top_up_id: AsString(top_up),
-        account_id: AsString(account),
+        top_up_id: top_up.into(),
+        account_id: account.into(),
         amount: Yuan(amount),
         log_index: reply.index,
     };
@@ -278,7 +268,7 @@ pub(crate) async fn top_up_accepted(api: &ApiState, reply: &Reply) -> HandlerRes
 #[utoipa::path(
     get, path = "/v1/top-ups/{id}", tag = "accounts", operation_id = "get_top_up",
     params(
-        ("id" = String, Path, description = "The top-up", example = "U20260101120000000-44-00001"),
+        ("id" = values::TopUpId, Path, description = "The top-up", example = "U20260101120000000-44-00001"),
         ("Prefer" = Option<String>, Header, description = "`wait=N`: wait up to N (at most 60) seconds for a final status", example = "wait=10"),
     ),
     responses((status = 200, description = "The top-up", body = CardTopUpResponse)),

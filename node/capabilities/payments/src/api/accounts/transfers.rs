@@ -9,9 +9,9 @@ use mpss_client::{TransferRequest, TransferResponse};
 use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::{Outcome, Refusal, Transfer, TransferId, TransferStatus};
-use mpss_http::validation::amount::amount;
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
+use mpss_values as values;
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![route!(create, AccountUse), route!(show, SubscriberRead).forward_by_id::<TransferId>().delegated()]
@@ -27,19 +27,19 @@ fn transfer_as_of(transfer: &Transfer, index: u64) -> TransferResponse {
         (if ended.is_some() { transfer.status } else { TransferStatus::Crediting }, transfer.at)
     };
     TransferResponse {
-        transfer_id: transfer.id.to_string(),
-        status: status.name().to_owned(),
-        payer_msisdn: transfer.payer.to_string(),
-        payer_account_id: transfer.payer_account.to_string(),
-        payee_msisdn: transfer.payee.to_string(),
-        payee_home: transfer.payee_home.to_string(),
-        amount: transfer.amount.to_string(),
+        transfer_id: transfer.id.into(),
+        status: status.into(),
+        payer_msisdn: transfer.payer.into(),
+        payer_account_id: transfer.payer_account.into(),
+        payee_msisdn: transfer.payee.into(),
+        payee_home: transfer.payee_home.into(),
+        amount: transfer.amount.into(),
         returned_because: match status {
             TransferStatus::Returned(refusal) => Some(refusal.code().to_owned()),
             _ => None,
         },
-        at: at.to_string(),
-        final_at: ended.map(|(at, _)| at.to_string()),
+        at: at.into(),
+        final_at: ended.map(|(at, _)| at.into()),
         // A confirmation changes the version, and a replay must get the same response.
         policy_version: (status != TransferStatus::AwaitingConfirmation).then_some(transfer.policy_version),
         log_index: index,
@@ -59,9 +59,9 @@ fn transfer_as_of(transfer: &Transfer, index: u64) -> TransferResponse {
 pub(crate) async fn create(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let key = call.key()?;
     let input: TransferRequest<'_> = call.json()?;
-    let payer = field::msisdn("payer_msisdn", input.payer_msisdn.as_str())?;
-    let payee = field::msisdn("payee_msisdn", input.payee_msisdn.as_str())?;
-    let money = amount("amount", input.amount.as_str())?;
+    let payer = field::parse("payer_msisdn", &input.payer_msisdn)?;
+    let payee = field::parse("payee_msisdn", &input.payee_msisdn)?;
+    let money = field::parse("amount", &input.amount)?;
     let password = field::password("payment_password", input.payment_password.reveal())?;
     api.admit(call.source(), payer.number())?;
     if let Some(owner) = api.remote_home(payer)? {
@@ -80,7 +80,7 @@ pub(crate) async fn create(State(api): State<ApiState>, call: ApiRequest) -> Han
 /// Get a transfer.
 #[utoipa::path(
     get, path = "/v1/transfers/{id}", tag = "transfers", operation_id = "get_transfer",
-    params(("id" = String, Path, description = "The transfer", example = "T20260101120000000-44-00001")),
+    params(("id" = values::TransferId, Path, description = "The transfer", example = "T20260101120000000-44-00001")),
     responses((status = 200, description = "The transfer", body = TransferResponse)),
 )]
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {

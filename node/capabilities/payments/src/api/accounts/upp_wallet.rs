@@ -15,6 +15,8 @@ use mpss_domain::{AccountId, Command, Refusal};
 use mpss_http::Problem;
 use mpss_http::approval::OperationResult;
 use mpss_http::validation::field;
+use mpss_values as values;
+use mpss_values::Input;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -29,7 +31,7 @@ pub(crate) fn routes() -> Vec<Route> {
 /// The number must have an account at the UPP. The balance follows, and so do later refunds. It cannot be undone.
 #[utoipa::path(
     post, path = "/v1/accounts/{id}/migration", tag = "accounts", operation_id = "migrate_wallet",
-    params(("id" = String, Path, description = "The account", example = "A20260101120000000-44-00001")),
+    params(("id" = values::AccountId, Path, description = "The account", example = "A20260101120000000-44-00001")),
     request_body = MigrateWalletRequest<'_>,
     responses((status = 200, description = "Moved", body = AccountResponse)),
 )]
@@ -48,8 +50,8 @@ async fn migrate(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult
 #[schema(as = MigrateWallets)]
 struct BatchRequest {
     /// Virtual accounts of this province. Those that are frozen, closed or already moved are skipped.
-    #[schema(min_items = 1, max_items = 100, example = json!(["A20260101120000000-44-00001"]))]
-    account_ids: Vec<String>,
+    #[schema(min_items = 1, max_items = 100)]
+    account_ids: Vec<Input<values::AccountId>>,
 }
 
 /// Move a batch of wallets to the UPP.
@@ -65,7 +67,7 @@ async fn migrate_batch(State(api): State<ApiState>, call: ApiRequest) -> Handler
     let input: BatchRequest = call.json()?;
     field::within("account_ids", input.account_ids.len(), 1..=MigrateWallets::ACCOUNTS_MAX)?;
     let accounts: Vec<AccountId> =
-        input.account_ids.iter().map(|id| field::id("account_ids", id)).collect::<Result<_, _>>()?;
+        input.account_ids.iter().map(|id| field::parse("account_ids", id)).collect::<Result<_, _>>()?;
     let read = |state: &mpss_domain::State| -> Option<Vec<_>> {
         accounts.iter().map(|id| state.account(*id).map(|account| account.msisdn)).collect()
     };

@@ -13,9 +13,9 @@ pub(super) fn started_withdrawal(state: &State, account: &Account, index: u64) -
 
 pub(super) fn withdrawal_info(state: &State, row: &Withdrawal, status: WithdrawalStatus) -> WithdrawalInfo {
     WithdrawalInfo {
-        withdrawal_id: row.id.to_string(),
-        amount: row.amount.to_string(),
-        kind: state.account(row.destination).map_or("", |account| account.kind.name()).to_owned(),
-        status: status.name().to_owned(),
+        withdrawal_id: row.id.into(),
+        amount: row.amount.into(),
+        kind: state.account(row.destination).expect("an account is never removed").kind.into(),
+        status: status.into(),
     }
 }

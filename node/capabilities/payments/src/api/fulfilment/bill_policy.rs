@@ -9,10 +9,10 @@ use mpss_core::request_error::RequestError;
 use mpss_domain::accounts::Tier;
 use mpss_domain::fulfilment::bills::{BillLimits, BillPolicy};
 use mpss_domain::{AccountKind, Command};
-use mpss_http::validation::amount::amount;
 use mpss_http::validation::field;
-use mpss_http::validation::json::Str;
 use mpss_http::{ErrorCode, Problem, response};
+use mpss_values as values;
+use mpss_values::{Input, Yuan};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -28,23 +28,18 @@ const KINDS: [AccountKind; 3] = [AccountKind::Communication, AccountKind::Stored
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = BillPolicy)]
-pub(crate) struct BillPolicyDocument<'a> {
+pub(crate) struct BillPolicyDocument {
     /// The policy version. Must increase with each change; the built-in default is 0.
     version: u64,
     /// The limits, one entry per account kind and real-name tier. The account's own limits do not apply to bills, whose
     /// daily total is counted separately.
-    #[serde(borrow)]
     #[schema(min_items = 9, max_items = 9, example = json!(show_policy(&BillPolicy::default()).limits))]
-    limits: Vec<BillLimitsDocument<'a>>,
+    limits: Vec<BillLimitsDocument>,
     /// The largest bill that can be paid without the payment password, in yuan. With 0.00 the password is always
     /// required.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "200.00")]
-    without_password_per_payment: Str<'a>,
+    without_password_per_payment: Input<Yuan>,
     /// A subscriber's daily limit for bills paid without the payment password, in yuan.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "500.00")]
-    without_password_daily: Str<'a>,
+    without_password_daily: Input<Yuan>,
     /// Time after a payment with the password during which bills of the same customer need none, in ms.
     #[schema(example = 34_560_000_000_u64)]
     known_for_ms: u64,
@@ -54,52 +49,43 @@ pub(crate) struct BillPolicyDocument<'a> {
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = BillLimits)]
-pub(crate) struct BillLimitsDocument<'a> {
-    /// `communication`, `virtual` or `bank`.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "virtual")]
-    account_kind: Str<'a>,
-    /// `anonymous`, `basic` or `full`.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "basic")]
-    tier: Str<'a>,
+pub(crate) struct BillLimitsDocument {
+    /// Kind of account.
+    account_kind: Input<values::AccountKind>,
+    /// Tier of a subscriber, which follows from the proof of identity.
+    tier: Input<values::Tier>,
     /// The limit per bill, in yuan.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "3000.00")]
-    per_payment: Str<'a>,
+    per_payment: Input<Yuan>,
     /// The limit per day, in yuan.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "10000.00")]
-    daily: Str<'a>,
+    daily: Input<Yuan>,
 }
 
-fn show_policy(policy: &BillPolicy) -> BillPolicyDocument<'static> {
-    let limits =
-        KINDS.into_iter().flat_map(|kind| Tier::ALL.map(|tier| (kind, tier.name(), policy.limits(kind, tier))));
+fn show_policy(policy: &BillPolicy) -> BillPolicyDocument {
+    let limits = KINDS.into_iter().flat_map(|kind| Tier::ALL.map(|tier| (kind, tier, policy.limits(kind, tier))));
     BillPolicyDocument {
         version: policy.version,
         limits: limits
             .map(|(kind, tier, limits)| BillLimitsDocument {
-                account_kind: Str::from_display(&kind.name()),
-                tier: Str::from_display(&tier),
-                per_payment: Str::from_display(&limits.per_payment),
-                daily: Str::from_display(&limits.daily),
+                account_kind: Input::of(kind),
+                tier: Input::of(tier),
+                per_payment: Input::of(limits.per_payment),
+                daily: Input::of(limits.daily),
             })
             .collect(),
-        without_password_per_payment: Str::from_display(&policy.without_password.per_payment),
-        without_password_daily: Str::from_display(&policy.without_password.daily),
+        without_password_per_payment: Input::of(policy.without_password.per_payment),
+        without_password_daily: Input::of(policy.without_password.daily),
         known_for_ms: policy.known_for_ms,
     }
 }
 
-fn validate(input: &BillPolicyDocument<'_>) -> Result<BillPolicy, Problem> {
+fn validate(input: &BillPolicyDocument) -> Result<BillPolicy, Problem> {
     let mut limits = [[None; 3]; 3];
     for line in &input.limits {
-        let kind = field::account_kind("limits.*.account_kind", line.account_kind.as_str())?;
-        let tier = field::choice("limits.*.tier", line.tier.as_str(), &Tier::ALL.map(|tier| (tier.name(), tier)))?;
+        let kind = field::parse("limits.*.account_kind", &line.account_kind)?;
+        let tier = field::parse("limits.*.tier", &line.tier)?;
         let of = BillLimits {
-            per_payment: amount("limits.*.per_payment", line.per_payment.as_str())?,
-            daily: amount("limits.*.daily", line.daily.as_str())?,
+            per_payment: field::parse("limits.*.per_payment", &line.per_payment)?,
+            daily: field::parse("limits.*.daily", &line.daily)?,
         };
         if limits[kind as usize][tier as usize].replace(of).is_some() {
             return Err(Problem::field(ErrorCode::InvalidPolicy, "limits", "an account kind and tier appear twice"));
@@ -115,8 +101,8 @@ fn validate(input: &BillPolicyDocument<'_>) -> Result<BillPolicy, Problem> {
         version: field::within("version", input.version, 1..=field::NUMBER_MAX)?,
         limits: whole,
         without_password: BillLimits {
-            per_payment: amount("without_password_per_payment", input.without_password_per_payment.as_str())?,
-            daily: amount("without_password_daily", input.without_password_daily.as_str())?,
+            per_payment: field::parse("without_password_per_payment", &input.without_password_per_payment)?,
+            daily: field::parse("without_password_daily", &input.without_password_daily)?,
         },
         known_for_ms: field::within("known_for_ms", input.known_for_ms, 1..=SPAN_MS_MAX)?,
     };
@@ -132,7 +118,7 @@ fn validate(input: &BillPolicyDocument<'_>) -> Result<BillPolicy, Problem> {
 /// Returns the active policy of this province.
 #[utoipa::path(
     get, path = "/v1/bill-policy", tag = "operation", operation_id = "get_bill_policy",
-    responses((status = 200, description = "The policy", body = BillPolicyDocument<'_>)),
+    responses((status = 200, description = "The policy", body = BillPolicyDocument)),
 )]
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.query(&[])?;
@@ -156,12 +142,12 @@ pub(crate) struct BillPolicySet {
 /// Applies to this province. Send the complete policy, with a version higher than the active one.
 #[utoipa::path(
     put, path = "/v1/bill-policy", tag = "operation", operation_id = "set_bill_policy",
-    request_body = BillPolicyDocument<'_>,
+    request_body = BillPolicyDocument,
     responses((status = 200, description = "The new version is active", body = BillPolicySet)),
 )]
 pub(crate) async fn set(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let key = call.key()?;
-    let input: BillPolicyDocument<'_> = call.json()?;
+    let input: BillPolicyDocument = call.json()?;
     let policy = validate(&input)?;
     let version = policy.version;
     let reply = api.propose(call.request(key, &input), Command::SetBillPolicy(Box::new(policy))).await?;

@@ -11,6 +11,7 @@ use mpss_domain::ProductId;
 use mpss_gateways::sp::BillStatus;
 use mpss_http::validation::field;
 use mpss_http::{Problem, response};
+use mpss_values as values;
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![route!(query, CatalogueRead).forward_by_id::<ProductId>()]
@@ -22,7 +23,7 @@ pub(crate) fn routes() -> Vec<Route> {
 #[utoipa::path(
     get, path = "/v1/products/{id}/bill", tag = "catalogue", operation_id = "query_bill",
     params(
-        ("id" = String, Path, description = "The product that pays such bills", example = "G20260101120000000-44-00001"),
+        ("id" = values::ProductId, Path, description = "The product that pays such bills", example = "G20260101120000000-44-00001"),
         ("number" = String, Query, pattern = "^[!-~]{1,32}$", description = "The bill's number", example = "E-2026-10-008650"),
     ),
     responses((status = 200, description = "The bill's current status", body = BillResponse)),
@@ -35,16 +36,16 @@ pub(crate) async fn query(State(api): State<ApiState>, call: ApiRequest) -> Hand
     let details = api.serving.query_bill(id, number).await.map_err(|error| Problem::from(error).for_path_resource())?;
     let BillDetails { status, amount, payer, period, customer: _, being_paid } = details;
     let status = match status {
-        BillStatus::Due | BillStatus::Unknown if being_paid => "being_paid",
-        BillStatus::Due => "due",
-        BillStatus::Paid => "paid",
-        BillStatus::Unknown => "unknown",
+        BillStatus::Due | BillStatus::Unknown if being_paid => values::BillStatus::BeingPaid,
+        BillStatus::Due => values::BillStatus::Due,
+        BillStatus::Paid => values::BillStatus::Paid,
+        BillStatus::Unknown => values::BillStatus::Unknown,
     };
-    let amount = amount.filter(|_| status == "due").map(|amount| amount.to_string());
+    let amount = amount.filter(|_| status == values::BillStatus::Due).map(Into::into);
     Ok(response::found(&BillResponse {
-        product_id: id.to_string(),
-        bill_number: text.to_owned(),
-        status: status.to_owned(),
+        product_id: id.into(),
+        bill_number: number.into(),
+        status,
         amount,
         payer,
         period,

@@ -10,9 +10,10 @@ use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::DrawId;
 use mpss_domain::fulfilment::lottery::Draw;
 use mpss_domain::{Command, LogTime, ProductId, Refusal, State as ProvinceState, command};
-use mpss_http::validation::field::{self, AsString};
-use mpss_http::validation::json::Str;
+use mpss_http::validation::field;
 use mpss_http::{Problem, response};
+use mpss_values as values;
+use mpss_values::{Input, Timestamp};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -29,28 +30,24 @@ pub(crate) fn routes() -> Vec<Route> {
 #[schema(as = Draw)]
 pub(crate) struct DrawResponse {
     /// The lottery.
-    #[schema(value_type = String, example = "G20260101120000000-44-00001")]
-    product_id: AsString<ProductId>,
+    product_id: values::ProductId,
     /// The SP's id of the draw.
-    #[schema(value_type = String, pattern = "^[!-~]{1,32}$", example = "26130")]
-    draw_id: AsString<DrawId>,
+    draw_id: values::DrawId,
     /// The time from which bets are refused.
-    #[schema(value_type = String, format = DateTime)]
-    closes_at: AsString<LogTime>,
+    closes_at: Timestamp,
     /// The time of cancellation, after which all bets are refunded.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, format = DateTime)]
-    cancelled_at: Option<AsString<LogTime>>,
+    cancelled_at: Option<Timestamp>,
     /// The log index at which this was read.
     log_index: u64,
 }
 
 fn body(product: ProductId, draw: Draw, cancelled_at: Option<LogTime>, log_index: u64) -> DrawResponse {
     DrawResponse {
-        product_id: AsString(product),
-        draw_id: AsString(draw.id),
-        closes_at: AsString(draw.closes_at),
-        cancelled_at: cancelled_at.map(AsString),
+        product_id: product.into(),
+        draw_id: draw.id.into(),
+        closes_at: draw.closes_at.into(),
+        cancelled_at: cancelled_at.map(Into::into),
         log_index,
     }
 }
@@ -61,17 +58,15 @@ fn body(product: ProductId, draw: Draw, cancelled_at: Option<LogTime>, log_index
 /// time needs approval.
 #[utoipa::path(
     put, path = "/v1/products/{id}/draw", tag = "catalogue", operation_id = "set_draw",
-    params(("id" = String, Path, description = "The lottery", example = "G20260101120000000-44-00001")),
-    request_body = DrawRequest<'_>,
+    params(("id" = values::ProductId, Path, description = "The lottery", example = "G20260101120000000-44-00001")),
+    request_body = DrawRequest,
     responses((status = 200, description = "Open", body = DrawResponse)),
 )]
 pub(crate) async fn set(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, product): (_, ProductId) = (call.key()?, call.id()?);
-    let input: DrawRequest<'_> = call.json()?;
-    let draw = Draw {
-        id: field::id("draw_id", input.draw_id.as_str())?,
-        closes_at: field::time("closes_at", input.closes_at.as_str())?,
-    };
+    let input: DrawRequest = call.json()?;
+    let draw =
+        Draw { id: field::parse("draw_id", &input.draw_id)?, closes_at: field::parse("closes_at", &input.closes_at)? };
     let command = Command::SetDraw(command::SetDraw { product, draw });
     let reply = api.propose(call.request(key, &input), command).await.map_err(attribute_error)?;
     Ok(response::changed(StatusCode::OK, &body(product, draw, None, reply.index), &reply))
@@ -85,11 +80,9 @@ fn attribute_error(problem: Problem) -> Problem {
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = CancelDraw)]
-pub(crate) struct CancelDrawRequest<'a> {
+pub(crate) struct CancelDrawRequest {
     /// The SP's id of the draw, which may be open or closed.
-    #[serde(borrow)]
-    #[schema(value_type = String, pattern = "^[!-~]{1,32}$", example = "26130")]
-    draw_id: Str<'a>,
+    draw_id: Input<values::DrawId>,
 }
 
 /// A draw that was cancelled.
@@ -97,11 +90,9 @@ pub(crate) struct CancelDrawRequest<'a> {
 #[schema(as = CancelledDraw)]
 pub(crate) struct CancelledDrawResponse {
     /// The lottery.
-    #[schema(value_type = String, example = "G20260101120000000-44-00001")]
-    product_id: AsString<ProductId>,
+    product_id: values::ProductId,
     /// The SP's id of the draw.
-    #[schema(value_type = String, pattern = "^[!-~]{1,32}$", example = "26130")]
-    draw_id: AsString<DrawId>,
+    draw_id: values::DrawId,
     /// Position in the province's log.
     log_index: u64,
 }
@@ -112,17 +103,17 @@ pub(crate) struct CancelledDrawResponse {
 /// the only way to return a stake.
 #[utoipa::path(
     post, path = "/v1/products/{id}/draw/cancel", tag = "catalogue", operation_id = "cancel_draw",
-    params(("id" = String, Path, description = "The lottery", example = "G20260101120000000-44-00001")),
-    request_body = CancelDrawRequest<'_>,
+    params(("id" = values::ProductId, Path, description = "The lottery", example = "G20260101120000000-44-00001")),
+    request_body = CancelDrawRequest,
     responses((status = 200, description = "Cancelled", body = CancelledDrawResponse)),
 )]
 pub(crate) async fn cancel(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, product): (_, ProductId) = (call.key()?, call.id()?);
-    let input: CancelDrawRequest<'_> = call.json()?;
-    let draw: DrawId = field::id("draw_id", input.draw_id.as_str())?;
+    let input: CancelDrawRequest = call.json()?;
+    let draw: DrawId = field::parse("draw_id", &input.draw_id)?;
     let command = Command::CancelDraw(command::CancelDraw { product, draw });
     let reply = api.propose(call.request(key, &input), command).await.map_err(Problem::for_path_resource)?;
-    let body = CancelledDrawResponse { product_id: AsString(product), draw_id: AsString(draw), log_index: reply.index };
+    let body = CancelledDrawResponse { product_id: product.into(), draw_id: draw.into(), log_index: reply.index };
     Ok(response::changed(StatusCode::OK, &body, &reply))
 }
 
@@ -131,7 +122,7 @@ pub(crate) async fn cancel(State(api): State<ApiState>, call: ApiRequest) -> Han
 /// It may have closed.
 #[utoipa::path(
     get, path = "/v1/products/{id}/draw", tag = "catalogue", operation_id = "get_draw",
-    params(("id" = String, Path, description = "The lottery", example = "G20260101120000000-44-00001")),
+    params(("id" = values::ProductId, Path, description = "The lottery", example = "G20260101120000000-44-00001")),
     responses((status = 200, description = "The draw", body = DrawResponse)),
 )]
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {

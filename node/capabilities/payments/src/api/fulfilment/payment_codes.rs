@@ -11,9 +11,9 @@ use mpss_client::{PaymentCodeRequest, PaymentCodeResponse};
 use mpss_core::home::IssueCode;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::{AccountId, Outcome};
-use mpss_http::validation::amount::amount;
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
+use mpss_values as values;
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![route!(issue, AccountUse).forward_by_id::<AccountId>()]
@@ -24,7 +24,7 @@ pub(crate) fn routes() -> Vec<Route> {
 /// The code pays once, within a minute, for a product of application `pay_per_use`.
 #[utoipa::path(
     post, path = "/v1/accounts/{id}/payment-codes", tag = "accounts", operation_id = "issue_payment_code",
-    params(("id" = String, Path, description = "The account", example = "A20260101120000000-44-00001")),
+    params(("id" = values::AccountId, Path, description = "The account", example = "A20260101120000000-44-00001")),
     request_body = PaymentCodeRequest<'_>,
     responses((status = 201, description = "The code", body = PaymentCodeResponse)),
 )]
@@ -33,7 +33,7 @@ pub(crate) async fn issue(State(api): State<ApiState>, call: ApiRequest) -> Hand
     let input: PaymentCodeRequest<'_> = call.json()?;
     let issue = IssueCode {
         account,
-        amount: amount("amount", input.amount.as_str())?,
+        amount: field::parse("amount", &input.amount)?,
         password: field::password("payment_password", input.payment_password.reveal())?,
     };
     api.admit(call.source(), account.bits())?;
@@ -52,9 +52,9 @@ pub(crate) async fn issue(State(api): State<ApiState>, call: ApiRequest) -> Hand
         cipher.decrypt_code(view.account, &view.encrypted).map_err(|_| Problem::new(ErrorCode::OutcomeUnknown))?;
     let body = PaymentCodeResponse {
         payment_code: digits.reveal().to_owned(),
-        account_id: view.account.to_string(),
-        amount: view.amount.to_string(),
-        until: view.until.to_string(),
+        account_id: view.account.into(),
+        amount: view.amount.into(),
+        until: view.until.into(),
         log_index: reply.index,
     };
     Ok(response::changed(StatusCode::CREATED, &body, &reply))

@@ -10,11 +10,13 @@ use mpss_api::api_state::{ApiParts, ApiState};
 use mpss_api::errors::unexpected;
 use mpss_client::{CardToLoad, CardsResponse, LoadCardsRequest, RevealCardsRequest, RevealedCard};
 use mpss_core::request_error::RequestError;
-use mpss_domain::fulfilment::pin_cards::card::{CardLine, CardNumber, CardResult, NewCard};
+use mpss_domain::fulfilment::pin_cards::card::{CardLine, CardNumber, NewCard};
 use mpss_domain::{Command, OrderId, Outcome, ProductId, Refusal, State as ProvinceState, command};
-use mpss_http::validation::field::{self, AsString};
+use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
 use mpss_secrets::card_cipher::{CardCipher, CardPin};
+use mpss_values as values;
+use mpss_values::{BatchId, CardLoadStatus};
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -43,13 +45,11 @@ fn encrypt(card: &CardToLoad<'_>, product: ProductId, cipher: &CardCipher, api: 
 /// Result of loading a batch of cards.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = CardsLoaded)]
-pub(crate) struct LoadCardsResponse<'a> {
+pub(crate) struct LoadCardsResponse {
     /// The product that the cards belong to.
-    #[schema(value_type = String, example = "G20260101120000000-44-00001")]
-    product_id: AsString<ProductId>,
+    product_id: values::ProductId,
     /// The batch.
-    #[schema(value_type = String, example = "2026-11-23/001")]
-    batch_id: &'a str,
+    batch_id: BatchId,
     /// Number of cards added to the stock.
     loaded: usize,
     /// One result per card, in batch order.
@@ -69,8 +69,7 @@ pub(crate) struct CardLoadResult {
     #[schema(example = "****9012")]
     number: Option<String>,
     /// `loaded`, `duplicate` (its SP has a card with this number), `expired` or `malformed`.
-    #[schema(example = "loaded")]
-    result: &'static str,
+    result: CardLoadStatus,
 }
 
 /// Load a batch of PIN cards.
@@ -79,14 +78,14 @@ pub(crate) struct CardLoadResult {
 /// immediately.
 #[utoipa::path(
     post, path = "/v1/products/{id}/cards", tag = "catalogue", operation_id = "load_cards",
-    params(("id" = String, Path, description = "The product", example = "G20260101120000000-44-00001")),
+    params(("id" = values::ProductId, Path, description = "The product", example = "G20260101120000000-44-00001")),
     request_body = LoadCardsRequest<'_>,
-    responses((status = 200, description = "Each card has its result", body = LoadCardsResponse<'_>)),
+    responses((status = 200, description = "Each card has its result", body = LoadCardsResponse)),
 )]
 pub(crate) async fn load(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, id): (_, ProductId) = (call.key()?, call.id()?);
     let input: LoadCardsRequest<'_> = call.json()?;
-    let batch = field::id("batch_id", input.batch_id.as_str())?;
+    let batch = field::parse("batch_id", &input.batch_id)?;
     let cipher = api.card_cipher()?;
     let parts = input.cards.iter().flat_map(|card| [card.number.as_str(), card.pin.reveal(), card.expires.as_str()]);
     let content = cipher.digest(parts);
@@ -100,11 +99,11 @@ pub(crate) async fn load(State(api): State<ApiState>, call: ApiRequest) -> Handl
         .map(|(at, (card, result))| CardLoadResult {
             line: at + 1,
             number: card_number(card).map(CardNumber::masked),
-            result: result.name(),
+            result: result.into(),
         })
         .collect();
-    let loaded = results.iter().filter(|part| part.result == CardResult::Loaded.name()).count();
-    let (product_id, batch_id) = (AsString(id), input.batch_id.as_str());
+    let loaded = results.iter().filter(|part| part.result == CardLoadStatus::Loaded).count();
+    let (product_id, batch_id) = (id.into(), field::parse("batch_id", &input.batch_id)?.into());
     let body = LoadCardsResponse { product_id, batch_id, loaded, results, log_index: reply.index };
     Ok(response::changed(StatusCode::OK, &body, &reply))
 }
@@ -114,8 +113,7 @@ pub(crate) async fn load(State(api): State<ApiState>, call: ApiRequest) -> Handl
 #[schema(as = Stock)]
 pub(crate) struct StockResponse {
     /// The product.
-    #[schema(value_type = String, example = "G20260101120000000-44-00001")]
-    product_id: AsString<ProductId>,
+    product_id: values::ProductId,
     /// Cards ever loaded. If there are none, the SP delivers the product.
     loaded: u64,
     /// Cards for sale.
@@ -135,7 +133,7 @@ pub(crate) struct StockResponse {
 /// Get the card stock of a product.
 #[utoipa::path(
     get, path = "/v1/products/{id}/stock", tag = "catalogue", operation_id = "get_stock",
-    params(("id" = String, Path, description = "The product", example = "G20260101120000000-44-00001")),
+    params(("id" = values::ProductId, Path, description = "The product", example = "G20260101120000000-44-00001")),
     responses((status = 200, description = "Cards by status", body = StockResponse)),
 )]
 pub(crate) async fn stock(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -147,7 +145,7 @@ pub(crate) async fn stock(State(api): State<ApiState>, call: ApiRequest) -> Hand
     let found = api.context.replica.read_linearizable(read).await.map_err(RequestError::from)?;
     let (stock, log_index) = found.ok_or_else(|| Problem::refused(Refusal::ProductNotFound).for_path_resource())?;
     let body = StockResponse {
-        product_id: AsString(id),
+        product_id: id.into(),
         loaded: stock.loaded,
         in_stock: stock.in_stock,
         reserved: stock.reserved,
@@ -164,14 +162,14 @@ pub(crate) async fn stock(State(api): State<ApiState>, call: ApiRequest) -> Hand
 /// Afterwards the order cannot be reversed or refunded. Repeating the request returns the same cards.
 #[utoipa::path(
     post, path = "/v1/orders/{id}/cards", tag = "orders", operation_id = "reveal_cards",
-    params(("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001")),
-    request_body = RevealCardsRequest<'_>,
+    params(("id" = values::OrderId, Path, description = "The order", example = "O20260101120000000-44-00001")),
+    request_body = RevealCardsRequest,
     responses((status = 200, description = "The cards", body = CardsResponse)),
 )]
 pub(crate) async fn reveal(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, id): (_, OrderId) = (call.key()?, call.id()?);
-    let input: RevealCardsRequest<'_> = call.json()?;
-    let buyer = api.buyer_of(&call.caller, field::msisdn("msisdn", input.msisdn.as_str())?, id);
+    let input: RevealCardsRequest = call.json()?;
+    let buyer = api.buyer_of(&call.caller, field::parse("msisdn", &input.msisdn)?, id);
     api.admit(call.source(), buyer.number())?;
     let cipher = api.card_cipher()?;
     // Decrypt first: once the reveal is recorded, the order cannot be undone even if decryption fails.
@@ -184,8 +182,7 @@ pub(crate) async fn reveal(State(api): State<ApiState>, call: ApiRequest) -> Han
     };
     let seen = api.context.replica.read_at(reply.index, read).await;
     let (shown_at, cards) = seen.map_err(|_| Problem::new(ErrorCode::OutcomeUnknown))??;
-    let body =
-        CardsResponse { order_id: id.to_string(), shown_at: shown_at.to_string(), cards, log_index: reply.index };
+    let body = CardsResponse { order_id: id.into(), shown_at: shown_at.into(), cards, log_index: reply.index };
     let mut response = response::changed(StatusCode::OK, &body, &reply);
     response.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
     Ok(response)
@@ -199,11 +196,7 @@ fn decrypt_cards(state: &ProvinceState, order: OrderId, cipher: &CardCipher) -> 
             tracing::error!(%order, card = card.number.masked(), %error, "cannot decrypt the PIN of a card");
             Problem::detailed(ErrorCode::Internal, "this node cannot decrypt a card's PIN")
         })?;
-        Ok(RevealedCard {
-            number: card.number.to_string(),
-            pin: pin.reveal().to_owned(),
-            expires: card.expires.to_string(),
-        })
+        Ok(RevealedCard { number: card.number.to_string(), pin: pin.reveal().to_owned(), expires: card.expires.into() })
     });
     opened.collect()
 }

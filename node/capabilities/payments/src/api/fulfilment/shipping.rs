@@ -12,6 +12,8 @@ use mpss_domain::{Command, OrderId, command};
 use mpss_http::validation::json::Str;
 use mpss_http::validation::{field, text};
 use mpss_http::{ErrorCode, Problem};
+use mpss_values as values;
+use mpss_values::ShipmentStatus;
 
 use crate::api::orders::order_changed;
 
@@ -25,11 +27,15 @@ pub(crate) fn routes() -> Vec<Route> {
 pub(crate) fn order_shipment(row: &Shipment) -> OrderShipment {
     let sent = row.sent.as_ref();
     OrderShipment {
-        status: row.name().to_owned(),
+        status: match (sent, row.received_at) {
+            (_, Some(_)) => ShipmentStatus::Received,
+            (Some(_), None) => ShipmentStatus::Shipped,
+            (None, None) => ShipmentStatus::NotShipped,
+        },
         carrier: sent.map(|sent| sent.carrier.clone()),
-        tracking_number: sent.map(|sent: &Dispatch| sent.tracking.to_string()),
-        shipped_at: sent.map(|sent| sent.at.to_string()),
-        received_at: row.received_at.as_ref().map(ToString::to_string),
+        tracking_number: sent.map(|sent: &Dispatch| sent.tracking.into()),
+        shipped_at: sent.map(|sent| sent.at.into()),
+        received_at: row.received_at.map(Into::into),
     }
 }
 
@@ -61,7 +67,7 @@ pub(crate) fn recipient(
 /// Called by the SP. The buyer is notified by SMS.
 #[utoipa::path(
     post, path = "/v1/orders/{id}/shipment", tag = "orders", operation_id = "record_shipment",
-    params(("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001")),
+    params(("id" = values::OrderId, Path, description = "The order", example = "O20260101120000000-44-00001")),
     request_body = ShipmentRequest<'_>,
     responses((status = 200, description = "Shipped", body = OrderResponse)),
 )]
@@ -69,7 +75,7 @@ pub(crate) async fn ship(State(api): State<ApiState>, call: ApiRequest) -> Handl
     let (key, id): (_, OrderId) = (call.key()?, call.id()?);
     let input: ShipmentRequest<'_> = call.json()?;
     let carrier = text::text("carrier", input.carrier.as_str(), shipping::NAME_CHARS_MAX)?;
-    let tracking: TrackingNumber = field::id("tracking_number", input.tracking_number.as_str())?;
+    let tracking: TrackingNumber = field::parse("tracking_number", &input.tracking_number)?;
     let command = Command::RecordShipment(command::RecordShipment { order: id, carrier, tracking });
     let reply = api.propose(call.request(key, &input), command).await.map_err(Problem::for_path_resource)?;
     order_changed(&api, &reply, id).await
@@ -80,14 +86,14 @@ pub(crate) async fn ship(State(api): State<ApiState>, call: ApiRequest) -> Handl
 /// Called by the buyer. Without it, the order counts as received after 15 days.
 #[utoipa::path(
     post, path = "/v1/orders/{id}/receipt", tag = "orders", operation_id = "record_receipt",
-    params(("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001")),
-    request_body = ReceiptRequest<'_>,
+    params(("id" = values::OrderId, Path, description = "The order", example = "O20260101120000000-44-00001")),
+    request_body = ReceiptRequest,
     responses((status = 200, description = "Received", body = OrderResponse)),
 )]
 pub(crate) async fn receive(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, id): (_, OrderId) = (call.key()?, call.id()?);
-    let input: ReceiptRequest<'_> = call.json()?;
-    let buyer = api.buyer_of(&call.caller, field::msisdn("msisdn", input.msisdn.as_str())?, id);
+    let input: ReceiptRequest = call.json()?;
+    let buyer = api.buyer_of(&call.caller, field::parse("msisdn", &input.msisdn)?, id);
     let command = Command::RecordReceipt(command::RecordReceipt { order: id, buyer });
     let reply = api.propose(call.request(key, &input), command).await.map_err(Problem::for_path_resource)?;
     order_changed(&api, &reply, id).await

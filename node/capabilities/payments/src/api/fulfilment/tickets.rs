@@ -12,10 +12,12 @@ use mpss_core::caller::CallerRequest;
 use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::fulfilment::tickets::{Ticket, TicketId};
-use mpss_domain::{Command, LogTime, OrderId, Outcome, Refusal, State as ProvinceState, command};
-use mpss_http::validation::field::{self, AsString};
+use mpss_domain::{Command, OrderId, Outcome, Refusal, State as ProvinceState, command};
+use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
 use mpss_secrets::ticket_signer::TicketSigner;
+use mpss_values as values;
+use mpss_values::Timestamp;
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -25,10 +27,10 @@ pub(crate) fn routes() -> Vec<Route> {
 
 fn issued_ticket(id: TicketId, ticket: Ticket, signer: &TicketSigner) -> IssuedTicket {
     let checked_at = match ticket {
-        Ticket::Checked { at, .. } => Some(at.to_string()),
+        Ticket::Checked { at, .. } => Some(at.into()),
         _ => None,
     };
-    IssuedTicket { position: id.position, code: signer.sign(id), status: ticket.name().to_owned(), checked_at }
+    IssuedTicket { position: id.position, code: signer.sign(id), status: ticket.into(), checked_at }
 }
 
 /// List the tickets of an order.
@@ -37,8 +39,8 @@ fn issued_ticket(id: TicketId, ticket: Ticket, signer: &TicketSigner) -> IssuedT
 #[utoipa::path(
     get, path = "/v1/orders/{id}/tickets", tag = "orders", operation_id = "get_tickets",
     params(
-        ("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001"),
-        ("msisdn" = String, Query, description = "The buyer", example = "18912345678"),
+        ("id" = values::OrderId, Path, description = "The order", example = "O20260101120000000-44-00001"),
+        ("msisdn" = values::PhoneNumber, Query, description = "The buyer", example = "18912345678"),
     ),
     responses((status = 200, description = "The tickets", body = TicketsResponse)),
 )]
@@ -61,7 +63,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
     };
     let found = api.context.replica.read_linearizable_with_cold(id, read).await.map_err(RequestError::from)?;
     let (tickets, log_index) = found.map_err(|refusal| Problem::refused(refusal).for_path_resource())?;
-    let mut response = response::found(&TicketsResponse { order_id: id.to_string(), tickets, log_index });
+    let mut response = response::found(&TicketsResponse { order_id: id.into(), tickets, log_index });
     response.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
     Ok(response)
 }
@@ -71,8 +73,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
 #[schema(as = TicketChecked)]
 pub(crate) struct CheckTicketResponse {
     /// The order that contains the ticket.
-    #[schema(value_type = String, example = "O20260101120000000-44-00001")]
-    order_id: AsString<OrderId>,
+    order_id: values::OrderId,
     /// The ticket's position in the order.
     #[schema(example = 1)]
     position: u32,
@@ -80,8 +81,7 @@ pub(crate) struct CheckTicketResponse {
     #[schema(example = "Concert")]
     title: String,
     /// When it was checked.
-    #[schema(value_type = String, format = DateTime)]
-    checked_at: AsString<LogTime>,
+    checked_at: Timestamp,
     /// Position in the province's log.
     log_index: u64,
 }
@@ -115,10 +115,10 @@ pub(crate) async fn check(State(api): State<ApiState>, call: ApiRequest) -> Hand
     let title = api.context.replica.read_at_with_cold(reply.index, ticket.order, read).await;
     let title = title.map_err(|_| Problem::new(ErrorCode::OutcomeUnknown))?.ok_or_else(|| unexpected(&reply))?;
     let body = CheckTicketResponse {
-        order_id: AsString(ticket.order),
+        order_id: ticket.order.into(),
         position: ticket.position,
         title,
-        checked_at: AsString(at),
+        checked_at: at.into(),
         log_index: reply.index,
     };
     Ok(response::changed(StatusCode::OK, &body, &reply))

@@ -9,23 +9,24 @@ use mpss_client::PlaceOrderRequest;
 use mpss_core::caller::CallerRequest;
 use mpss_core::serving::PlaceOrder;
 use mpss_domain::base::ids::IssuedId;
-use mpss_domain::{Msisdn, OrderStatus, ProvinceId, Refusal};
+use mpss_domain::{Msisdn, ProvinceId, Refusal};
 use mpss_http::problem::REPLAYED;
-use mpss_http::validation::field::AsString;
 use mpss_http::{ErrorCode, Problem};
 use mpss_routing::PeerReply;
+use mpss_values as values;
+use mpss_values::OrderId;
 use serde::Deserialize;
 
 use super::content::PurchaseContent;
 use super::{needs_verified_payer, validate_order};
-use crate::api::batch::{self, AcceptedRequest, BatchKind, BatchResponse, Line, LineOutcome};
+use crate::api::batch::{self, AcceptedRequest, AcceptedStatus, BatchKind, BatchResponse, Line, LineOutcome};
 use crate::api::orders::order_accepted;
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![route!(place, AccountUse).confirmed_in_log().body_limit(MIB)]
 }
 
-batch::define_schema!(OrderBatch of OrderBatchRequest with PlaceOrderRequest);
+batch::define_schema!(OrderBatch of OrderBatchRequest with PlaceOrderRequest<'a>);
 
 /// Place up to 1 000 orders.
 ///
@@ -96,15 +97,14 @@ impl BatchKind for Orders {
 fn remote_outcome(reply: &PeerReply) -> Option<LineOutcome> {
     #[derive(Deserialize)]
     struct RemoteOrder {
-        order_id: String,
-        status: String,
+        order_id: OrderId,
+        status: values::OrderStatus,
         log_index: u64,
     }
     if reply.status != 201 {
         return serde_json::from_slice(&reply.body).ok().map(LineOutcome::RefusedRemotely);
     }
     let RemoteOrder { order_id, status, log_index } = serde_json::from_slice(&reply.body).ok()?;
-    let status = OrderStatus::ALL.map(OrderStatus::name).into_iter().find(|known| *known == status)?;
-    let accepted = AcceptedRequest { order_id: AsString(order_id.parse().ok()?), award_id: None, status, log_index };
+    let accepted = AcceptedRequest { order_id, award_id: None, status: AcceptedStatus::Order(status), log_index };
     Some(LineOutcome::Accepted(accepted, reply.headers.iter().any(|(name, _)| name == REPLAYED.as_str())))
 }

@@ -8,16 +8,15 @@ use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
 use mpss_api::errors::unexpected;
 use mpss_client::{ConfirmOrderRequest, ConfirmationResponse};
+use mpss_domain::Outcome;
 use mpss_domain::orders::confirmation::transfer_keys;
-use mpss_domain::{OrderId, Outcome, TransferId};
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
+use mpss_values::ConfirmationDecision;
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![route!(confirm, AccountUse)]
 }
-
-const DECISIONS: [(&str, bool); 2] = [("agree", true), ("refuse", false)];
 
 /// Confirm or decline a purchase (二次确认).
 ///
@@ -32,13 +31,13 @@ const DECISIONS: [(&str, bool); 2] = [("agree", true), ("refuse", false)];
 pub(crate) async fn confirm(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let key = call.key()?;
     let input: ConfirmOrderRequest<'_> = call.json()?;
-    let msisdn = field::msisdn("msisdn", input.msisdn.as_str())?;
+    let msisdn = field::parse("msisdn", &input.msisdn)?;
     let code = field::sms_code("code", input.code.reveal())?;
-    let agreed = field::choice("decision", input.decision.as_str(), &DECISIONS)?;
-    let order = input.order_id.as_ref().map(|id| field::id::<OrderId>("order_id", id.as_str())).transpose()?;
+    let agreed = field::parse("decision", &input.decision)? == ConfirmationDecision::Agree;
+    let order = field::optional("order_id", &input.order_id)?;
     let order = match &input.transfer_id {
         None => order,
-        Some(id) if order.is_none() => Some(transfer_keys(field::id::<TransferId>("transfer_id", id.as_str())?).1),
+        Some(id) if order.is_none() => Some(transfer_keys(field::parse("transfer_id", id)?).1),
         Some(_) => {
             return Err(Problem::field(
                 ErrorCode::ConflictingFields,
@@ -59,11 +58,11 @@ pub(crate) async fn confirm(State(api): State<ApiState>, call: ApiRequest) -> Ha
     let reply = api.home.confirm(call.request(key, &(&input, code)), msisdn, order, code, agreed).await?;
     let Outcome::ConfirmationReply(choice) = &reply.outcome else { return Err(unexpected(&reply)) };
     let body = ConfirmationResponse {
-        order_id: choice.transfer.is_none().then(|| choice.order.to_string()),
-        transfer_id: choice.transfer.map(|transfer| transfer.to_string()),
+        order_id: choice.transfer.is_none().then(|| choice.order.into()),
+        transfer_id: choice.transfer.map(Into::into),
         title: choice.title.clone(),
-        amount: choice.amount.to_string(),
-        decision: if choice.agreed { "agree" } else { "refuse" }.to_owned(),
+        amount: choice.amount.into(),
+        decision: if choice.agreed { ConfirmationDecision::Agree } else { ConfirmationDecision::Refuse },
         log_index: reply.index,
     };
     Ok(response::changed(StatusCode::CREATED, &body, &reply))

@@ -27,19 +27,22 @@ impl RequestContent for PurchaseContent<'_> {
         } = self.0;
         content.extend_from_slice(&quantity.to_be_bytes());
         content.extend_from_slice(&[u8::from(payment_password.is_some()), u8::from(*confirm_by_sms)]);
-        let optional = [
-            account_id,
-            account_kind,
-            location,
-            bill_number,
-            bill_amount,
-            recipient_name,
-            recipient_phone,
-            recipient_address,
+        let texts = [
+            Some(msisdn.as_str()),
+            Some(product_id.as_str()),
+            Some(channel.as_str()),
+            account_id.as_deref(),
+            account_kind.as_deref(),
+            location.as_deref(),
+            bill_number.as_deref(),
+            bill_amount.as_deref(),
+            recipient_name.as_ref().map(Str::as_str),
+            recipient_phone.as_ref().map(Str::as_str),
+            recipient_address.as_ref().map(Str::as_str),
         ];
-        for text in [msisdn, product_id, channel].map(Some).into_iter().chain(optional.map(Option::as_ref)) {
-            // The two markers never occur in UTF-8.
-            content.extend_from_slice(text.map_or("", Str::as_str).as_bytes());
+        for text in texts {
+            // UTF-8 never contains these two bytes, so they separate the fields.
+            content.extend_from_slice(text.unwrap_or_default().as_bytes());
             content.push(if text.is_some() { 0xff } else { 0xfe });
         }
     }

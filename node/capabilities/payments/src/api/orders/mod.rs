@@ -15,9 +15,7 @@ use mpss_domain::base::ids::IssuedId;
 use mpss_domain::cold::ColdRef;
 use mpss_domain::fulfilment::bills::Bill;
 use mpss_domain::orders::ReversalReason;
-use mpss_domain::{
-    AccountSelector, Channel, Command, OrderId, Outcome, ProductId, ProvinceId, Refusal, Reply, command,
-};
+use mpss_domain::{AccountSelector, Command, OrderId, Outcome, ProvinceId, Refusal, Reply, command};
 use mpss_http::prefer::{PREFERENCE_APPLIED, preference_applied, preferences, requested_wait};
 use mpss_http::validation::amount::amount;
 use mpss_http::validation::field::{self, QUANTITY_MAX};
@@ -25,6 +23,8 @@ use mpss_http::validation::json::Str;
 use mpss_http::validation::text;
 use mpss_http::{ErrorCode, Problem, response};
 use mpss_secrets::password::PaymentPassword;
+use mpss_values as values;
+use mpss_values::{DeliveryResult, Input};
 use serde::{Deserialize, Serialize};
 use utoipa::openapi::schema::{AnyOfBuilder, Schema};
 use utoipa::openapi::{Ref, RefOr};
@@ -32,7 +32,7 @@ use utoipa::{PartialSchema, ToSchema};
 
 use self::content::PurchaseContent;
 use self::order_response::{OrderSnapshot, RefundSummary};
-use crate::api::batch::AcceptedRequest;
+use crate::api::batch::{AcceptedRequest, AcceptedStatus};
 use crate::api::fulfilment::shipping;
 
 pub(crate) mod batches;
@@ -51,8 +51,11 @@ pub(super) fn routes() -> Vec<Route> {
 }
 
 /// Validates the `location` field of a request that the province `received_in` received first.
-pub(crate) fn validate_location(claimed: Option<&Str<'_>>, received_in: ProvinceId) -> Result<Location, Problem> {
-    let claimed = claimed.map(|province| field::province("location", province.as_str())).transpose()?;
+pub(crate) fn validate_location(
+    claimed: Option<&Input<values::ProvinceId>>,
+    received_in: ProvinceId,
+) -> Result<Location, Problem> {
+    let claimed = claimed.map(|province| field::parse("location", province)).transpose()?;
     Ok(Location { received_in, claimed })
 }
 
@@ -63,17 +66,17 @@ pub(super) fn validate_order(request: &PlaceOrderRequest<'_>, requested_at: Prov
             let detail = "name the account by account_id or by account_kind, not both";
             return Err(Problem::field(ErrorCode::ConflictingFields, "account_kind", detail));
         }
-        (Some(id), None) => AccountSelector::Id(field::id("account_id", id.as_str())?),
-        (None, Some(kind)) => AccountSelector::Kind(field::account_kind("account_kind", kind.as_str())?),
+        (Some(id), None) => AccountSelector::Id(field::parse("account_id", id)?),
+        (None, Some(kind)) => AccountSelector::Kind(field::parse("account_kind", kind)?),
         (None, None) => AccountSelector::Default,
     };
     Ok(PlaceOrder {
-        msisdn: field::msisdn("msisdn", request.msisdn.as_str())?,
-        product: field::id::<ProductId>("product_id", request.product_id.as_str())?,
+        msisdn: field::parse("msisdn", &request.msisdn)?,
+        product: field::parse("product_id", &request.product_id)?,
         quantity: field::within("quantity", request.quantity, 1..=QUANTITY_MAX)?,
         account,
         password: payment_password(request)?,
-        channel: field::choice("channel", request.channel.as_str(), &CHANNELS)?,
+        channel: field::parse("channel", &request.channel)?,
         location: validate_location(request.location.as_ref(), requested_at)?,
         kind: purchase_kind(request)?,
     })
@@ -128,20 +131,12 @@ fn bill_of(request: &PlaceOrderRequest<'_>) -> Result<Option<Bill>, Problem> {
         (Some(_), None) => Err(missing("bill_amount")),
         (None, Some(_)) => Err(missing("bill_number")),
         (Some(number), Some(due)) => {
-            let number = field::id("bill_number", number.as_str())?;
+            let number = field::parse("bill_number", number)?;
             // Only the SP can identify the bill's customer.
             Ok(Some(Bill { number, amount: amount("bill_amount", due.as_str())?, customer: None }))
         }
     }
 }
-
-const CHANNELS: [(&str, Channel); 5] = [
-    (Channel::Web.name(), Channel::Web),
-    (Channel::Wap.name(), Channel::Wap),
-    (Channel::Sms.name(), Channel::Sms),
-    (Channel::Ivr.name(), Channel::Ivr),
-    (Channel::App.name(), Channel::App),
-];
 
 /// The response to a purchase.
 #[derive(Serialize)]
@@ -218,7 +213,7 @@ pub(crate) async fn place(State(api): State<ApiState>, call: ApiRequest) -> Hand
 #[utoipa::path(
     get, path = "/v1/orders/{id}", tag = "orders", operation_id = "get_order",
     params(
-        ("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001"),
+        ("id" = values::OrderId, Path, description = "The order", example = "O20260101120000000-44-00001"),
         ("Prefer" = Option<String>, Header, description = "`wait=N`: wait up to N (at most 60) seconds for a final status", example = "wait=10"),
     ),
     responses((status = 200, description = "The order", body = OrderResponse)),
@@ -248,7 +243,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
 /// Returns the money as if it had never been debited.
 #[utoipa::path(
     post, path = "/v1/orders/{id}/reversal", tag = "orders", operation_id = "reverse_order",
-    params(("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001")),
+    params(("id" = values::OrderId, Path, description = "The order", example = "O20260101120000000-44-00001")),
     request_body = ReverseOrderRequest<'_>,
     responses((status = 200, description = "Reversed, or in progress (`reversing`)", body = OrderResponse)),
 )]
@@ -279,14 +274,14 @@ pub(crate) struct RefundResponse {
 /// Refunds all or part of the amount to the account that paid.
 #[utoipa::path(
     post, path = "/v1/orders/{id}/refunds", tag = "orders", operation_id = "refund_order",
-    params(("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001")),
+    params(("id" = values::OrderId, Path, description = "The order", example = "O20260101120000000-44-00001")),
     request_body = RefundOrderRequest<'_>,
     responses((status = 201, description = "Refunded, in progress (`pending`) or `held`", body = RefundResponse)),
 )]
 pub(crate) async fn refund(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, id): (_, OrderId) = (call.key()?, call.id()?);
     let input: RefundOrderRequest<'_> = call.json()?;
-    let money = amount("amount", input.amount.as_str())?;
+    let money = field::parse("amount", &input.amount)?;
     let note = text::text("reason", input.reason.as_str(), text::REASON_CHARS_MAX)?;
     let reply = api.serving.refund_order(call.request(key, &input), id, money, note).await.map_err(of_path)?;
     let Outcome::Refund(_, refund) = reply.outcome else { return Err(unexpected(&reply)) };
@@ -301,13 +296,12 @@ pub(crate) async fn refund(State(api): State<ApiState>, call: ApiRequest) -> Han
 #[serde(deny_unknown_fields)]
 #[schema(as = RecordDelivery)]
 pub(crate) struct DeliveryRequest<'a> {
-    /// `accepted` or `refused`.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "accepted")]
-    pub(super) result: Str<'a>,
+    /// An SP's response to a delivery request.
+    pub(super) result: Input<DeliveryResult>,
     /// Reason for refusing to deliver.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, max_length = 200)]
+    #[serde(borrow)]
     pub(super) reason: Option<Str<'a>>,
 }
 
@@ -316,14 +310,14 @@ pub(crate) struct DeliveryRequest<'a> {
 /// For an SP that reports the result after the delivery webhook. A late result has no effect.
 #[utoipa::path(
     post, path = "/v1/orders/{id}/delivery", tag = "orders", operation_id = "record_delivery",
-    params(("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001")),
+    params(("id" = values::OrderId, Path, description = "The order", example = "O20260101120000000-44-00001")),
     request_body = DeliveryRequest<'_>,
     responses((status = 200, description = "Recorded; `status` has the result", body = OrderResponse)),
 )]
 pub(crate) async fn deliver(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, id): (_, OrderId) = (call.key()?, call.id()?);
     let input: DeliveryRequest<'_> = call.json()?;
-    let accepted = field::choice("result", input.result.as_str(), &[("accepted", true), ("refused", false)])?;
+    let accepted = field::parse("result", &input.result)? == DeliveryResult::Accepted;
     if let Some(reason) = &input.reason {
         text::text("reason", reason.as_str(), text::REASON_CHARS_MAX)?;
     }
@@ -368,9 +362,10 @@ pub(super) async fn after_reply<R>(
 /// Returns the id and status of the order that `reply` created.
 pub(super) async fn order_accepted(api: &ApiParts, reply: &Reply) -> Result<AcceptedRequest, Problem> {
     let Outcome::Order(id) = reply.outcome else { return Err(unexpected(reply)) };
-    let read = |state: &mpss_domain::State| Some(state.order(id)?.as_of(reply.index).status.name());
+    let read =
+        |state: &mpss_domain::State| Some(AcceptedStatus::Order(state.order(id)?.as_of(reply.index).status.into()));
     let status = after_reply(api, reply, id, read).await?;
-    Ok(AcceptedRequest { order_id: field::AsString(id), award_id: None, status, log_index: reply.index })
+    Ok(AcceptedRequest { order_id: id.into(), award_id: None, status, log_index: reply.index })
 }
 
 /// Returns the response for an order that `reply` changed.

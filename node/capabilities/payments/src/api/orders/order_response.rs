@@ -2,8 +2,7 @@
 
 use std::fmt;
 
-use mpss_client::{OrderApproval, OrderResponse, OrderedProduct, RailCallInfo, Text, TimelineItem};
-use mpss_core::amount::Yuan;
+use mpss_client::{OrderApproval, OrderResponse, OrderedProduct, RailCallInfo, TimelineItem};
 use mpss_domain::base::ids::TerminalId;
 use mpss_domain::fulfilment::bills::Bill;
 use mpss_domain::fulfilment::lottery::Draw;
@@ -13,7 +12,8 @@ use mpss_domain::products::Terms;
 use mpss_domain::rails::call::Call;
 use mpss_domain::staff::Approval;
 use mpss_domain::{AccountKind, AccountSelector, ApprovalId, LogTime, Order, OrderId, ProvinceId, Refusal, State};
-use mpss_http::validation::field::AsString;
+use mpss_values as values;
+use mpss_values::{RefundStatus, Text, Timestamp, Yuan};
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -83,7 +83,7 @@ impl OrderSnapshot {
     /// Returns the current order, read at log entry `index`.
     pub(crate) fn now(&self, index: u64) -> OrderResponse {
         let order = &self.order;
-        let clock = (order.wait_deadline > LogTime(0) && !self.is_final()).then(|| Text::new(&order.wait_deadline));
+        let clock = (order.wait_deadline > LogTime(0) && !self.is_final()).then(|| order.wait_deadline.into());
         OrderResponse {
             calls: self.calls.iter().map(call_info).collect(),
             shipment: self.shipment.as_ref().map(order_shipment),
@@ -98,61 +98,69 @@ impl OrderSnapshot {
         for entry in self.order.as_of(index).timeline {
             match entry.event {
                 OrderEvent::RefundRequested(id, amount) if id == refund => {
-                    part = Some(RefundSummary { refund_id: AsString(id), amount: Yuan(amount), status: "pending" });
+                    part = Some(RefundSummary {
+                        refund_id: id.into(),
+                        amount: Yuan(amount),
+                        status: RefundStatus::Pending,
+                    });
                 }
-                OrderEvent::RefundHeld(id) if id == refund => part = part.map(|part| part.with("held")),
-                OrderEvent::Refunded(id, _) if id == refund => part = part.map(|part| part.with("refunded")),
-                OrderEvent::RefundDeclined(id, _) if id == refund => part = part.map(|part| part.with("declined")),
+                OrderEvent::RefundHeld(id) if id == refund => part = part.map(|part| part.with(RefundStatus::Held)),
+                OrderEvent::Refunded(id, _) if id == refund => {
+                    part = part.map(|part| part.with(RefundStatus::Refunded))
+                }
+                OrderEvent::RefundDeclined(id, _) if id == refund => {
+                    part = part.map(|part| part.with(RefundStatus::Declined))
+                }
                 _ => {}
             }
         }
         part
     }
 
-    fn body(&self, then: OrderAsOf<'_>, log_index: u64, resolves_by: Option<Text>) -> OrderResponse {
+    fn body(&self, then: OrderAsOf<'_>, log_index: u64, resolves_by: Option<Timestamp>) -> OrderResponse {
         let order = &self.order;
         let terms = self.terms.as_ref();
         let deadline = terms.map_or(0, |terms| u64::from(terms.delivery_deadline_ms));
         let request = then.timeline.iter().find(|entry| entry.event == OrderEvent::DeliveryRequested);
         let request = request.filter(|_| !is_from_stock(then.timeline));
         let account_id = match order.account {
-            AccountSelector::Id(id) => Some(Text::new(&id)),
+            AccountSelector::Id(id) => Some(id.into()),
             AccountSelector::Kind(_) | AccountSelector::Default => None,
         };
         // The default account is known only after the confirmation, and a replayed response must not change.
         let account_kind = self.account_kind.filter(|_| then.status != mpss_domain::OrderStatus::AwaitingConfirmation);
         OrderResponse {
-            order_id: Text::new(&order.id),
-            status: then.status.name().into(),
-            msisdn: Text::new(&order.msisdn),
-            serving_province: Text::new(&self.serving),
-            home_province: Text::new(&order.home),
-            location: Text::new(&order.location),
-            scope: order.scope.name().into(),
+            order_id: order.id.into(),
+            status: then.status.into(),
+            msisdn: order.msisdn.into(),
+            serving_province: self.serving.into(),
+            home_province: order.home.into(),
+            location: order.location.into(),
+            scope: order.scope.into(),
             product: OrderedProduct {
-                product_id: Text::new(&order.product.id),
+                product_id: order.product.id.into(),
                 version: order.product.version,
-                sp_id: Text::new(&order.sp),
+                sp_id: order.sp.into(),
                 sp_name: self.sp_name.as_str().into(),
                 title: terms.map_or("", |terms| terms.title.as_str()).into(),
-                application: terms.map_or("", |terms| terms.application.name()).into(),
-                price: Text::new(&terms.map_or(mpss_domain::Money::ZERO, |terms| terms.price)),
+                application: terms.expect("the terms of a product are never removed").application.into(),
+                price: terms.map_or(mpss_domain::Money::ZERO, |terms| terms.price).into(),
             },
             quantity: order.quantity,
-            amount: Text::new(&order.amount),
-            bill_number: self.bill.map(|bill| bill.number.to_string()),
-            draw_id: self.draw.map(|draw| Text::new(&draw.id)),
-            terminal_id: self.terminal.map(|id| Text::new(&id)),
-            refunded: Text::new(&then.refunded),
-            refund_pending: Text::new(&then.refund_pending),
-            payment_id: Text::new(&order.payment),
-            account_kind: account_kind.map(AccountKind::name).map(Text::from),
+            amount: order.amount.into(),
+            bill_number: self.bill.map(|bill| bill.number.into()),
+            draw_id: self.draw.map(|draw| draw.id.into()),
+            terminal_id: self.terminal.map(Into::into),
+            refunded: then.refunded.into(),
+            refund_pending: then.refund_pending.into(),
+            payment_id: order.payment.into(),
+            account_kind: account_kind.map(Into::into),
             account_id,
-            channel: order.channel.name().into(),
+            channel: order.channel.into(),
             deliver_by: request.map(|entry| {
                 let closes_at = self.draw.map(|draw| draw.closes_at.max(entry.at));
                 let usual = entry.at.plus_ms(deadline);
-                Text::new(&closes_at.map_or(usual, |at| usual.min(at)))
+                closes_at.map_or(usual, |at| usual.min(at)).into()
             }),
             resolves_by,
             calls: Vec::new(),
@@ -166,25 +174,25 @@ impl OrderSnapshot {
 
 pub(crate) fn call_info(call: &Call) -> RailCallInfo {
     RailCallInfo {
-        call_id: call.id.to_string(),
-        rail: call.rail.name().to_owned(),
-        step: call.step.name().to_owned(),
-        phase: call.phase.name().to_owned(),
-        amount: call.amount.to_string(),
+        call_id: call.id.into(),
+        rail: call.rail.into(),
+        step: call.step.into(),
+        phase: call.phase.into(),
+        amount: call.amount.into(),
         may_have_happened: call.phase.may_have_happened(),
         sent: call.sent,
         queries: call.queries,
         queries_left: call.queries_left(),
-        next_at: (call.next_at > LogTime(0)).then(|| call.next_at.to_string()),
-        deadline: call.deadline.to_string(),
+        next_at: (call.next_at > LogTime(0)).then(|| call.next_at.into()),
+        deadline: call.deadline.into(),
     }
 }
 
 fn timeline(entries: &[TimelineEntry], at_terminal: bool) -> Vec<TimelineItem> {
     let from_stock = is_from_stock(entries);
     let item = |entry: &TimelineEntry| TimelineItem {
-        at: Text::new(&entry.at),
-        event: entry.event.name().into(),
+        at: entry.at.into(),
+        event: entry.event.into(),
         detail: Text::new(&Detail { event: entry.event, from_stock, at_terminal }),
         log_index: entry.index,
     };
@@ -247,25 +255,22 @@ impl fmt::Display for Detail {
 #[schema(as = RefundSummary)]
 pub(crate) struct RefundSummary {
     /// The refund's id.
-    #[schema(value_type = String, example = "R20260101120000000-44-00001")]
-    refund_id: AsString<mpss_domain::RefundId>,
+    refund_id: values::RefundId,
     /// Amount in yuan.
-    #[schema(value_type = String, example = "2.00")]
     amount: Yuan,
-    /// `pending`, `held`, `refunded` or `declined`. A held refund waits for the SP's funds or for approval.
-    #[schema(example = "refunded")]
-    status: &'static str,
+    /// Status of a refund. A held refund waits for the SP's funds or for approval.
+    status: RefundStatus,
 }
 
 impl RefundSummary {
-    fn with(self, status: &'static str) -> Self {
+    fn with(self, status: RefundStatus) -> Self {
         Self { status, ..self }
     }
 }
 
 fn order_approval((id, row): (ApprovalId, Approval)) -> OrderApproval {
     OrderApproval {
-        approval_id: id.to_string(),
+        approval_id: id.into(),
         maker: row.maker.to_string(),
         checker: row.checker.to_string(),
         log_index: row.index,

@@ -13,6 +13,7 @@ use mpss_domain::products::{Product, ProductStatus};
 use mpss_domain::{ProvinceId, Refusal};
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
+use mpss_values as values;
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![route!(show, CatalogueRead)]
@@ -25,8 +26,8 @@ pub(crate) fn routes() -> Vec<Route> {
 #[utoipa::path(
     get, path = "/v1/catalogue", tag = "catalogue", operation_id = "get_catalogue",
     params(
-        ("msisdn" = String, Query, description = "The subscriber's number", example = "18912345678"),
-        ("location" = Option<String>, Query, description = "The subscriber's current province; defaults to the province of the receiving node", example = "44"),
+        ("msisdn" = values::PhoneNumber, Query, description = "The subscriber's number", example = "18912345678"),
+        ("location" = Option<values::ProvinceId>, Query, description = "The subscriber's current province; defaults to the province of the receiving node", example = "44"),
         ("explain" = Option<bool>, Query, description = "Also list products that are hidden, with the reason"),
     ),
     responses((status = 200, description = "Products available", body = CatalogueResponse)),
@@ -70,9 +71,9 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
         }
     }
     Ok(response::found(&CatalogueResponse {
-        msisdn: msisdn.to_string(),
-        home_province: number_info.home.to_string(),
-        location: location.to_string(),
+        msisdn: msisdn.into(),
+        home_province: number_info.home.into(),
+        location: location.into(),
         products,
         complete,
         national_upto: Some(view.national_products_upto()).filter(|upto| *upto > 0),
@@ -101,15 +102,15 @@ fn hidden_because(
 fn catalogue_product(state: &mpss_domain::State, product: &Product) -> CatalogueProduct {
     let terms = product.terms();
     CatalogueProduct {
-        product_id: product.id.to_string(),
+        product_id: product.id.into(),
         product_code: super::code_of(state, product.id),
-        province: product.id.province().unwrap_or(ProvinceId::NATIONAL).to_string(),
-        sp_id: terms.sp.to_string(),
+        province: product.id.province().unwrap_or(ProvinceId::NATIONAL).into(),
+        sp_id: terms.sp.into(),
         sp_name: state.sp(terms.sp).map_or_else(String::new, |sp| sp.name.clone()),
         title: terms.title.clone(),
-        application: terms.application.name().to_owned(),
-        scope: terms.scope.name().to_owned(),
-        price: terms.price.to_string(),
+        application: terms.application.into(),
+        scope: terms.scope.into(),
+        price: terms.price.into(),
         delivery_deadline_ms: terms.delivery_deadline_ms,
         version: u32::try_from(product.versions.len()).ok(),
         sold_out: state.stock(product.id).is_some_and(|stock| stock.in_stock == 0),

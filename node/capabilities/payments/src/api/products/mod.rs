@@ -6,17 +6,18 @@ use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
 use mpss_api::errors::unexpected;
-use mpss_client::{ProductRequest, ProductResponse, ReviewProductRequest};
+use mpss_client::{ProductPage, ProductRequest, ProductResponse, ReviewProductRequest};
 use mpss_compliance::api::merchants::words::WordList;
 use mpss_core::caller::CallerRequest;
 use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::IssuedId;
-use mpss_domain::products::{Application, Product, ProductStatus, Terms};
-use mpss_domain::{Command, Outcome, ProductId, ProvinceId, Refusal, Scope, SpId, command};
-use mpss_http::validation::amount::amount;
-use mpss_http::validation::field::{self, AsString};
+use mpss_domain::products::{Product, ProductStatus, Terms};
+use mpss_domain::{Command, Outcome, ProductId, ProvinceId, Refusal, SpId, command};
+use mpss_http::validation::field;
 use mpss_http::validation::text;
 use mpss_http::{ErrorCode, Problem, response};
+use mpss_values as values;
+use mpss_values::ReviewDecision;
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -44,36 +45,18 @@ const PAGE_DEFAULT: usize = 100;
 /// The maximum delivery deadline: one day, in ms.
 const DELIVERY_DEADLINE_MS_MAX: u32 = 86_400_000;
 
-const APPLICATIONS: [(&str, Application); 6] = {
-    let all = Application::ALL;
-    [
-        (all[0].name(), all[0]),
-        (all[1].name(), all[1]),
-        (all[2].name(), all[2]),
-        (all[3].name(), all[3]),
-        (all[4].name(), all[4]),
-        (all[5].name(), all[5]),
-    ]
-};
-
-const SCOPES: [(&str, Scope); 3] = [
-    (Scope::Local.name(), Scope::Local),
-    (Scope::Roaming.name(), Scope::Roaming),
-    (Scope::National.name(), Scope::National),
-];
-
 /// Validates the terms.
 pub(super) fn validate_terms(request: &ProductRequest<'_>) -> Result<Terms, Problem> {
-    let application = field::choice("application", request.application.as_str(), &APPLICATIONS)?;
+    let application = field::parse("application", &request.application)?;
     let deadline = (request.delivery_deadline_ms)
         .map(|ms| field::within("delivery_deadline_ms", ms, 1..=DELIVERY_DEADLINE_MS_MAX))
         .transpose()?;
     Ok(Terms {
-        sp: field::id("sp_id", request.sp_id.as_str())?,
+        sp: field::parse("sp_id", &request.sp_id)?,
         title: text::text("title", request.title.as_str(), text::TITLE_CHARS_MAX)?,
         application,
-        scope: field::choice("scope", request.scope.as_str(), &SCOPES)?,
-        price: amount("price", request.price.as_str())?,
+        scope: field::parse("scope", &request.scope)?,
+        price: field::parse("price", &request.price)?,
         delivery_deadline_ms: deadline.unwrap_or(application.default_delivery_deadline_ms()),
     })
 }
@@ -94,10 +77,10 @@ fn product_response(product: &Product, code: String, log_index: u64) -> ProductR
         _ => None,
     };
     ProductResponse {
-        status: product.status.name().to_owned(),
+        status: (&product.status).into(),
         rejected_because,
         version: Some(product.versions.len()),
-        uploaded_at: Some(product.uploaded_at.to_string()),
+        uploaded_at: Some(product.uploaded_at.into()),
         ..upload_response(product.id, code, product.terms(), &product.uploaded_by, log_index)
     }
 }
@@ -105,16 +88,16 @@ fn product_response(product: &Product, code: String, log_index: u64) -> ProductR
 /// Returns the response to an upload. It depends only on the request, the id and the code, so a replay is identical.
 fn upload_response(id: ProductId, product_code: String, terms: &Terms, by: &str, log_index: u64) -> ProductResponse {
     ProductResponse {
-        product_id: id.to_string(),
+        product_id: id.into(),
         product_code,
-        province: id.province().unwrap_or(ProvinceId::NATIONAL).to_string(),
-        sp_id: terms.sp.to_string(),
+        province: id.province().unwrap_or(ProvinceId::NATIONAL).into(),
+        sp_id: terms.sp.into(),
         title: terms.title.clone(),
-        application: terms.application.name().to_owned(),
-        scope: terms.scope.name().to_owned(),
-        price: terms.price.to_string(),
+        application: terms.application.into(),
+        scope: terms.scope.into(),
+        price: terms.price.into(),
         delivery_deadline_ms: terms.delivery_deadline_ms,
-        status: ProductStatus::InReview.name().to_owned(),
+        status: ProductStatus::InReview.into(),
         rejected_because: None,
         prohibited_words: Vec::new(),
         version: None,
@@ -158,7 +141,7 @@ pub(crate) async fn upload(State(api): State<ApiState>, call: ApiRequest) -> Han
 /// Existing orders keep their terms.
 #[utoipa::path(
     put, path = "/v1/products/{id}", tag = "catalogue", operation_id = "change_product",
-    params(("id" = String, Path, description = "The product", example = "G20260101120000000-44-00001")),
+    params(("id" = values::ProductId, Path, description = "The product", example = "G20260101120000000-44-00001")),
     request_body = ProductRequest<'_>,
     responses((status = 200, description = "Changed; `status` shows whether it needs a review", body = ProductResponse)),
 )]
@@ -177,8 +160,7 @@ pub(crate) async fn change(State(api): State<ApiState>, call: ApiRequest) -> Han
         _ => ProductStatus::InReview,
     };
     let code = code_at(&api, reply.index, id).await?;
-    let body =
-        ProductResponse { status: status.name().to_owned(), ..upload_response(id, code, &terms, &by, reply.index) };
+    let body = ProductResponse { status: status.into(), ..upload_response(id, code, &terms, &by, reply.index) };
     Ok(response::changed(StatusCode::OK, &body, &reply))
 }
 
@@ -190,7 +172,7 @@ fn missing_product(problem: Problem) -> Problem {
 /// Get a product.
 #[utoipa::path(
     get, path = "/v1/products/{id}", tag = "catalogue", operation_id = "get_product",
-    params(("id" = String, Path, description = "The product", example = "G20260101120000000-44-00001")),
+    params(("id" = values::ProductId, Path, description = "The product", example = "G20260101120000000-44-00001")),
     responses((status = 200, description = "The product", body = ProductResponse)),
 )]
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -215,31 +197,17 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
     }))
 }
 
-/// A page of products.
-#[derive(Debug, Serialize, ToSchema)]
-#[schema(as = ProductPage)]
-pub(crate) struct ProductPage {
-    /// The products, ordered by id.
-    products: Vec<ProductResponse>,
-    /// Cursor of the next page; absent on the last one.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>)]
-    next_cursor: Option<String>,
-    /// The log index at which this was read.
-    log_index: u64,
-}
-
 /// List products.
 ///
 /// Returns the products of this province.
 #[utoipa::path(
     get, path = "/v1/products", tag = "catalogue", operation_id = "list_products",
     params(
-        ("sp_id" = Option<String>, Query, description = "Only products of this SP"),
-        ("status" = Option<String>, Query, description = "Only this status: `in_review`, `rejected`, `approved`, `published` or `withdrawn`", example = "in_review"),
+        ("sp_id" = Option<values::SpId>, Query, description = "Only products of this SP"),
+        ("status" = Option<values::ListedProductStatus>, Query, description = "Only this status", example = "in_review"),
         ("flagged" = Option<bool>, Query, description = "Only products whose title contains a prohibited word"),
-        ("cursor" = Option<String>, Query, description = "`next_cursor` of the previous page", example = "G20260101120000000-44-00001"),
-        ("limit" = Option<u32>, Query, description = "Products on the page, 1 to 500; default 100"),
+        ("cursor" = Option<values::ProductId>, Query, description = "`next_cursor` of the previous page", example = "G20260101120000000-44-00001"),
+        ("limit" = Option<u32>, Query, minimum = 1, maximum = 500, description = "Products on the page, 1 to 500; default 100"),
     ),
     responses((status = 200, description = "A page", body = ProductPage)),
 )]
@@ -249,15 +217,14 @@ pub(crate) async fn list(State(api): State<ApiState>, call: ApiRequest) -> Handl
     let limit = query.limit("limit", PAGE_DEFAULT, PAGE_MAX)?;
     let sp: Option<SpId> = query.get("sp_id").map(|text| field::id("sp_id", text)).transpose()?;
     let after: Option<ProductId> = query.get("cursor").map(|text| field::id("cursor", text)).transpose()?;
-    let statuses = ["in_review", "rejected", "approved", "published", "withdrawn"].map(|name| (name, name));
-    let status = query.get("status").map(|text| field::choice("status", text, &statuses)).transpose()?;
+    let status = query.value::<values::ListedProductStatus>("status")?;
     let view = api.context.replica.read_linearizable(mpss_domain::State::clone).await.map_err(RequestError::from)?;
     let words = WordList::of(&view);
     let mut found = view.products().filter(|product| {
         product.status != ProductStatus::Deleted
             && after.is_none_or(|after| product.id > after)
             && sp.is_none_or(|sp| product.terms().sp == sp)
-            && status.is_none_or(|status| product.status.name() == status)
+            && status.is_none_or(|status| status == (&product.status).into())
             && (!only_flagged || !words.matches(&product.terms().title).is_empty())
     });
     let index = view.index();
@@ -270,7 +237,7 @@ pub(crate) async fn list(State(api): State<ApiState>, call: ApiRequest) -> Handl
         })
         .collect();
     let more = found.next().is_some();
-    let next_cursor = products.last().filter(|_| more).map(|product| product.product_id.clone());
+    let next_cursor = products.last().filter(|_| more).map(|product| product.product_id.to_string());
     Ok(response::found(&ProductPage { products, next_cursor, log_index: index }))
 }
 
@@ -279,11 +246,9 @@ pub(crate) async fn list(State(api): State<ApiState>, call: ApiRequest) -> Handl
 #[schema(as = ProductStatusChange)]
 pub(crate) struct ProductStatusChange {
     /// Id of the product.
-    #[schema(value_type = String, example = "G20260101120000000-44-00001")]
-    product_id: AsString<ProductId>,
+    product_id: values::ProductId,
     /// The new status.
-    #[schema(example = "approved")]
-    status: &'static str,
+    status: values::ProductStatus,
     /// Position in the province's log.
     log_index: u64,
 }
@@ -291,21 +256,21 @@ pub(crate) struct ProductStatusChange {
 /// Approve or reject a product.
 #[utoipa::path(
     post, path = "/v1/products/{id}/review", tag = "catalogue", operation_id = "review_product",
-    params(("id" = String, Path, description = "The product", example = "G20260101120000000-44-00001")),
+    params(("id" = values::ProductId, Path, description = "The product", example = "G20260101120000000-44-00001")),
     request_body = ReviewProductRequest<'_>,
     responses((status = 200, description = "Approved or rejected", body = ProductStatusChange)),
 )]
 pub(crate) async fn review(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, product): (_, ProductId) = (call.key()?, call.id()?);
     let input: ReviewProductRequest<'_> = call.json()?;
-    let approve = field::choice("decision", input.decision.as_str(), &[("approve", true), ("reject", false)])?;
+    let approve = field::parse("decision", &input.decision)? == ReviewDecision::Approve;
     let reason = input.reason.as_ref().map(|reason| text::text("reason", reason.as_str(), text::REASON_CHARS_MAX));
     let rejected = match (approve, reason.transpose()?) {
         (true, _) => None,
         (false, Some(reason)) => Some(reason),
         (false, None) => return Err(Problem::field(ErrorCode::MissingField, "reason", "required to reject")),
     };
-    let status = if approve { ProductStatus::Approved.name() } else { "rejected" };
+    let status = if approve { values::ProductStatus::Approved } else { values::ProductStatus::Rejected };
     let request = call.request(key, &input);
     let review = command::ReviewProduct { product, rejected, version: input.version.or(approve.then_some(1)) };
     step(&api, request, product, Command::ReviewProduct(review), status).await
@@ -314,7 +279,7 @@ pub(crate) async fn review(State(api): State<ApiState>, call: ApiRequest) -> Han
 /// Publish an approved product (上架).
 #[utoipa::path(
     post, path = "/v1/products/{id}/publish", tag = "catalogue", operation_id = "publish_product",
-    params(("id" = String, Path, description = "The product", example = "G20260101120000000-44-00001")),
+    params(("id" = values::ProductId, Path, description = "The product", example = "G20260101120000000-44-00001")),
     responses((status = 200, description = "Published", body = ProductStatusChange)),
 )]
 pub(crate) async fn publish(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -326,7 +291,7 @@ pub(crate) async fn publish(State(api): State<ApiState>, call: ApiRequest) -> Ha
         request,
         product,
         Command::PublishProduct(command::PublishProduct { product }),
-        ProductStatus::Published.name(),
+        ProductStatus::Published.into(),
     )
     .await
 }
@@ -334,7 +299,7 @@ pub(crate) async fn publish(State(api): State<ApiState>, call: ApiRequest) -> Ha
 /// Withdraw a product from sale (下架).
 #[utoipa::path(
     post, path = "/v1/products/{id}/withdraw", tag = "catalogue", operation_id = "withdraw_product",
-    params(("id" = String, Path, description = "The product", example = "G20260101120000000-44-00001")),
+    params(("id" = values::ProductId, Path, description = "The product", example = "G20260101120000000-44-00001")),
     responses((status = 200, description = "Withdrawn", body = ProductStatusChange)),
 )]
 pub(crate) async fn withdraw(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -346,7 +311,7 @@ pub(crate) async fn withdraw(State(api): State<ApiState>, call: ApiRequest) -> H
         request,
         product,
         Command::WithdrawProduct(command::WithdrawProduct { product }),
-        ProductStatus::Withdrawn.name(),
+        ProductStatus::Withdrawn.into(),
     )
     .await
 }
@@ -356,7 +321,7 @@ pub(crate) async fn withdraw(State(api): State<ApiState>, call: ApiRequest) -> H
 /// Existing orders keep their terms, and the id is never reused.
 #[utoipa::path(
     post, path = "/v1/products/{id}/delete", tag = "catalogue", operation_id = "delete_product",
-    params(("id" = String, Path, description = "The product", example = "G20260101120000000-44-00001")),
+    params(("id" = values::ProductId, Path, description = "The product", example = "G20260101120000000-44-00001")),
     responses((status = 200, description = "Deleted", body = ProductStatusChange)),
 )]
 pub(crate) async fn delete(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -368,7 +333,7 @@ pub(crate) async fn delete(State(api): State<ApiState>, call: ApiRequest) -> Han
         request,
         product,
         Command::DeleteProduct(command::DeleteProduct { product }),
-        ProductStatus::Deleted.name(),
+        ProductStatus::Deleted.into(),
     )
     .await
 }
@@ -379,9 +344,9 @@ async fn step(
     request: CallerRequest,
     product: ProductId,
     command: Command,
-    status: &'static str,
+    status: values::ProductStatus,
 ) -> HandlerResult {
     let reply = api.propose(request, command).await.map_err(Problem::for_path_resource)?;
-    let body = ProductStatusChange { product_id: AsString(product), status, log_index: reply.index };
+    let body = ProductStatusChange { product_id: product.into(), status, log_index: reply.index };
     Ok(response::changed(StatusCode::OK, &body, &reply))
 }

@@ -20,8 +20,8 @@ pub(crate) fn routes() -> Vec<Route> {
 #[utoipa::path(
     get, path = "/v1/national-products", tag = "catalogue", operation_id = "list_national_product_changes",
     params(
-        ("after" = Option<u64>, Query, description = "Changes after this number, 0 to 9223372036854775807; default 0"),
-        ("limit" = Option<u32>, Query, description = "Maximum number of changes, 1 to 500; default 500"),
+        ("after" = Option<u64>, Query, minimum = 0, maximum = 9223372036854775807_u64, description = "Changes after this number, 0 to 9223372036854775807; default 0"),
+        ("limit" = Option<u32>, Query, minimum = 1, maximum = 500, description = "Maximum number of changes, 1 to 500; default 500"),
     ),
     responses((status = 200, description = "Changes", body = ProductChangesResponse)),
 )]

@@ -9,18 +9,18 @@ use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
 use mpss_api::errors::{of_path, unexpected};
 use mpss_client::{BankBindRequest, ConfirmBindingRequest};
-use mpss_core::amount::Yuan;
 use mpss_core::home::ConfirmBinding;
 use mpss_core::request_error::RequestError;
 use mpss_domain::rails::funding::{Binding, BindingStatus, Card};
-use mpss_domain::{AccountId, BindingId, BindingRequestId, Msisdn, Outcome, Refusal, State as ProvinceState, TopUpId};
-use mpss_http::validation::amount::amount;
-use mpss_http::validation::field::{self, AsString};
+use mpss_domain::{AccountId, BindingId, Outcome, Refusal, State as ProvinceState};
+use mpss_http::validation::field;
 use mpss_http::validation::json::Str;
 use mpss_http::validation::request_id::RequestKey;
 use mpss_http::validation::text;
 use mpss_http::{ErrorCode, Problem, response};
 use mpss_mutants::{Mutant, is_planted};
+use mpss_values as values;
+use mpss_values::{BindingMode, Input, PhoneNumber, Timestamp, Yuan};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -38,28 +38,22 @@ pub(crate) fn routes() -> Vec<Route> {
     ]
 }
 
-const MODES: [(&str, bool); 2] = [("real_time", false), ("pre_freeze", true)];
-
 /// A binding, as the bank sees it.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = Binding)]
 pub(crate) struct BindingResponse {
     /// The binding's id.
-    #[schema(value_type = String, example = "B20260101120000000-44-00001")]
-    binding_id: AsString<BindingId>,
-    /// `waiting`, `active`, `refused`, `expired` or `ended`.
-    #[schema(example = "waiting")]
-    status: &'static str,
+    binding_id: values::BindingId,
+    /// Status of the binding of a bank card.
+    status: values::BindingStatus,
     /// The subscriber's number.
-    #[schema(value_type = String, example = "18912345678")]
-    msisdn: AsString<Msisdn>,
+    msisdn: PhoneNumber,
     /// The card's last four digits.
     #[schema(example = "1234")]
     card_last_four: String,
     /// The bank account, once the binding is active.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "A20260101120000000-44-00001")]
-    account_id: Option<AsString<AccountId>>,
+    account_id: Option<values::AccountId>,
     /// The home province's log index at which this was read.
     log_index: u64,
 }
@@ -67,13 +61,13 @@ pub(crate) struct BindingResponse {
 impl BindingResponse {
     fn new(binding: &Binding, log_index: u64) -> Self {
         let account_id = match binding.status {
-            BindingStatus::Active(account) => Some(AsString(account)),
+            BindingStatus::Active(account) => Some(account.into()),
             _ => None,
         };
         Self {
-            binding_id: AsString(binding.id),
-            status: binding.status.name(),
-            msisdn: AsString(binding.msisdn),
+            binding_id: binding.id.into(),
+            status: binding.status.into(),
+            msisdn: binding.msisdn.into(),
             card_last_four: binding.card.last_four.clone(),
             account_id,
             log_index,
@@ -99,13 +93,13 @@ pub(crate) fn card(
     bank: &Str<'_>,
     token: &Str<'_>,
     last_four: &Str<'_>,
-    mode: &Str<'_>,
+    mode: &Input<BindingMode>,
 ) -> Result<Card, Problem> {
     Ok(Card {
         bank: digits("bank", bank.as_str(), 8..=11)?.to_owned(),
         token: digits("card_token", token.as_str(), 13..=19)?.to_owned(),
         last_four: digits("card_last_four", last_four.as_str(), 4..=4)?.to_owned(),
-        pre_freeze: field::choice("mode", mode.as_str(), &MODES)?,
+        pre_freeze: field::parse("mode", mode)? == BindingMode::PreFreeze,
         bank_name: call.caller.bank_name(),
     })
 }
@@ -121,7 +115,7 @@ pub(crate) fn card(
 pub(crate) async fn bind(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let key = call.key()?;
     let input: BankBindRequest<'_> = call.json()?;
-    let msisdn = field::msisdn("msisdn", input.msisdn.as_str())?;
+    let msisdn = field::parse("msisdn", &input.msisdn)?;
     if !input.holder_checked {
         return Err(Problem::field(
             ErrorCode::InvalidChoice,
@@ -130,11 +124,7 @@ pub(crate) async fn bind(State(api): State<ApiState>, call: ApiRequest) -> Handl
         ));
     }
     let card = card(&call, &input.bank, &input.card_token, &input.card_last_four, &input.mode)?;
-    let binding_request = input
-        .binding_request_id
-        .as_ref()
-        .map(|id| field::id::<BindingRequestId>("binding_request_id", id.as_str()))
-        .transpose()?;
+    let binding_request = field::optional("binding_request_id", &input.binding_request_id)?;
     if let Some(owner) = api.remote_home(msisdn)? {
         return api.forward(&call, owner).await;
     }
@@ -147,9 +137,9 @@ pub(crate) async fn bind(State(api): State<ApiState>, call: ApiRequest) -> Handl
     };
     let Outcome::Binding(id) = reply.outcome else { return Err(unexpected(&reply)) };
     let body = BindingResponse {
-        binding_id: AsString(id),
-        status: BindingStatus::Waiting.name(),
-        msisdn: AsString(msisdn),
+        binding_id: id.into(),
+        status: BindingStatus::Waiting.into(),
+        msisdn: msisdn.into(),
         card_last_four: input.card_last_four.as_str().to_owned(),
         account_id: None,
         log_index: reply.index,
@@ -169,7 +159,7 @@ fn of_binding_request(error: RequestError) -> Problem {
 #[utoipa::path(
     get, path = "/v1/bank/bindings/{id}", tag = "bank", operation_id = "get_binding",
     params(
-        ("id" = String, Path, description = "The binding", example = "B20260101120000000-44-00001"),
+        ("id" = values::BindingId, Path, description = "The binding", example = "B20260101120000000-44-00001"),
     ),
     responses((status = 200, description = "The binding", body = BindingResponse)),
 )]
@@ -189,7 +179,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
 #[utoipa::path(
     post, path = "/v1/bank/bindings/{id}/revoke", tag = "bank", operation_id = "unbind_card",
     params(
-        ("id" = String, Path, description = "The binding", example = "B20260101120000000-44-00001"),
+        ("id" = values::BindingId, Path, description = "The binding", example = "B20260101120000000-44-00001"),
     ),
     responses((status = 200, description = "Revoked", body = BindingRevokedResponse)),
 )]
@@ -197,7 +187,7 @@ pub(crate) async fn unbind(State(api): State<ApiState>, call: ApiRequest) -> Han
     let (key, id): (_, BindingId) = (call.key()?, call.id()?);
     call.no_body()?;
     let reply = api.home.unbind_card(call.request(key, &()), id).await.map_err(of_path)?;
-    let body = BindingRevokedResponse { binding_id: AsString(id), log_index: reply.index };
+    let body = BindingRevokedResponse { binding_id: id.into(), log_index: reply.index };
     Ok(response::changed(StatusCode::OK, &body, &reply))
 }
 
@@ -206,8 +196,7 @@ pub(crate) async fn unbind(State(api): State<ApiState>, call: ApiRequest) -> Han
 #[schema(as = BindingRevoked)]
 pub(crate) struct BindingRevokedResponse {
     /// The binding's id.
-    #[schema(value_type = String, example = "B20260101120000000-44-00001")]
-    binding_id: AsString<BindingId>,
+    binding_id: values::BindingId,
     /// Position in the home province's log.
     log_index: u64,
 }
@@ -218,13 +207,9 @@ pub(crate) struct BindingRevokedResponse {
 #[schema(as = PushTopUp)]
 pub(crate) struct PushTopUpRequest<'a> {
     /// Number of the virtual account's owner.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "18912345678")]
-    msisdn: Str<'a>,
+    msisdn: Input<PhoneNumber>,
     /// Amount in yuan.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "50.00")]
-    amount: Str<'a>,
+    amount: Input<Yuan>,
     /// The bank's unique reference, which identifies the top-up here and in its reconciliation file.
     #[serde(borrow)]
     #[schema(value_type = String, example = "20260101000042")]
@@ -236,10 +221,8 @@ pub(crate) struct PushTopUpRequest<'a> {
 #[schema(as = PushedTopUp)]
 pub(crate) struct PushTopUpResponse {
     /// The top-up.
-    #[schema(value_type = String, example = "U20260101120000000-44-00001")]
-    top_up_id: AsString<TopUpId>,
+    top_up_id: values::TopUpId,
     /// Amount in yuan.
-    #[schema(value_type = String, example = "50.00")]
     amount: Yuan,
     /// Position in the home province's log.
     log_index: u64,
@@ -257,8 +240,8 @@ pub(crate) struct PushTopUpResponse {
 pub(crate) async fn push(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.key()?;
     let input: PushTopUpRequest<'_> = call.json()?;
-    let msisdn = field::msisdn("msisdn", input.msisdn.as_str())?;
-    let money = amount("amount", input.amount.as_str())?;
+    let msisdn = field::parse("msisdn", &input.msisdn)?;
+    let money = field::parse("amount", &input.amount)?;
     let reference = text::code("bank_reference", input.bank_reference.as_str())?;
     let key = RequestKey::of_reference(&reference);
     let key = if is_planted(Mutant::BankTopUpReplayed) { call.key()? } else { key };
@@ -267,7 +250,7 @@ pub(crate) async fn push(State(api): State<ApiState>, call: ApiRequest) -> Handl
     }
     let reply = api.home.push_top_up(call.request(key, &input), msisdn, money, reference).await?;
     let Outcome::ToppedUp { top_up, amount, .. } = reply.outcome else { return Err(unexpected(&reply)) };
-    let body = PushTopUpResponse { top_up_id: AsString(top_up), amount: Yuan(amount), log_index: reply.index };
+    let body = PushTopUpResponse { top_up_id: top_up.into(), amount: Yuan(amount), log_index: reply.index };
     Ok(response::changed(StatusCode::CREATED, &body, &reply))
 }
 
@@ -275,11 +258,10 @@ pub(crate) async fn push(State(api): State<ApiState>, call: ApiRequest) -> Handl
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = FreezeByBank)]
-pub(crate) struct BankFreezeRequest<'a> {
+pub(crate) struct BankFreezeRequest {
     /// The time at which the account is unfrozen automatically (RFC 3339).
-    #[serde(borrow, default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, format = DateTime)]
-    until: Option<Str<'a>>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    until: Option<Input<Timestamp>>,
 }
 
 /// Freeze the account on a card (账户冻结).
@@ -288,15 +270,15 @@ pub(crate) struct BankFreezeRequest<'a> {
 #[utoipa::path(
     post, path = "/v1/bank/bindings/{id}/freeze", tag = "bank", operation_id = "freeze_by_bank",
     params(
-        ("id" = String, Path, description = "The binding", example = "B20260101120000000-44-00001"),
+        ("id" = values::BindingId, Path, description = "The binding", example = "B20260101120000000-44-00001"),
     ),
-    request_body = BankFreezeRequest<'_>,
+    request_body = BankFreezeRequest,
     responses((status = 200, description = "Frozen", body = mpss_client::AccountResponse)),
 )]
 pub(crate) async fn freeze(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, id): (_, BindingId) = (call.key()?, call.id()?);
-    let input: BankFreezeRequest<'_> = call.json()?;
-    let until = input.until.as_ref().map(|text| field::time("until", text.as_str())).transpose()?;
+    let input: BankFreezeRequest = call.json()?;
+    let until = field::optional("until", &input.until)?;
     let account = account_on(&api, &call, id).await?;
     let reply = api.home.freeze_by_back_office(call.request(key, &input), account, until).await?;
     account_changed(&api, StatusCode::OK, &reply).await
@@ -309,7 +291,7 @@ pub(crate) async fn freeze(State(api): State<ApiState>, call: ApiRequest) -> Han
 #[utoipa::path(
     post, path = "/v1/bank/bindings/{id}/unfreeze", tag = "bank", operation_id = "unfreeze_by_bank",
     params(
-        ("id" = String, Path, description = "The binding", example = "B20260101120000000-44-00001"),
+        ("id" = values::BindingId, Path, description = "The binding", example = "B20260101120000000-44-00001"),
     ),
     responses((status = 200, description = "Unfrozen", body = mpss_client::AccountResponse)),
 )]
@@ -342,14 +324,13 @@ async fn account_on(api: &ApiState, call: &ApiRequest, binding: BindingId) -> Re
 pub(crate) async fn confirm(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let key = call.key()?;
     let input: ConfirmBindingRequest<'_> = call.json()?;
-    let limit = |name, text: &Option<Str<'_>>| text.as_ref().map(|text| amount(name, text.as_str())).transpose();
     let code = digits("code", &field::ungrouped(input.code.reveal()), 6..=6)?.parse().expect("six digits are a number");
     let confirm = ConfirmBinding {
-        msisdn: field::msisdn("msisdn", input.msisdn.as_str())?,
+        msisdn: field::parse("msisdn", &input.msisdn)?,
         code,
         password: field::password("payment_password", input.payment_password.reveal())?,
-        daily_limit: limit("daily_limit", &input.daily_limit)?,
-        per_payment_limit: limit("per_payment_limit", &input.per_payment_limit)?,
+        daily_limit: field::optional("daily_limit", &input.daily_limit)?,
+        per_payment_limit: field::optional("per_payment_limit", &input.per_payment_limit)?,
     };
     api.admit(call.source(), confirm.msisdn.number())?;
     if let Some(owner) = api.remote_home(confirm.msisdn)? {

@@ -12,12 +12,13 @@ use mpss_api::errors::{of_path, unexpected};
 use mpss_client::{BindCardRequest, BindingRequestResponse};
 use mpss_core::home::RequestedCard;
 use mpss_core::request_error::RequestError;
-use mpss_domain::rails::binding_request::{BindingRequest, BindingRequestRefusal, BindingRequestStatus};
+use mpss_domain::rails::binding_request::{BindingRequest, BindingRequestStatus};
 use mpss_domain::{BindingRequestId, Outcome, Refusal, State as ProvinceState};
-use mpss_http::validation::field::{self, AsString};
-use mpss_http::validation::json::Str;
+use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
 use mpss_secrets::pan::Pan;
+use mpss_values as values;
+use mpss_values::Input;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -33,20 +34,20 @@ pub(crate) fn routes() -> Vec<Route> {
 
 fn current_response(binding_request: &BindingRequest, log_index: u64) -> BindingRequestResponse {
     BindingRequestResponse {
-        binding_request_id: binding_request.id.to_string(),
-        status: binding_request.status.name().to_owned(),
-        msisdn: binding_request.msisdn.to_string(),
+        binding_request_id: binding_request.id.into(),
+        status: binding_request.status.into(),
+        msisdn: binding_request.msisdn.into(),
         bank: binding_request.bank.clone(),
         card_last_four: binding_request.last_four.clone(),
         binding_id: match binding_request.status {
-            BindingRequestStatus::Bound(binding) => Some(binding.to_string()),
+            BindingRequestStatus::Bound(binding) => Some(binding.into()),
             _ => None,
         },
         refused_because: match binding_request.status {
-            BindingRequestStatus::Refused(reason) => Some(reason.name().to_owned()),
+            BindingRequestStatus::Refused(reason) => Some(reason.into()),
             _ => None,
         },
-        until: binding_request.until.to_string(),
+        until: binding_request.until.into(),
         log_index,
     }
 }
@@ -54,7 +55,7 @@ fn current_response(binding_request: &BindingRequest, log_index: u64) -> Binding
 /// Returns the binding request as it was when created, so that a replay is identical.
 fn initial_response(binding_request: &BindingRequest, log_index: u64) -> BindingRequestResponse {
     BindingRequestResponse {
-        status: BindingRequestStatus::Waiting.name().to_owned(),
+        status: BindingRequestStatus::Waiting.into(),
         binding_id: None,
         refused_because: None,
         ..current_response(binding_request, log_index)
@@ -73,7 +74,7 @@ fn initial_response(binding_request: &BindingRequest, log_index: u64) -> Binding
 pub(crate) async fn create(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let key = call.key()?;
     let input: BindCardRequest<'_> = call.json()?;
-    let msisdn = field::msisdn("msisdn", input.msisdn.as_str())?;
+    let msisdn = field::parse("msisdn", &input.msisdn)?;
     let bank = digits("bank", input.bank.as_str(), 8..=11)?.to_owned();
     let malformed = || Problem::field(ErrorCode::InvalidValue, "card_number", "not a valid card number");
     let number =
@@ -105,7 +106,7 @@ pub(crate) async fn create(State(api): State<ApiState>, call: ApiRequest) -> Han
 /// Get a card-binding request.
 #[utoipa::path(
     get, path = "/v1/bindings/{id}", tag = "accounts", operation_id = "get_binding_request",
-    params(("id" = String, Path, description = "The card-binding request", example = "Q20260101120000000-44-00001")),
+    params(("id" = values::BindingRequestId, Path, description = "The card-binding request", example = "Q20260101120000000-44-00001")),
     responses((status = 200, description = "The card-binding request", body = BindingRequestResponse)),
 )]
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -122,11 +123,9 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = RefuseBinding)]
-pub(crate) struct RefuseBindingRequest<'a> {
-    /// `card_unknown`, `not_the_holder`, `card_unusable`, `not_offered` or `unspecified`.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "not_the_holder")]
-    reason: Str<'a>,
+pub(crate) struct RefuseBindingRequest {
+    /// Reason for which a bank refuses to bind a card.
+    reason: Input<values::BindingRequestRefusal>,
 }
 
 /// A binding request that the bank has refused.
@@ -134,11 +133,9 @@ pub(crate) struct RefuseBindingRequest<'a> {
 #[schema(as = BindingRefused)]
 pub(crate) struct BindingRefusedResponse {
     /// The binding request's id.
-    #[schema(value_type = String, example = "Q20260101120000000-44-00001")]
-    binding_request_id: AsString<BindingRequestId>,
+    binding_request_id: values::BindingRequestId,
     /// The reason.
-    #[schema(example = "not_the_holder")]
-    reason: &'static str,
+    reason: values::BindingRequestRefusal,
     /// Position in the home province's log.
     log_index: u64,
 }
@@ -149,21 +146,16 @@ pub(crate) struct BindingRefusedResponse {
 #[utoipa::path(
     post, path = "/v1/bank/binding-requests/{id}/refusal", tag = "bank", operation_id = "refuse_binding_request",
     params(
-        ("id" = String, Path, description = "The card-binding request", example = "Q20260101120000000-44-00001"),
+        ("id" = values::BindingRequestId, Path, description = "The card-binding request", example = "Q20260101120000000-44-00001"),
     ),
-    request_body = RefuseBindingRequest<'_>,
+    request_body = RefuseBindingRequest,
     responses((status = 200, description = "Refused", body = BindingRefusedResponse)),
 )]
 pub(crate) async fn refuse(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, id): (_, BindingRequestId) = (call.key()?, call.id()?);
-    let input: RefuseBindingRequest<'_> = call.json()?;
-    let reason = field::choice(
-        "reason",
-        input.reason.as_str(),
-        &BindingRequestRefusal::ALL.map(|reason| (reason.name(), reason)),
-    )?;
+    let input: RefuseBindingRequest = call.json()?;
+    let reason = field::parse("reason", &input.reason)?;
     let reply = api.home.refuse_binding_request(call.request(key, &input), id, reason).await.map_err(of_path)?;
-    let body =
-        BindingRefusedResponse { binding_request_id: AsString(id), reason: reason.name(), log_index: reply.index };
+    let body = BindingRefusedResponse { binding_request_id: id.into(), reason: reason.into(), log_index: reply.index };
     Ok(response::changed(StatusCode::OK, &body, &reply))
 }

@@ -10,7 +10,9 @@ use mpss_api::errors::of_path;
 use mpss_client::ChangeCardRequest;
 use mpss_domain::BindingId;
 use mpss_http::response;
-use mpss_http::validation::field::AsString;
+use mpss_http::validation::field;
+use mpss_values as values;
+use mpss_values::BindingMode;
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -26,7 +28,7 @@ pub(crate) fn routes() -> Vec<Route> {
 #[utoipa::path(
     put, path = "/v1/bank/bindings/{id}/card", tag = "bank", operation_id = "change_card",
     params(
-        ("id" = String, Path, description = "The binding", example = "B20260101120000000-44-00001"),
+        ("id" = values::BindingId, Path, description = "The binding", example = "B20260101120000000-44-00001"),
     ),
     request_body = ChangeCardRequest<'_>,
     responses((status = 200, description = "Changed", body = CardChangedResponse)),
@@ -37,9 +39,9 @@ pub(crate) async fn change(State(api): State<ApiState>, call: ApiRequest) -> Han
     let card = card(&call, &input.bank, &input.card_token, &input.card_last_four, &input.mode)?;
     let reply = api.home.change_card(call.request(key, &input), id, card).await.map_err(of_path)?;
     let body = CardChangedResponse {
-        binding_id: AsString(id),
+        binding_id: id.into(),
         card_last_four: input.card_last_four.as_str().to_owned(),
-        mode: input.mode.as_str().to_owned(),
+        mode: field::parse("mode", &input.mode)?,
         log_index: reply.index,
     };
     Ok(response::changed(StatusCode::OK, &body, &reply))
@@ -50,14 +52,12 @@ pub(crate) async fn change(State(api): State<ApiState>, call: ApiRequest) -> Han
 #[schema(as = CardChanged)]
 pub(crate) struct CardChangedResponse {
     /// The binding.
-    #[schema(value_type = String, example = "B20260101120000000-44-00001")]
-    binding_id: AsString<BindingId>,
+    binding_id: values::BindingId,
     /// The last four digits of its card.
     #[schema(example = "5678")]
     card_last_four: String,
-    /// `real_time` or `pre_freeze`.
-    #[schema(example = "pre_freeze")]
-    mode: String,
+    /// How the bank debits a bound card.
+    mode: BindingMode,
     /// Position in the home province's log.
     log_index: u64,
 }

@@ -22,12 +22,14 @@ use mpss_core::caller::CallerRequest;
 use mpss_core::request_error::RequestError;
 use mpss_domain::rails::upp::{PayUpp, UppView};
 use mpss_domain::{
-    Command, LogTime, Money, Msisdn, OrderId, Outcome, PasswordCheck, PaymentId, PaymentStatus, Refusal, Reply,
-    State as ProvinceState, UppNumber, command,
+    Command, Money, Msisdn, Outcome, PasswordCheck, PaymentStatus, Refusal, Reply, State as ProvinceState, UppNumber,
+    command,
 };
-use mpss_http::validation::field::{self, AsString};
+use mpss_http::validation::field;
 use mpss_http::validation::text;
 use mpss_http::{ErrorCode, Problem, response};
+use mpss_values as values;
+use mpss_values::{PhoneNumber, Timestamp};
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -75,26 +77,21 @@ fn fen(name: &'static str, amount: i64) -> Result<Money, Problem> {
 #[schema(as = UppOrder)]
 pub(crate) struct UppOrderResponse {
     /// The UPP's order number.
-    #[schema(value_type = String, example = "UPP202601010000001")]
-    order_number: AsString<UppNumber>,
+    order_number: values::UppNumber,
     /// The payment's id, which later webhooks to the UPP refer to.
-    #[schema(value_type = String, example = "P20260101120000000-44-00001")]
-    payment_id: AsString<PaymentId>,
+    payment_id: values::PaymentId,
     /// `pending`, `reserved` or `captured` (both mean paid), `declined`, `reversing`, `reversed` or `released` (the
     /// money is being or has been returned), `partly_refunded` or `refunded`.
-    #[schema(example = "captured")]
-    status: &'static str,
+    status: values::PaymentStatus,
     /// The error code, if the payment was declined.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "insufficient_funds")]
     declined_because: Option<&'static str>,
     /// The order id shown to the subscriber. Absent if a reversal arrived first.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "O20260101120000000-44-00001")]
-    order_id: Option<AsString<OrderId>>,
+    order_id: Option<values::OrderId>,
     /// The payer's number.
-    #[schema(value_type = String, example = "18912345678")]
-    msisdn: AsString<Msisdn>,
+    msisdn: PhoneNumber,
     /// Amount in fen; zero when a reversal came first.
     #[schema(example = 2000)]
     amount_fen: i64,
@@ -103,12 +100,10 @@ pub(crate) struct UppOrderResponse {
     refunded_fen: i64,
     /// The UPP's number of the reversal.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "REV202601010000001")]
-    reversal_number: Option<AsString<UppNumber>>,
+    reversal_number: Option<values::UppNumber>,
     /// Time of the UPP's first delivery confirmation.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, format = DateTime)]
-    confirmed_at: Option<AsString<LogTime>>,
+    confirmed_at: Option<Timestamp>,
     /// The home province's log index at which this was read.
     log_index: u64,
 }
@@ -116,19 +111,19 @@ pub(crate) struct UppOrderResponse {
 impl UppOrderResponse {
     fn new(view: &UppView, log_index: u64) -> Self {
         Self {
-            order_number: AsString(view.number),
-            payment_id: AsString(view.payment),
-            status: view.status.name(),
+            order_number: view.number.into(),
+            payment_id: view.payment.into(),
+            status: view.status.into(),
             declined_because: match view.status {
                 PaymentStatus::Declined(refusal) => Some(refusal.code()),
                 _ => None,
             },
-            order_id: view.order.map(AsString),
-            msisdn: AsString(view.msisdn),
+            order_id: view.order.map(Into::into),
+            msisdn: view.msisdn.into(),
             amount_fen: view.amount.as_fen(),
             refunded_fen: view.refunded.as_fen(),
-            reversal_number: view.reversal.map(AsString),
-            confirmed_at: view.confirmed_at.map(AsString),
+            reversal_number: view.reversal.map(Into::into),
+            confirmed_at: view.confirmed_at.map(Into::into),
             log_index,
         }
     }
@@ -169,8 +164,8 @@ pub(crate) async fn pay(State(api): State<ApiState>, call: ApiRequest) -> Handle
     let input: PayUppRequest<'_> = call.json()?;
     let order = PayUpp {
         number: number("order_number", input.order_number.as_str())?,
-        msisdn: field::msisdn("msisdn", input.msisdn.as_str())?,
-        kind: input.account_kind.as_ref().map(|kind| field::account_kind("account_kind", kind.as_str())).transpose()?,
+        msisdn: field::parse("msisdn", &input.msisdn)?,
+        kind: field::optional("account_kind", &input.account_kind)?,
         amount: fen("amount_fen", input.amount_fen)?,
         title: text::text("title", input.title.as_str(), text::TITLE_CHARS_MAX)?,
         // A placeholder: the home province verifies the password.
@@ -197,7 +192,7 @@ pub(crate) async fn pay(State(api): State<ApiState>, call: ApiRequest) -> Handle
     get, path = "/v1/upp/payments/{id}", tag = "upp", operation_id = "get_upp_order",
     params(
         ("id" = String, Path, pattern = "^[A-Za-z0-9._-]{1,32}$", description = "The UPP's order number", example = "UPP202601010000001"),
-        ("msisdn" = String, Query, description = "The payer's phone number, which determines the home province", example = "18912345678"),
+        ("msisdn" = values::PhoneNumber, Query, description = "The payer's phone number, which determines the home province", example = "18912345678"),
     ),
     responses((status = 200, description = "The order", body = UppOrderResponse)),
 )]
@@ -229,7 +224,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
 pub(crate) async fn reverse(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let key = call.key()?;
     let input: ReverseUppRequest<'_> = call.json()?;
-    let msisdn = field::msisdn("msisdn", input.msisdn.as_str())?;
+    let msisdn = field::parse("msisdn", &input.msisdn)?;
     let order = number("id", call.param("id"))?;
     let command = Command::ReverseUpp(command::ReverseUpp {
         number: order,
@@ -248,13 +243,13 @@ pub(crate) async fn reverse(State(api): State<ApiState>, call: ApiRequest) -> Ha
     params(
         ("id" = String, Path, pattern = "^[A-Za-z0-9._-]{1,32}$", description = "The UPP's order number", example = "UPP202601010000001"),
     ),
-    request_body = RefundUppRequest<'_>,
+    request_body = RefundUppRequest,
     responses((status = 200, description = "Refunded, or the money is being returned", body = UppOrderResponse)),
 )]
 pub(crate) async fn refund(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let key = call.key()?;
-    let input: RefundUppRequest<'_> = call.json()?;
-    let msisdn = field::msisdn("msisdn", input.msisdn.as_str())?;
+    let input: RefundUppRequest = call.json()?;
+    let msisdn = field::parse("msisdn", &input.msisdn)?;
     let order = number("id", call.param("id"))?;
     let command = Command::RefundUpp(command::RefundUpp {
         number: order,
@@ -273,13 +268,13 @@ pub(crate) async fn refund(State(api): State<ApiState>, call: ApiRequest) -> Han
     params(
         ("id" = String, Path, pattern = "^[A-Za-z0-9._-]{1,32}$", description = "The UPP's order number", example = "UPP202601010000001"),
     ),
-    request_body = ConfirmUppRequest<'_>,
+    request_body = ConfirmUppRequest,
     responses((status = 200, description = "Recorded; `status` shows whether the order is still paid", body = UppOrderResponse)),
 )]
 pub(crate) async fn confirm(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let key = call.key()?;
-    let input: ConfirmUppRequest<'_> = call.json()?;
-    let msisdn = field::msisdn("msisdn", input.msisdn.as_str())?;
+    let input: ConfirmUppRequest = call.json()?;
+    let msisdn = field::parse("msisdn", &input.msisdn)?;
     let order = number("id", call.param("id"))?;
     let command = Command::ConfirmUpp(command::ConfirmUpp { number: order, msisdn });
     change_upp(&api, &call, call.request(key, &input), (order, msisdn), command).await

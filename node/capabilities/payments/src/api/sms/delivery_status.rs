@@ -1,6 +1,7 @@
 //! Delivery status of SMS to subscribers (source §5.4: every account change is notified).
 
 use axum::extract::State;
+use mpss_api::access::record::Record;
 use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
@@ -10,9 +11,11 @@ use mpss_domain::sms::{PartStatus, SmsRecord, SmsStatus};
 use mpss_domain::{Effect, EffectId, LogTime, Msisdn, State as ProvinceState};
 use mpss_http::response;
 use mpss_http::validation::field;
+use mpss_values as values;
+use mpss_values::SmsPartStatus;
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(show, SubscriberRead).delegated()]
+    vec![route!(show, SubscriberRead).record(Record::SubscriberInQuery).delegated()]
 }
 
 /// The default and maximum number of SMS in a response.
@@ -23,21 +26,20 @@ fn delivery(state: &ProvinceState, text: &SmsRecord) -> SmsDelivery {
     let message = |part: &mpss_domain::sms::Part| SmsPart {
         message_id: part.message.clone(),
         status: match part.status {
-            PartStatus::Waiting => "waiting",
-            PartStatus::Submitted(_) => "submitted",
-            PartStatus::Accepted(_) => "accepted",
-            PartStatus::Delivered => "delivered",
-            PartStatus::Failed => "failed",
-            PartStatus::Unknown => "unknown",
-        }
-        .to_owned(),
+            PartStatus::Waiting => SmsPartStatus::Waiting,
+            PartStatus::Submitted(_) => SmsPartStatus::Submitted,
+            PartStatus::Accepted(_) => SmsPartStatus::Accepted,
+            PartStatus::Delivered => SmsPartStatus::Delivered,
+            PartStatus::Failed => SmsPartStatus::Failed,
+            PartStatus::Unknown => SmsPartStatus::Unknown,
+        },
     };
     SmsDelivery {
         sms_id: format!("{}-{}", state.province(), text.id.0),
-        msisdn: text.to.to_string(),
-        status: text.status.name().to_owned(),
-        at: text.at.to_string(),
-        final_at: text.final_at.as_ref().map(ToString::to_string),
+        msisdn: text.to.into(),
+        status: text.status.into(),
+        at: text.at.into(),
+        final_at: text.final_at.map(Into::into),
         reason: text.reason.clone(),
         attempts: text.attempts,
         messages: text.parts.iter().map(message).collect(),
@@ -47,9 +49,9 @@ fn delivery(state: &ProvinceState, text: &SmsRecord) -> SmsDelivery {
 fn waiting_delivery(state: &ProvinceState, id: EffectId, msisdn: Msisdn, at: LogTime) -> SmsDelivery {
     SmsDelivery {
         sms_id: format!("{}-{}", state.province(), id.0),
-        msisdn: msisdn.to_string(),
-        status: "waiting".to_owned(),
-        at: at.to_string(),
+        msisdn: msisdn.into(),
+        status: values::SmsStatus::Waiting,
+        at: at.into(),
         final_at: None,
         reason: None,
         attempts: 0,
@@ -63,8 +65,8 @@ fn waiting_delivery(state: &ProvinceState, id: EffectId, msisdn: Msisdn, at: Log
 #[utoipa::path(
     get, path = "/v1/sms", tag = "operation", operation_id = "list_sms",
     params(
-        ("msisdn" = Option<String>, Query, description = "List the SMS to this number", example = "18912345678"),
-        ("limit" = Option<u32>, Query, description = "Maximum number of SMS, 1 to 500; default 100"),
+        ("msisdn" = Option<values::PhoneNumber>, Query, description = "List the SMS to this number", example = "18912345678"),
+        ("limit" = Option<u32>, Query, minimum = 1, maximum = 500, description = "Maximum number of SMS, 1 to 500; default 100"),
     ),
     responses((status = 200, description = "Delivery status", body = SmsListResponse)),
 )]

@@ -8,8 +8,9 @@ use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
 use mpss_domain::Msisdn;
 use mpss_http::validation::field;
-use mpss_http::validation::json::{Secret, Str};
+use mpss_http::validation::json::Secret;
 use mpss_http::{ErrorCode, Problem, response};
+use mpss_values::{InboundSmsStatus, Input, PhoneNumber};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -26,9 +27,7 @@ const MESSAGE_CHARS_MAX: usize = 500;
 #[schema(as = InboundSms)]
 pub(crate) struct InboundSmsRequest<'a> {
     /// Sender's number.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "18912345678")]
-    from: Str<'a>,
+    from: Input<PhoneNumber>,
     /// Text of the message, up to 500 characters. It may contain a payment password.
     #[serde(borrow)]
     #[schema(value_type = String, required = true, format = Password, example = "YE")]
@@ -40,8 +39,7 @@ pub(crate) struct InboundSmsRequest<'a> {
 #[schema(as = InboundSmsReceipt)]
 pub(crate) struct InboundSmsResponse {
     /// Always `received`. The result of the command is sent to the subscriber by SMS.
-    #[schema(example = "received")]
-    status: &'static str,
+    status: InboundSmsStatus,
     /// The log index of the message.
     log_index: u64,
 }
@@ -70,5 +68,9 @@ pub(crate) async fn receive(State(api): State<ApiState>, call: ApiRequest) -> Ha
     let digest = api.context.password_verifier.inbound_sms_digest(from, text);
     let request = call.request(key.in_namespace(&digest.0.to_string()), &());
     let reply = api.sms_commands.receive(request, from, text).await?;
-    Ok(response::changed(StatusCode::OK, &InboundSmsResponse { status: "received", log_index: reply.index }, &reply))
+    Ok(response::changed(
+        StatusCode::OK,
+        &InboundSmsResponse { status: InboundSmsStatus::Received, log_index: reply.index },
+        &reply,
+    ))
 }

@@ -7,10 +7,11 @@ use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
 use mpss_api::errors::unexpected;
 use mpss_domain::{AwardId, Command, Outcome, Refusal, SpId, command};
-use mpss_http::validation::amount::amount;
 use mpss_http::validation::json::Str;
 use mpss_http::validation::{field, text};
 use mpss_http::{ErrorCode, Problem, response};
+use mpss_values as values;
+use mpss_values::{AccountKind, Input, OrderId, PhoneNumber, Yuan};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -31,21 +32,13 @@ pub(crate) struct SpAwardRequest<'a> {
     #[schema(value_type = String, max_length = 64, example = "26330-000017")]
     reference: Str<'a>,
     /// The order of the bet.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "O20260101120000000-44-00001")]
-    order_id: Str<'a>,
+    order_id: Input<OrderId>,
     /// The winner's number.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "18912345678")]
-    msisdn: Str<'a>,
+    msisdn: Input<PhoneNumber>,
     /// The prize before tax, in yuan.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "20.00")]
-    prize: Str<'a>,
-    /// Kind of account to credit: `virtual`, `communication` or `bank`.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "virtual")]
-    account_kind: Str<'a>,
+    prize: Input<Yuan>,
+    /// Kind of account to credit.
+    account_kind: Input<AccountKind>,
 }
 
 impl SpAwardRequest<'_> {
@@ -55,10 +48,10 @@ impl SpAwardRequest<'_> {
             sp,
             key: key_of(sp, &reference),
             reference,
-            order: field::id("order_id", self.order_id.as_str())?,
-            msisdn: field::msisdn("msisdn", self.msisdn.as_str())?,
-            prize: amount("prize", self.prize.as_str())?,
-            requested_kind: field::account_kind("account_kind", self.account_kind.as_str())?,
+            order: field::parse("order_id", &self.order_id)?,
+            msisdn: field::parse("msisdn", &self.msisdn)?,
+            prize: field::parse("prize", &self.prize)?,
+            requested_kind: field::parse("account_kind", &self.account_kind)?,
         })
     }
 }
@@ -89,7 +82,7 @@ pub(crate) async fn create(State(api): State<ApiState>, call: ApiRequest) -> Han
 /// Signed.
 #[utoipa::path(
     get, path = "/v1/sp/awards/{id}", tag = "sp", operation_id = "sp_get_award",
-    params(("id" = String, Path, description = "The award", example = "W20260101120000000-44-00001")),
+    params(("id" = values::AwardId, Path, description = "The award", example = "W20260101120000000-44-00001")),
     responses((status = 200, description = "The award", body = AwardResponse)),
 )]
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {

@@ -10,7 +10,6 @@ use mpss_client::SpChargeRequest;
 use mpss_core::caller::CallerRequest;
 use mpss_core::serving::ChargeRequest;
 use mpss_domain::{Command, Msisdn, Outcome, command};
-use mpss_http::validation::field::AsString;
 use mpss_http::{ErrorCode, Problem};
 
 use super::awards::SpAwardRequest;
@@ -26,7 +25,7 @@ pub(crate) fn routes() -> Vec<Route> {
 }
 
 batch::define_schema!(SpChargeBatch of SpChargeBatchRequest with SpChargeRequest);
-batch::define_schema!(SpAwardBatch of SpAwardBatchRequest with SpAwardRequest);
+batch::define_schema!(SpAwardBatch of SpAwardBatchRequest with SpAwardRequest<'a>);
 
 /// Request payments from up to 1 000 subscribers.
 ///
@@ -61,7 +60,7 @@ impl BatchKind for Charges {
     type Input = (CallerRequest, ChargeRequest);
 
     fn read(api: &ApiState, line: &Line<'_>) -> Result<(Msisdn, Self::Input), Problem> {
-        let input: SpChargeRequest<'_> = line.json()?;
+        let input: SpChargeRequest = line.json()?;
         let charge = charges::validate(&input, line.sp()?)?;
         api.admit(line.source(), charge.msisdn.number())?;
         Ok((charge.msisdn, (line.request(&input), charge)))
@@ -86,14 +85,16 @@ impl BatchKind for Awards {
     }
 
     async fn execute(api: &ApiState, (request, award): Self::Input) -> Result<LineOutcome, Problem> {
-        let order_id = AsString(award.order);
+        let order_id = award.order.into();
         let reply = api.propose(request, Command::RequestAward(award)).await?;
         let Outcome::Award(id) = reply.outcome else { return Err(unexpected(&reply)) };
-        let read = |state: &mpss_domain::State| Some(state.award(id)?.status_as_of(reply.index).name());
+        let read = |state: &mpss_domain::State| {
+            Some(batch::AcceptedStatus::Award(state.award(id)?.status_as_of(reply.index).into()))
+        };
         let status = api.context.replica.read_at(reply.index, read).await.map_err(|_| ErrorCode::OutcomeUnknown)?;
         let status = status.ok_or_else(|| unexpected(&reply))?;
         Ok(LineOutcome::accepted(
-            AcceptedRequest { order_id, award_id: Some(AsString(id)), status, log_index: reply.index },
+            AcceptedRequest { order_id, award_id: Some(id.into()), status, log_index: reply.index },
             &reply,
         ))
     }

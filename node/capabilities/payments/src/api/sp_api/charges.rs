@@ -13,6 +13,7 @@ use mpss_core::serving::ChargeRequest;
 use mpss_domain::{AccountSelector, Channel, Outcome, SpId};
 use mpss_http::validation::field::{self, QUANTITY_MAX};
 use mpss_http::{Problem, response};
+use mpss_values as values;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -25,11 +26,11 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![route!(create, Credential::Sp).confirmed_in_log(), route!(charge, Credential::Sp)]
 }
 
-pub(super) fn validate(input: &SpChargeRequest<'_>, sp: SpId) -> Result<ChargeRequest, Problem> {
+pub(super) fn validate(input: &SpChargeRequest, sp: SpId) -> Result<ChargeRequest, Problem> {
     Ok(ChargeRequest {
         sp,
-        product: field::id("product_id", input.product_id.as_str())?,
-        msisdn: field::msisdn("msisdn", input.msisdn.as_str())?,
+        product: field::parse("product_id", &input.product_id)?,
+        msisdn: field::parse("msisdn", &input.msisdn)?,
         quantity: field::within("quantity", input.quantity, 1..=QUANTITY_MAX)?,
         account: AccountSelector::Default,
         channel: Channel::Web,
@@ -43,13 +44,13 @@ pub(super) fn validate(input: &SpChargeRequest<'_>, sp: SpId) -> Result<ChargeRe
 /// `awaiting_confirmation`. Get the result from the order with `Prefer: wait=N`, or from the event feed. Signed.
 #[utoipa::path(
     post, path = "/v1/sp/charges", tag = "sp", operation_id = "sp_request_charge",
-    request_body = SpChargeRequest<'_>,
+    request_body = SpChargeRequest,
     responses((status = 201, description = "Confirmation was requested from the subscriber", body = SpOrderResponse)),
 )]
 pub(crate) async fn create(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let sp = call.sp()?;
     let key = own_key(sp, &call)?;
-    let input: SpChargeRequest<'_> = call.json()?;
+    let input: SpChargeRequest = call.json()?;
     let charge = validate(&input, sp)?;
     api.admit(call.source(), charge.msisdn.number())?;
     let reply = api.serving.request_charge(call.request(key, &input), charge).await?;
@@ -73,7 +74,7 @@ pub(crate) struct ChargeReservationRequest {
 /// Charges all or part of the amount reserved for one of the SP's orders. Signed.
 #[utoipa::path(
     post, path = "/v1/sp/orders/{id}/charge", tag = "sp", operation_id = "sp_charge_reservation",
-    params(("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001")),
+    params(("id" = values::OrderId, Path, description = "The order", example = "O20260101120000000-44-00001")),
     request_body = ChargeReservationRequest,
     responses((status = 200, description = "Charged, or in progress", body = SpOrderResponse)),
 )]

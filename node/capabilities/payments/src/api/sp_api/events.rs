@@ -14,16 +14,18 @@ use mpss_api::access::credential::Credential;
 use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::{ApiParts, ApiState};
-use mpss_core::amount::Yuan;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::compliance::merchants::MerchantNotice;
+use mpss_domain::fulfilment::lottery::awards::AwardStatus;
 use mpss_domain::orders::OrderEvent;
 use mpss_domain::sps::events::SpEvent;
 use mpss_domain::state::journal::JournalBody;
-use mpss_domain::{AwardId, JournalRecord, LogTime, OrderId, OrderStatus, RefundId, Refusal, SpId};
+use mpss_domain::support::disputes::DisputeEvent;
+use mpss_domain::{JournalRecord, OrderStatus, Refusal, SpId};
 use mpss_http::prefer::{preference_applied, requested_wait};
-use mpss_http::validation::field::AsString;
 use mpss_http::{ErrorCode, Problem, response};
+use mpss_values as values;
+use mpss_values::{Day, SpEventKind, Timestamp, Yuan};
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -61,27 +63,17 @@ pub(crate) struct SpEventInfo {
     #[schema(example = 4711)]
     number: u64,
     /// Time of the event.
-    #[schema(value_type = String, format = DateTime)]
-    at: AsString<LogTime>,
-    /// For an order that needs confirmation: `reserved`, `declined` or `expired`. For any order: `deliver`,
-    /// `delivered`, `cancelled` (do not deliver, or revoke the delivery), `reversed` (the money has been returned),
-    /// `refunded`, `refund_held`, `refund_declined`, `cards_revealed`, `ticket_checked` or `received`. For an award:
-    /// `award_awaiting_approval`, `award_crediting`, `award_accepted`, `award_rejected` or `award_returned`.
-    /// For a dispute: `dispute_opened`, `dispute_unanswered`, `dispute_decided`, `dispute_appealed` or `dispute_closed`.
-    /// For a work order: `work_order_question` if it waits for an answer, otherwise `work_order_message`.
-    /// For the SP itself: `licence_expiring`, `licence_expired`, `licence_suspended`, `licence_resumed` or
-    /// `grade_changed`.
-    /// `payout_returned` means that the bank returned a payout and the account must be corrected.
-    #[schema(example = "deliver")]
-    kind: String,
+    at: Timestamp,
+    /// What has happened. `reserved`, `declined` and `expired` concern only orders that need confirmation. After
+    /// `cancelled`, do not deliver, or revoke the delivery; after `reversed`, the money has been returned.
+    /// `work_order_question` waits for an answer. After `payout_returned`, the bank account must be corrected.
+    kind: SpEventKind,
     /// The order or bet. Present in every kind except `payout_returned` and those of work orders and the SP itself.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "O20260101120000000-44-00001")]
-    order_id: Option<AsString<OrderId>>,
+    order_id: Option<values::OrderId>,
     /// With `payout_returned`: the settlement.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "N20260101120000000-44-00001")]
-    settlement_id: Option<AsString<mpss_domain::SettlementId>>,
+    settlement_id: Option<values::SettlementId>,
     /// With `cancelled` and `declined`: the reason.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "delivery_timed_out")]
@@ -91,29 +83,23 @@ pub(crate) struct SpEventInfo {
     was_delivered: Option<bool>,
     /// With `refunded`, `refund_held` and `refund_declined`: the refund.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "R20260101120000000-44-00001")]
-    refund_id: Option<AsString<RefundId>>,
+    refund_id: Option<values::RefundId>,
     /// With `refunded` and `payout_returned`: the amount in yuan. For a dispute, the amount claimed at its opening, and
     /// afterwards the amount awarded.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "2.00")]
     amount: Option<Yuan>,
     /// For award events, the award.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "W20260101120000000-44-00001")]
-    award_id: Option<AsString<AwardId>>,
+    award_id: Option<values::AwardId>,
     /// For dispute events, the dispute.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "E20260101120000000-44-00001")]
-    dispute_id: Option<AsString<mpss_domain::DisputeId>>,
+    dispute_id: Option<values::DisputeId>,
     /// For work order events, the work order.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "K20260101120000000-44-00001")]
-    work_order_id: Option<AsString<mpss_domain::WorkOrderId>>,
+    work_order_id: Option<values::WorkOrderId>,
     /// With `licence_expiring`: the last valid day. With `licence_expired`: the day of the suspension.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(format = Date, example = "2027-12-31")]
-    renew_by: Option<String>,
+    renew_by: Option<Day>,
     /// The log index of the event.
     log_index: u64,
 }
@@ -128,63 +114,49 @@ impl SpEventInfo {
         };
         let mut body = Self {
             number,
-            at: AsString(record.at),
-            kind: String::new(),
-            order_id: order.map(AsString),
+            at: record.at.into(),
+            kind: kind_of(&event)?,
+            order_id: order.map(Into::into),
             settlement_id: None,
             reason: None,
             was_delivered: None,
             refund_id: None,
             amount: None,
-            award_id: award.map(AsString),
+            award_id: award.map(Into::into),
             dispute_id: None,
             work_order_id: None,
             renew_by: None,
             log_index: record.position.index(),
         };
-        body.kind = match event {
+        match event {
             SpEvent::PayoutReturned { settlement, amount } => {
-                (body.settlement_id, body.amount) = (Some(AsString(settlement)), Some(Yuan(amount)));
-                "payout_returned".to_owned()
+                (body.settlement_id, body.amount) = (Some(settlement.into()), Some(Yuan(amount)));
             }
-            SpEvent::Dispute { dispute, event, amount, .. } => {
-                (body.dispute_id, body.amount) = (Some(AsString(dispute)), Some(Yuan(amount)));
-                format!("dispute_{}", event.name())
+            SpEvent::Dispute { dispute, amount, .. } => {
+                (body.dispute_id, body.amount) = (Some(dispute.into()), Some(Yuan(amount)));
             }
-            SpEvent::WorkOrder { work_order, needs_answer } => {
-                body.work_order_id = Some(AsString(work_order));
-                format!("work_order_{}", if needs_answer { "question" } else { "message" })
+            SpEvent::WorkOrder { work_order, .. } => body.work_order_id = Some(work_order.into()),
+            SpEvent::Notice(MerchantNotice::LicenceExpiring(_, day) | MerchantNotice::LicenceExpired(_, day)) => {
+                body.renew_by = Some(day.into());
             }
-            SpEvent::Notice(notice) => {
-                if let MerchantNotice::LicenceExpiring(_, day) | MerchantNotice::LicenceExpired(_, day) = notice {
-                    body.renew_by = Some(day.to_string());
-                }
-                notice.name().to_owned()
-            }
-            SpEvent::Award { status, .. } => format!("award_{}", status.name()),
+            SpEvent::Notice(_) | SpEvent::Award { .. } => {}
             SpEvent::Order { event, before, .. } => match event {
-                OrderEvent::DeliveryRequested => "deliver".to_owned(),
                 OrderEvent::ReversalRequested(_, reason) => {
                     body.reason = Some(reason.name());
                     body.was_delivered = Some(before == OrderStatus::Delivered);
-                    "cancelled".to_owned()
                 }
                 OrderEvent::Refunded(refund, amount) => {
-                    (body.refund_id, body.amount) = (Some(AsString(refund)), Some(Yuan(amount)));
-                    event.name().to_owned()
+                    (body.refund_id, body.amount) = (Some(refund.into()), Some(Yuan(amount)));
                 }
                 OrderEvent::RefundHeld(refund) | OrderEvent::RefundDeclined(refund, _) => {
-                    body.refund_id = Some(AsString(refund));
-                    event.name().to_owned()
+                    body.refund_id = Some(refund.into())
                 }
-                OrderEvent::Declined(Refusal::ConfirmationExpired) => "expired".to_owned(),
-                OrderEvent::Declined(refusal) => {
-                    body.reason = Some(refusal.code());
-                    event.name().to_owned()
+                OrderEvent::Declined(refusal) if refusal != Refusal::ConfirmationExpired => {
+                    body.reason = Some(refusal.code())
                 }
-                other => other.name().to_owned(),
+                _ => {}
             },
-        };
+        }
         Some(body)
     }
 }
@@ -196,8 +168,8 @@ impl SpEventInfo {
 #[utoipa::path(
     get, path = "/v1/sp/events", tag = "sp", operation_id = "sp_read_events",
     params(
-        ("after" = Option<u64>, Query, description = "Return events after this number, 0 to 9223372036854775807; default 0"),
-        ("limit" = Option<u32>, Query, description = "Maximum number of events, 1 to 1000; default 100"),
+        ("after" = Option<u64>, Query, minimum = 0, maximum = 9223372036854775807_u64, description = "Return events after this number, 0 to 9223372036854775807; default 0"),
+        ("limit" = Option<u32>, Query, minimum = 1, maximum = 1000, description = "Maximum number of events, 1 to 1000; default 100"),
         ("Prefer" = Option<String>, Header, description = "`wait=N`: wait up to N (at most 60) seconds for the next event", example = "wait=30"),
     ),
     responses((status = 200, description = "Events", body = SpEventsResponse)),
@@ -253,4 +225,55 @@ async fn last_event(api: &ApiParts, sp: SpId, after: u64, wait: Duration) -> u64
             () = &mut timeout => return now,
         }
     }
+}
+
+/// Returns the kind of `event`, or `None` for an event of an order that the feed never has.
+fn kind_of(event: &SpEvent) -> Option<SpEventKind> {
+    Some(match event {
+        SpEvent::PayoutReturned { .. } => SpEventKind::PayoutReturned,
+        SpEvent::WorkOrder { needs_answer: true, .. } => SpEventKind::WorkOrderQuestion,
+        SpEvent::WorkOrder { needs_answer: false, .. } => SpEventKind::WorkOrderMessage,
+        SpEvent::Notice(notice) => notice.into(),
+        SpEvent::Dispute { event, .. } => match event {
+            DisputeEvent::Opened => SpEventKind::DisputeOpened,
+            DisputeEvent::Answered => SpEventKind::DisputeAnswered,
+            DisputeEvent::Commented => SpEventKind::DisputeCommented,
+            DisputeEvent::Unanswered => SpEventKind::DisputeUnanswered,
+            DisputeEvent::Decided => SpEventKind::DisputeDecided,
+            DisputeEvent::Appealed => SpEventKind::DisputeAppealed,
+            DisputeEvent::RefundFailed => SpEventKind::DisputeRefundFailed,
+            DisputeEvent::Closed => SpEventKind::DisputeClosed,
+        },
+        SpEvent::Award { status, .. } => match status {
+            AwardStatus::AwaitingApproval => SpEventKind::AwardAwaitingApproval,
+            AwardStatus::Crediting => SpEventKind::AwardCrediting,
+            AwardStatus::Accepted => SpEventKind::AwardAccepted,
+            AwardStatus::Rejected => SpEventKind::AwardRejected,
+            AwardStatus::Returned(..) => SpEventKind::AwardReturned,
+        },
+        SpEvent::Order { event, .. } => match event {
+            OrderEvent::DeliveryRequested => SpEventKind::Deliver,
+            OrderEvent::ReversalRequested(..) => SpEventKind::Cancelled,
+            OrderEvent::Declined(Refusal::ConfirmationExpired) => SpEventKind::Expired,
+            OrderEvent::Declined(..) => SpEventKind::Declined,
+            OrderEvent::Reserved => SpEventKind::Reserved,
+            OrderEvent::Delivered => SpEventKind::Delivered,
+            OrderEvent::Reversed => SpEventKind::Reversed,
+            OrderEvent::Refunded(..) => SpEventKind::Refunded,
+            OrderEvent::RefundHeld(..) => SpEventKind::RefundHeld,
+            OrderEvent::RefundDeclined(..) => SpEventKind::RefundDeclined,
+            OrderEvent::CardsRevealed => SpEventKind::CardsRevealed,
+            OrderEvent::TicketChecked(..) => SpEventKind::TicketChecked,
+            OrderEvent::Received => SpEventKind::Received,
+            OrderEvent::Created
+            | OrderEvent::PaymentRequested
+            | OrderEvent::Paid
+            | OrderEvent::RefundRequested(..)
+            | OrderEvent::LateAcceptance
+            | OrderEvent::LatePayment
+            | OrderEvent::Shipped
+            | OrderEvent::ConfirmationRequested
+            | OrderEvent::Charged(..) => return None,
+        },
+    })
 }

@@ -1,14 +1,14 @@
 //! An order as its SP sees it. It contains no more of the buyer's personal data than the delivery webhook.
 
-use mpss_core::amount::Yuan;
 use mpss_core::context::Context;
 use mpss_core::recipients;
 use mpss_core::request_error::RequestError;
 use mpss_domain::base::encrypted::EncryptedRecipient;
 use mpss_domain::fulfilment::shipping::Recipient;
 use mpss_domain::products::Terms;
-use mpss_domain::{LogTime, Order, OrderId, ProductId, State};
-use mpss_http::validation::field::AsString;
+use mpss_domain::{LogTime, Order, OrderId, State};
+use mpss_values as values;
+use mpss_values::{BillNumber, DrawId, OrderStatus, PhoneNumber, Timestamp, Yuan};
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -17,8 +17,8 @@ use utoipa::ToSchema;
 pub(crate) struct SpOrderSnapshot {
     order: Order,
     terms: Option<Terms>,
-    bill_number: Option<String>,
-    draw_id: Option<String>,
+    bill_number: Option<BillNumber>,
+    draw_id: Option<DrawId>,
     recipient: Option<EncryptedRecipient>,
 }
 
@@ -28,8 +28,8 @@ impl SpOrderSnapshot {
         Some(Self {
             order: order.clone(),
             terms: state.terms_of(order).cloned(),
-            bill_number: state.bill_of(id).map(|bill| bill.number.to_string()),
-            draw_id: state.draw_of(id).map(|draw| draw.id.to_string()),
+            bill_number: state.bill_of(id).map(|bill| bill.number.into()),
+            draw_id: state.draw_of(id).map(|draw| draw.id.into()),
             recipient: state.shipment_of(id).and_then(|row| row.to.clone()),
         })
     }
@@ -60,9 +60,9 @@ impl SpOrderSnapshot {
     fn body(&self, as_of: u64, log_index: u64) -> SpOrderResponse {
         let (order, then) = (&self.order, self.order.as_of(as_of));
         SpOrderResponse {
-            order_id: AsString(order.id),
-            status: then.status.name(),
-            product_id: AsString(order.product.id),
+            order_id: order.id.into(),
+            status: then.status.into(),
+            product_id: order.product.id.into(),
             title: self.terms.as_ref().map_or_else(String::new, |terms| terms.title.clone()),
             quantity: order.quantity,
             amount: Yuan(order.amount),
@@ -71,8 +71,8 @@ impl SpOrderSnapshot {
             bill_number: self.bill_number.clone(),
             draw_id: self.draw_id.clone(),
             recipient: None,
-            msisdn_masked: order.msisdn.masked(),
-            placed_at: AsString(then.timeline.first().map_or(LogTime(0), |entry| entry.at)),
+            msisdn_masked: PhoneNumber::masked(order.msisdn),
+            placed_at: then.timeline.first().map_or(LogTime(0), |entry| entry.at).into(),
             log_index,
         }
     }
@@ -83,45 +83,36 @@ impl SpOrderSnapshot {
 #[schema(as = SpOrder)]
 pub(crate) struct SpOrderResponse {
     /// The order's id.
-    #[schema(value_type = String, example = "O20260101120000000-44-00001")]
-    order_id: AsString<OrderId>,
-    /// `created`, `awaiting_confirmation`, `paying`, `reserved`, `paid`, `delivering`, `delivered`, `declined`, `expired`,
-    /// `reversing`, `reversed`, `partly_refunded` or `refunded`.
-    #[schema(example = "delivering")]
-    status: &'static str,
+    order_id: values::OrderId,
+    /// Status of an order.
+    status: OrderStatus,
     /// The product bought.
-    #[schema(value_type = String, example = "G20260101120000000-44-00001")]
-    product_id: AsString<ProductId>,
+    product_id: values::ProductId,
     /// The product's title at the time of purchase.
     title: String,
     /// Quantity.
     #[schema(example = 1)]
     quantity: u32,
     /// Total price in yuan.
-    #[schema(value_type = String, example = "12.30")]
     amount: Yuan,
     /// Total refunded so far, in yuan.
-    #[schema(value_type = String, example = "0.00")]
     refunded: Yuan,
     /// Total of refunds still pending, in yuan.
-    #[schema(value_type = String, example = "0.00")]
     refund_pending: Yuan,
     /// The bill that the order pays.
     #[serde(skip_serializing_if = "Option::is_none")]
-    bill_number: Option<String>,
+    bill_number: Option<BillNumber>,
     /// The draw that the bet is for.
     #[serde(skip_serializing_if = "Option::is_none")]
-    draw_id: Option<String>,
+    draw_id: Option<DrawId>,
     /// The recipient of the shipment. Present only when a single order is queried.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = RecipientInfo, required = false)]
     recipient: Option<RecipientInfo>,
     /// The buyer's masked phone number.
-    #[schema(example = "189****5678")]
-    msisdn_masked: String,
+    msisdn_masked: PhoneNumber,
     /// When the order was placed.
-    #[schema(value_type = String, format = DateTime)]
-    placed_at: AsString<LogTime>,
+    placed_at: Timestamp,
     /// The log index at which this was read.
     log_index: u64,
 }

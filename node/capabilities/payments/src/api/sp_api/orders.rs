@@ -11,9 +11,10 @@ use mpss_client::{RefundOrderRequest, SpReversalRequest};
 use mpss_domain::orders::ReversalReason;
 use mpss_domain::{Command, OrderId, Outcome, Refusal, Reply, command};
 use mpss_http::prefer::{preference_applied, requested_wait};
-use mpss_http::validation::amount::amount;
 use mpss_http::validation::{field, text};
 use mpss_http::{Problem, response};
+use mpss_values as values;
+use mpss_values::DeliveryResult;
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -48,7 +49,7 @@ async fn sp_order_changed(api: &ApiParts, reply: &Reply, id: OrderId) -> Handler
 #[utoipa::path(
     get, path = "/v1/sp/orders/{id}", tag = "sp", operation_id = "sp_get_order",
     params(
-        ("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001"),
+        ("id" = values::OrderId, Path, description = "The order", example = "O20260101120000000-44-00001"),
         ("Prefer" = Option<String>, Header, description = "`wait=N`: wait up to N (at most 60) seconds for a final status", example = "wait=10"),
     ),
     responses((status = 200, description = "The order", body = SpOrderResponse)),
@@ -73,7 +74,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
 /// Signed.
 #[utoipa::path(
     post, path = "/v1/sp/orders/{id}/reversal", tag = "sp", operation_id = "sp_reverse_order",
-    params(("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001")),
+    params(("id" = values::OrderId, Path, description = "The order", example = "O20260101120000000-44-00001")),
     request_body = SpReversalRequest<'_>,
     responses((status = 200, description = "Reversed, or in progress (`reversing`)", body = SpOrderResponse)),
 )]
@@ -106,7 +107,7 @@ pub(crate) struct SpRefundResponse {
 /// Refunds all or part of the amount to the account that paid. Signed.
 #[utoipa::path(
     post, path = "/v1/sp/orders/{id}/refunds", tag = "sp", operation_id = "sp_refund_order",
-    params(("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001")),
+    params(("id" = values::OrderId, Path, description = "The order", example = "O20260101120000000-44-00001")),
     request_body = RefundOrderRequest<'_>,
     responses((status = 201, description = "Refunded, in progress (`pending`) or `held`", body = SpRefundResponse)),
 )]
@@ -114,7 +115,7 @@ pub(crate) async fn refund(State(api): State<ApiState>, call: ApiRequest) -> Han
     let sp = call.sp()?;
     let key = own_key(sp, &call)?;
     let input: RefundOrderRequest<'_> = call.json()?;
-    let money = amount("amount", input.amount.as_str())?;
+    let money = field::parse("amount", &input.amount)?;
     let note = text::text("reason", input.reason.as_str(), text::REASON_CHARS_MAX)?;
     let id = own_order(&api, sp, &call).await?;
     let reply = api.serving.refund_order(call.request(key, &input), id, money, note).await.map_err(of_path)?;
@@ -129,7 +130,7 @@ pub(crate) async fn refund(State(api): State<ApiState>, call: ApiRequest) -> Han
 /// For a delivery requested by webhook or in the event feed. A late result has no effect. Signed.
 #[utoipa::path(
     post, path = "/v1/sp/orders/{id}/delivery", tag = "sp", operation_id = "sp_record_delivery",
-    params(("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001")),
+    params(("id" = values::OrderId, Path, description = "The order", example = "O20260101120000000-44-00001")),
     request_body = DeliveryRequest<'_>,
     responses((status = 200, description = "Recorded; `status` has the result", body = SpOrderResponse)),
 )]
@@ -137,7 +138,7 @@ pub(crate) async fn deliver(State(api): State<ApiState>, call: ApiRequest) -> Ha
     let sp = call.sp()?;
     let key = own_key(sp, &call)?;
     let input: DeliveryRequest<'_> = call.json()?;
-    let accepted = field::choice("result", input.result.as_str(), &[("accepted", true), ("refused", false)])?;
+    let accepted = field::parse("result", &input.result)? == DeliveryResult::Accepted;
     if let Some(reason) = &input.reason {
         text::text("reason", reason.as_str(), text::REASON_CHARS_MAX)?;
     }

@@ -9,6 +9,7 @@ use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
 use mpss_client::{ProductRequest, ProductResponse};
 use mpss_http::validation::json::Str;
+use mpss_values::{Application, Input, Scope, Yuan};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -33,18 +34,12 @@ pub(crate) struct SpUploadRequest<'a> {
     #[serde(borrow)]
     #[schema(value_type = String, max_length = 100, example = "双色球")]
     title: Str<'a>,
-    /// `bill_payment`, `lottery`, `card_sale`, `shopping`, `pay_per_use` or `ticketing`.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "lottery")]
-    application: Str<'a>,
-    /// The subscribers who may buy it: `local`, `roaming` or `national`.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "local")]
-    scope: Str<'a>,
+    /// Kind of product.
+    application: Input<Application>,
+    /// The subscribers who may buy it.
+    scope: Input<Scope>,
     /// The unit price, in yuan.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "12.30")]
-    price: Str<'a>,
+    price: Input<Yuan>,
     /// The time that the SP has to report the delivery result, in ms. The default depends on the application.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(minimum = 1, maximum = 86_400_000, example = 60_000)]

@@ -6,11 +6,12 @@ use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
 use mpss_core::request_error::RequestError;
+use mpss_domain::Outcome;
 use mpss_domain::cold::ColdRef;
-use mpss_domain::{AwardId, OrderId, Outcome, RefundId};
-use mpss_http::validation::field::AsString;
 use mpss_http::validation::request_id::RequestKey;
 use mpss_http::{ErrorCode, Problem, response};
+use mpss_values as values;
+use mpss_values::SpRequestStatus;
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -25,25 +26,21 @@ pub(crate) struct SpRequestResult {
     /// The SP's request id.
     #[schema(example = "c2b7-0017")]
     request_id: String,
-    /// `done` or `refused`. A request that was never received returns 404.
-    #[schema(example = "done")]
-    status: &'static str,
+    /// Result of an SP's earlier request. A request that was never received returns 404.
+    status: SpRequestStatus,
     /// The error code, if the request was refused.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "refund_exceeds_paid")]
     refused_because: Option<&'static str>,
     /// The order that the request created or changed.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "O20260101120000000-44-00001")]
-    order_id: Option<AsString<OrderId>>,
+    order_id: Option<values::OrderId>,
     /// The refund that the request created.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "R20260101120000000-44-00001")]
-    refund_id: Option<AsString<RefundId>>,
+    refund_id: Option<values::RefundId>,
     /// The award that the request created.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "W20260101120000000-44-00001")]
-    award_id: Option<AsString<AwardId>>,
+    award_id: Option<values::AwardId>,
     /// Position of the decision in the province's log.
     log_index: u64,
 }
@@ -67,7 +64,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
     let reply = reply.ok_or_else(|| Problem::new(ErrorCode::RequestNotFound))?;
     let mut body = SpRequestResult {
         request_id: text.to_owned(),
-        status: "done",
+        status: SpRequestStatus::Done,
         refused_because: None,
         order_id: None,
         refund_id: None,
@@ -75,16 +72,18 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
         log_index: reply.index,
     };
     match reply.outcome {
-        Outcome::Refused(refusal) => (body.status, body.refused_because) = ("refused", Some(refusal.code())),
+        Outcome::Refused(refusal) => {
+            (body.status, body.refused_because) = (SpRequestStatus::Refused, Some(refusal.code()))
+        }
         Outcome::OrderDeclined(order, refusal) => {
-            (body.status, body.refused_because) = ("refused", Some(refusal.code()));
-            body.order_id = Some(AsString(order));
+            (body.status, body.refused_because) = (SpRequestStatus::Refused, Some(refusal.code()));
+            body.order_id = Some(order.into());
         }
-        Outcome::Order(order) => body.order_id = Some(AsString(order)),
+        Outcome::Order(order) => body.order_id = Some(order.into()),
         Outcome::Refund(order, refund) => {
-            (body.order_id, body.refund_id) = (Some(AsString(order)), Some(AsString(refund)));
+            (body.order_id, body.refund_id) = (Some(order.into()), Some(refund.into()));
         }
-        Outcome::Award(award) => body.award_id = Some(AsString(award)),
+        Outcome::Award(award) => body.award_id = Some(award.into()),
         _ => {}
     }
     Ok(response::found(&body))

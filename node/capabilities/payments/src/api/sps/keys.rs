@@ -14,10 +14,12 @@ use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::SpKeyId;
 use mpss_domain::sps::keys::{SetSpKey, SpKey, SpKeyAlgorithm, SpKeyMaterial};
 use mpss_domain::{Command, LogTime, Outcome, Refusal, SpId, command};
-use mpss_http::validation::field::{self, AsString};
+use mpss_http::validation::field;
 use mpss_http::validation::json::Str;
 use mpss_http::{ErrorCode, Problem, response};
 use mpss_secrets::message_signature::VerifyKey;
+use mpss_values as values;
+use mpss_values::SpKeyStatus;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use zeroize::Zeroizing;
@@ -33,33 +35,25 @@ pub(crate) fn routes() -> Vec<Route> {
 /// The permitted length of the secret for the ISAG header.
 const ISAG_SECRET_CHARS: std::ops::RangeInclusive<usize> = 8..=64;
 
-const ALGORITHMS: [(&str, SpKeyAlgorithm); 4] = [
-    (SpKeyAlgorithm::HmacSha256.name(), SpKeyAlgorithm::HmacSha256),
-    (SpKeyAlgorithm::Ed25519.name(), SpKeyAlgorithm::Ed25519),
-    (SpKeyAlgorithm::Sm2Sm3.name(), SpKeyAlgorithm::Sm2Sm3),
-    (SpKeyAlgorithm::IsagMd5.name(), SpKeyAlgorithm::IsagMd5),
-];
-
 fn key_info(sp: SpId, id: SpKeyId, key: &SpKey, now: LogTime) -> SpKeyInfo {
     SpKeyInfo {
-        key_id: id.to_string(),
+        key_id: id.into(),
         signature_key_id: format!("{sp}/{id}"),
-        algorithm: key.algorithm.name().to_owned(),
+        algorithm: key.algorithm.into(),
         public_key: match &key.material {
             SpKeyMaterial::Public(bytes) => Some(hex::encode(bytes)),
             SpKeyMaterial::Secret(_) => None,
         },
         status: match key {
-            _ if key.revoked_at.is_some() => "revoked",
-            _ if key.is_valid_at(now) => "valid",
-            _ if key.is_open_at(now) => "waiting",
-            _ => "expired",
-        }
-        .to_owned(),
-        valid_from: key.valid_from.to_string(),
-        valid_until: key.valid_until.as_ref().map(ToString::to_string),
-        set_at: key.set_at.to_string(),
-        revoked_at: key.revoked_at.as_ref().map(ToString::to_string),
+            _ if key.revoked_at.is_some() => SpKeyStatus::Revoked,
+            _ if key.is_valid_at(now) => SpKeyStatus::Valid,
+            _ if key.is_open_at(now) => SpKeyStatus::Waiting,
+            _ => SpKeyStatus::Expired,
+        },
+        valid_from: key.valid_from.into(),
+        valid_until: key.valid_until.map(Into::into),
+        set_at: key.set_at.into(),
+        revoked_at: key.revoked_at.map(Into::into),
     }
 }
 
@@ -68,11 +62,9 @@ fn key_info(sp: SpId, id: SpKeyId, key: &SpKey, now: LogTime) -> SpKeyInfo {
 #[schema(as = SpKeyChanged)]
 pub(crate) struct SpKeyChanged {
     /// Id of the SP.
-    #[schema(value_type = String, example = "S20260101120000000-44-00001")]
-    sp_id: AsString<SpId>,
+    sp_id: values::SpId,
     /// Id of the key.
-    #[schema(value_type = String, example = "2026-a")]
-    key_id: AsString<SpKeyId>,
+    key_id: values::SpKeyId,
     /// The `keyid` of signatures by this key.
     #[schema(example = "S20260101120000000-44-00001/2026-a")]
     signature_key_id: String,
@@ -82,7 +74,7 @@ pub(crate) struct SpKeyChanged {
 
 impl SpKeyChanged {
     fn new(sp: SpId, key: SpKeyId, log_index: u64) -> Self {
-        Self { sp_id: AsString(sp), key_id: AsString(key), signature_key_id: format!("{sp}/{key}"), log_index }
+        Self { sp_id: sp.into(), key_id: key.into(), signature_key_id: format!("{sp}/{key}"), log_index }
     }
 }
 
@@ -135,7 +127,7 @@ fn material(
 /// The SP's existing keys remain valid. Called by the operator.
 #[utoipa::path(
     post, path = "/v1/sps/{id}/keys", tag = "catalogue", operation_id = "set_sp_key",
-    params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
+    params(("id" = values::SpId, Path, description = "The SP", example = "S20260101120000000-44-00001")),
     request_body = SetKeyRequest<'_>,
     responses((status = 201, description = "Set", body = SpKeyChanged)),
 )]
@@ -143,9 +135,9 @@ pub(crate) async fn set(State(api): State<ApiState>, call: ApiRequest) -> Handle
     let (request, sp): (_, SpId) = (call.key()?, call.id()?);
     let input: SetKeyRequest<'_> = call.json()?;
     let key = key_id(input.key_id.as_str())?;
-    let algorithm = field::choice("algorithm", input.algorithm.as_str(), &ALGORITHMS)?;
-    let time = |field, text: &Option<Str<'_>>| text.as_ref().map(|text| field::time(field, text.as_str())).transpose();
-    let (valid_from, valid_until) = (time("valid_from", &input.valid_from)?, time("valid_until", &input.valid_until)?);
+    let algorithm = field::parse("algorithm", &input.algorithm)?;
+    let valid_from = field::optional("valid_from", &input.valid_from)?;
+    let valid_until = field::optional("valid_until", &input.valid_until)?;
     let material = material(&api, sp, key, algorithm, &input)?;
     let command = Command::SetSpKey(Box::new(SetSpKey { sp, key, algorithm, material, valid_from, valid_until }));
     let reply = api.propose(call.request(request, &input), command).await.map_err(Problem::for_path_resource)?;
@@ -159,7 +151,7 @@ pub(crate) async fn set(State(api): State<ApiState>, call: ApiRequest) -> Handle
 /// Without secrets. Called by the operator.
 #[utoipa::path(
     get, path = "/v1/sps/{id}/keys", tag = "catalogue", operation_id = "list_sp_keys",
-    params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
+    params(("id" = values::SpId, Path, description = "The SP", example = "S20260101120000000-44-00001")),
     responses((status = 200, description = "The keys", body = SpKeysResponse)),
 )]
 pub(crate) async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -192,7 +184,7 @@ pub(crate) struct RevokeKeyRequest<'a> {
 /// Signatures with the key are rejected immediately. Called by the operator.
 #[utoipa::path(
     post, path = "/v1/sps/{id}/keys/revoke", tag = "catalogue", operation_id = "revoke_sp_key",
-    params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
+    params(("id" = values::SpId, Path, description = "The SP", example = "S20260101120000000-44-00001")),
     request_body = RevokeKeyRequest<'_>,
     responses((status = 200, description = "Revoked", body = SpKeyChanged)),
 )]

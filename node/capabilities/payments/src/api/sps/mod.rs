@@ -6,16 +6,18 @@ use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
 use mpss_api::errors::unexpected;
-use mpss_client::AdmitSpRequest;
+use mpss_client::{AdmitSpRequest, SpPage, SpResponse};
 use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::sps::Sp;
 use mpss_domain::sps::admission::RiskGrade;
-use mpss_domain::{Command, LogTime, Outcome, ProvinceId, Refusal, SpId, command};
+use mpss_domain::{Command, Outcome, ProvinceId, Refusal, SpId, command};
 use mpss_http::approval::OperationResult;
-use mpss_http::validation::field::{self, AsString};
+use mpss_http::validation::field;
 use mpss_http::validation::text;
 use mpss_http::{Problem, response};
+use mpss_values as values;
+use mpss_values::SpStatus;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -41,51 +43,21 @@ const PAGE_MAX: usize = 500;
 /// The default page size.
 const PAGE_DEFAULT: usize = 100;
 
-/// An SP.
-#[derive(Debug, Serialize, ToSchema)]
-#[schema(as = Sp)]
-pub(crate) struct SpResponse<'a> {
-    /// The SP's id, which names the province that admitted it.
-    #[schema(value_type = String, example = "S20260101120000000-44-00001")]
-    sp_id: AsString<SpId>,
-    /// The SP's name.
-    name: &'a str,
-    /// The URL that delivery webhooks are posted to.
-    webhook_url: &'a str,
-    /// `active` or `suspended`.
-    #[schema(example = "active")]
-    status: &'static str,
-    /// The risk grade, if the SP was admitted by application: `a`, `b` or `c`.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "b")]
-    risk_grade: Option<&'static str>,
-    /// The province that admitted it.
-    #[schema(value_type = String, example = "44")]
-    province: AsString<ProvinceId>,
-    /// When the SP was admitted.
-    #[schema(value_type = String, format = DateTime)]
-    admitted_at: AsString<LogTime>,
-    /// The log index at which this was read.
-    log_index: u64,
-}
-
-impl<'a> SpResponse<'a> {
-    fn new(sp: &'a Sp, grade: Option<RiskGrade>, log_index: u64) -> Self {
-        Self {
-            sp_id: AsString(sp.id),
-            name: &sp.name,
-            webhook_url: &sp.webhook_url,
-            status: status(sp.suspended),
-            risk_grade: grade.map(RiskGrade::name),
-            province: AsString(sp.id.province().unwrap_or(ProvinceId::NATIONAL)),
-            admitted_at: AsString(sp.admitted_at),
-            log_index,
-        }
+fn sp_response(sp: &Sp, grade: Option<RiskGrade>, log_index: u64) -> SpResponse {
+    SpResponse {
+        sp_id: sp.id.into(),
+        name: sp.name.clone(),
+        webhook_url: sp.webhook_url.clone(),
+        status: status(sp.suspended),
+        risk_grade: grade.map(Into::into),
+        province: sp.id.province().unwrap_or(ProvinceId::NATIONAL).into(),
+        admitted_at: sp.admitted_at.into(),
+        log_index,
     }
 }
 
-const fn status(suspended: bool) -> &'static str {
-    if suspended { "suspended" } else { "active" }
+const fn status(suspended: bool) -> SpStatus {
+    if suspended { SpStatus::Suspended } else { SpStatus::Active }
 }
 
 /// Admit an SP.
@@ -95,7 +67,7 @@ const fn status(suspended: bool) -> &'static str {
 #[utoipa::path(
     post, path = "/v1/sps", tag = "catalogue", operation_id = "admit_sp",
     request_body = AdmitSpRequest<'_>,
-    responses((status = 201, description = "Admitted", body = SpResponse<'_>)),
+    responses((status = 201, description = "Admitted", body = SpResponse)),
 )]
 pub(crate) async fn admit(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let key = call.key()?;
@@ -107,30 +79,16 @@ pub(crate) async fn admit(State(api): State<ApiState>, call: ApiRequest) -> Hand
     let Outcome::Sp(id) = reply.outcome else { return Err(unexpected(&reply)) };
     // The response depends only on the request and the id, so a replay is identical.
     let body = SpResponse {
-        sp_id: AsString(id),
-        name: input.name.as_str(),
-        webhook_url: input.webhook_url.as_str(),
+        sp_id: id.into(),
+        name: input.name.as_str().to_owned(),
+        webhook_url: input.webhook_url.as_str().to_owned(),
         status: status(false),
         risk_grade: None,
-        province: AsString(api.here()),
-        admitted_at: AsString(id.issued_at()),
+        province: api.here().into(),
+        admitted_at: id.issued_at().into(),
         log_index: reply.index,
     };
     Ok(response::created(&body, &reply, &format!("/v1/sps/{id}")))
-}
-
-/// A page of SPs.
-#[derive(Debug, Serialize, ToSchema)]
-#[schema(as = SpPage)]
-pub(crate) struct SpPage<'a> {
-    /// The SPs, ordered by id.
-    sps: Vec<SpResponse<'a>>,
-    /// Cursor of the next page; absent on the last one.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>)]
-    next_cursor: Option<AsString<SpId>>,
-    /// The log index at which this was read.
-    log_index: u64,
 }
 
 /// List SPs.
@@ -139,10 +97,10 @@ pub(crate) struct SpPage<'a> {
 #[utoipa::path(
     get, path = "/v1/sps", tag = "catalogue", operation_id = "list_sps",
     params(
-        ("cursor" = Option<String>, Query, description = "`next_cursor` of the previous page", example = "S20260101120000000-44-00001"),
-        ("limit" = Option<u32>, Query, description = "SPs on the page, 1 to 500; default 100"),
+        ("cursor" = Option<values::SpId>, Query, description = "`next_cursor` of the previous page", example = "S20260101120000000-44-00001"),
+        ("limit" = Option<u32>, Query, minimum = 1, maximum = 500, description = "SPs on the page, 1 to 500; default 100"),
     ),
-    responses((status = 200, description = "A page", body = SpPage<'_>)),
+    responses((status = 200, description = "A page", body = SpPage)),
 )]
 pub(crate) async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let query = call.query(&["cursor", "limit"])?;
@@ -150,18 +108,18 @@ pub(crate) async fn list(State(api): State<ApiState>, call: ApiRequest) -> Handl
     let after: Option<SpId> = query.get("cursor").map(|text| field::id("cursor", text)).transpose()?;
     let view = api.context.replica.read_linearizable(mpss_domain::State::clone).await.map_err(RequestError::from)?;
     let mut found = view.sps().filter(|sp| after.is_none_or(|after| sp.id > after));
-    let sps: Vec<SpResponse<'_>> =
-        found.by_ref().take(limit).map(|sp| SpResponse::new(sp, view.grade_of(sp.id), view.index())).collect();
+    let sps: Vec<SpResponse> =
+        found.by_ref().take(limit).map(|sp| sp_response(sp, view.grade_of(sp.id), view.index())).collect();
     let more = found.next().is_some();
-    let next_cursor = sps.last().filter(|_| more).map(|sp| sp.sp_id);
+    let next_cursor = sps.last().filter(|_| more).map(|sp| sp.sp_id.to_string());
     Ok(response::found(&SpPage { sps, next_cursor, log_index: view.index() }))
 }
 
 /// Get an SP.
 #[utoipa::path(
     get, path = "/v1/sps/{id}", tag = "catalogue", operation_id = "get_sp",
-    params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
-    responses((status = 200, description = "The SP", body = SpResponse<'_>)),
+    params(("id" = values::SpId, Path, description = "The SP", example = "S20260101120000000-44-00001")),
+    responses((status = 200, description = "The SP", body = SpResponse)),
 )]
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.query(&[])?;
@@ -172,7 +130,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
         .read_linearizable(|state| state.sp(id).cloned().map(|sp| (sp, state.grade_of(id), state.index())));
     let found = found.await.map_err(RequestError::from)?;
     let (sp, grade, index) = found.ok_or_else(|| Problem::refused(Refusal::SpNotFound).for_path_resource())?;
-    Ok(response::found(&SpResponse::new(&sp, grade, index)))
+    Ok(response::found(&sp_response(&sp, grade, index)))
 }
 
 /// The result of suspending or resuming an SP.
@@ -180,11 +138,9 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
 #[schema(as = SpStatusChange)]
 pub(crate) struct SpStatusChange {
     /// Id of the SP.
-    #[schema(value_type = String, example = "S20260101120000000-44-00001")]
-    sp_id: AsString<SpId>,
-    /// `active` or `suspended`.
-    #[schema(example = "suspended")]
-    status: &'static str,
+    sp_id: values::SpId,
+    /// Status of an SP.
+    status: SpStatus,
     /// Position in the province's log.
     log_index: u64,
 }
@@ -194,7 +150,7 @@ pub(crate) struct SpStatusChange {
 /// Sales of all its products stop immediately.
 #[utoipa::path(
     post, path = "/v1/sps/{id}/suspend", tag = "catalogue", operation_id = "suspend_sp",
-    params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
+    params(("id" = values::SpId, Path, description = "The SP", example = "S20260101120000000-44-00001")),
     responses((status = 200, description = "Suspended", body = SpStatusChange)),
 )]
 pub(crate) async fn suspend(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -204,7 +160,7 @@ pub(crate) async fn suspend(State(api): State<ApiState>, call: ApiRequest) -> Ha
 /// Resume a suspended SP.
 #[utoipa::path(
     post, path = "/v1/sps/{id}/resume", tag = "catalogue", operation_id = "resume_sp",
-    params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
+    params(("id" = values::SpId, Path, description = "The SP", example = "S20260101120000000-44-00001")),
     responses((status = 200, description = "Resumed", body = SpStatusChange)),
 )]
 pub(crate) async fn resume(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -216,7 +172,7 @@ async fn set_suspended(api: ApiState, call: ApiRequest, suspended: bool) -> Hand
     call.no_body()?;
     let command = Command::SetSpSuspended(command::SetSpSuspended { sp, suspended });
     let reply = api.propose(call.request(key, &()), command).await.map_err(Problem::for_path_resource)?;
-    let body = SpStatusChange { sp_id: AsString(sp), status: status(suspended), log_index: reply.index };
+    let body = SpStatusChange { sp_id: sp.into(), status: status(suspended), log_index: reply.index };
     Ok(response::changed(StatusCode::OK, &body, &reply))
 }
 
@@ -235,7 +191,7 @@ struct WebhookRequest {
 /// Takes effect once a reviewer approves, also for the webhooks that are still queued.
 #[utoipa::path(
     put, path = "/v1/sps/{id}/webhook", tag = "catalogue", operation_id = "set_sp_webhook",
-    params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
+    params(("id" = values::SpId, Path, description = "The SP", example = "S20260101120000000-44-00001")),
     request_body = WebhookRequest,
     responses((status = 200, description = "Approved; the response to a repeated request", body = OperationResult)),
 )]

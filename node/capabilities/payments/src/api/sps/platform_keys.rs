@@ -7,6 +7,7 @@ use mpss_api::api_state::ApiState;
 use mpss_http::{ErrorCode, Problem, response};
 use mpss_secrets::certificate::{AccountingKey, PublicKey};
 use mpss_secrets::platform_keys::{PublishedKey, published};
+use mpss_values::{KeyAlgorithm, PlatformKeyStatus};
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -21,16 +22,14 @@ pub(crate) struct PlatformKeyInfo {
     /// The `keyid` of our signatures.
     #[schema(example = "mpss-2a1b3c4d5e6f7081")]
     key_id: String,
-    /// `ed25519` or `sm2-sm3`.
-    #[schema(example = "ed25519")]
-    algorithm: &'static str,
+    /// Signature algorithm of a key.
+    algorithm: KeyAlgorithm,
     /// In hex: 32 bytes of Ed25519, or an uncompressed point of SM2 (65 bytes).
     #[schema(example = "26b40b8f93fff3d897112f7ebc582b232dbd72517d082fe83cfb30ddce43d1bb")]
     public_key: String,
     /// `signs`: the active webhook key. `published`: the next or previous one. `certifies`: the accounting key, which
     /// signs only day-end certificates and the regulator's reports.
-    #[schema(example = "signs")]
-    status: &'static str,
+    status: PlatformKeyStatus,
     /// `OKP`; with `crv`, `x` and `kid` it makes the accounting key a JWK (RFC 8037).
     #[serde(skip_serializing_if = "Option::is_none")]
     kty: Option<&'static str>,
@@ -49,9 +48,9 @@ impl PlatformKeyInfo {
     fn of(key: PublishedKey) -> Self {
         Self {
             key_id: key.key_id,
-            algorithm: key.algorithm.name(),
+            algorithm: key.algorithm.into(),
             public_key: hex::encode(key.public_key),
-            status: if key.signs { "signs" } else { "published" },
+            status: if key.signs { PlatformKeyStatus::Signs } else { PlatformKeyStatus::Published },
             kty: None,
             crv: None,
             x: None,
@@ -62,9 +61,9 @@ impl PlatformKeyInfo {
     fn of_accounting(key: &PublicKey) -> Self {
         Self {
             key_id: key.kid(),
-            algorithm: "ed25519",
+            algorithm: KeyAlgorithm::Ed25519,
             public_key: hex::encode(key.bytes()),
-            status: "certifies",
+            status: PlatformKeyStatus::Certifies,
             kty: Some("OKP"),
             crv: Some("Ed25519"),
             x: Some(key.x()),

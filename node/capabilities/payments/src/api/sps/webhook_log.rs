@@ -15,6 +15,8 @@ use mpss_domain::audit::events::AuditEvent;
 use mpss_domain::{Effect, EffectId, EffectRow, OrderId, Refusal, SpId, State as ProvinceState};
 use mpss_gateways::sp::WebhookKind;
 use mpss_http::{Problem, response};
+use mpss_values as values;
+use mpss_values::WebhookEvent;
 
 /// The audit action of a manual retry, which has no permission of its own.
 const RETRY_ACTION: &str = "sp.webhook_retry";
@@ -45,9 +47,8 @@ async fn ask_leader(api: &ApiState, call: &ApiRequest) -> Option<HandlerResult> 
     Some(api.leader.forward(call, leader).await)
 }
 
-fn event_name(kind: WebhookKind) -> String {
-    let name = if kind == WebhookKind::Deliver { "deliver" } else { "cancel" };
-    name.to_owned()
+fn event_of(kind: WebhookKind) -> WebhookEvent {
+    if kind == WebhookKind::Deliver { WebhookEvent::Deliver } else { WebhookEvent::Cancel }
 }
 
 /// Returns the order and the type of `row`, if it is a webhook of `sp`.
@@ -65,7 +66,7 @@ fn as_webhook(row: &EffectRow, sp: SpId) -> Option<(&EffectRow, OrderId, Webhook
 /// attempts in memory: it lacks those of other leaders, and those from before its last start.
 #[utoipa::path(
     get, path = "/v1/sps/{id}/webhook-log", tag = "catalogue", operation_id = "get_webhook_log",
-    params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
+    params(("id" = values::SpId, Path, description = "The SP", example = "S20260101120000000-44-00001")),
     responses((status = 200, description = "Pending webhooks and recent attempts", body = WebhookLogResponse)),
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -87,23 +88,23 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (now, wall_time) = (api.context.env.clock.monotonic(), api.wall_time());
     let if_future = |at: Duration| {
         let wait_ms = u64::try_from(at.saturating_sub(now).as_millis()).ok()?;
-        (wait_ms > 0).then(|| wall_time.plus_ms(wait_ms).to_string())
+        (wait_ms > 0).then(|| wall_time.plus_ms(wait_ms).into())
     };
     let webhook_id = |id: EffectId| format!("{}-{}", api.here(), id.0);
     let describe = |attempt: WebhookAttempt| WebhookAttemptInfo {
         webhook_id: webhook_id(attempt.webhook),
-        event: event_name(attempt.kind),
-        order_id: attempt.order.to_string(),
+        event: event_of(attempt.kind),
+        order_id: attempt.order.into(),
         attempt: attempt.number,
-        at: attempt.at.to_string(),
-        result: attempt.result.name().to_owned(),
+        at: attempt.at.into(),
+        result: attempt.result.into(),
         http_status: if let AttemptResult::HttpError(status) = attempt.result { Some(status) } else { None },
     };
     let pending = oldest.into_iter().map(|(row, order, kind)| PendingWebhook {
         webhook_id: webhook_id(row.id),
-        event: event_name(kind),
-        order_id: order.to_string(),
-        created_at: row.at.to_string(),
+        event: event_of(kind),
+        order_id: order.into(),
+        created_at: row.at.into(),
         last_failure: log.last_failure(sp, row.id).map(describe),
         next_attempt_at: schedule.get(&row.id).copied().and_then(if_future),
     });
@@ -122,7 +123,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 /// SP's server has requested with Retry-After still applies.
 #[utoipa::path(
     post, path = "/v1/sps/{id}/webhook-retries", tag = "catalogue", operation_id = "retry_webhooks",
-    params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
+    params(("id" = values::SpId, Path, description = "The SP", example = "S20260101120000000-44-00001")),
     responses((status = 200, description = "Whether the backoff has ended", body = WebhookRetryResponse)),
 )]
 async fn retry(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {

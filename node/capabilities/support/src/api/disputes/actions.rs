@@ -11,10 +11,11 @@ use mpss_core::request_error::{RequestError, accepted};
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::command::{ChangeDispute, DisputeAction};
 use mpss_domain::support::disputes::Dispute;
-use mpss_domain::{Command, DisputeId, OrderId, Outcome, Refusal, Reply, State};
+use mpss_domain::{Command, DisputeId, Outcome, Refusal, Reply, State};
 use mpss_http::query::Query;
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
+use mpss_values::{DisputeEntryAction, DisputeView};
 
 use super::render::{self, Reader};
 use crate::api::attachments;
@@ -22,18 +23,6 @@ use crate::api::work_orders::{caller_request, message};
 
 const PAGE_DEFAULT: usize = 50;
 const PAGE_MAX: usize = 100;
-
-/// A selection of disputes.
-#[derive(Clone, Copy, PartialEq)]
-enum View {
-    Open,
-    ToDecide,
-    Overdue,
-    All,
-}
-
-const VIEWS: [(&str, View); 4] =
-    [("open", View::Open), ("to_decide", View::ToDecide), ("overdue", View::Overdue), ("all", View::All)];
 
 /// Reads the dispute in the path. The access check, or the check of the signature, has made a linearizable read.
 ///
@@ -59,7 +48,7 @@ pub(super) async fn propose(
     let log_index = reply.index;
     let status = api.context.replica.read_at(log_index, |state| Some(state.dispute(id)?.status_at(log_index))).await;
     let status = status.ok().flatten().ok_or(ErrorCode::OutcomeUnknown)?;
-    Ok((reply, DisputeReceiptResponse { dispute_id: id.to_string(), status: status.name().to_owned(), log_index }))
+    Ok((reply, DisputeReceiptResponse { dispute_id: id.into(), status: status.into(), log_index }))
 }
 
 fn command_of(api: &ApiState, call: &ApiRequest, action: DisputeAction) -> Result<Command, Problem> {
@@ -80,16 +69,15 @@ pub(super) fn show(api: &ApiState, call: &ApiRequest) -> HandlerResult {
 pub(super) async fn add_entry(api: &ApiState, call: &ApiRequest) -> HandlerResult {
     let body: DisputeEntryRequest = call.json()?;
     let request = caller_request(call, &body)?;
-    let names = ["answer", "accept", "withdraw", "comment", "appeal"].map(|name| (name, name));
-    let name = field::choice("action", &body.action, &names)?;
+    let name = field::parse("action", &body.action)?;
     let text = body.text.as_deref().map(|text| message("text", text)).transpose()?;
     let action = match (name, text) {
-        ("accept", _) => DisputeAction::Accept,
-        ("withdraw", _) => DisputeAction::Withdraw,
+        (DisputeEntryAction::Accept, _) => DisputeAction::Accept,
+        (DisputeEntryAction::Withdraw, _) => DisputeAction::Withdraw,
         (_, None) => return Err(Problem::field(ErrorCode::MissingField, "text", "this action needs a statement")),
-        ("answer", Some(text)) => DisputeAction::Answer(text),
-        ("appeal", Some(text)) => DisputeAction::Appeal(text),
-        (_, Some(text)) => DisputeAction::Comment(text),
+        (DisputeEntryAction::Answer, Some(text)) => DisputeAction::Answer(text),
+        (DisputeEntryAction::Appeal, Some(text)) => DisputeAction::Appeal(text),
+        (DisputeEntryAction::Comment, Some(text)) => DisputeAction::Comment(text),
     };
     let command = command_of(api, call, action)?;
     respond(api, request, command).await
@@ -123,7 +111,7 @@ pub(super) async fn download(api: &ApiState, call: &ApiRequest) -> HandlerResult
 }
 
 pub(super) async fn list(api: &ApiState, call: &ApiRequest, query: Query) -> HandlerResult {
-    let view = query.get("view").map_or(Ok(View::Open), |name| field::choice("view", name, &VIEWS))?;
+    let view = query.value::<DisputeView>("view")?.unwrap_or(DisputeView::Open);
     let cursor: Option<DisputeId> = query.get("cursor").map(|id| field::id("cursor", id)).transpose()?;
     let (limit, reader) = (query.limit("limit", PAGE_DEFAULT, PAGE_MAX)?, Reader::of(call)?);
     let is_everywhere = query.flag("everywhere")? && call.may_delegate();
@@ -137,14 +125,14 @@ pub(super) async fn list(api: &ApiState, call: &ApiRequest, query: Query) -> Han
                 Box::new(rows.into_iter().rev())
             }
             (Reader::Merchant(sp), _) => Box::new(state.disputes_of_sp(sp, cursor)),
-            (Reader::Staff(_), View::All) => Box::new(state.disputes(cursor)),
+            (Reader::Staff(_), DisputeView::All) => Box::new(state.disputes(cursor)),
             (Reader::Staff(_), _) => Box::new(state.open_disputes(cursor)),
         };
         let is_in_view = |row: &Dispute| match view {
-            View::Open => row.is_open(),
-            View::ToDecide => row.awaits_decision(),
-            View::Overdue => render::is_overdue(state, row),
-            View::All => true,
+            DisputeView::Open => row.is_open(),
+            DisputeView::ToDecide => row.awaits_decision(),
+            DisputeView::Overdue => render::is_overdue(state, row),
+            DisputeView::All => true,
         };
         let rows = rows.filter(|row| is_in_view(row) && reader.may_read(state, row));
         rows.take(limit + 1).map(|row| (!row.id.bits(), None, render::summary(state, row, reader))).collect()
@@ -156,13 +144,13 @@ pub(super) async fn list(api: &ApiState, call: &ApiRequest, query: Query) -> Han
         let (target, others) = (disputes::disputes(&filters.collect::<Vec<_>>()).path, api.other_provinces());
         for (province, page) in api.ask_provinces::<DisputeListResponse>(call, &others, &target).await {
             let Ok(page) = page else {
-                missing_provinces.push(province.to_string());
+                missing_provinces.push(province.into());
                 continue;
             };
             has_more |= page.next_cursor.is_some();
             // A province can list only the disputes of its own orders, and cannot move the cursor back.
             rows.extend(page.disputes.into_iter().take(limit).filter_map(|row| {
-                let (id, order) = (row.dispute_id.parse::<DisputeId>().ok()?, row.order_id.parse::<OrderId>().ok()?);
+                let (id, order) = (row.dispute_id.value(), row.order_id.value());
                 let is_own = [id.province(), order.province()] == [Some(province); 2];
                 (is_own && cursor.is_none_or(|cursor| id < cursor)).then_some((!id.bits(), Some(province), row))
             }));
@@ -170,6 +158,6 @@ pub(super) async fn list(api: &ApiState, call: &ApiRequest, query: Query) -> Han
     }
     has_more |= rows.len() > limit;
     let disputes = merged_page(rows, limit);
-    let next_cursor = disputes.last().filter(|_| has_more).map(|row| row.dispute_id.clone());
+    let next_cursor = disputes.last().filter(|_| has_more).map(|row| row.dispute_id.to_string());
     Ok(response::found(&DisputeListResponse { disputes, next_cursor, missing_provinces }))
 }

@@ -16,12 +16,11 @@ use mpss_client::support::disputes::{
 };
 use mpss_core::request_error::RequestError;
 use mpss_domain::command::{DecideDispute, OpenDispute};
-use mpss_domain::support::disputes::DisputeReason;
 use mpss_domain::{Command, DisputeId, OrderId, Refusal, State as ProvinceState};
 use mpss_http::approval::OperationResult;
-use mpss_http::validation::amount::amount;
 use mpss_http::validation::field;
 use mpss_http::{Problem, response};
+use mpss_values as values;
 
 use self::render::Reader;
 use crate::api::work_orders::message;
@@ -47,7 +46,7 @@ pub(crate) fn routes() -> Vec<Route> {
 /// policy's working days, the buyer is refunded.
 #[utoipa::path(
     post, path = "/v1/orders/{id}/disputes", tag = "support", operation_id = "open_dispute",
-    params(("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001")),
+    params(("id" = values::OrderId, Path, description = "The order", example = "O20260101120000000-44-00001")),
     request_body = OpenDisputeRequest,
     responses((status = 201, description = "Opened", body = DisputeReceiptResponse)),
 )]
@@ -55,12 +54,10 @@ async fn open(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let key = call.key()?;
     let order = call.id::<OrderId>()?;
     let body = call.json::<OpenDisputeRequest>()?;
-    let grounds = DisputeReason::ALL.iter().filter(|reason| **reason != DisputeReason::Chargeback);
-    let grounds: Vec<_> = grounds.map(|reason| (reason.name(), *reason)).collect();
     let command = OpenDispute {
         order,
-        amount: body.amount.as_deref().map(|text| amount("amount", text)).transpose()?,
-        reason: field::choice("reason", &body.reason, &grounds)?,
+        amount: field::optional("amount", &body.amount)?,
+        reason: field::parse("reason", &body.reason)?,
         text: message("text", &body.text)?,
     };
     let (reply, receipt) =
@@ -73,7 +70,7 @@ async fn open(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 /// Also says how much the buyer can claim now, or why the order cannot be disputed.
 #[utoipa::path(
     get, path = "/v1/orders/{id}/disputes", tag = "support", operation_id = "list_order_disputes",
-    params(("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001")),
+    params(("id" = values::OrderId, Path, description = "The order", example = "O20260101120000000-44-00001")),
     responses((status = 200, description = "The disputes", body = OrderDisputesResponse)),
 )]
 async fn of_order(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -83,7 +80,7 @@ async fn of_order(State(api): State<ApiState>, call: ApiRequest) -> HandlerResul
         let disputable = state.disputable(order);
         Some(OrderDisputesResponse {
             disputes: state.disputes_of_order(order).map(|row| render::summary(state, row, reader)).collect(),
-            disputable: disputable.ok().map(|most| most.to_string()),
+            disputable: disputable.ok().map(Into::into),
             obstacle: disputable.err().map(|refusal| Bilingual::new(refusal.message_zh(), refusal.message_en())),
         })
     };
@@ -97,10 +94,10 @@ async fn of_order(State(api): State<ApiState>, call: ApiRequest) -> HandlerResul
 #[utoipa::path(
     get, path = "/v1/disputes", tag = "support", operation_id = "list_disputes",
     params(
-        ("view" = Option<String>, Query, description = "`open` (the default), `to_decide`, `overdue` or `all`", example = "open"),
+        ("view" = Option<values::DisputeView>, Query, description = "`open` (the default), `to_decide`, `overdue` or `all`", example = "open"),
         ("everywhere" = Option<bool>, Query, description = "For customer-service staff: also ask the other provinces"),
-        ("cursor" = Option<String>, Query, description = "The cursor from the previous page", example = "E20260101120000000-44-00001"),
-        ("limit" = Option<u32>, Query, description = "Maximum number of disputes, 1 to 100; default 50"),
+        ("cursor" = Option<values::DisputeId>, Query, description = "The cursor from the previous page", example = "E20260101120000000-44-00001"),
+        ("limit" = Option<u32>, Query, minimum = 1, maximum = 100, description = "Maximum number of disputes, 1 to 100; default 50"),
     ),
     responses((status = 200, description = "A page of disputes", body = DisputeListResponse)),
 )]
@@ -112,7 +109,7 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 /// Read a dispute.
 #[utoipa::path(
     get, path = "/v1/disputes/{id}", tag = "support", operation_id = "get_dispute",
-    params(("id" = String, Path, description = "The dispute", example = "E20260101120000000-44-00001")),
+    params(("id" = values::DisputeId, Path, description = "The dispute", example = "E20260101120000000-44-00001")),
     responses((status = 200, description = "The dispute with its history", body = DisputeResponse)),
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -125,7 +122,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 /// after their own identity check of the buyer.
 #[utoipa::path(
     post, path = "/v1/disputes/{id}/entries", tag = "support", operation_id = "add_dispute_entry",
-    params(("id" = String, Path, description = "The dispute", example = "E20260101120000000-44-00001")),
+    params(("id" = values::DisputeId, Path, description = "The dispute", example = "E20260101120000000-44-00001")),
     request_body = DisputeEntryRequest,
     responses((status = 200, description = "Recorded", body = DisputeReceiptResponse)),
 )]
@@ -139,7 +136,7 @@ async fn add_entry(State(api): State<ApiState>, call: ApiRequest) -> HandlerResu
 #[utoipa::path(
     post, path = "/v1/disputes/{id}/attachments", tag = "support", operation_id = "attach_to_dispute",
     params(
-        ("id" = String, Path, description = "The dispute", example = "E20260101120000000-44-00001"),
+        ("id" = values::DisputeId, Path, description = "The dispute", example = "E20260101120000000-44-00001"),
         ("name" = String, Query, description = "The file name", example = "receipt.png"),
     ),
     request_body(content = String, content_type = "application/octet-stream"),
@@ -153,8 +150,8 @@ async fn attach(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult 
 #[utoipa::path(
     get, path = "/v1/disputes/{id}/attachments/{number}", tag = "support", operation_id = "get_dispute_attachment",
     params(
-        ("id" = String, Path, description = "The dispute", example = "E20260101120000000-44-00001"),
-        ("number" = u32, Path, description = "The position among the files, 1 to 20", example = 1),
+        ("id" = values::DisputeId, Path, description = "The dispute", example = "E20260101120000000-44-00001"),
+        ("number" = u32, Path, minimum = 1, maximum = 20, description = "The position among the files, 1 to 20", example = 1),
     ),
     responses((status = 200, description = "The file", body = String, content_type = "application/octet-stream")),
 )]
@@ -167,7 +164,7 @@ async fn download(State(api): State<ApiState>, call: ApiRequest) -> HandlerResul
 /// For the second line. It needs a checker from the policy's disputed amount, and if it awards less than was refunded.
 #[utoipa::path(
     post, path = "/v1/disputes/{id}/decision", tag = "support", operation_id = "decide_dispute",
-    params(("id" = String, Path, description = "The dispute", example = "E20260101120000000-44-00001")),
+    params(("id" = values::DisputeId, Path, description = "The dispute", example = "E20260101120000000-44-00001")),
     request_body = DisputeDecisionRequest,
     responses(
         (status = 200, description = "Decided", body = OperationResult),
@@ -179,7 +176,7 @@ async fn decide(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult 
     let command = DecideDispute {
         dispute: call.id()?,
         version: field::within("version", body.version, 1..=1_000)?,
-        amount: amount("amount", &body.amount)?,
+        amount: field::parse("amount", &body.amount)?,
         reason: message("text", &body.text)?,
     };
     submit(&api, call.request(key, &body), Command::DecideDispute(Box::new(command)), None).await

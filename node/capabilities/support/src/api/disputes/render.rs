@@ -9,6 +9,7 @@ use mpss_domain::staff::{Permission, Principal};
 use mpss_domain::support::disputes::{Dispute, DisputeParty, DisputeStatus};
 use mpss_domain::{Msisdn, SpId, State};
 use mpss_http::Problem;
+use mpss_values::{DisputeActionKind, PhoneNumber};
 
 use crate::api::attachments;
 
@@ -72,45 +73,47 @@ pub(super) fn summary(state: &State, row: &Dispute, reader: Reader<'_>) -> Dispu
     };
     let shows_compensation = row.compensated.is_positive() && !matches!(reader, Reader::Subscriber(..));
     DisputeResponse {
-        dispute_id: row.id.to_string(),
+        dispute_id: row.id.into(),
         version: row.version(),
-        order_id: row.order.to_string(),
+        order_id: row.order.into(),
         title: row.title.clone(),
-        sp_id: row.sp.to_string(),
+        sp_id: row.sp.into(),
         sp_name: state.sp(row.sp).map(|sp| sp.name.clone()).unwrap_or_default(),
-        msisdn: if is_merchant { row.msisdn.masked() } else { row.msisdn.to_string() },
-        home_province: row.home.to_string(),
-        reason: row.reason.name().to_owned(),
-        status: row.status.name().to_owned(),
-        outcome: row.outcome.map(|outcome| outcome.name().to_owned()),
-        amount: row.amount.to_string(),
-        awarded: row.awarded.to_string(),
-        refunded: row.refunded.to_string(),
-        compensated: shows_compensation.then(|| row.compensated.to_string()),
-        opened_at: row.id.issued_at().to_string(),
-        due: due.map(|due| due.to_string()),
+        msisdn: if is_merchant { PhoneNumber::masked(row.msisdn) } else { row.msisdn.into() },
+        home_province: row.home.into(),
+        reason: row.reason.into(),
+        status: row.status.into(),
+        outcome: row.outcome.map(Into::into),
+        amount: row.amount.into(),
+        awarded: row.awarded.into(),
+        refunded: row.refunded.into(),
+        compensated: shows_compensation.then(|| row.compensated.into()),
+        opened_at: row.id.issued_at().into(),
+        due: due.map(Into::into),
         is_overdue: is_overdue(state, row),
-        difference_id: row.chargeback.filter(|_| reader.is_staff()).map(|chargeback| chargeback.difference.to_string()),
-        adjustment_id: row.adjustment.filter(|_| reader.is_staff()).map(|id| id.to_string()),
-        work_order_id: state.work_order_of_dispute(row.order, row.id).filter(|_| !is_merchant).map(|id| id.to_string()),
-        ..DisputeResponse::default()
+        difference_id: row.chargeback.filter(|_| reader.is_staff()).map(|chargeback| chargeback.difference.into()),
+        adjustment_id: row.adjustment.filter(|_| reader.is_staff()).map(Into::into),
+        work_order_id: state.work_order_of_dispute(row.order, row.id).filter(|_| !is_merchant).map(Into::into),
+        history: Vec::new(),
+        evidence: Vec::new(),
+        actions: Vec::new(),
     }
 }
 
 /// Returns the whole dispute.
 pub(super) fn details(state: &State, row: &Dispute, reader: Reader<'_>) -> DisputeResponse {
     let history = row.history.iter().map(|entry| DisputeEntry {
-        at: entry.at.to_string(),
-        event: entry.event.name().to_owned(),
-        party: entry.party.map(|party| party.name().to_owned()),
+        at: entry.at.into(),
+        event: entry.event.into(),
+        party: entry.party.map(Into::into),
         by: Some(entry.by.clone()).filter(|by| reader.is_staff() && by != "node" && !by.starts_with("sp:")),
-        awarded: entry.amount.to_string(),
+        awarded: entry.amount.into(),
         text: reader.text(&entry.text),
     });
     let evidence = (1..).zip(&row.evidence).map(|(number, evidence)| {
         let mut file = attachments::info(&evidence.file);
         file.name = reader.text(&file.name);
-        DisputeEvidence { number, party: evidence.party.name().to_owned(), at: evidence.at.to_string(), file }
+        DisputeEvidence { number, party: evidence.party.into(), at: evidence.at.into(), file }
     });
     DisputeResponse {
         history: history.collect(),
@@ -120,7 +123,7 @@ pub(super) fn details(state: &State, row: &Dispute, reader: Reader<'_>) -> Dispu
     }
 }
 
-fn actions(state: &State, row: &Dispute, reader: Reader<'_>) -> Vec<String> {
+fn actions(state: &State, row: &Dispute, reader: Reader<'_>) -> Vec<DisputeActionKind> {
     let (party, is_merchant) = (reader.party(), reader.party() == DisputeParty::Merchant);
     let (is_party, is_second_line) = match reader {
         Reader::Staff(user) => (user.may_initiate(Permission::DisputeAnswer), state.is_second_line(user)),
@@ -130,14 +133,14 @@ fn actions(state: &State, row: &Dispute, reader: Reader<'_>) -> Vec<String> {
         Reader::Staff(user) => state.identity_proof(row.msisdn, user.name, state.now()).is_some(),
         _ => true,
     };
-    let all = [
-        ("answer", is_merchant && row.may_be_answered()),
-        ("accept", is_merchant && row.may_be_decided()),
-        ("appeal", is_party && row.may_appeal(party, state.now())),
-        ("comment", is_party && row.status != DisputeStatus::Closed),
-        ("attach", is_party && state.check_evidence(row.id, party).is_ok()),
-        ("withdraw", is_party && is_identified && !is_merchant && row.may_be_withdrawn()),
-        ("decide", is_second_line && row.may_be_decided()),
+    let all: [(DisputeActionKind, bool); _] = [
+        (DisputeActionKind::Answer, is_merchant && row.may_be_answered()),
+        (DisputeActionKind::Accept, is_merchant && row.may_be_decided()),
+        (DisputeActionKind::Appeal, is_party && row.may_appeal(party, state.now())),
+        (DisputeActionKind::Comment, is_party && row.status != DisputeStatus::Closed),
+        (DisputeActionKind::Attach, is_party && state.check_evidence(row.id, party).is_ok()),
+        (DisputeActionKind::Withdraw, is_party && is_identified && !is_merchant && row.may_be_withdrawn()),
+        (DisputeActionKind::Decide, is_second_line && row.may_be_decided()),
     ];
-    all.into_iter().filter(|(_, is_possible)| *is_possible).map(|(name, _)| name.to_owned()).collect()
+    all.into_iter().filter(|(_, is_possible)| *is_possible).map(|(action, _)| action).collect()
 }

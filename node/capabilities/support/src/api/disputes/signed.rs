@@ -8,6 +8,7 @@ use mpss_api::api_state::ApiState;
 use mpss_client::support::disputes::{
     DisputeEntryRequest, DisputeListResponse, DisputeReceiptResponse, DisputeResponse,
 };
+use mpss_values as values;
 
 use super::actions;
 
@@ -27,9 +28,9 @@ pub(super) fn routes() -> Vec<Route> {
 #[utoipa::path(
     get, path = "/v1/sp/disputes", tag = "sp", operation_id = "sp_list_disputes",
     params(
-        ("view" = Option<String>, Query, description = "`open` (the default), `to_decide`, `overdue` or `all`", example = "open"),
-        ("cursor" = Option<String>, Query, description = "The cursor from the previous page", example = "E20260101120000000-44-00001"),
-        ("limit" = Option<u32>, Query, description = "Maximum number of disputes, 1 to 100; default 50"),
+        ("view" = Option<values::DisputeView>, Query, description = "`open` (the default), `to_decide`, `overdue` or `all`", example = "open"),
+        ("cursor" = Option<values::DisputeId>, Query, description = "The cursor from the previous page", example = "E20260101120000000-44-00001"),
+        ("limit" = Option<u32>, Query, minimum = 1, maximum = 100, description = "Maximum number of disputes, 1 to 100; default 50"),
     ),
     responses((status = 200, description = "A page of disputes", body = DisputeListResponse)),
 )]
@@ -43,7 +44,7 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 /// Signed.
 #[utoipa::path(
     get, path = "/v1/sp/disputes/{id}", tag = "sp", operation_id = "sp_get_dispute",
-    params(("id" = String, Path, description = "The dispute", example = "E20260101120000000-44-00001")),
+    params(("id" = values::DisputeId, Path, description = "The dispute", example = "E20260101120000000-44-00001")),
     responses((status = 200, description = "The dispute with its history", body = DisputeResponse)),
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -55,7 +56,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 /// Only an answer contests the claim; a comment or a file does not stop the deadline. Signed.
 #[utoipa::path(
     post, path = "/v1/sp/disputes/{id}/entries", tag = "sp", operation_id = "sp_add_dispute_entry",
-    params(("id" = String, Path, description = "The dispute", example = "E20260101120000000-44-00001")),
+    params(("id" = values::DisputeId, Path, description = "The dispute", example = "E20260101120000000-44-00001")),
     request_body = DisputeEntryRequest,
     responses((status = 200, description = "Recorded", body = DisputeReceiptResponse)),
 )]
@@ -69,7 +70,7 @@ async fn add_entry(State(api): State<ApiState>, call: ApiRequest) -> HandlerResu
 #[utoipa::path(
     post, path = "/v1/sp/disputes/{id}/attachments", tag = "sp", operation_id = "sp_attach_to_dispute",
     params(
-        ("id" = String, Path, description = "The dispute", example = "E20260101120000000-44-00001"),
+        ("id" = values::DisputeId, Path, description = "The dispute", example = "E20260101120000000-44-00001"),
         ("name" = String, Query, description = "The file name", example = "receipt.png"),
     ),
     request_body(content = String, content_type = "application/octet-stream"),
@@ -85,8 +86,8 @@ async fn attach(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult 
 #[utoipa::path(
     get, path = "/v1/sp/disputes/{id}/attachments/{number}", tag = "sp", operation_id = "sp_get_dispute_attachment",
     params(
-        ("id" = String, Path, description = "The dispute", example = "E20260101120000000-44-00001"),
-        ("number" = u32, Path, description = "The position among the files, 1 to 20", example = 1),
+        ("id" = values::DisputeId, Path, description = "The dispute", example = "E20260101120000000-44-00001"),
+        ("number" = u32, Path, minimum = 1, maximum = 20, description = "The position among the files, 1 to 20", example = 1),
     ),
     responses((status = 200, description = "The file", body = String, content_type = "application/octet-stream")),
 )]

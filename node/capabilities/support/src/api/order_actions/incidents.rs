@@ -16,13 +16,12 @@ use mpss_domain::orders::{IncidentResult, OrderEvent};
 use mpss_domain::staff::{ApprovalRequest, ApprovalStatus, Permission, Role};
 use mpss_domain::{ApprovalId, Command, LogTime, Money, OrderId, Outcome, Refusal, State as ProvinceState};
 use mpss_http::approval::{OperationResult, operation_result};
-use mpss_http::validation::amount::amount;
 use mpss_http::validation::{field, text};
 use mpss_http::{Problem, response};
+use mpss_values as values;
+use mpss_values::IncidentOrderStatus;
 
 use super::texts;
-
-const CANCELLED: &str = "cancelled";
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
@@ -44,10 +43,10 @@ async fn refund(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult 
     let (key, input) = (call.key()?, call.json::<RefundIncidentRequest>()?);
     field::within("order_ids", input.order_ids.len(), 1..=RefundIncident::ORDERS_MAX)?;
     let mut orders: Vec<OrderId> =
-        input.order_ids.iter().map(|id| field::id("order_ids", id)).collect::<Result<_, _>>()?;
+        input.order_ids.iter().map(|id| field::parse("order_ids", id)).collect::<Result<_, _>>()?;
     let mut seen = BTreeSet::new();
     orders.retain(|id| seen.insert(*id));
-    let each = input.amount.as_deref().map(|text| amount("amount", text)).transpose()?;
+    let each = field::optional("amount", &input.amount)?;
     let note = text::text("reason", &input.reason, text::REASON_CHARS_MAX)?;
     let first = orders[0].province();
     if let Some(serving) = api.remote_province(first).filter(|_| orders.iter().all(|id| id.province() == first)) {
@@ -71,7 +70,7 @@ async fn refund(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult 
 /// Before the approval, each order has the result that it would get now.
 #[utoipa::path(
     get, path = "/v1/approvals/{id}/orders", tag = "support", operation_id = "get_incident",
-    params(("id" = String, Path, description = "The approval request of the incident", example = "M20260101120000000-44-00001")),
+    params(("id" = values::ApprovalId, Path, description = "The approval request of the incident", example = "M20260101120000000-44-00001")),
     responses((status = 200, description = "The incident, which is retained for a week", body = Incident)),
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -101,36 +100,40 @@ fn incident(state: &ProvinceState, row: &ApprovalRequest, now: LogTime) -> Optio
     for (position, &(id, amount)) in command.refunds.iter().enumerate() {
         let status = match (results.get(position), row.status) {
             (Some(result), _) => progress(state, result),
-            (None, ApprovalStatus::Pending) => state.check_incident_refund(id, amount, now).map(|()| "waiting"),
-            (None, ApprovalStatus::Failed(..)) => state.check_incident_refund(id, amount, now).map(|()| CANCELLED),
-            (None, _) => Ok(CANCELLED),
+            (None, ApprovalStatus::Pending) => {
+                state.check_incident_refund(id, amount, now).map(|()| IncidentOrderStatus::Waiting)
+            }
+            (None, ApprovalStatus::Failed(..)) => {
+                state.check_incident_refund(id, amount, now).map(|()| IncidentOrderStatus::Cancelled)
+            }
+            (None, _) => Ok(IncidentOrderStatus::Cancelled),
         };
-        if status.is_ok_and(|status| status != CANCELLED) {
+        if status.is_ok_and(|status| status != IncidentOrderStatus::Cancelled) {
             total += amount;
         }
         let order = state.order(id);
         orders.push(IncidentOrder {
-            order_id: id.to_string(),
-            msisdn: order.map(|order| order.msisdn.to_string()),
+            order_id: id.into(),
+            msisdn: order.map(|order| order.msisdn.into()),
             title: order.and_then(|order| state.terms_of(order)).map(|terms| terms.title.clone()),
-            amount: amount.to_string(),
-            status: status.unwrap_or("refused").to_owned(),
+            amount: amount.into(),
+            status: status.unwrap_or(IncidentOrderStatus::Refused),
             refusal: status.err().map(|refusal| refusal.code().to_owned()),
             text: status.err().map(|refusal| texts::refusal(refusal, order.map(|order| order.status))),
         });
     }
-    Some(Incident { amount: total.to_string(), maker: row.maker.to_string(), reason: mask_text(&command.note), orders })
+    Some(Incident { amount: total.into(), maker: row.maker.to_string(), reason: mask_text(&command.note), orders })
 }
 
 /// Returns the status of an approved refund, which another home province may have yet to answer, or have declined.
-fn progress(state: &ProvinceState, result: &IncidentResult) -> Result<&'static str, Refusal> {
+fn progress(state: &ProvinceState, result: &IncidentResult) -> Result<IncidentOrderStatus, Refusal> {
     let refund = result.refund?;
     // An order is pruned only when it is final.
-    let Some(order) = state.order(result.order) else { return Ok("refunded") };
+    let Some(order) = state.order(result.order) else { return Ok(IncidentOrderStatus::Refunded) };
     let end = order.timeline.iter().find_map(|entry| match entry.event {
-        OrderEvent::Refunded(id, _) if id == refund => Some(Ok("refunded")),
+        OrderEvent::Refunded(id, _) if id == refund => Some(Ok(IncidentOrderStatus::Refunded)),
         OrderEvent::RefundDeclined(id, refusal) if id == refund => Some(Err(refusal)),
         _ => None,
     });
-    end.unwrap_or(Ok("pending"))
+    end.unwrap_or(Ok(IncidentOrderStatus::Pending))
 }

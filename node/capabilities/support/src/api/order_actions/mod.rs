@@ -10,13 +10,13 @@ use mpss_client::support::Bilingual;
 use mpss_client::support::order_actions::{OrderAction, OrderActions};
 use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::IssuedId;
-use mpss_domain::{LogTime, Money, OrderId, OrderStatus, PaymentId, Refusal, State as ProvinceState};
+use mpss_domain::{LogTime, Money, OrderId, OrderStatus, Refusal, State as ProvinceState};
 use mpss_http::{ErrorCode, Problem, response};
+use mpss_values as values;
+use mpss_values::OrderActionKind;
 
 mod incidents;
 mod texts;
-
-use texts::{DELIVERY, REFUND, REVERSAL};
 
 pub(crate) fn routes() -> Vec<Route> {
     let mut routes = vec![route!(show, OrderRead).gathered().delegated()];
@@ -30,7 +30,7 @@ pub(crate) fn routes() -> Vec<Route> {
 /// account to which the money would return. It may still decline a refund, for example after a chargeback.
 #[utoipa::path(
     get, path = "/v1/orders/{id}/actions", tag = "support", operation_id = "list_order_actions",
-    params(("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001")),
+    params(("id" = values::OrderId, Path, description = "The order", example = "O20260101120000000-44-00001")),
     responses((status = 200, description = "The actions", body = OrderActions)),
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -55,7 +55,8 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     };
     // Only the home province knows the account.
     let is_staff = call.caller.principal().is_some_and(|principal| !principal.is_external());
-    if is_staff && let Ok(payment) = body.payment_id.parse::<PaymentId>() {
+    if is_staff {
+        let payment = body.payment_id.value();
         let read = |state: &ProvinceState| texts::account(state, id, payment);
         if let Ok(Some(account)) = replica.read_with_cold(&[payment.into()], read).await {
             describe_effects(&mut body, &account);
@@ -66,22 +67,24 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 
 fn actions_of(state: &ProvinceState, id: OrderId, now: LogTime) -> Option<OrderActions> {
     let order = state.order(id)?;
-    let mut results =
-        vec![(REFUND, state.full_refund(id, now)), (REVERSAL, state.check_reversal(id, now).map(|()| order.amount))];
+    let mut results = vec![
+        (OrderActionKind::RefundOrder, state.full_refund(id, now)),
+        (OrderActionKind::ReverseOrder, state.check_reversal(id, now).map(|()| order.amount)),
+    ];
     // In any other status, a delivery result is ignored instead of refused.
     if order.status == OrderStatus::Delivering {
-        results.push((DELIVERY, Ok(order.amount)));
+        results.push((OrderActionKind::RecordDelivery, Ok(order.amount)));
     }
-    let action = |(action, result): (&str, Result<Money, Refusal>)| OrderAction {
-        action: action.to_owned(),
-        amount: result.ok().map(|amount| amount.to_string()),
+    let action = |(action, result): (OrderActionKind, Result<Money, Refusal>)| OrderAction {
+        action,
+        amount: result.ok().map(Into::into),
         refusal: result.err().map(|refusal| refusal.code().to_owned()),
         text: result.err().map(|refusal| texts::refusal(refusal, Some(order.status))).unwrap_or_default(),
     };
     let mut body = OrderActions {
-        order_id: id.to_string(),
-        payment_id: order.payment.to_string(),
-        status: order.status.name().to_owned(),
+        order_id: id.into(),
+        payment_id: order.payment.into(),
+        status: order.status.into(),
         actions: results.into_iter().map(action).collect(),
     };
     describe_effects(&mut body, &Bilingual::new("原付款账户", "the account that paid"));
@@ -92,7 +95,7 @@ fn actions_of(state: &ProvinceState, id: OrderId, now: LogTime) -> Option<OrderA
 fn describe_effects(body: &mut OrderActions, account: &Bilingual) {
     for action in &mut body.actions {
         if let Some(amount) = &action.amount {
-            action.text = texts::effect(&action.action, &body.status, amount, account);
+            action.text = texts::effect(action.action, body.status, *amount, account);
         }
     }
 }

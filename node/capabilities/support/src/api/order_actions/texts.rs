@@ -3,11 +3,8 @@
 use mpss_client::support::Bilingual;
 use mpss_domain::rails::funding::FundingSource;
 use mpss_domain::{OrderId, OrderStatus, PaymentId, Refusal, State};
-
-// The ids of the operations.
-pub(super) const REFUND: &str = "refund_order";
-pub(super) const REVERSAL: &str = "reverse_order";
-pub(super) const DELIVERY: &str = "record_delivery";
+use mpss_values as values;
+use mpss_values::{OrderActionKind, Yuan};
 
 /// Returns the name of the account that has paid `order`, if the account is in this province.
 pub(super) fn account(state: &State, order: OrderId, payment: PaymentId) -> Option<Bilingual> {
@@ -26,20 +23,25 @@ pub(super) fn account(state: &State, order: OrderId, payment: PaymentId) -> Opti
 }
 
 /// Returns the effect of a possible action on an order with this status. `amount` is in yuan.
-pub(super) fn effect(action: &str, status: &str, amount: &str, account: &Bilingual) -> Bilingual {
+pub(super) fn effect(
+    action: OrderActionKind,
+    status: values::OrderStatus,
+    amount: Yuan,
+    account: &Bilingual,
+) -> Bilingual {
     let Bilingual { zh, en } = account;
     match (action, status) {
-        (REFUND, _) => Bilingual::new(
+        (OrderActionKind::RefundOrder, _) => Bilingual::new(
             format!("{amount} 元退回{zh}，从商户的结算款中扣回。"),
             format!("{amount} yuan goes back to {en}, and is deducted from the merchant's settlement."),
         ),
-        (DELIVERY, _) => Bilingual::new(
+        (OrderActionKind::RecordDelivery, _) => Bilingual::new(
             format!("代商户登记发货结果：接受则订单完成；拒绝则 {amount} 元退回{zh}。"),
             format!(
                 "Records the merchant's answer. If it accepted, the order is complete; if it refused, {amount} yuan goes back to {en}."
             ),
         ),
-        (_, "delivering" | "delivered") => Bilingual::new(
+        (_, values::OrderStatus::Delivering | values::OrderStatus::Delivered) => Bilingual::new(
             format!("撤销整笔订单，{amount} 元退回{zh}。"),
             format!("The whole order is cancelled, and {amount} yuan goes back to {en}."),
         ),

@@ -10,10 +10,10 @@ use mpss_domain::ledger::LedgerAccount;
 use mpss_domain::state::journal::{JournalBody, PostingReason};
 use mpss_domain::support::recovery::{IdDocumentCheck, RECENT_ORDER_MS};
 use mpss_domain::{BusinessDay, JournalRecord, Money, Msisdn, OrderId, RailName, RecordPosition, State};
-use mpss_http::validation::amount::amount;
 use mpss_http::validation::{field, text};
 use mpss_http::{ErrorCode, Problem};
 use mpss_secrets::card_cipher::identity::IdDocumentEnd;
+use mpss_values as values;
 
 /// Number of records in one journal read.
 const RECORDS_PER_READ: usize = 128;
@@ -26,9 +26,6 @@ enum TopUpMethod {
     RechargeCard,
     BankCard,
 }
-
-const METHODS: [(&str, TopUpMethod); 3] =
-    [("cash", TopUpMethod::Cash), ("recharge_card", TopUpMethod::RechargeCard), ("bank_card", TopUpMethod::BankCard)];
 
 /// Parses the field `id_document_end`. The error never echoes the input.
 fn id_document_end(given: &Secret<'_>) -> Result<IdDocumentEnd, Problem> {
@@ -46,16 +43,17 @@ pub(super) async fn verify_id_document(
     Ok(Some(api.home.verify_id_document(msisdn, &end).await.map_err(Problem::from_read_error)?))
 }
 
-fn day(name: &'static str, text: &str) -> Result<BusinessDay, Problem> {
-    text.parse::<BusinessDay>().map_err(|error| Problem::field(ErrorCode::InvalidTime, name, error.0))
-}
-
 fn parse_top_up(answer: &TopUpAnswer) -> Result<(TopUpMethod, BusinessDay), Problem> {
-    Ok((field::choice("last_top_up.method", &answer.method, &METHODS)?, day("last_top_up.day", &answer.day)?))
+    let method = match field::parse("last_top_up.method", &answer.method)? {
+        values::TopUpMethod::Cash => TopUpMethod::Cash,
+        values::TopUpMethod::RechargeCard => TopUpMethod::RechargeCard,
+        values::TopUpMethod::BankCard => TopUpMethod::BankCard,
+    };
+    Ok((method, field::parse("last_top_up.day", &answer.day)?))
 }
 
 fn parse_order(answer: &OrderAnswer) -> Result<(BusinessDay, Money), Problem> {
-    Ok((day("recent_order.day", &answer.day)?, amount("recent_order.amount", &answer.amount)?))
+    Ok((field::parse("recent_order.day", &answer.day)?, field::parse("recent_order.amount", &answer.amount)?))
 }
 
 fn parse_month(text: &str) -> Result<u32, Problem> {
@@ -73,7 +71,7 @@ pub(super) async fn compare(
     let top_up = input.last_top_up.as_ref().map(parse_top_up).transpose()?;
     let opening_month = input.opening_month.as_deref().map(parse_month).transpose()?;
     let paid = input.recent_order.as_ref().map(parse_order).transpose()?;
-    let order = input.order_id.as_deref().map(|id| field::id::<OrderId>("order_id", id)).transpose()?;
+    let order = field::optional("order_id", &input.order_id)?;
     let outlet = input.outlet.as_deref().map(|name| text::text("outlet", name, text::NAME_CHARS_MAX)).transpose()?;
     let id_document = verify_id_document(api, msisdn, input.id_document_end.as_ref()).await?;
 

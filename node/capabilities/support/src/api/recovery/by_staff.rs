@@ -11,6 +11,7 @@ use mpss_domain::{Command, Refusal};
 use mpss_http::Problem;
 use mpss_http::approval::OperationResult;
 use mpss_http::validation::field;
+use mpss_values as values;
 
 use super::answers;
 
@@ -30,7 +31,7 @@ pub(super) fn routes() -> Vec<Route> {
 /// reports a day from one caller.
 #[utoipa::path(
     post, path = "/v1/subscribers/{msisdn}/loss-report", tag = "support", operation_id = "report_loss",
-    params(("msisdn" = String, Path, description = "The number of the lost phone", example = "18912345678")),
+    params(("msisdn" = values::PhoneNumber, Path, description = "The number of the lost phone", example = "18912345678")),
     request_body = ReportLossRequest,
     responses((status = 200, description = "Reported", body = OperationResult)),
 )]
@@ -38,7 +39,7 @@ async fn report_loss(State(api): State<ApiState>, call: ApiRequest) -> HandlerRe
     let key = call.key()?;
     let msisdn = call.msisdn()?;
     let input = call.json::<ReportLossRequest>()?;
-    let caller = field::msisdn("caller_number", &input.caller_number)?;
+    let caller = field::parse("caller_number", &input.caller_number)?;
     submit(&api, call.request(key, &input), Command::ReportLoss(ReportLoss { msisdn, caller }), None).await
 }
 
@@ -48,7 +49,7 @@ async fn report_loss(State(api): State<ApiState>, call: ApiRequest) -> HandlerRe
 /// agent who made it. A refusal does not name the wrong answer, and five failures lock the checks until midnight.
 #[utoipa::path(
     post, path = "/v1/subscribers/{msisdn}/identity-checks", tag = "support", operation_id = "check_identity",
-    params(("msisdn" = String, Path, description = "The number", example = "18912345678")),
+    params(("msisdn" = values::PhoneNumber, Path, description = "The number", example = "18912345678")),
     request_body = CheckIdentityRequest<'_>,
     responses((status = 200, description = "Passed", body = OperationResult)),
 )]
@@ -68,7 +69,7 @@ async fn check_identity(State(api): State<ApiState>, call: ApiRequest) -> Handle
 /// Needs the agent's identity check, which must include the ID document of a verified subscriber. Freezes by the bank or the subscriber remain.
 #[utoipa::path(
     post, path = "/v1/subscribers/{msisdn}/loss-report-lift", tag = "support", operation_id = "lift_loss_report",
-    params(("msisdn" = String, Path, description = "The number", example = "18912345678")),
+    params(("msisdn" = values::PhoneNumber, Path, description = "The number", example = "18912345678")),
     responses((status = 200, description = "Lifted", body = OperationResult)),
 )]
 async fn lift_loss_report(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -84,7 +85,7 @@ async fn lift_loss_report(State(api): State<ApiState>, call: ApiRequest) -> Hand
 /// subscriber sets a new password within 30 minutes. Staff see neither.
 #[utoipa::path(
     post, path = "/v1/subscribers/{msisdn}/password-reset", tag = "support", operation_id = "reset_password",
-    params(("msisdn" = String, Path, description = "The number", example = "18912345678")),
+    params(("msisdn" = values::PhoneNumber, Path, description = "The number", example = "18912345678")),
     responses((status = 200, description = "The code was sent", body = OperationResult)),
 )]
 async fn reset_password(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -99,7 +100,7 @@ async fn reset_password(State(api): State<ApiState>, call: ApiRequest) -> Handle
 /// Has the conditions of a reset and the same restriction of payments afterwards, and works once a day.
 #[utoipa::path(
     post, path = "/v1/subscribers/{msisdn}/password-unlock", tag = "support", operation_id = "unlock_password",
-    params(("msisdn" = String, Path, description = "The number", example = "18912345678")),
+    params(("msisdn" = values::PhoneNumber, Path, description = "The number", example = "18912345678")),
     responses((status = 200, description = "Unlocked", body = OperationResult)),
 )]
 async fn unlock_password(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {

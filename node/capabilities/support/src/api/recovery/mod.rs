@@ -8,6 +8,7 @@ use mpss_client::support::recovery::{IdentityCheckInfo, LossReportInfo, Recovery
 use mpss_core::request_error::RequestError;
 use mpss_domain::LogTime;
 use mpss_http::{ErrorCode, response};
+use mpss_values as values;
 
 mod answers;
 mod by_staff;
@@ -23,7 +24,7 @@ pub(crate) fn routes() -> Vec<Route> {
 /// Has the loss report, the locks, and the conditions for a password reset.
 #[utoipa::path(
     get, path = "/v1/subscribers/{msisdn}/recovery", tag = "support", operation_id = "get_recovery",
-    params(("msisdn" = String, Path, description = "The number", example = "18912345678")),
+    params(("msisdn" = values::PhoneNumber, Path, description = "The number", example = "18912345678")),
     responses((status = 200, description = "The current state", body = RecoveryResponse)),
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -33,15 +34,15 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let read = |state: &mpss_domain::State| (state.recovery_status(msisdn, state.now().max(wall)), state.index());
     let (status, log_index) = api.context.replica.read_linearizable(read).await.map_err(RequestError::from)?;
     let status = status.ok_or(ErrorCode::SubscriberNotFound)?;
-    let time = |at: Option<LogTime>| at.map(|at| at.to_string());
+    let time = |at: Option<LogTime>| at.map(Into::into);
     let is_staff = call.caller.principal().is_some();
     Ok(response::found(&RecoveryResponse {
         loss_report: status.loss.filter(|_| is_staff).map(|report| LossReportInfo {
-            at: report.at.to_string(),
+            at: report.at.into(),
             agent: report.by.to_string(),
-            caller_number: report.caller.to_string(),
+            caller_number: report.caller.into(),
             sim_replaced: report.is_sim_replaced,
-            work_order_id: report.work_order.to_string(),
+            work_order_id: report.work_order.into(),
         }),
         password_locked_until: time(status.password_locked_until),
         restricted_until: time(status.restricted_until),
@@ -52,8 +53,8 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
         identity_checks_locked: status.identity_checks_locked,
         identity_check: status.proof.filter(|_| is_staff).map(|proof| IdentityCheckInfo {
             agent: proof.by.to_string(),
-            valid_until: proof.until.to_string(),
-            questions: proof.questions.iter().map(|question| question.name().to_owned()).collect(),
+            valid_until: proof.until.into(),
+            questions: proof.questions.iter().map(Into::into).collect(),
             outlet: proof.outlet,
         }),
         code_valid_until: time(status.code_valid_until),

@@ -14,6 +14,7 @@ use mpss_domain::support::recovery::ResetCode;
 use mpss_domain::{Command, PasswordVerifier};
 use mpss_http::approval::OperationResult;
 use mpss_http::validation::field;
+use mpss_values as values;
 
 use super::answers;
 
@@ -31,7 +32,7 @@ pub(super) fn routes() -> Vec<Route> {
 /// service instead of giving a code if the number is not verified, during a loss report, and for 72 hours after a change of SIM or owner.
 #[utoipa::path(
     post, path = "/v1/subscribers/{msisdn}/reset-codes", tag = "support", operation_id = "request_reset_code",
-    params(("msisdn" = String, Path, description = "The number", example = "18912345678")),
+    params(("msisdn" = values::PhoneNumber, Path, description = "The number", example = "18912345678")),
     responses((status = 200, description = "An SMS was sent", body = OperationResult)),
 )]
 async fn request_code(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -53,7 +54,7 @@ async fn request_code(State(api): State<ApiState>, call: ApiRequest) -> HandlerR
 /// same idempotency key and code gets the first response, and sets no other password.
 #[utoipa::path(
     post, path = "/v1/subscribers/{msisdn}/new-password", tag = "support", operation_id = "set_password_by_code",
-    params(("msisdn" = String, Path, description = "The number", example = "18912345678")),
+    params(("msisdn" = values::PhoneNumber, Path, description = "The number", example = "18912345678")),
     request_body = SetPasswordByCodeRequest<'_>,
     responses((status = 200, description = "The new password is valid", body = OperationResult)),
 )]
@@ -72,7 +73,7 @@ async fn set_password(State(api): State<ApiState>, call: ApiRequest) -> HandlerR
 /// Works once a day, and restricts payments as a reset does.
 #[utoipa::path(
     post, path = "/v1/subscribers/{msisdn}/unlock-by-code", tag = "support", operation_id = "unlock_by_code",
-    params(("msisdn" = String, Path, description = "The number", example = "18912345678")),
+    params(("msisdn" = values::PhoneNumber, Path, description = "The number", example = "18912345678")),
     request_body = UnlockByCodeRequest<'_>,
     responses((status = 200, description = "Unlocked", body = OperationResult)),
 )]

@@ -4,6 +4,7 @@ use mpss_api::access::Route;
 use mpss_api::api_request::ApiRequest;
 use mpss_client::support::why::Explanation;
 use mpss_domain::{LogTime, Msisdn, State};
+use mpss_values::Timestamp;
 
 mod overview;
 mod purchases;
@@ -21,6 +22,6 @@ fn for_caller(call: &ApiRequest, mut explanation: Explanation) -> Explanation {
 
 /// Returns the time since which a number has had its current owner, if it has had another. Timestamps have one format and
 /// zone, so they compare as strings.
-fn owned_since(state: &State, msisdn: Msisdn) -> Option<String> {
-    Some(state.owned_since(msisdn)).filter(|since| *since > LogTime(0)).map(|since| since.to_string())
+fn owned_since(state: &State, msisdn: Msisdn) -> Option<Timestamp> {
+    Some(state.owned_since(msisdn)).filter(|since| *since > LogTime(0)).map(Into::into)
 }

@@ -16,6 +16,8 @@ use mpss_domain::{
 use mpss_http::validation::amount::amount;
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
+use mpss_values as values;
+use mpss_values::{FreezeOrigin, SmsStatus};
 
 use super::for_caller;
 use crate::api::why::{of_refusal, with_entry};
@@ -37,7 +39,7 @@ pub(super) fn routes() -> Vec<Route> {
 #[utoipa::path(
     get, path = "/v1/subscribers/{msisdn}/overview", tag = "support", operation_id = "get_subscriber_overview",
     params(
-        ("msisdn" = String, Path, description = "The number", example = "18912345678"),
+        ("msisdn" = values::PhoneNumber, Path, description = "The number", example = "18912345678"),
         ("amount" = Option<String>, Query, pattern = "^(0[.](0[1-9]|[1-9][0-9]?)|[1-9][0-9]{0,4}([.][0-9]{1,2})?)$", description = "The amount of that purchase, in yuan; default 0.01", example = "60.00"),
     ),
     responses((status = 200, description = "The overview", body = SubscriberOverview)),
@@ -62,25 +64,29 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
         if state.is_kept_by_upp(account.id) {
             let balance = Box::pin(wallet_balance(&api.context, account.id)).await.ok();
             let accepted = payable(&state, account, now);
-            row.payable = balance.map_or(accepted, |balance| balance.min(accepted)).to_string();
-            row.balance = balance.map(|balance| balance.to_string());
+            row.payable = balance.map_or(accepted, |balance| balance.min(accepted)).into();
+            row.balance = balance.map(Into::into);
         }
         accounts.push(row);
     }
     accounts.sort_by_key(|account| !account.is_default);
     let (credential, recovery) = (&subscriber.credential, state.recovery_status(msisdn, now).unwrap_or_default());
     Ok(response::found(&SubscriberOverview {
-        msisdn: msisdn.to_string(),
-        home_province: state.province().to_string(),
+        msisdn: msisdn.into(),
+        home_province: state.province().into(),
         customer_code: subscriber.customer_code.to_string(),
-        tier: subscriber.tier.name().to_owned(),
-        language: if subscriber.language == Language::English { "en" } else { "zh" }.to_owned(),
-        password_locked_until: (credential.locked_until > now).then(|| credential.locked_until.to_string()),
+        tier: subscriber.tier.into(),
+        language: if subscriber.language == Language::English {
+            values::Language::English
+        } else {
+            values::Language::Chinese
+        },
+        password_locked_until: (credential.locked_until > now).then(|| credential.locked_until.into()),
         password_failures: if credential.failures_day == now.business_day() { credential.failures } else { 0 },
         password_failures_max: state.policy().password_failures_max,
         has_new_sim: state.has_new_sim(msisdn),
-        loss_reported_at: recovery.loss.map(|report| report.at.to_string()),
-        restricted_until: recovery.restricted_until.map(|until| until.to_string()),
+        loss_reported_at: recovery.loss.map(|report| report.at.into()),
+        restricted_until: recovery.restricted_until.map(Into::into),
         accounts,
         sms: recent_sms(&state, msisdn),
         log_index: state.index(),
@@ -108,37 +114,37 @@ fn describe_account(
     let entry =
         state.account_block(account.id, Flow::Debit).filter(|entry| now < entry.until).map(|entry| entry.number);
     AccountOverview {
-        account_id: account.id.to_string(),
-        kind: account.kind.name().to_owned(),
-        status: account.status.name().to_owned(),
+        account_id: account.id.into(),
+        kind: account.kind.into(),
+        status: account.status.into(),
         is_default: account.kind == subscriber.default_kind,
         card_last_four: if let Some(FundingSource::Card(card)) = source { Some(card.last_four.clone()) } else { None },
-        balance: source.is_none().then(|| account.available.to_string()),
-        held: source.is_none().then(|| account.held.to_string()),
-        per_payment_limit: per_payment.to_string(),
-        daily_limit: daily.to_string(),
-        used_today: account.used_on(today).to_string(),
-        bill_daily_limit: state.bill_policy().limits(account.kind, subscriber.tier).daily.to_string(),
-        bills_today: state.bill_usage(account.msisdn, account.kind, today).all.to_string(),
-        payable: payable(state, account, now).to_string(),
-        frozen_by: frozen_by.map(str::to_owned),
+        balance: source.is_none().then(|| account.available.into()),
+        held: source.is_none().then(|| account.held.into()),
+        per_payment_limit: per_payment.into(),
+        daily_limit: daily.into(),
+        used_today: account.used_on(today).into(),
+        bill_daily_limit: state.bill_policy().limits(account.kind, subscriber.tier).daily.into(),
+        bills_today: state.bill_usage(account.msisdn, account.kind, today).all.into(),
+        payable: payable(state, account, now).into(),
+        frozen_by,
         frozen_by_name: name.filter(|_| call.caller.principal().is_some()),
-        frozen_until: frozen_until.map(|until| until.to_string()),
+        frozen_until: frozen_until.map(Into::into),
         refusal: refusal.map(|refusal| for_caller(call, with_entry(call, state, entry, of_refusal(refusal)))),
     }
 }
 
 /// Returns the party that has frozen an account, and its name.
-fn freezing_party(state: &ProvinceState, account: &Account) -> (&'static str, Option<String>) {
+fn freezing_party(state: &ProvinceState, account: &Account) -> (FreezeOrigin, Option<String>) {
     let loss = state.loss_report(account.msisdn).filter(|report| report.accounts.contains(&account.id));
     match (state.account_frozen_by(account.id), loss) {
-        (Some("bank"), _) => ("bank", None),
+        (Some("bank"), _) => (FreezeOrigin::Bank, None),
         (Some(actor), _) => match actor.strip_prefix("bank:") {
-            Some(bank) => ("bank", Some(bank.to_owned())),
-            None => ("staff", Some(actor.to_owned())),
+            Some(bank) => (FreezeOrigin::Bank, Some(bank.to_owned())),
+            None => (FreezeOrigin::Staff, Some(actor.to_owned())),
         },
-        (None, Some(report)) => ("loss_report", Some(report.by.to_string())),
-        (None, None) => ("subscriber", None),
+        (None, Some(report)) => (FreezeOrigin::LossReport, Some(report.by.to_string())),
+        (None, None) => (FreezeOrigin::Subscriber, None),
     }
 }
 
@@ -158,10 +164,10 @@ fn payable(state: &ProvinceState, account: &Account, now: LogTime) -> Money {
 /// Returns the newest SMS to the number's current owner, including those that are not submitted yet.
 fn recent_sms(state: &ProvinceState, msisdn: Msisdn) -> Vec<SmsOverview> {
     let submitted =
-        state.sms_records_of(msisdn).map(|sms| (sms.id, sms.at, sms.topic, sms.status.name(), sms.reason.clone()));
+        state.sms_records_of(msisdn).map(|sms| (sms.id, sms.at, sms.topic, sms.status.into(), sms.reason.clone()));
     let waiting = state.effects_from(EffectId(0)).take(EFFECTS_MAX).filter_map(|row| match &row.effect {
         Effect::Sms { to, content, .. } if *to == msisdn && state.sms_record(row.id).is_none() => {
-            Some((row.id, row.at, content.topic(), "waiting", None))
+            Some((row.id, row.at, content.topic(), SmsStatus::Waiting, None))
         }
         _ => None,
     });
@@ -170,11 +176,6 @@ fn recent_sms(state: &ProvinceState, msisdn: Msisdn) -> Vec<SmsOverview> {
     all.sort_by_key(|(id, ..)| *id);
     let newest = all.into_iter().rev().take(SMS_MAX);
     newest
-        .map(|(_, at, topic, status, reason)| SmsOverview {
-            at: at.to_string(),
-            topic: topic.name().to_owned(),
-            status: status.to_owned(),
-            reason,
-        })
+        .map(|(_, at, topic, status, reason)| SmsOverview { at: at.into(), topic: topic.into(), status, reason })
         .collect()
 }

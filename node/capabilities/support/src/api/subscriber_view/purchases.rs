@@ -20,6 +20,7 @@ use mpss_domain::{
 };
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
+use mpss_values as values;
 
 use super::{owned_since, rejections};
 
@@ -41,7 +42,7 @@ pub(super) fn routes() -> Vec<Route> {
 #[utoipa::path(
     get, path = "/v1/subscribers/{msisdn}/purchases", tag = "support", operation_id = "list_purchases",
     params(
-        ("msisdn" = String, Path, description = "The number", example = "18912345678"),
+        ("msisdn" = values::PhoneNumber, Path, description = "The number", example = "18912345678"),
         ("everywhere" = Option<bool>, Query, description = "For customer service: also ask the other provinces and the national platform"),
         ("order_ids" = Option<String>, Query, description = "Up to 30 order ids, separated by commas. Those that the province has sold to this number are included"),
     ),
@@ -105,12 +106,12 @@ async fn gather(
     }
     for (province, reply) in replies {
         let Ok(theirs) = reply else {
-            all.missing_provinces.push(province.to_string());
+            all.missing_provinces.push(province.into());
             continue;
         };
         // A province speaks only for its own sales.
         let is_own = |row: &RecentPurchase| {
-            row.serving_province == province.to_string()
+            row.serving_province == province.into()
                 && (row.order_id.is_none() || order_of(row).and_then(IssuedId::province) == Some(province))
         };
         all.incomplete |= theirs.incomplete;
@@ -210,8 +211,8 @@ fn describe_order(state: &ProvinceState, order: &Order) -> RecentPurchase {
         title: state.terms_of(order).map(|terms| terms.title.clone()),
         sp_name: state.sp(order.sp).map(|sp| sp.name.clone()),
         quantity: Some(order.quantity),
-        channel: Some(order.channel.name().to_owned()),
-        account_kind: if let AccountSelector::Kind(kind) = order.account { Some(kind.name().to_owned()) } else { None },
+        channel: Some(order.channel.into()),
+        account_kind: if let AccountSelector::Kind(kind) = order.account { Some(kind.into()) } else { None },
         ..seen_at_home(order.id, order.amount, order.status, None, false)
     }
 }
@@ -225,14 +226,19 @@ fn seen_at_home(
     at_upp: bool,
 ) -> RecentPurchase {
     RecentPurchase {
-        at: order.issued_at().to_string(),
-        order_id: (!at_upp).then(|| order.to_string()),
-        serving_province: order.province().unwrap_or(ProvinceId::NATIONAL).to_string(),
-        status: status.name().to_owned(),
+        at: order.issued_at().into(),
+        order_id: (!at_upp).then(|| order.into()),
+        serving_province: order.province().unwrap_or(ProvinceId::NATIONAL).into(),
+        status: status.into(),
         at_upp,
-        amount: Some(amount.to_string()),
-        account_kind: account.map(|account| account.kind.name().to_owned()),
-        ..RecentPurchase::default()
+        amount: Some(amount.into()),
+        account_kind: account.map(|account| account.kind.into()),
+        is_transfer: false,
+        title: None,
+        sp_name: None,
+        quantity: None,
+        channel: None,
+        explanation: None,
     }
 }
 

@@ -11,6 +11,7 @@ use mpss_domain::products::{Product, ProductStatus};
 use mpss_domain::support::rejections::{PER_NUMBER_MAX, Rejection};
 use mpss_domain::{Msisdn, OrderStatus, Refusal, State as ProvinceState};
 use mpss_http::response;
+use mpss_values as values;
 
 use super::{for_caller, owned_since};
 use crate::api::why::{of_rejection, with_entry};
@@ -26,7 +27,7 @@ pub(super) fn routes() -> Vec<Route> {
 #[utoipa::path(
     get, path = "/v1/subscribers/{msisdn}/rejections", tag = "support", operation_id = "list_rejections",
     params(
-        ("msisdn" = String, Path, description = "The number", example = "18912345678"),
+        ("msisdn" = values::PhoneNumber, Path, description = "The number", example = "18912345678"),
         ("everywhere" = Option<bool>, Query, description = "For customer service: also ask the other provinces and the national platform"),
     ),
     responses((status = 200, description = "The rejections", body = RejectedPurchases)),
@@ -53,15 +54,14 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
                         all.owned_since = theirs.owned_since;
                     }
                     let rows = theirs.rejections.into_iter().take(PER_NUMBER_MAX);
-                    all.rejections
-                        .extend(rows.map(|row| RejectedPurchase { recorded_in: province.to_string(), ..row }));
+                    all.rejections.extend(rows.map(|row| RejectedPurchase { recorded_in: province.into(), ..row }));
                 }
                 Err(problem) if Some(province) == home => return Err(problem),
-                Err(_) => all.missing_provinces.push(province.to_string()),
+                Err(_) => all.missing_provinces.push(province.into()),
             }
         }
         all.rejections.retain(|row| all.owned_since.as_ref().is_none_or(|since| row.purchase.at >= *since));
-        all.rejections.sort_by(|one, other| other.purchase.at.cmp(&one.purchase.at));
+        all.rejections.sort_by_key(|rejection| std::cmp::Reverse(rejection.purchase.at));
     }
     Ok(response::found(&all))
 }
@@ -69,13 +69,13 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 fn recorded_here(call: &ApiRequest, state: &ProvinceState, msisdn: Msisdn) -> RejectedPurchases {
     let describe = |row: &Rejection| RejectedPurchase {
         purchase: purchase_of(call, state, row),
-        recorded_in: state.province().to_string(),
+        recorded_in: state.province().into(),
         code: row.refusal.code().to_owned(),
-        location: row.location.map(|province| province.to_string()),
+        location: row.location.map(Into::into),
         policy_version: row.policy_version,
         rule: call.caller.principal().map(|_| row.rule()),
-        limit: row.limit.map(|limit| limit.to_string()),
-        used: row.used.map(|used| used.to_string()),
+        limit: row.limit.map(Into::into),
+        used: row.used.map(Into::into),
     };
     RejectedPurchases {
         rejections: state.rejections_of(msisdn).map(describe).collect(),
@@ -95,18 +95,18 @@ pub(super) fn purchase_of(call: &ApiRequest, state: &ProvinceState, row: &Reject
         _ => OrderStatus::Declined,
     };
     RecentPurchase {
-        at: row.order.map_or(row.at, IssuedId::issued_at).to_string(),
-        order_id: row.order.map(|order| order.to_string()),
-        serving_province: row.serving.to_string(),
-        status: status.name().to_owned(),
+        at: row.order.map_or(row.at, IssuedId::issued_at).into(),
+        order_id: row.order.map(Into::into),
+        serving_province: row.serving.into(),
+        status: status.into(),
         at_upp: row.order.is_none() && row.channel.is_none() && !row.is_transfer,
         is_transfer: row.is_transfer,
         title: terms.map(|terms| terms.title.clone()),
         sp_name: terms.and_then(|terms| state.sp(terms.sp)).map(|sp| sp.name.clone()),
         quantity: terms.map(|_| row.quantity),
-        amount: row.amount.map(|amount| amount.to_string()),
-        account_kind: row.account_kind.map(|kind| kind.name().to_owned()),
-        channel: row.channel.map(|channel| channel.name().to_owned()),
+        amount: row.amount.map(Into::into),
+        account_kind: row.account_kind.map(Into::into),
+        channel: row.channel.map(Into::into),
         explanation: Some(for_caller(call, with_entry(call, state, row.blocklist_entry, of_rejection(row)))),
     }
 }

@@ -14,6 +14,7 @@ use mpss_api::api_state::{ApiParts, ApiState};
 use mpss_client::support::why::{OrderSummary, WhyResponse};
 use mpss_domain::{Msisdn, OrderId};
 use mpss_http::response;
+use mpss_values as values;
 
 use self::timeline::{Audience, Event, Timeline};
 
@@ -44,7 +45,7 @@ pub(crate) fn routes() -> Vec<Route> {
 /// SPs get no internal steps.
 #[utoipa::path(
     get, path = "/v1/orders/{id}/why", tag = "support", operation_id = "explain_order",
-    params(("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001")),
+    params(("id" = values::OrderId, Path, description = "The order", example = "O20260101120000000-44-00001")),
     responses((status = 200, description = "The explanation and the timeline", body = WhyResponse)),
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -62,7 +63,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 /// attempts and the settlement. It says nothing about the buyer's accounts. Signed.
 #[utoipa::path(
     get, path = "/v1/sp/orders/{id}/why", tag = "sp", operation_id = "sp_explain_order",
-    params(("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001")),
+    params(("id" = values::OrderId, Path, description = "The order", example = "O20260101120000000-44-00001")),
     responses((status = 200, description = "The explanation and the timeline", body = WhyResponse)),
 )]
 async fn show_to_sp(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -86,16 +87,16 @@ fn describe(id: OrderId, timeline: &Timeline, audience: Audience) -> WhyResponse
     let (order, payment) = (timeline.order(), timeline.payment());
     let msisdn = order.map(|order| order.msisdn.clone()).or_else(|| payment?.msisdn.clone()).unwrap_or_default();
     let summary = OrderSummary {
-        order_id: id.to_string(),
-        serving_province: timeline.serving.to_string(),
-        home_province: timeline.home.to_string(),
+        order_id: id.into(),
+        serving_province: timeline.serving.into(),
+        home_province: timeline.home.into(),
         // The access middleware masks it for staff.
         msisdn: match msisdn.parse::<Msisdn>() {
             Ok(number) if audience == Audience::Merchant => number.masked(),
             _ => msisdn,
         },
-        amount: timeline.amount().unwrap_or_default().to_string(),
-        status: order.map(|order| order.status.name().to_owned()),
+        amount: timeline.amount().unwrap_or_default().into(),
+        status: order.map(|order| order.status.into()),
         title: order.map(|order| order.title.clone()),
         quantity: order.map(|order| order.quantity),
         sp_name: order.map(|order| order.sp_name.clone()),
@@ -110,6 +111,6 @@ fn describe(id: OrderId, timeline: &Timeline, audience: Audience) -> WhyResponse
         explanation: explain::of_timeline(timeline, audience),
         participants,
         timeline: steps,
-        missing_provinces: gaps.map(|entry| timeline.province_of(entry).to_string()).collect(),
+        missing_provinces: gaps.map(|entry| timeline.province_of(entry).into()).collect(),
     }
 }

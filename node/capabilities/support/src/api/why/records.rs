@@ -32,7 +32,7 @@ use mpss_domain::{
     PaymentId, PaymentStatus, ProvinceId, RailName, Refusal, State,
 };
 use mpss_gateways::sp::WebhookKind;
-use mpss_http::validation::field;
+use mpss_values::WebhookEvent;
 
 use super::timeline::{
     Audience, CallFacts, Decision, DisputeFacts, Entry, Event, Exchange, OrderFacts, PaymentFacts, SmsState,
@@ -235,7 +235,7 @@ async fn webhook_attempts(api: &ApiParts, order: &Order) -> Option<Vec<Entry>> {
         let attempts = api.context.webhooks.attempts(order.sp).into_iter().rev().filter(|row| row.order == order.id);
         let entries = attempts.map(|row| {
             let http_status = if let AttemptResult::HttpError(status) = row.result { Some(status) } else { None };
-            let (is_cancellation, result) = (row.kind != WebhookKind::Deliver, row.result.name().to_owned());
+            let (is_cancellation, result) = (row.kind != WebhookKind::Deliver, row.result.into());
             Event::Webhook { is_cancellation, attempt: row.number, result, http_status }.at(row.at)
         });
         return Some(entries.collect());
@@ -244,9 +244,9 @@ async fn webhook_attempts(api: &ApiParts, order: &Order) -> Option<Vec<Entry>> {
     let request = ApiRequest::new(parts, Bytes::new(), Caller::ANONYMOUS);
     let body = api.leader.forward(&request, leader).await.ok()?.into_body();
     let log: WebhookLogResponse = serde_json::from_slice(&to_bytes(body, LOG_BYTES_MAX).await.ok()?).ok()?;
-    let id = order.id.to_string();
+    let id = order.id.into();
     let entries = log.attempts.into_iter().rev().filter(|row| row.order_id == id).map(|row| {
-        let (at, is_cancellation) = (field::time("at", &row.at).ok()?, row.event != "deliver");
+        let (at, is_cancellation) = (row.at.0, row.event != WebhookEvent::Deliver);
         Some(
             Event::Webhook { is_cancellation, attempt: row.attempt, result: row.result, http_status: row.http_status }
                 .at(at),

@@ -15,6 +15,7 @@ use mpss_domain::{
     AccountKind, BusinessDay, Channel, LogTime, Money, OrderStatus, PaymentStatus, ProvinceId, RailName, RefundId,
     Refusal, Scope,
 };
+use mpss_values::WebhookAttemptResult;
 use serde::{Deserialize, Serialize};
 
 /// The reader of an explanation.
@@ -224,11 +225,11 @@ pub(super) enum Event {
         exchange: Exchange,
         state: SmsState,
     },
-    /// An attempt to send a webhook. `result` is its name in the webhook log.
+    /// An attempt to send a webhook.
     Webhook {
         is_cancellation: bool,
         attempt: u32,
-        result: String,
+        result: WebhookAttemptResult,
         http_status: Option<u16>,
     },
     /// No attempt is known, because the leader has not answered or has none in memory.
@@ -329,7 +330,7 @@ impl Event {
             Self::Sms { exchange: Purchase, .. } => (Purchase, 10),
             Self::Order(event) => Self::order_position(*event),
             Self::Webhook { is_cancellation: true, .. } => (Reversal, 3),
-            Self::Webhook { result, .. } if result == "refused" => (Reversal, 0),
+            Self::Webhook { result: WebhookAttemptResult::Refused, .. } => (Reversal, 0),
             Self::Webhook { .. } => (Purchase, 11),
             Self::StaffRequest { .. } | Self::Dispute(_) => (Unrelated, 0),
             Self::StaffChange { exchange: Purchase, .. } => (Purchase, 11),

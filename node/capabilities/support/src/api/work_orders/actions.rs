@@ -10,12 +10,14 @@ use mpss_client::support::work_orders::{
 };
 use mpss_core::request_error::RequestError;
 use mpss_domain::command::ChangeWorkOrder;
-use mpss_domain::support::work_orders::{ActionKind, Escalation, EscalationReason, WorkOrderAction};
+use mpss_domain::support::work_orders::{ActionKind, Escalation, WorkOrderAction};
 use mpss_domain::{Command, Refusal, State as ProvinceState, WorkOrderId};
 use mpss_http::validation::field;
 use mpss_http::{Problem, response};
+use mpss_values as values;
+use mpss_values::WorkOrderTextAction;
 
-use super::{caller_request, message, named, participant, propose};
+use super::{caller_request, message, participant, propose};
 use crate::api::attachments;
 
 pub(super) fn routes() -> Vec<Route> {
@@ -29,21 +31,6 @@ pub(super) fn routes() -> Vec<Route> {
         route!(close, WorkOrderHandle).forward_by_id::<WorkOrderId>().free_text(),
     ]
 }
-
-/// The constructor of an action whose only argument is a text.
-type TextAction = fn(String) -> WorkOrderAction;
-
-const TEXT_ACTIONS: [(&str, TextAction); 9] = [
-    (ActionKind::Reply.name(), WorkOrderAction::Reply),
-    (ActionKind::AskCustomer.name(), WorkOrderAction::AskCustomer),
-    (ActionKind::AskMerchant.name(), WorkOrderAction::AskMerchant),
-    (ActionKind::Note.name(), WorkOrderAction::Note),
-    (ActionKind::RecordCall.name(), WorkOrderAction::RecordCall),
-    (ActionKind::Move.name(), WorkOrderAction::Move),
-    (ActionKind::Solve.name(), WorkOrderAction::Solve),
-    (ActionKind::Answer.name(), WorkOrderAction::Answer),
-    (ActionKind::Return.name(), WorkOrderAction::Return),
-];
 
 fn command(call: &ApiRequest, action: WorkOrderAction) -> Result<Command, Problem> {
     let (work_order, by) = (call.id::<WorkOrderId>()?, participant(call)?.customer());
@@ -87,12 +74,22 @@ pub(super) async fn upload(api: &ApiState, call: &ApiRequest, is_internal: bool)
 #[utoipa::path(
     post, path = "/v1/work-orders/{id}/entries", tag = "support", operation_id = "add_work_order_entry",
     request_body = WorkOrderEntryRequest,
-    params(("id" = String, Path, description = "The work order", example = "K20260101120000000-44-00001")),
+    params(("id" = values::WorkOrderId, Path, description = "The work order", example = "K20260101120000000-44-00001")),
     responses((status = 200, description = "The work order after the change", body = WorkOrderReceiptResponse)),
 )]
 async fn add_entry(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let body = call.json::<WorkOrderEntryRequest>()?;
-    let action = field::choice("action", &body.action, &TEXT_ACTIONS)?;
+    let action = match field::parse("action", &body.action)? {
+        WorkOrderTextAction::Reply => WorkOrderAction::Reply,
+        WorkOrderTextAction::AskCustomer => WorkOrderAction::AskCustomer,
+        WorkOrderTextAction::AskMerchant => WorkOrderAction::AskMerchant,
+        WorkOrderTextAction::Note => WorkOrderAction::Note,
+        WorkOrderTextAction::RecordCall => WorkOrderAction::RecordCall,
+        WorkOrderTextAction::Move => WorkOrderAction::Move,
+        WorkOrderTextAction::Solve => WorkOrderAction::Solve,
+        WorkOrderTextAction::Answer => WorkOrderAction::Answer,
+        WorkOrderTextAction::Return => WorkOrderAction::Return,
+    };
     apply(&api, &call, action(message("text", &body.text)?)).await
 }
 
@@ -103,7 +100,7 @@ async fn add_entry(State(api): State<ApiState>, call: ApiRequest) -> HandlerResu
 #[utoipa::path(
     post, path = "/v1/work-orders/{id}/attachments", tag = "support", operation_id = "attach_to_work_order",
     params(
-        ("id" = String, Path, description = "The work order", example = "K20260101120000000-44-00001"),
+        ("id" = values::WorkOrderId, Path, description = "The work order", example = "K20260101120000000-44-00001"),
         ("name" = String, Query, description = "The file name", min_length = 1, max_length = 100, example = "receipt.png"),
         ("internal" = Option<bool>, Query, description = "Only staff see the file; ignored for a customer"),
     ),
@@ -119,7 +116,7 @@ async fn attach(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult 
 #[utoipa::path(
     post, path = "/v1/work-orders/{id}/assign", tag = "support", operation_id = "assign_work_order",
     request_body = AssignRequest,
-    params(("id" = String, Path, description = "The work order", example = "K20260101120000000-44-00001")),
+    params(("id" = values::WorkOrderId, Path, description = "The work order", example = "K20260101120000000-44-00001")),
     responses((status = 200, description = "The work order after the change", body = WorkOrderReceiptResponse)),
 )]
 async fn assign(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -132,13 +129,13 @@ async fn assign(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult 
 #[utoipa::path(
     post, path = "/v1/work-orders/{id}/links", tag = "support", operation_id = "link_work_order",
     request_body = LinkRequest,
-    params(("id" = String, Path, description = "The work order", example = "K20260101120000000-44-00001")),
+    params(("id" = values::WorkOrderId, Path, description = "The work order", example = "K20260101120000000-44-00001")),
     responses((status = 200, description = "The work order after the change", body = WorkOrderReceiptResponse)),
 )]
 async fn link(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let body = call.json::<LinkRequest>()?;
-    let order = body.order_id.as_deref().map(|id| field::id("order_id", id)).transpose()?;
-    let sp = body.sp_id.as_deref().map(|id| field::id("sp_id", id)).transpose()?;
+    let order = field::optional("order_id", &body.order_id)?;
+    let sp = field::optional("sp_id", &body.sp_id)?;
     apply(&api, &call, WorkOrderAction::Link { order, sp }).await
 }
 
@@ -148,13 +145,13 @@ async fn link(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 #[utoipa::path(
     post, path = "/v1/work-orders/{id}/escalate", tag = "support", operation_id = "escalate_work_order",
     request_body = EscalateRequest,
-    params(("id" = String, Path, description = "The work order", example = "K20260101120000000-44-00001")),
+    params(("id" = values::WorkOrderId, Path, description = "The work order", example = "K20260101120000000-44-00001")),
     responses((status = 200, description = "The work order after the change", body = WorkOrderReceiptResponse)),
 )]
 async fn escalate(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let body = call.json::<EscalateRequest>()?;
     let escalation = Escalation {
-        reason: named("reason", &body.reason, &EscalationReason::ALL, EscalationReason::name)?,
+        reason: field::parse("reason", &body.reason)?,
         wanted: message("wanted", &body.wanted)?,
         checked: message("checked", &body.checked)?,
     };
@@ -166,7 +163,7 @@ async fn escalate(State(api): State<ApiState>, call: ApiRequest) -> HandlerResul
 /// For the second line. Its first entry on the work order counts as the pick-up too.
 #[utoipa::path(
     post, path = "/v1/work-orders/{id}/pick-up", tag = "support", operation_id = "pick_up_work_order",
-    params(("id" = String, Path, description = "The work order", example = "K20260101120000000-44-00001")),
+    params(("id" = values::WorkOrderId, Path, description = "The work order", example = "K20260101120000000-44-00001")),
     responses((status = 200, description = "The work order after the change", body = WorkOrderReceiptResponse)),
 )]
 async fn pick_up(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -180,7 +177,7 @@ async fn pick_up(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult
 #[utoipa::path(
     post, path = "/v1/work-orders/{id}/close", tag = "support", operation_id = "close_work_order",
     request_body = CloseRequest,
-    params(("id" = String, Path, description = "The work order", example = "K20260101120000000-44-00001")),
+    params(("id" = values::WorkOrderId, Path, description = "The work order", example = "K20260101120000000-44-00001")),
     responses((status = 200, description = "The work order after the change", body = WorkOrderReceiptResponse)),
 )]
 pub(super) async fn close(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {

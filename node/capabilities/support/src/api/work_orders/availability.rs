@@ -11,6 +11,7 @@ use mpss_domain::command::SetAvailability;
 use mpss_domain::{Command, State as ProvinceState};
 use mpss_http::approval::OperationResult;
 use mpss_http::{ErrorCode, Problem, response};
+use mpss_values::AgentStatus;
 
 pub(super) fn routes() -> Vec<Route> {
     vec![route!(show, CallTake), route!(set, CallTake)]
@@ -27,12 +28,14 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (line, log_time) = api.context.replica.read_linearizable(read).await.map_err(RequestError::from)?;
     let now = api.wall_time().max(log_time);
     let present = line.as_ref().filter(|line| line.until > now);
-    let status = present.map_or("away", |line| if line.busy_until > now { "busy" } else { "available" });
+    let status = present.map_or(AgentStatus::Away, |line| {
+        if line.busy_until > now { AgentStatus::Busy } else { AgentStatus::Available }
+    });
     Ok(response::found(&AvailabilityResponse {
-        status: status.to_owned(),
+        status,
         extension: line.as_ref().map(|line| line.extension.clone()),
-        until: present.map(|line| line.until.to_string()),
-        work_order_id: line.as_ref().and_then(|line| line.last_call).map(|(_, id)| id.to_string()),
+        until: present.map(|line| line.until.into()),
+        work_order_id: line.as_ref().and_then(|line| line.last_call).map(|(_, id)| id.into()),
     }))
 }
 

@@ -10,6 +10,7 @@ use mpss_domain::support::work_orders::{
     WorkOrderEntry, WorkOrderStatus,
 };
 use mpss_domain::{LogTime, State};
+use mpss_values::{SecondLineResult, WorkOrderAuthor, WorkOrderCustomer, WorkOrderKind};
 
 use crate::api::attachments;
 
@@ -21,7 +22,7 @@ pub(super) fn summary(state: &State, row: &WorkOrder, reader: &Participant, now:
     let audience = state.work_order_audience(row, reader)?;
     let (is_staff, is_party) = (audience == Audience::Internal, audience != Audience::Merchant);
     let is_merchant = matches!(reader.customer(), Some(Customer::Merchant(_)));
-    let time = |at: Option<LogTime>| at.filter(|_| is_party).map(|at| at.to_string());
+    let time = |at: Option<LogTime>| at.filter(|_| is_party).map(Into::into);
     let first_text = row.entries_for(audience).find_map(|entry| match (&entry.content, entry.kind) {
         (_, EntryKind::Assigned | EntryKind::Linked) => None,
         (Content::Text(text), _) => Some(Bilingual::new(shortened(text), shortened(text))),
@@ -29,30 +30,30 @@ pub(super) fn summary(state: &State, row: &WorkOrder, reader: &Participant, now:
         _ => None,
     });
     let customer = match row.customer {
-        Some(Customer::Subscriber(_)) => "subscriber",
-        Some(Customer::Merchant(_)) => "merchant",
-        None => "none",
+        Some(Customer::Subscriber(_)) => WorkOrderCustomer::Subscriber,
+        Some(Customer::Merchant(_)) => WorkOrderCustomer::Merchant,
+        None => WorkOrderCustomer::None,
     };
     Some(WorkOrderResponse {
-        work_order_id: row.id.to_string(),
-        province: state.province().to_string(),
+        work_order_id: row.id.into(),
+        province: state.province().into(),
         // A merchant must not learn that a buyer is suspected of fraud.
-        kind: if is_party { row.kind.name() } else { "question" }.to_owned(),
-        status: row.status.name().to_owned(),
-        channel: row.channel.name().to_owned(),
-        customer: if is_party { customer } else { "subscriber" }.to_owned(),
+        kind: if is_party { row.kind.into() } else { WorkOrderKind::Question },
+        status: row.status.into(),
+        channel: row.channel.into(),
+        customer: if is_party { customer } else { WorkOrderCustomer::Subscriber },
         summary: first_text.unwrap_or_else(|| Bilingual::new("来电转人工", "Call for an agent")),
-        msisdn: row.msisdn.filter(|_| !is_merchant).map(|msisdn| msisdn.to_string()),
-        order_id: row.order.map(|id| id.to_string()),
-        sp_id: row.sp.map(|id| id.to_string()),
+        msisdn: row.msisdn.filter(|_| !is_merchant).map(Into::into),
+        order_id: row.order.map(Into::into),
+        sp_id: row.sp.map(Into::into),
         sp_name: row.sp.and_then(|id| state.sp(id)).map(|sp| sp.name.clone()),
-        dispute_id: row.dispute.map(|id| id.to_string()),
-        topic: row.topic.map(|topic| topic.name().to_owned()),
-        opened_at: row.opened_at.to_string(),
-        updated_at: row.entries_for(audience).last().map_or(row.opened_at, |entry| entry.at).to_string(),
-        reply_due: row.reply_due.to_string(),
+        dispute_id: row.dispute.map(Into::into),
+        topic: row.topic.map(Into::into),
+        opened_at: row.opened_at.into(),
+        updated_at: row.entries_for(audience).last().map_or(row.opened_at, |entry| entry.at).into(),
+        reply_due: row.reply_due.into(),
         replied_at: time(row.replied_at),
-        resolution_due: row.resolution_due.to_string(),
+        resolution_due: row.resolution_due.into(),
         call_back_due: time(row.call_back_due),
         closes_at: time(row.timer.filter(|_| row.status == WorkOrderStatus::Solved)),
         rating: row.rating.filter(|_| is_party),
@@ -74,7 +75,7 @@ pub(super) fn with_history(
     let actions = ActionKind::ALL.iter().filter(|action| state.check_work_order_action(row, reader, **action).is_ok());
     Some(WorkOrderResponse {
         entries: entries.collect(),
-        actions: actions.map(|action| action.name().to_owned()).collect(),
+        actions: actions.map(Into::into).collect(),
         ..summary(state, row, reader, now)?
     })
 }
@@ -93,21 +94,22 @@ fn handling(state: &State, row: &WorkOrder, now: LogTime) -> WorkOrderHandling {
     let is_sold_elsewhere = sellers.into_iter().flatten().any(|province| province != state.province());
     let is_suggested = is_sold_elsewhere && row.queue == Queue::FirstLine && row.status.is_open();
     WorkOrderHandling {
-        queue: row.queue.name().to_owned(),
+        queue: row.queue.into(),
         assignee: row.assignee.map(|name| name.to_string()),
-        escalation_reason: row.escalation.map(|open| open.reason.name().to_owned()),
-        pick_up_due: row.escalation.filter(|open| open.assignee.is_none()).map(|open| open.pick_up_due.to_string()),
+        escalation_reason: row.escalation.map(|open| open.reason.into()),
+        pick_up_due: row.escalation.filter(|open| open.assignee.is_none()).map(|open| open.pick_up_due.into()),
         second_line_assignee: row.escalation.and_then(|open| open.assignee).map(|name| name.to_string()),
-        second_line_result: second_line_result(row).map(|kind| kind.name().to_owned()),
-        suggested_escalation: is_suggested.then(|| EscalationReason::SpOfOtherProvince.name().to_owned()),
-        overdue: row.overdue(now).map(|(deadline, _)| deadline.name().to_owned()).collect(),
+        second_line_result: second_line_result(row),
+        suggested_escalation: is_suggested.then(|| EscalationReason::SpOfOtherProvince.into()),
+        overdue: row.overdue(now).map(|(deadline, _)| deadline.into()).collect(),
     }
 }
 
 /// Returns the second line's answer or return, unless the first line has followed it up.
-fn second_line_result(row: &WorkOrder) -> Option<EntryKind> {
+fn second_line_result(row: &WorkOrder) -> Option<SecondLineResult> {
     let result = row.entries_for(Audience::Internal).fold(None, |result, entry| match (entry.kind, &entry.author) {
-        (EntryKind::Answered | EntryKind::Returned, _) => Some(entry.kind),
+        (EntryKind::Answered, _) => Some(SecondLineResult::Answered),
+        (EntryKind::Returned, _) => Some(SecondLineResult::Returned),
         (EntryKind::Escalated | EntryKind::Solved | EntryKind::Called, _) => None,
         (EntryKind::Message, Author::Staff(_)) if entry.audience == Audience::Customer => None,
         _ => result,
@@ -117,22 +119,26 @@ fn second_line_result(row: &WorkOrder) -> Option<EntryKind> {
 
 fn entry(state: &State, entry: &WorkOrderEntry, number: u32, reader: Audience) -> EntryResponse {
     let (author, staff) = match entry.author {
-        Author::System => ("system", None),
-        Author::Subscriber => ("subscriber", None),
-        Author::Merchant => ("merchant", None),
-        Author::Staff(name) if reader == Audience::Internal => ("staff", Some(name.to_string())),
-        Author::Staff(name) => {
-            ("staff", Some(state.staff_number(name)).filter(|number| *number > 0).map(|number| number.to_string()))
-        }
+        Author::System => (WorkOrderAuthor::System, None),
+        Author::Subscriber => (WorkOrderAuthor::Subscriber, None),
+        Author::Merchant => (WorkOrderAuthor::Merchant, None),
+        Author::Staff(name) if reader == Audience::Internal => (WorkOrderAuthor::Staff, Some(name.to_string())),
+        Author::Staff(name) => (
+            WorkOrderAuthor::Staff,
+            Some(state.staff_number(name)).filter(|number| *number > 0).map(|number| number.to_string()),
+        ),
     };
     let mut response = EntryResponse {
         number,
-        at: entry.at.to_string(),
-        kind: entry.kind.name().to_owned(),
-        author: author.to_owned(),
+        at: entry.at.into(),
+        kind: entry.kind.into(),
+        author,
         staff,
-        audience: entry.audience.name().to_owned(),
-        ..EntryResponse::default()
+        audience: entry.audience.into(),
+        text: None,
+        system_text: None,
+        attachment: None,
+        escalation: None,
     };
     match &entry.content {
         Content::Empty => {}
@@ -141,7 +147,7 @@ fn entry(state: &State, entry: &WorkOrderEntry, number: u32, reader: Audience) -
         Content::File(file) => response.attachment = Some(attachments::info(file)),
         Content::Escalation(escalation) => {
             response.escalation = Some(WorkOrderEscalation {
-                reason: escalation.reason.name().to_owned(),
+                reason: escalation.reason.into(),
                 wanted: escalation.wanted.clone(),
                 checked: escalation.checked.clone(),
             });

@@ -1,6 +1,7 @@
 //! Lists of work orders, of this province or of all.
 
 use axum::extract::State;
+use mpss_api::access::record::Record;
 use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
@@ -13,39 +14,16 @@ use mpss_domain::{LogTime, Msisdn, OrderId, SpId, State as ProvinceState, WorkOr
 use mpss_http::query::Query;
 use mpss_http::validation::field;
 use mpss_http::{Problem, response};
+use mpss_values as values;
 
-use super::{documents, named, participant, view};
+use super::{documents, participant, view};
 
 pub(super) fn routes() -> Vec<Route> {
-    vec![route!(list, WorkOrderRead).delegated().free_text()]
+    vec![route!(list, WorkOrderRead).record(Record::ListBySubscriber).delegated().free_text()]
 }
-
-/// A selection of work orders. All but [`View::All`] have only open ones.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum View {
-    All,
-    Open,
-    Mine,
-    Unassigned,
-    SecondLine,
-    Overdue,
-    CallBacks,
-    Reviewers,
-}
-
-const VIEWS: [(&str, View); 8] = [
-    ("all", View::All),
-    ("open", View::Open),
-    ("mine", View::Mine),
-    ("unassigned", View::Unassigned),
-    ("second_line", View::SecondLine),
-    ("overdue", View::Overdue),
-    ("call_backs", View::CallBacks),
-    ("reviewers", View::Reviewers),
-];
 
 struct Filter {
-    view: View,
+    view: values::WorkOrderView,
     status: Option<WorkOrderStatus>,
     kind: Option<WorkOrderKind>,
     msisdn: Option<Msisdn>,
@@ -57,13 +35,10 @@ struct Filter {
 
 impl Filter {
     fn parse(query: &Query) -> Result<Self, Problem> {
-        let status =
-            query.get("status").map(|text| named("status", text, &WorkOrderStatus::ALL, WorkOrderStatus::name));
-        let kind = query.get("kind").map(|text| named("kind", text, &WorkOrderKind::ALL, WorkOrderKind::name));
         Ok(Self {
-            view: field::choice("view", query.get("view").unwrap_or("all"), &VIEWS)?,
-            status: status.transpose()?,
-            kind: kind.transpose()?,
+            view: query.value::<values::WorkOrderView>("view")?.unwrap_or(values::WorkOrderView::All),
+            status: query.value::<values::WorkOrderStatus>("status")?,
+            kind: query.value::<values::WorkOrderKind>("kind")?,
             msisdn: query.get("msisdn").map(|text| field::msisdn("msisdn", text)).transpose()?,
             order: query.get("order").map(|text| field::id("order", text)).transpose()?,
             sp: query.get("sp").map(|text| field::id("sp", text)).transpose()?,
@@ -74,7 +49,7 @@ impl Filter {
 
     /// Returns the key by which a page is sorted. Ids of all provinces sort by time, so one cursor serves them all.
     fn position(&self, id: WorkOrderId) -> u64 {
-        if self.view == View::All { u64::MAX - id.bits() } else { id.bits() }
+        if self.view == values::WorkOrderView::All { u64::MAX - id.bits() } else { id.bits() }
     }
 
     fn is_after_cursor(&self, id: WorkOrderId) -> bool {
@@ -82,7 +57,7 @@ impl Filter {
     }
 
     fn matches(&self, row: &WorkOrder) -> bool {
-        (self.view == View::All || row.status.is_open())
+        (self.view == values::WorkOrderView::All || row.status.is_open())
             && self.status.is_none_or(|status| row.status == status)
             && self.order.is_none_or(|order| row.order == Some(order))
             && self.sp.is_none_or(|sp| row.sp == Some(sp))
@@ -92,16 +67,20 @@ impl Filter {
     fn is_in_view(&self, state: &ProvinceState, row: &WorkOrder, user: &Principal, now: LogTime) -> bool {
         let is_local = user.delegating_province().is_none();
         let is_in_view = match self.view {
-            View::All | View::Open => true,
-            View::Mine => [row.assignee, row.escalation.and_then(|open| open.assignee)].contains(&Some(user.name)),
-            View::Unassigned => {
+            values::WorkOrderView::All | values::WorkOrderView::Open => true,
+            values::WorkOrderView::Mine => {
+                [row.assignee, row.escalation.and_then(|open| open.assignee)].contains(&Some(user.name))
+            }
+            values::WorkOrderView::Unassigned => {
                 row.assignee.is_none() && (row.queue != Queue::Reviewers || user.has_any(&[Role::Reviewer]))
             }
             // The platform's queue omits the provinces that are their own second line.
-            View::SecondLine => row.queue == Queue::SecondLine && (is_local || state.is_second_line(user)),
-            View::Overdue => row.overdue(now).next().is_some(),
-            View::CallBacks => row.call_back_due.is_some(),
-            View::Reviewers => row.queue == Queue::Reviewers,
+            values::WorkOrderView::SecondLine => {
+                row.queue == Queue::SecondLine && (is_local || state.is_second_line(user))
+            }
+            values::WorkOrderView::Overdue => row.overdue(now).next().is_some(),
+            values::WorkOrderView::CallBacks => row.call_back_due.is_some(),
+            values::WorkOrderView::Reviewers => row.queue == Queue::Reviewers,
         };
         is_in_view && state.may_delegate_see(user, row.msisdn)
     }
@@ -112,7 +91,7 @@ impl Filter {
         let linked = reader.customer().or(self.msisdn.map(Customer::Subscriber)).or(self.sp.map(Customer::Merchant));
         let mut rows: Vec<&WorkOrder> = match linked {
             Some(customer) => state.work_orders_linked_to(customer).collect(),
-            None if self.view == View::All => state.work_orders().collect(),
+            None if self.view == values::WorkOrderView::All => state.work_orders().collect(),
             None => state.open_work_orders().collect(),
         };
         rows.retain(|row| match reader {
@@ -122,7 +101,7 @@ impl Filter {
         rows.sort_unstable_by_key(|row| self.position(row.id));
         let shown = rows.into_iter().filter_map(|row| {
             let document = documents::summary(state, row, reader, now)?;
-            self.kind.is_none_or(|kind| document.kind == kind.name()).then(|| (self.position(row.id), document))
+            self.kind.is_none_or(|kind| document.kind == kind.into()).then(|| (self.position(row.id), document))
         });
         shown.take(self.limit + 1).collect()
     }
@@ -135,15 +114,15 @@ impl Filter {
 #[utoipa::path(
     get, path = "/v1/work-orders", tag = "support", operation_id = "list_work_orders",
     params(
-        ("view" = Option<String>, Query, description = "`all` (the default), `open`, `mine`, `unassigned`, `second_line`, `overdue`, `call_backs` or `reviewers`", example = "open"),
-        ("status" = Option<String>, Query, description = "`new`, `in_progress`, `waiting_customer`, `waiting_merchant`, `solved` or `closed`", example = "new"),
-        ("kind" = Option<String>, Query, description = "`question`, `complaint`, `dispute`, `loss_report`, `password`, `refund`, `merchant`, `fault` or `risk_case`", example = "complaint"),
-        ("msisdn" = Option<String>, Query, description = "Only those of this number's current owner; for staff", example = "18912345678"),
-        ("order" = Option<String>, Query, description = "Only those about this order", example = "O20260101120000000-44-00001"),
-        ("sp" = Option<String>, Query, description = "Only those of or about this SP", example = "S20260101120000000-44-00001"),
+        ("view" = Option<values::WorkOrderView>, Query, description = "`all` (the default), `open`, `mine`, `unassigned`, `second_line`, `overdue`, `call_backs` or `reviewers`", example = "open"),
+        ("status" = Option<values::WorkOrderStatus>, Query, description = "Status of a work order", example = "new"),
+        ("kind" = Option<values::WorkOrderKind>, Query, description = "Kind of work order", example = "complaint"),
+        ("msisdn" = Option<values::PhoneNumber>, Query, description = "Only those of this number's current owner; for staff", example = "18912345678"),
+        ("order" = Option<values::OrderId>, Query, description = "Only those about this order", example = "O20260101120000000-44-00001"),
+        ("sp" = Option<values::SpId>, Query, description = "Only those of or about this SP", example = "S20260101120000000-44-00001"),
         ("everywhere" = Option<bool>, Query, description = "Also ask all provinces; for the national platform's customer service"),
-        ("cursor" = Option<String>, Query, description = "The next_cursor of the previous page", example = "K20260101120000000-44-00001"),
-        ("limit" = Option<u32>, Query, description = "Maximum number of work orders, 1 to 200; default 50"),
+        ("cursor" = Option<values::WorkOrderId>, Query, description = "The next_cursor of the previous page", example = "K20260101120000000-44-00001"),
+        ("limit" = Option<u32>, Query, minimum = 1, maximum = 200, description = "Maximum number of work orders, 1 to 200; default 50"),
     ),
     responses((status = 200, description = "A page of work orders", body = WorkOrderListResponse)),
 )]
@@ -178,13 +157,13 @@ pub(super) async fn page(api: &ApiState, call: &ApiRequest, query: &Query) -> Ha
         let provinces = api.other_provinces();
         for (province, reply) in api.ask_provinces::<WorkOrderListResponse>(call, &provinces, call.target()).await {
             let Ok(reply) = reply else {
-                missing_provinces.push(province.to_string());
+                missing_provinces.push(province.into());
                 continue;
             };
             has_more |= reply.next_cursor.is_some();
             // A province can list only its own work orders, and cannot move the cursor back.
             rows.extend(reply.work_orders.into_iter().take(filter.limit).filter_map(|row| {
-                let id = row.work_order_id.parse::<WorkOrderId>().ok()?;
+                let id = row.work_order_id.value();
                 (id.province() == Some(province) && filter.is_after_cursor(id))
                     .then(|| (filter.position(id), Some(province), row))
             }));
@@ -192,6 +171,6 @@ pub(super) async fn page(api: &ApiState, call: &ApiRequest, query: &Query) -> Ha
     }
     has_more |= rows.len() > filter.limit;
     let work_orders = merged_page(rows, filter.limit);
-    let next_cursor = work_orders.last().filter(|_| has_more).map(|row| row.work_order_id.clone());
+    let next_cursor = work_orders.last().filter(|_| has_more).map(|row| row.work_order_id.to_string());
     Ok(response::found(&WorkOrderListResponse { work_orders, next_cursor, missing_provinces }))
 }

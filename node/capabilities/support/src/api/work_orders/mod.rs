@@ -17,10 +17,11 @@ use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::command::OpenWorkOrder;
 use mpss_domain::staff::Principal;
-use mpss_domain::support::work_orders::{Content, Customer, MerchantTopic, Participant, TEXT_CHARS_MAX, WorkOrderKind};
+use mpss_domain::support::work_orders::{Content, Customer, Participant, TEXT_CHARS_MAX, WorkOrderKind};
 use mpss_domain::{Command, Outcome, Refusal, Reply, State as ProvinceState, WorkOrderId};
 use mpss_http::validation::{field, text};
 use mpss_http::{ErrorCode, Problem, response};
+use mpss_values as values;
 use serde::Serialize;
 
 use crate::api::attachments;
@@ -44,11 +45,6 @@ pub(crate) fn message(field: &'static str, value: &str) -> Result<String, Proble
     let checked =
         lines.map(|line| if line.is_empty() { Ok(String::new()) } else { text::text(field, line, TEXT_CHARS_MAX) });
     Ok(checked.collect::<Result<Vec<_>, Problem>>()?.join("\n"))
-}
-
-/// Returns the one of `all` that has this name.
-fn named<T: Copy>(field: &'static str, text: &str, all: &[T], name: fn(T) -> &'static str) -> Result<T, Problem> {
-    field::choice(field, text, &all.iter().map(|value| (name(*value), *value)).collect::<Vec<_>>())
 }
 
 fn participant(call: &ApiRequest) -> Result<Participant, Problem> {
@@ -91,10 +87,10 @@ async fn propose(
     })?;
     let Outcome::WorkOrder(receipt) = &reply.outcome else { return Err(unexpected(&reply)) };
     let body = WorkOrderReceiptResponse {
-        work_order_id: receipt.id.to_string(),
-        status: receipt.status.name().to_owned(),
-        reply_due: receipt.reply_due.to_string(),
-        resolution_due: receipt.resolution_due.to_string(),
+        work_order_id: receipt.id.into(),
+        status: receipt.status.into(),
+        reply_due: receipt.reply_due.into(),
+        resolution_due: receipt.resolution_due.into(),
     };
     Ok((body, reply))
 }
@@ -111,15 +107,14 @@ async fn propose(
 async fn open(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (by, body) = (participant(&call)?.customer(), call.json::<OpenWorkOrderRequest>()?);
     let request = caller_request(&call, &body)?;
-    let topic = body.topic.as_deref().map(|topic| named("topic", topic, &MerchantTopic::ALL, MerchantTopic::name));
     let mut command = OpenWorkOrder {
         by,
         is_sms: false,
-        kind: named("kind", &body.kind, &WorkOrderKind::ALL, WorkOrderKind::name)?,
-        msisdn: body.msisdn.as_deref().map(|number| field::msisdn("msisdn", number)).transpose()?,
-        order: body.order_id.as_deref().map(|id| field::id("order_id", id)).transpose()?,
-        sp: body.sp_id.as_deref().map(|id| field::id("sp_id", id)).transpose()?,
-        topic: topic.transpose()?,
+        kind: field::parse("kind", &body.kind)?,
+        msisdn: field::optional("msisdn", &body.msisdn)?,
+        order: field::optional("order_id", &body.order_id)?,
+        sp: field::optional("sp_id", &body.sp_id)?,
+        topic: field::optional("topic", &body.topic)?,
         text: message("text", &body.text)?,
     };
     let refuse = |field: &'static str| Err(Problem::refused(Refusal::NotPermitted).with_field(field));
@@ -159,7 +154,7 @@ async fn open(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 /// that staff have asked about another customer's work order sees only that exchange.
 #[utoipa::path(
     get, path = "/v1/work-orders/{id}", tag = "support", operation_id = "get_work_order",
-    params(("id" = String, Path, description = "The work order", example = "K20260101120000000-44-00001")),
+    params(("id" = values::WorkOrderId, Path, description = "The work order", example = "K20260101120000000-44-00001")),
     responses((status = 200, description = "The work order", body = WorkOrderResponse)),
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -176,8 +171,8 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 #[utoipa::path(
     get, path = "/v1/work-orders/{id}/attachments/{number}", tag = "support", operation_id = "get_work_order_attachment",
     params(
-        ("id" = String, Path, description = "The work order", example = "K20260101120000000-44-00001"),
-        ("number" = u32, Path, description = "The number of the entry, 1 to 300", example = 2),
+        ("id" = values::WorkOrderId, Path, description = "The work order", example = "K20260101120000000-44-00001"),
+        ("number" = u32, Path, minimum = 1, maximum = 300, description = "The number of the entry, 1 to 300", example = 2),
     ),
     responses((status = 200, description = "The file", body = String, content_type = "application/octet-stream")),
 )]

@@ -9,6 +9,7 @@ use mpss_client::support::work_orders::{
     CloseRequest, OpenWorkOrderRequest, WorkOrderListResponse, WorkOrderReceiptResponse, WorkOrderResponse,
 };
 use mpss_domain::support::work_orders::WorkOrderAction;
+use mpss_values as values;
 use serde::Deserialize;
 use utoipa::ToSchema;
 
@@ -54,9 +55,9 @@ async fn open(api: State<ApiState>, call: ApiRequest) -> HandlerResult {
 #[utoipa::path(
     get, path = "/v1/sp/work-orders", tag = "sp", operation_id = "sp_list_work_orders",
     params(
-        ("status" = Option<String>, Query, description = "`new`, `in_progress`, `waiting_customer`, `waiting_merchant`, `solved` or `closed`", example = "waiting_merchant"),
-        ("cursor" = Option<String>, Query, description = "The next_cursor of the previous page", example = "K20260101120000000-44-00001"),
-        ("limit" = Option<u32>, Query, description = "Maximum number of work orders, 1 to 200; default 50"),
+        ("status" = Option<values::WorkOrderStatus>, Query, description = "Status of a work order", example = "waiting_merchant"),
+        ("cursor" = Option<values::WorkOrderId>, Query, description = "The next_cursor of the previous page", example = "K20260101120000000-44-00001"),
+        ("limit" = Option<u32>, Query, minimum = 1, maximum = 200, description = "Maximum number of work orders, 1 to 200; default 50"),
     ),
     responses((status = 200, description = "A page of work orders", body = WorkOrderListResponse)),
 )]
@@ -70,7 +71,7 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 /// Signed.
 #[utoipa::path(
     get, path = "/v1/sp/work-orders/{id}", tag = "sp", operation_id = "sp_get_work_order",
-    params(("id" = String, Path, description = "The work order", example = "K20260101120000000-44-00001")),
+    params(("id" = values::WorkOrderId, Path, description = "The work order", example = "K20260101120000000-44-00001")),
     responses((status = 200, description = "The work order", body = WorkOrderResponse)),
 )]
 async fn show(api: State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -83,7 +84,7 @@ async fn show(api: State<ApiState>, call: ApiRequest) -> HandlerResult {
 #[utoipa::path(
     post, path = "/v1/sp/work-orders/{id}/replies", tag = "sp", operation_id = "sp_reply_to_work_order",
     request_body = ReplyRequest,
-    params(("id" = String, Path, description = "The work order", example = "K20260101120000000-44-00001")),
+    params(("id" = values::WorkOrderId, Path, description = "The work order", example = "K20260101120000000-44-00001")),
     responses((status = 200, description = "The work order after the change", body = WorkOrderReceiptResponse)),
 )]
 async fn reply(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -97,7 +98,7 @@ async fn reply(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 #[utoipa::path(
     post, path = "/v1/sp/work-orders/{id}/attachments", tag = "sp", operation_id = "sp_attach_to_work_order",
     params(
-        ("id" = String, Path, description = "The work order", example = "K20260101120000000-44-00001"),
+        ("id" = values::WorkOrderId, Path, description = "The work order", example = "K20260101120000000-44-00001"),
         ("name" = String, Query, description = "The file name", min_length = 1, max_length = 100, example = "receipt.png"),
     ),
     request_body(content = String, content_type = "application/octet-stream"),
@@ -114,8 +115,8 @@ async fn attach(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult 
 #[utoipa::path(
     get, path = "/v1/sp/work-orders/{id}/attachments/{number}", tag = "sp", operation_id = "sp_get_work_order_attachment",
     params(
-        ("id" = String, Path, description = "The work order", example = "K20260101120000000-44-00001"),
-        ("number" = u32, Path, description = "The number of the entry, 1 to 300", example = 2),
+        ("id" = values::WorkOrderId, Path, description = "The work order", example = "K20260101120000000-44-00001"),
+        ("number" = u32, Path, minimum = 1, maximum = 300, description = "The number of the entry, 1 to 300", example = 2),
     ),
     responses((status = 200, description = "The file", body = String, content_type = "application/octet-stream")),
 )]
@@ -129,7 +130,7 @@ async fn download(api: State<ApiState>, call: ApiRequest) -> HandlerResult {
 #[utoipa::path(
     post, path = "/v1/sp/work-orders/{id}/close", tag = "sp", operation_id = "sp_close_work_order",
     request_body = CloseRequest,
-    params(("id" = String, Path, description = "The work order", example = "K20260101120000000-44-00001")),
+    params(("id" = values::WorkOrderId, Path, description = "The work order", example = "K20260101120000000-44-00001")),
     responses((status = 200, description = "The work order after the change", body = WorkOrderReceiptResponse)),
 )]
 async fn close(api: State<ApiState>, call: ApiRequest) -> HandlerResult {

@@ -4,7 +4,6 @@ use mpss_domain::Scope;
 use mpss_test_province::{TEST_PASSWORD, local};
 use serde_json::{Value, json};
 
-use crate::api::openapi::{fits, openapi_document};
 use crate::api::{TestApi, TestRequest, purchase};
 
 #[tokio::test(start_paused = true)]
@@ -39,8 +38,7 @@ async fn score_is_shown_only_to_staff_who_may_read_risk_cases() {
     let path = format!("/v1/subscribers/{}/automatic-limit", local(1));
     let read = |token| api.execute(TestRequest::get(path.as_str()).token(token));
 
-    let (officer, document) = (read("dev-compliance").await.is(200).json(), openapi_document());
-    fits(&document, &document["components"]["schemas"]["AutomaticLimit"], &officer, "limit");
+    let officer = read("dev-compliance").await.is(200).json();
     assert_eq!(officer["assessment"]["score"]["points"], 0);
     for body in [read("dev-service").await.is(200).json(), api.get(&path).await.is(200).json()] {
         assert_eq!((&body["assessment"]["grade"], &body["assessment"]["score"]), (&json!("D"), &Value::Null));

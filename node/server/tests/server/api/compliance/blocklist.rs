@@ -6,7 +6,6 @@ use mpss_domain::{AccountSelector, Command, Money, OrderId, PasswordCheck, Payme
 use mpss_test_province::{local, sichuan};
 use serde_json::{Value, json};
 
-use crate::api::openapi::{fits, openapi_document};
 use crate::api::{TestApi, TestRequest, purchase};
 
 const BLOCKLIST: &str = "/v1/blocklist";
@@ -31,8 +30,7 @@ async fn entry_applies_from_its_approval_until_its_removal() {
     api.post_as("dev-compliance-2", &decision, "approve", json!({ "approved": true })).await.is(200);
     api.post("/v1/orders", "during", purchase(1, &product)).await.problem(422, "transaction_not_allowed");
 
-    let (entry, document) = (read(&api, "dev-service", "/v1/blocklist/1").await, openapi_document());
-    fits(&document, &document["components"]["schemas"]["BlocklistEntry"], &entry, "entry");
+    let entry = read(&api, "dev-service", "/v1/blocklist/1").await;
     assert_eq!((&entry["msisdn"], &entry["status"]), (&json!(local(1).masked()), &json!("active")));
     assert_eq!(
         (&entry["added"]["checker"], &entry["added"]["reason"]),

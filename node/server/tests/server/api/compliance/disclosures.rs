@@ -11,7 +11,7 @@ use crate::api::*;
 const DAY_MS: u64 = 86_400_000;
 
 async fn disclosures(api: &TestApi) -> Value {
-    api.execute(TestRequest::get("/v1/disclosures").anonymous()).await.is(200).of_schema("Disclosures")
+    api.execute(TestRequest::get("/v1/disclosures").anonymous()).await.is(200).json()
 }
 
 /// Advances to 10:00 on the first day of the next month, and returns that month.
@@ -87,12 +87,8 @@ async fn new_agreement_needs_a_checker_and_only_the_subscriber_accepts_it() {
     let api = TestApi::open().await;
     api.account(1, 0).await;
     let path = format!("/v1/subscribers/{}/service-agreement", local(1));
-    let first = api
-        .execute(TestRequest::get("/v1/service-agreements/1").anonymous())
-        .await
-        .is(200)
-        .of_schema("ServiceAgreement");
-    let standing = api.get(&path).await.is(200).of_schema("ServiceAgreementStanding");
+    let first = api.execute(TestRequest::get("/v1/service-agreements/1").anonymous()).await.is(200).json();
+    let standing = api.get(&path).await.is(200).json();
     assert_eq!((&standing["acceptances"][0]["sha256"], standing.get("to_accept")), (&first["sha256"], None));
 
     let mut draft = json!({"text_zh": "一\r\n\r\n 二", "text_en": "One", "changes_zh": "改", "changes_en": "Changed"});
@@ -107,7 +103,7 @@ async fn new_agreement_needs_a_checker_and_only_the_subscriber_accepts_it() {
     let invalid = api.post("/v1/service-agreements", "invalid", draft).await;
     assert_eq!(invalid.problem(400, "invalid_text").as_deref(), Some("text_en"));
 
-    let page = api.get("/v1/service-agreements?limit=1").await.is(200).of_schema("ServiceAgreementPage");
+    let page = api.get("/v1/service-agreements?limit=1").await.is(200).json();
     assert_eq!((&page["versions"][0]["status"], &page["next_cursor"]), (&json!("announced"), &json!("2")));
     let offered = api.get(&path).await.is(200).json()["to_accept"].take();
     assert_eq!(offered["sha256"], hex::encode(Sha256::digest("一\n二\n\nTwo\n")));
@@ -192,7 +188,7 @@ async fn report_equals_the_statistics_is_signed_and_stays_the_same() {
     assert_eq!(keys["keys"].as_array().unwrap().last().unwrap()["x"], signed.keys[0].x());
     let summary: Value = serde_json::from_slice(&signed.payload).unwrap();
     assert_eq!(summary["file_sha256"], hex::encode(Sha256::digest(&file.bytes)));
-    assert_eq!(api.get(&path).await.is(200).of_schema("RegulatorReport")["editions"][0]["summary"], summary);
+    assert_eq!(api.get(&path).await.is(200).json()["editions"][0]["summary"], summary);
     api.execute(TestRequest::get(format!("{path}/file")).token("dev-finance")).await.is(403);
     api.get(&format!("{path}/file?edition=2")).await.problem(404, "regulator_report_not_found");
 

@@ -29,11 +29,6 @@ async fn read(api: &TestApi, path: &str) -> Value {
     api.execute(TestRequest::get(path).token(OFFICER)).await.is(200).json()
 }
 
-fn assert_fits(schema: &str, value: &Value) {
-    let document = openapi::openapi_document();
-    openapi::fits(&document, &document["components"]["schemas"][schema], value, schema);
-}
-
 #[tokio::test(start_paused = true)]
 async fn case_is_raised_once_hidden_from_its_subject_and_leads_to_a_freeze_and_a_report() {
     let api = TestApi::open().await;
@@ -52,7 +47,6 @@ async fn case_is_raised_once_hidden_from_its_subject_and_leads_to_a_freeze_and_a
     let second = read(&api, &format!("/v1/risk-cases?status=open&limit=1&cursor={id}")).await;
     assert!(second["cases"][0]["case_id"] != id.to_string() && second["next_cursor"].is_null(), "{second}");
     let case = read(&api, &path).await;
-    assert_fits("RiskCase", &case);
     assert_eq!((&case["hits"], &case["subject"]["numbers"]), (&json!(1), &json!([local(1).masked()])));
     assert_eq!(case["summary"]["zh"], "该客户在 1 分钟内收到 2 名付款人的转账，共 2.00 元。");
     assert_eq!(case["evidence"][1]["other_msisdn"], local(3).masked());
@@ -121,7 +115,6 @@ async fn backtest_shows_the_cases_of_other_thresholds_and_opens_none() {
     let is_done = |state: &State| state.backtests().any(|row| row.status == BacktestStatus::Done).then_some(());
     api.node.until("the result", is_done).await;
     let result = read(&api, "/v1/risk-backtests/2").await;
-    assert_fits("RiskBacktest", &result);
     assert_eq!(result["rules"][2], json!({"pattern": "many_to_one", "hits": 1, "cases": 1, "actual_cases": 0}));
     assert_eq!(result["cases"][0]["subject"]["numbers"], json!([local(1).masked()]));
     let state = api.node.context.replica.view();

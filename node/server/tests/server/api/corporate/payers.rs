@@ -14,8 +14,8 @@ fn set_bank_balance(here: &CorporateFixture, balance: Money) {
     here.bank.host.lock().set_card(here.ours.account, CardState { balance, held: Money::ZERO, blocked: false });
 }
 
-async fn read(here: &CorporateFixture, rest: &str, schema: &str) -> Value {
-    here.as_admin(TestRequest::get(here.ours.payer_path(rest))).await.is(200).of_schema(schema)
+async fn read(here: &CorporateFixture, rest: &str) -> Value {
+    here.as_admin(TestRequest::get(here.ours.payer_path(rest))).await.is(200).json()
 }
 
 async fn until_prepayment_ends(here: &CorporateFixture, number: u32) {
@@ -29,11 +29,11 @@ async fn repeated_prepayment_is_debited_once_and_closing_returns_it_without_the_
     let here = CorporateFixture::open().await;
     let path = here.ours.payer_path("/prepayments");
     let request = || TestRequest::post(&path, "prepay", &json!({"amount": "10000.00"}));
-    let receipt = here.as_admin(request()).await.is(201).of_schema("PayerPrepaymentReceipt");
+    let receipt = here.as_admin(request()).await.is(201).json();
     until_prepayment_ends(&here, 1).await;
     assert_eq!(here.as_admin(request()).await.is(201).json(), receipt);
     assert_eq!(bank_balance(&here), Money::yuan(990_000));
-    let account = read(&here, "", "PayerAccount").await;
+    let account = read(&here, "").await;
     assert_eq!(
         [&account["prepaid"], &account["bonus"], &account["bonuses"][0]["amount"]],
         ["10000.00", "500.00", "500.00"]
@@ -44,11 +44,11 @@ async fn repeated_prepayment_is_debited_once_and_closing_returns_it_without_the_
     here.api.execute(closure()).await.is(200);
     until_prepayment_ends(&here, 2).await;
     assert_eq!(bank_balance(&here), Money::yuan(1_000_000));
-    let account = read(&here, "", "PayerAccount").await;
+    let account = read(&here, "").await;
     assert_eq!([&account["status"], &account["prepaid"], &account["bonus"]], ["closed", "0.00", "0.00"]);
-    let first = read(&here, "/prepayments?limit=1", "PayerPrepaymentPage").await;
+    let first = read(&here, "/prepayments?limit=1").await;
     assert_eq!([&first["prepayments"][0]["kind"], &first["next_cursor"]], ["return", "2"]);
-    let second = read(&here, "/prepayments?limit=1&cursor=2", "PayerPrepaymentPage").await;
+    let second = read(&here, "/prepayments?limit=1&cursor=2").await;
     assert!(second["prepayments"][0]["kind"] == "deposit" && second["next_cursor"].is_null(), "{second}");
 }
 
@@ -67,7 +67,7 @@ async fn payer_accounts_are_validated_paged_and_hidden_from_other_customers() {
     here.api.execute(raise()).await.is(200);
 
     let list = |query: String| TestRequest::get(here.ours.path(&format!("/payer-accounts?{query}")));
-    let page = here.as_admin(list("limit=1".to_owned())).await.is(200).of_schema("PayerAccountPage");
+    let page = here.as_admin(list("limit=1".to_owned())).await.is(200).json();
     let first = &page["payer_accounts"][0];
     assert_eq!([&first["credit_available"], &first["monthly_limit"]], ["200000.00", "100000.00"]);
     let page = here.as_admin(list(format!("cursor={}", page["next_cursor"].as_str().unwrap()))).await.is(200).json();
@@ -98,7 +98,7 @@ async fn collection_without_funds_becomes_overdue_and_is_collected_on_request() 
     assert!(imported.status.is_success(), "{}", imported.json());
     node.until("the bill's credit", |state| state.payer_debt(payer).is_positive().then_some(())).await;
     let cycle = here.state().payer(payer).unwrap().next_cycle;
-    let account = read(&here, "", "PayerAccount").await;
+    let account = read(&here, "").await;
     assert_eq!(
         [&account["used"], &account["amount_due"], &account["credit_available"]],
         ["59.00", "59.00", "99941.00"]
@@ -113,12 +113,11 @@ async fn collection_without_funds_becomes_overdue_and_is_collected_on_request() 
             |state: &State| state.collection(payer, cycle).filter(|row| row.attempts == attempts)?.next_attempt_at;
         due = node.until("the bank's refusal", refused).await;
     }
-    let overdue =
-        here.api.get("/v1/corporate-collections?status=overdue").await.is(200).of_schema("CorporateCollectionPage");
+    let overdue = here.api.get("/v1/corporate-collections?status=overdue").await.is(200).json();
     let row = &overdue["collections"][0];
     assert_eq!([&row["amount"], &row["failure"], &row["payer_name"]], ["59.00", "insufficient_funds", "Head office"]);
     assert_eq!(here.api.get("/v1/corporate-collections?status=refused").await.is(200).json()["collections"], json!([]));
-    let account = read(&here, "", "PayerAccount").await;
+    let account = read(&here, "").await;
     assert!(account["status"] == "overdue" && account["amount_overdue"] == "59.00", "{account}");
 
     set_bank_balance(&here, Money::yuan(100));
@@ -130,7 +129,7 @@ async fn collection_without_funds_becomes_overdue_and_is_collected_on_request() 
         |state: &State| (state.collection(payer, cycle)?.status == CollectionStatus::Collected).then_some(());
     node.until("the collection", collected).await;
     assert_eq!(bank_balance(&here), Money::yuan(41));
-    assert_eq!(read(&here, "/collections", "CorporateCollectionPage").await["collections"][0]["attempts"], 5);
-    let account = read(&here, "", "PayerAccount").await;
+    assert_eq!(read(&here, "/collections").await["collections"][0]["attempts"], 5);
+    let account = read(&here, "").await;
     assert!(account["status"] == "open" && account["amount_due"] == "0.00", "{account}");
 }

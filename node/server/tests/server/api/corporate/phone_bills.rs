@@ -46,7 +46,7 @@ async fn read(api: &TestApi, rest: &str) -> TestResponse {
 /// Waits until a file is done, and returns its progress.
 async fn finished(api: &TestApi, number: u32) -> Value {
     api.node.until("the file is done", |state| state.bill_file(number)?.is_done().then_some(())).await;
-    read(api, &format!("/{number}")).await.is(200).of_schema("PhoneBillFile")
+    read(api, &format!("/{number}")).await.is(200).json()
 }
 
 /// Returns the given fields of an object, joined by spaces.
@@ -56,7 +56,7 @@ fn fields(object: &Value, names: &str) -> String {
 }
 
 async fn results(api: &TestApi, rest: &str, names: &str) -> Vec<String> {
-    let page = read(api, rest).await.is(200).of_schema("PhoneBillResultPage");
+    let page = read(api, rest).await.is(200).json();
     page["lines"].as_array().unwrap().iter().map(|line| fields(line, names)).collect()
 }
 
@@ -113,7 +113,7 @@ async fn cancelled_file_can_be_imported_again() {
     let cancel =
         |number: u32| change("POST", &format!("{FILES}/{number}/cancellation"), json!({})).token("dev-finance");
     api.execute(cancel(2)).await.is(404);
-    let file = api.execute(cancel(1)).await.is(200).of_schema("PhoneBillFile");
+    let file = api.execute(cancel(1)).await.is(200).json();
     assert_eq!(fields(&file, "status decided cancelled"), "cancelled 0 1");
     assert_eq!(results(&api, "/1/results?result=cancelled", "line").await, ["2"]);
 
@@ -164,7 +164,7 @@ async fn bill_with_an_invalid_line_is_decided_by_the_corrected_file() {
     let of_member = format!("/1/results?msisdn={}&limit=1", local(1));
     assert_eq!(read(api, &of_member).await.json()["next_cursor"], "3");
     assert_eq!(results(api, &format!("{of_member}&cursor=3"), "line msisdn_masked").await, ["5 189****0001"]);
-    let newest = read(api, "?limit=1").await.of_schema("PhoneBillFilePage");
+    let newest = read(api, "?limit=1").await.json();
     assert_eq!((&newest["files"][0]["number"], &newest["next_cursor"]), (&json!(2), &json!("2")));
     assert_eq!(read(api, "?cursor=2").await.json()["files"], json!([file]));
     for (cursor, status) in [("2147483647", 200), ("2147483648", 400), ("-1", 400)] {
@@ -189,7 +189,7 @@ async fn corrected_bill_posts_its_difference_to_the_ismp_and_the_statement() {
         assert_eq!(here.ismp.book.lock().bill_credit(&local(0).to_string(), &month.to_string()), Some(Money::fen(fen)));
     }
     let path = here.ours.payer_path(&format!("/statements/{month}"));
-    let page = here.as_admin(TestRequest::get(path)).await.is(200).of_schema("PayerStatementResponse");
+    let page = here.as_admin(TestRequest::get(path)).await.is(200).json();
     let lines: Vec<_> = page["lines"].as_array().unwrap().iter().map(|line| fields(line, "amount_due")).collect();
     assert_eq!(lines, versions.map(|(_, difference)| difference));
     assert_eq!(fields(&page["statement"], "covered amount_due"), "71.40 71.40");

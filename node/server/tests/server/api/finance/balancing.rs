@@ -43,8 +43,7 @@ impl TestApi {
         for part in matching.finish() {
             self.node.propose(Command::RecordMatch(Box::new(part))).await;
         }
-        let page =
-            self.get(&format!("/v1/differences?run_id={}&class={class}", run.id)).await.of_schema("DifferencePage");
+        let page = self.get(&format!("/v1/differences?run_id={}&class={class}", run.id)).await.json();
         let rows = page["differences"].as_array().unwrap();
         rows.iter().map(|row| row["difference_id"].as_str().unwrap().to_owned()).collect()
     }
@@ -56,7 +55,7 @@ impl TestApi {
     }
 
     async fn suspense(&self) -> Value {
-        self.get("/v1/suspense").await.of_schema("Suspense")["balance_fen"].clone()
+        self.get("/v1/suspense").await.json()["balance_fen"].clone()
     }
 }
 
@@ -129,7 +128,7 @@ async fn large_adjustment_and_its_reversal_each_need_approval() {
     let all = api.get("/v1/adjustments").await.json();
     let names = [0, 1].map(|position| ["status", "by", "decided_by"].map(|field| &all["adjustments"][position][field]));
     assert_eq!(names, [["reversed", "cai", "jin"], ["posted", "jin", "cai"]]);
-    assert_eq!(api.get(&format!("/v1/differences/{}", ids[0])).await.of_schema("Difference")["status"], "open");
+    assert_eq!(api.get(&format!("/v1/differences/{}", ids[0])).await.json()["status"], "open");
 
     let journal = api.get("/v1/reports/journal?account=suspense").await.rows();
     assert_eq!(column(&journal, "reason"), ["parked", "adjustment", "adjustment"]);
@@ -174,7 +173,7 @@ async fn difference_file_resolves_valid_lines_together_and_refuses_others() {
     let request = change("POST", "/v1/difference-files", json!({})).header("content-type", "text/csv");
     let request = request.body(filled.collect::<String>() + &"\n".repeat(70_000));
     let response = api.execute(request.clone()).await.is(200);
-    let result = response.of_schema("DifferenceFileResult");
+    let result = response.json();
     assert_eq!(["accepted", "refused", "skipped"].map(|count| &result[count]), [96, 4, 1]);
     let refused = result["lines"].as_array().unwrap().iter().filter(|line| line["status"] == "refused");
     assert_eq!(

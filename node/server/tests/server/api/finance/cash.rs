@@ -44,7 +44,7 @@ async fn payout_with_a_charge_and_a_return_in_mt940_is_booked_once() {
     let reference = api.get(&settlement).await.text("payout_reference");
     let payout = |fen: i64| json!([{"target": format!("payout:{reference}"), "amount_fen": fen}]);
     let open_items = format!("/v1/open-items?counterparty=sp:{sp}");
-    assert_eq!(api.get(&open_items).await.of_schema("OpenItems")["items"][0]["amount_fen"], -13_243);
+    assert_eq!(api.get(&open_items).await.json()["items"][0]["amount_fen"], -13_243);
 
     let paid_on = api.state().payout(reference.parse().unwrap()).unwrap().execute_on;
     while api.next_day().await <= paid_on {}
@@ -63,11 +63,11 @@ async fn payout_with_a_charge_and_a_return_in_mt940_is_booked_once() {
     let (day, credit) = (paid_on.next(), format!("C132,43NTRF{reference}//B70\n:86:退汇 户名不符"));
     let run = import(&api, day, &message(day, "865,57", &[credit.as_str()], "998,00")).await;
     assert_eq!(api.get(&settlement).await.text("status"), "returned");
-    let page = api.get(&format!("/v1/statement-entries?run_id={run}")).await.of_schema("CustodyEntryPage");
+    let page = api.get(&format!("/v1/statement-entries?run_id={run}")).await.json();
     let entry = &page["entries"][0];
     assert_eq!([&entry["allocations"], &entry["text"]], [&payout(13_243), &json!("退汇 户名不符")]);
     let path = format!("/v1/statement-entries/{}", entry["entry_id"].as_str().unwrap());
-    assert_eq!(api.get(&path).await.of_schema("CustodyEntry"), *entry);
+    assert_eq!(api.get(&path).await.json(), *entry);
 
     api.send(&format!("{settlement}/payout"), json!({"result": "returned"})).await.is(200);
     for (account, debit) in [
@@ -81,7 +81,7 @@ async fn payout_with_a_charge_and_a_return_in_mt940_is_booked_once() {
     }
     assert_eq!(api.get(&open_items).await.json()["items"], json!([]));
     assert_eq!(api.get("/v1/statement-entries?status=unapplied").await.json()["entries"], json!([]));
-    assert_eq!(api.get("/v1/fee-sweeps/limits").await.of_schema("SweepLimits")["calculation"]["balance_fen"], 99_800);
+    assert_eq!(api.get("/v1/fee-sweeps/limits").await.json()["calculation"]["balance_fen"], 99_800);
 }
 
 #[tokio::test(start_paused = true)]
@@ -120,7 +120,7 @@ async fn custody_difference_names_the_path_that_applies_it() {
     let body = json!({"allocations": [{"target": "own_funds", "amount_fen": 100}], "note": "paid in"});
     let pending = api.execute(change("POST", &path, body).token(MAKER)).await.is(202).json();
     api.decide(&pending, true, CHECKER).await.is(200);
-    assert_eq!(api.get(&difference).await.of_schema("Difference")["item_fen"], 0);
+    assert_eq!(api.get(&difference).await.json()["item_fen"], 0);
 }
 
 #[tokio::test(start_paused = true)]

@@ -35,7 +35,7 @@ async fn custody_statement_of_another_account_is_refused() {
     api.execute(foreign.clone()).await.problem(422, "custody_account_missing");
     set_account(&api).await;
     assert_eq!(api.execute(foreign).await.is(422).text("code"), "file_mismatch");
-    assert_eq!(api.get(&format!("/v1/custody/{day}")).await.of_schema("Custody")["strict"], "unknown");
+    assert_eq!(api.get(&format!("/v1/custody/{day}")).await.json()["strict"], "unknown");
 }
 
 #[tokio::test(start_paused = true)]
@@ -47,7 +47,7 @@ async fn custody_statement_of_two_days_gives_each_its_balance_and_debits() {
     let run = api.execute(statement(ACCOUNT, days, &days)).await.is(202).text("run_id");
     api.execute(TestRequest::get(format!("/v1/reconciliations/{run}")).header("prefer", "wait=20")).await.is(200);
     for (day, debited) in days.into_iter().zip([100, 200]) {
-        let figures = api.get(&format!("/v1/custody/{day}")).await.of_schema("Custody");
+        let figures = api.get(&format!("/v1/custody/{day}")).await.json();
         assert_eq!(figures["balance_fen"], 10_000_000 - debited);
         assert_eq!(figures["unexplained_fen"], debited);
     }
@@ -68,7 +68,7 @@ async fn custody_statement_created_before_its_day_ended_does_not_pass() {
             format!(":25:{ACCOUNT}\n:13D:{on}{time}\n:60F:C{on}CNY900015,\n:61:{on}D15,NCHG\n:62F:C{on}CNY900000,\n");
         let run = api.execute(statement(ACCOUNT, [day; 2], &[]).body(text.as_str())).await.is(202).text("run_id");
         api.execute(TestRequest::get(format!("/v1/reconciliations/{run}")).header("prefer", "wait=20")).await.is(200);
-        let figures = api.get(&path).await.of_schema("Custody");
+        let figures = api.get(&path).await.json();
         assert_eq!((&figures["strict"], &figures["charges"][0]["fen"]), (&json!(strict), &json!(1500)));
     }
 }
@@ -98,5 +98,5 @@ async fn camt_statement_in_the_inbox_is_imported_without_an_agreement() {
     let _actors = api.node.actors().await;
     let run = api.node.until("the import", |state| state.runs().next().map(|run| run.id)).await;
     api.execute(TestRequest::get(format!("/v1/reconciliations/{run}")).header("prefer", "wait=20")).await.is(200);
-    assert_eq!(api.get(&format!("/v1/custody/{day}")).await.of_schema("Custody")["balance_fen"], 1234);
+    assert_eq!(api.get(&format!("/v1/custody/{day}")).await.json()["balance_fen"], 1234);
 }

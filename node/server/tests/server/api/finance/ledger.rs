@@ -93,14 +93,14 @@ async fn manual_entry_needs_a_checker_and_is_reversed_once() {
     api.decide(&pending, true, MAKER).await.problem(422, "decided_by_maker");
     api.get(&path).await.problem(404, "journal_entry_not_found");
     api.decide(&pending, true, CHECKER).await.is(200);
-    assert_eq!(api.get(&path).await.of_schema("JournalEntry")["checker"], "jin");
+    assert_eq!(api.get(&path).await.json()["checker"], "jin");
 
     api.next_day().await;
     let reversal = || change("POST", &format!("{path}/reversal"), json!({"memo": "wrong"})).token(MAKER);
     let (one, other) = (api.execute(reversal()).await.is(202).json(), api.execute(reversal()).await.is(202).json());
     api.decide(&one, true, CHECKER).await.is(200);
     api.decide(&other, true, CHECKER).await.problem(422, "journal_entry_reversed");
-    assert_eq!(api.get(ENTRIES).await.of_schema("JournalEntryPage")["entries"][0]["reversed_by"], one["approval_id"]);
+    assert_eq!(api.get(ENTRIES).await.json()["entries"][0]["reversed_by"], one["approval_id"]);
     assert_eq!(figures(&api, "by=day", "output_vat").await, [-500, 500, 0, 0]);
     assert_eq!(api.state().check_all(), Ok(()));
 }

@@ -78,15 +78,6 @@ impl TestResponse {
         self.json()[field].as_str().unwrap().to_owned()
     }
 
-    /// Returns the body, which must match this OpenAPI schema.
-    #[track_caller]
-    pub(super) fn of_schema(&self, schema: &str) -> Value {
-        let document = openapi::openapi_document();
-        assert!(document["components"]["schemas"][schema].is_object(), "{schema}");
-        openapi::fits(&document, &document["components"]["schemas"][schema], &self.json(), schema);
-        self.json()
-    }
-
     /// Returns the CSV rows, keyed by column name.
     pub(super) fn rows(self) -> Vec<BTreeMap<String, String>> {
         let response = self.is(200);

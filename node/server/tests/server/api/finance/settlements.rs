@@ -31,7 +31,7 @@ impl TestApi {
         let upto_day = self.next_day().await.to_string();
         let response =
             self.send("/v1/settlements", json!({"counterparty": format!("sp:{sp}"), "upto_day": upto_day})).await;
-        let (row, path) = (response.clone().is(201).of_schema("Settlement"), response.header("location").unwrap());
+        let (row, path) = (response.clone().is(201).json(), response.header("location").unwrap());
         let statement = self.get(&format!("{path}/statement")).await.rows();
         let mut nets: Vec<i64> = column(&statement, "net_fen").iter().map(|net| net.parse().unwrap()).collect();
         assert_eq!([nets.pop(), Some(nets.iter().sum())], [row["payout_fen"].as_i64(); 2]);
@@ -93,7 +93,7 @@ async fn three_periods_add_up_and_returned_payout_waits_for_new_account() {
     assert_eq!(api.as_sp(&partner, own.clone()).await.rows(), statement);
     api.as_sp(&other, own).await.problem(404, "settlement_not_found");
     for (caller, count) in [(&partner, 3), (&other, 0)] {
-        let page = api.as_sp(caller, TestRequest::get("/v1/sp/settlements")).await.of_schema("SettlementPage");
+        let page = api.as_sp(caller, TestRequest::get("/v1/sp/settlements")).await.json();
         assert_eq!(
             (page["settlements"].as_array().unwrap().len(), &page["settlements"][0]["by"]),
             (count, &json!(null))
@@ -111,7 +111,7 @@ async fn pay_twice(api: &TestApi, sp: &str, id: &str) {
     let (account, result) = (format!("/v1/sps/{sp}/payout-account"), format!("/v1/settlements/{id}/payout"));
     api.execute(instruct("csv")).await.problem(422, "settlement_account_missing");
     api.agree(&account, json!({"bank": "工商银行", "number": FIRST_ACCOUNT})).await;
-    assert_eq!(api.get(&account).await.of_schema("PayoutAccount")["last_four"], "9876");
+    assert_eq!(api.get(&account).await.json()["last_four"], "9876");
 
     for format in ["pain.001", "csv"] {
         api.execute(instruct(format)).await.problem(422, "custody_account_missing");
@@ -135,13 +135,13 @@ async fn pay_twice(api: &TestApi, sp: &str, id: &str) {
     assert!(refused.text("detail").starts_with("Settlement N"));
     refused.problem(422, "payout_account_failed");
     api.agree(&account, json!({"bank": "建设银行", "number": "0044010001"})).await;
-    let again = api.execute(instruct("csv").header("accept", "application/json")).await.is(201).of_schema("PayoutFile");
+    let again = api.execute(instruct("csv").header("accept", "application/json")).await.is(201).json();
     let rows = api.get(&format!("/v1/payout-files/{}", again["payout_file_id"].as_str().unwrap())).await.rows();
     assert_eq!([&rows[0]["account"], &rows[0]["amount_fen"]], ["0044010001", "13243"]);
     assert_eq!(api.send(&result, json!({"result": "paid"})).await.is(200).text("status"), "paid");
     assert_eq!(api.get(file.header("location").unwrap()).await.bytes, file.bytes, "it names the account of its time");
 
-    let first = api.get("/v1/payout-files?limit=1").await.of_schema("PayoutFilePage");
+    let first = api.get("/v1/payout-files?limit=1").await.json();
     assert_eq!(first["payout_files"][0]["payout_file_id"], file.header("mpss-payout-file-id").unwrap());
     let rest = api.get(&format!("/v1/payout-files?cursor={}", first["next_cursor"].as_str().unwrap())).await.json();
     assert_eq!(rest, json!({"payout_files": [again]}));
@@ -170,13 +170,13 @@ async fn cancelled_file_is_withheld_and_its_settlement_is_instructed_for_the_due
     api.decide(&pending, true, CHECKER).await.is(200);
     api.get(path).await.problem(422, "payout_cancelled");
     let described = api.execute(TestRequest::get(path).header("accept", "application/json")).await.is(200);
-    assert_eq!(described.of_schema("PayoutFile")["payouts"][0]["cancelled"], true);
+    assert_eq!(described.json()["payouts"][0]["cancelled"], true);
     let second = api.send("/v1/payout-files", instruct("csv")).await.is(201);
     let rows = api.get(second.header("location").unwrap()).await.rows();
     assert_eq!([&rows[0]["account"], &rows[0]["pay_on"]], ["6222020200112233445", due_on]);
 
     api.agree("/v1/agreements/own_funds/payout-account", account).await;
-    let limits = api.get("/v1/fee-sweeps/limits").await.of_schema("SweepLimits");
+    let limits = api.get("/v1/fee-sweeps/limits").await.json();
     assert_eq!([&limits["available_fen"], &limits["limited_by"]], [&json!(0), &json!("statement_missing")]);
     api.send("/v1/fee-sweeps", json!({"amount_fen": 1})).await.problem(422, "sweep_exceeds_income");
 }

@@ -11,20 +11,20 @@ async fn agreement_applies_only_after_approval() {
     let api = TestApi::open_for_finance().await;
     let terms = json!({"their_cut": "23:00", "file_due": null, "settle": {"reserve_ppm": "5 %"}});
     let request = change("PUT", BANK, terms).token(MAKER);
-    let requested = api.execute(request.clone()).await.is(202).of_schema("OperationResult");
+    let requested = api.execute(request.clone()).await.is(202).json();
     assert_eq!(requested["status"], "waiting");
     api.get(BANK).await.problem(404, "no_agreement");
     api.decide(&requested, true, MAKER).await.problem(422, "decided_by_maker");
     let approving = decision(&requested, true).token(CHECKER);
     let approved = api.execute(approving.clone()).await.is(200);
 
-    let mut shown = api.get(BANK).await.is(200).of_schema("Agreement");
+    let mut shown = api.get(BANK).await.is(200).json();
     assert_eq!(
         [&shown["version"], &shown["valid_from"], &shown["file_due"]],
         [&json!(1), &json!("2020-01-01"), &json!(null)]
     );
     assert_eq!(shown["settle"]["reserve_ppm"], 50_000);
-    assert_eq!(api.get("/v1/agreements").await.of_schema("Agreements")["agreements"], json!([shown]));
+    assert_eq!(api.get("/v1/agreements").await.json()["agreements"], json!([shown]));
     api.execute(change("PUT", BANK, shown.clone())).await.problem(422, "agreement_not_newer");
     shown["version"] = json!(2);
     let second = api.execute(change("PUT", BANK, shown).token(MAKER)).await.is(202).json();
@@ -40,7 +40,7 @@ async fn agreement_applies_only_after_approval() {
 async fn channel_fee_plan_is_shown_with_its_defaults() {
     let api = TestApi::open_for_finance().await;
     api.agree(BANK, json!({"channel_fees": {"ppm": "0.6 %", "kinds": {"credit": {"fixed_fen": 100}}}})).await;
-    let shown = api.get(BANK).await.of_schema("Agreement");
+    let shown = api.get(BANK).await.json();
     let plan = &shown["channel_fees"];
     assert_eq!([&plan["ppm"], &plan["kinds"]["credit"]["fixed_fen"]], [6_000, 100]);
     assert_eq!(plan["refund_fee"], "returned");
@@ -68,7 +68,7 @@ async fn policy_keeps_omitted_fields_and_layout_is_accepted_as_toml() {
     let api = TestApi::open_for_finance().await;
     let path = "/v1/accounting-policy";
     api.agree(path, json!({"records_max": 500, "empty_every_open_ms": 7_000})).await;
-    api.agree(path, api.get(path).await.of_schema("AccountingPolicy")).await;
+    api.agree(path, api.get(path).await.json()).await;
     let policy = api.agree(path, json!({"empty_every_open_ms": null})).await;
     assert_eq!(
         [&policy["version"], &policy["records_max"], &policy["empty_every_open_ms"]],
@@ -80,10 +80,7 @@ async fn policy_keeps_omitted_fields_and_layout_is_accepted_as_toml() {
     let pending = api.execute(request.token(MAKER)).await.is(202).json();
     api.get("/v1/layouts/theirs").await.problem(404, "layout_unknown");
     api.decide(&pending, true, CHECKER).await.is(200);
-    assert_eq!(
-        api.get("/v1/layouts/theirs").await.of_schema("Layout"),
-        json!({"name": "theirs", "version": 1, "text": toml})
-    );
+    assert_eq!(api.get("/v1/layouts/theirs").await.json(), json!({"name": "theirs", "version": 1, "text": toml}));
     assert_eq!(api.agree(BANK, json!({"layout": "theirs"})).await["layout"], "theirs");
 }
 

@@ -4,6 +4,7 @@ use mpss_domain::command::SetProvinceConnected;
 use mpss_domain::products::Application;
 use mpss_domain::{Command, Outcome};
 use mpss_test_province::{sichuan, visitor};
+use mpss_values::ApprovalStatus;
 
 use crate::api::*;
 
@@ -146,7 +147,23 @@ async fn request_of_service_staff_is_audited_and_sent_with_its_user_but_no_crede
     // A province describes only its own approval requests, and one that does not respond is named.
     let row = |province: &str| {
         let approval_id = format!("M20260101120000000-{province}-00001");
-        mpss_client::approvals::ApprovalResponse { approval_id, ..Default::default() }
+        mpss_client::approvals::ApprovalResponse {
+            approval_id: approval_id.parse().unwrap(),
+            permission: String::new(),
+            status: ApprovalStatus::Waiting,
+            about: Vec::new(),
+            maker: String::new(),
+            reason: String::new(),
+            work_order_id: None,
+            approvers: Vec::new(),
+            checker: None,
+            expires_at: None,
+            changes: Vec::new(),
+            postings: Vec::new(),
+            sms: Vec::new(),
+            refusal: None,
+            approver_code: None,
+        }
     };
     let rows = serde_json::to_string(&[row("51"), row("11")]).unwrap();
     api.peers.replies(Reply::Responds(200, vec![JSON], rows));

@@ -97,8 +97,6 @@ async fn contested_dispute_is_decided_appealed_and_seen_only_by_its_parties() {
     let closed = api.execute(TestRequest::get(dispute).subscriber(local(1))).await.is(200).json();
     assert_eq!([&closed["outcome"], &closed["refunded"]], ["decided", "1.00"]);
     assert!(closed["compensated"].is_null() && closed["history"][2]["by"].is_null(), "{closed}");
-    let document = crate::api::openapi::openapi_document();
-    crate::api::openapi::fits(&document, &document["components"]["schemas"]["Dispute"], &closed, "a dispute");
 
     api.as_sp(&shop, upload("late")).await.problem(422, "dispute_invalid_status");
     assert_eq!(api.as_sp(&shop, upload("log")).await.is(200).bytes, attached.bytes);

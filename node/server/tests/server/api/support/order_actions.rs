@@ -5,7 +5,6 @@ use mpss_domain::{AccountKind, AccountSelector, Command, OrderId, PasswordCheck,
 use mpss_test_province::sichuan;
 
 use crate::api::bank_balance::bound;
-use crate::api::openapi::{fits, openapi_document};
 use crate::api::*;
 
 const AGENT: &str = "dev-service";
@@ -42,8 +41,6 @@ async fn actions_give_their_effect_or_the_refusal_of_the_rule() {
     let body = read(&api, AGENT, &path).await.is(200).json();
     assert_eq!(either(&body["actions"], "amount", "refusal"), ["wrong_order_status", "1.00", "1.00"]);
     assert_eq!(body["actions"][2]["action"], "record_delivery");
-    let document = openapi_document();
-    fits(&document, &document["components"]["schemas"]["OrderActions"], &body, &path);
 
     deliver(&api, &order).await;
     api.post(&format!("/v1/orders/{order}/refunds"), "part", json!({"amount": "0.40", "reason": "late"})).await.is(201);
@@ -145,7 +142,5 @@ async fn incident_of_evicted_orders_is_refunded_once_with_a_result_for_each() {
         ["refunded", "refunded", "refund_exceeds_paid", "order_not_found"]
     );
     assert_eq!(balances(), [Money::yuan(10); 2]);
-    let document = openapi_document();
-    fits(&document, &document["components"]["schemas"]["Incident"], &after, &path);
     actors.stop().await;
 }

@@ -8,19 +8,15 @@ use mpss_domain::{
 use mpss_test_province::{local, sichuan, visitor};
 use serde_json::{Value, json};
 
-use crate::api::openapi::{fits, openapi_document};
 use crate::api::{Reply, TestApi, TestRequest, purchase};
 
 fn path(resource: &str) -> String {
     format!("/v1/subscribers/{}/{resource}", local(1))
 }
 
-/// Reads a resource of the first subscriber as an agent, and checks the response against its schema.
-async fn read(api: &TestApi, resource: &str, schema: &str) -> Value {
-    let body = api.execute(TestRequest::get(path(resource)).token("dev-service")).await.is(200).json();
-    let document = openapi_document();
-    fits(&document, &document["components"]["schemas"][schema], &body, resource);
-    body
+/// Reads a resource of the first subscriber as an agent.
+async fn read(api: &TestApi, resource: &str) -> Value {
+    api.execute(TestRequest::get(path(resource)).token("dev-service")).await.is(200).json()
 }
 
 /// Has the first subscriber pay for an order of Sichuan, and returns the order.
@@ -57,7 +53,7 @@ fn only<'a>(list: &'a Value, field: &str, value: &str) -> &'a Value {
 async fn overview_names_the_rule_that_would_refuse_and_the_party_that_froze() {
     let api = TestApi::open().await;
     let account = api.account(1, 10).await;
-    let body = read(&api, "overview", "SubscriberOverview").await;
+    let body = read(&api, "overview").await;
     assert_eq!(body["msisdn"], local(1).masked());
     assert_eq!((&body["accounts"][0]["payable"], &body["accounts"][0]["refusal"]), (&json!("10.00"), &Value::Null));
     assert_eq!((&body["sms"][0]["topic"], &body["sms"][0]["status"]), (&json!("top_up"), &json!("waiting")));
@@ -65,14 +61,14 @@ async fn overview_names_the_rule_that_would_refuse_and_the_party_that_froze() {
     api.node
         .change_policy(|policy| policy.limits[1].iter_mut().for_each(|tier| tier.per_payment = Money::yuan(4)))
         .await;
-    let wallet = read(&api, "overview?amount=4.01", "SubscriberOverview").await["accounts"][0].clone();
+    let wallet = read(&api, "overview?amount=4.01").await["accounts"][0].clone();
     assert_eq!((&wallet["payable"], &wallet["per_payment_limit"]), (&json!("4.00"), &json!("4.00")));
     assert_eq!(wallet["refusal"]["cause"], "per_payment_limit_exceeded");
     assert_eq!(api.get(&path("overview?amount=0")).await.json()["field"], "amount");
 
     let freeze = command::FreezeByBackOffice { account: account.parse().unwrap(), until: None };
     api.node.propose(CommandEnvelope::named("bank:abc".parse().unwrap(), Command::FreezeByBackOffice(freeze))).await;
-    let wallet = read(&api, "overview", "SubscriberOverview").await["accounts"][0].clone();
+    let wallet = read(&api, "overview").await["accounts"][0].clone();
     assert_eq!((&wallet["frozen_by"], &wallet["frozen_by_name"]), (&json!("bank"), &json!("abc")));
     assert_eq!((&wallet["payable"], &wallet["refusal"]["cause"]), (&json!("0.00"), &json!("account_frozen")));
     assert!(wallet["refusal"]["staff_action"].is_object(), "{wallet}");
@@ -96,11 +92,11 @@ async fn purchases_include_refused_and_roaming_ones_and_name_a_silent_province()
     api.post("/v1/orders", "refused", too_many).await.problem(422, "insufficient_funds");
     let (paid, declined) = (pay_in_sichuan(&api, 1, 2).await, pay_in_sichuan(&api, 3, 50).await);
 
-    let rejections = read(&api, "rejections", "RejectedPurchases").await["rejections"].clone();
+    let rejections = read(&api, "rejections").await["rejections"].clone();
     assert_eq!((&rejections[0]["limit"], &rejections[1]["limit"]), (&json!("7.00"), &json!("9.00")));
 
     api.peers.replies(Reply::Never);
-    let list = read(&api, "purchases?everywhere=true", "SubscriberPurchases").await;
+    let list = read(&api, "purchases?everywhere=true").await;
     assert!(list["missing_provinces"].as_array().unwrap().contains(&json!("51")), "{list}");
     assert_eq!(only(&list, "order_id", bought["order_id"].as_str().unwrap())["status"], "delivering");
     assert_eq!(only(&list, "amount", "20.00")["explanation"]["cause"], "insufficient_funds");
@@ -116,7 +112,7 @@ async fn purchases_include_refused_and_roaming_ones_and_name_a_silent_province()
         [row(&json!(paid), "delivered"), row(&json!(declined), "declined"), row(&bought["order_id"], "refunded")];
     let theirs = json!({"purchases": rows, "missing_provinces": [], "incomplete": false});
     api.peers.replies(Reply::Responds(200, Vec::new(), theirs.to_string()));
-    let merged = read(&api, "purchases?everywhere=true", "SubscriberPurchases").await;
+    let merged = read(&api, "purchases?everywhere=true").await;
     assert_eq!((merged["purchases"].as_array().unwrap().len(), &merged["missing_provinces"]), (4, &json!([])));
     assert_eq!(only(&merged, "status", "delivered")["order_id"], paid);
     assert_eq!(only(&merged, "status", "delivering")["order_id"], bought["order_id"]);
@@ -128,7 +124,7 @@ async fn purchases_include_refused_and_roaming_ones_and_name_a_silent_province()
     let (.., call) = api.peers.calls().pop().unwrap();
     assert!(call.path.contains(&paid), "{}", call.path);
     let of_beijing = "O20260101120000000-11-00001";
-    read(&api, &format!("purchases?everywhere=true&order_ids={of_beijing}"), "SubscriberPurchases").await;
+    read(&api, &format!("purchases?everywhere=true&order_ids={of_beijing}")).await;
     let calls = api.peers.calls();
     assert!(!calls.iter().any(|(.., call)| call.path.contains(&paid) && call.path.contains(of_beijing)));
 
@@ -146,7 +142,7 @@ async fn purchases_include_refused_and_roaming_ones_and_name_a_silent_province()
     api.node.propose(Command::RecordLineEvent(event)).await;
     api.node.advance_time(1_000).await;
     api.account(1, 0).await;
-    assert_eq!(read(&api, "purchases?everywhere=true", "SubscriberPurchases").await["purchases"], json!([]));
-    assert_eq!(read(&api, "rejections", "RejectedPurchases").await["rejections"], json!([]));
-    assert_eq!(read(&api, "overview", "SubscriberOverview").await["sms"].as_array().unwrap().len(), 1);
+    assert_eq!(read(&api, "purchases?everywhere=true").await["purchases"], json!([]));
+    assert_eq!(read(&api, "rejections").await["rejections"], json!([]));
+    assert_eq!(read(&api, "overview").await["sms"].as_array().unwrap().len(), 1);
 }

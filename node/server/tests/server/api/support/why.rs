@@ -9,10 +9,10 @@ use mpss_domain::sps::keys::SpKeyAlgorithm;
 use mpss_domain::{OrderId, OrderStatus};
 use mpss_partners::faults::FaultProfile;
 use mpss_test_province::{SpMode, eventually};
+use mpss_values::TimelineStepKind;
 
 use self::provinces::{Link, Provinces, of_beijing};
 use crate::api::bank_balance::bound;
-use crate::api::openapi::{fits, openapi_document};
 use crate::api::sp::TestSp;
 use crate::api::*;
 
@@ -36,7 +36,7 @@ async fn explained(api: &TestApi, request: TestRequest) -> WhyResponse {
 }
 
 fn kinds(response: &WhyResponse) -> Vec<&str> {
-    response.timeline.iter().map(|step| step.kind.as_str()).collect()
+    response.timeline.iter().map(|step| step.kind.name()).collect()
 }
 
 impl Shop {
@@ -180,8 +180,12 @@ async fn failures_of_merchants_and_staff(shop: &Shop) {
         "money is back",
     ];
     let response = shop.expect(order, "reversed_by_staff", zh, en).await;
-    let staff: Vec<_> =
-        response.timeline.iter().filter(|step| step.kind == "staff").map(|step| &step.text.en).collect();
+    let staff: Vec<_> = response
+        .timeline
+        .iter()
+        .filter(|step| step.kind == TimelineStepKind::Staff)
+        .map(|step| &step.text.en)
+        .collect();
     assert!(staff[0].contains("bought twice") && staff[1].ends_with("(maker mei, checker chen)"), "{staff:?}");
 
     let order = shop.buy(1, json!({})).await;
@@ -330,7 +334,7 @@ async fn failures_of_visitors(shop: &Shop) {
         "raise the per-payment limit",
     ];
     let response = shop.expect(order, "per_payment_limit_exceeded", zh, en).await;
-    let limit = response.timeline.iter().find(|step| step.kind == "limit").unwrap();
+    let limit = response.timeline.iter().find(|step| step.kind == TimelineStepKind::Limit).unwrap();
     assert_eq!((limit.text.en.as_str(), limit.failed), ("Above the limit (policy version 1, limit 50.00 yuan)", true));
     // The limit is the subscriber's own, so no key of the policy has decided.
     assert_eq!((response.policy_version, response.rule.as_deref()), (Some(1), Some("per_payment_limit_exceeded")));
@@ -383,8 +387,7 @@ async fn each_reader_gets_its_own_part_of_the_timeline_and_a_stopped_province_is
 
     // The home province's agent sees both provinces, in the order of cause and effect.
     let whole = explained(beijing, as_agent(order)).await;
-    let steps =
-        whole.timeline.iter().filter(|step| !["webhook", "sms", "reconciliation"].contains(&step.kind.as_str()));
+    let steps = whole.timeline.iter().filter(|step| !["webhook", "sms", "reconciliation"].contains(&step.kind.name()));
     let steps: Vec<String> = steps.map(|step| format!("{} {}", step.province, step.kind)).collect();
     let expected = "44 order, 44 visibility, 44 order, 11 password, 11 limit, 11 payment, 44 order, 44 order, 44 order, 11 payment, 44 order";
     assert_eq!(steps.join(", "), expected);
@@ -392,8 +395,6 @@ async fn each_reader_gets_its_own_part_of_the_timeline_and_a_stopped_province_is
     assert!(
         whole.timeline.iter().any(|step| step.text.en == "Delivery webhook, attempt 1: the response was malformed")
     );
-    let (document, body) = (openapi_document(), serde_json::to_value(&whole).unwrap());
-    fits(&document, &document["components"]["schemas"]["OrderExplanation"], &body, "why");
 
     // The home province has no row of the order, but its audit log names the buyer.
     let log = beijing.execute(TestRequest::get("/v1/audit").token("dev-auditor")).await.is(200).json();
@@ -457,8 +458,9 @@ async fn each_reader_gets_its_own_part_of_the_timeline_and_a_stopped_province_is
         let started = tokio::time::Instant::now();
         let partial = explained(asked, as_agent(order)).await;
         assert!(started.elapsed() <= Duration::from_secs(2), "virtual time: {:?}", started.elapsed());
-        assert_eq!(partial.missing_provinces, [missing]);
-        let (gaps, known): (Vec<_>, Vec<_>) = partial.timeline.iter().partition(|step| step.province == missing);
+        assert_eq!(json!(partial.missing_provinces), json!([missing]));
+        let (gaps, known): (Vec<_>, Vec<_>) =
+            partial.timeline.iter().partition(|step| step.province.as_str() == missing);
         assert!(gaps.len() == 1 && gaps[0].text.en.starts_with(gap) && known.len() >= 4, "{partial:?}");
         assert!(partial.explanation.sentence.en.ends_with(money), "{partial:?}");
     }
@@ -487,8 +489,8 @@ async fn platform_gathers_from_both_provinces_and_finds_the_home_without_the_ser
         let started = tokio::time::Instant::now();
         let found = explained(&platform, request()).await;
         assert!(started.elapsed() <= Duration::from_secs(2), "virtual time: {:?}", started.elapsed());
-        assert_eq!(found.missing_provinces, missing.as_slice());
-        assert_eq!([&found.explanation.cause, &found.order.home_province], ["insufficient_funds", "11"]);
+        assert_eq!(json!(found.missing_provinces), json!(missing.as_slice()));
+        assert_eq!([&*found.explanation.cause, &*found.order.home_province], ["insufficient_funds", "11"]);
         assert_eq!(found.explanation.sentence.en.contains("73.00"), home == Link::Up, "{found:?}");
         assert_eq!(found.order.status.is_some(), serving == Link::Up, "{found:?}");
     }

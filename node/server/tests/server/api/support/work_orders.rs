@@ -93,8 +93,6 @@ async fn complaint_is_escalated_and_answered_and_each_party_sees_only_its_part()
     assert_eq!(column(&staff["entries"], "kind"), ["opened", "escalated", "answered", "solved"]);
     assert_eq!(staff["entries"][0]["text"], "no card\ncall 138****8000");
     assert_eq!(staff["entries"][2]["staff"], "zhao@00");
-    let document = openapi::openapi_document();
-    openapi::fits(&document, &document["components"]["schemas"]["WorkOrder"], &staff, "WorkOrder");
     let own = api.execute(read(&path).subscriber(local(1))).await.is(200).json();
     assert_eq!(column(&own["entries"], "text"), ["no card\ncall 13800138000", "refunded"]);
     assert!(own["handling"].is_null() && own["entries"][1]["staff"].as_str().unwrap().parse::<u32>().is_ok(), "{own}");

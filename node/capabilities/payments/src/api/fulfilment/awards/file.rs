@@ -10,13 +10,14 @@ use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
 use mpss_core::caller::CallerRequest;
 use mpss_core::request_error::{RequestError, accepted};
-use mpss_domain::fulfilment::lottery::awards::AwardStatus;
-use mpss_domain::{AwardId, Command, Outcome, Refusal, SpId, command};
+use mpss_domain::{Command, Outcome, Refusal, SpId, command};
 use mpss_http::validation::amount::amount;
 use mpss_http::validation::csv_file::{self, CsvFile};
-use mpss_http::validation::field::{self, AsString};
+use mpss_http::validation::field;
 use mpss_http::validation::text;
 use mpss_http::{ErrorCode, Problem, response};
+use mpss_values as values;
+use mpss_values::AccountKind;
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -51,12 +52,10 @@ pub(crate) struct AwardLineResult {
     reference: Option<String>,
     /// The award, if it was accepted now or earlier.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "W20260101120000000-44-00001")]
-    award_id: Option<AsString<AwardId>>,
+    award_id: Option<values::AwardId>,
     /// Status of the award.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "accepted")]
-    status: Option<&'static str>,
+    status: Option<values::AwardStatus>,
     /// The error code, if the line was refused or invalid.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "already_awarded")]
@@ -94,7 +93,7 @@ pub(crate) struct AwardFileResponse {
 #[utoipa::path(
     post, path = "/v1/sps/{id}/award-files", tag = "awards", operation_id = "send_award_file",
     params(
-        ("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001"),
+        ("id" = values::SpId, Path, description = "The SP", example = "S20260101120000000-44-00001"),
     ),
     request_body(content = String, content_type = "text/csv"),
     responses((status = 200, description = "A result for each line", body = AwardFileResponse)),
@@ -165,8 +164,8 @@ async fn import_line(
         Ok(reply) => {
             let Outcome::Award(id) = reply.outcome else { return body };
             let read = |state: &mpss_domain::State| state.award(id).map(|award| award.status_as_of(reply.index));
-            body.award_id = Some(AsString(id));
-            body.status = api.context.replica.read_at(reply.index, read).await.ok().flatten().map(AwardStatus::name);
+            body.award_id = Some(id.into());
+            body.status = api.context.replica.read_at(reply.index, read).await.ok().flatten().map(Into::into);
         }
         Err(RequestError::Refused { refusal, .. }) => {
             body.refused = Some(refusal.code());
@@ -189,6 +188,6 @@ fn parse_line(sp: SpId, [reference, order, msisdn, prize, kind]: &FileLine) -> R
         order: field::id("order_id", order)?,
         msisdn: field::msisdn("msisdn", msisdn)?,
         prize: amount("prize", prize)?,
-        requested_kind: field::account_kind("account_kind", kind)?,
+        requested_kind: field::parse_as::<AccountKind>("account_kind", kind)?,
     }))
 }

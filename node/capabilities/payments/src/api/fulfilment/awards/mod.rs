@@ -9,16 +9,16 @@ use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
 use mpss_api::errors::unexpected;
 use mpss_client::CreateAwardRequest;
-use mpss_core::amount::Yuan;
 use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::fulfilment::lottery::awards::{Award, AwardStatus};
-use mpss_domain::{AwardId, Command, LogTime, Msisdn, OrderId, Outcome, ProvinceId, Refusal, SpId, command};
-use mpss_http::validation::amount::amount;
-use mpss_http::validation::field::{self, AsString};
+use mpss_domain::{AwardId, Command, Outcome, Refusal, SpId, command};
+use mpss_http::validation::field;
 use mpss_http::validation::text;
 use mpss_http::{ErrorCode, Problem, response};
 use mpss_secrets::sp_digest::sp_digest;
+use mpss_values as values;
+use mpss_values::{AccountKind, ApprovalId, PhoneNumber, Timestamp, Yuan};
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -36,45 +36,34 @@ pub(crate) fn routes() -> Vec<Route> {
 #[schema(as = Award)]
 pub(crate) struct AwardResponse {
     /// The award's id, which names the province that serves the SP.
-    #[schema(value_type = String, example = "W20260101120000000-44-00001")]
-    award_id: AsString<AwardId>,
-    /// `awaiting_approval`, `crediting`, `accepted`, `rejected` or `returned`.
-    #[schema(example = "accepted")]
-    status: &'static str,
+    award_id: values::AwardId,
+    /// Status of an award.
+    status: values::AwardStatus,
     /// The SP that awards the prize.
-    #[schema(value_type = String, example = "S20260101120000000-44-00001")]
-    sp_id: AsString<SpId>,
+    sp_id: values::SpId,
     /// The SP's reference for the award.
     reference: String,
     /// The order of the bet.
-    #[schema(value_type = String, example = "O20260101120000000-44-00001")]
-    order_id: AsString<OrderId>,
+    order_id: values::OrderId,
     /// The winner's number.
-    #[schema(value_type = String, example = "18912345678")]
-    msisdn: AsString<Msisdn>,
+    msisdn: PhoneNumber,
     /// The winner's home province, which pays it out.
-    #[schema(value_type = String, example = "51")]
-    home: AsString<ProvinceId>,
+    home: values::ProvinceId,
     /// The prize before tax, in yuan.
-    #[schema(value_type = String, example = "20000.00")]
     prize: Yuan,
     /// Tax withheld, in yuan.
-    #[schema(value_type = String, example = "4000.00")]
     tax: Yuan,
     /// The requested kind of account.
-    #[schema(example = "virtual")]
-    account_kind: &'static str,
+    account_kind: AccountKind,
     /// Reason for returning the money to the pool, when the home province refused it.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "unknown_number")]
     returned_because: Option<&'static str>,
     /// The approval request, if a checker is needed. It is decided at `POST /v1/approvals/{id}/decision`.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "M20260101120000000-44-00001")]
-    approval_id: Option<String>,
+    approval_id: Option<ApprovalId>,
     /// Time of the request.
-    #[schema(value_type = String, format = DateTime)]
-    at: AsString<LogTime>,
+    at: Timestamp,
     /// The log index at which this was read.
     log_index: u64,
 }
@@ -84,22 +73,22 @@ impl AwardResponse {
     pub(crate) fn as_of(award: &Award, index: u64) -> Self {
         let status = award.status_as_of(index);
         Self {
-            award_id: AsString(award.id),
-            status: status.name(),
-            sp_id: AsString(award.sp),
+            award_id: award.id.into(),
+            status: status.into(),
+            sp_id: award.sp.into(),
             reference: award.reference.clone(),
-            order_id: AsString(award.order),
-            msisdn: AsString(award.msisdn),
-            home: AsString(award.home),
+            order_id: award.order.into(),
+            msisdn: award.msisdn.into(),
+            home: award.home.into(),
             prize: Yuan(award.prize),
             tax: Yuan(award.tax),
-            account_kind: award.requested_kind.name(),
+            account_kind: award.requested_kind.into(),
             returned_because: match status {
                 AwardStatus::Returned(refusal) => Some(refusal.code()),
                 _ => None,
             },
-            approval_id: award.approval.map(|id| id.to_string()),
-            at: AsString(award.at),
+            approval_id: award.approval.map(Into::into),
+            at: award.at.into(),
             log_index: index,
         }
     }
@@ -121,16 +110,16 @@ pub(crate) fn key_of(sp: SpId, reference: &str) -> u128 {
 pub(crate) async fn create(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let key = call.key()?;
     let input: CreateAwardRequest<'_> = call.json()?;
-    let sp: SpId = field::id("sp_id", input.sp_id.as_str())?;
+    let sp: SpId = field::parse("sp_id", &input.sp_id)?;
     let reference = text::code("reference", input.reference.as_str())?;
     let command = Command::RequestAward(command::RequestAward {
         sp,
         key: key_of(sp, &reference),
         reference,
-        order: field::id("order_id", input.order_id.as_str())?,
-        msisdn: field::msisdn("msisdn", input.msisdn.as_str())?,
-        prize: amount("prize", input.prize.as_str())?,
-        requested_kind: field::account_kind("account_kind", input.account_kind.as_str())?,
+        order: field::parse("order_id", &input.order_id)?,
+        msisdn: field::parse("msisdn", &input.msisdn)?,
+        prize: field::parse("prize", &input.prize)?,
+        requested_kind: field::parse("account_kind", &input.account_kind)?,
     });
     api.check_province(sp.province())?;
     let reply = api.propose(call.request(key, &input), command).await?;
@@ -145,7 +134,7 @@ pub(crate) async fn create(State(api): State<ApiState>, call: ApiRequest) -> Han
 /// Get an award.
 #[utoipa::path(
     get, path = "/v1/awards/{id}", tag = "awards", operation_id = "get_award",
-    params(("id" = String, Path, description = "The award", example = "W20260101120000000-44-00001")),
+    params(("id" = values::AwardId, Path, description = "The award", example = "W20260101120000000-44-00001")),
     responses((status = 200, description = "The award", body = AwardResponse)),
 )]
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {

@@ -7,12 +7,12 @@ use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
 use mpss_api::errors::unexpected;
 use mpss_client::MovePoolRequest;
-use mpss_core::amount::Yuan;
 use mpss_core::request_error::RequestError;
 use mpss_domain::{Command, Outcome, Refusal, SpId, command};
-use mpss_http::validation::amount::amount;
-use mpss_http::validation::field::{self, AsString};
+use mpss_http::validation::field;
 use mpss_http::{Problem, response};
+use mpss_values as values;
+use mpss_values::{PoolDirection, Yuan};
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -25,10 +25,8 @@ pub(crate) fn routes() -> Vec<Route> {
 #[schema(as = PrizePool)]
 pub(crate) struct PoolResponse {
     /// The SP that owns the pool.
-    #[schema(value_type = String, example = "S20260101120000000-44-00001")]
-    sp_id: AsString<SpId>,
+    sp_id: values::SpId,
     /// Balance of the prize pool, in yuan.
-    #[schema(value_type = String, example = "50000.00")]
     balance: Yuan,
     /// The log index at which this was read.
     log_index: u64,
@@ -37,26 +35,26 @@ pub(crate) struct PoolResponse {
 /// Fund an SP's prize pool, or withdraw from it.
 #[utoipa::path(
     post, path = "/v1/sps/{id}/prize-pool", tag = "awards", operation_id = "move_prize_pool",
-    params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
-    request_body = MovePoolRequest<'_>,
+    params(("id" = values::SpId, Path, description = "The SP", example = "S20260101120000000-44-00001")),
+    request_body = MovePoolRequest,
     responses((status = 200, description = "The new balance", body = PoolResponse)),
 )]
 pub(crate) async fn move_money(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, sp): (_, SpId) = (call.key()?, call.id()?);
-    let input: MovePoolRequest<'_> = call.json()?;
-    let amount = amount("amount", input.amount.as_str())?;
-    let out = field::choice("direction", input.direction.as_str(), &[("in", false), ("out", true)])?;
+    let input: MovePoolRequest = call.json()?;
+    let amount = field::parse("amount", &input.amount)?;
+    let out = field::parse("direction", &input.direction)? == PoolDirection::Out;
     let command = Command::FundPool(command::FundPool { sp, amount, out });
     let reply = api.propose(call.request(key, &input), command).await.map_err(Problem::for_path_resource)?;
     let Outcome::Pool { balance, .. } = reply.outcome else { return Err(unexpected(&reply)) };
-    let body = PoolResponse { sp_id: AsString(sp), balance: Yuan(balance), log_index: reply.index };
+    let body = PoolResponse { sp_id: sp.into(), balance: Yuan(balance), log_index: reply.index };
     Ok(response::changed(StatusCode::OK, &body, &reply))
 }
 
 /// Get the balance of an SP's prize pool.
 #[utoipa::path(
     get, path = "/v1/sps/{id}/prize-pool", tag = "awards", operation_id = "get_prize_pool",
-    params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
+    params(("id" = values::SpId, Path, description = "The SP", example = "S20260101120000000-44-00001")),
     responses((status = 200, description = "The pool", body = PoolResponse)),
 )]
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -64,7 +62,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
     let sp: SpId = call.id()?;
     let read = |state: &mpss_domain::State| {
         state.sp(sp).map(|_| PoolResponse {
-            sp_id: AsString(sp),
+            sp_id: sp.into(),
             balance: Yuan(state.prize_pool(sp)),
             log_index: state.index(),
         })

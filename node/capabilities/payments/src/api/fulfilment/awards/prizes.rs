@@ -4,12 +4,11 @@ use axum::extract::State;
 use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
-use mpss_core::amount::Yuan;
 use mpss_core::request_error::RequestError;
-use mpss_domain::fulfilment::lottery::awards::{Prize, PrizeWaitReason};
-use mpss_domain::{AwardId, LogTime, OrderId};
+use mpss_domain::fulfilment::lottery::awards::Prize;
 use mpss_http::response;
-use mpss_http::validation::field::AsString;
+use mpss_values as values;
+use mpss_values::{AccountKind, PrizeStatus, Timestamp, Yuan};
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -25,40 +24,33 @@ const PRIZES_MAX: usize = 100;
 #[schema(as = Prize)]
 pub(crate) struct PrizeInfo {
     /// The award.
-    #[schema(value_type = String, example = "W20260101120000000-44-00001")]
-    award_id: AsString<AwardId>,
+    award_id: values::AwardId,
     /// The order of the bet.
-    #[schema(value_type = String, example = "O20260101120000000-44-00001")]
-    order_id: AsString<OrderId>,
+    order_id: values::OrderId,
     /// Prize after tax, in yuan.
-    #[schema(value_type = String, example = "20.00")]
     amount: Yuan,
     /// The requested kind of account.
-    #[schema(example = "virtual")]
-    account_kind: &'static str,
-    /// `waiting` or `paying`.
-    #[schema(example = "waiting")]
-    status: &'static str,
+    account_kind: AccountKind,
+    /// Status of the payment of a prize.
+    status: PrizeStatus,
     /// The reason for waiting: `account` (one must be opened or unfrozen) or `balance_limit` (the balance limit would
     /// be exceeded).
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "account")]
-    waits_for: Option<&'static str>,
+    waits_for: Option<values::PrizeWaitReason>,
     /// When the prize arrived in the home province.
-    #[schema(value_type = String, format = DateTime)]
-    at: AsString<LogTime>,
+    at: Timestamp,
 }
 
 impl PrizeInfo {
     fn new(state: &mpss_domain::State, prize: &Prize) -> Self {
         Self {
-            award_id: AsString(prize.id),
-            order_id: AsString(prize.order),
+            award_id: prize.id.into(),
+            order_id: prize.order.into(),
             amount: Yuan(prize.amount),
-            account_kind: prize.requested_kind.name(),
-            status: prize.status.name(),
-            waits_for: state.prize_wait_reason(prize.id).map(PrizeWaitReason::name),
-            at: AsString(prize.at),
+            account_kind: prize.requested_kind.into(),
+            status: prize.status.into(),
+            waits_for: state.prize_wait_reason(prize.id).map(Into::into),
+            at: prize.at.into(),
         }
     }
 }
@@ -78,7 +70,7 @@ pub(crate) struct UnclaimedPrizesResponse {
 /// A prize waits if the subscriber has no account, the account is frozen, or its balance would exceed the limit.
 #[utoipa::path(
     get, path = "/v1/subscribers/{msisdn}/prizes", tag = "awards", operation_id = "get_prizes",
-    params(("msisdn" = String, Path, description = "The subscriber", example = "18912345678")),
+    params(("msisdn" = values::PhoneNumber, Path, description = "The subscriber", example = "18912345678")),
     responses((status = 200, description = "Unclaimed prizes", body = UnclaimedPrizesResponse)),
 )]
 pub(crate) async fn waiting(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {

@@ -19,11 +19,12 @@ use mpss_client::{FileLineCounts, FileLineError, ProductRequest};
 use mpss_core::caller::{Caller, CallerRequest};
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::command::{UploadProduct, UploadTarget};
-use mpss_domain::{Command, Outcome, ProductId, ProductReference, Refusal, SpId};
+use mpss_domain::{Command, Outcome, ProductReference, Refusal, SpId};
 use mpss_http::validation::csv_file::CsvFile;
-use mpss_http::validation::field::{self, AsString};
+use mpss_http::validation::field;
 use mpss_http::validation::request_id::RequestKey;
 use mpss_http::{ErrorCode, Problem};
+use mpss_values as values;
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -61,8 +62,7 @@ pub(crate) struct ProductLineResult {
     reference: Option<String>,
     /// The product, if it was accepted now or earlier. It still needs a review.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "G20260101120000000-44-00001")]
-    product_id: Option<AsString<ProductId>>,
+    product_id: Option<values::ProductId>,
     #[serde(flatten)]
     error: FileLineError,
 }
@@ -94,7 +94,7 @@ struct Line {
 #[utoipa::path(
     post, path = "/v1/product-files", tag = "catalogue", operation_id = "send_product_file",
     params(
-        ("sp_id" = Option<String>, Query, description = "SP of the products, when the file has no column `sp_id`"),
+        ("sp_id" = Option<values::SpId>, Query, description = "SP of the products, when the file has no column `sp_id`"),
     ),
     request_body(content = String, content_type = "text/csv"),
     responses((
@@ -221,7 +221,7 @@ async fn import_line(api: ApiState, caller: Caller, key: RequestKey, line: Line)
         Ok::<_, FileLineError>(if let Outcome::Product(id) = reply.outcome { Some(id) } else { None })
     };
     let (product_id, error) = match imported.await {
-        Ok(id) => (id.map(AsString), FileLineError::default()),
+        Ok(id) => (id.map(Into::into), FileLineError::default()),
         Err(error) => (None, error),
     };
     let result = ProductLineResult { line: number, reference, product_id, error };

@@ -8,9 +8,10 @@ use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
 use mpss_client::SpDocument;
 use mpss_core::request_error::RequestError;
-use mpss_domain::{BusinessDay, Command, SpApplicationId, SpId, command};
-use mpss_http::validation::field::AsString;
+use mpss_domain::{BusinessDay, Command, SpApplicationId, command};
 use mpss_http::{Problem, response};
+use mpss_values as values;
+use mpss_values::DocumentKind;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -42,11 +43,9 @@ pub(crate) struct RenewDocumentRequest {
 #[schema(as = SpDocumentRenewed)]
 pub(crate) struct RenewDocumentResponse {
     /// Id of the application.
-    #[schema(value_type = String, example = "L20260101120000000-44-00001")]
-    application_id: AsString<SpApplicationId>,
+    application_id: values::SpApplicationId,
     /// Kind of the document that was renewed.
-    #[schema(example = "business_licence")]
-    kind: &'static str,
+    kind: DocumentKind,
     /// Position in the province's log.
     log_index: u64,
 }
@@ -56,7 +55,7 @@ pub(crate) struct RenewDocumentResponse {
 /// The document replaces any existing one of the same kind.
 #[utoipa::path(
     post, path = "/v1/sp-applications/{id}/documents", tag = "catalogue", operation_id = "renew_sp_document",
-    params(("id" = String, Path, description = "The application", example = "L20260101120000000-44-00001")),
+    params(("id" = values::SpApplicationId, Path, description = "The application", example = "L20260101120000000-44-00001")),
     request_body = RenewDocumentRequest,
     responses((status = 200, description = "The document is stored", body = RenewDocumentResponse)),
 )]
@@ -64,10 +63,10 @@ pub(crate) async fn renew(State(api): State<ApiState>, call: ApiRequest) -> Hand
     let (key, application): (_, SpApplicationId) = (call.key()?, call.id()?);
     let input: RenewDocumentRequest = call.json()?;
     let document = Box::new(validate_document(&input.document)?);
-    let kind = document.kind.name();
+    let kind = document.kind.into();
     let command = Command::RenewDocument(command::RenewDocument { application, document });
     let reply = api.propose(call.request(key, &input), command).await.map_err(Problem::for_path_resource)?;
-    let body = RenewDocumentResponse { application_id: AsString(application), kind, log_index: reply.index };
+    let body = RenewDocumentResponse { application_id: application.into(), kind, log_index: reply.index };
     Ok(response::changed(StatusCode::OK, &body, &reply))
 }
 
@@ -76,13 +75,11 @@ pub(crate) async fn renew(State(api): State<ApiState>, call: ApiRequest) -> Hand
 #[schema(as = DueSpDocument)]
 pub(crate) struct DueDocument {
     /// The SP.
-    #[schema(value_type = String, example = "S20260101120000000-44-00001")]
-    sp_id: AsString<SpId>,
+    sp_id: values::SpId,
     /// The SP's name.
     name: String,
     /// The SP's application.
-    #[schema(value_type = String, example = "L20260101120000000-44-00001")]
-    application_id: AsString<SpApplicationId>,
+    application_id: values::SpApplicationId,
     /// The document.
     document: SpDocument,
     /// True if the document has expired.
@@ -104,7 +101,7 @@ pub(crate) struct DueList {
 /// Covers this province, and includes documents that have already expired.
 #[utoipa::path(
     get, path = "/v1/sp-documents", tag = "catalogue", operation_id = "list_due_sp_documents",
-    params(("due_within_days" = Option<u32>, Query, description = "Days ahead, 1 to 3650; default 30")),
+    params(("due_within_days" = Option<u32>, Query, minimum = 1, maximum = 3650, description = "Days ahead, 1 to 3650; default 30")),
     responses((status = 200, description = "Documents that expire soon", body = DueList)),
 )]
 pub(crate) async fn due(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -116,9 +113,9 @@ pub(crate) async fn due(State(api): State<ApiState>, call: ApiRequest) -> Handle
         let mut due: Vec<_> = state.documents_due(upto).collect();
         due.sort_by_key(|due| (due.document.valid_until, due.sp));
         let documents = due.into_iter().take(LISTED_MAX).map(|due| DueDocument {
-            sp_id: AsString(due.sp),
+            sp_id: due.sp.into(),
             name: due.application.name.clone(),
-            application_id: AsString(due.application.id),
+            application_id: due.application.id.into(),
             document: document_response(due.document),
             expired: due.document.valid_until < today,
         });

@@ -15,11 +15,12 @@ use mpss_domain::base::ids::IssuedId;
 use mpss_domain::sps::admission::review::RequestAdmission;
 use mpss_domain::sps::admission::{AdmissionStatus, Contact, SpApplication};
 use mpss_domain::staff::{Name, Permission, Principal};
-use mpss_domain::{Command, Outcome, ProvinceId, Refusal, SpApplicationId, SpId};
-use mpss_http::validation::field::{self, AsString};
+use mpss_domain::{Command, Outcome, ProvinceId, Refusal, SpApplicationId};
+use mpss_http::validation::field;
 use mpss_http::validation::json::{Secret, Str};
 use mpss_http::validation::text;
 use mpss_http::{Problem, response};
+use mpss_values as values;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -93,14 +94,14 @@ fn application_response(
         AdmissionStatus::InReview => (None, None, None, None),
         AdmissionStatus::Rejected { reason, by, .. } => (None, None, Some(reason.clone()), Some(by.clone())),
         AdmissionStatus::Admitted { sp, grade, by, .. } => {
-            (Some(sp.to_string()), Some(grade.name()), None, Some(by.clone()))
+            (Some(sp.into()), Some(grade.into()), None, Some(by.clone()))
         }
     };
     ApplicationResponse {
-        application_id: row.id.to_string(),
-        status: row.status.name().to_owned(),
+        application_id: row.id.into(),
+        status: (&row.status).into(),
         sp_id,
-        risk_grade: risk_grade.map(str::to_owned),
+        risk_grade,
         rejected_because,
         reviewed_by,
         name: row.name.clone(),
@@ -113,8 +114,8 @@ fn application_response(
         settlement_account_last_four: row.account.last_four.clone(),
         settlement_account: is_checker.then(|| api.account_number(&row.name, &row.account)),
         entered_by: row.by.clone(),
-        at: row.at.to_string(),
-        province: row.id.province().unwrap_or(ProvinceId::NATIONAL).to_string(),
+        at: row.at.into(),
+        province: row.id.province().unwrap_or(ProvinceId::NATIONAL).into(),
         log_index,
     }
 }
@@ -124,15 +125,12 @@ fn application_response(
 #[schema(as = SpApplicationStatusChange)]
 pub(crate) struct ApplicationStatusChange {
     /// Id of the application.
-    #[schema(value_type = String, example = "L20260101120000000-44-00001")]
-    application_id: AsString<SpApplicationId>,
+    application_id: values::SpApplicationId,
     /// The new status.
-    #[schema(example = "admitted")]
-    status: &'static str,
+    status: values::AdmissionStatus,
     /// The SP, when it is admitted.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "S20260101120000000-44-00001")]
-    sp_id: Option<AsString<SpId>>,
+    sp_id: Option<values::SpId>,
     /// Position in the province's log.
     log_index: u64,
 }
@@ -166,15 +164,15 @@ pub(crate) async fn submit(State(api): State<ApiState>, call: ApiRequest) -> Han
     let request = call.request(key, &(&input, content));
     let reply = api.propose(request, Command::RequestAdmission(Box::new(requested))).await?;
     let Outcome::SpApplication(id) = reply.outcome else { return Err(unexpected(&reply)) };
-    let status = AdmissionStatus::InReview.name();
-    let body = ApplicationStatusChange { application_id: AsString(id), status, sp_id: None, log_index: reply.index };
+    let status = AdmissionStatus::InReview.into();
+    let body = ApplicationStatusChange { application_id: id.into(), status, sp_id: None, log_index: reply.index };
     Ok(response::created(&body, &reply, &format!("/v1/sp-applications/{id}")))
 }
 
 /// Get an SP application.
 #[utoipa::path(
     get, path = "/v1/sp-applications/{id}", tag = "catalogue", operation_id = "get_sp_application",
-    params(("id" = String, Path, description = "The application", example = "L20260101120000000-44-00001")),
+    params(("id" = values::SpApplicationId, Path, description = "The application", example = "L20260101120000000-44-00001")),
     responses((status = 200, description = "The application", body = ApplicationResponse)),
 )]
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
@@ -193,9 +191,9 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
 #[utoipa::path(
     get, path = "/v1/sp-applications", tag = "catalogue", operation_id = "list_sp_applications",
     params(
-        ("status" = Option<String>, Query, description = "Only this status: `in_review`, `rejected` or `admitted`", example = "in_review"),
-        ("cursor" = Option<String>, Query, description = "`next_cursor` of the previous page", example = "L20260101120000000-44-00001"),
-        ("limit" = Option<u32>, Query, description = "Applications on the page, 1 to 500; default 100"),
+        ("status" = Option<values::AdmissionStatus>, Query, description = "Only this status", example = "in_review"),
+        ("cursor" = Option<values::SpApplicationId>, Query, description = "`next_cursor` of the previous page", example = "L20260101120000000-44-00001"),
+        ("limit" = Option<u32>, Query, minimum = 1, maximum = 500, description = "Applications on the page, 1 to 500; default 100"),
     ),
     responses((status = 200, description = "A page", body = ApplicationListResponse)),
 )]
@@ -203,16 +201,15 @@ pub(crate) async fn list(State(api): State<ApiState>, call: ApiRequest) -> Handl
     let query = call.query(&["status", "cursor", "limit"])?;
     let limit = query.limit("limit", PAGE_DEFAULT, PAGE_MAX)?;
     let after: Option<SpApplicationId> = query.get("cursor").map(|text| field::id("cursor", text)).transpose()?;
-    let statuses = ["in_review", "rejected", "admitted"].map(|name| (name, name));
-    let status = query.get("status").map(|text| field::choice("status", text, &statuses)).transpose()?;
+    let status = query.value::<values::AdmissionStatus>("status")?;
     let view = api.context.replica.read_linearizable(mpss_domain::State::clone).await.map_err(RequestError::from)?;
     let mut found = view.sp_applications().filter(|row| {
-        after.is_none_or(|after| row.id > after) && status.is_none_or(|status| row.status.name() == status)
+        after.is_none_or(|after| row.id > after) && status.is_none_or(|status| status == (&row.status).into())
     });
     let (caller, log_index) = (call.staff()?, view.index());
     let applications: Vec<_> =
         found.by_ref().take(limit).map(|row| application_response(&api, caller, row, log_index)).collect();
     let more = found.next().is_some();
-    let next_cursor = applications.last().filter(|_| more).map(|body| body.application_id.clone());
+    let next_cursor = applications.last().filter(|_| more).map(|body| body.application_id.to_string());
     Ok(response::found(&ApplicationListResponse { applications, next_cursor, log_index }))
 }

@@ -9,9 +9,8 @@ use mpss_core::request_error::RequestError;
 use mpss_domain::Command;
 use mpss_domain::sps::admission::AdmissionPolicy;
 use mpss_http::response;
-use mpss_http::validation::amount::amount;
 use mpss_http::validation::field;
-use mpss_http::validation::json::Str;
+use mpss_values::{Input, Yuan};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -23,21 +22,18 @@ pub(crate) fn routes() -> Vec<Route> {
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = SpAdmissionPolicy)]
-pub(crate) struct AdmissionPolicyDocument<'a> {
+pub(crate) struct AdmissionPolicyDocument {
     /// The policy version. Must increase with each change; the built-in default is 0.
     version: u64,
     /// The maximum price for SPs of grade `a`, in yuan. Unlimited if absent.
-    #[serde(borrow, default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "5000.00")]
-    price_max_a: Option<Str<'a>>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    price_max_a: Option<Input<Yuan>>,
     /// The maximum price for grade `b`, in yuan. Must not exceed that of the better grade.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "1000.00")]
-    price_max_b: Option<Str<'a>>,
+    price_max_b: Option<Input<Yuan>>,
     /// The maximum price for grade `c`, in yuan. Must not exceed that of the better grades.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "100.00")]
-    price_max_c: Option<Str<'a>>,
+    price_max_c: Option<Input<Yuan>>,
 }
 
 /// Get the price limits of SPs by risk grade.
@@ -45,13 +41,13 @@ pub(crate) struct AdmissionPolicyDocument<'a> {
 /// Returns the active policy of this province.
 #[utoipa::path(
     get, path = "/v1/sp-admission-policy", tag = "catalogue", operation_id = "get_sp_admission_policy",
-    responses((status = 200, description = "The policy", body = AdmissionPolicyDocument<'_>)),
+    responses((status = 200, description = "The policy", body = AdmissionPolicyDocument)),
 )]
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.query(&[])?;
     let read = |state: &mpss_domain::State| state.admission_policy().clone();
     let policy = api.context.replica.read_linearizable(read).await.map_err(RequestError::from)?;
-    let [a, b, c] = policy.price_max.map(|max| max.map(|max| Str::from_display(&max)));
+    let [a, b, c] = policy.price_max.map(|max| max.map(Input::of));
     let version = policy.version;
     Ok(response::found(&AdmissionPolicyDocument { version, price_max_a: a, price_max_b: b, price_max_c: c }))
 }
@@ -71,20 +67,18 @@ pub(crate) struct AdmissionPolicySet {
 /// Applies to this province. Send the complete policy. Products that are on sale remain on sale.
 #[utoipa::path(
     put, path = "/v1/sp-admission-policy", tag = "catalogue", operation_id = "set_sp_admission_policy",
-    request_body = AdmissionPolicyDocument<'_>,
+    request_body = AdmissionPolicyDocument,
     responses((status = 200, description = "The new version is active", body = AdmissionPolicySet)),
 )]
 pub(crate) async fn set(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let key = call.key()?;
-    let input: AdmissionPolicyDocument<'_> = call.json()?;
-    let price =
-        |name: &'static str, text: &Option<Str<'_>>| text.as_ref().map(|text| amount(name, text.as_str())).transpose();
+    let input: AdmissionPolicyDocument = call.json()?;
     let policy = AdmissionPolicy {
         version: field::within("version", input.version, 1..=field::NUMBER_MAX)?,
         price_max: [
-            price("price_max_a", &input.price_max_a)?,
-            price("price_max_b", &input.price_max_b)?,
-            price("price_max_c", &input.price_max_c)?,
+            field::optional("price_max_a", &input.price_max_a)?,
+            field::optional("price_max_b", &input.price_max_b)?,
+            field::optional("price_max_c", &input.price_max_c)?,
         ],
     };
     let version = policy.version;

@@ -6,13 +6,14 @@ use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
 use mpss_api::errors::unexpected;
-use mpss_domain::sps::admission::RiskGrade;
 use mpss_domain::sps::admission::review::AdmissionDecision;
 use mpss_domain::{Command, Outcome, SpApplicationId, command};
-use mpss_http::validation::field::{self, AsString};
+use mpss_http::validation::field;
 use mpss_http::validation::json::Str;
 use mpss_http::validation::text;
 use mpss_http::{ErrorCode, Problem, response};
+use mpss_values as values;
+use mpss_values::{AdmissionStatus, Input, ReviewDecision};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -22,42 +23,35 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![route!(decide, SpAdmit).forward_by_id::<SpApplicationId>()]
 }
 
-/// The names of the risk grades.
-const GRADES: [(&str, RiskGrade); 3] =
-    [(RiskGrade::A.name(), RiskGrade::A), (RiskGrade::B.name(), RiskGrade::B), (RiskGrade::C.name(), RiskGrade::C)];
-
 /// A review decision on an SP's application.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = ReviewSpApplication, example = json!({ "decision": "approve", "risk_grade": "b" }))]
 pub(crate) struct ReviewApplicationRequest<'a> {
-    /// `approve` or `reject`.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "approve")]
-    decision: Str<'a>,
-    /// Risk grade: `a`, `b` or `c`; required when approving.
+    /// Result of a review.
+    decision: Input<ReviewDecision>,
+    /// Risk grade; required when approving.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "b")]
-    risk_grade: Option<Str<'a>>,
+    risk_grade: Option<Input<values::RiskGrade>>,
     /// Reason; required when rejecting.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, max_length = 200)]
+    #[serde(borrow)]
     reason: Option<Str<'a>>,
 }
 
 /// Approve or reject an SP application.
 #[utoipa::path(
     post, path = "/v1/sp-applications/{id}/review", tag = "catalogue", operation_id = "review_sp_application",
-    params(("id" = String, Path, description = "The application", example = "L20260101120000000-44-00001")),
+    params(("id" = values::SpApplicationId, Path, description = "The application", example = "L20260101120000000-44-00001")),
     request_body = ReviewApplicationRequest<'_>,
     responses((status = 200, description = "Admitted or rejected", body = ApplicationStatusChange)),
 )]
 pub(crate) async fn decide(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, application): (_, SpApplicationId) = (call.key()?, call.id()?);
     let input: ReviewApplicationRequest<'_> = call.json()?;
-    let approve = field::choice("decision", input.decision.as_str(), &[("approve", true), ("reject", false)])?;
-    let grade =
-        input.risk_grade.as_ref().map(|grade| field::choice("risk_grade", grade.as_str(), &GRADES)).transpose()?;
+    let approve = field::parse("decision", &input.decision)? == ReviewDecision::Approve;
+    let grade = field::optional("risk_grade", &input.risk_grade)?;
     let reason = input.reason.as_ref().map(|reason| text::text("reason", reason.as_str(), text::REASON_CHARS_MAX));
     let decision = match (approve, grade, reason.transpose()?) {
         (true, Some(grade), _) => AdmissionDecision::Admit(grade),
@@ -68,10 +62,10 @@ pub(crate) async fn decide(State(api): State<ApiState>, call: ApiRequest) -> Han
     let command = Command::DecideAdmission(command::DecideAdmission { application, decision });
     let reply = api.propose(call.request(key, &input), command).await.map_err(Problem::for_path_resource)?;
     let (status, sp_id) = match reply.outcome {
-        Outcome::Sp(sp) => ("admitted", Some(AsString(sp))),
-        Outcome::SpApplication(_) => ("rejected", None),
+        Outcome::Sp(sp) => (AdmissionStatus::Admitted, Some(sp.into())),
+        Outcome::SpApplication(_) => (AdmissionStatus::Rejected, None),
         _ => return Err(unexpected(&reply)),
     };
-    let body = ApplicationStatusChange { application_id: AsString(application), status, sp_id, log_index: reply.index };
+    let body = ApplicationStatusChange { application_id: application.into(), status, sp_id, log_index: reply.index };
     Ok(response::changed(StatusCode::OK, &body, &reply))
 }

@@ -5,6 +5,7 @@ use mpss_domain::accounting::days::DayStatus;
 use mpss_domain::accounting::reconciliation::{Class, RunStatus};
 use mpss_domain::accounting::settlement::SettlementStatus;
 use mpss_domain::{BusinessDay, Money, RailName};
+use mpss_values::TimelineStepKind;
 
 use super::Party::{self, Merchant, Serving};
 use super::{Line, Writer};
@@ -29,7 +30,7 @@ impl Writer<'_> {
         let values = self.values().with("party", party).with("result", result).with_figure("day", Some(day));
         let text =
             values.render(("与{party}对账（{day}）：{result}", "Reconciliation of {day} with {party}: {result}"));
-        Line::new("reconciliation", (recorder, recorder), text)
+        Line::new(TimelineStepKind::Reconciliation, (recorder, recorder), text)
     }
 
     pub(super) fn difference(
@@ -62,7 +63,7 @@ impl Writer<'_> {
             "对账差错：{finding}；{state}[，挂账 {sum} 元]",
             "Reconciliation difference: {finding}; {state}[, with {sum} yuan in suspense]",
         ));
-        Line::new("reconciliation", (recorder, recorder), text).failed_if(!status.is_final())
+        Line::new(TimelineStepKind::Reconciliation, (recorder, recorder), text).failed_if(!status.is_final())
     }
 
     pub(super) fn day_close(
@@ -82,7 +83,7 @@ impl Writer<'_> {
         };
         let values = self.values().with("state", state).with_figure("day", Some(day));
         let text = values.render(("会计日 {day}：{state}", "Accounting day {day}: {state}"));
-        Line::new("reconciliation", (recorder, recorder), text).failed_if(has_disagreement)
+        Line::new(TimelineStepKind::Reconciliation, (recorder, recorder), text).failed_if(has_disagreement)
     }
 
     pub(super) fn settlement(
@@ -109,6 +110,7 @@ impl Writer<'_> {
             false => ("向商户结算本单（{day}）：{result}", "The merchant's sale of {day}: {result}"),
         });
         let arrow = if state.is_some() { (Serving, Merchant) } else { (Serving, Serving) };
-        Line::new("settlement", arrow, text).failed_if(matches!(state, Some((SettlementStatus::Returned, _))))
+        Line::new(TimelineStepKind::Settlement, arrow, text)
+            .failed_if(matches!(state, Some((SettlementStatus::Returned, _))))
     }
 }

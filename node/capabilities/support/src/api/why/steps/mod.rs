@@ -8,6 +8,7 @@ use mpss_domain::sms::SmsStatus;
 use mpss_domain::staff::Permission;
 use mpss_domain::support::disputes::{DisputeEvent, DisputeOutcome, DisputeParty, DisputeReason};
 use mpss_domain::{Channel, LogTime, Money, PaymentStatus, Refusal, Scope};
+use mpss_values::{TimelineParty, TimelineStepKind, WebhookAttemptResult};
 
 use self::Party::{Home, Merchant, Provider, Serving, Staff, Subscriber};
 use super::causes;
@@ -19,8 +20,8 @@ use super::timeline::{
 
 mod accounting;
 
-/// The last millisecond of the year 9999. Another province could report a later time, which RFC 3339 cannot express.
-const TIME_MAX: LogTime = LogTime(253_402_300_799_999);
+/// The latest time that a client can parse, on 9999-12-30. Another province may claim any time.
+const TIME_MAX: LogTime = LogTime(253_402_207_200_000);
 
 /// A participant, in the order of the diagram's columns.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -36,8 +37,15 @@ enum Party {
 impl Party {
     const ALL: [Self; 6] = [Subscriber, Merchant, Serving, Home, Provider, Staff];
 
-    const fn id(self) -> &'static str {
-        ["subscriber", "merchant", "serving", "home", "provider", "staff"][self as usize]
+    const fn id(self) -> TimelineParty {
+        match self {
+            Subscriber => TimelineParty::Subscriber,
+            Merchant => TimelineParty::Merchant,
+            Serving => TimelineParty::Serving,
+            Home => TimelineParty::Home,
+            Provider => TimelineParty::Provider,
+            Staff => TimelineParty::Staff,
+        }
     }
 
     const fn name(self) -> Template {
@@ -53,14 +61,14 @@ impl Party {
 }
 
 struct Line {
-    kind: &'static str,
+    kind: TimelineStepKind,
     arrow: (Party, Party),
     text: Bilingual,
     failed: bool,
 }
 
 impl Line {
-    const fn new(kind: &'static str, arrow: (Party, Party), text: Bilingual) -> Self {
+    const fn new(kind: TimelineStepKind, arrow: (Party, Party), text: Bilingual) -> Self {
         Self { kind, arrow, text, failed: false }
     }
 
@@ -76,11 +84,11 @@ pub(super) fn describe(timeline: &Timeline, audience: Audience) -> (Vec<Timeline
     let step = |entry: &Entry| {
         let Line { kind, arrow: (from, to), text, failed } = writer.line(entry);
         TimelineStep {
-            at: entry.event.has_time().then(|| entry.at.min(TIME_MAX).to_string()),
-            province: timeline.province_of(entry).to_string(),
-            from: id(from).to_owned(),
-            to: id(to).to_owned(),
-            kind: kind.to_owned(),
+            at: entry.event.has_time().then(|| entry.at.min(TIME_MAX).into()),
+            province: timeline.province_of(entry).into(),
+            from: id(from),
+            to: id(to),
+            kind,
             text,
             failed,
         }
@@ -89,7 +97,7 @@ pub(super) fn describe(timeline: &Timeline, audience: Audience) -> (Vec<Timeline
     let parties = Party::ALL
         .into_iter()
         .filter(|party| steps.iter().any(|step| step.from == party.id() || step.to == party.id()));
-    let participant = |party: Party| TimelineParticipant { id: party.id().to_owned(), name: writer.text(party.name()) };
+    let participant = |party: Party| TimelineParticipant { id: party.id(), name: writer.text(party.name()) };
     let participants = parties.map(participant).collect();
     (participants, steps)
 }
@@ -120,16 +128,20 @@ impl Writer<'_> {
             Event::Limits { policy_version, is_exceeded, current } => {
                 self.limits(*policy_version, *is_exceeded, *current)
             }
-            Event::Blocklist(entry) => Line::new("limit", (Home, Home), entry.clone()).failed_if(true),
+            Event::Blocklist(entry) => Line::new(TimelineStepKind::Limit, (Home, Home), entry.clone()).failed_if(true),
             Event::Payment(payment) => self.payment(payment),
             Event::NoPayment => {
                 let text = self.text(("{home}没有这笔支付的记录", "{home} has no record of this payment"));
-                Line::new("payment", (Home, Home), text)
+                Line::new(TimelineStepKind::Payment, (Home, Home), text)
             }
             Event::Call(call) => self.call(call),
             Event::Credited { amount, .. } => {
                 let text = ("{returned} 元退回{source}", "{returned} yuan returned to {source}");
-                Line::new("payment", (Home, Home), self.values().with_figure("returned", Some(amount)).render(text))
+                Line::new(
+                    TimelineStepKind::Payment,
+                    (Home, Home),
+                    self.values().with_figure("returned", Some(amount)).render(text),
+                )
             }
             Event::ConfirmationSms(state) => self.sms(("确认短信", "confirmation SMS"), *state),
             Event::Sms { exchange: Exchange::Purchase, state: state @ SmsState::Unrecorded } => {
@@ -140,7 +152,7 @@ impl Writer<'_> {
             }
             Event::Sms { state, .. } => self.sms(("退款通知短信", "SMS about the return"), *state),
             Event::Webhook { is_cancellation, attempt, result, http_status } => {
-                self.webhook(*is_cancellation, *attempt, result, *http_status)
+                self.webhook(*is_cancellation, *attempt, *result, *http_status)
             }
             Event::NoWebhooks { has_leader_answered } => {
                 let text = self.text(match has_leader_answered {
@@ -150,7 +162,7 @@ impl Writer<'_> {
                     ),
                     false => ("发货通知的发送记录暂时查不到", "The webhook attempts cannot be read at the moment"),
                 });
-                Line::new("webhook", (Serving, Serving), text)
+                Line::new(TimelineStepKind::Webhook, (Serving, Serving), text)
             }
             Event::StaffRequest { permission, maker, reason, decision } => {
                 self.staff_request(permission, maker, reason, decision)
@@ -188,7 +200,7 @@ impl Writer<'_> {
                             "{province} did not answer. Missing: {missing}",
                         ),
                     });
-                Line::new("no_answer", (recorder, recorder), text).failed_if(true)
+                Line::new(TimelineStepKind::NoAnswer, (recorder, recorder), text).failed_if(true)
             }
         }
     }
@@ -209,7 +221,7 @@ impl Writer<'_> {
             "通过{channel}下单，金额 {amount} 元[，报称所在地：{location}]",
             "Order for {amount} yuan placed {channel}[; reported location: {location}]",
         );
-        Line::new("order", (Subscriber, Serving), values.render(text))
+        Line::new(TimelineStepKind::Order, (Subscriber, Serving), values.render(text))
     }
 
     fn visibility(&self) -> Line {
@@ -230,7 +242,7 @@ impl Writer<'_> {
                 ("全国商品，所有用户都可购买", "National product, sold to every subscriber")
             }
         };
-        Line::new("visibility", (Serving, Serving), self.text(rule)).failed_if(is_hidden)
+        Line::new(TimelineStepKind::Visibility, (Serving, Serving), self.text(rule)).failed_if(is_hidden)
     }
 
     /// Returns the values with `reason`, the cause of a declined payment as far as the reader may know it.
@@ -320,7 +332,7 @@ impl Writer<'_> {
             event,
             OrderEvent::Declined(_) | OrderEvent::ReversalRequested(..) | OrderEvent::RefundDeclined(..)
         );
-        Line::new("order", arrow, values.render(text)).failed_if(failed)
+        Line::new(TimelineStepKind::Order, arrow, values.render(text)).failed_if(failed)
     }
 
     fn authorization(&self, is_accepted: bool) -> Line {
@@ -336,7 +348,8 @@ impl Writer<'_> {
         } else {
             ("{proof}：验证未通过", "{proof}: refused")
         };
-        Line::new("password", (Home, Home), self.values().with("proof", proof).render(text)).failed_if(!is_accepted)
+        Line::new(TimelineStepKind::Password, (Home, Home), self.values().with("proof", proof).render(text))
+            .failed_if(!is_accepted)
     }
 
     fn limits(&self, policy_version: u32, is_exceeded: bool, current: Option<(Money, Money)>) -> Line {
@@ -362,7 +375,7 @@ impl Writer<'_> {
                 "Within the limits (policy version {version})[; today's limits, which may have changed since, are {single} yuan per payment and {daily} yuan per day]",
             ),
         });
-        Line::new("limit", (Home, Home), text).failed_if(is_exceeded)
+        Line::new(TimelineStepKind::Limit, (Home, Home), text).failed_if(is_exceeded)
     }
 
     fn payment(&self, payment: &PaymentFacts) -> Line {
@@ -374,7 +387,7 @@ impl Writer<'_> {
             (_, Some(refusal)) => {
                 values = self.with_refusal(refusal, Some(payment.amount));
                 let text = values.render(("拒绝扣款：{reason}", "Debit refused: {reason}"));
-                return Line::new("payment", (Home, Home), text).failed_if(true);
+                return Line::new(TimelineStepKind::Payment, (Home, Home), text).failed_if(true);
             }
             (None, _) => ("等待用户[在 {until} 前]确认", "Waiting for the subscriber's reply[ until {until}]"),
             _ if payment.msisdn.is_none() => {
@@ -386,7 +399,7 @@ impl Writer<'_> {
             }
             _ => ("从{source}扣款 {amount} 元", "{amount} yuan debited from {source}"),
         };
-        Line::new("payment", (Home, Home), values.render(text))
+        Line::new(TimelineStepKind::Payment, (Home, Home), values.render(text))
     }
 
     fn call(&self, call: &CallFacts) -> Line {
@@ -437,7 +450,7 @@ impl Writer<'_> {
             "{step} of {sum} yuan at {provider}: {result}[ ({reason})][; sent {sent} times][; status queries: {queries}]",
         ));
         let is_fine = matches!(call.phase, Phase::Queued | Phase::Ready | Phase::Sent | Phase::Approved);
-        Line::new("rail_call", (Home, Provider), text).failed_if(!is_fine)
+        Line::new(TimelineStepKind::RailCall, (Home, Provider), text).failed_if(!is_fine)
     }
 
     fn sms(&self, name: Template, state: SmsState) -> Line {
@@ -454,18 +467,24 @@ impl Writer<'_> {
         let text =
             self.values().with("name", name).with("result", result).render(("{name}：{result}", "{name}: {result}"));
         let failed = matches!(state, SmsState::Recorded(SmsStatus::Failed | SmsStatus::Superseded));
-        Line::new("sms", (Home, Subscriber), text).failed_if(failed)
+        Line::new(TimelineStepKind::Sms, (Home, Subscriber), text).failed_if(failed)
     }
 
-    fn webhook(&self, is_cancellation: bool, attempt: u32, result: &str, http_status: Option<u16>) -> Line {
+    fn webhook(
+        &self,
+        is_cancellation: bool,
+        attempt: u32,
+        result: WebhookAttemptResult,
+        http_status: Option<u16>,
+    ) -> Line {
         let words = match result {
-            "accepted" if is_cancellation => ("商户已确认", "acknowledged"),
-            "accepted" => ("商户接受", "accepted"),
-            "refused" => ("商户拒绝", "refused"),
-            "no_result" => ("答复中没有本单的结果", "the response omitted this order"),
-            "http_error" => ("商户的服务器报错", "the server reported an error"),
-            "invalid_response" => ("答复的格式有误", "the response was malformed"),
-            "timed_out" => ("等待答复超时", "timed out"),
+            WebhookAttemptResult::Accepted if is_cancellation => ("商户已确认", "acknowledged"),
+            WebhookAttemptResult::Accepted => ("商户接受", "accepted"),
+            WebhookAttemptResult::Refused => ("商户拒绝", "refused"),
+            WebhookAttemptResult::NoResult => ("答复中没有本单的结果", "the response omitted this order"),
+            WebhookAttemptResult::HttpError => ("商户的服务器报错", "the server reported an error"),
+            WebhookAttemptResult::InvalidResponse => ("答复的格式有误", "the response was malformed"),
+            WebhookAttemptResult::TimedOut => ("等待答复超时", "timed out"),
             _ => ("无法连接", "the connection failed"),
         };
         let name = if is_cancellation {
@@ -478,7 +497,8 @@ impl Writer<'_> {
             "第 {attempt} 次发送{name}：{result}[（HTTP {status}）]",
             "{name}, attempt {attempt}: {result}[ (HTTP {status})]",
         ));
-        Line::new("webhook", (Serving, Merchant), text).failed_if(result != "accepted")
+        Line::new(TimelineStepKind::Webhook, (Serving, Merchant), text)
+            .failed_if(result != WebhookAttemptResult::Accepted)
     }
 
     fn staff_request(&self, permission: &str, maker: &str, reason: &str, decision: &Decision) -> Line {
@@ -506,7 +526,7 @@ impl Writer<'_> {
             "{maker} 申请{action}[（理由：{note}）]：{result}",
             "Request \"{action}\" by {maker}[ (reason: {note})]: {result}",
         ));
-        Line::new("staff", (Staff, Serving), text)
+        Line::new(TimelineStepKind::Staff, (Staff, Serving), text)
             .failed_if(!matches!(decision, Decision::Pending | Decision::Approved))
     }
 
@@ -521,7 +541,7 @@ impl Writer<'_> {
             "客服{change}[（经办 {maker}，复核 {checker}）]",
             "Customer service {change}[ (maker {maker}, checker {checker})]",
         ));
-        Line::new("staff", (Staff, Serving), text)
+        Line::new(TimelineStepKind::Staff, (Staff, Serving), text)
     }
 
     fn dispute(&self, dispute: &DisputeFacts) -> Line {
@@ -561,7 +581,7 @@ impl Writer<'_> {
         let values =
             self.values().with_figure("claimed", Some(dispute.claimed)).with_figure("awarded", Some(dispute.awarded));
         let failed = matches!(dispute.event, DisputeEvent::Unanswered | DisputeEvent::RefundFailed);
-        Line::new("dispute", (from, Serving), values.render(text)).failed_if(failed)
+        Line::new(TimelineStepKind::Dispute, (from, Serving), values.render(text)).failed_if(failed)
     }
 }
 

@@ -40,7 +40,7 @@ impl PeerTransport for Transport {
             match (link, target.filter(|(known, ..)| *known == province)) {
                 (Link::Up, Some((_, peer, forwarded))) => {
                     let router = if api == PeerApi::Peer { peer } else { forwarded };
-                    Ok(send_once(&router, call, None).await)
+                    Ok(send_unchecked(&router, call, None).await)
                 }
                 (Link::Stopped, Some(_)) => std::future::pending().await,
                 _ => Err(PeerError::Unreachable(province)),

@@ -1,5 +1,10 @@
 //! Labels and status colours of the accounting enums.
 
+mod compliance;
+mod corporate;
+mod payments;
+mod support;
+
 use mpss_domain::accounting::balancing::{AdjustmentStatus, DifferenceStatus, DoubtOutcome, Resolution};
 use mpss_domain::accounting::cdrs::CloseReason;
 use mpss_domain::accounting::clearing::ClearingKind;
@@ -31,16 +36,54 @@ pub trait Labelled: Copy {
 }
 
 macro_rules! named {
-    ($($of:ident { $($variant:ident $zh:literal $en:literal $($tone:ident)?;)* })*) => {$(
-        impl Labelled for $of {
-            fn labels(self) -> (&'static str, &'static str, Tone) {
+    ($($of:ident { $($variant:ident $zh:literal $en:literal $($tone:ident)?;)* $(..$other:ident)? })*) => {$(
+        impl $crate::labelled::Labelled for $of {
+            fn labels(self) -> (&'static str, &'static str, $crate::labels::Tone) {
+                use $crate::labels::Tone;
                 match self {
                     $(Self::$variant => ($zh, $en, [$(Tone::$tone,)? Tone::Plain][0]),)*
+                    $(Self::$other(_) => ("其他", "Other", Tone::Plain),)?
                 }
             }
         }
     )*};
 }
+
+/// Like `named!`, for the enumerations of the API. A form lists their values in the order given here.
+macro_rules! choice_labels {
+    ($($of:ident { $($variant:ident $zh:literal $en:literal $($tone:ident)?;)* $(..$other:ident)? })*) => {$(
+        $crate::labelled::named! { $of { $($variant $zh $en $($tone)?;)* $(..$other)? } }
+
+        impl $crate::labelled::Selectable for $of {
+            fn options(lang: $crate::lang::Lang) -> Vec<(&'static str, &'static str)> {
+                vec![$((Self::$variant.name(), lang.t($zh, $en)),)*]
+            }
+        }
+    )*};
+}
+
+use {choice_labels, named};
+
+/// Templates pass their arguments by reference.
+impl<T: Labelled> Labelled for &T {
+    fn labels(self) -> (&'static str, &'static str, Tone) {
+        (*self).labels()
+    }
+}
+
+/// An enumeration of the API that a form can offer.
+pub trait Selectable {
+    /// Returns the name and the label of each value.
+    fn options(lang: Lang) -> Vec<(&'static str, &'static str)>;
+}
+
+/// Returns the label of a name whose type is unknown, as in an audit record, from the first of `types` that has it.
+pub fn find(lang: Lang, name: &str, types: &[Options]) -> Option<&'static str> {
+    types.iter().flat_map(|options| options(lang)).find(|(known, _)| *known == name).map(|(_, label)| label)
+}
+
+/// [`Selectable::options`] of one type.
+pub type Options = fn(Lang) -> Vec<(&'static str, &'static str)>;
 
 named! {
     RunStatus {

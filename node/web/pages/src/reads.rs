@@ -1,0 +1,196 @@
+//! How a page reads the state without a request to the API.
+//!
+//! A page gets the state only by naming a permission, which is checked, and audited if the API audits it. Only the
+//! policies and a subscriber's own records need none. Nothing here masks or filters: the page must show only what
+//! that permission covers.
+
+use std::ops::Deref;
+
+use futures::future::BoxFuture;
+use mpss_api::ApiProblem;
+use mpss_core::context::Context;
+use mpss_core::request_error::RequestError;
+use mpss_domain::accounts::policy::Policy;
+use mpss_domain::audit::events::AuditEvent;
+use mpss_domain::base::ids::AnyId;
+use mpss_domain::cold::ColdRef;
+use mpss_domain::compliance::CompliancePolicy;
+use mpss_domain::policy::Policies;
+use mpss_domain::staff::{Name, Permission};
+use mpss_domain::support::policy::ServicePolicy;
+use mpss_domain::{BusinessDay, Msisdn, Refusal, State};
+
+use crate::request::PageRequest;
+
+/// A copy-on-write snapshot of the state that the user may read. Long scans do not block writers.
+pub struct Records<'a> {
+    state: Box<State>,
+    context: &'a Context,
+}
+
+impl<'a> Records<'a> {
+    /// Returns the node, for the records that are not in the state: journal, evicted rows and files.
+    #[must_use]
+    pub const fn context(&self) -> &'a Context {
+        self.context
+    }
+}
+
+impl Deref for Records<'_> {
+    type Target = State;
+    fn deref(&self) -> &State {
+        &self.state
+    }
+}
+
+/// The settings in the state, which say nothing about any customer.
+#[derive(Clone, Copy)]
+pub struct PolicyView<'a>(&'a State);
+
+impl<'a> PolicyView<'a> {
+    /// Returns a copy of all policies.
+    #[must_use]
+    pub fn all(self) -> Policies {
+        self.0.policies()
+    }
+
+    /// Returns the version of the policies.
+    #[must_use]
+    pub fn version(self) -> u32 {
+        self.0.policy_version()
+    }
+
+    /// Returns the policy of accounts.
+    #[must_use]
+    pub fn accounts(self) -> &'a Policy {
+        self.0.policy()
+    }
+
+    /// Returns the compliance policy.
+    #[must_use]
+    pub fn compliance(self) -> &'a CompliancePolicy {
+        self.0.compliance_policy()
+    }
+
+    /// Returns the policy of customer service.
+    #[must_use]
+    pub fn service(self) -> &'a ServicePolicy {
+        self.0.service_policy()
+    }
+
+    /// Returns the active version of the service agreement.
+    #[must_use]
+    pub fn agreement_version(self) -> u16 {
+        self.0.active_agreement().version
+    }
+
+    /// Returns the open business day.
+    #[must_use]
+    pub fn open_day(self) -> BusinessDay {
+        self.0.open_day()
+    }
+}
+
+impl PageRequest {
+    /// Returns the newest state to a staff user who has `permission`.
+    ///
+    /// # Errors
+    /// `not_permitted`, or the API's error if the group cannot confirm the state or store the audit record.
+    pub fn read(&self, permission: Permission) -> BoxFuture<'_, Result<Records<'_>, ApiProblem>> {
+        Box::pin(async move {
+            self.check(permission)?;
+            let state = self.portal.read_newest(|state| Box::new(state.clone())).await?;
+            self.audit(permission, self.subject(), None).await?;
+            Ok(Records { state, context: &self.portal.context })
+        })
+    }
+
+    /// Like [`Self::read`], for the one record `about`, whose `row` may have been evicted. `query` also returns the
+    /// record's subscriber, whom the audit record names.
+    ///
+    /// # Errors
+    /// Those of [`Self::read`].
+    pub async fn find<T>(
+        &self,
+        permission: Permission,
+        row: impl Into<ColdRef>,
+        about: String,
+        query: impl FnOnce(&State) -> Option<(T, Option<Msisdn>)>,
+    ) -> Result<Option<T>, ApiProblem> {
+        self.check(permission)?;
+        let found = self.portal.context.replica.read_linearizable_with_cold(row, query).await;
+        let Some((record, customer)) = found.map_err(RequestError::from)? else { return Ok(None) };
+        self.audit(permission, about, customer).await?;
+        Ok(Some(record))
+    }
+
+    /// Reads a detail, such as a merchant's name, from this replica, which may lag. Returns `None` without `permission`.
+    ///
+    /// The audit record is stored after the handler has returned, and the page is withheld if that fails.
+    pub fn read_local<T>(&self, permission: Permission, query: impl FnOnce(&State) -> Option<T>) -> Option<T> {
+        self.check(permission).ok()?;
+        let found = self.portal.context.replica.read(query)?;
+        self.audit_later(permission);
+        Some(found)
+    }
+
+    /// Reads the records of the signed-in subscriber from this replica. Returns `None` without such a session.
+    pub fn read_own<T>(&self, query: impl FnOnce(&State, Msisdn) -> Option<T>) -> Option<T> {
+        let msisdn = self.subscriber()?;
+        self.portal.context.replica.read(|state| query(state, msisdn))
+    }
+
+    /// Reads the policies from this replica.
+    pub fn policies<T>(&self, query: impl FnOnce(PolicyView<'_>) -> T) -> T {
+        self.portal.context.replica.read(|state| query(PolicyView(state)))
+    }
+
+    /// Returns `true` if the node is in development mode and has the staff user `name`.
+    pub fn has_built_in_user(&self, name: Name) -> bool {
+        let context = &self.portal.context;
+        context.settings.auth.is_development() && context.replica.read(|state| state.staff_user(name).is_some())
+    }
+
+    fn check(&self, permission: Permission) -> Result<(), RequestError> {
+        if self.can(permission) { Ok(()) } else { Err(RequestError::refused(Refusal::NotPermitted)) }
+    }
+
+    /// Returns the id in the path, or else the route. Other text in a path must not reach the audit log.
+    fn subject(&self) -> String {
+        self.id().parse::<AnyId>().map_or_else(|_| self.route.clone(), |id| id.to_string())
+    }
+
+    /// Returns the audit record of a read, if `permission` needs one.
+    fn audit_event(&self, permission: Permission, about: String, customer: Option<Msisdn>) -> Option<AuditEvent> {
+        let principal = self.principal.as_ref().filter(|_| permission.is_audited_read())?;
+        Some(AuditEvent {
+            action: permission.rule().name.to_owned(),
+            actor: principal.to_string(),
+            about: vec![about],
+            customer,
+            work_order: principal.work_order,
+            ..AuditEvent::default()
+        })
+    }
+
+    fn audit(
+        &self,
+        permission: Permission,
+        about: String,
+        customer: Option<Msisdn>,
+    ) -> BoxFuture<'_, Result<(), ApiProblem>> {
+        Box::pin(async move {
+            let Some(event) = self.audit_event(permission, about, customer) else { return Ok(()) };
+            Ok(self.portal.api.staff().audit_before(event).await?)
+        })
+    }
+
+    fn audit_later(&self, permission: Permission) {
+        let mut pending = self.pending_audit.lock();
+        if let Some(event) = self.audit_event(permission, self.subject(), None)
+            && !pending.contains(&event)
+        {
+            pending.push(event);
+        }
+    }
+}
