@@ -3,7 +3,7 @@
 use mpss_domain::OrderId;
 use mpss_test_province::visitor;
 
-use crate::api::confirmations::confirmation;
+use crate::api::payments::confirmations::confirmation;
 use crate::api::*;
 
 fn purchase_of(yuan: u32, product: &str) -> Value {

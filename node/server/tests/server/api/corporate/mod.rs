@@ -14,8 +14,8 @@ use mpss_partners::bank::BankSimulator;
 use mpss_partners::ismp::IsmpSimulator;
 use mpss_secrets::staff_keys::{digest, draw_token};
 
-use super::bank_balance::acquirer;
 use super::*;
+use crate::api::payments::bank_balance::acquirer;
 
 mod access;
 mod customers;

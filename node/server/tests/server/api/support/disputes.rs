@@ -2,7 +2,7 @@
 
 use mpss_domain::sps::keys::SpKeyAlgorithm;
 
-use crate::api::sp::TestSp;
+use crate::api::payments::sp::TestSp;
 use crate::api::*;
 
 const DAY_MS: u64 = 86_400_000;

@@ -4,7 +4,7 @@ use mpss_domain::base::ids::IssuedId;
 use mpss_domain::{AccountKind, AccountSelector, Command, OrderId, PasswordCheck, PaymentId, command};
 use mpss_test_province::sichuan;
 
-use crate::api::bank_balance::bound;
+use crate::api::payments::bank_balance::bound;
 use crate::api::*;
 
 const AGENT: &str = "dev-service";

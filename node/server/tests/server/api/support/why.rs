@@ -12,8 +12,8 @@ use mpss_test_province::{SpMode, eventually};
 use mpss_values::TimelineStepKind;
 
 use self::provinces::{Link, Provinces, of_beijing};
-use crate::api::bank_balance::bound;
-use crate::api::sp::TestSp;
+use crate::api::payments::bank_balance::bound;
+use crate::api::payments::sp::TestSp;
 use crate::api::*;
 
 mod provinces;

@@ -5,7 +5,7 @@ use mpss_gateways::bank::rail::BankRail;
 use mpss_partners::bank::{BankSimulator, CardState};
 use mpss_test_province::range;
 
-use crate::api::bank_balance::{TOKEN, acquirer};
+use crate::api::payments::bank_balance::{TOKEN, acquirer};
 use crate::api::*;
 
 /// The condition of the link to a province.

@@ -12,9 +12,9 @@ const HOST: &str = "node-1.example:8080";
 const SECRET: &str = "7365637265742d6f662d74776f2d70617274696573";
 
 /// An SP with a product, and the key it signs with.
-pub(super) struct TestSp {
-    pub(super) sp: String,
-    pub(super) product: String,
+pub(in crate::api) struct TestSp {
+    pub(in crate::api) sp: String,
+    pub(in crate::api) product: String,
     signer: Signer,
 }
 
@@ -35,7 +35,7 @@ fn key_request(id: &str, key: &SignKey) -> Value {
 }
 
 impl TestApi {
-    pub(super) async fn open_newest() -> Self {
+    pub(in crate::api) async fn open_newest() -> Self {
         Self::open().await
     }
 
@@ -47,11 +47,11 @@ impl TestApi {
         self.post(&format!("/v1/sps/{sp}/keys"), &format!("set-{sp}-{id}"), key_request(id, key)).await
     }
 
-    pub(super) async fn partner(&self, algorithm: SpKeyAlgorithm, byte: u8) -> TestSp {
+    pub(in crate::api) async fn partner(&self, algorithm: SpKeyAlgorithm, byte: u8) -> TestSp {
         self.partner_selling(self.product(Scope::Local).await, algorithm, byte).await
     }
 
-    pub(super) async fn partner_selling(&self, product: String, algorithm: SpKeyAlgorithm, byte: u8) -> TestSp {
+    pub(in crate::api) async fn partner_selling(&self, product: String, algorithm: SpKeyAlgorithm, byte: u8) -> TestSp {
         let id = product.parse().unwrap();
         let sp = self.node.context.replica.read(|state| state.product(id).unwrap().terms().sp).to_string();
         let key = private(algorithm, byte);
@@ -61,7 +61,7 @@ impl TestApi {
     }
 
     /// Sends a request signed at the current time.
-    pub(super) async fn as_sp(&self, partner: &TestSp, request: TestRequest) -> TestResponse {
+    pub(in crate::api) async fn as_sp(&self, partner: &TestSp, request: TestRequest) -> TestResponse {
         self.execute(self.sign(&partner.signer, request)).await
     }
 
@@ -70,7 +70,7 @@ impl TestApi {
         sign(signer, request, &signature)
     }
 
-    pub(super) async fn bought(&self, partner: &TestSp, key: &str) -> String {
+    pub(in crate::api) async fn bought(&self, partner: &TestSp, key: &str) -> String {
         let order = self.post("/v1/orders", key, purchase(1, &partner.product)).await.is(201).json();
         order["order_id"].as_str().unwrap().to_owned()
     }

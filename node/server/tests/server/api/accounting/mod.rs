@@ -11,6 +11,7 @@ mod balancing;
 mod banks;
 mod cash;
 mod custody;
+mod files;
 mod ledger;
 mod service_levels;
 mod settlements;

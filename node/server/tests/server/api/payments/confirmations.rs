@@ -28,7 +28,7 @@ fn without_password(last: u64, product: &str) -> Value {
     body
 }
 
-pub(super) fn confirmation(order: &str, code: &str, decision: &str) -> Value {
+pub(in crate::api) fn confirmation(order: &str, code: &str, decision: &str) -> Value {
     json!({"msisdn": local(1).to_string(), "order_id": order, "code": code, "decision": decision})
 }
 
@@ -43,7 +43,7 @@ impl TestApi {
         self.get(&format!("/v1/orders/{order}")).await.is(200).json()["status"].clone()
     }
 
-    pub(super) fn code_sent(&self) -> String {
+    pub(in crate::api) fn code_sent(&self) -> String {
         self.node.context.replica.read(code_in).unwrap()
     }
 }

@@ -12,11 +12,11 @@ use mpss_partners::faults::FaultProfile;
 use super::*;
 
 /// Card token used for every binding in these tests.
-pub(super) const TOKEN: &str = "6212345678901234567";
+pub(in crate::api) const TOKEN: &str = "6212345678901234567";
 const CODE: u32 = 123_456;
 
 /// Our identity at the simulated bank.
-pub(super) fn acquirer() -> Acquirer {
+pub(in crate::api) fn acquirer() -> Acquirer {
     Acquirer {
         institution: Institution::new("00014400").expect("a code"),
         forwarder: None,
@@ -28,7 +28,7 @@ pub(super) fn acquirer() -> Acquirer {
 }
 
 /// Binds a card to a number and returns the bank account.
-pub(super) async fn bound(api: &TestApi, last: u64, pre_freeze: bool) -> String {
+pub(in crate::api) async fn bound(api: &TestApi, last: u64, pre_freeze: bool) -> String {
     let card =
         Card { bank: "01020000".into(), token: TOKEN.into(), last_four: "4567".into(), pre_freeze, bank_name: None };
     let bind = Command::BindCard(command::BindCard { msisdn: local(last), card, code: CODE });

@@ -7,8 +7,8 @@ use mpss_gateways::bank::rail::BankRail;
 use mpss_partners::bank::BankSimulator;
 use mpss_partners::faults::{FaultProfile, ScriptedFault};
 
-use super::super::bank_balance::{TOKEN, acquirer};
 use super::*;
+use crate::api::payments::bank_balance::{TOKEN, acquirer};
 
 const FIRST_KEY: [u8; 32] = [1; 32];
 const ICBC_KEY: [u8; 32] = [2; 32];

@@ -1,0 +1,7 @@
+//! Tests of the endpoints of nodes and provinces.
+
+mod alarms;
+mod provinces;
+mod storage;
+
+use super::*;
