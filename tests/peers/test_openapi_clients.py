@@ -185,7 +185,7 @@ class Merchant:
         self.staff.approve(self.staff.bao, key["approval_id"])
         for number in self.nation.nodes[HOME]:
             with open(f"{HOME}/node-{number}.toml", "a") as file:
-                file.write(f'isag_sps.{self.ISAG_NUMBER}.sp_id = "{self.sp}"\n')
+                file.write(f'isag_sps.{self.ISAG_NUMBER} = {{ sp_id = "{self.sp}", webhook_url = "" }}\n')
 
     def reserve_at_isag(self, msisdn):
         stamp = datetime.datetime.fromtimestamp(time.time() + 8 * 3600, datetime.UTC).strftime("%m%d%H%M%S")
@@ -202,6 +202,7 @@ class Merchant:
             return re.search(r"O\d{17}-\d\d-\d{5}", response.result().body)[0]
 
 
+@pytest.mark.full
 def test_python_client_reads_orders_of_every_channel_and_status(mpss, shop, part):
     (buyer, undecided, reserving), (visitor,) = shop.nation.numbers_of(HOME, 3), shop.nation.numbers_of(AWAY, 1)
     with contextlib.ExitStack() as stack:
