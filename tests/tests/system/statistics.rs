@@ -101,7 +101,7 @@ fn statistics_survive_leader_kills(purchases: u64) {
         harness.cluster.nodes_of("51")[0].kill();
         assert_eq!(
             figures(harness, &platform, "nation").await.expect("the figures").missing_provinces,
-            ["51".parse().unwrap()]
+            ["51".parse().expect("a province")]
         );
     });
 }
