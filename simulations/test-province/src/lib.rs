@@ -1,6 +1,6 @@
 //! Test fixture: a single-replica province on a real disk, with a fake home province and simulated SMSC and SPs.
 //!
-//! Start at [`TestProvince`].
+//! Start at [`TestNode`].
 //!
 //! The province runs on virtual time from a fixed date and with a fixed seed, so tests need
 //! `#[tokio::test(start_paused = true)]`. A test that uses real sockets also calls
