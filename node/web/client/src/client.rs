@@ -47,7 +47,7 @@ impl From<ClientError> for String {
 /// # Examples
 ///
 /// ```no_run
-/// use mpss_api_types::{Client, ClientError, PlaceOrderRequest, endpoints};
+/// use mpss_client::{Client, ClientError, PlaceOrderRequest, endpoints};
 ///
 /// # async fn example() -> Result<(), ClientError> {
 /// let client = Client::new("till-7", mpss_routing::http::sockets());
