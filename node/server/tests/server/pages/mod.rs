@@ -22,6 +22,7 @@ use mpss_server::capabilities::{SITE_MAP, api};
 use mpss_test_province::{TEST_PASSWORD, TestNode, local, visitor};
 use tower::ServiceExt;
 
+mod accounting;
 mod alarms;
 mod catalogue;
 mod changes;
@@ -29,26 +30,16 @@ mod channels;
 mod compliance;
 mod console;
 mod corporate;
-mod corporate_access;
-mod corporate_staff;
-mod disputes;
-mod finance;
 mod help;
-mod merchant_supervision;
 mod opening;
 mod orders;
-mod recovery;
 mod security;
 mod staff;
-mod statistics;
-mod subscriber_compliance;
-mod subscriber_view;
 mod subscribers;
-mod till;
+mod support;
 mod upp_wallets;
 mod wallet;
 mod webhooks;
-mod work_orders;
 
 static STAFF_SECTIONS: LazyLock<BTreeSet<&str>> = LazyLock::new(|| mpss_portal::staff_sections(&SITE_MAP));
 

@@ -1,7 +1,7 @@
 //! The statistics page.
 
-use super::staff::sign_in;
 use super::*;
+use crate::pages::staff::sign_in;
 
 #[tokio::test(start_paused = true)]
 async fn page_shows_names_totals_and_the_ledger_check_to_permitted_users() {

@@ -77,7 +77,7 @@ async fn case_leads_to_a_frozen_account_a_checked_report_and_the_monthly_file() 
     let month = enter_next_month(&site).await;
     let id = Box::pin(raise_case(&site)).await;
     let (mut officer, case) = (site.browser(), format!("/compliance/cases/{id}"));
-    assert_eq!(super::staff::sign_in(&mut officer, "gui").await.location, "/compliance");
+    assert_eq!(crate::pages::staff::sign_in(&mut officer, "gui").await.location, "/compliance");
     officer.assert_contains("/compliance", &[&case]).await;
     assert_eq!(officer.get(&format!("/service/work-orders/{id}")).await.location, case);
     let page = officer.assert_contains(&case, &["Many to one", "Transfer received", &local(3).masked()]).await;

@@ -1,6 +1,6 @@
 //! The console as the administrator of a corporate customer sees it.
 
-use super::corporate::{OURS, administrator, admit};
+use super::customer::{OURS, administrator, admit};
 use super::*;
 
 #[tokio::test(start_paused = true)]

@@ -1,7 +1,7 @@
 //! Work orders on the pages of subscribers, merchants, agents and reviewers.
 
-use super::staff::site;
 use super::*;
+use crate::pages::staff::site;
 
 const QUEUE: &str = "/service/work-orders";
 
@@ -23,7 +23,13 @@ impl Browser<'_> {
         self.assert_contains(&response.location, &[]).await
     }
 
-    pub(super) async fn attach_file(&mut self, page: &str, is_internal: bool, name: &str, file: &str) -> PageResponse {
+    pub(in crate::pages) async fn attach_file(
+        &mut self,
+        page: &str,
+        is_internal: bool,
+        name: &str,
+        file: &str,
+    ) -> PageResponse {
         let (shown, part) = (self.get(page).await, "--cut\r\ncontent-disposition: form-data; name=");
         let fields = [
             ("form_token", shown.field("form_token")),

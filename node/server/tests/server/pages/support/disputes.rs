@@ -1,7 +1,7 @@
 //! The dispute pages of the subscriber, the merchant and staff.
 
-use super::staff::site;
 use super::*;
+use crate::pages::staff::site;
 
 #[tokio::test(start_paused = true)]
 async fn dispute_goes_from_the_buyer_through_the_merchant_to_the_second_line() {

@@ -9,8 +9,8 @@ use mpss_domain::policy::ApplyPolicy;
 use mpss_domain::staff::Actor;
 use mpss_domain::{BusinessDay, CommandEnvelope};
 
-use super::staff::site;
 use super::*;
+use crate::pages::staff::site;
 
 async fn apply_policy(site: &Site, words: &str) {
     assert_eq!(site.node.propose(Command::ApplyPolicy(Box::new(ApplyPolicy::of(words)))).await.outcome, Outcome::Done);

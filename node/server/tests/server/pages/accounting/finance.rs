@@ -9,8 +9,8 @@ use mpss_domain::fulfilment::lottery::Draw;
 use mpss_domain::staff::{Actor, ApprovalStatus};
 use mpss_domain::{BusinessDay, DifferenceId, OrderId};
 
-use super::staff::sign_in;
 use super::*;
+use crate::pages::staff::sign_in;
 
 const QUEUE: &str = "/operator/approvals";
 const MULTIPART: &str = "multipart/form-data; boundary=cut";
@@ -117,7 +117,7 @@ impl Site {
     }
 
     /// Returns the ids of the pending approval requests.
-    pub(super) fn pending_requests(&self) -> Vec<String> {
+    pub(in crate::pages) fn pending_requests(&self) -> Vec<String> {
         let state = self.node.context.replica.view();
         state
             .approval_requests()
@@ -126,7 +126,7 @@ impl Site {
             .collect()
     }
 
-    pub(super) async fn staff_user(&self, name: &str) -> Browser<'_> {
+    pub(in crate::pages) async fn staff_user(&self, name: &str) -> Browser<'_> {
         let mut browser = self.browser();
         assert_eq!(sign_in(&mut browser, name).await.status, StatusCode::SEE_OTHER);
         browser
@@ -141,12 +141,18 @@ fn multipart(fields: &[(&str, &str)]) -> String {
 }
 
 impl Browser<'_> {
-    pub(super) async fn approve(&mut self, request: &str) -> PageResponse {
+    pub(in crate::pages) async fn approve(&mut self, request: &str) -> PageResponse {
         self.submit(QUEUE, &format!("{QUEUE}/{request}"), &[("decision", "approve")]).await
     }
 
     /// Loads `page`, then posts `fields` and `file` to `path` as a multipart form.
-    pub(super) async fn upload(&mut self, page: &str, path: &str, fields: &[(&str, &str)], file: &str) -> PageResponse {
+    pub(in crate::pages) async fn upload(
+        &mut self,
+        page: &str,
+        path: &str,
+        fields: &[(&str, &str)],
+        file: &str,
+    ) -> PageResponse {
         let shown = self.get(page).await;
         let hidden = [("form_token", &*shown.field("form_token")), ("request_id", &shown.field("request_id"))];
         self.send("POST", path, Some((MULTIPART, multipart(&[&hidden, fields, &[("file", file)]].concat()).into())))
@@ -154,7 +160,7 @@ impl Browser<'_> {
     }
 
     /// Asserts that `path` returns 200 and contains all `parts`. Returns the body.
-    pub(super) async fn assert_contains(&mut self, path: &str, parts: &[&str]) -> String {
+    pub(in crate::pages) async fn assert_contains(&mut self, path: &str, parts: &[&str]) -> String {
         let response = self.get(path).await;
         assert_eq!(response.status, StatusCode::OK, "{path}: {}", response.text);
         parts.iter().for_each(|part| assert!(response.text.contains(part), "{path} lacks {part}: {}", response.text));

@@ -1,7 +1,7 @@
 //! The subscriber's page in the console, and the start page of agents.
 
-use super::staff::{sign_in, site};
 use super::*;
+use crate::pages::staff::{sign_in, site};
 
 #[tokio::test(start_paused = true)]
 async fn subscriber_page_shows_problems_before_details() {

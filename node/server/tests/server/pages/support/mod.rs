@@ -1,0 +1,8 @@
+//! Tests of the pages of customer service.
+
+mod disputes;
+mod recovery;
+mod subscriber_view;
+mod work_orders;
+
+use super::*;
