@@ -161,7 +161,8 @@ fn buy(channel: &OperatorClient, arguments: &PurchaseArguments, printer: &mut Pr
         order = channel.poll(&read, |order| UNDELIVERED.contains(&order.status))?;
         printer.record("order", &order);
     }
-    let (amount, status) = (order.amount, order.status);
+    let amount = order.amount;
+    let status = order.status;
     if arguments.wait && status != OrderStatus::Delivered {
         return Err(Failure::check(format!("order {id} is {status}; {NEW_REQUEST}")));
     }

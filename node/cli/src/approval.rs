@@ -87,7 +87,8 @@ pub(super) fn settle(
 }
 
 fn summary(approval: &ApprovalResponse) -> String {
-    let (id, checker) = (&approval.approval_id, approval.checker.as_deref().unwrap_or_default());
+    let id = &approval.approval_id;
+    let checker = approval.checker.as_deref().unwrap_or_default();
     match approval.status {
         ApprovalStatus::Waiting => format!("{id} awaits approval"),
         ApprovalStatus::Done => format!("{id} is approved by {checker}, and applied"),

@@ -106,7 +106,8 @@ async fn follow(client: &Client, url: &str, run: &str, bar: &ProgressBar) -> Res
 }
 
 fn print_check(checked: &FileCheckResponse, printer: &mut Printer) -> Result<(), Failure> {
-    let (amount, fees) = (yuan(checked.sums.amount_fen), yuan(checked.sums.fee_fen));
+    let amount = yuan(checked.sums.amount_fen);
+    let fees = yuan(checked.sums.fee_fen);
     printer.line(format!("{} lines, {amount} yuan, fees {fees}; nothing was stored", checked.lines));
     for fault in &checked.unreadable {
         printer.line(format!("line {} {}: {}", fault.line, fault.column, fault.reason));

@@ -75,7 +75,8 @@ fn add(operator: &OperatorClient, name: &str, url: &str, wait: bool, printer: &m
     let pending = find_pending(operator, Permission::SpAdd, name)?;
     if let Some(sp) = named(operator, name)?.pop() {
         if sp.webhook_url != url {
-            let (id, other) = (&sp.sp_id, &sp.webhook_url);
+            let id = &sp.sp_id;
+            let other = &sp.webhook_url;
             return Err(Failure::check(format!("SP {id} has this name already, with the webhook URL {other}")));
         }
         return Ok(describe(&sp, printer));

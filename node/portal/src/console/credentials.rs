@@ -33,7 +33,8 @@ async fn all_users(request: &PageRequest) -> Result<Vec<UserInfo>, ErrorPage> {
 
 /// Returns the title and URL of the form that changes the roles, filled with the current ones.
 fn roles_form(user: &UserInfo, request: &PageRequest, back: &str) -> Option<(&'static str, String)> {
-    let (grant, roles) = (&user.grant, Vec::from_iter(user.grant.roles.iter().map(Input::as_str)).join(","));
+    let grant = &user.grant;
+    let roles = Vec::from_iter(user.grant.roles.iter().map(Input::as_str)).join(",");
     let current = [
         ("id", user.name.as_str()),
         ("roles", roles.as_str()),

@@ -210,7 +210,8 @@ fn add_disconnections(console: &Console<'_>, page: &mut PageBuilder<'_>, approva
 
 /// Adds each known province with its link and its part in the close of the last day that is cut.
 fn add_provinces(console: &Console<'_>, page: &mut PageBuilder<'_>, links: &BTreeMap<ProvinceId, &LinkHealth>) {
-    let (lang, here) = (console.lang, console.request.portal.province());
+    let lang = console.lang;
+    let here = console.request.portal.province();
     let last = console.state.days().last().filter(|_| console.request.can(Permission::DayRead));
     let netting = last.and_then(|day| console.state.netting(day.cut.day));
     let close = |province: ProvinceId| {

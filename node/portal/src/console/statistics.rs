@@ -225,7 +225,8 @@ impl<'a> View<'a> {
                 ),
             );
         }
-        let (open, object) = (request.portal.alarms().open(), format!("sp:{sp}"));
+        let open = request.portal.alarms().open();
+        let object = format!("sp:{sp}");
         let name = AlarmCode::WebhookFailing.rule().name;
         if open.iter().any(|alarm| alarm.name == name && alarm.object == object) {
             page.warning(console.t(
@@ -359,7 +360,8 @@ impl<'a> View<'a> {
         };
         let table = Table::new([self.title(self.rows).to_owned()].into_iter().chain(headings));
         let table = page.listing(table, self.sorted(self.rows, &data.row_totals), |row| {
-            let (key, mut name) = (&row.keys[0], Cell::text(self.name(&data.names, self.rows, &row.keys[0])));
+            let key = &row.keys[0];
+            let mut name = Cell::text(self.name(&data.names, self.rows, &row.keys[0]));
             if !key.is_empty() && Self::filters().any(|dimension| dimension == self.rows) {
                 name = name.link(self.link(STATISTICS, Some((self.rows.name(), key))));
             }

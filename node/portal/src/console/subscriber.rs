@@ -138,7 +138,8 @@ fn add_problems(page: &mut PageBuilder<'_>, overview: &SubscriberOverview, amoun
     let (mut refused, mut usable) = (Vec::<(&Explanation, Vec<&AccountOverview>)>::new(), Vec::new());
     for account in relevant {
         let Some(refusal) = &account.refusal else {
-            let (name, payable) = (account.kind.label(lang), yuan(account.payable));
+            let name = account.kind.label(lang);
+            let payable = yuan(account.payable);
             usable.push(lang.t(format!("{name}（最多 {payable}）"), format!("{name} (up to {payable})")));
             continue;
         };

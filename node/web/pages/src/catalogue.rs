@@ -257,7 +257,8 @@ impl Operation {
         if self.inputs.iter().any(|input| input.name == name) {
             return;
         }
-        let (schema, mut help) = (self.resolve(field), help.replace('`', ""));
+        let schema = self.resolve(field);
+        let mut help = help.replace('`', "");
         let element = self.resolve(&schema["items"]);
         let kind = match text(&schema["format"]) {
             _ if schema["enum"].is_array() => Kind::Choice(items(&schema["enum"]).filter_map(Value::as_str).collect()),

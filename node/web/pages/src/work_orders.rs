@@ -123,7 +123,8 @@ pub fn history(lang: Lang, row: &WorkOrderResponse, path: &str) -> History {
                 format!("{path}/file?entry={}", entry.number),
             )
         });
-        let (event, time) = (entry.kind.label(lang), china_time(entry.at, 16));
+        let event = entry.kind.label(lang);
+        let time = china_time(entry.at, 16);
         HistoryItem { author, event, time, readers, paragraphs, file }
     };
     History { items: row.entries.iter().map(item).collect() }

@@ -17,7 +17,8 @@ const TABLES: [(&str, &str); 5] = [
 
 /// Returns the table of all metrics.
 pub(super) fn reference() -> String {
-    let (telemetry, labels) = (read("node/server/src/telemetry.rs"), labels());
+    let telemetry = read("node/server/src/telemetry.rs");
+    let labels = labels();
     let mut rows = Vec::new();
     for (table, kind) in TABLES {
         let (_, rest) = telemetry.split_once(&format!("const {table}:")).expect(table);

@@ -183,7 +183,8 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 
 /// Sums the provinces' groups into cells and totals. The first `rows` dimensions are those of the rows.
 fn tabulate(query: &Query, rows: usize, provinces: Vec<(ProvinceId, Option<Summary>)>) -> StatisticsResponse {
-    let (mut included, mut missing_provinces) = (Vec::new(), Vec::new());
+    let mut included = Vec::new();
+    let mut missing_provinces = Vec::new();
     let mut known_names = BTreeMap::new();
     let mut checks = Vec::new();
     let mut incomplete = false;

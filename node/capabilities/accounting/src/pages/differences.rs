@@ -40,7 +40,8 @@ fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Response {
     };
     let mut found = filter.select(&console.state);
     found.retain(|row| query.non_empty("status").is_some() || !row.status.is_final());
-    let (count, sum) = (found.len(), Cell::yuan(found.iter().map(|row| row.fen.abs()).sum::<Money>()).plain_text());
+    let count = found.len();
+    let sum = Cell::yuan(found.iter().map(|row| row.fen.abs()).sum::<Money>()).plain_text();
 
     let may_decide = console.request.can(Permission::ReconAdjust);
     let mut resolutions = BTreeSet::new();

@@ -130,7 +130,8 @@ fn fields(lang: Lang, changes: &[ApprovalChange]) -> Table {
 }
 
 fn agreement(request: &PageRequest, approval: &ApprovalResponse) -> Option<Description> {
-    let (lang, id) = (request.lang, approval.approval_id.value());
+    let lang = request.lang;
+    let id = approval.approval_id.value();
     let texts = |state: &State| {
         let Command::PublishServiceAgreement(draft) = state.approval_request(id)?.command()? else { return None };
         let active = &state.active_agreement().text;

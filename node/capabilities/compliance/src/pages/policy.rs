@@ -146,7 +146,8 @@ fn origin(lang: Lang, is_national: bool) -> &'static str {
 
 fn add_scheduled(page: &mut PageBuilder<'_>, change: &PolicyFileScheduled) {
     let (request, lang) = (page.request, page.layout.lang);
-    let (at, origin) = (china_time(change.active_from, 16), origin(lang, change.national));
+    let at = china_time(change.active_from, 16);
+    let origin = origin(lang, change.national);
     let title = lang.t(format!("{at} 起生效 · {origin}"), format!("From {at} · {origin}"));
     let may_cancel = if change.national { may_publish(request) } else { request.can(Permission::PolicySet) };
     let cancel = request.row_action("cancel_policy_change", POLICY_FILE, &[("number", &change.number.to_string())]);

@@ -76,7 +76,8 @@ pub(super) async fn list(request: PageRequest) -> PageResult {
         ["Mobile number", "Payer account", "Rule", "Since", "Latest covered bill", "Status"],
     );
     let table = Table::new(headings).with_rows(found.members.iter().map(|member| {
-        let (coverage, full) = (&member.coverage, if number.is_empty() { member.msisdn.as_str() } else { &number });
+        let coverage = &member.coverage;
+        let full = if number.is_empty() { member.msisdn.as_str() } else { &number };
         [
             Cell::nowrap(&member.msisdn).link_if((!is_masked).then(|| company.path(&format!("{MEMBERS}/{full}")))),
             company.payer_cell(&coverage.payer_id),

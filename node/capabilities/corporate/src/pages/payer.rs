@@ -107,13 +107,15 @@ pub(super) fn amount_due(lang: Lang, payer: &PayerResponse) -> Cell {
 /// Returns the status, limits and funds of a payer account.
 pub(super) fn facts(company: &Company<'_>, payer: &PayerResponse) -> Vec<(&'static str, Cell)> {
     let (lang, period) = (company.lang, &payer.period);
-    let (used, line) = (yuan(payer.used), yuan(payer.credit_line));
+    let used = yuan(payer.used);
+    let line = yuan(payer.credit_line);
     let limit = Cell::yuan(payer.monthly_limit)
         .share(payer.used.fen().into(), payer.monthly_limit.fen().into())
         .caption(lang.t(format!("{period} 话费已用 {used}"), format!("{used} used by the bills of {period}")));
     let credit = Cell::yuan(payer.credit_available).caption(lang.t(format!("总额度 {line}"), format!("of {line}")));
     let expiry = |bonus: &PayerBonus| {
-        let (amount, day) = (yuan(bonus.amount), china_time(bonus.expires_at, 10));
+        let amount = yuan(bonus.amount);
+        let day = china_time(bonus.expires_at, 10);
         lang.t(format!("{amount} 于 {day} 到期"), format!("{amount} expires on {day}"))
     };
     let expiries: Vec<_> = payer.bonuses.iter().map(expiry).collect();

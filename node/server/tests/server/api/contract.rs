@@ -58,10 +58,12 @@ fn operation(method: &str, target: &str) -> Option<&'static Value> {
 }
 
 fn compile(schema: &Value) -> (Schemas, SchemaIndex) {
-    let (mut root, mut used) = (schema.clone(), Map::new());
+    let mut root = schema.clone();
+    let mut used = Map::new();
     close(&mut root, false, &mut used);
     root["components"] = json!({ "schemas": used });
-    let (mut compiler, mut schemas) = (Compiler::new(), Schemas::new());
+    let mut compiler = Compiler::new();
+    let mut schemas = Schemas::new();
     compiler.enable_format_assertions();
     compiler.add_resource("urn:mpss:response", root).unwrap();
     let index = compiler.compile("urn:mpss:response", &mut schemas).unwrap();

@@ -145,7 +145,8 @@ fn created_response((row, reply): (Adjustment, Reply)) -> axum::response::Respon
 async fn create(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, request) = (call.key()?, call.json::<AdjustRequest>()?);
     field::within("difference_ids", request.difference_ids.len(), 1..=DECISIONS_MAX)?;
-    let (resolution, note) = (field::parse("resolution", &request.resolution)?, note(request.note.as_deref())?);
+    let resolution = field::parse("resolution", &request.resolution)?;
+    let note = note(request.note.as_deref())?;
     let sp = field::optional("sp_id", &request.sp_id)?;
     let decision = |id| {
         Ok(Decision {

@@ -44,7 +44,8 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let month = given
         .value::<values::Month>("month")?
         .unwrap_or_else(|| mpss_domain::Month::at(LogTime(context.env.clock.wall_ms())));
-    let (first, last) = (month.first_day(), month.last_day());
+    let first = month.first_day();
+    let last = month.last_day();
 
     let (found, targets) = (service_levels::of_province(context, first, last).await, &context.settings.service_levels);
     let time = measured(&found, &time_of(first, last));

@@ -78,7 +78,8 @@ async fn issue(
     days: u16,
     from: &[String],
 ) -> HandlerResult {
-    let (name, days) = (mpss_api::names::name("id", name)?, field::within("days", days, 1..=DAYS_MAX)?);
+    let name = mpss_api::names::name("id", name)?;
+    let days = field::within("days", days, 1..=DAYS_MAX)?;
     field::within("from", from.len(), 0..=NETWORKS_MAX)?;
     let network = |text: &String| text.parse().ok().or_else(|| text.parse::<IpAddr>().ok().map(IpNet::from));
     let from: Option<_> = from.iter().map(|text| network(text).map(|network| network.to_string())).collect();

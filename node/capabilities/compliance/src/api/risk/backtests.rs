@@ -50,7 +50,8 @@ fn document(row: &Backtest) -> RiskBacktestResponse {
 )]
 async fn start(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, body) = (call.key()?, call.json::<RiskBacktestRequest>()?);
-    let (from, to) = (field::parse("from", &body.from)?, field::parse("to", &body.to)?);
+    let from = field::parse("from", &body.from)?;
+    let to = field::parse("to", &body.to)?;
     if to < from || to.0 - from.0 >= DAYS_MAX {
         return Err(Problem::field(ErrorCode::InvalidTime, "to", "not before from, and at most 365 days after it"));
     }

@@ -220,7 +220,8 @@ fn add_form(page: &mut PageBuilder<'_>, till: &TerminalResponse) {
 fn add_sale(page: &mut PageBuilder<'_>, sale: Option<&TillSaleResponse>) {
     let request = page.request;
     let (reference, next) = (request.query.get(SALE), request.query.get(NEXT));
-    let (status, failed) = (sale.map(|sale| sale.status), request.query.non_empty(FAILED));
+    let status = sale.map(|sale| sale.status);
+    let failed = request.query.non_empty(FAILED);
     let result = banner(&page.layout, status, failed, is_new_result(request));
     page.outcome(
         result,

@@ -84,8 +84,8 @@ fn payer_name<'a>(state: Option<&'a State>, word: &'a str) -> &'a str {
 fn terms(lang: Lang, state: Option<&State>, text: &str) -> Option<Cell> {
     let (text, since) = text.split_once(" since ").map_or((text, None), |(text, month)| (text, Some(month)));
     let mut words = text.split(' ');
-    let (payer, rule) =
-        (words.next().filter(|id| id.parse::<PayerId>().is_ok())?, words.next()?.parse::<CoverageKind>().ok()?);
+    let payer = words.next().filter(|id| id.parse::<PayerId>().is_ok())?;
+    let rule = words.next()?.parse::<CoverageKind>().ok()?;
     let amount = if rule == CoverageKind::Fixed { Some(words.next()?.parse().ok()?) } else { None };
     let items = words.map(|word| match word.split_once(':') {
         Some((item, cap)) => CorporateCoveredItem { item: item.into(), cap: Some(cap.into()) },

@@ -85,7 +85,8 @@ fn add_payers(page: &mut PageBuilder<'_>, payers: &[PayerResponse]) {
     );
     for payer in payers {
         let ids = [("id", payer.corporate_id.as_str()), ("payer", payer.payer_id.as_str())];
-        let (back, is_closed) = (page.layout.here.as_str(), payer.status == PayerStatus::Closed);
+        let back = page.layout.here.as_str();
+        let is_closed = payer.status == PayerStatus::Closed;
         let edit = request.operation_link("change_payer_account", back, &ids).filter(|_| !is_closed);
         // Closing again repeats a return of prepaid money that the bank has declined.
         let close =

@@ -103,7 +103,8 @@ pub(crate) async fn load(State(api): State<ApiState>, call: ApiRequest) -> Handl
         })
         .collect();
     let loaded = results.iter().filter(|part| part.result == CardLoadStatus::Loaded).count();
-    let (product_id, batch_id) = (id.into(), field::parse("batch_id", &input.batch_id)?.into());
+    let product_id = id.into();
+    let batch_id = field::parse("batch_id", &input.batch_id)?.into();
     let body = LoadCardsResponse { product_id, batch_id, loaded, results, log_index: reply.index };
     Ok(response::changed(StatusCode::OK, &body, &reply))
 }

@@ -150,7 +150,8 @@ pub(super) async fn list(api: &ApiState, call: &ApiRequest, query: Query) -> Han
             has_more |= page.next_cursor.is_some();
             // A province can list only the disputes of its own orders, and cannot move the cursor back.
             rows.extend(page.disputes.into_iter().take(limit).filter_map(|row| {
-                let (id, order) = (row.dispute_id.value(), row.order_id.value());
+                let id = row.dispute_id.value();
+                let order = row.order_id.value();
                 let is_own = [id.province(), order.province()] == [Some(province); 2];
                 (is_own && cursor.is_none_or(|cursor| id < cursor)).then_some((!id.bits(), Some(province), row))
             }));

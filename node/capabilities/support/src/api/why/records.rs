@@ -235,7 +235,8 @@ async fn webhook_attempts(api: &ApiParts, order: &Order) -> Option<Vec<Entry>> {
         let attempts = api.context.webhooks.attempts(order.sp).into_iter().rev().filter(|row| row.order == order.id);
         let entries = attempts.map(|row| {
             let http_status = if let AttemptResult::HttpError(status) = row.result { Some(status) } else { None };
-            let (is_cancellation, result) = (row.kind != WebhookKind::Deliver, row.result.into());
+            let is_cancellation = row.kind != WebhookKind::Deliver;
+            let result = row.result.into();
             Event::Webhook { is_cancellation, attempt: row.number, result, http_status }.at(row.at)
         });
         return Some(entries.collect());
@@ -246,7 +247,8 @@ async fn webhook_attempts(api: &ApiParts, order: &Order) -> Option<Vec<Entry>> {
     let log: WebhookLogResponse = serde_json::from_slice(&to_bytes(body, LOG_BYTES_MAX).await.ok()?).ok()?;
     let id = order.id.into();
     let entries = log.attempts.into_iter().rev().filter(|row| row.order_id == id).map(|row| {
-        let (at, is_cancellation) = (row.at.0, row.event != WebhookEvent::Deliver);
+        let at = row.at.0;
+        let is_cancellation = row.event != WebhookEvent::Deliver;
         Some(
             Event::Webhook { is_cancellation, attempt: row.attempt, result: row.result, http_status: row.http_status }
                 .at(at),

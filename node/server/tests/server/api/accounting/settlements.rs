@@ -31,7 +31,8 @@ impl TestApi {
         let upto_day = self.next_day().await.to_string();
         let response =
             self.send("/v1/settlements", json!({"counterparty": format!("sp:{sp}"), "upto_day": upto_day})).await;
-        let (row, path) = (response.clone().is(201).json(), response.header("location").unwrap());
+        let row = response.clone().is(201).json();
+        let path = response.header("location").unwrap();
         let statement = self.get(&format!("{path}/statement")).await.rows();
         let mut nets: Vec<i64> = column(&statement, "net_fen").iter().map(|net| net.parse().unwrap()).collect();
         assert_eq!([nets.pop(), Some(nets.iter().sum())], [row["payout_fen"].as_i64(); 2]);

@@ -33,7 +33,8 @@ async fn statement_of_a_collected_cycle_sums_to_the_collection_and_the_day_close
     let path = here.ours.payer_path(&format!("/statements/{cycle}"));
     let first = here.as_admin(TestRequest::get(format!("{path}?limit=2"))).await.is(200);
     let rest = here.as_admin(TestRequest::get(format!("{path}?cursor={}", first.text("next_cursor")))).await.is(200);
-    let (first, rest) = (first.json(), rest.json());
+    let first = first.json();
+    let rest = rest.json();
     assert_eq!(first["statement"]["status"], "provisional");
     assert!(rest["next_cursor"].is_null(), "{rest}");
     let lines: Vec<_> = [&first, &rest].into_iter().flat_map(|page| page["lines"].as_array().unwrap()).collect();
