@@ -21,7 +21,7 @@ pub use choices::*;
 pub use ids::*;
 pub use input::Input;
 pub use patterns::id_pattern;
-pub use phone_number::PhoneNumber;
+pub use phone_number::{MaskedNumber, PhoneNumber};
 pub use text::Text;
 pub use textual::{TextForm, Textual};
 pub use time::{ChinaTimestamp, Day, Month, Timestamp};
@@ -29,7 +29,14 @@ pub use value::{Format, InvalidValue, Syntax, Value, ValueKind};
 
 /// Returns the formats of all value types.
 pub fn formats() -> impl Iterator<Item = &'static Format> {
-    const OTHERS: &[Format] =
-        &[Yuan::FORMAT, YuanSum::FORMAT, Timestamp::FORMAT, Day::FORMAT, Month::FORMAT, PhoneNumber::FORMAT];
+    const OTHERS: &[Format] = &[
+        Yuan::FORMAT,
+        YuanSum::FORMAT,
+        Timestamp::FORMAT,
+        Day::FORMAT,
+        Month::FORMAT,
+        PhoneNumber::FORMAT,
+        MaskedNumber::FORMAT,
+    ];
     choices::ALL_FORMATS.iter().copied().flatten().chain(ids::ID_FORMATS).chain(OTHERS)
 }

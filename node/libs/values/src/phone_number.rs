@@ -84,3 +84,45 @@ impl fmt::Display for PhoneNumber {
         f.pad(self)
     }
 }
+
+/// A subscriber's number that is masked for every caller, as in `189****5678`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[serde(transparent)]
+pub struct MaskedNumber(PhoneNumber);
+
+impl Value for MaskedNumber {
+    type Parsed = Self;
+    const FORMAT: Format = Format {
+        name: "MaskedNumber",
+        example: "189****5678",
+        syntax: Syntax::Pattern(|| "1[0-9]{2}[*]{4}[0-9]{4}".to_owned()),
+    };
+
+    fn parse_input(text: &str) -> Result<Self, InvalidValue> {
+        text.parse()
+    }
+}
+
+string_value!(MaskedNumber);
+
+impl FromStr for MaskedNumber {
+    type Err = InvalidValue;
+    fn from_str(text: &str) -> Result<Self, InvalidValue> {
+        if text.get(3..7) != Some("****") {
+            return Err(ValueKind::PhoneNumber.invalid("a masked number has four asterisks after three digits"));
+        }
+        text.parse().map(Self)
+    }
+}
+
+impl From<Msisdn> for MaskedNumber {
+    fn from(msisdn: Msisdn) -> Self {
+        Self(PhoneNumber::masked(msisdn))
+    }
+}
+
+impl fmt::Display for MaskedNumber {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.fmt(f)
+    }
+}

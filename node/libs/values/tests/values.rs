@@ -3,7 +3,9 @@
 use std::collections::BTreeSet;
 
 use mpss_domain::Money;
-use mpss_values::{Channel, Input, OrderId, PhoneNumber, PurchaseChannel, Text, Value, ValueKind, Yuan, YuanSum};
+use mpss_values::{
+    Channel, Input, MaskedNumber, OrderId, PhoneNumber, PurchaseChannel, Text, Value, ValueKind, Yuan, YuanSum,
+};
 use serde_json::{from_value, json};
 
 #[test]
@@ -62,5 +64,15 @@ fn schema_names_are_unique() {
 fn text_of_any_length_is_kept_whole() {
     for text in (0..50).map(|length| "双".repeat(length / 3) + &"x".repeat(length % 3)) {
         assert_eq!((Text::new(&text).as_str(), Text::from(&*text).as_str()), (&*text, &*text));
+    }
+}
+
+#[test]
+fn masked_number_never_holds_all_digits() {
+    let masked = MaskedNumber::from(PhoneNumber::parse_input("18912345678").expect("a number"));
+    assert_eq!(masked.to_string(), "189****5678");
+    assert_eq!("189****5678".parse(), Ok(masked));
+    for text in ["18912345678", "1891234****", "189****567", ""] {
+        assert!(text.parse::<MaskedNumber>().is_err(), "{text}");
     }
 }

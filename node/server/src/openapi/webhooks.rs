@@ -2,7 +2,7 @@
 //! queries. `mpss_gateways::sp` sends them, and a test checks that both agree.
 
 use mpss_values::{
-    Application, BillNumber, BillerStatus, DeliveryResult, DrawId, OrderId, PhoneNumber, ProductId, ProvinceId, SpId,
+    Application, BillNumber, BillerStatus, DeliveryResult, DrawId, MaskedNumber, OrderId, ProductId, ProvinceId, SpId,
     Timestamp, WebhookEvent, Yuan,
 };
 use utoipa::openapi::OpenApi as Document;
@@ -56,7 +56,7 @@ struct Webhook {
     /// The province that sold the product.
     serving_province: ProvinceId,
     /// The buyer's masked phone number.
-    msisdn_masked: PhoneNumber,
+    msisdn_masked: MaskedNumber,
     /// The time at which the order is reversed if the SP has not responded.
     deliver_by: Timestamp,
 }

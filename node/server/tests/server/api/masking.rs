@@ -54,9 +54,9 @@ fn exposed_fields(document: &Value, schema: &Value, is_masked: bool) -> BTreeSet
         for (name, field) in schema["properties"].as_object().into_iter().flatten() {
             let is_phone_number = mask(&mut field["example"].clone()) > 0;
             let is_personal = name.split('_').any(|word| PERSONAL.split(' ').any(|known| word.starts_with(known)))
-                && !["_id", "_home"].iter().any(|suffix| name.ends_with(suffix));
+                && !["_masked", "_id", "_home"].iter().any(|suffix| name.ends_with(suffix));
             let is_exposed = if is_phone_number { !is_masked } else { is_personal };
-            if is_exposed && !name.ends_with("_masked") {
+            if is_exposed {
                 exposed.insert(name.clone());
             }
         }

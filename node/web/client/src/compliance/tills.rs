@@ -1,8 +1,8 @@
 //! Tills, printed signs and password-free payment codes. Amounts are in yuan.
 
 use mpss_values::{
-    AccountKind, Input, OrderId, PhoneNumber, ProductId, SpId, TerminalId, TerminalKind, TillSaleStatus, Timestamp,
-    Yuan,
+    AccountKind, Input, MaskedNumber, OrderId, PhoneNumber, ProductId, SpId, TerminalId, TerminalKind, TillSaleStatus,
+    Timestamp, Yuan,
 };
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -108,7 +108,7 @@ pub struct TillSaleResponse {
     /// Total refunded so far, in yuan.
     pub refunded: Option<Yuan>,
     /// The buyer's number without its middle digits.
-    pub msisdn_masked: Option<PhoneNumber>,
+    pub msisdn_masked: Option<MaskedNumber>,
     /// Time at which the order was placed.
     pub created_at: Option<Timestamp>,
 }

@@ -37,7 +37,6 @@ pub struct OrderSummary {
     pub home_province: ProvinceId,
     /// The buyer's number; masked except for the buyer.
     /// Empty if no province that has responded knows it.
-    #[schema(example = "189****5678")]
     #[schema(example = "18912345678")]
     pub msisdn: String,
     /// Amount in yuan.

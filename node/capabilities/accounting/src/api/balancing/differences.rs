@@ -12,7 +12,7 @@ use mpss_http::validation::field;
 use mpss_http::{Problem, response};
 use mpss_values as values;
 use mpss_values::{
-    AdjustmentId, ChinaTimestamp, Counterparty, Day, DifferenceClass, DoubtOutcome, OrderId, PhoneNumber, RunId, SpId,
+    AdjustmentId, ChinaTimestamp, Counterparty, Day, DifferenceClass, DoubtOutcome, MaskedNumber, OrderId, RunId, SpId,
     Timestamp,
 };
 use serde::Serialize;
@@ -60,7 +60,7 @@ struct DifferenceResponse<'a> {
     /// The order concerned; its timeline is at /v1/orders/{id}.
     order_id: Option<OrderId>,
     /// The subscriber concerned.
-    msisdn_masked: Option<PhoneNumber>,
+    msisdn_masked: Option<MaskedNumber>,
     /// The SP concerned.
     sp_id: Option<SpId>,
     /// The newest adjustment that resolves it.
@@ -139,7 +139,7 @@ impl<'a> DifferenceResponse<'a> {
             age_days: row.age_days(state.open_day()),
             doubt_outcome: row.doubt_outcome.into(),
             order_id: row.order.map(Into::into),
-            msisdn_masked: row.msisdn.map(PhoneNumber::masked),
+            msisdn_masked: row.msisdn.map(MaskedNumber::from),
             sp_id: row.sp.map(Into::into),
             adjustment_id: row.adjustment.map(Into::into),
             claim_due: row.claim_due.map(Into::into),

@@ -28,7 +28,7 @@ use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
 use mpss_secrets::code_digits::CodeDigits;
 use mpss_values as values;
-use mpss_values::{PhoneNumber, TillSaleStatus};
+use mpss_values::{MaskedNumber, TillSaleStatus};
 
 use super::{PAGE_DEFAULT, PAGE_MAX};
 
@@ -78,7 +78,7 @@ pub(super) fn sale_response(
         order_id: order.map(|order| order.id.into()),
         amount: order.map(|order| order.amount.into()),
         refunded: then.map(|then| then.refunded.into()),
-        msisdn_masked: order.map(|order| PhoneNumber::masked(order.msisdn)),
+        msisdn_masked: order.map(|order| MaskedNumber::from(order.msisdn)),
         created_at: order.map(|order| order.id.issued_at().into()),
     }
 }

@@ -8,7 +8,7 @@ use mpss_domain::fulfilment::shipping::Recipient;
 use mpss_domain::products::Terms;
 use mpss_domain::{LogTime, Order, OrderId, State};
 use mpss_values as values;
-use mpss_values::{BillNumber, DrawId, OrderStatus, PhoneNumber, Timestamp, Yuan};
+use mpss_values::{BillNumber, DrawId, MaskedNumber, OrderStatus, Timestamp, Yuan};
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -71,7 +71,7 @@ impl SpOrderSnapshot {
             bill_number: self.bill_number.clone(),
             draw_id: self.draw_id.clone(),
             recipient: None,
-            msisdn_masked: PhoneNumber::masked(order.msisdn),
+            msisdn_masked: MaskedNumber::from(order.msisdn),
             placed_at: then.timeline.first().map_or(LogTime(0), |entry| entry.at).into(),
             log_index,
         }
@@ -110,7 +110,7 @@ pub(crate) struct SpOrderResponse {
     #[schema(value_type = RecipientInfo, required = false)]
     recipient: Option<RecipientInfo>,
     /// The buyer's masked phone number.
-    msisdn_masked: PhoneNumber,
+    msisdn_masked: MaskedNumber,
     /// When the order was placed.
     placed_at: Timestamp,
     /// The log index at which this was read.
