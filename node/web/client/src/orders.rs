@@ -3,8 +3,8 @@
 use mpss_values::{
     AccountId, AccountKind, Application, ApprovalId, BillNumber, CallId, CallPhase, CallStep, Channel,
     ConfirmationDecision, DrawId, Input, OrderEvent, OrderId, OrderStatus, PaymentId, PhoneNumber, ProductId,
-    ProvinceId, PurchaseChannel, Rail, Scope, ShipmentStatus, SpId, TerminalId, Text, Timestamp, TrackingNumber,
-    TransferId, Yuan,
+    ProvinceId, PurchaseChannel, Rail, RefundId, RefundStatus, Scope, ShipmentStatus, SpId, TerminalId, Text,
+    Timestamp, TrackingNumber, TransferId, Yuan,
 };
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -99,6 +99,18 @@ pub struct RefundOrderRequest<'a> {
     #[serde(borrow)]
     #[schema(value_type = String, max_length = 200, example = "one of three tickets was not used")]
     pub reason: Str<'a>,
+}
+
+/// A refund of an order.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[schema(as = RefundSummary)]
+pub struct RefundSummary {
+    /// The refund's id.
+    pub refund_id: RefundId,
+    /// Amount in yuan.
+    pub amount: Yuan,
+    /// Status of a refund. A held refund waits for the SP's funds or for approval.
+    pub status: RefundStatus,
 }
 
 /// A subscriber's reply to a purchase confirmation.

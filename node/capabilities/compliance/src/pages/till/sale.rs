@@ -14,7 +14,7 @@
 
 use mpss_api::ApiProblem;
 use mpss_client::compliance::tills::{self, TerminalResponse, TillSaleResponse};
-use mpss_client::{endpoints, yuan};
+use mpss_client::{RefundSummary, endpoints, yuan};
 use mpss_domain::LogTime;
 use mpss_domain::compliance::tills::TerminalKind;
 use mpss_domain::staff::Permission;
@@ -26,7 +26,7 @@ use mpss_pages::request::{ErrorPage, PageRequest, PageResult};
 use mpss_pages::routes::{SP_TERMINALS, SP_TILL};
 use mpss_pages::session::random_id;
 use mpss_values as values;
-use mpss_values::{TillSaleStatus, Yuan};
+use mpss_values::{RefundStatus, TillSaleStatus, Yuan};
 
 use super::{add_sales, own_terminal, title_and_price};
 
@@ -149,9 +149,9 @@ pub(super) async fn refund(request: PageRequest) -> PageResult {
     let order = find(&request, SALE).await?.and_then(|sale| sale.order_id).ok_or_else(|| request.not_found())?;
     let call = endpoints::refund_order(&order, request.form.get(AMOUNT), request.form.get("reason"));
     let call = call.with_key(request.or_error_page(key(&request))?);
-    match request.api().call(call).await {
+    match request.api().call(call.cast::<RefundSummary>()).await {
         Ok(refund) => {
-            let result = if refund["status"] == "held" { "refund_held" } else { "sale_refunded" };
+            let result = if refund.status == RefundStatus::Held { "refund_held" } else { "sale_refunded" };
             Ok(request.redirect(&notice::link(&url_after(&request, request.query.get(SALE)), result)))
         }
         // A failure to read the page must not hide that the refund may have been made.

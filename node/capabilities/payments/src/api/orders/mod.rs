@@ -8,7 +8,7 @@ use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::{ApiParts, ApiState};
 use mpss_api::errors::{of_path, unexpected};
-use mpss_client::{OrderResponse, PlaceOrderRequest, RefundOrderRequest, ReverseOrderRequest};
+use mpss_client::{OrderResponse, PlaceOrderRequest, RefundOrderRequest, RefundSummary, ReverseOrderRequest};
 use mpss_core::request_error::RequestError;
 use mpss_core::serving::{Location, OrderKind, PlaceOrder};
 use mpss_domain::base::ids::IssuedId;
@@ -31,7 +31,7 @@ use utoipa::openapi::{Ref, RefOr};
 use utoipa::{PartialSchema, ToSchema};
 
 use self::content::PurchaseContent;
-use self::order_response::{OrderSnapshot, RefundSummary};
+use self::order_response::OrderSnapshot;
 use crate::api::batch::{AcceptedRequest, AcceptedStatus};
 use crate::api::fulfilment::shipping;
 

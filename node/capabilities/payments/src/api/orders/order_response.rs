@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use mpss_client::{OrderApproval, OrderResponse, OrderedProduct, RailCallInfo, TimelineItem};
+use mpss_client::{OrderApproval, OrderResponse, OrderedProduct, RailCallInfo, RefundSummary, TimelineItem};
 use mpss_domain::base::ids::TerminalId;
 use mpss_domain::fulfilment::bills::Bill;
 use mpss_domain::fulfilment::lottery::Draw;
@@ -12,10 +12,7 @@ use mpss_domain::products::Terms;
 use mpss_domain::rails::call::Call;
 use mpss_domain::staff::Approval;
 use mpss_domain::{AccountKind, AccountSelector, ApprovalId, LogTime, Order, OrderId, ProvinceId, Refusal, State};
-use mpss_values as values;
 use mpss_values::{RefundStatus, Text, Timestamp, Yuan};
-use serde::Serialize;
-use utoipa::ToSchema;
 
 use crate::api::fulfilment::shipping::order_shipment;
 
@@ -94,27 +91,21 @@ impl OrderSnapshot {
 
     /// Returns the amount of one refund and its status after log entry `index`.
     pub(crate) fn refund(&self, refund: mpss_domain::RefundId, index: u64) -> Option<RefundSummary> {
-        let mut part: Option<RefundSummary> = None;
+        let mut amount = None;
+        let mut status = RefundStatus::Pending;
         for entry in self.order.as_of(index).timeline {
-            match entry.event {
-                OrderEvent::RefundRequested(id, amount) if id == refund => {
-                    part = Some(RefundSummary {
-                        refund_id: id.into(),
-                        amount: Yuan(amount),
-                        status: RefundStatus::Pending,
-                    });
+            status = match entry.event {
+                OrderEvent::RefundRequested(id, requested) if id == refund => {
+                    amount = Some(requested);
+                    RefundStatus::Pending
                 }
-                OrderEvent::RefundHeld(id) if id == refund => part = part.map(|part| part.with(RefundStatus::Held)),
-                OrderEvent::Refunded(id, _) if id == refund => {
-                    part = part.map(|part| part.with(RefundStatus::Refunded))
-                }
-                OrderEvent::RefundDeclined(id, _) if id == refund => {
-                    part = part.map(|part| part.with(RefundStatus::Declined))
-                }
-                _ => {}
-            }
+                OrderEvent::RefundHeld(id) if id == refund => RefundStatus::Held,
+                OrderEvent::Refunded(id, _) if id == refund => RefundStatus::Refunded,
+                OrderEvent::RefundDeclined(id, _) if id == refund => RefundStatus::Declined,
+                _ => continue,
+            };
         }
-        part
+        Some(RefundSummary { refund_id: refund.into(), amount: Yuan(amount?), status })
     }
 
     fn body(&self, then: OrderAsOf<'_>, log_index: u64, resolves_by: Option<Timestamp>) -> OrderResponse {
@@ -247,24 +238,6 @@ impl fmt::Display for Detail {
             OrderEvent::Received => f.write_str("the order was received"),
             OrderEvent::LatePayment => f.write_str("the payment was confirmed too late; nothing changes"),
         }
-    }
-}
-
-/// A refund of an order.
-#[derive(Debug, Clone, Serialize, ToSchema)]
-#[schema(as = RefundSummary)]
-pub(crate) struct RefundSummary {
-    /// The refund's id.
-    refund_id: values::RefundId,
-    /// Amount in yuan.
-    amount: Yuan,
-    /// Status of a refund. A held refund waits for the SP's funds or for approval.
-    status: RefundStatus,
-}
-
-impl RefundSummary {
-    fn with(self, status: RefundStatus) -> Self {
-        Self { status, ..self }
     }
 }
 

@@ -7,7 +7,7 @@ use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::{ApiParts, ApiState};
 use mpss_api::errors::{of_path, unexpected};
-use mpss_client::{RefundOrderRequest, SpReversalRequest};
+use mpss_client::{RefundOrderRequest, RefundSummary, SpReversalRequest};
 use mpss_domain::orders::ReversalReason;
 use mpss_domain::{Command, OrderId, Outcome, Refusal, Reply, command};
 use mpss_http::prefer::{preference_applied, requested_wait};
@@ -20,7 +20,6 @@ use utoipa::ToSchema;
 
 use super::order_response::{SpOrderResponse, SpOrderSnapshot};
 use super::own_key;
-use crate::api::orders::order_response::RefundSummary;
 use crate::api::orders::{DeliveryRequest, after_reply, now_or_final, order_of};
 use crate::api::sp_api::own_order;
 
