@@ -34,7 +34,7 @@ pub(super) fn routes() -> Vec<Route> {
         description = "移动支付业务系统 (mobile payment service system): the public API of a node of one province, or of the national platform (`00`).\n\n\
 Amounts are decimal strings in yuan with two decimals, never numbers. Times are RFC 3339. Provinces are two-digit GB/T 2260 codes. \
 Subscriber numbers have 11 digits; the prefixes `+86`, `86` and `tel:` are removed. Unknown fields are refused.\n\n\
-Every write requires an `Idempotency-Key`: the same key with the same content replays the first response, with `Idempotent-Replayed: true`; \
+A write requires an `Idempotency-Key` if it lists that header, as nearly all do: the same key with the same content replays the first response, with `Idempotent-Replayed: true`; \
 with other content it is refused as `duplicate_request`. Subscribers may send requests to any node of any province.\n\n\
 `x-mpss-listener` names the listeners at which an operation is served, and `x-mpss-permission` its permissions in the table that `mpss permissions` prints. \
 In development mode one listener serves all operations and accepts the built-in tokens.\n\n\

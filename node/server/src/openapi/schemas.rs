@@ -20,7 +20,8 @@ const INPUT: &str = "Input_";
 pub(crate) fn resolve_values(document: &mut Document) {
     let formats = Formats(mpss_values::formats().map(|format| (format.name, format)).collect());
     for item in document.paths.paths.values_mut() {
-        let operations = [&mut item.get, &mut item.post, &mut item.put, &mut item.patch].into_iter().flatten();
+        let operations =
+            [&mut item.get, &mut item.post, &mut item.put, &mut item.patch, &mut item.delete].into_iter().flatten();
         for parameter in operations.flat_map(|operation| operation.parameters.iter_mut().flatten()) {
             if let RefOr::T(parameter) = parameter
                 && let Some(schema) = &mut parameter.schema

@@ -15,7 +15,9 @@ use crate::strings::{Secret, Str};
 /// A request to transfer money to another subscriber.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[schema(as = MakeTransfer)]
+#[schema(as = MakeTransfer, example = json!({
+    "payer_msisdn": "18912345678", "payee_msisdn": "18987654321", "amount": "20.00", "payment_password": "482913"
+}))]
 pub struct TransferRequest<'a> {
     /// The payer's number.
     pub payer_msisdn: Input<PhoneNumber>,

@@ -163,7 +163,9 @@ fn found(state: &ProvinceState, id: SettlementId) -> Result<&Settlement, Problem
 /// A request to create a settlement.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[schema(as = Settle)]
+#[schema(as = Settle, example = json!({
+    "counterparty": "sp:S20260101120000000-44-00001", "upto_day": "2026-11-23"
+}))]
 struct SettleRequest {
     /// The counterparty, such as sp:ID, agent:NAME, bank, bank:NAME, ismp, recharge, upp or upp_accounts.
     counterparty: Input<values::Counterparty>,

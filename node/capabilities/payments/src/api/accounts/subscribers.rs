@@ -71,7 +71,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
 /// Result of an identity check.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[schema(as = RecordTier)]
+#[schema(as = RecordTier, example = json!({ "tier": "full" }))]
 pub(crate) struct TierRequest {
     /// The real-name tier established by the check.
     tier: Input<values::Tier>,

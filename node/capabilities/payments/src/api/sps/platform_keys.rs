@@ -17,7 +17,10 @@ pub(crate) fn routes() -> Vec<Route> {
 
 /// One public key of the platform.
 #[derive(Debug, Serialize, ToSchema)]
-#[schema(as = PlatformKey)]
+#[schema(as = PlatformKey, example = json!({
+    "key_id": "mpss-2a1b3c4d5e6f7081", "algorithm": "ed25519", "status": "signs",
+    "public_key": "26b40b8f93fff3d897112f7ebc582b232dbd72517d082fe83cfb30ddce43d1bb"
+}))]
 pub(crate) struct PlatformKeyInfo {
     /// The `keyid` of our signatures.
     #[schema(example = "mpss-2a1b3c4d5e6f7081")]
