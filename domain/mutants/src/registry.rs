@@ -242,9 +242,9 @@ mutants! {
         CredentialOutsideApply "credential-outside-apply",
 
         // Backup and restore: the simulator takes no backups, so the tests of `cluster` detect these.
-        /// A log file ends at its last intact entry, whatever the manifest lists.
+        /// A log file ends at its last intact entry, even if the manifest lists more.
         LogDamageTakenForEnd "log-damage-taken-for-end",
-        /// The journal ends at its last intact record, whatever the manifest lists.
+        /// The journal ends at its last intact record, even if the manifest lists more.
         JournalDamageTakenForEnd "journal-damage-taken-for-end",
         /// A damaged snapshot is skipped and not reported.
         SnapshotDamageIgnored "snapshot-damage-ignored",
