@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use mpss_domain::Batch;
-use mpss_mutants::{Mutant, is_planted, mutant};
+use mpss_mutants::mutant;
 use mpss_runtime::{Disk, DiskCipher};
 use rangemap::RangeSet;
 
@@ -120,12 +120,8 @@ impl Source {
                 let opened = files::open_snapshot(&disk, &name).await;
                 snapshots.push((name, opened));
             }
-            let extended = manifest.clone().with_unlisted_entries(&disk).await?;
-            let extended = if is_planted(Mutant::LogDamageTakenForEnd) {
-                Manifest::infer(&disk, self.identity).await?
-            } else {
-                extended
-            };
+            let mut extended = manifest.clone().with_unlisted_entries(&disk).await?;
+            mutant!(LogDamageTakenForEnd, extended = Manifest::infer(&disk, self.identity).await?);
             self.last_entry = is_end_known.then(|| extended.last_entry().unwrap_or(0));
             self.log.files.clear();
             for log in extended.logs.values() {

@@ -11,7 +11,7 @@ use mpss_cluster::journal::JournalLoss;
 use mpss_domain::State;
 use mpss_domain::accounting::cdrs::RenderedDigest;
 use mpss_domain::alarms::AlarmCode;
-use mpss_mutants::{Mutant, is_planted};
+use mpss_mutants::mutant;
 use mpss_runtime::Disk;
 
 use super::dir::CdrDir;
@@ -203,9 +203,9 @@ impl Writer {
 
     /// Writes a file. Returns `false` if a file of that name exists with different contents.
     async fn write(&mut self, dir: &CdrDir, number: u64) -> Result<bool, WriteError> {
-        let super::RenderedFile { file, bytes, lost, .. } =
+        let super::RenderedFile { file, mut bytes, lost, .. } =
             super::rendered_in_background(&self.context, number).await?;
-        let bytes = self.mutant_drop_record(file.records, bytes);
+        mutant!(CdrLostAtLeaderChange, bytes = self.mutant_drop_record(file.records, bytes));
         let dir = dir.clone();
         let name = super::name(&file, lost);
         let suffix = self.context.settings.accounting.cdr_done_suffix.clone();
@@ -227,8 +227,7 @@ impl Writer {
     /// Drops the first record of the first non-empty file after a leader change.
     fn mutant_drop_record(&mut self, records: u64, bytes: bytes::Bytes) -> bytes::Bytes {
         let term = self.context.replica.watch().borrow().term;
-        let is_enabled = is_planted(Mutant::CdrLostAtLeaderChange);
-        if !is_enabled || records == 0 || self.term.replace(term).is_none_or(|before| before == term) {
+        if records == 0 || self.term.replace(term).is_none_or(|before| before == term) {
             return bytes;
         }
         let lines = bytes.split_inclusive(|byte| *byte == b'\n').enumerate();
