@@ -15,7 +15,7 @@ use mpss_domain::staff::Permission;
 use mpss_domain::staff::Permission::*;
 use mpss_domain::state::journal::JournalBody;
 use mpss_domain::{JournalRecord, ProductId, SpId};
-use mpss_values::{AuditObjectKind, Timestamp};
+use mpss_values::{AuditObjectKind, ChinaTimestamp};
 use parking_lot::Mutex;
 use serde::Deserialize;
 
@@ -30,7 +30,7 @@ const READS_PER_REQUEST: usize = 10;
 #[derive(Deserialize)]
 struct Record {
     n: u64,
-    at: Timestamp,
+    at: ChinaTimestamp,
     action: String,
     actor: String,
     checker: Option<String>,
@@ -187,20 +187,13 @@ mod tests {
     use super::*;
 
     const FIRST: &str = "S20260101120000000-44-00001";
+    const AT: &str = "2026-01-01T12:00:00.901+08:00";
     const SECOND: &str = "S20260101120000000-44-00002";
 
     fn record(n: u64, action: &str, outcome: &str, about: &[&str]) -> Record {
         let about = about.iter().map(|name| (*name).to_owned()).collect();
         let (action, outcome) = (action.to_owned(), outcome.to_owned());
-        Record {
-            n,
-            at: mpss_domain::LogTime(0).into(),
-            action,
-            actor: format!("user{n}"),
-            checker: None,
-            about,
-            outcome,
-        }
+        Record { n, at: AT.parse().expect("a time"), action, actor: format!("user{n}"), checker: None, about, outcome }
     }
 
     #[test]
@@ -221,5 +214,13 @@ mod tests {
         assert_eq!(index.changes(AuditObjectKind::Sp, Some(SECOND)).numbers, [4]);
         let counts = AuditObjectKind::ALL.map(|kind| index.changes(kind, None).latest.len());
         assert_eq!(counts, [2, 0, 0, 1, 0, 0]);
+    }
+
+    #[test]
+    fn last_change_has_the_time_of_its_audit_record_with_the_same_offset() {
+        let index = ChangeIndex::default();
+        index.rows.lock().add(record(1, "sp.suspend", "done", &[FIRST]));
+        let latest = serde_json::json!(index.changes(AuditObjectKind::Sp, None).latest);
+        assert_eq!(latest[0]["at"], AT);
     }
 }

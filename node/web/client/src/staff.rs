@@ -1,6 +1,6 @@
 //! Staff users, tokens and the audit log.
 
-use mpss_values::{CorporateId, Input, PhoneNumber, Role, SpId, Timestamp, UserStatus, Yuan};
+use mpss_values::{ChinaTimestamp, CorporateId, Input, PhoneNumber, Role, SpId, Timestamp, UserStatus, Yuan};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -107,7 +107,7 @@ pub struct LastChange {
     /// The id or name of the object.
     pub object: String,
     /// The time of the change.
-    pub at: Timestamp,
+    pub at: ChinaTimestamp,
     /// The name of the permission that the change required.
     pub action: String,
     /// The maker.

@@ -57,7 +57,8 @@ struct CustodyEntry {
     run_id: values::RunId,
     /// The day on which the bank booked it.
     day: Day,
-    /// `payout`, `expected_in`, `charge`, `interest`, or `opening` for the first opening balance.
+    /// The kind that the statement's layout gives the line, so the set is open: usually `payout`, `expected_in`,
+    /// `charge`, `interest`, or `opening` for the first opening balance.
     #[schema(example = "expected_in")]
     kind: String,
     /// The reference field; may be empty.
