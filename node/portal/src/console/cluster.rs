@@ -4,6 +4,7 @@ use mpss_client::{NodeHealth, StorageResponse, TopologyNode, TopologyState, byte
 use mpss_domain::LogTime;
 use mpss_domain::staff::Permission;
 use mpss_pages::builder::{Cell, PageBuilder, Table, Tone};
+use mpss_pages::labelled::Labelled;
 use mpss_pages::labels::label;
 use mpss_pages::lang::Lang;
 use mpss_pages::request::{PageRequest, PageResult};
@@ -126,7 +127,7 @@ fn add_replica(page: &mut PageBuilder<'_>, group: &Group, replica: &Replica, pla
             Cell::text(lang.t("移除…", "Remove…")).link(removal)
         }
     });
-    let role = label(lang, if is_down { "unreachable" } else { replica.role.name() });
+    let role = if is_down { label(lang, "unreachable") } else { replica.role.label(lang) };
     page.panel(&format!("{} · {role}", node_name(lang, replica.node)), None, |page| {
         page.facts(facts);
         page.button_row(|page| {

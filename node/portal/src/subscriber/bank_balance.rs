@@ -34,7 +34,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
         facts,
         next: "/accounts",
         next_name: request.t("返回", "Back"),
-        needs_code: false,
+        form: None,
     };
     Ok(page.respond(&request, StatusCode::OK))
 }

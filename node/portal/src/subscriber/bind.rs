@@ -11,7 +11,7 @@ use mpss_values::BindingRequestStatus;
 use serde::de::IgnoredAny;
 use serde_json::json;
 
-use super::result::ResultPage;
+use super::result::{CodeForm, ResultPage};
 
 /// Banks by the 8-digit card network institution code of their head office.
 const BANKS: [(&str, &str, &str); 6] = [
@@ -82,10 +82,9 @@ pub(super) async fn result(request: PageRequest) -> PageResult {
         (request.t("银行", "Bank"), bank),
         (request.t("卡号", "Card number"), format!("**** {}", binding.card_last_four)),
     ];
-    let needs_code = binding.status == BindingRequestStatus::Bound;
+    let form = (binding.status == BindingRequestStatus::Bound).then_some(CodeForm::Binding);
     let (next, next_name) = ("/accounts", request.t("返回", "Back"));
-    let page =
-        ResultPage { p, result, status: binding.status.to_string(), amount: None, facts, next, next_name, needs_code };
+    let page = ResultPage { p, result, status: binding.status.to_string(), amount: None, facts, next, next_name, form };
     Ok(page.respond(&request, StatusCode::OK))
 }
 
@@ -121,7 +120,7 @@ pub(super) async fn confirm(request: PageRequest) -> PageResult {
                 facts: Vec::new(),
                 next,
                 next_name,
-                needs_code: true,
+                form: Some(CodeForm::Binding),
             };
             Ok(page.respond(&request, status))
         }

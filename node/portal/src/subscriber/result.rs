@@ -20,8 +20,13 @@ pub(super) struct ResultPage {
     /// Target of the link that continues.
     pub(super) next: &'static str,
     pub(super) next_name: &'static str,
-    /// True if the page has a form for an SMS code.
-    pub(super) needs_code: bool,
+    pub(super) form: Option<CodeForm>,
+}
+
+/// A form for the SMS code that an operation awaits.
+pub(super) enum CodeForm {
+    Transfer,
+    Binding,
 }
 
 impl ResultPage {

@@ -98,7 +98,7 @@ pub(super) async fn result(request: PageRequest) -> PageResult {
         facts,
         next: "/",
         next_name: request.t("返回", "Back"),
-        needs_code: false,
+        form: None,
     };
     Ok(page.respond(&request, StatusCode::OK))
 }

@@ -13,7 +13,7 @@ use mpss_pages::layout::{FormError, Layout, ResultBanner};
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_values::TransferStatus;
 
-use super::result::ResultPage;
+use super::result::{CodeForm, ResultPage};
 
 #[derive(Template)]
 #[template(path = "portal/subscriber/transfer.html")]
@@ -145,7 +145,7 @@ async fn render_result(request: &PageRequest, problem: Option<&ApiProblem>) -> P
         facts,
         next: "/",
         next_name: request.t("返回", "Back"),
-        needs_code: false,
+        form: (transfer.status == TransferStatus::AwaitingConfirmation).then_some(CodeForm::Transfer),
     };
     Ok(page.respond(request, status))
 }

@@ -16,6 +16,7 @@ use mpss_pages::labelled::Labelled;
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::AGREEMENTS;
 use mpss_pages::terms::{add_comparison, per_cent, quantity, quantity_label};
+use mpss_values::Application;
 use serde_json::Value;
 
 /// Returns the label of a field, falling back to its API name.
@@ -203,7 +204,7 @@ fn add_fee_plan(console: &Console<'_>, page: &mut PageBuilder<'_>, plan: &FeePla
             .product
             .map(|id| console.state.product(id).map_or(id.to_string(), |product| product.terms().title.clone()));
         let application =
-            rule.application.map(|application| mpss_pages::labels::label(console.lang, application.name()).to_owned());
+            rule.application.map(|application| Application::from(application).label(console.lang).to_owned());
         table.row([
             Cell::text(product.or(application).unwrap_or_else(|| console.t("全部商品", "All products").to_owned())),
             Cell::text(rate(console, rule)),

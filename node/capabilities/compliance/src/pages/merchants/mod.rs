@@ -7,14 +7,13 @@ use mpss_domain::sps::admission::RiskGrade;
 use mpss_domain::{BusinessDay, LogTime, Money, SpId, State};
 use mpss_pages::builder::{Cell, PageBuilder, Table, Tone};
 use mpss_pages::labelled::Labelled;
-use mpss_pages::labels::label;
 use mpss_pages::lang::Lang;
 use mpss_pages::layout::per_cent;
 use mpss_pages::page::Page;
 use mpss_pages::request::PageRequest;
 use mpss_pages::routes::{MERCHANT_REVIEWS, SP_STANDING};
 use mpss_values as values;
-use mpss_values::Yuan;
+use mpss_values::{DocumentKind, Yuan};
 
 mod standing;
 mod supervision;
@@ -93,7 +92,8 @@ pub fn add_licence_notice(page: &mut PageBuilder<'_>, state: &State, sp: SpId) -
     let Some(licence) = state.licence_of(sp).filter(|row| row.valid_until.0 < today.0 + u32::from(notice_days)) else {
         return false;
     };
-    let (kind, until) = (label(lang, licence.kind.name()), licence.valid_until);
+    let kind = DocumentKind::from(licence.kind).label(lang);
+    let until = licence.valid_until;
     if until >= today {
         page.note(&lang.t(
             format!("{kind}有效期至 {until}，请在到期前更新。"),

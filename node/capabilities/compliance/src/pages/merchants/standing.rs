@@ -7,11 +7,11 @@ use mpss_domain::staff::Permission;
 use mpss_domain::{SpId, State};
 use mpss_pages::builder::{Cell, PageBuilder, Table};
 use mpss_pages::labelled::Labelled;
-use mpss_pages::labels::label;
 use mpss_pages::lang::Lang;
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{SP_STANDING, SP_SUPPORT};
 use mpss_values as values;
+use mpss_values::DocumentKind;
 
 use super::{add_licence_notice, add_standing, grade};
 
@@ -32,7 +32,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
 
     let mut documents = Table::new(lang.t(["资质证件", "证件号码", "有效期至"], ["Document", "Number", "Valid until"]));
     for document in state.application_of(sp).into_iter().flat_map(|application| &application.documents) {
-        let kind = Cell::text(label(lang, document.kind.name()));
+        let kind = Cell::text(DocumentKind::from(document.kind).label(lang));
         documents.row([kind, Cell::text(&document.number), Cell::day(document.valid_until)]);
     }
     page.section(lang.t("资质证件", "Documents"), documents);
