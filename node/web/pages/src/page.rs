@@ -25,12 +25,18 @@ pub struct Page {
     pub accepts_file: bool,
     /// The handlers.
     pub router: MethodRouter<Portal>,
+    is_for_merchants: bool,
 }
 
 impl Page {
     /// Starts the route at `path`.
     pub fn at(path: &'static str) -> Self {
-        Self { path, methods: Vec::new(), accepts_file: false, router: MethodRouter::new() }
+        Self { path, methods: Vec::new(), accepts_file: false, router: MethodRouter::new(), is_for_merchants: false }
+    }
+
+    /// Starts the merchants' copy of a route whose handlers also serve staff. See [`PageRequest::is_for_merchants`].
+    pub fn for_merchants(path: &'static str) -> Self {
+        Self { is_for_merchants: true, ..Self::at(path) }
     }
 
     /// Serves a static file, without a session.
@@ -57,7 +63,12 @@ impl Page {
     fn on(mut self, method: Method, handler: Handler) -> Self {
         let filter = MethodFilter::try_from(method.clone()).expect("a standard method");
         self.methods.push(method);
-        Self { router: self.router.on(filter, move |request| serve(handler, request)), ..self }
+        let is_for_merchants = self.is_for_merchants;
+        let respond = move |mut request: PageRequest| {
+            request.is_for_merchants = is_for_merchants;
+            serve(handler, request)
+        };
+        Self { router: self.router.on(filter, respond), ..self }
     }
 }
 

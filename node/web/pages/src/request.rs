@@ -107,6 +107,8 @@ pub struct PageRequest {
     id: String,
     /// The template of the path.
     pub(crate) route: String,
+    /// True if the route was declared with [`crate::page::Page::for_merchants`].
+    pub is_for_merchants: bool,
     subscriber: Option<Session>,
     buyer: Option<Session>,
     staff: Option<Session>,
@@ -222,6 +224,7 @@ impl PageRequest {
             session_expired,
             without_cookies: cookies_of(headers).next().is_none(),
             cookies: Vec::new(),
+            is_for_merchants: false,
             pending_audit: Arc::default(),
         };
         if new_guest {

@@ -1,6 +1,7 @@
 //! The regulator's monthly reports, their totals and their files.
 
 use mpss_api::ApiProblem;
+use mpss_client::Request;
 use mpss_client::compliance::reports::{self, RegulatorReportResponse, RegulatorReportSummary};
 use mpss_domain::State;
 use mpss_domain::staff::Permission;
@@ -74,8 +75,8 @@ pub(crate) fn pages() -> Vec<Page> {
     vec![
         Page::at(REGULATOR_REPORTS).get(list),
         Page::at("/compliance/reports/{id}").get(show).post(generate),
-        Page::at("/compliance/reports/{id}/file").get(download),
-        Page::at("/compliance/reports/{id}/signature").get(download),
+        Page::at("/compliance/reports/{id}/file").get(|request| download(request, reports::file)),
+        Page::at("/compliance/reports/{id}/signature").get(|request| download(request, reports::signature)),
     ]
 }
 
@@ -139,13 +140,10 @@ async fn generate(request: PageRequest) -> PageResult {
     }
 }
 
-async fn download(request: PageRequest) -> PageResult {
+async fn download(request: PageRequest, endpoint: fn(&str, u32) -> Request) -> PageResult {
     request.require_staff(Permission::RegulatorReportRead)?;
     let edition = request.query.get("edition").parse::<u32>().map_err(|_| request.not_found())?;
-    let call = match request.path.ends_with("/file") {
-        true => reports::file(request.id(), edition),
-        false => reports::signature(request.id(), edition),
-    };
+    let call = endpoint(request.id(), edition);
     // The API's headers name the file.
     request.or_error_page(request.api().download(call).await)
 }

@@ -21,17 +21,17 @@ pub(super) fn pages() -> Vec<Page> {
         Page::at("/service/disputes/{id}/decision").post(decide),
         Page::at("/service/disputes/{id}/upload").upload(upload),
         Page::at("/service/disputes/{id}/file").get(file),
-        Page::at(SP_DISPUTES).get(list),
-        Page::at("/sp/disputes/{id}").get(show),
-        Page::at("/sp/disputes/{id}/entries").post(add_entry),
-        Page::at("/sp/disputes/{id}/upload").upload(upload),
-        Page::at("/sp/disputes/{id}/file").get(file),
+        Page::for_merchants(SP_DISPUTES).get(list),
+        Page::for_merchants("/sp/disputes/{id}").get(show),
+        Page::for_merchants("/sp/disputes/{id}/entries").post(add_entry),
+        Page::for_merchants("/sp/disputes/{id}/upload").upload(upload),
+        Page::for_merchants("/sp/disputes/{id}/file").get(file),
     ]
 }
 
 /// Returns the path of the list that the request belongs to, if the user may see it.
 fn base(request: &PageRequest) -> Result<&'static str, ErrorPage> {
-    if request.path.starts_with(SP_DISPUTES) {
+    if request.is_for_merchants {
         request.require_merchant().map(|_| SP_DISPUTES)
     } else {
         request.require_staff(Permission::DisputeRead).map(|()| DISPUTES)

@@ -68,7 +68,7 @@ static TEXT_ACTIONS: [(WorkOrderActionKind, [&str; 2], [&str; 2]); 9] = [
 
 /// Returns the user's name and the path of the user's list. Staff and merchants each get only their own pages.
 pub(crate) fn authorize(request: &PageRequest) -> Result<(String, &'static str), ErrorPage> {
-    if request.path.starts_with(SP_SUPPORT) {
+    if request.is_for_merchants {
         return Ok((request.require_merchant()?.0, SP_SUPPORT));
     }
     request.require_staff(Permission::WorkOrderRead)?;

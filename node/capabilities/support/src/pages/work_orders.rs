@@ -43,12 +43,12 @@ pub(super) fn pages() -> Vec<Page> {
         Page::at("/service/work-orders/{id}/actions").post(work_order::submit),
         Page::at("/service/work-orders/{id}/upload").upload(work_order::submit),
         Page::at("/service/work-orders/{id}/file").get(work_order::download),
-        Page::at(SP_SUPPORT).get(list),
-        Page::at("/sp/support/new").get(show_form).post(open),
-        Page::at("/sp/support/{id}").get(work_order::show),
-        Page::at("/sp/support/{id}/actions").post(work_order::submit),
-        Page::at("/sp/support/{id}/upload").upload(work_order::submit),
-        Page::at("/sp/support/{id}/file").get(work_order::download),
+        Page::for_merchants(SP_SUPPORT).get(list),
+        Page::for_merchants("/sp/support/new").get(show_form).post(open),
+        Page::for_merchants("/sp/support/{id}").get(work_order::show),
+        Page::for_merchants("/sp/support/{id}/actions").post(work_order::submit),
+        Page::for_merchants("/sp/support/{id}/upload").upload(work_order::submit),
+        Page::for_merchants("/sp/support/{id}/file").get(work_order::download),
     ]
 }
 
