@@ -6,7 +6,6 @@ use axum::http::StatusCode;
 use mpss_api::ApiProblem;
 use mpss_client::approvals::ApprovalChange;
 use mpss_client::{AuditCheckpoint, endpoints};
-use mpss_domain::audit::RECORDS;
 use mpss_domain::staff::Permission;
 use mpss_domain::{LogTime, Refusal};
 use mpss_http::validation::field;
@@ -183,10 +182,9 @@ fn count_before(console: &Console<'_>, time: LogTime) -> Result<u64, ApiProblem>
     if time > console.state.now() {
         return Ok(high);
     }
-    let journal = console.state.context().replica.journal_store();
     while low < high && time > LogTime(0) {
         let middle = high - (high - low) / 2;
-        match journal.first_intact(RECORDS, middle..high + 1).map_err(|_| mpss_http::ErrorCode::Unavailable)? {
+        match console.state.first_audit_record(middle..high + 1)? {
             Some((number, at)) if at < time => low = number,
             _ => high = middle - 1,
         }

@@ -158,22 +158,22 @@ fn add_disconnections(console: &Console<'_>, page: &mut PageBuilder<'_>, approva
     let request = console.request;
     let lang = console.lang;
     let all = TopologyDisconnection::all(&console.state);
-    let context = console.state.context();
-    let here = context.province.into();
+    let portal = &console.request.portal;
+    let here = portal.province().into();
     if all.iter().any(|row| row.province == here) {
         page.warning(lang.t(
             "全国平台已断开本省，所有新的省际业务均被拒绝，省内业务不受影响。",
             "The national platform has disconnected this province. All new business with other provinces is refused; local business continues.",
         ));
     }
-    if !all.is_empty() && context.province.is_national() && !context.settings.nation.has_directory() {
+    if !all.is_empty() && portal.province().is_national() && !portal.settings().nation.has_directory() {
         page.warning(lang.t(
             "未启用省际目录（nation.directory），断开仅对全国性业务生效。请通知各省自行断开。",
             "The directory is off (nation.directory), so a disconnection stops only national products. Ask each province to disconnect too.",
         ));
     }
-    let unreached = mpss_core::topology::provinces_without_directory(context);
-    if !unreached.is_empty() && context.settings.nation.has_directory() {
+    let unreached = console.state.provinces_without_directory();
+    if !unreached.is_empty() && portal.settings().nation.has_directory() {
         let names: Vec<_> = unreached.iter().map(|code| format!("{code} {}", province_name(lang, *code))).collect();
         let names = names.join(lang.t("、", ", "));
         page.warning(&lang.t(

@@ -271,7 +271,7 @@ async fn add_requests(page: &mut PageBuilder<'_>, text: &str) -> Result<bool, Ap
     let view = request.read(Permission::SpRead).await?;
     let keys: Vec<(SpId, u128)> = view.sps().map(|sp| (sp.id, key.of_sp(sp.id).number())).collect();
     let names: Vec<ColdRef> = keys.iter().map(|(_, key)| ColdRef::Request(*key)).collect();
-    let state = view.context().replica.with_cold_rows(&view, names).await.map_err(RequestError::from)?;
+    let state = view.with_evicted(names).await?;
 
     let mut table =
         Table::new([request.t("商户", "Merchant"), request.t("结果", "Result"), request.t("记录", "Record")]);

@@ -6,8 +6,6 @@ use axum::response::{IntoResponse, Response};
 use mpss_api::ApiProblem;
 use mpss_client::support::why::explain_order;
 use mpss_client::{OrderResponse, endpoints};
-use mpss_core::request_error::RequestError;
-use mpss_core::sp_orders::SpOrders;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::staff::Permission;
 use mpss_domain::{LogTime, OrderId, SpId, State};
@@ -123,7 +121,7 @@ async fn search(request: &PageRequest, sp: SpId, at_least: usize) -> Result<Matc
     let before = request.query.non_empty("before").map(|before| field::time("before", before)).transpose()?;
     let mut period = day.map_or(LogTime(0)..LogTime(u64::MAX), |from| from..from.plus_ms(DAY_MS));
     period.end = period.end.min(before.unwrap_or(period.end));
-    let context = request.read(Permission::OrderRead).await?.context();
+    let records = request.read(Permission::OrderRead).await?;
     let status = request.query.get("status");
     let mut rows = Vec::new();
     let mut keep = |state: &State, order: &mpss_domain::Order| {
@@ -136,18 +134,15 @@ async fn search(request: &PageRequest, sp: SpId, at_least: usize) -> Result<Matc
         rows.len()
     };
     if let Ok(id) = request.query.get("q").trim().parse::<OrderId>() {
-        let read = |state: &State| {
-            state
-                .order(id)
-                .filter(|order| order.sp == sp && period.contains(&id.issued_at()))
-                .map(|order| keep(state, order))
-        };
-        context.replica.read_linearizable_with_cold(id, read).await.map_err(RequestError::from)?;
+        let state = records.with_evicted(vec![id.into()]).await?;
+        if let Some(order) = state.order(id).filter(|order| order.sp == sp && period.contains(&id.issued_at())) {
+            keep(&state, order);
+        }
         return Ok(Matches { rows, ..Matches::default() });
     }
     let (mut retained, mut incomplete) = (0, false);
     loop {
-        let found = SpOrders::find(context, sp, period.clone()).await?;
+        let found = records.find_orders(sp, period.clone()).await?;
         found.orders().for_each(|order| retained = keep(found.state(), order));
         incomplete |= found.incomplete;
         match found.more_before {

@@ -4,21 +4,33 @@
 //! policies and a subscriber's own records need none. Nothing here masks or filters: the page must show only what
 //! that permission covers.
 
-use std::ops::Deref;
+use std::ops::{Deref, Range, RangeInclusive};
 
 use futures::future::BoxFuture;
 use mpss_api::ApiProblem;
+use mpss_cluster::blobs::{BlobError, BlobId, BlobReader};
+use mpss_core::accounting::journal;
+use mpss_core::accounting::ledger::balances::{self, PeriodLine};
+use mpss_core::accounting::ledger::period::Period;
+use mpss_core::accounting::statements::{Statement, StatementRow};
 use mpss_core::context::Context;
 use mpss_core::request_error::RequestError;
+use mpss_core::sp_orders::SpOrders;
+use mpss_core::topology;
+use mpss_domain::accounting::Counterparty;
+use mpss_domain::accounting::clearing::memos::Memo;
 use mpss_domain::accounts::policy::Policy;
+use mpss_domain::audit::RECORDS;
 use mpss_domain::audit::events::AuditEvent;
 use mpss_domain::base::ids::AnyId;
 use mpss_domain::cold::ColdRef;
 use mpss_domain::compliance::CompliancePolicy;
+use mpss_domain::ledger::TrialBalanceLine;
 use mpss_domain::policy::Policies;
 use mpss_domain::staff::{Name, Permission};
 use mpss_domain::support::policy::ServicePolicy;
-use mpss_domain::{BusinessDay, Msisdn, Refusal, State};
+use mpss_domain::{BusinessDay, LogTime, Msisdn, ProvinceId, Refusal, SpId, State};
+use mpss_http::ErrorCode;
 
 use crate::request::PageRequest;
 
@@ -28,11 +40,85 @@ pub struct Records<'a> {
     context: &'a Context,
 }
 
-impl<'a> Records<'a> {
-    /// Returns the node, for the records that are not in the state: journal, evicted rows and files.
+/// The records that are not in the state: journal, evicted rows and files.
+impl Records<'_> {
+    /// Returns the snapshot with the evicted rows `names`.
+    ///
+    /// # Errors
+    /// Fails if the records cannot be read.
+    pub async fn with_evicted(&self, names: Vec<ColdRef>) -> Result<Box<State>, RequestError> {
+        Ok(self.context.replica.with_cold_rows(self, names).await?)
+    }
+
+    /// Returns the orders of `sp` that were placed in `range`; see [`SpOrders::find`].
+    ///
+    /// # Errors
+    /// Fails if the records cannot be read.
+    pub async fn find_orders(&self, sp: SpId, range: Range<LogTime>) -> Result<SpOrders, RequestError> {
+        SpOrders::find(self.context, sp, range).await
+    }
+
+    /// Returns the trial balance at the end of `day`.
+    ///
+    /// # Errors
+    /// Fails if the records cannot be read.
+    pub async fn balances_at(&self, day: BusinessDay) -> Result<Vec<TrialBalanceLine>, RequestError> {
+        balances::at(self.context, self, day).await
+    }
+
+    /// Returns the balances and movements of the ledger accounts in `period`.
+    ///
+    /// # Errors
+    /// Fails if the records cannot be read.
+    pub async fn balances_of(&self, period: Period) -> Result<Vec<PeriodLine>, RequestError> {
+        balances::of_period(self.context, self, period).await
+    }
+
+    /// Returns the next memos of `counterparty`, and advances `numbers` past them.
+    ///
+    /// # Errors
+    /// Fails if the records cannot be read.
+    pub async fn next_memos(
+        &self,
+        counterparty: &Counterparty,
+        numbers: &mut RangeInclusive<u64>,
+    ) -> Result<Vec<(LogTime, Memo)>, RequestError> {
+        journal::next_memos(self.context, counterparty, numbers).await
+    }
+
+    /// Returns at most `limit` rows of `statement`, after the first `skip`.
+    ///
+    /// # Errors
+    /// Fails if the records cannot be read.
+    pub async fn statement_rows(
+        &self,
+        statement: &Statement,
+        skip: u64,
+        limit: usize,
+    ) -> Result<Vec<StatementRow>, RequestError> {
+        statement.rows(self.context, skip, limit).await
+    }
+
+    /// Returns the number and time of the first intact audit record among `numbers`.
+    ///
+    /// # Errors
+    /// Fails if the records cannot be read.
+    pub fn first_audit_record(&self, numbers: Range<u64>) -> Result<Option<(u64, LogTime)>, ErrorCode> {
+        self.context.replica.journal_store().first_intact(RECORDS, numbers).map_err(|_| ErrorCode::Unavailable)
+    }
+
+    /// Opens a stored file.
+    ///
+    /// # Errors
+    /// Fails if no replica provides an intact copy.
+    pub async fn open_file(&self, id: BlobId) -> Result<BlobReader, BlobError> {
+        self.context.replica.blobs().open(id).await
+    }
+
+    /// Returns the result of [`topology::provinces_without_directory`].
     #[must_use]
-    pub const fn context(&self) -> &'a Context {
-        self.context
+    pub fn provinces_without_directory(&self) -> Vec<ProvinceId> {
+        topology::provinces_without_directory(self.context)
     }
 }
 

@@ -2,7 +2,6 @@
 
 use data_encoding::HEXLOWER;
 use mpss_api::ApiProblem;
-use mpss_core::accounting::ledger::balances;
 use mpss_domain::BusinessDay;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::days::{Check, Day, DayStatus};
@@ -86,7 +85,7 @@ pub(super) async fn list(request: PageRequest) -> PageResult {
 pub(super) async fn show(request: PageRequest) -> PageResult {
     let console = Console::open(&request, Permission::DayRead).await?;
     let day = console.lookup(|state, day| (day == state.open_day() || state.day(day).is_some()).then_some(day))?;
-    let lines = balances::at(console.state.context(), &console.state, day).await;
+    let lines = console.state.balances_at(day).await;
     let lines = request.or_error_page(lines.map_err(ApiProblem::from))?;
     let mut page =
         console.page(&format!("{} · {day}", console.t("日终轧账", "Day-end close")), &format!("{DAYS}/{day}"));

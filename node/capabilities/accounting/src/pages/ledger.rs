@@ -25,7 +25,7 @@ pub(super) const CHART: &str = "/finance/ledger/chart";
 
 async fn read(console: &Console<'_>, period: &str) -> Result<(Period, Vec<PeriodLine>), ApiProblem> {
     let period = period.parse::<Period>().map_err(|_| ErrorCode::InvalidTime)?.elapsed(&console.state)?;
-    Ok((period, balances::of_period(console.state.context(), &console.state, period).await?))
+    Ok((period, console.state.balances_of(period).await?))
 }
 
 pub(super) async fn show(request: PageRequest) -> PageResult {

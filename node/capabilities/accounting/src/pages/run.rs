@@ -219,13 +219,13 @@ pub(super) async fn theirs(request: PageRequest) -> PageResult {
         let files = if wants_disputes { &run.dispute_files } else { &run.files };
         Some((run, &files.last()?.0))
     })?;
-    let context = console.state.context();
-    let blob = context.replica.blobs().open(file.sha256).await.map_err(|error| {
+    let blob = console.state.open_file(file.sha256).await.map_err(|error| {
         tracing::warn!(%error, run = %run.id, "failed to read a reconciliation file");
         request.error_page(&ErrorCode::Unavailable.into())
     })?;
 
-    let chunks = futures::stream::try_unfold((blob, context.env.spawner.clone()), async |(mut blob, spawner)| {
+    let spawner = request.portal.env().spawner.clone();
+    let chunks = futures::stream::try_unfold((blob, spawner), async |(mut blob, spawner)| {
         let read = spawner.blocking("blob", async move {
             let mut chunk = Vec::new();
             blob.by_ref().take(CHUNK_BYTES).read_to_end(&mut chunk).map(|_| (chunk, blob))

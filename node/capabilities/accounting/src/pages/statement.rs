@@ -4,7 +4,6 @@
 use axum::body::{Body, Bytes};
 use futures::StreamExt as _;
 use mpss_api::ApiProblem;
-use mpss_core::accounting::journal;
 use mpss_core::accounting::statements::{Statement, StatementRow};
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::clearing::ClearingKind;
@@ -160,7 +159,7 @@ async fn add_memos(console: &Console<'_>, page: &mut PageBuilder<'_>, row: &Sett
     if numbers.is_empty() {
         return Ok(());
     }
-    let memos = journal::next_memos(console.state.context(), &row.counterparty, &mut numbers).await;
+    let memos = console.state.next_memos(&row.counterparty, &mut numbers).await;
     let mut table = Table::new([
         console.t("项目", "Item"),
         console.t("时间", "Time"),
@@ -192,7 +191,7 @@ pub async fn add_lines(console: &Console<'_>, page: &mut PageBuilder<'_>, row: &
     let (statement, (settlements, orders)) = (Statement::of_settlement(&console.state, row), parent_paths(console));
     // Zero-sized items stand in for the transactions, of which there may be millions.
     let (expected, paged) = page.paginate(vec![(); usize::try_from(statement.entries()).unwrap_or(usize::MAX)]);
-    let rows = statement.rows(console.state.context(), ((paged.page - 1) * ROWS) as u64, ROWS).await;
+    let rows = console.state.statement_rows(&statement, ((paged.page - 1) * ROWS) as u64, ROWS).await;
 
     let mut table = Table::new([
         console.t("交易", "Transaction"),
