@@ -158,7 +158,7 @@ def nation(mpss, workdir, share):
 
 @pytest.fixture(scope="module")
 def operations(nation, share):
-    """Method and path of every fourth operation."""
+    """Method and path of the operations of this share."""
     paths = nation.request_ok("GET", "/openapi.json")["paths"]
     return [(method.upper(), path) for path in sorted(paths) for method in sorted(paths[path])][share::SHARES]
 

@@ -12,6 +12,7 @@ import importlib
 import json
 import os
 import re
+import signal
 import sys
 import time
 import urllib.request
@@ -148,7 +149,9 @@ class Merchant:
 
     def __init__(self, mpss, stack, part):
         self.smsc, self.show, self.seen, self.is_delivering = simulate(mpss, stack, "sms"), part("api.orders.get_order"), [], True
-        self.nation = ProductionNation(mpss, stack, [AWAY], f"{self.smsc.url}/messages", FIRST_DAY)
+        # The other tests' timeout outlasts the 30 s for which an order can be `paying`.
+        settings = {"dispatch.attempt_timeout_ms": 12_000, "dispatch.payment_timeout_ms": 12_000}
+        self.nation = ProductionNation(mpss, stack, [AWAY], f"{self.smsc.url}/messages", FIRST_DAY, settings)
         self.staff = self.nation.staff[HOME]
         self.sp = self.staff.add_sp("茶楼", json_server(lambda *call: accept_orders(*call) if self.is_delivering else (503, {})))
         self.product, self.roaming_product = (self.staff.add_product(self.sp, "2.00", scope) for scope in ("local", "roaming"))
@@ -229,9 +232,13 @@ def test_python_client_reads_orders_of_every_channel_and_status(mpss, shop, part
         sold = read(sell(visitor, **roaming), "delivered")
         merchant.is_delivering = False
         read(sell(buyer), "delivering")
-        # Without the home province, neither a payment nor a reversal can finish.
-        nation.processes[AWAY, 1].kill()
-        read(sell(visitor, **roaming), "paying")
+        # A home province that does not respond leaves the payment unknown.
+        home = nation.processes[AWAY, 1]
+        home.child.send_signal(signal.SIGSTOP)
+        try:
+            read(sell(visitor, **roaming), "paying")
+        finally:
+            home.kill()
         merchant.send(f"POST /v1/orders/{sold}/reversal", {"reason": "spilt"})
         read(sold, "reversing")
 
