@@ -47,6 +47,9 @@ impl Records<'_> {
     /// # Errors
     /// Fails if the records cannot be read.
     pub async fn with_evicted(&self, names: Vec<ColdRef>) -> Result<Box<State>, RequestError> {
+        if !names.iter().any(|name| self.may_be_cold(*name)) {
+            return Ok(self.state.clone());
+        }
         Ok(self.context.replica.with_cold_rows(self, names).await?)
     }
 
