@@ -24,7 +24,7 @@ pub use patterns::id_pattern;
 pub use phone_number::{MaskedNumber, PhoneNumber};
 pub use text::Text;
 pub use textual::{TextForm, Textual};
-pub use time::{ChinaTimestamp, Day, Month, Timestamp};
+pub use time::{AuditTimestamp, ChinaTimestamp, Day, Month, Timestamp};
 pub use value::{Format, InvalidValue, Syntax, Value, ValueKind};
 
 /// Returns the formats of all value types.

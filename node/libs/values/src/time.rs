@@ -69,44 +69,63 @@ impl Serialize for Timestamp {
     }
 }
 
-/// A [`Timestamp`] that a response writes in China Standard Time, as documents for the public and the regulator do.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct ChinaTimestamp(pub LogTime);
+/// Declares a time that is read like a [`Timestamp`] and written by the function `$format`.
+macro_rules! formatted_timestamp {
+    ($(#[$doc:meta])* $name:ident, $format:path) => {
+        $(#[$doc])*
+        #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+        pub struct $name(pub LogTime);
 
-impl Value for ChinaTimestamp {
-    type Parsed = LogTime;
-    const FORMAT: Format = Timestamp::FORMAT;
+        impl Value for $name {
+            type Parsed = LogTime;
+            const FORMAT: Format = Timestamp::FORMAT;
 
-    fn parse_input(text: &str) -> Result<LogTime, InvalidValue> {
-        Timestamp::parse_input(text)
-    }
+            fn parse_input(text: &str) -> Result<LogTime, InvalidValue> {
+                Timestamp::parse_input(text)
+            }
+        }
+
+        string_value!($name);
+
+        impl FromStr for $name {
+            type Err = InvalidValue;
+            fn from_str(text: &str) -> Result<Self, InvalidValue> {
+                Self::parse_input(text).map(Self)
+            }
+        }
+
+        impl From<$name> for Timestamp {
+            fn from(time: $name) -> Self {
+                Self(time.0)
+            }
+        }
+
+        impl fmt::Display for $name {
+            fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                $format(self.0).fmt(f)
+            }
+        }
+
+        impl Serialize for $name {
+            fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+                serializer.collect_str(self)
+            }
+        }
+    };
 }
 
-string_value!(ChinaTimestamp);
-
-impl FromStr for ChinaTimestamp {
-    type Err = InvalidValue;
-    fn from_str(text: &str) -> Result<Self, InvalidValue> {
-        Self::parse_input(text).map(Self)
-    }
+formatted_timestamp! {
+    /// A [`Timestamp`] in China Standard Time, to the second, as in documents for the public and the regulator.
+    ChinaTimestamp, mpss_formats::china_time
 }
 
-impl From<ChinaTimestamp> for Timestamp {
-    fn from(time: ChinaTimestamp) -> Self {
-        Self(time.0)
-    }
+formatted_timestamp! {
+    /// A [`Timestamp`] in China Standard Time, to the millisecond, as in the audit log.
+    AuditTimestamp, audit_time
 }
 
-impl fmt::Display for ChinaTimestamp {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        mpss_formats::china_time(self.0).fmt(f)
-    }
-}
-
-impl Serialize for ChinaTimestamp {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.collect_str(self)
-    }
+fn audit_time(time: LogTime) -> String {
+    mpss_formats::china_time(time).to_string().replace('+', &format!(".{:03}+", time.0 % 1_000))
 }
 
 /// A business day, such as `2026-11-23`.

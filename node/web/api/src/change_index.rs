@@ -15,7 +15,7 @@ use mpss_domain::staff::Permission;
 use mpss_domain::staff::Permission::*;
 use mpss_domain::state::journal::JournalBody;
 use mpss_domain::{JournalRecord, ProductId, SpId};
-use mpss_values::{AuditObjectKind, ChinaTimestamp};
+use mpss_values::{AuditObjectKind, AuditTimestamp};
 use parking_lot::Mutex;
 use serde::Deserialize;
 
@@ -30,7 +30,7 @@ const READS_PER_REQUEST: usize = 10;
 #[derive(Deserialize)]
 struct Record {
     n: u64,
-    at: ChinaTimestamp,
+    at: AuditTimestamp,
     action: String,
     actor: String,
     checker: Option<String>,

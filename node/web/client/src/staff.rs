@@ -1,6 +1,6 @@
 //! Staff users, tokens and the audit log.
 
-use mpss_values::{ChinaTimestamp, CorporateId, Input, PhoneNumber, Role, SpId, Timestamp, UserStatus, Yuan};
+use mpss_values::{AuditTimestamp, CorporateId, Input, PhoneNumber, Role, SpId, Timestamp, UserStatus, Yuan};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -107,7 +107,7 @@ pub struct LastChange {
     /// The id or name of the object.
     pub object: String,
     /// The time of the change.
-    pub at: ChinaTimestamp,
+    pub at: AuditTimestamp,
     /// The name of the permission that the change required.
     pub action: String,
     /// The maker.
