@@ -10,7 +10,8 @@ use mpss_http::validation::field;
 use mpss_values as values;
 use mpss_values::Input;
 use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
+use utoipa::openapi::{Object, RefOr, Schema, Type};
+use utoipa::{PartialSchema, ToSchema};
 
 use super::checks::Rate;
 
@@ -34,7 +35,7 @@ pub(super) struct ChannelFeesJson {
     refund_fee: Option<Input<values::RefundFee>>,
     /// Other tariffs, by kind: charged for `debit`, `capture`, `payment`, `cash_in`, `push`, `credit` or `cash_out`;
     /// returned for `void`, `reversal` or `refund`. That of `chargeback` is its handling fee.
-    #[schema(example = json!({"credit": {"fixed_fen": 100}}))]
+    #[schema(value_type = Option<BTreeMap<PricedKind, TariffJson>>, example = json!({"credit": {"fixed_fen": 100}}))]
     kinds: Option<BTreeMap<String, TariffJson>>,
     /// A fee that differs by no more than this is matched, in fen.
     #[schema(minimum = 0)]
@@ -42,6 +43,18 @@ pub(super) struct ChannelFeesJson {
     /// False if the channel deducts its fees without listing them in its files. Defaults to true.
     itemized: Option<bool>,
 }
+
+/// The schema of the name of one of [`PRICED_KINDS`].
+struct PricedKind;
+
+impl PartialSchema for PricedKind {
+    fn schema() -> RefOr<Schema> {
+        let names = PRICED_KINDS.iter().map(|kind| kind.name());
+        Object::builder().schema_type(Type::String).enum_values(Some(names)).into()
+    }
+}
+
+impl ToSchema for PricedKind {}
 
 /// The price of one transaction.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
