@@ -136,7 +136,9 @@ impl<'a> Console<'a> {
 
     /// Posts `body` to the API as the signed-in user, at most once per submitted form.
     pub async fn change<T: DeserializeOwned>(&self, path: &[&str], body: Value) -> Result<T, ApiProblem> {
-        self.request.api().call(Request::at("POST", path).with_key(self.key(path)?).json(body)).await
+        // Without this header, the creation of a payout file responds with the file.
+        let request = Request::at("POST", path).header("accept", "application/json");
+        self.request.api().call(request.with_key(self.key(path)?).json(body)).await
     }
 
     /// Adds a link to the pending approval request `id`, if there is one.
