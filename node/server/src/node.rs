@@ -126,9 +126,9 @@ pub struct Node {
     _gauges: Task,
     /// `None` in a simulated node, which saves no measurements.
     service_levels: Option<Task>,
-    _directory: Option<Task>,
+    directory: Option<Task>,
     _trace_export: Option<Task>,
-    _topology: Option<Task>,
+    topology: Option<Task>,
     _runtime_lag: Option<Task>,
     alarm_delivery: Option<AlarmDelivery>,
     fatal: watch::Receiver<Option<String>>,
@@ -164,9 +164,9 @@ impl Node {
             let node = Self::start_with(settings, env, listeners, external).await?;
             let alarm_delivery = Some(AlarmDelivery::start(&node.context)?);
             Ok(Self {
-                _directory: tls.map(|tls| directory::start(&node.context, peers, tls)),
+                directory: tls.map(|tls| directory::start(&node.context, peers, tls)),
                 _trace_export: trace_export::start(&node.context)?,
-                _topology: Some(topology::start(&node.context)),
+                topology: Some(topology::start(&node.context)),
                 _runtime_lag: Some(runtime_lag::start(&node.context.env)),
                 service_levels: Some(service_levels::start(&node.context)),
                 smsc,
@@ -230,9 +230,9 @@ impl Node {
                 smsc: SmscSession::default(),
                 _gauges: gauges,
                 service_levels: None,
-                _directory: None,
+                directory: None,
                 _trace_export: None,
-                _topology: None,
+                topology: None,
                 _runtime_lag: None,
                 alarm_delivery: None,
                 fatal,
@@ -276,6 +276,8 @@ impl Node {
                 tracing::warn!(%error, "cannot save the service levels of the last seconds");
             }
         }
+        // These call the replica, which logs an error once it has stopped.
+        drop([self.directory, self.topology]);
         self.actors.stop().await;
         self.smsc.closed(&*self.context.env.clock).await;
         self.context.replica.shutdown().await;
