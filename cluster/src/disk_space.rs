@@ -219,6 +219,7 @@ fn may_use_reserve(command: &Command) -> bool {
             | Command::AcceptJournalLoss(_)
             | Command::AcknowledgeAlarm(_)
             | Command::SetProvinceConnected(_)
+            | Command::RecordReport(_)
             | Command::DecideApproval(_)
     )
 }

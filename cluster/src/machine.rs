@@ -271,7 +271,8 @@ impl RaftStateMachine<Types> for Machine {
             snapshots.accept(snapshot).await?;
             Ok::<State, io::Error>(state)
         };
-        let state = self.scope.on_dedicated("snapshot install", work).await.unwrap_or_else(|| Err(ended()))?;
+        let state =
+            Box::pin(self.scope.on_dedicated("snapshot install", work)).await.unwrap_or_else(|| Err(ended()))?;
         let index = meta.last_log_id.map_or(0, |id| id.index);
         let replaced = std::mem::replace(&mut *self.shared.state.write(), state);
         self.scope.spawn_dedicated("replaced state", async move { drop(replaced) });
@@ -343,7 +344,7 @@ impl RaftSnapshotBuilder<Types> for Builder {
         let snapshots = self.snapshots.clone();
         let work = async move { snapshots.build(&state, head).await };
         self.writing.set(1);
-        let built = self.scope.on_low_priority("snapshot build", work).await.unwrap_or_else(|| Err(ended()));
+        let built = Box::pin(self.scope.on_low_priority("snapshot build", work)).await.unwrap_or_else(|| Err(ended()));
         self.writing.set(0);
         built.map(as_raft)
     }

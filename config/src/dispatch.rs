@@ -14,7 +14,6 @@ pub(crate) const KEYS: &[Key] = &[
     number("dispatch.backoff_max_ms", 1, 300_000, "ms"),
     number("dispatch.circuit_failures", 1, 10_000, "failures"),
     number("dispatch.circuit_open_ms", 1, 300_000, "ms"),
-    number("dispatch.national_products_ms", 10, 3_600_000, "ms"),
 ];
 
 /// Calls to other provinces.
@@ -33,8 +32,6 @@ pub struct DispatchSettings {
     pub circuit_failures: u32,
     /// Time for which an open circuit breaker rejects calls before it allows a probe, in ms.
     pub circuit_open_ms: u64,
-    /// Interval at which the leader polls the national platform for product changes, in ms.
-    pub national_products_ms: u64,
 }
 
 impl DispatchSettings {

@@ -1,4 +1,4 @@
-//! The source of other provinces' addresses.
+//! The source of other provinces' addresses, and their reports to the national platform.
 
 use serde::Deserialize;
 
@@ -8,6 +8,7 @@ use crate::key::{Key, Kind};
 pub(crate) const KEYS: &[Key] = &[
     Key { path: "nation.directory", kind: Kind::OneOf(&["settings", "national"]) },
     number("nation.directory_ms", 100, 120_000, "ms"),
+    number("nation.report_ms", 100, 3_600_000, "ms"),
     Key { path: "nation.peer_address", kind: Kind::HostPortOrEmpty },
 ];
 
@@ -18,6 +19,8 @@ pub struct NationSettings {
     directory: String,
     /// Interval between registrations with the national platform, in ms.
     pub directory_ms: u64,
+    /// At the national platform: the interval between two requests for a province's report, in ms.
+    pub report_ms: u64,
     /// `host:port` at which other provinces reach this node; empty for `node.host`, or else the host of its Raft
     /// address, with the port of `listen.peer`.
     pub peer_address: String,

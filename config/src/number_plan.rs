@@ -5,11 +5,8 @@ use serde::Deserialize;
 use crate::check::number;
 use crate::key::{Key, Kind};
 
-pub(crate) const KEYS: &[Key] = &[
-    Key { path: "number_plan.file", kind: Kind::AnyText },
-    Key { path: "number_plan.portability_file", kind: Kind::AnyText },
-    number("number_plan.epoch", 1, 1_000_000_000, ""),
-];
+pub(crate) const KEYS: &[Key] =
+    &[Key { path: "number_plan.file", kind: Kind::AnyText }, number("number_plan.epoch", 1, 1_000_000_000, "")];
 
 /// The number plan.
 #[derive(Debug, Clone, Deserialize)]
@@ -17,8 +14,6 @@ pub(crate) const KEYS: &[Key] = &[
 pub struct NumberPlanSettings {
     /// CSV file with the number plan to activate if the state has none; empty for the built-in national plan.
     pub file: String,
-    /// CSV file (msisdn,operator,from) of ported numbers to activate with it; empty for none.
-    pub portability_file: String,
     /// Epoch of that plan. Each later plan needs a higher one.
     pub epoch: u64,
 }

@@ -159,3 +159,15 @@ groups:
       - alert: risk_search_behind
         expr: max by (province, object, severity) (mpss_alarm{name="risk_search_behind"})
         annotations: {summary: 'Search for suspicious patterns behind', summary_zh: '可疑交易监测滞后', runbook_url: '{{ $externalLabels.console }}/alarms/runbooks/risk_search_behind'}
+      - alert: province_down
+        expr: max by (province, object, severity) (mpss_alarm{name="province_down"})
+        annotations: {summary: 'Province down', summary_zh: '省平台无法提供服务', runbook_url: '{{ $externalLabels.console }}/alarms/runbooks/province_down'}
+      - alert: publication_drift
+        expr: max by (province, object, severity) (mpss_alarm{name="publication_drift"})
+        annotations: {summary: 'Province's shared data differs', summary_zh: '省平台数据与全国不一致', runbook_url: '{{ $externalLabels.console }}/alarms/runbooks/publication_drift'}
+      - alert: policy_differs
+        expr: max by (province, object, severity) (mpss_alarm{name="policy_differs"})
+        annotations: {summary: 'Province departs from the national policy', summary_zh: '省策略与全国策略不一致', runbook_url: '{{ $externalLabels.console }}/alarms/runbooks/policy_differs'}
+      - alert: policy_announced
+        expr: max by (province, object, severity) (mpss_alarm{name="policy_announced"})
+        annotations: {summary: 'Restrictive national policy announced', summary_zh: '全国限制性策略即将生效', runbook_url: '{{ $externalLabels.console }}/alarms/runbooks/policy_announced'}

@@ -314,3 +314,27 @@ tests:
     alert_rule_test:
       - {eval_time: 1m, alertname: risk_search_behind, exp_alerts: [{exp_labels: {province: '44', object: x, severity: minor}, exp_annotations: {summary: 'Search for suspicious patterns behind', summary_zh: '可疑交易监测滞后', runbook_url: 'https://c/alarms/runbooks/risk_search_behind'}}]}
       - {eval_time: 3m, alertname: risk_search_behind}
+  - interval: 1m
+    external_labels: {console: 'https://c'}
+    input_series: [{series: 'mpss_alarm{province="44",node="1",name="province_down",object="x",severity="critical"}', values: '1 1 stale'}, {series: 'mpss_alarm{province="44",node="2",name="province_down",object="x",severity="critical"}', values: '1 1 stale'}]
+    alert_rule_test:
+      - {eval_time: 1m, alertname: province_down, exp_alerts: [{exp_labels: {province: '44', object: x, severity: critical}, exp_annotations: {summary: 'Province down', summary_zh: '省平台无法提供服务', runbook_url: 'https://c/alarms/runbooks/province_down'}}]}
+      - {eval_time: 3m, alertname: province_down}
+  - interval: 1m
+    external_labels: {console: 'https://c'}
+    input_series: [{series: 'mpss_alarm{province="44",node="1",name="publication_drift",object="x",severity="major"}', values: '1 1 stale'}, {series: 'mpss_alarm{province="44",node="2",name="publication_drift",object="x",severity="major"}', values: '1 1 stale'}]
+    alert_rule_test:
+      - {eval_time: 1m, alertname: publication_drift, exp_alerts: [{exp_labels: {province: '44', object: x, severity: major}, exp_annotations: {summary: 'Province's shared data differs', summary_zh: '省平台数据与全国不一致', runbook_url: 'https://c/alarms/runbooks/publication_drift'}}]}
+      - {eval_time: 3m, alertname: publication_drift}
+  - interval: 1m
+    external_labels: {console: 'https://c'}
+    input_series: [{series: 'mpss_alarm{province="44",node="1",name="policy_differs",object="x",severity="minor"}', values: '1 1 stale'}, {series: 'mpss_alarm{province="44",node="2",name="policy_differs",object="x",severity="minor"}', values: '1 1 stale'}]
+    alert_rule_test:
+      - {eval_time: 1m, alertname: policy_differs, exp_alerts: [{exp_labels: {province: '44', object: x, severity: minor}, exp_annotations: {summary: 'Province departs from the national policy', summary_zh: '省策略与全国策略不一致', runbook_url: 'https://c/alarms/runbooks/policy_differs'}}]}
+      - {eval_time: 3m, alertname: policy_differs}
+  - interval: 1m
+    external_labels: {console: 'https://c'}
+    input_series: [{series: 'mpss_alarm{province="44",node="1",name="policy_announced",object="x",severity="major"}', values: '1 1 stale'}, {series: 'mpss_alarm{province="44",node="2",name="policy_announced",object="x",severity="major"}', values: '1 1 stale'}]
+    alert_rule_test:
+      - {eval_time: 1m, alertname: policy_announced, exp_alerts: [{exp_labels: {province: '44', object: x, severity: major}, exp_annotations: {summary: 'Restrictive national policy announced', summary_zh: '全国限制性策略即将生效', runbook_url: 'https://c/alarms/runbooks/policy_announced'}}]}
+      - {eval_time: 3m, alertname: policy_announced}

@@ -32,6 +32,7 @@ pub mod directory;
 pub mod fulfilment;
 pub mod ledger;
 pub mod machine;
+pub mod nation;
 pub mod number_plan;
 pub mod orders;
 pub mod policy;
@@ -51,6 +52,7 @@ pub use accounts::password::{PasswordCheck, PasswordVerifier};
 pub use accounts::transfer::{Transfer, TransferStatus};
 pub use accounts::{Account, AccountKind, AccountSelector, AccountStatus, Subscriber};
 pub use base::bank_name::BankName;
+pub use base::customer_code::{NationalCode, PublicCode};
 pub use base::hidden_reason::HiddenReason;
 pub use base::ids::{
     AccountId, AdjustmentId, AnyId, ApprovalId, AwardId, BindingId, BindingRequestId, CallId, CorporateId,

@@ -8,7 +8,8 @@ use mpss_domain::{Batch, CommandEnvelope, Refusal, State};
 use crate::script;
 
 /// Refusals that this crate's rules cannot produce yet, each with its intended source.
-const NOT_COVERED: [(&str, &str); 4] = [
+const NOT_COVERED: [(&str, &str); 5] = [
+    ("province_not_cleared", "a province's report to the platform; see properties/nation.rs"),
     ("account_pending", "the binding of bank accounts, which wait for a confirmation"),
     ("payout_file_expired", "the download of a payout file"),
     ("period_not_retained", "the download of a report"),

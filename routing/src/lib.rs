@@ -27,7 +27,7 @@ pub use dispatch::{Dispatch, DispatchOptions};
 pub use http::HttpPeers;
 pub use national_plan::{NATIONAL_PLAN_EPOCH, national_plan};
 pub use peer::{PeerCall, PeerError, PeerReply, PeerTransport};
-pub use plan_file::{PlanFileError, parse_plan, parse_plan_bytes, parse_portability_bytes};
+pub use plan_file::{PlanFileError, parse_plan, parse_plan_bytes};
 pub use response::{AcceptedPayment, CodeOwner};
 pub use route::{Route, route};
 pub use subscribers::{Subscribers, subscribers_of};

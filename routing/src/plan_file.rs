@@ -1,26 +1,33 @@
-//! Parsers and writers for the number plan file and the portability file.
+//! Parsers and writers for the number plan file and the port file.
 //!
 //! ```text
 //!  number plan    first_prefix,last_prefix,province,operator     1330000,1330009,44,china-telecom
-//!  portability    msisdn,operator,from                           18912345678,china-mobile,2026-01-31T16:00:00Z
+//!  ports          msisdn,operator,date                           18912345678,china-mobile,2026-01-31
 //! ```
 //!
 //! A file is accepted whole or rejected at the first invalid line and field, because a partial plan would send money to
 //! the wrong province. What spreadsheets add is ignored: a byte order mark, any line ending, quotes and spaces around a
 //! cell, empty cells at the end of a line, and empty rows.
 
-use std::collections::BTreeMap;
 use std::fmt;
 
-use mpss_domain::number_plan::{NumberRange, Porting};
-use mpss_domain::{LogTime, Msisdn, NumberPlan, Operator, ProvinceId};
+use mpss_domain::BusinessDay;
+use mpss_domain::number_plan::NumberRange;
+use mpss_domain::number_plan::PortedNumber;
+use mpss_domain::{Msisdn, NumberPlan, Operator, ProvinceId};
 
-/// Maximum file size in bytes. The national table is under 1 MiB; a portability file of this size holds about 1.5
-/// million numbers.
+/// Maximum size of a number plan in bytes. The national table is under 1 MiB.
 pub const FILE_BYTES_MAX: usize = 64 * 1024 * 1024;
 
 const PLAN_HEADER: &str = "first_prefix,last_prefix,province,operator";
-const PORTABILITY_HEADER: &str = "msisdn,operator,from";
+/// Maximum number of ports in one file.
+pub const PORT_LINES_MAX: u32 = 10_000_000;
+
+/// The first line of a port file.
+pub const PORTS_HEADER: &str = "msisdn,operator,date";
+
+/// Maximum length of a line of a port file, in bytes.
+const LINE_BYTES_MAX: usize = 1_024;
 
 /// Prefixes have seven digits, and subscriber numbers start with 1.
 const PREFIXES: std::ops::RangeInclusive<u32> = 1_000_000..=1_999_999;
@@ -34,19 +41,19 @@ pub enum PlanFile {
     /// Ranges of prefixes.
     NumberPlan,
     /// Numbers ported to another operator.
-    Portability,
+    Ports,
 }
 
 impl fmt::Display for PlanFile {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::NumberPlan => "number plan",
-            Self::Portability => "portability file",
+            Self::Ports => "port file",
         })
     }
 }
 
-/// An error in a number plan or portability file.
+/// An error in a number plan or port file.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{file}, line {line}{}: {reason}", field.map(|field| format!(", {field}")).unwrap_or_default())]
 pub struct PlanFileError {
@@ -91,7 +98,7 @@ pub fn parse_plan(text: &str, epoch: u64) -> Result<NumberPlan, PlanFileError> {
     if ranges.is_empty() {
         return Err(error(FILE, 2, None, "there is no range after the header"));
     }
-    Ok(NumberPlan { epoch, ranges, ported: BTreeMap::new() })
+    Ok(NumberPlan { epoch, ranges })
 }
 
 /// Parses a number plan from raw bytes.
@@ -102,40 +109,75 @@ pub fn parse_plan_bytes(bytes: &[u8], epoch: u64) -> Result<NumberPlan, PlanFile
     parse_plan(text_of(PlanFile::NumberPlan, bytes)?, epoch)
 }
 
-/// Parses a portability file for `plan`. Each number may appear once and must lie in a range of the plan: porting
-/// changes the operator, while the range still determines the home province.
-///
-/// # Errors
-/// The first invalid line, with the reason.
-pub fn parse_portability(text: &str, plan: &NumberPlan) -> Result<BTreeMap<Msisdn, Porting>, PlanFileError> {
-    let mut ported = BTreeMap::new();
-    let mut lines = BTreeMap::new();
-    for line in Lines::after_header(PlanFile::Portability, text, PORTABILITY_HEADER)? {
-        let [msisdn, operator, from] = line.columns()?;
-        // Accept only the plain 11-digit form: mixed notations indicate a badly assembled file.
-        let number = (msisdn.len() == 11).then(|| msisdn.parse::<Msisdn>().ok()).flatten();
-        let number = number
-            .ok_or_else(|| line.error("msisdn", format!("{} has not 11 digits that start with 1", quoted(msisdn))))?;
-        if plan.lookup(number, LogTime(0)).is_none() {
-            let reason = format!("no range of the number plan holds {number}");
-            return Err(line.error("msisdn", reason));
-        }
-        if let Some(earlier) = lines.insert(number, line.number) {
-            return Err(line.error("msisdn", format!("{number} was named before, in line {earlier}")));
-        }
-        let operator = operator_of(line, operator)?;
-        let from = timestamp(line, "from", from)?;
-        ported.insert(number, Porting { operator, from, before: None });
-    }
-    Ok(ported)
+/// A parser of a port file that takes it in pieces, because the file may have hundreds of megabytes.
+#[derive(Debug)]
+pub struct PortParser {
+    today: BusinessDay,
+    /// The beginning of a line whose end is in a later piece.
+    unparsed: Vec<u8>,
+    /// The number of the last parsed line.
+    line: usize,
+    ports: u32,
 }
 
-/// Parses a portability file from raw bytes.
-///
-/// # Errors
-/// Same as [`parse_portability`]; also the first line that is not UTF-8.
-pub fn parse_portability_bytes(bytes: &[u8], plan: &NumberPlan) -> Result<BTreeMap<Msisdn, Porting>, PlanFileError> {
-    parse_portability(text_of(PlanFile::Portability, bytes)?, plan)
+impl PortParser {
+    /// Creates a parser that refuses a date after `today`.
+    #[must_use]
+    pub const fn new(today: BusinessDay) -> Self {
+        Self { today, unparsed: Vec::new(), line: 0, ports: 0 }
+    }
+
+    /// Returns the ports of the lines that `piece` completes. An empty piece ends the file.
+    ///
+    /// # Errors
+    /// The first invalid line, with the reason.
+    pub fn parse(&mut self, piece: &[u8]) -> Result<Vec<PortedNumber>, PlanFileError> {
+        const FILE: PlanFile = PlanFile::Ports;
+        self.unparsed.extend_from_slice(piece);
+        // A final carriage return may be the first half of a line ending.
+        let decided = self.unparsed.strip_suffix(b"\r").unwrap_or(&self.unparsed);
+        let end = match decided.iter().rposition(|byte| matches!(byte, b'\r' | b'\n')) {
+            _ if piece.is_empty() => self.unparsed.len(),
+            Some(last) => last + 1,
+            None if decided.len() > LINE_BYTES_MAX => {
+                return Err(error(FILE, self.line + 1, None, "the line is too long"));
+            }
+            None => return Ok(Vec::new()),
+        };
+        let rest = self.unparsed.split_off(end);
+        let bytes = std::mem::replace(&mut self.unparsed, rest);
+        let text = text_of(FILE, &bytes).map_err(|error| PlanFileError { line: self.line + error.line, ..error })?;
+        let mut lines = match self.line {
+            0 => Lines::after_header(FILE, text, PORTS_HEADER)?,
+            number => Lines { file: FILE, number, rest: text },
+        };
+        let ports = lines.by_ref().map(|line| self.port(line)).collect();
+        self.line = lines.number;
+        ports
+    }
+
+    fn port(&mut self, line: Line<'_>) -> Result<PortedNumber, PlanFileError> {
+        self.ports += 1;
+        if self.ports > PORT_LINES_MAX {
+            return Err(error(
+                line.file,
+                line.number,
+                None,
+                format!("more than {PORT_LINES_MAX} ports: split the file"),
+            ));
+        }
+        let [msisdn, operator, date] = line.columns()?;
+        // Accept only the plain 11-digit form: mixed notations indicate a badly assembled file.
+        let number = msisdn.parse::<Msisdn>().ok().filter(|_| msisdn.len() == 11);
+        let number = number
+            .ok_or_else(|| line.error("msisdn", format!("{} is not 11 digits that start with 1", quoted(msisdn))))?;
+        let operator = operator_of(line, operator)?;
+        match date.parse() {
+            Ok(day) if day <= self.today => Ok(PortedNumber { msisdn: number, operator, day }),
+            Ok(day) => Err(line.error("date", format!("{day} is in the future: send a port once it has taken effect"))),
+            Err(_) => Err(line.error("date", format!("{} is not a date such as 2026-01-31", quoted(date)))),
+        }
+    }
 }
 
 /// Writes the ranges of a plan as a file that [`parse_plan`] reads back into the same ranges.
@@ -145,16 +187,6 @@ pub fn render_plan(plan: &NumberPlan) -> String {
     for range in &plan.ranges {
         let operator = operator_name(range.operator);
         text.push_str(&format!("{},{},{},{operator}\n", range.first, range.last, range.province));
-    }
-    text
-}
-
-/// Writes overrides as a file that [`parse_portability`] reads back into the same overrides.
-#[must_use]
-pub fn render_portability(ported: &BTreeMap<Msisdn, Porting>) -> String {
-    let mut text = format!("{PORTABILITY_HEADER}\n");
-    for (number, ported) in ported {
-        text.push_str(&format!("{number},{},{}\n", operator_name(ported.operator), ported.from));
     }
     text
 }
@@ -295,14 +327,6 @@ fn operator_of(line: Line<'_>, text: &str) -> Result<Operator, PlanFileError> {
     operator_by_name(text).ok_or_else(|| {
         let known = Operator::ALL.map(operator_name).join(", ");
         line.error("operator", format!("{} is none of {known}", quoted(text)))
-    })
-}
-
-fn timestamp(line: Line<'_>, field: &'static str, text: &str) -> Result<LogTime, PlanFileError> {
-    let parsed: Option<jiff::Timestamp> = text.parse().ok();
-    // Log time has millisecond resolution; finer digits are truncated.
-    parsed.and_then(|at| u64::try_from(at.as_millisecond()).ok()).map(LogTime).ok_or_else(|| {
-        line.error(field, format!("{} is no RFC 3339 time after 1970, such as 2026-01-31T16:00:00Z", quoted(text)))
     })
 }
 
@@ -460,66 +484,38 @@ mod tests {
         assert_eq!(operator_by_name("China-Telecom"), None);
     }
 
-    fn small_plan() -> NumberPlan {
-        parse_plan(&format!("{HEADER}1330000,1330009,44,china-telecom\n"), 1).expect("valid")
+    fn ports(bytes: &[u8], piece_bytes: usize) -> Result<Vec<PortedNumber>, PlanFileError> {
+        let mut parser = PortParser::new("2026-02-01".parse().expect("a day"));
+        let pieces: Result<Vec<_>, _> =
+            bytes.chunks(piece_bytes).chain([&[][..]]).map(|piece| parser.parse(piece)).collect();
+        pieces.map(|pieces| pieces.concat())
     }
 
     #[test]
-    fn porting_changes_operator_from_its_time_but_not_home() {
-        let mut plan = small_plan();
-        let text = "msisdn,operator,from\n13300001234,china-mobile,2026-02-01T00:00:00+08:00\n";
-        plan.ported = parse_portability(text, &plan).expect("valid");
-        let number = Msisdn::new(13_300_001_234).expect("valid");
-        let from = plan.ported[&number].from;
-        assert_eq!(from.to_string(), "2026-01-31T16:00:00.000Z");
-        let before = plan.lookup(number, LogTime(from.0 - 1)).expect("in the plan");
-        let after = plan.lookup(number, from).expect("in the plan");
-        assert_eq!((before.operator, after.operator), (Operator::ChinaTelecom, Operator::ChinaMobile));
-        assert_eq!(before.home, after.home);
-        let again = parse_portability(&render_portability(&plan.ported), &plan);
-        assert_eq!(again, Ok(plan.ported));
-    }
-
-    #[test]
-    fn invalid_portability_line_error_names_line_and_field() {
-        let plan = small_plan();
-        for (body, expected) in [
-            ("13300001234,china-mobile\n", "portability file, line 2: 2 columns where 3 are expected"),
-            (
-                "8613300001234,china-mobile,2026-01-01T00:00:00Z\n",
-                "portability file, line 2, msisdn: \"8613300001234\" has not 11 digits that start with 1",
-            ),
-            (
-                "13400001234,china-mobile,2026-01-01T00:00:00Z\n",
-                "portability file, line 2, msisdn: no range of the number plan holds 13400001234",
-            ),
-            (
-                "13300001234,nobody,2026-01-01T00:00:00Z\n",
-                "portability file, line 2, operator: \"nobody\" is none of china-telecom, china-mobile, china-unicom, \
-                 china-broadnet, china-telecom-mvno, china-mobile-mvno, china-unicom-mvno",
-            ),
-            (
-                "13300001234,china-mobile,2026-02-30T00:00:00Z\n",
-                "portability file, line 2, from: \"2026-02-30T00:00:00Z\" is no RFC 3339 time after 1970, \
-                 such as 2026-01-31T16:00:00Z",
-            ),
-            (
-                "13300001234,china-mobile,1969-12-31T23:59:59Z\n",
-                "portability file, line 2, from: \"1969-12-31T23:59:59Z\" is no RFC 3339 time after 1970, \
-                 such as 2026-01-31T16:00:00Z",
-            ),
-            (
-                "13300001234,china-mobile,2026-01-01T00:00:00Z\n13300001234,china-unicom,2026-01-02T00:00:00Z\n",
-                "portability file, line 3, msisdn: 13300001234 was named before, in line 2",
-            ),
-        ] {
-            let text = format!("{PORTABILITY_HEADER}\n{body}");
-            assert_eq!(parse_portability(&text, &plan).expect_err(body).to_string(), expected);
+    fn port_file_in_pieces_of_any_size_gives_the_same_ports_and_line_numbers() {
+        let text = "\u{feff}msisdn,operator,date\r\n13300001234,china-mobile,2026-02-01\r\n\r\n\"13800001234\",china-telecom,2020-01-01";
+        for size in 1..text.len() {
+            let found = ports(text.as_bytes(), size).expect("valid");
+            let found: Vec<_> =
+                found.iter().map(|port| format!("{} {:?} {}", port.msisdn, port.operator, port.day)).collect();
+            assert_eq!(found, ["13300001234 ChinaMobile 2026-02-01", "13800001234 ChinaTelecom 2020-01-01"]);
+            assert_eq!(ports(format!("{text}\r\n189220").as_bytes(), size).expect_err("cut off").line, 5);
         }
-        assert_eq!(parse_portability("msisdn,operator,from\n", &plan), Ok(BTreeMap::new()), "no ported numbers");
-        assert_eq!(
-            parse_portability_bytes(b"msisdn,operator,from\n\xff", &plan).expect_err("no text").to_string(),
-            "portability file, line 2: the line is not UTF-8"
-        );
+    }
+
+    #[test]
+    fn invalid_port_error_names_line_and_field() {
+        for (line, expected) in [
+            (&b"13300001234,china-mobile"[..], "line 2: 2 columns where 3 are expected"),
+            (b"1.89E+10,china-mobile,2026-01-01", "line 2, msisdn: \"1.89E+10\" is not 11 digits"),
+            (b"13300001234,vodafone,2026-01-01", "line 2, operator: \"vodafone\" is none of"),
+            (b"13300001234,china-mobile,2026-02-30", "line 2, date: \"2026-02-30\" is not a date"),
+            (b"13300001234,china-mobile,2026-02-02", "line 2, date: 2026-02-02 is in the future"),
+            (b"\n\xff", "line 3: the line is not UTF-8"),
+            (&[b'1'; 2_000], "line 2: the line is too long"),
+        ] {
+            let error = ports(&[b"msisdn,operator,date\n", line].concat(), 64).expect_err(expected).to_string();
+            assert!(error.contains(expected), "{error}");
+        }
     }
 }

@@ -1,6 +1,6 @@
 //! Routing of a purchase: local, roaming or national.
 
-use mpss_domain::{LogTime, Msisdn, NumberPlan, ProvinceId, Refusal, Scope};
+use mpss_domain::{Msisdn, NumberPlan, ProvinceId, Refusal, Scope};
 
 /// The route of a purchase, with the number plan epoch that determined it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -29,31 +29,31 @@ pub enum Route {
 /// Looks up the payer's home province, checks the product's visibility, and returns the route.
 ///
 /// # Errors
-/// `UnknownNumber`, `ForeignOperator`, `NotVisible`.
+/// `UnknownNumber`, `NotVisible`. Only the home province checks the operator.
 ///
 /// # Examples
 ///
 /// ```
-/// use mpss_domain::{LogTime, Scope};
+/// use mpss_domain::Scope;
 /// use mpss_routing::{Route, national_plan, route};
 ///
 /// // A Beijing (11) subscriber buys in Guangdong (44).
-/// let (plan, now) = (national_plan(), LogTime(1_800_000_000_000));
+/// let plan = national_plan();
 /// let (visitor, here) = ("13300106243".parse().unwrap(), "44".parse().unwrap());
-/// let roaming = route(&plan, now, visitor, here, Scope::Roaming, here);
+/// let roaming = route(&plan, visitor, here, Scope::Roaming, here);
 /// assert!(matches!(roaming, Ok(Route::Roaming { home, .. }) if home.to_string() == "11"));
-/// assert!(route(&plan, now, visitor, here, Scope::Local, here).is_err());
+/// assert!(route(&plan, visitor, here, Scope::Local, here).is_err());
 /// ```
 pub fn route(
     plan: &NumberPlan,
-    at: LogTime,
+
     msisdn: Msisdn,
     serving: ProvinceId,
     scope: Scope,
     location: ProvinceId,
 ) -> Result<Route, Refusal> {
-    let number_info = plan.home_of(msisdn, at)?;
-    let (home, epoch) = (number_info.home, number_info.epoch);
+    let home = plan.home_of(msisdn)?;
+    let epoch = plan.epoch;
     mpss_domain::number_plan::visibility::visible(scope, serving, home, location).map_err(Refusal::NotVisible)?;
     Ok(if serving.is_national() {
         Route::National { home, epoch }

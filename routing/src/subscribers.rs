@@ -1,7 +1,5 @@
 //! Deterministic generator of a province's subscriber numbers, for demos, benchmarks and simulations.
 
-use std::collections::BTreeSet;
-
 use mpss_domain::{Msisdn, NumberPlan, Operator, ProvinceId};
 
 /// China Telecom's three-digit prefixes for handsets. The plan also has its satellite, machine-to-machine and MVNO
@@ -21,11 +19,10 @@ pub struct Subscribers {
     prefixes: Vec<u32>,
     /// Coprime with the number of prefixes.
     prefix_step: u64,
-    ported: BTreeSet<Msisdn>,
     next: u64,
 }
 
-/// Returns China Telecom's numbers in `province`, excluding those ported to or from another operator.
+/// Returns China Telecom's numbers in `province`.
 #[must_use]
 pub fn subscribers_of(plan: &NumberPlan, province: ProvinceId) -> Subscribers {
     let prefixes: Vec<u32> = plan
@@ -38,17 +35,17 @@ pub fn subscribers_of(plan: &NumberPlan, province: ProvinceId) -> Subscribers {
     let count = prefixes.len() as u64;
     // A step near the golden ratio of the count spreads most evenly.
     let prefix_step = (count * 618 / 1_000..).find(|step| greatest_common_divisor(*step, count) == 1).unwrap_or(1);
-    Subscribers { prefixes, prefix_step, ported: plan.ported.keys().copied().collect(), next: 0 }
+    Subscribers { prefixes, prefix_step, next: 0 }
 }
 
 impl Subscribers {
-    /// Returns the count of numbers, including ported ones.
+    /// Returns the count of numbers.
     #[must_use]
     pub fn numbers(&self) -> u64 {
         self.prefixes.len() as u64 * NUMBERS_PER_PREFIX
     }
 
-    /// Returns the number at `position`, or `None` if it is out of range or was ported.
+    /// Returns the number at `position`, or `None` if it is out of range.
     #[must_use]
     pub fn at(&self, position: u64) -> Option<Msisdn> {
         if position >= self.numbers() {
@@ -58,7 +55,7 @@ impl Subscribers {
         let (round, turn) = (position / count, position % count);
         let prefix = u64::from(*self.prefixes.get(usize::try_from(turn * self.prefix_step % count).ok()?)?);
         let suffix = ((round + 1) * SUFFIX_STEP + prefix * 7) % NUMBERS_PER_PREFIX;
-        Msisdn::new(prefix * NUMBERS_PER_PREFIX + suffix).filter(|number| !self.ported.contains(number))
+        Msisdn::new(prefix * NUMBERS_PER_PREFIX + suffix)
     }
 }
 
@@ -66,14 +63,7 @@ impl Iterator for Subscribers {
     type Item = Msisdn;
 
     fn next(&mut self) -> Option<Msisdn> {
-        while self.next < self.numbers() {
-            let number = self.at(self.next);
-            self.next += 1;
-            if number.is_some() {
-                return number;
-            }
-        }
-        None
+        self.at(self.next).inspect(|_| self.next += 1)
     }
 }
 

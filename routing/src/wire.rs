@@ -41,15 +41,15 @@ pub const FORWARDED_HEADER: &str = "mpss-forwarded";
 /// Endpoint that receives a forwarded request with its original headers and body.
 pub const FORWARDED_PATH: &str = "/peer/v1/forwarded";
 
-/// Endpoint at which a province receives the policies that the national platform has published.
-pub const POLICIES_PATH: &str = "/peer/v1/policies";
-
 /// Header with the method and target of the forwarded request, such as `GET /v1/orders/O…`.
 pub const FORWARDED_REQUEST_HEADER: &str = "mpss-forwarded-request";
 
 /// Header that names the subscriber whom the forwarding province authenticated: the current and the earlier numbers,
 /// in the text form of a `NumberHistory`.
 pub const FORWARDED_FOR_HEADER: &str = "mpss-forwarded-for";
+
+/// Header with the home province's authorization of a forwarded purchase, whose body then has no real password.
+pub const FORWARDED_AUTHORIZATION_HEADER: &str = "mpss-forwarded-authorization";
 
 /// Header with the client's remaining timeout in ms. The server may skip work that cannot finish in this time.
 pub const DEADLINE_HEADER: &str = "mpss-deadline-ms";
@@ -91,6 +91,9 @@ pub struct PaymentMessage {
     /// The payment password, encrypted to the home province's key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub encrypted_password: Option<EncryptedPasswordMessage>,
+    /// The home province's own authorization, instead of a password that was entered there.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub authorization: Option<String>,
     /// The one-time payment code, instead of a password. A bill may have neither.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub payment_code: Option<String>,
@@ -238,6 +241,12 @@ pub struct ReplayMessage {
     pub msisdn: String,
     /// Whether the request has the password of the original one.
     pub matches: bool,
+    /// The request's password, if the serving province cannot compare it. The home province then decides `matches`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub encrypted_password: Option<EncryptedPasswordMessage>,
+    /// The request's authorization, for the same purpose.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub authorization: Option<String>,
     /// Code of the serving province: two digits.
     pub serving: String,
 }
@@ -515,6 +524,7 @@ mod tests {
             bill: None,
             confirmation: None,
             at_sign: false,
+            authorization: None,
         };
         let text = r#"{"payment_id":"P20260101120000000-44-00001","order_id":"O20260101120000000-44-00001","serving":"44","msisdn":"18912345678","epoch":3,"scope":"roaming","location":"44","account_kind":"virtual","amount_fen":1230,"title":"彩票","encrypted_password":{"key_version":2,"encapsulated":"ab","number":7,"ciphertext":"cd"}}"#;
         assert_eq!(encode(&payment), text);
@@ -599,6 +609,7 @@ mod tests {
             bill: None,
             confirmation: None,
             at_sign: false,
+            authorization: None,
         };
         let shown = format!("{message:?}");
         assert!(

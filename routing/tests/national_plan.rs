@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use mpss_domain::{LogTime, Msisdn, Operator, ProvinceId, Refusal};
+use mpss_domain::{Msisdn, Operator, ProvinceId, Refusal};
 use mpss_routing::plan_file::{operator_name, parse_plan};
 use mpss_routing::{national_plan, subscribers_of};
 
@@ -37,8 +37,6 @@ fn scan(table: &[Row], number: u64) -> Option<&Row> {
     table.iter().find(|row| row.first <= number / 10_000 && number / 10_000 <= row.last)
 }
 
-const NOW: LogTime = LogTime(1_795_437_296_789);
-
 #[test]
 fn whole_table_is_loaded() {
     let plan = national_plan();
@@ -63,15 +61,13 @@ fn assigned_numbers_resolve_to_their_province_and_operator() {
         let number = prefix * 10_000 + draw.draw() % 10_000;
         let expected = scan(&table, number).expect("drawn from it");
         let msisdn = Msisdn::new(number).expect("eleven digits");
-        let belonging = plan.lookup(msisdn, NOW).expect("assigned");
+        let belonging = plan.lookup(msisdn).expect("assigned");
         assert_eq!(belonging.home.to_string(), expected.province, "{number}");
         assert_eq!(operator_name(belonging.operator), expected.operator, "{number}");
         if expected.operator == "china-telecom" {
             ours += 1;
-            assert_eq!(plan.home_of(msisdn, NOW), Ok(belonging), "{number}");
         } else {
             foreign += 1;
-            assert_eq!(plan.home_of(msisdn, NOW), Err(Refusal::ForeignOperator), "{number}");
         }
     }
     assert!(ours > 1_000 && foreign > 1_000, "{ours} {foreign}");
@@ -90,7 +86,7 @@ fn unassigned_numbers_are_refused_as_unknown() {
         match scan(&table, number) {
             Some(row) => {
                 assigned += 1;
-                let belonging = plan.lookup(msisdn, NOW).expect("assigned");
+                let belonging = plan.lookup(msisdn).expect("assigned");
                 assert_eq!(
                     (belonging.home.to_string().as_str(), operator_name(belonging.operator)),
                     (row.province, row.operator)
@@ -98,7 +94,7 @@ fn unassigned_numbers_are_refused_as_unknown() {
             }
             None => {
                 gaps += 1;
-                assert_eq!(plan.home_of(msisdn, NOW), Err(Refusal::UnknownNumber), "{number}");
+                assert_eq!(plan.home_of(msisdn), Err(Refusal::UnknownNumber), "{number}");
             }
         }
     }
@@ -112,7 +108,7 @@ fn range_boundaries_match_table() {
     for (at, row) in table.iter().enumerate() {
         for prefix in [row.first, row.last] {
             let msisdn = Msisdn::new(prefix * 10_000 + 9_999).expect("eleven digits");
-            let belonging = plan.lookup(msisdn, NOW).expect("assigned");
+            let belonging = plan.lookup(msisdn).expect("assigned");
             assert_eq!(
                 (belonging.home.to_string().as_str(), operator_name(belonging.operator)),
                 (row.province, row.operator)
@@ -121,7 +117,7 @@ fn range_boundaries_match_table() {
         let next = table.get(at + 1).map_or(2_000_000, |next| next.first);
         if row.last + 1 < next {
             let msisdn = Msisdn::new((row.last + 1) * 10_000).expect("eleven digits");
-            assert_eq!(plan.lookup(msisdn, NOW), None, "just after {}", row.last);
+            assert_eq!(plan.lookup(msisdn), None, "just after {}", row.last);
         }
     }
 }
@@ -134,7 +130,7 @@ fn every_province_yields_distinct_own_subscribers() {
         let drawn: Vec<Msisdn> = subscribers_of(&plan, province).take(3_000).collect();
         assert_eq!(drawn.iter().collect::<BTreeSet<_>>().len(), 3_000, "each number once");
         for number in &drawn {
-            assert_eq!(plan.home_of(*number, NOW).map(|belonging| belonging.home), Ok(province));
+            assert_eq!(plan.home_of(*number), Ok(province));
         }
         let prefixes: BTreeSet<u32> = drawn.iter().map(|number| number.prefix()).collect();
         assert!(prefixes.len() > 300, "neighbours have different prefixes: {}", prefixes.len());
@@ -148,13 +144,9 @@ fn every_province_yields_distinct_own_subscribers() {
 fn small_province_yields_each_number_once() {
     let text = "first_prefix,last_prefix,province,operator\n1330000,1330003,54,china-telecom\n\
                 1410000,1410003,54,china-telecom\n1890000,1890001,54,china-telecom\n1890002,1890002,54,china-mobile\n";
-    let mut plan = parse_plan(text, 1).expect("valid");
-    let ported_number = Msisdn::new(13_300_010_000).expect("valid");
-    let ported = mpss_domain::number_plan::Porting { operator: Operator::ChinaMobile, from: NOW, before: None };
-    plan.ported.insert(ported_number, ported);
+    let plan = parse_plan(text, 1).expect("valid");
     let tibet = ProvinceId::new(54).expect("Tibet");
     let all: BTreeSet<Msisdn> = subscribers_of(&plan, tibet).collect();
-    assert_eq!(subscribers_of(&plan, tibet).count(), 59_999, "six prefixes, without the ported number");
-    assert_eq!(all.len(), 59_999);
-    assert!(!all.contains(&ported_number));
+    assert_eq!(subscribers_of(&plan, tibet).count(), 60_000, "six prefixes");
+    assert_eq!(all.len(), 60_000);
 }

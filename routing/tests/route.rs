@@ -3,10 +3,8 @@
 
 use std::collections::BTreeMap;
 
-use mpss_domain::{HiddenReason, LogTime, Msisdn, NumberPlan, ProvinceId, Refusal, Scope};
+use mpss_domain::{HiddenReason, Msisdn, NumberPlan, ProvinceId, Refusal, Scope};
 use mpss_routing::{Route, national_plan, route, subscribers_of};
-
-const NOW: LogTime = LogTime(1_795_437_296_789);
 
 fn provinces() -> impl Iterator<Item = ProvinceId> {
     ProvinceId::ALL.into_iter().map(|code| ProvinceId::new(code).expect("a province"))
@@ -28,7 +26,7 @@ fn local_product_is_sold_to_own_subscribers_anywhere() {
     for (home, msisdn) in subscribers(&plan) {
         for serving in provinces() {
             for location in everywhere() {
-                let found = route(&plan, NOW, msisdn, serving, Scope::Local, location);
+                let found = route(&plan, msisdn, serving, Scope::Local, location);
                 if serving == home {
                     sold += 1;
                     assert_eq!(found, Ok(Route::Local { epoch: 1 }), "{home} in {location}");
@@ -51,7 +49,7 @@ fn roaming_product_is_sold_only_to_current_visitors() {
     for (home, msisdn) in subscribers(&plan) {
         for serving in provinces() {
             for location in everywhere() {
-                let found = route(&plan, NOW, msisdn, serving, Scope::Roaming, location);
+                let found = route(&plan, msisdn, serving, Scope::Roaming, location);
                 if serving == home {
                     own += 1;
                     assert_eq!(found, Err(Refusal::NotVisible(HiddenReason::VisitorsOnly)));
@@ -73,42 +71,37 @@ fn national_product_is_sold_to_all_and_paid_at_home() {
     let plan = national_plan();
     for (home, msisdn) in subscribers(&plan) {
         for location in everywhere() {
-            let found = route(&plan, NOW, msisdn, ProvinceId::NATIONAL, Scope::National, location);
+            let found = route(&plan, msisdn, ProvinceId::NATIONAL, Scope::National, location);
             assert_eq!(found, Ok(Route::National { home, epoch: 1 }));
             // If a province sells a national product, the home province still determines the route.
             for serving in provinces() {
                 let expected =
                     if serving == home { Route::Local { epoch: 1 } } else { Route::Roaming { home, epoch: 1 } };
-                assert_eq!(route(&plan, NOW, msisdn, serving, Scope::National, location), Ok(expected));
+                assert_eq!(route(&plan, msisdn, serving, Scope::National, location), Ok(expected));
             }
         }
     }
 }
 
 #[test]
-fn foreign_or_unknown_number_is_refused_before_visibility() {
+fn unknown_number_is_refused_before_visibility() {
     let plan = national_plan();
-    let (unicom, unassigned) =
-        (Msisdn::new(13_000_000_000).expect("valid"), Msisdn::new(10_000_000_000).expect("valid"));
+    let unassigned = Msisdn::new(10_000_000_000).expect("valid");
     for scope in [Scope::Local, Scope::Roaming, Scope::National] {
         for serving in everywhere() {
-            let refused = |msisdn| route(&plan, NOW, msisdn, serving, scope, serving);
-            assert_eq!(refused(unicom), Err(Refusal::ForeignOperator));
+            let refused = |msisdn| route(&plan, msisdn, serving, scope, serving);
             assert_eq!(refused(unassigned), Err(Refusal::UnknownNumber));
         }
     }
 }
 
 #[test]
-fn route_reports_epoch_and_respects_porting() {
+fn number_of_any_operator_is_routed_by_its_range() {
     let mut plan = national_plan();
     plan.epoch = 9;
     let home = ProvinceId::new(44).expect("Guangdong");
     let msisdn = subscribers_of(&plan, home).next().expect("has some");
-    assert_eq!(route(&plan, NOW, msisdn, home, Scope::Local, home), Ok(Route::Local { epoch: 9 }));
-    let text = format!("msisdn,operator,from\n{msisdn},china-unicom,{NOW}\n");
-    plan.ported = mpss_routing::plan_file::parse_portability(&text, &plan).expect("valid");
-    assert_eq!(route(&plan, NOW, msisdn, home, Scope::Local, home), Err(Refusal::ForeignOperator));
-    let before = LogTime(NOW.0 - 1);
-    assert_eq!(route(&plan, before, msisdn, home, Scope::Local, home), Ok(Route::Local { epoch: 9 }));
+    assert_eq!(route(&plan, msisdn, home, Scope::Local, home), Ok(Route::Local { epoch: 9 }));
+    let of_china_mobile = Msisdn::new(13_802_880_001).expect("valid");
+    assert_eq!(route(&plan, of_china_mobile, home, Scope::Local, home), Ok(Route::Local { epoch: 9 }));
 }

@@ -25,6 +25,7 @@ LONGEST_FIRST = [
     "test_customer_service.py",
     "test_compliance.py",
     "test_corporate.py",
+    "test_nation.py",
     "test_alarms.py",
     "test_browser.py",
     "test_tls.py",

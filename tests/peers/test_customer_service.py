@@ -337,7 +337,8 @@ def test_pages_fit_the_screen_are_accessible_and_have_no_script(request, site, f
 
 
 def test_policy_that_the_platform_publishes_reaches_each_province_once_a_checker_approves(site):
-    platform, line = site.platform, 'sign_daily = "321.00"'
+    # A lower limit would apply only after a notice period.
+    platform, line = site.platform, 'sign_daily = "654.00"'
     has_line = lambda staff: line in staff.cli("policy show", **staff.wei)[0]
     Path("national.toml").write_text(f"[tills]\n{line}\n")
     approval = platform.cli("policy apply national.toml --publish", **platform.wei)[1].split()[0]

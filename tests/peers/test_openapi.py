@@ -22,7 +22,7 @@ from support.nation import PASSWORD, SERVING, Nation
 SHARES = 6
 SEED = 1
 # Operations that affect the others run last: first policies, the blocklist and the number plan, then cluster membership.
-RULES = "^/v1/(.*policy|policy-file.*|blocklist.*|number-plan.*|sps/[^/]*/(suspend|resume|grade)|provinces/.*|sms/inbound)$"
+RULES = "^/v1/(.*policy|policy-file.*|blocklist.*|number-plan.*|port-files|sps/[^/]*/(suspend|resume|grade)|provinces/.*|sms/inbound)$"
 CLUSTER = "^/v1/cluster/.*$"
 CHECKS = [
     "no_server_error",

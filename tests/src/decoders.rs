@@ -190,11 +190,8 @@ fn number_plan(bytes: &[u8]) -> bool {
 }
 
 fn portability(bytes: &[u8]) -> bool {
-    static PLAN: std::sync::LazyLock<mpss_domain::NumberPlan> = std::sync::LazyLock::new(mpss_routing::national_plan);
-    let Ok(ported) = plan_file::parse_portability_bytes(bytes, &PLAN) else { return false };
-    let again = plan_file::parse_portability(&plan_file::render_portability(&ported), &PLAN);
-    assert_eq!(again.as_ref(), Ok(&ported), "the overrides survive a round trip");
-    true
+    let mut parser = plan_file::PortParser::new(mpss_domain::BusinessDay(30_000));
+    bytes.chunks(50).chain([&[][..]]).all(|piece| parser.parse(piece).is_ok())
 }
 
 fn peer_messages(bytes: &[u8]) -> bool {

@@ -50,7 +50,7 @@ fn sample_state() -> State {
     let range =
         |first, last, code| NumberRange { first, last, province: province(code), operator: Operator::ChinaTelecom };
     let ranges = vec![range(1_890_000, 1_890_099, 44), range(1_890_100, 1_890_199, 51)];
-    let plan = NumberPlan { epoch: 1, ranges, ported: std::collections::BTreeMap::new() };
+    let plan = NumberPlan { epoch: 1, ranges }.into();
     apply(0, None, Command::InstallNumberPlan(Box::new(plan)));
     let opening = |n| {
         Command::OpenAccount(command::OpenAccount {

@@ -120,6 +120,10 @@ alarms! {
     CollectionOverdue "collection_overdue" Minor 10 any "集团托收逾期" "Corporate collection overdue";
     CollectionHeld "collection_held" Major 10 any "数据恢复后托收暂停" "Collection held after a restore";
     RiskSearchBehind "risk_search_behind" Minor 10 any "可疑交易监测滞后" "Search for suspicious patterns behind";
+    ProvinceDown "province_down" Critical 10 any "省平台无法提供服务" "Province down";
+    PublicationDrift "publication_drift" Major 10 any "省平台数据与全国不一致" "Province's shared data differs";
+    PolicyDiffers "policy_differs" Minor 10 any "省策略与全国策略不一致" "Province departs from the national policy";
+    PolicyAnnounced "policy_announced" Major 10 any "全国限制性策略即将生效" "Restrictive national policy announced";
 }
 
 impl AlarmCode {

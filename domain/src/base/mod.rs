@@ -3,7 +3,7 @@
 pub mod bank_name;
 pub mod billed_number;
 pub mod credit_code;
-mod customer_code;
+pub mod customer_code;
 pub mod digest;
 mod digits;
 pub mod encoding;

@@ -155,6 +155,15 @@ refusals! {
     /// The policy is not newer than the active one, or is inconsistent.
     PolicyNotNewer = 9002 "policy_not_newer" never "策略版本未更新"
         "The policy is not newer than the active one, or is inconsistent.";
+    /// Only the national platform can change this data.
+    PublishedByPlatform = 9090 "published_by_platform" never "该数据由全国平台统一维护，请在全国平台办理"
+        "The national platform publishes this data. Make the change there.";
+    /// A port file has an invalid line, or no number of this province.
+    PortFileInvalid = 9091 "port_file_invalid" never "携号转网文件格式有误，或不含本省号码"
+        "The port file has an invalid line, or no number of this province. Nothing was imported.";
+    /// A province that is to be removed may still have money in flight.
+    ProvinceNotCleared = 9092 "province_not_cleared" retry "该省尚未完成断开当日的日终轧账，请在轧账后再办理退网"
+        "The province has not certified the day of its disconnection. Remove it after that close.";
 
     // The log and snapshots encode a refusal by its position: add new ones at the end.
 
@@ -343,9 +352,9 @@ refusals! {
     /// The price exceeds the limit of the SP's risk grade.
     PriceAboveGrade = 10762 "price_above_grade" never "价格超过商户风险等级上限"
         "The price exceeds the limit of the SP's risk grade.";
-    /// The changes to national products do not continue from the last change applied here.
-    ProductChangesOutOfOrder = 10763 "product_changes_out_of_order" never "全国商品变更不连续"
-        "The changes to national products do not continue from the last imported change.";
+    /// A page of publications is malformed, or does not continue from the last one applied here.
+    PublicationsInvalid = 10763 "publications_invalid" never "全国平台下发的数据无效或不连续"
+        "The publications are malformed, or do not continue from this province's version.";
     /// The business licence is missing, or a kind of document is given twice.
     DocumentsIncomplete = 10764 "documents_incomplete" never "资质材料不完整"
         "The business licence is missing, or a kind of document is given twice.";

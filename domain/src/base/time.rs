@@ -14,7 +14,8 @@ pub struct LogTime(pub u64);
 /// China has a single time zone, UTC+8, without daylight saving time.
 const CHINA_OFFSET_MS: u64 = 8 * 3_600_000;
 
-const DAY_MS: u64 = 86_400_000;
+/// The length of a day, in ms.
+pub const DAY_MS: u64 = 86_400_000;
 
 impl LogTime {
     /// Returns this time plus `ms` milliseconds, saturating.

@@ -107,14 +107,14 @@ movements! {
     CounterPayout "Payout at an agent, in cash or to the owner's new wallet"
         [Payer: AccountFreeze, Recovery, Funds, Blocklist];
     Claim "Claim to a balance, paid into another wallet"
-        [Payer: AccountFreeze, Recovery, Funds, Blocklist; Payee: Status, Blocklist, BalanceLimit];
+        [Payer: Funds, Blocklist; Payee: Status, Blocklist, BalanceLimit];
     MerchantReturn "A merchant's own refund or reversal, or its concession in a dispute"
         [Payer: RiskHold, Blocklist, Exposure];
     Award "Award from a prize pool" [Payer: Status, Blocklist, Funds; Payee: Connection];
     PrizeIn "Acceptance of a prize, in the home province" [Payer: Connection, Exposure];
     Prize "Payment of a prize to the winner" [Payee: Blocklist, Status, BalanceLimit];
     PoolWithdrawal "Withdrawal from a prize pool" [Payer: Funds, RestoreHold; Payee: Blocklist, RiskHold];
-    Payout "Payout of a settlement" [Payee: RestoreHold, Blocklist, RiskHold; Payer: AccountFreeze, Blocklist];
+    Payout "Payout of a settlement" [Payee: RestoreHold, Blocklist, RiskHold; Payer: Blocklist];
     RepeatedPayout "Payout that was returned or cancelled, in addition" [Payee: Withholding];
     BillCoverage "A company's payment of a phone bill" [Payer: Status];
     Prepayment "A company's prepayment" [Payer: Status, Mandate];

@@ -1,4 +1,4 @@
-//! Ends of coverage that the company has not asked for: the member's `TC`, and changes of the line or the number plan.
+//! Ends of coverage that the company has not asked for: the member's `TC`, and changes of the line.
 //!
 //! These also end the coverage of past months whose bills are undecided. A member who has refused must not appear on
 //! another statement, and a credit must not reach the next owner of a number.
@@ -10,17 +10,9 @@ use crate::base::ids::{CorporateId, IssuedId, Msisdn};
 use crate::base::refusal::Refusal;
 use crate::corporate::coverages::EndReason;
 use crate::corporate::{bill_credit, coverage_writes, member_notices, products};
-use crate::number_plan::home_check;
 use crate::sms::members::MemberSms;
 use crate::state::State;
 use crate::state::outcome::Outcome;
-use crate::state::timer::{Timer, TimerKind};
-
-/// Number of members that one step compares with a new number plan.
-const SCAN_PAGE: usize = 1_000;
-
-/// Interval between two such steps, in ms.
-const SCAN_INTERVAL_MS: u64 = 500;
 
 /// Ends a coverage at the member's request (`TC`). Runs in the home province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -101,53 +93,5 @@ pub(crate) fn on_line_lost(state: &mut State, msisdn: Msisdn, reason: EndReason,
     let opt_outs = rows.opt_outs.iter_from((msisdn, CorporateId::from_bits(0))).map(|(key, _)| *key);
     for key in opt_outs.take_while(|key| key.0 == msisdn).collect::<Vec<_>>() {
         rows.opt_outs.remove(&key);
-    }
-}
-
-/// Ends the coverage of a number that the number plan no longer assigns to this province and operator.
-pub(crate) fn check_against_plan(state: &mut State, msisdn: Msisdn) {
-    match home_check::check_home_is_here(state, msisdn) {
-        Ok(()) => watch_porting(state, msisdn),
-        Err(Refusal::ForeignOperator) => on_line_lost(state, msisdn, EndReason::Ported, msisdn),
-        Err(_) => on_line_lost(state, msisdn, EndReason::Moved, msisdn),
-    }
-}
-
-/// Sets a timer if a member's number is to be ported at a later time.
-pub(super) fn watch_porting(state: &mut State, msisdn: Msisdn) {
-    let due = state.plan().ported.get(&msisdn).map(|porting| porting.from).filter(|from| *from > state.now);
-    if let Some(due) = due.filter(|_| state.coverage(BilledNumber::Mobile(msisdn)).is_some()) {
-        state.timers.insert(Timer::new(due, TimerKind::MemberPorting(msisdn)), ());
-    }
-}
-
-pub(crate) fn on_porting_timer(state: &mut State, timer: Timer, msisdn: Msisdn) {
-    state.timers.remove(&timer);
-    check_against_plan(state, msisdn);
-}
-
-/// Starts to compare all members with the number plan that was just installed.
-pub(crate) fn on_plan_installed(state: &mut State) {
-    scan_from(state, Msisdn::PLACEHOLDER);
-}
-
-pub(crate) fn on_scan_timer(state: &mut State, timer: Timer, first: Msisdn) {
-    state.timers.remove(&timer);
-    scan_from(state, first);
-}
-
-fn scan_from(state: &mut State, first: Msisdn) {
-    let numbers = state.corporate.coverages.current.iter_from(BilledNumber::Mobile(first));
-    let members = numbers.map_while(|(number, _)| match *number {
-        BilledNumber::Mobile(msisdn) => Some(msisdn),
-        BilledNumber::Product(_) => None,
-    });
-    let page: Vec<_> = members.take(SCAN_PAGE + 1).collect();
-    for (at, msisdn) in page.into_iter().enumerate() {
-        if at == SCAN_PAGE || !state.entry.has_capacity() {
-            state.timers.insert(Timer::new(state.now.plus_ms(SCAN_INTERVAL_MS), TimerKind::MemberScan(msisdn)), ());
-            return;
-        }
-        check_against_plan(state, msisdn);
     }
 }

@@ -222,8 +222,6 @@ named_enum! {
         NewNumber "new_number",
         /// The number was ported to another operator (携号转网).
         Ported "ported",
-        /// The number plan has moved the number out of this province.
-        Moved "moved",
     }
 }
 

@@ -10,7 +10,7 @@ use crate::base::ids::{CorporateId, Msisdn};
 use crate::base::month::Month;
 use crate::base::refusal::Refusal;
 use crate::corporate::coverages::{Coverage, INVITATION_MS, Invitation};
-use crate::corporate::{coverage_ends, coverage_writes, member_notices};
+use crate::corporate::{coverage_writes, member_notices};
 use crate::number_plan::home_check;
 use crate::sms::members::MemberSms;
 use crate::state::State;
@@ -113,7 +113,6 @@ pub(super) fn start(state: &mut State, customer: CorporateId, msisdn: Msisdn, co
     coverage_writes::remove_invitation(state, customer, msisdn);
     coverage_writes::set(state, customer, number, coverage);
     state.corporate.coverages.opt_outs.remove(&(msisdn, customer));
-    coverage_ends::watch_porting(state, msisdn);
     member_notices::tell(state, msisdn, sms);
 }
 

@@ -12,13 +12,14 @@ use serde_json::json;
 use crate::base::ids::ProvinceId;
 use crate::base::refusal::Refusal;
 use crate::directory::{Disconnection, Disconnections};
+use crate::nation::{Subject, Version, feed};
 use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 
 /// Disconnects this province from another, or connects it again. The national platform's decision applies in every
-/// province that copies its directory.
+/// province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct SetProvinceConnected {
     /// The other province, or the national platform.
@@ -59,7 +60,12 @@ pub(crate) fn set_province_connected(state: &mut State, command: &SetProvinceCon
         }
     }
     state.entry.digest.feed(command);
-    let row = Disconnection { at: state.now, by: state.entry.actor_name(), reason: command.reason.clone() };
+    let row = Disconnection {
+        at: state.now,
+        by: state.entry.actor_name(),
+        reason: command.reason.clone(),
+        is_removal: false,
+    };
     let own: &mut Disconnections = if state.province.is_national() {
         &mut Arc::make_mut(&mut state.directory).disconnected
     } else {
@@ -69,6 +75,11 @@ pub(crate) fn set_province_connected(state: &mut State, command: &SetProvinceCon
         own.remove(&command.province);
     } else {
         own.entry(command.province).or_insert(row);
+    }
+    feed::publish(state, Subject::Directory);
+    if command.connected && command.province.is_national() {
+        // Staff may have removed national blocklist entries in the meantime.
+        state.nation.version = Version::default();
     }
     Ok(Outcome::Done)
 }

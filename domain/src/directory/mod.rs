@@ -42,6 +42,8 @@ pub struct Disconnection {
     pub by: String,
     /// The reason.
     pub reason: String,
+    /// Whether the national platform has also removed the province, so that no group calls it.
+    pub is_removal: bool,
 }
 
 /// A certificate revocation list.
@@ -75,6 +77,12 @@ pub struct Announcement {
 }
 
 impl Directory {
+    /// Returns `true` if the national platform has removed `province` from the nation.
+    #[must_use]
+    pub fn is_removed(&self, province: ProvinceId) -> bool {
+        self.disconnected.get(&province).is_some_and(|row| row.is_removal)
+    }
+
     /// Returns the directory after `change`, or `None` if it is unchanged and the change need not be proposed.
     #[must_use]
     pub fn changed(&self, change: &DirectoryChange) -> Option<Self> {
@@ -101,7 +109,8 @@ impl Directory {
         }
         new.provinces.retain(|province, nodes| {
             nodes.retain(|_, url| is_peer_url(url));
-            ProvinceId::new(province.code()).is_some() && (1..=NODES_MAX).contains(&nodes.len())
+            let is_removed = new.disconnected.get(province).is_some_and(|row| row.is_removal);
+            !is_removed && ProvinceId::new(province.code()).is_some() && (1..=NODES_MAX).contains(&nodes.len())
         });
         (new != *self).then_some(new)
     }

@@ -65,7 +65,9 @@ pub use crate::compliance::disclosures::accept::AcceptServiceAgreement;
 pub use crate::compliance::disclosures::publish::PublishServiceAgreement;
 pub use crate::compliance::merchants::grade::SetSpGrade;
 pub use crate::compliance::merchants::reviews::ReviewSp;
+pub use crate::compliance::persons::NationalKey;
 pub use crate::compliance::persons::access::GrantIdentityAccess;
+pub use crate::compliance::persons::national::AssignNationalCodes;
 pub use crate::compliance::persons::verify::{BeginVerification, VerifyIdentity, VerifyInPerson};
 pub use crate::compliance::reports::issue::{IssueRegulatorReport, RequestRegulatorReport};
 pub use crate::compliance::risk::backtest::{RecordBacktest, StartBacktest};
@@ -104,8 +106,11 @@ pub use crate::machine::acknowledge::AcknowledgeEffects;
 pub use crate::machine::compare_digest::CompareDigest;
 pub use crate::machine::raise_version::RaiseVersion;
 pub use crate::machine::reencrypt::Reencrypt;
-pub use crate::number_plan::NumberPlan;
-pub use crate::number_plan::install::PortNumber;
+pub use crate::nation::PublicationPage;
+pub use crate::nation::custody::AdoptCustodyAccount;
+pub use crate::nation::reports::{RecordReport, RemoveProvince};
+pub use crate::number_plan::install::InstallNumberPlan;
+pub use crate::number_plan::port_files::{ApplyPorts, ImportPortFile};
 pub use crate::orders::confirmation::reply::Confirm;
 pub use crate::orders::delivery::RecordDeliveries;
 pub use crate::orders::incident::RefundIncident;
@@ -116,8 +121,7 @@ pub use crate::orders::refund::{RecordRefund, RefundOrder};
 pub use crate::orders::reservation::ChargeReservation;
 pub use crate::orders::reversal::{AbandonPayment, RecordReversal, ReverseOrder};
 pub use crate::orders::{Purchase, PurchaseKind};
-pub use crate::policy::{ApplyPolicy, CancelPolicyChange, PolicyPublications, RecordPolicyReceipt};
-pub use crate::products::national_products::ImportNationalProducts;
+pub use crate::policy::{ApplyPolicy, CancelPolicyChange};
 pub use crate::products::product_review::{
     DeleteProduct, PublishProduct, ReviewProduct, UploadProduct, UploadTarget, WithdrawProduct,
 };
@@ -263,8 +267,8 @@ commands! {
     plain AcknowledgeEffects(AcknowledgeEffects) => machine::acknowledge::acknowledge_effects;
     plain Tick => machine::tick::tick;
     plain CompareDigest(CompareDigest) => machine::compare_digest::compare_digest;
-    staff InstallNumberPlan(Box<NumberPlan>) => number_plan::install::install_number_plan;
-    staff PortNumber(PortNumber) => number_plan::install::port_number;
+    staff InstallNumberPlan(Box<InstallNumberPlan>) => number_plan::install::install_number_plan;
+    staff ImportPortFile(Box<ImportPortFile>) => number_plan::port_files::import_port_file;
     staff SetPolicy(Box<Policy>) => crate::policy::sections::set_accounts;
     plain RaiseVersion(RaiseVersion) => machine::raise_version::raise_version;
     plain BeginCalls(BeginCalls) => rails::engine::begin_calls;
@@ -309,7 +313,7 @@ commands! {
     plain RecordInboundSms(RecordInboundSms) => sms::inbound::record_inbound_sms;
     plain ReplyBySms(ReplyBySms) => sms::inbound::reply_by_sms;
     staff DeleteProduct(DeleteProduct) => products::product_review::delete_product;
-    plain ImportNationalProducts(Box<ImportNationalProducts>) => products::national_products::copies::import_national_products;
+    plain ImportPublications(Box<PublicationPage>) => crate::nation::import::import_publications;
     staff RequestAdmission(Box<RequestAdmission>) => sps::admission::review::request_admission;
     staff DecideAdmission(DecideAdmission) => sps::admission::review::decide_admission;
     staff RenewDocument(RenewDocument) => sps::admission::documents::renew_document;
@@ -417,8 +421,8 @@ commands! {
     staff ChangeCorporateProduct(Box<ChangeCorporateProduct>) => crate::corporate::products::change_product;
     staff ApplyPolicy(Box<ApplyPolicy>) => crate::policy::apply::apply_policy;
     staff CancelPolicyChange(CancelPolicyChange) => crate::policy::apply::cancel_change;
-    plain ReceivePolicies(Box<PolicyPublications>) => crate::policy::publish::receive;
-    plain RecordPolicyReceipt(RecordPolicyReceipt) => crate::policy::publish::record_receipt;
+    plain AdoptCustodyAccount(Box<AdoptCustodyAccount>) => crate::nation::custody::adopt_account;
+    plain RecordReport(Box<RecordReport>) => crate::nation::reports::record_report;
     plain BeginVerification(BeginVerification) => crate::compliance::persons::verify::begin_verification;
     plain VerifyIdentity(Box<VerifyIdentity>) => crate::compliance::persons::verify::verify_identity;
     staff VerifyInPerson(Box<VerifyInPerson>) => crate::compliance::persons::verify::verify_in_person;
@@ -441,6 +445,10 @@ commands! {
     staff RequestRegulatorReport(RequestRegulatorReport) => crate::compliance::reports::issue::request;
     plain IssueRegulatorReport(Box<IssueRegulatorReport>) => crate::compliance::reports::issue::issue;
     plain Withdraw(Withdraw) => accounts::withdrawal::request::withdraw;
+    staff RemoveProvince(RemoveProvince) => crate::nation::reports::remove_province;
+    plain ApplyPorts(ApplyPorts) => number_plan::port_files::apply_ports;
+    plain SetNationalKey(NationalKey) => crate::compliance::persons::national::set_key;
+    plain AssignNationalCodes(Box<AssignNationalCodes>) => crate::compliance::persons::national::assign_codes;
     plain NoOp since TEST => machine::raise_version::no_op;
 }
 

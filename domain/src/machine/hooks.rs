@@ -7,11 +7,11 @@ use crate::accounts::{back_office_freeze, cash, default_account, freeze_account,
 use crate::base::ids::AccountId;
 use crate::base::time::LogTime;
 use crate::cold;
-use crate::corporate::{coverage_check, coverage_ends, member_notices};
+use crate::corporate::{coverage_check, member_notices};
 use crate::fulfilment::lottery::{awards, cancellation, draws};
 use crate::fulfilment::{bills, payment_codes, pin_cards, shipping, tickets};
 use crate::orders::{confirmation, held_refund, reservation, reversal};
-use crate::products::{codes, national_products, reference};
+use crate::products::{codes, reference};
 use crate::rails::{bank_top_up, binding, binding_request, corporate_calls, payment_calls, recharge, upp, upp_wallet};
 use crate::sms;
 use crate::sps::{admission, events, keys};
@@ -103,7 +103,7 @@ pub(crate) const MODULE_HOOKS: &[ModuleHooks] = &[
         check: |state, _| reference::check_references(state).and_then(|()| codes::check_codes(state)),
         ..NO_HOOKS
     },
-    ModuleHooks { check: |state, _| national_products::check::check_national_products(state), ..NO_HOOKS },
+    ModuleHooks { check: |state, _| crate::nation::feed::check_feed(state), ..NO_HOOKS },
     ModuleHooks { check: |state, _| work_orders::check::check_work_orders(state), ..NO_HOOKS },
     ModuleHooks { check: |state, _| crate::compliance::risk::check::check_risk_cases(state), ..NO_HOOKS },
     ModuleHooks { check: |state, _| cash::check_cash(state), ..NO_HOOKS },
@@ -192,8 +192,6 @@ pub(crate) fn fire(state: &mut State, timer: Timer) {
         TimerKind::Dispute(id) => disputes::progress::on_timer(state, timer, id),
         TimerKind::MemberNotices(payer) => member_notices::on_notices_timer(state, timer, payer),
         TimerKind::CoverageReport(customer) => member_notices::on_report_timer(state, timer, customer),
-        TimerKind::MemberPorting(msisdn) => coverage_ends::on_porting_timer(state, timer, msisdn),
-        TimerKind::MemberScan(first) => coverage_ends::on_scan_timer(state, timer, first),
         TimerKind::Person(code) => crate::compliance::persons::review::on_timer(state, timer, code),
         TimerKind::TierLowering => crate::compliance::persons::lowering::on_timer(state, timer),
         TimerKind::PersonScan(first) => crate::compliance::persons::review::on_scan_timer(state, timer, first),

@@ -5,20 +5,23 @@ use mpss_mutants::mutant;
 
 use crate::base::ids::{Msisdn, ProvinceId};
 use crate::base::refusal::Refusal;
+use crate::number_plan::blocks;
 use crate::state::State;
 
-/// Checks that the active plan lists `msisdn` as our subscriber with the home province `home`, which the sender
-/// resolved under `epoch`. The check is skipped if no plan is installed or the sender's plan is newer.
+/// Checks that `home`, which the sender resolved under `epoch`, is the home province of `msisdn`. That province also
+/// checks the operator. The ranges of a sender with a newer plan are trusted, as is any sender before the first plan.
 ///
 /// # Errors
 /// [`Refusal::UnknownNumber`], [`Refusal::ForeignOperator`] or [`Refusal::NotHome`].
 pub(crate) fn check_home(state: &State, msisdn: Msisdn, home: ProvinceId, epoch: u64) -> Result<(), Refusal> {
-    if state.number_plan.active.epoch == 0 || epoch > state.number_plan.active.epoch {
+    let found = state.home_of(msisdn);
+    if state.plan().epoch == 0 || epoch > state.plan().epoch && found != Err(Refusal::ForeignOperator) {
         return Ok(());
     }
-    let number_info = state.number_plan.active.home_of(msisdn, state.now)?;
+    let found = found?;
+    let is_released = state.handover(state.province).is_some_and(|own| blocks::contains(&own.blocks, msisdn.prefix()));
     mutant!(DebitAtWrongProvince, return Ok(()));
-    if number_info.home == home { Ok(()) } else { Err(Refusal::NotHome) }
+    if found == home && !(is_released && home == state.province) { Ok(()) } else { Err(Refusal::NotHome) }
 }
 
 /// Checks that this province is the number's home under its own plan. The national platform is never a home.

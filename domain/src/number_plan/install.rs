@@ -1,4 +1,4 @@
-//! Commands that install replicated configuration: the number plan, ported numbers and the policy.
+//! Commands that install replicated configuration: the number plan and the policy.
 
 use serde::Deserialize;
 use serde::Serialize;
@@ -7,75 +7,52 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::accounts::policy::Policy;
-use crate::base::ids::Msisdn;
+use crate::base::ids::ProvinceId;
 use crate::base::refusal::Refusal;
-use crate::base::time::LogTime;
-use crate::corporate::coverage_ends;
-use crate::number_plan::{NumberPlan, Operator, Porting, previous_home};
+use crate::number_plan::{Blocks, NumberPlan, OccupiedBlock, blocks, handover};
 use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 
-/// Activates a newer number plan. Ported numbers recorded earlier are kept, unless the new plan overrides them.
+/// Command that replaces the number plan of the nation, or of a province that is on its own.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct InstallNumberPlan {
+    /// The plan.
+    pub plan: NumberPlan,
+    /// For the checker: the blocks with subscribers that each province would have lost at the time of the request, or
+    /// `None` if it has not responded. Each province checks again before it releases a block.
+    pub occupied: BTreeMap<ProvinceId, Option<Vec<OccupiedBlock>>>,
+}
+
+impl From<NumberPlan> for InstallNumberPlan {
+    fn from(plan: NumberPlan) -> Self {
+        Self { plan, occupied: BTreeMap::new() }
+    }
+}
+
+/// Activates a newer number plan. A block with subscribers keeps its home.
 ///
 /// # Errors
-/// [`Refusal::PlanNotNewer`] if its epoch is not higher or its ranges are not ascending.
-pub(crate) fn install_number_plan(state: &mut State, plan: &NumberPlan) -> Result<Outcome, Refusal> {
-    let ascending = plan.ranges.iter().all(|range| range.first <= range.last)
-        && plan.ranges.windows(2).all(|pair| pair[0].last < pair[1].first);
-    if plan.epoch <= state.number_plan.active.epoch || !ascending {
+/// In this order: [`Refusal::PublishedByPlatform`] in a province that follows the national platform;
+/// [`Refusal::PlanNotNewer`] if the epoch is not higher or the ranges are not ascending.
+pub(crate) fn install_number_plan(state: &mut State, command: &InstallNumberPlan) -> Result<Outcome, Refusal> {
+    let plan = &command.plan;
+    if state.follows_platform() {
+        return Err(Refusal::PublishedByPlatform);
+    }
+    if plan.epoch <= state.plan().epoch || !blocks::are_valid(&plan.ranges) {
         return Err(Refusal::PlanNotNewer);
     }
-    let mut plan = plan.clone();
-    for (&msisdn, &ported) in &state.number_plan.active.ported {
-        plan.ported.entry(msisdn).or_insert(ported);
+    if state.province.is_national() {
+        let members =
+            state.nation.provinces.keys().chain(state.directory.provinces.keys()).chain(command.occupied.keys());
+        // A removed province still has its subscribers.
+        let members: Vec<_> = members.chain(state.directory.disconnected.keys()).copied().collect();
+        handover::begin(state, plan, &members);
+    } else {
+        handover::replace(state, plan.epoch, Blocks::ALL, &plan.ranges);
     }
-    previous_home::remember_former_homes(state, &plan);
-    state.number_plan.active = Arc::new(plan);
-    coverage_ends::on_plan_installed(state);
-    Ok(Outcome::Done)
-}
-
-/// Number portability: records that a number is ported to another operator. Its home province does not change.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct PortNumber {
-    /// The ported number.
-    pub msisdn: Msisdn,
-    /// The new operator.
-    pub operator: Operator,
-    /// Log time from which the new operator serves it.
-    pub from: LogTime,
-}
-
-impl StaffCommand for PortNumber {
-    fn case(&self, _: &State) -> Case {
-        Case::new(Permission::NumberPort, "number-plan")
-            .customer(Some(self.msisdn))
-            .after(json!({ "from": self.from.to_string(), "operator": self.operator }))
-    }
-}
-
-/// Records that a number is ported to another operator or back to us. A future porting does not affect the current
-/// operator, and replaces any future porting recorded earlier.
-///
-/// # Errors
-/// [`Refusal::UnknownNumber`] if a plan is installed and none of its ranges contains the number.
-pub(crate) fn port_number(
-    state: &mut State,
-    &PortNumber { msisdn, operator, from }: &PortNumber,
-) -> Result<Outcome, Refusal> {
-    if state.number_plan.active.epoch > 0 && state.number_plan.active.lookup(msisdn, state.now).is_none() {
-        return Err(Refusal::UnknownNumber);
-    }
-    let before = state
-        .number_plan
-        .active
-        .ported
-        .get(&msisdn)
-        .and_then(|known| if known.from <= state.now { Some(known.operator) } else { known.before });
-    Arc::make_mut(&mut state.number_plan.active).ported.insert(msisdn, Porting { operator, from, before });
-    coverage_ends::check_against_plan(state, msisdn);
     Ok(Outcome::Done)
 }
 
@@ -97,24 +74,31 @@ impl StaffCommand for Policy {
     }
 }
 
-impl StaffCommand for NumberPlan {
+impl StaffCommand for InstallNumberPlan {
     fn case(&self, state: &State) -> Case {
-        Case::new(Permission::PlanInstall, "number-plan")
-            .before(plan_difference(state.plan(), self))
-            .after(plan_difference(self, state.plan()))
+        let mut after = plan_difference(&self.plan, state.plan());
+        let occupied = self.occupied.iter().flat_map(|(province, found)| {
+            found.iter().flatten().map(move |block| format!("{} {province}: {}", block.prefix, block.subscribers))
+        });
+        let silent =
+            self.occupied.iter().filter(|(_, found)| found.is_none()).map(|(province, _)| province.to_string());
+        after["kept_blocks"] = first_lines(occupied).into();
+        after["silent_provinces"] = silent.collect();
+        Case::new(Permission::PlanInstall, "number-plan").before(plan_difference(state.plan(), &self.plan)).after(after)
     }
 }
 
-/// Returns the first entries of `plan` that `other` lacks, and the number of the rest.
+/// Returns the ranges of `plan` that `other` lacks.
 fn plan_difference(plan: &NumberPlan, other: &NumberPlan) -> serde_json::Value {
-    const SHOWN_MAX: usize = 200;
-    let known: BTreeMap<_, _> = other.ranges.iter().map(|range| (range.first, range)).collect();
-    let ranges = plan.ranges.iter().filter(|range| known.get(&range.first) != Some(range));
-    let ported = plan.ported.iter().filter(|(number, row)| other.ported.get(number) != Some(row));
-    let count = ranges.clone().count() + ported.clone().count();
-    let ranges = ranges.map(|range| (format!("{}-{} {}", range.first, range.last, range.province), range.operator));
-    let ported = ported.map(|(number, row)| (format!("{} {}", number.masked(), row.from), row.operator));
-    let shown = ranges.chain(ported).take(SHOWN_MAX).map(|(line, operator)| format!("{line} {}", json!(operator)));
-    let more = (count > SHOWN_MAX).then(|| format!("and {} more", count - SHOWN_MAX));
-    json!({ "epoch": plan.epoch, "lines": shown.chain(more).collect::<Vec<_>>() })
+    let ranges = plan.ranges.iter().filter(|range| blocks::within(&other.ranges, &[range.blocks()]) != [**range]);
+    let lines =
+        ranges.map(|range| format!("{}-{} {} {}", range.first, range.last, range.province, json!(range.operator)));
+    json!({ "epoch": plan.epoch, "lines": first_lines(lines) })
+}
+
+/// Returns as many lines as an audit record holds, followed by the number of the rest.
+fn first_lines(mut lines: impl Iterator<Item = String>) -> Vec<String> {
+    let mut shown: Vec<_> = lines.by_ref().take(200).collect();
+    shown.extend(Some(lines.count()).filter(|rest| *rest > 0).map(|rest| format!("and {rest} more")));
+    shown
 }

@@ -67,7 +67,8 @@ fn install(state: &mut State, mut new: Policies) -> Result<(), Refusal> {
         service => support::set_policy::set_service_policy,
         accounting => accounting::terms::set::set_policy,
     }
-    state.entry.digest.feed(&new.compliance);
+    state.entry.digest.feed(&(&new.compliance, &new.nation));
+    Arc::make_mut(&mut state.policy_rows).nation = new.nation;
     state.compliance.policy = Arc::new(new.compliance);
     Ok(())
 }
@@ -101,8 +102,22 @@ pub(crate) fn begin_entry(state: &mut State) {
 /// Activates the changes that are due. None counts as active before `earliest`.
 pub(super) fn activate_due(state: &mut State, earliest: LogTime) {
     while state.policy_rows.next_due().is_some_and(|due| due <= state.now) {
-        let row = Arc::make_mut(&mut state.policy_rows).scheduled.remove(0);
+        let mut row = Arc::make_mut(&mut state.policy_rows).scheduled.remove(0);
+        remove_superseded(state, &mut row);
         activate_scheduled(state, row, earliest);
+    }
+}
+
+/// Removes the keys of a delayed publication that the platform has since replaced, so that a corrected mistake never
+/// applies. A later publication that is also due now will replace them itself.
+#[cold]
+fn remove_superseded(state: &State, row: &mut ScheduledPolicy) {
+    let rows = &state.policy_rows;
+    let is_due =
+        |id| rows.scheduled.iter().any(|other| other.publication == Some(id) && other.active_from <= state.now);
+    let later = rows.publications.iter().skip_while(|other| Some(other.id) != row.publication).skip(1);
+    for other in later.filter(|other| other.active_from <= state.now && !is_due(other.id)) {
+        row.settings.retain(|own| other.settings.iter().all(|new| new.key != own.key));
     }
 }
 
@@ -116,9 +131,7 @@ fn activate_scheduled(state: &mut State, row: ScheduledPolicy, earliest: LogTime
         Ok(()) => record::append(state, record, AuditOutcome::Done),
         Err(refusal) => {
             record::append(state, record, AuditOutcome::Refused(refusal.code()));
-            let rows = Arc::make_mut(&mut state.policy_rows);
-            rows.receipt.dropped = row.publication.or(rows.receipt.dropped);
-            rows.dropped = Some(row);
+            Arc::make_mut(&mut state.policy_rows).dropped = Some(row);
         }
     }
 }

@@ -73,9 +73,9 @@ pub(crate) fn apply_policy(state: &mut State, command: &ApplyPolicy) -> Result<O
     }
     state.entry.digest.feed(command);
     if command.publish {
-        publish::publish(state, settings.clone(), active_from);
+        publish::publish(state, settings.clone(), active_from)?;
     } else if active_from > now {
-        Arc::make_mut(&mut state.policy_rows).schedule(active_from, settings.clone(), None);
+        Arc::make_mut(&mut state.policy_rows).schedule(active_from, settings.clone(), None, false);
     } else {
         activate::activate(state, settings, now, false)?;
     }
@@ -95,7 +95,8 @@ impl StaffCommand for CancelPolicyChange {
     /// A cancellation needs the permission of its change, because it can keep a weaker rule active.
     fn case(&self, state: &State) -> Case {
         let Some(row) = scheduled(state, self.number) else { return Case::new(Permission::PolicySet, AUDIT_SUBJECT) };
-        let change = case_of(state, &row.settings, Some(row.active_from), row.publication.is_some());
+        let change =
+            case_of(state, &row.settings, Some(row.active_from), row.publication.is_some() && !row.is_declinable);
         let mut case = Case::new(change.permission, AUDIT_SUBJECT).before(change.after);
         case.about.push(format!("cancellation:{}", self.number));
         case
@@ -105,13 +106,14 @@ impl StaffCommand for CancelPolicyChange {
 /// Cancels a scheduled change.
 ///
 /// # Errors
-/// [`Refusal::PolicyNotScheduled`], or [`Refusal::PolicyNotNational`] if a province names a publication.
+/// [`Refusal::PolicyNotScheduled`], or [`Refusal::PolicyNotNational`] if a province names a publication that restricts
+/// no sales.
 pub(crate) fn cancel_change(state: &mut State, command: &CancelPolicyChange) -> Result<Outcome, Refusal> {
     let row = scheduled(state, command.number).ok_or(Refusal::PolicyNotScheduled)?;
-    if !is_own(state, row) {
+    if !is_own(state, row) && !row.is_declinable {
         return Err(Refusal::PolicyNotNational);
     }
-    let publication = row.publication;
+    let publication = row.publication.filter(|_| state.province.is_national());
     state.entry.digest.feed(command);
     match publication {
         Some(id) => publish::withdraw(state, id),

@@ -6,6 +6,7 @@ use crate::accounts::{AccountKind, Limits, Tier};
 use crate::base::bank_name::BankName;
 use crate::base::money::Money;
 use crate::base::policy_problem::PolicyProblem;
+use crate::base::policy_section::policy_section;
 use crate::base::policy_section::{Bounds, Declaration, Field, Scalar, Slots, policy_choice, policy_keys};
 use crate::base::policy_value::{PolicySetting, PolicyValue};
 use crate::compliance::CompliancePolicy;
@@ -37,6 +38,16 @@ pub struct Policies {
     pub accounting: AccountingPolicy,
     /// The tables of the rules for payment institutions.
     pub compliance: CompliancePolicy,
+    /// The publications of the national platform.
+    pub nation: NationPolicy,
+}
+
+policy_section! {
+    /// The publications of the national platform.
+    pub struct NationPolicy {
+        /// The hours for which a published policy that may restrict sales waits here, so that staff can decline it.
+        notice_hours: u16 = 24 => 0..=720,
+    }
 }
 
 /// A key of the policy file.
@@ -75,7 +86,8 @@ pub fn is_accounting_key(key: &str) -> bool {
 /// retention periods, because a deletion cannot be undone.
 #[must_use]
 pub fn is_publishable_key(key: &str) -> bool {
-    const PROVINCIAL: [&str; 7] = [
+    const PROVINCIAL: [&str; 8] = [
+        "nation.",
         "approvals.",
         "awards.approval_from",
         "accounts.password_failures_max",
@@ -141,6 +153,7 @@ impl Policies {
         self.approvals.add_slots(table("approvals", "Maker-checker (双人复核)."), &mut slots);
         self.service.add_slots(table("service", "Deadlines and limits of customer service."), &mut slots);
         self.compliance.add_slots(Declaration::default(), &mut slots);
+        self.nation.add_slots(table("nation", "The publications of the national platform."), &mut slots);
         let comment = "Accounting. A change needs the permission agreement.set, and is never published to provinces.";
         self.accounting.add_slots(table("accounting", comment), &mut slots);
         slots

@@ -6,14 +6,12 @@ pub(crate) mod apply;
 mod keys;
 pub(crate) mod publish;
 mod queries;
+mod restriction;
 pub(crate) mod sections;
-
-use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-pub use self::keys::{KeyProblem, Policies, PolicyKey, is_accounting_key, is_publishable_key};
-use crate::base::ids::ProvinceId;
+pub use self::keys::{KeyProblem, NationPolicy, Policies, PolicyKey, is_accounting_key, is_publishable_key};
 pub use crate::base::policy_value::{PolicySetting, PolicyValue};
 use crate::base::time::LogTime;
 
@@ -54,7 +52,8 @@ impl ApplyPolicy {
     }
 }
 
-/// Command that cancels a scheduled change. At the national platform, it also withdraws a publication.
+/// Command that cancels a scheduled change. At the national platform, it also withdraws a publication; in a province,
+/// it declines one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CancelPolicyChange {
     /// The [number](ScheduledPolicy::number) of the change.
@@ -72,6 +71,8 @@ pub struct ScheduledPolicy {
     pub settings: Vec<PolicySetting>,
     /// The [id](PolicyPublication::id) of its publication, if the national platform has published it.
     pub publication: Option<LogTime>,
+    /// Whether it is a publication that may restrict this province's sales, and that the province can therefore decline.
+    pub is_declinable: bool,
 }
 
 /// The activation of a version.
@@ -96,33 +97,6 @@ pub struct PolicyPublication {
     pub settings: Vec<PolicySetting>,
 }
 
-/// All publications of the national platform. This is also the message to a province, and its command.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct PolicyPublications {
-    /// The log time of the last publication or withdrawal, made unique; zero if there was none.
-    pub revision: LogTime,
-    /// The publications that are not withdrawn, in the order of their activation. The oldest ones are merged.
-    pub list: Vec<PolicyPublication>,
-}
-
-/// A province's progress with the publications.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct PolicyReceipt {
-    /// The last [revision](PolicyPublications::revision) that it has received.
-    pub revision: LogTime,
-    /// The id of the last publication that it has dropped, because it contradicted the province's other values.
-    pub dropped: Option<LogTime>,
-}
-
-/// Command that records a province's receipt at the national platform.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct RecordPolicyReceipt {
-    /// The province.
-    pub province: ProvinceId,
-    /// Its response.
-    pub receipt: PolicyReceipt,
-}
-
 /// The history and the future of a province's policy. Each feature's rows hold its active values.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct PolicyRows {
@@ -133,18 +107,28 @@ pub struct PolicyRows {
     last_scheduled: u64,
     /// The last scheduled change that was dropped, because it contradicted the values at its time.
     pub dropped: Option<ScheduledPolicy>,
-    /// This province's progress with the publications.
-    pub receipt: PolicyReceipt,
-    /// At the national platform: its publications.
-    pub publications: PolicyPublications,
-    /// At the national platform: the last receipt of each province.
-    pub receipts: BTreeMap<ProvinceId, PolicyReceipt>,
+    /// The platform's publications that are not withdrawn, in the order of their activation. The oldest are merged.
+    pub publications: Vec<PolicyPublication>,
+    /// This province's terms for publications.
+    pub nation: NationPolicy,
 }
 
 impl PolicyRows {
-    fn schedule(&mut self, active_from: LogTime, settings: Vec<PolicySetting>, publication: Option<LogTime>) {
+    fn schedule(
+        &mut self,
+        active_from: LogTime,
+        settings: Vec<PolicySetting>,
+        publication: Option<LogTime>,
+        is_declinable: bool,
+    ) {
         self.last_scheduled += 1;
-        self.scheduled.push(ScheduledPolicy { number: self.last_scheduled, active_from, settings, publication });
+        self.scheduled.push(ScheduledPolicy {
+            number: self.last_scheduled,
+            active_from,
+            settings,
+            publication,
+            is_declinable,
+        });
         self.scheduled.sort_by_key(|row| (row.active_from, row.number));
     }
 

@@ -1,75 +1,100 @@
-//! Publication of values by the national platform, and their reception in a province.
-//!
-//! The platform sends its whole list, so a message may be lost, repeated or overtaken. It receives its own publications
-//! as a province does.
+//! The policies that the national platform publishes. It applies them as a province does, but without notice.
 
+use std::cmp::Ordering;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::base::ids::ProvinceId;
+use crate::base::encoding;
+use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
-use crate::policy::{
-    PolicyPublication, PolicyPublications, PolicySetting, RecordPolicyReceipt, SCHEDULED_MAX, activate,
-    is_publishable_key,
-};
-use crate::staff::DAY_MS;
+use crate::nation::{Subject, feed};
+use crate::policy::{PolicyPublication, PolicySetting, SCHEDULED_MAX, activate, is_publishable_key, restriction};
 use crate::state::State;
-use crate::state::outcome::Outcome;
 
 /// Maximum length of the list. It exceeds the number of scheduled changes by so much that the first two are active.
 const PUBLICATIONS_MAX: usize = 2 * SCHEDULED_MAX;
 
-pub(super) fn publish(state: &mut State, settings: Vec<PolicySetting>, active_from: LogTime) {
-    revise(state, |list, id| {
-        list.push(PolicyPublication { id, active_from, settings });
-        list.sort_by_key(|row| (row.active_from, row.id));
-        if list.len() > PUBLICATIONS_MAX {
-            let (first, second) = (list.remove(0), &mut list[0]);
-            let mut settings = first.settings;
-            settings.retain(|old| second.settings.iter().all(|new| new.key != old.key));
-            second.settings.extend(settings);
-            second.id = second.id.max(first.id);
-        }
-    });
+/// Maximum size of the list, in bytes, so that its page fits into a log entry.
+const BYTES_MAX: usize = 512 << 10;
+
+/// Adds a publication.
+///
+/// # Errors
+/// [`Refusal::PolicyScheduleExceeded`] if the list becomes too large.
+pub(super) fn publish(state: &mut State, settings: Vec<PolicySetting>, active_from: LogTime) -> Result<(), Refusal> {
+    let mut list = state.policy_rows.publications.clone();
+    let id = list.iter().map(|row| row.id.plus_ms(1)).fold(state.now, LogTime::max);
+    list.push(PolicyPublication { id, active_from, settings });
+    list.sort_by_key(|row| (row.active_from, row.id));
+    if list.len() > PUBLICATIONS_MAX {
+        let mut first = list.remove(0);
+        let second = &mut list[0];
+        first.settings.retain(|old| second.settings.iter().all(|new| new.key != old.key));
+        second.settings.extend(first.settings);
+        second.id = second.id.max(first.id);
+    }
+    let mut bytes = Vec::new();
+    encoding::encode_onto(&list, &mut bytes);
+    if bytes.len() > BYTES_MAX {
+        return Err(Refusal::PolicyScheduleExceeded);
+    }
+    receive(state, &list);
+    feed::publish(state, Subject::Policies);
+    Ok(())
 }
 
 pub(super) fn withdraw(state: &mut State, id: LogTime) {
-    revise(state, |list, _| list.retain(|row| row.id != id));
+    let mut list = state.policy_rows.publications.clone();
+    list.retain(|row| row.id != id);
+    receive(state, &list);
+    feed::publish(state, Subject::Policies);
 }
 
-/// Makes the next revision. `change` gets the list and the new revision.
-fn revise(state: &mut State, change: impl FnOnce(&mut Vec<PolicyPublication>, LogTime)) {
-    let mut all = state.policy_rows.publications.clone();
-    all.revision = state.now.max(all.revision.plus_ms(1));
-    change(&mut all.list, all.revision);
-    receive(state, &all);
-    Arc::make_mut(&mut state.policy_rows).publications = all;
-}
-
-/// Schedules the publications that are new to this province, and forgets the withdrawn ones. Those whose time has passed
-/// become active now, in their original order.
-pub(crate) fn receive(state: &mut State, all: &PolicyPublications) -> Outcome {
-    let (known, now) = (state.policy_rows.receipt.revision, state.now);
-    // A revision from the far future would make every honest one look old. The platform repeats what is ignored here.
-    let is_distrusted = all.revision > now.plus_ms(DAY_MS) || state.disconnections.contains_key(&ProvinceId::NATIONAL);
-    if all.revision <= known || is_distrusted {
-        return Outcome::Done;
+/// Schedules the publications that are new to this group, and forgets the withdrawn ones. One that may restrict a
+/// province's sales waits at least for its notice period.
+pub(crate) fn receive(state: &mut State, list: &[PolicyPublication]) {
+    let now = state.now;
+    let mut list: Vec<_> = list.iter().take(PUBLICATIONS_MAX).cloned().collect();
+    // The province does not rely on the platform to leave its own keys alone.
+    list.iter_mut().for_each(|row| row.settings.retain(|setting| is_publishable_key(&setting.key)));
+    if list == state.policy_rows.publications {
+        return;
     }
-    state.entry.digest.feed(all);
-    let (rows, list) = (Arc::make_mut(&mut state.policy_rows), || all.list.iter().take(PUBLICATIONS_MAX));
-    rows.receipt.revision = all.revision;
-    let is_kept = |id: LogTime| list().any(|row| row.id == id && id <= known);
-    rows.scheduled.retain(|row| row.publication.is_none_or(is_kept));
-    for row in list().filter(|row| row.id > known) {
-        // The province does not rely on the platform to leave its own keys alone.
-        let settings = row.settings.iter().filter(|setting| is_publishable_key(&setting.key));
-        rows.schedule(row.active_from, settings.cloned().collect(), Some(row.id));
+    let active = state.policies().keys();
+    let restricts = |new: &PolicySetting| {
+        active.iter().any(|old| old.key == new.key && restriction::may_restrict(&new.key, &old.value, &new.value))
+    };
+    let rows = Arc::make_mut(&mut state.policy_rows);
+    let after_notice = now.plus_ms(u64::from(rows.nation.notice_hours) * 3_600_000);
+    let known = std::mem::replace(&mut rows.publications, list.clone());
+    rows.scheduled.retain(|change| change.publication.is_none_or(|id| list.iter().any(|row| row.id == id)));
+    for row in list.into_iter().filter(|row| known.iter().all(|old| old.id != row.id)) {
+        let is_declinable = !state.province.is_national() && row.settings.iter().any(restricts);
+        let active_from = row.active_from.max(if is_declinable { after_notice } else { now });
+        rows.schedule(active_from, row.settings, Some(row.id), is_declinable);
     }
     activate::activate_due(state, now);
-    Outcome::Done
 }
 
-pub(crate) fn record_receipt(state: &mut State, command: &RecordPolicyReceipt) -> Outcome {
-    state.entry.digest.feed(command);
-    Arc::make_mut(&mut state.policy_rows).receipts.insert(command.province, command.receipt);
-    Outcome::Done
+impl State {
+    /// Returns the keys whose values differ from the publications that no longer await their time here. The province has
+    /// declined or changed them, or they contradicted its other values.
+    #[must_use]
+    pub fn keys_unlike_publications(&self) -> Vec<String> {
+        let rows = &self.policy_rows;
+        let mut published = BTreeMap::new();
+        for row in rows.publications.iter().filter(|row| row.active_from <= self.now) {
+            let is_waiting = rows.scheduled.iter().any(|change| change.publication == Some(row.id));
+            published
+                .extend(row.settings.iter().map(|setting| (&setting.key, (!is_waiting).then_some(&setting.value))));
+        }
+        if published.is_empty() {
+            return Vec::new();
+        }
+        let differing = self.policies().keys().into_iter().filter(|own| {
+            let value = published.get(&own.key).copied().flatten();
+            value.is_some_and(|value| restriction::compare(value, &own.value) != Some(Ordering::Equal))
+        });
+        differing.map(|own| own.key).collect()
+    }
 }

@@ -1,7 +1,6 @@
 //! Products of SPs: applications, terms, versions (source §5.5).
 
 pub(crate) mod codes;
-pub mod national_products;
 pub(crate) mod product_review;
 pub(crate) mod reference;
 

@@ -8,8 +8,9 @@
 use crate::base::ids::{ProductId, ProductReference};
 use crate::base::refusal::Refusal;
 use crate::compliance::merchants::licence;
+use crate::nation::{Subject, feed};
 use crate::number_plan::visibility::Scope;
-use crate::products::{Product, ProductStatus, Terms, codes, national_products};
+use crate::products::{Product, ProductStatus, Terms, codes};
 use crate::sps::admission;
 use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand, check_not_maker};
@@ -176,7 +177,7 @@ pub(crate) fn upload_product(state: &mut State, product: Option<ProductId>, term
         }
     };
     if was_on_sale {
-        national_products::changes::product_changed(state, id);
+        feed::publish(state, Subject::Product(id));
     }
     Ok(Outcome::Product(id))
 }
@@ -192,7 +193,7 @@ fn change_deadline(state: &mut State, id: ProductId, terms: Terms) -> Outcome {
     product.versions.push(terms);
     let on_sale = product.status == ProductStatus::Published;
     if on_sale {
-        national_products::changes::product_changed(state, id);
+        feed::publish(state, Subject::Product(id));
     }
     Outcome::DeadlineChanged { product: id, on_sale }
 }
@@ -332,7 +333,7 @@ fn set_status(state: &mut State, id: ProductId, to: ProductStatus) -> Outcome {
     let changes = shown(&product.status) != shown(&to);
     product.status = to;
     if changes {
-        national_products::changes::product_changed(state, id);
+        feed::publish(state, Subject::Product(id));
     }
     Outcome::Product(id)
 }

@@ -7,6 +7,7 @@ use mpss_mutants::mutant;
 
 use crate::accounting::cdrs::{CloseReason, files};
 use crate::base::time::LogTime;
+use crate::nation::feed;
 use crate::restore::{PayoutHold, SkippedNumbers, single_use};
 use crate::state::State;
 
@@ -89,8 +90,7 @@ pub(crate) fn begin_entry(state: &mut State, leader_time: LogTime) {
         skipped.skip(last, fence(last, WIDE));
     }
     if state.province.is_national() {
-        let last = state.last_product_change();
-        state.national_products.changes.last = state.restore.product_changes.skip(last, fence(last, WIDE));
+        feed::begin_series(state);
     } else {
         let last = state.last_cdr_file();
         state.accounting.cdrs.last_file.0 = state.restore.cdr_files.skip(last, fence(last, CDR_FILES));

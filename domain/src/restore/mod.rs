@@ -103,7 +103,6 @@ pub(crate) struct RestoreRows {
     pub(crate) last_card: CardSerial,
     pub(crate) cdrs: SkippedNumbers,
     pub(crate) cdr_files: SkippedNumbers,
-    pub(crate) product_changes: SkippedNumbers,
     pub(crate) sp_events: Table<SpId, SkippedNumbers, 32>,
     /// The start of the hold, while a release has begun and has not deducted all debts.
     pub(crate) partly_released: Option<LogTime>,

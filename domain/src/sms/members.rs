@@ -81,7 +81,6 @@ const fn reason_text(reason: EndReason) -> (&'static str, &'static str) {
         EndReason::NewOwner => ("号码过户", "the line has a new owner"),
         EndReason::NewNumber => ("更换号码", "the number was changed"),
         EndReason::Ported => ("携号转网", "the number was ported"),
-        EndReason::Moved => ("号码归属地变更", "the number moved to another province"),
     }
 }
 

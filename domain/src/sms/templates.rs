@@ -202,6 +202,10 @@ impl SmsContent {
             Self::TierChanged { tier } => {
                 format!("您的实名等级已变更为{}，限额上限随之调整。如有疑问，请联系客服。", tier_zh(*tier))
             }
+            Self::PortedOut => {
+                "您的号码已携号转网，支付账户随之注销。如有余额，请持本人身份证件到中国电信营业厅或联系客服领取。"
+                    .to_owned()
+            }
             Self::NumberChanged { old } => format!(
                 "您在原号码{}下的账户、订单和支付密码已转至本号码。统一支付平台的钱包不随号码转移。",
                 old.masked()
@@ -423,6 +427,7 @@ impl SmsContent {
             Self::TierChanged { tier } => {
                 format!("Your real-name tier is now {}, which determines your maximum limits.", tier.name())
             }
+            Self::PortedOut => "Your number was ported, so your accounts are closed. To claim any balance, contact customer service or bring your ID to an outlet.".to_owned(),
             Self::NumberChanged { old } => format!(
                 "Your accounts, orders and payment password have moved from {} to this number. A wallet at the unified payment platform does not move.",
                 old.masked()
@@ -869,6 +874,8 @@ pub enum SmsContent {
         /// Log time at which the code expires.
         until: LogTime,
     },
+    /// The number was ported to another operator, which has closed the accounts.
+    PortedOut,
 }
 
 impl SmsContent {

@@ -73,6 +73,7 @@ impl SmsContent {
             | Self::Member(_)
             | Self::AgreementAnnounced { .. }
             | Self::NumberChanged { .. }
+            | Self::PortedOut
             | Self::UppWallet(_) => SmsTopic::Account,
         }
     }

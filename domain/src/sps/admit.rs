@@ -3,7 +3,7 @@
 use crate::base::ids::SpId;
 use crate::base::refusal::Refusal;
 use crate::compliance::merchants::licence;
-use crate::products::national_products;
+use crate::nation::{Subject, feed};
 use crate::sps::Sp;
 use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
@@ -44,7 +44,7 @@ pub(crate) fn add_sp(state: &mut State, name: &str, webhook_url: &str) -> SpId {
     let sp =
         Sp { id, name: name.to_owned(), webhook_url: webhook_url.to_owned(), suspended: false, admitted_at: state.now };
     state.sps.by_id.insert(id, sp);
-    national_products::changes::sp_changed(state, id);
+    feed::publish(state, Subject::Sp(id));
     id
 }
 
@@ -84,7 +84,7 @@ pub(crate) fn set_sp_suspended(
         state.sps.suspended_for_risk.remove(&id);
     }
     state.sps.by_id.get_mut(&id).expect("just found").suspended = suspended;
-    national_products::changes::sp_changed(state, id);
+    feed::publish(state, Subject::Sp(id));
     Ok(Outcome::Sp(id))
 }
 

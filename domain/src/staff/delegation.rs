@@ -54,5 +54,5 @@ pub(super) fn remember(state: &mut State, delegate: &Delegate) {
 }
 
 fn is_subscriber_of(state: &State, province: ProvinceId, msisdn: Msisdn) -> bool {
-    state.plan().lookup(msisdn, state.now).is_some_and(|number| number.home == province)
+    state.plan().lookup(msisdn).is_some_and(|number| number.home == province)
 }

@@ -145,13 +145,14 @@ permissions! {
     PolicySet "policy.set" [Operator, Finance] => [Finance] [] [] "修改策略" "Set a policy";
 
     PlanInstall "number_plan.install" [Operator, National] => [Operator, National] [] [] "更新号段表" "Install a number plan";
-    NumberPort "number.port" [Operator, National] => [Operator, National] [] [] "携号转网" "Port a number";
+    NumberPort "number.port" [Operator, National] => [Operator, National] [] [] "导入携号转网文件" "Import a file of ported numbers";
     GroupRead "group.read" [Operator, National, Auditor, Monitor] => [] [Replica] [] "查看集群" "Read the group's status";
     MetricsRead "metrics.read" [Operator, National, Auditor, Monitor] => [] [] [] "读取监控指标" "Read metrics";
     LeaderTransfer "leader.transfer" [Operator] => [] [Replica] [] "切换主节点" "Transfer leadership";
     GroupChange "group.change" [Operator] => [Operator, Security] [Replica] [] "变更集群成员" "Change the group's members";
     ProvinceDisconnect "province.disconnect" [Operator, National] => [] [] [UsersOnly] "断开省际连接" "Disconnect a province";
     ProvinceConnect "province.connect" [Operator, National] => [Operator, National] [] [] "恢复省际连接" "Connect a disconnected province again";
+    ProvinceRemove "province.remove" [Operator, National] => [Operator, National] [] [UsersOnly] "省份退网" "At the national platform, remove a disconnected province";
     ScrubStart "storage.scrub" [Operator] => [] [] [] "启动数据巡检" "Start a scrub of a node's disks";
     LossAccept "storage.accept_loss" [Operator] => [Operator, Finance] [] [UsersOnly] "确认流水记录丢失" "Accept the loss of journal records";
     AlarmRead "alarm.read" [Operator, National, Security, Finance, Auditor, Monitor, Compliance] => [] [] [] "查看告警" "Read alarms";

@@ -43,12 +43,12 @@ use crate::fulfilment::shipping::Shipping;
 use crate::fulfilment::tickets::Tickets;
 use crate::ledger::TrialBalance;
 use crate::ledger::books::Books;
+use crate::nation::NationRows;
 use crate::number_plan::visibility::visible;
 use crate::number_plan::{NumberPlan, NumberPlanRows};
 use crate::orders::payment::Payment;
 use crate::orders::{Order, OrderRows};
 use crate::policy::PolicyRows;
-use crate::products::national_products::NationalProducts;
 use crate::products::{Product, ProductRows, ProductStatus, Terms};
 use crate::rails::RailRows;
 use crate::restore::RestoreRows;
@@ -107,7 +107,7 @@ pub struct State {
     pub(crate) accounts: AccountRows,
     pub(crate) sps: SpRows,
     pub(crate) products: ProductRows,
-    pub(crate) national_products: NationalProducts,
+    pub(crate) nation: NationRows,
     pub(crate) orders: OrderRows,
     pub(crate) rails: RailRows,
     pub(crate) bills: Bills,
@@ -173,7 +173,7 @@ impl State {
             accounts: AccountRows::default(),
             sps: SpRows::default(),
             products: ProductRows::default(),
-            national_products: NationalProducts::default(),
+            nation: NationRows::default(),
             orders: OrderRows::default(),
             rails: RailRows::default(),
             bills: Bills::default(),

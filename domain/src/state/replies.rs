@@ -23,6 +23,12 @@ impl State {
             .is_some_and(|first| first.content == request.content || request.differs_only_in_password(first.content))
     }
 
+    /// Returns the request whose reply is stored in memory under `key`.
+    #[must_use]
+    pub fn stored_request(&self, key: u128) -> Option<Request> {
+        self.find_reply(key).map(|first| Request { key, content: first.content })
+    }
+
     /// Looks up a request. `order` is the order that its command refers to, if any.
     pub(crate) fn look_up(&mut self, request: Request, order: Option<OrderId>) -> RequestLookup {
         let found = self.find_request(request, order);

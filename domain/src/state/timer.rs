@@ -74,10 +74,6 @@ pub(crate) enum TimerKind {
     MemberNotices(crate::base::ids::PayerId),
     /// A company's contact is told how many coverages have ended since the last SMS.
     CoverageReport(crate::base::ids::CorporateId),
-    /// The porting of a member's number takes effect.
-    MemberPorting(crate::base::ids::Msisdn),
-    /// The members from this number on are compared with a new number plan.
-    MemberScan(crate::base::ids::Msisdn),
     /// A person is told of the document's expiry, loses the tier, or is erased.
     Person(crate::base::ids::CustomerCode),
     /// The persons from this customer code on are reviewed under a new policy.

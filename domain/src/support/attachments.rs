@@ -30,6 +30,8 @@ impl State {
         let imported = self.runs().flat_map(|run| run.all_files()).map(|(file, ..)| file.sha256);
         let imported = imported.chain(self.bill_files().map(|file| file.summary.sha256));
         let imported = imported.chain(self.report_files());
+        let imported =
+            imported.chain(self.port_files().iter().filter(|file| !file.is_done()).map(|file| file.summary.blob));
         of_work_orders.chain(self.dispute_attachments().map(|file| file.blob)).chain(imported)
     }
 }

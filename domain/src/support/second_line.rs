@@ -8,12 +8,14 @@ use crate::support::policy::SecondLine;
 impl State {
     /// Returns the place of this province's second line: the national platform if the policy names it, and otherwise
     /// this province. A province is also its own second line while it is disconnected from the platform, and until it
-    /// has copied the platform's directory or products.
+    /// has received a publication.
     #[must_use]
     pub fn second_line(&self) -> ProvinceId {
-        let knows_platform =
-            self.directory.provinces.contains_key(&ProvinceId::NATIONAL) || self.national_products_upto() > 0;
-        if knows_platform && accepts_platform_as_second_line(self) { ProvinceId::NATIONAL } else { self.province }
+        if self.follows_platform() && accepts_platform_as_second_line(self) {
+            ProvinceId::NATIONAL
+        } else {
+            self.province
+        }
     }
 
     /// Returns `true` if `principal` has [`Role::Service2`] at the place of this province's second line. A delegate of

@@ -40,10 +40,10 @@ const FAULTS: [(u8, Fault); 19] = [
     (
         2,
         ("foreign_operator", |a| {
-            let port = Command::PortNumber(command::PortNumber {
+            let port = Command::RecordLineEvent(command::RecordLineEvent {
                 msisdn: a.buyer,
-                operator: Operator::ChinaUnicom,
-                from: START,
+                sequence: 1,
+                event: command::LineEvent::Ported(Operator::ChinaUnicom),
             });
             a.world.submit(port);
         }),
@@ -131,8 +131,7 @@ impl Attempt {
             province: province(code),
             operator: Operator::ChinaTelecom,
         };
-        let plan =
-            NumberPlan { epoch: 1, ranges: vec![range(44), range(51)], ported: std::collections::BTreeMap::new() };
+        let plan = NumberPlan { epoch: 1, ranges: vec![range(44), range(51)] }.into();
         world.submit(Command::InstallNumberPlan(Box::new(plan)));
         let product = world.publish_cards(Scope::Local);
         let sp = world.state.product(product).expect("published").terms().sp;

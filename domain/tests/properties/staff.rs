@@ -377,11 +377,11 @@ fn number_plan_approval_shows_only_changed_range() {
     let (mut world, operator) = (Fixture::new().world, Operator::ChinaTelecom);
     let ranges =
         [1_890_000, 1_890_001].map(|first| NumberRange { first, last: first, province: province(44), operator });
-    let mut plan = NumberPlan { epoch: 9, ranges: ranges.into(), ported: Default::default() };
-    assert_eq!(world.submit(Command::InstallNumberPlan(Box::new(plan.clone()))), Outcome::Done);
+    let mut plan = mpss_domain::NumberPlan { epoch: 9, ranges: ranges.into() };
+    assert_eq!(world.submit(Command::InstallNumberPlan(Box::new(plan.clone().into()))), Outcome::Done);
     let state = world.state;
     plan.ranges[0].province = province(65);
-    let case = Command::InstallNumberPlan(Box::new(plan)).case(&state).expect("a case");
+    let case = Command::InstallNumberPlan(Box::new(plan.into())).case(&state).expect("a case");
     assert!(case.after["lines"][0].to_string().contains(" 65 ") && case.after["lines"][1].is_null(), "{}", case.after);
 }
 

@@ -34,6 +34,7 @@ impl Runner {
         }
         let identity = Identity {
             key: PersonKey(number(step.need("doc")?)?),
+            national_code: None,
             data_key: EncryptedPersonKey::new(vec![1]),
             data: EncryptedIdentity::new(vec![2]),
             valid_until: step.get("valid").map(str::parse).transpose().map_err(|_| "valid is a date")?,

@@ -5,12 +5,12 @@
 //! policy-publish bills.known_for_ms=1000 [after=1h]        at the national platform
 //! policy-cancel 1                                          the scheduled change with this number
 //! policy-receive bills.known_for_ms=1000 id=1 [after=1h]   the platform's list has one publication; without keys, none
+//! policy-receive more bills.known_for_ms=1000 id=2         the list has one more
 //! see-policies bills.known_for_ms=1000 version=2 scheduled=0 dropped=1
 //! ```
 
-use mpss_domain::policy::{
-    ApplyPolicy, CancelPolicyChange, PolicyPublication, PolicyPublications, PolicySetting, PolicyValue,
-};
+use mpss_domain::nation::Publication;
+use mpss_domain::policy::{ApplyPolicy, CancelPolicyChange, PolicyPublication, PolicySetting, PolicyValue};
 use mpss_domain::{Command, LogTime};
 
 use super::Runner;
@@ -36,8 +36,10 @@ impl Runner {
             "policy-receive" => {
                 let id = LogTime(step.need("id")?.parse().map_err(|_| "id is a number")?);
                 let row = PolicyPublication { id, active_from: active_from.unwrap_or(id), settings: settings(step) };
-                let list = if row.settings.is_empty() { Vec::new() } else { vec![row] };
-                Command::ReceivePolicies(Box::new(PolicyPublications { revision: id, list }))
+                let mut list = self.state.policy_rows().publications.clone();
+                list.retain(|_| step.names.contains(&"more"));
+                list.extend((!row.settings.is_empty()).then_some(row));
+                self.page_of(vec![Publication::Policies(list)])
             }
             keyword => Command::ApplyPolicy(Box::new(ApplyPolicy {
                 settings: settings(step),
@@ -54,7 +56,9 @@ impl Runner {
             let is = match field {
                 "version" => self.state.policy_version().to_string(),
                 "scheduled" => rows.scheduled.len().to_string(),
-                "published" => rows.publications.list.len().to_string(),
+                "published" => rows.publications.len().to_string(),
+                "differing" => self.state.keys_unlike_publications().len().to_string(),
+                "alarms" => self.state.nation_alarms(self.at).len().to_string(),
                 "dropped" => rows.dropped.as_ref().map_or(0, |row| row.number).to_string(),
                 _ => keys.iter().find(|row| row.key == field).ok_or("there is no such key")?.value.plain(),
             };

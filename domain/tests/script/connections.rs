@@ -16,7 +16,7 @@ pub(super) fn command(step: &ScriptStep<'_>, at: LogTime) -> Result<Command, Str
     if step.keyword == "copy-directory" {
         let mut copy = Directory::default();
         for code in name.split(',').filter(|code| *code != "none") {
-            let row = Disconnection { at, by: "guo".to_owned(), reason: reason.clone() };
+            let row = Disconnection { at, by: "guo".to_owned(), reason: reason.clone(), is_removal: false };
             copy.disconnected.insert(province(code)?, row);
         }
         return Ok(Command::ChangeDirectory(Box::new(DirectoryChange::Copied(copy))));

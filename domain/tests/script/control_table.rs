@@ -54,16 +54,11 @@ fn examples(kind: MovementKind) -> Vec<Example> {
             ("ann", "card", "withdraw-balance ann amount=100.00 -> refused sms_code_needed"),
         ],
         QueuedWithdrawal => &[("ann", "card", "claim ann amount=100.00 to=card | send; account ann refund=paying")],
-        CounterPayout => &[(
-            "ann",
-            "",
-            "plan epoch=1 1890000-1890099=44:telecom | port ann to=unicom; claim ann amount=100.00 agent=counter",
-        )],
-        Claim => &[(
-            "ann",
-            "bob",
-            "plan epoch=1 1890000-1890099=44:telecom | port ann to=unicom; claim ann amount=100.00 to=bob",
-        )],
+        CounterPayout => &[
+            ("former", "", "port ann to=unicom; claim ann amount=100.00 agent=counter"),
+            ("closing", "", "close ann agent=counter"),
+        ],
+        Claim => &[("former", "bob", "port ann to=unicom; claim ann amount=100.00 to=bob")],
         MerchantReturn => &[
             ("shop", "", "instruct n1 | refund o1 amount=100.00; see-order o1 refunded=100.00"),
             ("shop", "", "instruct n1 | reverse o1 reason=sp_requested"),
@@ -84,10 +79,9 @@ fn examples(kind: MovementKind) -> Vec<Example> {
         Payout => &[
             ("", "shop", "instruct n1"),
             (
-                "ann",
+                "former",
                 "",
-                "plan epoch=1 1890000-1890099=44:telecom; port ann to=unicom; claim ann amount=100.00 holder=ann; \
-                 see-drawn n9 with=owner:ann count=1; port ann to=telecom | instruct n9",
+                "port ann to=unicom; claim ann amount=100.00 holder=ann; see-drawn n9 with=owner:ann count=1 | instruct n9",
             ),
         ],
         RepeatedPayout => &[("", "shop", "instruct n1; cancel-payouts n1 | instruct n1")],
@@ -111,6 +105,10 @@ fn obstacle(control: Control, side: Side, party: &str) -> Option<&'static str> {
         (Control::Connection, "51") => "disconnect 51",
         (Control::Exposure, "51") => "agreement province:51 exposure_limit=99.99",
         (_, "" | "51") | (Control::Connection, _) => return None,
+        // Both are ann. The end of her line ends a freeze and a restriction, and a closing pays out any balance.
+        (Control::AccountFreeze | Control::Recovery, "former") | (Control::Funds, "closing") => return None,
+        (Control::Blocklist, "former" | "closing") => "block doc=1 mode=debit",
+        (Control::AccountFreeze, "closing") => "freeze ann",
         (Control::Exposure, "counter") => "agreement agent:counter exposure_limit=99.99",
         (Control::Exposure, _) => "agreement shop version=2 exposure_limit=99.99",
         (Control::Status, "shop") => "suspend shop",

@@ -7,11 +7,10 @@
 //! see-second-line 00
 //! ```
 
-use mpss_domain::command::{DirectoryChange, ServicePolicy};
-use mpss_domain::directory::Directory;
+use mpss_domain::command::ServicePolicy;
 use mpss_domain::staff::{Actor, Delegate, Name, Role};
 use mpss_domain::support::policy::SecondLine;
-use mpss_domain::{Command, Msisdn, ProvinceId};
+use mpss_domain::{Command, Msisdn};
 
 use super::Runner;
 use super::step::{ScriptStep, province, same};
@@ -34,9 +33,7 @@ pub(super) fn user(step: &ScriptStep<'_>, text: &str) -> Result<Actor, String> {
 impl Runner {
     pub(super) fn delegation_command(&self, step: &ScriptStep<'_>) -> Command {
         if step.keyword == "join-nation" {
-            let mut copy = Directory::default();
-            copy.provinces.insert(ProvinceId::NATIONAL, [(1, "https://platform:1".to_owned())].into());
-            return Command::ChangeDirectory(Box::new(DirectoryChange::Copied(copy)));
+            return self.page_of(Vec::new());
         }
         let second_line = if step.names.contains(&"province") { SecondLine::Province } else { SecondLine::Platform };
         let old = *self.state.service_policy();

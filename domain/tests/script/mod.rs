@@ -65,11 +65,11 @@ mod general_ledger;
 mod lines;
 mod mixed_history;
 mod names;
-mod national_products;
 mod orders;
 mod payment_codes;
 mod payments;
 mod pin_cards;
+mod publications;
 mod rails;
 mod recharge;
 mod recovery;
@@ -88,7 +88,7 @@ mod upp;
 mod upp_wallets;
 mod work_orders;
 
-use step::{ScriptStep, duration_ms, operator, province, same};
+use step::{ScriptStep, duration_ms, province, same};
 
 /// Log time at the start of a script: 2026-11-23 10:00 in China.
 pub(crate) const START: LogTime = LogTime(1_795_399_200_000);
@@ -391,6 +391,7 @@ impl Runner {
                 self.recovery_command(step)?
             }
             "import-products" => Self::import_command(step)?,
+            "import-block" | "national-key" | "national-codes" => self.national_person_command(step)?,
             "apply" | "decide" | "renew" | "grades" => self.admission_command(step)?,
             "grade-sp" | "review-sp" => self.merchant_command(step)?,
             "corporate" | "corporate-apply" | "corporate-suspend" | "corporate-resume" | "corporate-close"
@@ -452,11 +453,7 @@ impl Runner {
                 self.approval_command(step)?
             }
             "plan" => self.plan_command(step)?,
-            "port" => Command::PortNumber(command::PortNumber {
-                msisdn: self.msisdn(step.name(0)?)?,
-                operator: operator(step.need("to")?)?,
-                from: self.at.plus_ms(step.get("after").map_or(Ok(0), duration_ms)?),
-            }),
+            "port" | "port-file" | "port-page" => self.port_command(step)?,
             "policy" => self.policy_command(step)?,
             "policy-set" | "policy-publish" | "policy-cancel" | "policy-receive" => self.policy_file_command(step)?,
             "bill-policy" => self.bill_policy_command(step)?,

@@ -5,8 +5,6 @@
 //! policy version=2 reversal_window=1h basic_daily=500.00
 //! ```
 
-use std::collections::BTreeMap;
-
 use mpss_domain::number_plan::NumberRange;
 use mpss_domain::{Command, NumberPlan};
 
@@ -33,11 +31,7 @@ impl Runner {
             };
             ranges.push(range);
         }
-        Ok(Command::InstallNumberPlan(Box::new(NumberPlan {
-            epoch: self.epoch(step)?,
-            ranges,
-            ported: BTreeMap::new(),
-        })))
+        Ok(Command::InstallNumberPlan(Box::new(NumberPlan { epoch: self.epoch(step)?, ranges }.into())))
     }
 
     pub(super) fn policy_command(&self, step: &ScriptStep<'_>) -> Result<Command, String> {

@@ -1,27 +1,48 @@
-//! `mpss check nation`: every province probes every other one.
+//! `mpss check nation`: every province probes every other one, and the national platform states their condition.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use mpss_channels::peer::directory::{PROBE_PATH, Probe, ProbeResult, REVOCATIONS_PATH};
+use mpss_client::NationStatus;
 use mpss_config::Settings;
+use mpss_core::nation::STATUS_PATH;
 use mpss_routing::PeerCall;
 use mpss_routing::http::NodeLink;
 use mpss_server::node::NodeTls;
+use serde::de::DeserializeOwned;
 
 use super::arguments::CheckSubcommand;
-use super::{Failure, Printer, client_runtime, error_chain};
+use super::{Failure, Printer, client_runtime, error_chain, nation};
 
 /// Probe results from one province, by the code of the target province.
 type ProbeResults = BTreeMap<String, ProbeResult>;
+
+/// The code of the national platform.
+const PLATFORM: &str = "00";
+
+struct Survey {
+    /// The results of each province; `None` for one that this node cannot reach.
+    routes: BTreeMap<String, Option<ProbeResults>>,
+    status: Option<NationStatus>,
+}
 
 pub(super) fn run(
     CheckSubcommand::Nation { config, json }: &CheckSubcommand,
     printer: &mut Printer,
 ) -> Result<(), Failure> {
     printer.set_json(*json);
-    let all = client_runtime()?.block_on(probe_all(&super::staff::settings_of(config)?))?;
+    let Survey { routes: all, status } = client_runtime()?.block_on(survey(&super::staff::settings_of(config)?))?;
+    let mut problems: Vec<String> = status.iter().flat_map(nation::problems).collect();
+    match &status {
+        Some(status) => nation::print(status, printer),
+        None if all.contains_key(PLATFORM) => {
+            problems.push("the national platform does not respond, or has no quorum".to_owned())
+        }
+        None => {}
+    }
+    printer.record("nation", &status);
     printer.record("routes", &all);
     let (mut failed, count) = (0, all.len() * (all.len() - 1));
     for (from, probes) in &all {
@@ -40,7 +61,10 @@ pub(super) fn run(
         }
     }
     if failed > 0 {
-        return Err(Failure::check(format!("{failed} of {count} routes fail")));
+        problems.insert(0, format!("{failed} of {count} routes fail"));
+    }
+    if !problems.is_empty() {
+        return Err(Failure::check(problems.join("; ")));
     }
     printer.conclude(format!(
         "{count} of {count} routes work, between {}",
@@ -102,7 +126,7 @@ pub(super) fn send_revocation_list(settings: &Settings, list: &str) -> Result<Ve
     })
 }
 
-async fn probe_all(settings: &Settings) -> Result<BTreeMap<String, Option<ProbeResults>>, Failure> {
+async fn survey(settings: &Settings) -> Result<Survey, Failure> {
     let (link, probes) = probe_from_here(settings).await?;
     let here = &settings.node.province;
     let timeout = settings.http.request_timeout();
@@ -110,7 +134,12 @@ async fn probe_all(settings: &Settings) -> Result<BTreeMap<String, Option<ProbeR
         .iter()
         .map(async |(code, probe_result)| (code.clone(), probe(&*link, code, &probe_result.urls, true, timeout).await));
     let others = futures::future::join_all(others).await;
-    Ok(others.into_iter().chain([(here.clone(), Some(probes))]).collect())
+    let urls = match probes.get(PLATFORM) {
+        Some(platform) => platform.urls.clone(),
+        None => Vec::from_iter((here == PLATFORM).then(|| format!("https://{}", settings.listen.peer))),
+    };
+    let status = post(&*link, PLATFORM, &urls, STATUS_PATH, String::new(), timeout).await;
+    Ok(Survey { routes: others.into_iter().chain([(here.clone(), Some(probes))]).collect(), status })
 }
 
 async fn probe(
@@ -120,13 +149,24 @@ async fn probe(
     onward: bool,
     timeout: Duration,
 ) -> Option<ProbeResults> {
-    let body = serde_json::json!(Probe { onward }).to_string().into();
-    let call = PeerCall { method: "POST".to_owned(), path: PROBE_PATH.to_owned(), headers: Vec::new(), body };
+    post(link, province, urls, PROBE_PATH, serde_json::json!(Probe { onward }).to_string(), timeout).await
+}
+
+/// Returns the first valid response of the nodes at `urls`.
+async fn post<T: DeserializeOwned>(
+    link: &dyn NodeLink,
+    province: &str,
+    urls: &[String],
+    path: &str,
+    body: String,
+    timeout: Duration,
+) -> Option<T> {
+    let call = PeerCall { method: "POST".to_owned(), path: path.to_owned(), headers: Vec::new(), body: body.into() };
     for url in urls {
         if let Ok(reply) = link.send_to_province(province.parse().ok()?, url, &call, timeout).await
-            && let Ok(probes) = serde_json::from_slice(&reply.body)
+            && let Ok(response) = serde_json::from_slice(&reply.body)
         {
-            return Some(probes);
+            return Some(response);
         }
     }
     None

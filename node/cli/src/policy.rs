@@ -65,18 +65,15 @@ fn active(operator: &OperatorClient, printer: &mut Printer) -> Result<String, Fa
         eprintln!("change {} {status} {}", row.number, row.active_from);
         row.changes.iter().for_each(|change| eprintln!("  {} = {}", change.key, change.after));
     }
-    for row in &policy.provinces {
-        if !row.up_to_date {
-            eprintln!("province {} has not received the last publication", row.province);
-        }
-        if let Some(at) = &row.dropped_publication {
-            eprintln!("province {} has dropped the publication of {at}", row.province);
-        }
+    for row in policy.scheduled.iter().filter(|row| row.declinable) {
+        eprintln!(
+            "change {0} is a national policy that may restrict sales; `mpss policy cancel {0}` declines it",
+            row.number
+        );
     }
     printer.record("version", policy.version);
     printer.record("scheduled", &policy.scheduled);
     printer.record("dropped", &policy.dropped);
-    printer.record("provinces", &policy.provinces);
     Ok(policy.file)
 }
 

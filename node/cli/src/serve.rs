@@ -197,7 +197,6 @@ fn failure(error: NodeError) -> Failure {
     let message = error_chain(&error);
     match error {
         NodeError::Plan(_)
-        | NodeError::Portability(_)
         | NodeError::Help(_)
         | NodeError::Unreadable { .. }
         | NodeError::Tls(_)

@@ -39,6 +39,7 @@ pub(super) fn run(command: &StaffSubcommand, printer: &mut Printer) -> Result<()
         StaffSubcommand::Approval { options, action } => {
             approval::run(&connect(options, printer)?, action, options.wait, printer)
         }
+        StaffSubcommand::Numbers { options, action } => super::numbers::run(options, action, printer),
         StaffSubcommand::Policy { options, action } => super::policy::run(options, action, printer),
         StaffSubcommand::Account(action) => account::run(action, printer),
         StaffSubcommand::Audit { operator, action } => super::audit::run(operator, action, printer),
@@ -72,6 +73,11 @@ impl OperatorClient {
 
     pub(super) fn call<T: DeserializeOwned>(&self, request: &Request<T>) -> Result<T, Failure> {
         body_of(self.exchange(&request.cast())?)
+    }
+
+    /// Returns a client that waits for the transfer and the check of a large file.
+    pub(super) fn for_uploads(self) -> Self {
+        Self { client: self.client.with_attempt_timeout(Duration::from_secs(600)), ..self }
     }
 
     pub(super) fn url(&self) -> &str {

@@ -136,9 +136,12 @@ impl Context {
     /// Returns `true` if the settings or the directory have an address for `province`.
     #[must_use]
     pub fn is_connected(&self, province: ProvinceId) -> bool {
-        self.settings.provinces.contains_key(&province.to_string())
-            || self.settings.nation.has_directory()
-                && self.replica.read(|state| state.directory().provinces.contains_key(&province))
+        let is_configured = self.settings.provinces.contains_key(&province.to_string());
+        self.replica.read(|state| {
+            let directory = state.directory();
+            let is_listed = self.settings.nation.has_directory() && directory.provinces.contains_key(&province);
+            (is_configured || is_listed) && !directory.is_removed(province)
+        })
     }
 
     /// Returns the peer URLs of all other provinces: first those in the directory, then further ones from the settings.
@@ -159,6 +162,7 @@ impl Context {
                 }
             }
         }
+        all.retain(|province, _| !directory.is_removed(*province));
         all
     }
 

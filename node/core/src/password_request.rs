@@ -7,7 +7,9 @@ use mpss_domain::orders::OrderEvent;
 use mpss_domain::{AccountId, Command, Msisdn, OrderId, Outcome, ProvinceId, Refusal, Reply, Request, State};
 use mpss_mutants::{Mutant, is_planted};
 use mpss_routing::PeerError;
-use mpss_secrets::password::PaymentPassword;
+use mpss_routing::wire::ReplayMessage;
+use mpss_secrets::password::authorization::PayerProof;
+use mpss_secrets::password_encryption::Binding;
 
 use crate::caller::{AuthMethod, Caller, CallerRequest};
 use crate::context::Context;
@@ -31,9 +33,7 @@ impl Owner {
     /// Returns the number, and the province that counts its wrong passwords.
     fn locate(self, state: &State) -> Option<(Msisdn, ProvinceId)> {
         Some(match self {
-            Self::Number(msisdn) => {
-                (msisdn, state.plan().home_of(msisdn, state.now()).map_or(state.province(), |found| found.home))
-            }
+            Self::Number(msisdn) => (msisdn, state.plan().home_of(msisdn).unwrap_or(state.province())),
             Self::Account(account) => (state.account(account)?.msisdn, state.province()),
         })
     }
@@ -45,16 +45,15 @@ pub(crate) struct PasswordRequest {
     /// `None` if the request is not bound to a password.
     owner: Option<Owner>,
     skips: u8,
+    /// The request's content without the tag of a password. An authorized request is stored with it.
+    untagged: Option<u64>,
+    /// Whether the home province has confirmed the password for this request.
+    is_confirmed: bool,
 }
 
 impl PasswordRequest {
     /// Binds `request` to the password that was given for `owner`.
-    pub(crate) fn new(
-        context: &Context,
-        request: CallerRequest,
-        owner: Owner,
-        password: Option<&PaymentPassword>,
-    ) -> Self {
+    pub(crate) fn new(context: &Context, request: CallerRequest, owner: Owner, password: Option<&PayerProof>) -> Self {
         let mut request = request.about(match owner {
             Owner::Number(msisdn) => msisdn.number(),
             Owner::Account(account) => account.bits(),
@@ -62,15 +61,16 @@ impl PasswordRequest {
         let password = password.filter(|_| !is_planted(Mutant::ReplayWithoutPassword));
         // The ids of SMS and voice requests are not chosen by the caller, and each is applied once.
         let password = password.filter(|_| request.caller.auth != AuthMethod::CallingNumber);
-        if let Some(password) = password {
+        let untagged = request.id.map(|id| id.content);
+        if let Some(PayerProof::Password(password)) = password {
             request.id =
                 request.id.map(|id| id.with_password_tag(context.password_verifier.request_tag(id.key, password)));
         }
-        Self { request, owner: password.map(|_| owner), skips: 0 }
+        Self { request, owner: password.map(|_| owner), skips: 0, untagged, is_confirmed: false }
     }
 
-    /// Returns `true` if the caller may have `result`, and `false` if the request has moved to the next key and must
-    /// be proposed again.
+    /// Returns `true` if the caller may have `result`, and `false` if the request has another id now and must be
+    /// proposed again. `proof` is needed only for a buyer of another province.
     ///
     /// # Errors
     /// The response in place of a `result` that would reveal whether the password is right, outside the lockout.
@@ -78,6 +78,7 @@ impl PasswordRequest {
         &mut self,
         context: &Context,
         result: &Result<Reply, RequestError>,
+        proof: Option<&PayerProof>,
     ) -> Result<bool, RequestError> {
         let matches = match result {
             Err(RequestError::Refused { refusal: Refusal::DuplicateRequest, replayed: false, .. }) => false,
@@ -89,21 +90,55 @@ impl PasswordRequest {
             _ => return Ok(true),
         };
         let Some(id) = self.request.id else { return Ok(true) };
-        Box::pin(self.check_repetition(context, id, matches)).await
+        Box::pin(self.check_repetition(context, id, matches, proof)).await
     }
 
-    async fn check_repetition(&mut self, context: &Context, id: Request, matches: bool) -> Result<bool, RequestError> {
+    /// Moves past a request with a wrong password. That outcome is final, so every retry arrives at the same key.
+    fn skip(&mut self, id: Request) {
+        self.request.id = Some(Request { key: id.key.wrapping_add(KEY_STEP), ..id });
+        self.skips += 1;
+    }
+
+    async fn check_repetition(
+        &mut self,
+        context: &Context,
+        id: Request,
+        matches: bool,
+        proof: Option<&PayerProof>,
+    ) -> Result<bool, RequestError> {
         let owner = self.owner;
         let query = move |state: &State| {
             let guessed = owner.filter(|_| state.knows_content(id)).and_then(|owner| owner.locate(state));
-            (stored_refusal(state, id.key), guessed)
+            Original { refusal: stored_refusal(state, id.key), owner: guessed, id: state.stored_request(id.key) }
         };
         let found = context.replica.read_linearizable_with_cold(ColdRef::Request(id.key), query).await;
-        match found.map_err(|_| RequestError::Unknown)? {
-            // This outcome is final, so every retry arrives at the same key.
-            (Some((Refusal::WrongPassword, _)), _) if !matches && self.skips < SKIPS_MAX => {
-                self.request.id = Some(Request { key: id.key.wrapping_add(KEY_STEP), ..id });
-                self.skips += 1;
+        let original = found.map_err(|_| RequestError::Unknown)?;
+        let was_wrong = matches!(original.refusal, Some((Refusal::WrongPassword, _)));
+        // This province cannot compare two passwords if it has not seen one of them.
+        if let Some(proof) = proof
+            && let Some((msisdn, home)) = original.owner.filter(|(_, home)| *home != context.province)
+            && (matches!(proof, PayerProof::Authorization(_)) || original.id.map(|id| id.content) == self.untagged)
+            && !matches!(original.refusal, Some((Refusal::PasswordLocked(_), _)))
+        {
+            self.is_confirmed = self.is_confirmed || verify_at_home(context, home, msisdn, proof).await?;
+            return match original.refusal {
+                _ if was_wrong && self.is_confirmed && self.skips < SKIPS_MAX => {
+                    self.skip(id);
+                    Ok(false)
+                }
+                Some((refusal, order)) if was_wrong => Err(RequestError::Refused { refusal, order, replayed: true }),
+                _ if !self.is_confirmed => Err(RequestError::refused(Refusal::DuplicateRequest)),
+                _ => {
+                    // The stored reply is due, and needs no further check.
+                    self.request.id = original.id;
+                    self.owner = None;
+                    Ok(matches)
+                }
+            };
+        }
+        match (original.refusal, original.owner) {
+            _ if was_wrong && !matches && self.skips < SKIPS_MAX => {
+                self.skip(id);
                 Ok(false)
             }
             (Some((Refusal::WrongPassword, _)), _) | (_, None) => Ok(true),
@@ -119,6 +154,48 @@ impl PasswordRequest {
     }
 }
 
+/// The request that is stored under a repeated key.
+struct Original {
+    id: Option<Request>,
+    refusal: Option<(Refusal, Option<OrderId>)>,
+    /// The number and its home, if the two requests differ at most in their passwords.
+    owner: Option<(Msisdn, ProvinceId)>,
+}
+
+fn replay_message(context: &Context, msisdn: Msisdn, matches: bool) -> ReplayMessage {
+    ReplayMessage {
+        msisdn: msisdn.to_string(),
+        matches,
+        encrypted_password: None,
+        authorization: None,
+        serving: context.province.to_string(),
+    }
+}
+
+/// Has the home province verify and count the proof of a repetition. Returns `true` if the password is right.
+async fn verify_at_home(
+    context: &Context,
+    home: ProvinceId,
+    msisdn: Msisdn,
+    proof: &PayerProof,
+) -> Result<bool, RequestError> {
+    let mut message = replay_message(context, msisdn, false);
+    match proof {
+        PayerProof::Authorization(text) => message.authorization = Some(text.clone()),
+        PayerProof::Password(password) => {
+            let key = context.home_keys.key_of(home, &context.dispatch, &*context.env.clock).await.ok();
+            let binding = Binding::of_replay(home, context.province, msisdn);
+            let encrypted = key.and_then(|key| key.encrypt(password, &binding, &*context.env.random));
+            message.encrypted_password = Some(encrypted.ok_or(RequestError::Unknown)?);
+        }
+    }
+    match context.dispatch.count_replay(home, &message).await {
+        Ok(Ok(_)) => Ok(true),
+        Ok(Err(Refusal::WrongPassword)) => Ok(false),
+        _ => Err(RequestError::Unknown),
+    }
+}
+
 /// Counts a repetition in the lockout, and returns `true` if its result may be revealed. A match goes through the log
 /// too, so that it cannot overtake parallel wrong guesses.
 async fn admit_replay(context: &Context, home: ProvinceId, msisdn: Msisdn, matches: bool) -> bool {
@@ -128,7 +205,7 @@ async fn admit_replay(context: &Context, home: ProvinceId, msisdn: Msisdn, match
         return reply
             .is_ok_and(|reply| matches!(reply.outcome, Outcome::Done | Outcome::Refused(Refusal::WrongPassword)));
     }
-    match context.dispatch.count_replay(home, msisdn, matches).await {
+    match context.dispatch.count_replay(home, &replay_message(context, msisdn, matches)).await {
         Ok(Err(Refusal::PasswordLocked(_) | Refusal::UpgradeInProgress)) | Err(PeerError::Busy(_)) => false,
         // A buyer must be able to learn the outcome of an order while the home province is down.
         Ok(_) | Err(_) => true,

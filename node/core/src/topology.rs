@@ -6,7 +6,6 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use mpss_alarms::topology::{Member, Topology, TopologyDisconnection};
 use mpss_cluster::{MembershipError, ReplicaStatus, Role};
-use mpss_domain::ProvinceId;
 use mpss_domain::audit::NODE_EVENT;
 use mpss_domain::audit::events::AuditEvent;
 use mpss_domain::directory::Directory;
@@ -31,23 +30,9 @@ pub fn describe(context: &Context) -> BoxFuture<'_, Topology> {
         let members = members(context).await;
         let leader = context.replica.watch().borrow().leader;
         let disconnections = context.replica.read(TopologyDisconnection::all);
-        let provinces_without_directory = provinces_without_directory(context).iter().map(Into::into).collect();
         let group = Topology::new(context.province, context.number, leader, &members);
-        Topology { disconnections, provinces_without_directory, ..group }
+        Topology { disconnections, ..group }
     })
-}
-
-/// At the national platform, returns the provinces that its disconnections do not reach: those that it knows only from
-/// its settings, or all if it keeps no directory. Returns none in a province.
-#[must_use]
-pub fn provinces_without_directory(context: &Context) -> Vec<ProvinceId> {
-    if !context.province.is_national() {
-        return Vec::new();
-    }
-    let directory = context.replica.read(|state| state.directory().clone());
-    let has_directory = context.settings.nation.has_directory();
-    let configured = context.settings.other_provinces().into_keys();
-    configured.filter(|province| !(has_directory && directory.provinces.contains_key(province))).collect()
 }
 
 async fn members(context: &Context) -> Vec<Member> {
@@ -266,6 +251,7 @@ async fn audit(context: &Context, action: String, actor: String, about: Vec<Stri
 #[cfg(test)]
 mod tests {
     use mpss_domain::LogTime;
+    use mpss_domain::ProvinceId;
     use mpss_domain::directory::Disconnection;
 
     use super::*;
@@ -283,7 +269,12 @@ mod tests {
         assert_eq!(directory_changes(&old, &new), expected);
 
         let mut stopped = old.clone();
-        let row = Disconnection { at: LogTime(1), by: "guo".to_owned(), reason: "suspected fraud".to_owned() };
+        let row = Disconnection {
+            at: LogTime(1),
+            by: "guo".to_owned(),
+            reason: "suspected fraud".to_owned(),
+            is_removal: false,
+        };
         stopped.disconnected.insert(ProvinceId::new(51).expect("a province"), row);
         assert_eq!(directory_changes(&old, &stopped), ["disconnected:51"]);
         assert_eq!(directory_changes(&stopped, &old), ["connected:51"]);

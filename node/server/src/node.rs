@@ -73,9 +73,7 @@ pub enum NodeError {
     /// The number plan file is invalid.
     #[error("setting number_plan.file: {0}")]
     Plan(#[from] PlanFileError),
-    /// The portability file is invalid.
-    #[error("setting number_plan.portability_file: {0}")]
-    Portability(#[source] PlanFileError),
+
     /// The directory of help articles is invalid.
     #[error("setting portal.help_dir")]
     Help(#[from] LoadError),

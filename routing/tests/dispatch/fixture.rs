@@ -83,6 +83,7 @@ pub(crate) fn message(serial: u16) -> PaymentMessage {
         bill: None,
         confirmation: None,
         at_sign: false,
+        authorization: None,
     }
 }
 

@@ -235,7 +235,7 @@ impl TestNode {
 
     pub async fn install_plan(&self, epoch: u64, mut ranges: Vec<NumberRange>) {
         ranges.sort_by_key(|range| range.first);
-        let plan = NumberPlan { epoch, ranges, ..NumberPlan::default() };
+        let plan = NumberPlan { epoch, ranges }.into();
         assert_eq!(self.propose(Command::InstallNumberPlan(Box::new(plan))).await.outcome, Outcome::Done);
     }
 
@@ -456,7 +456,7 @@ pub fn purchase(msisdn: Msisdn, product: ProductId, digits: &str) -> PlaceOrder 
         product,
         quantity: 1,
         account: AccountSelector::Kind(AccountKind::StoredValue),
-        password: Some(password(digits)),
+        password: Some(password(digits).into()),
         channel: Channel::App,
         location: Location::unclaimed(guangdong()),
         kind: OrderKind::Plain,

@@ -288,11 +288,7 @@ impl PeerTransport for FakeHome {
         deadline: Duration,
     ) -> BoxFuture<'_, Result<PeerReply, PeerError>> {
         Box::pin(async move {
-            // These tests do not cover national products.
-            if call.path.starts_with("/v1/national-products") || call.path.starts_with("/v1/catalogue") {
-                return Err(PeerError::Unreachable(province));
-            }
-            // Nor do they cover the day close.
+            // These tests do not cover the day close.
             if call.header(mpss_core::accounting::close::REQUESTER_HEADER).is_some() {
                 return Err(PeerError::Unreachable(province));
             }

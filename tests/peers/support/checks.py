@@ -51,7 +51,7 @@ def fen(text):
 
 
 def json_server(handler, certificate=None, address=("127.0.0.1", 0)):
-    """Starts a server for POST requests and returns its URL. It uses HTTPS if given a file with certificate and key.
+    """Starts a server for GET and POST requests and returns its URL. It uses HTTPS if given a file with certificate and key.
 
     `handler(url, headers, body)` returns the status and the JSON body. `url` is built from the server's own address, not
     from the Host header.
@@ -78,6 +78,8 @@ def json_server(handler, certificate=None, address=("127.0.0.1", 0)):
             self.send_header("content-length", str(len(text)))
             self.end_headers()
             self.wfile.write(text)
+
+        do_GET = do_POST
 
     server = Server(address, Handler)
     if certificate:

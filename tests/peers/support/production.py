@@ -14,7 +14,7 @@ from support.secure_demo import PASSWORD, ListenerClient, PageClient, cli, one_t
 from support.tls_nation import HTTP_SETTINGS, ROOT_OPTIONS, SETTINGS
 
 CA, STAFF_PASSWORD = "root/root.pem", "correct horse battery"
-PUBLIC, PEER, PORTAL, OPERATOR, METRICS = (FIRST_PORT + offset for offset in (0, 1, 3, 5, 6))
+PUBLIC, PEER, PORTAL, PARTNERS, OPERATOR, METRICS = (FIRST_PORT + offset for offset in (0, 1, 3, 4, 5, 6))
 
 
 def cli_ok(mpss, line, stdin="", **environment):
@@ -36,14 +36,14 @@ def dotted(table, prefix=""):
     return flat
 
 
-def configure(code, number, more):
+def configure(code, number, more, is_single=False):
     """Writes CODE/node-N.toml from the files of `mpss init`, without first users and backups, and with `more` settings.
 
-    Province 44 keeps its three members; any other has only one.
+    Province 44 keeps its three members unless `is_single`; any other has only one.
     """
     settings = dotted(tomllib.loads(Path(f"{code}/nodes/node-{number}.toml").read_text() + SETTINGS + HTTP_SETTINGS))
     settings |= dotted(tomllib.loads(Path(f"{code}/nodes/secrets.toml").read_text()))
-    dropped = r"initial_users|initial_tokens|backup\.dir" + ("" if code == "44" else r"|initial_members\.[23]")
+    dropped = r"initial_users|initial_tokens|backup\.dir" + ("" if code == "44" and not is_single else r"|initial_members\.[23]")
     settings = {key: value for key, value in settings.items() if not re.match(dropped, key)}
     path = Path(f"{code}/node-{number}.toml")
     path.touch(0o600)
@@ -133,9 +133,9 @@ class Staff:
         self.approve(lin, self.request_as(hua, "POST /v1/sps", {"name": name, "webhook_url": webhook_url})["approval_id"])
         return next(sp["sp_id"] for sp in self.request_as(hua, "GET /v1/sps")["sps"] if sp["name"] == name)
 
-    def add_product(self, sp, price, scope="local"):
+    def add_product(self, sp, price, scope="local", application="pay_per_use"):
         hua, lin = self.reviewers
-        terms = {"sp_id": sp, "title": "茶", "application": "pay_per_use", "scope": scope, "price": price, "delivery_deadline_ms": 600_000}
+        terms = {"sp_id": sp, "title": "茶", "application": application, "scope": scope, "price": price, "delivery_deadline_ms": 600_000}
         product = self.request_as(hua, "POST /v1/products", terms)["product_id"]
         self.request_as(lin, f"POST /v1/products/{product}/review", {"decision": "approve"})
         self.request_as(hua, f"POST /v1/products/{product}/publish")
@@ -146,20 +146,21 @@ class ProductionNation:
     """Three `mpss serve` processes of province 44, and one of each province in `others`. They end with `stack`.
 
     Their business time starts at 09:00 of `day`, which needs a build with mutants (docs/how-to/testing.md).
+    `others` may include 44. The groups call each other at `peer_port`, where a test may put a proxy.
     """
 
-    def __init__(self, mpss, stack, others, sms_url, day, settings=None):
+    def __init__(self, mpss, stack, others, sms_url, day, settings=None, peer_port=PEER):
         self.mpss, self.stack, self.cli = mpss, stack, functools.partial(cli_ok, mpss)
         self.network, self.processes = reserve_network(), {}
         self.nodes = {"44": [1, 2, 3]} | {code: [1] for code in others}
         Path("passphrase").write_text("correct horse battery")
         self.cli(f"ca init --nation 中国电信 {ROOT_OPTIONS}")
         settings = {"auth.verifying_channels": "app", "outbox.sms_url": sms_url, "outbound.webhook_exceptions": ["*"]} | (settings or {})
-        settings |= {f"provinces.{code}.peer_urls": [f"https://{self.host(code, n)}:{PEER}" for n in numbers] for code, numbers in self.nodes.items()}
+        settings |= {f"provinces.{code}.peer_urls": [f"https://{self.host(code, n)}:{peer_port}" for n in numbers] for code, numbers in self.nodes.items()}
         for code, numbers in self.nodes.items():
             self.cli(f"init {code} --province {code} --port {FIRST_PORT} --hosts {','.join(self.host(code, n) for n in (1, 2, 3))}")
             for number in numbers:
-                configure(code, number, settings)
+                configure(code, number, settings, is_single=len(numbers) == 1)
             Path(f"{code}.csr").write_text(Path(f"{code}/nodes/tls/{code}.csr").read_text())
         root = self.cli(f"ca sign {' '.join(f'{code}.csr' for code in self.nodes)} --yes {ROOT_OPTIONS}")[0].split()[-1]
         self.start_day(day, "{code}/nodes/tls/{code}.pem")

@@ -20,6 +20,7 @@ from support.checks import TIMEOUT, CheckFailed, expect, until
 from support.processes import DemoProcess
 
 PASSWORD = "739164"
+NODE_KEY = "ec -pkeyopt ec_paramgen_curve:P-256"
 Response = collections.namedtuple("Response", "status body headers")
 
 
@@ -159,16 +160,21 @@ class Demo(DemoProcess):
         expect("the order", self.public.request_ok(f"GET /v1/orders/{order}", subscriber[2], headers={"prefer": "wait=50"})["status"], "delivered")
         return order
 
-    def stolen_certificate(self, province, holder="n9", key="ec -pkeyopt ec_paramgen_curve:P-256"):
-        """Issues a node certificate with openssl and the key of the province's CA. Returns the file name."""
-        tls, name = self.data / "tls", f"{holder}.{province}.mpss.internal"
-        line = (
-            f"req -x509 -newkey {key} -nodes -keyout - -subj /CN={name} -days 1 "
-            f"-CA {tls}/{province}.chain.pem -CAkey {tls}/{province}.key -addext subjectAltName=DNS:{name} -addext basicConstraints=CA:FALSE"
-        )
-        pem = subprocess.run(["openssl", *line.split()], capture_output=True, text=True, check=True).stdout
-        Path(name).write_text(pem + (tls / f"{province}.chain.pem").read_text())
-        return name
+    def stolen_certificate(self, province, holder="n9", key=NODE_KEY):
+        return issue_certificate(self.data / "tls", province, holder, key)
+
+
+def issue_certificate(tls, province, holder, key=NODE_KEY, is_server=False):
+    """Issues a node certificate with openssl and the key of the province's CA in the directory `tls`. Returns the file name."""
+    name = f"{holder}.{province}.mpss.internal"
+    names = f"DNS:{name}" + (f",DNS:{province}.mpss.internal" if is_server else "")
+    line = (
+        f"req -x509 -newkey {key} -nodes -keyout - -subj /CN={name} -days 1 "
+        f"-CA {tls}/{province}.chain.pem -CAkey {tls}/{province}.key -addext subjectAltName={names} -addext basicConstraints=CA:FALSE"
+    )
+    pem = subprocess.run(["openssl", *line.split()], capture_output=True, text=True, check=True).stdout
+    Path(name).write_text(pem + (tls / f"{province}.chain.pem").read_text())
+    return name
 
 
 def accepts_plain_http(url):

@@ -292,15 +292,6 @@ fn national_products_are_listed_while_national_platform_is_down() {
         };
         until("both are shown", vec![flight.clone(), train.clone()]).await;
         let national = harness.cluster.nodes_of(NATIONAL).remove(0);
-        poll::until("the province has copies", TIMEOUT, async || {
-            // Changes are counted from the time when all replicas support copies, which may be after the products were
-            // published.
-            let newest = harness.send(NATIONAL, &Request::get("/v1/national-products")).await?.body["newest"].clone();
-            let body = harness.send("44", &endpoints::catalogue("18900000001")).await?.body;
-            let all = newest.as_u64() > Some(0) && body["national_upto"] == newest;
-            if all { Ok(()) } else { Err(format!("of {newest}: {body}")) }
-        })
-        .await;
         national.process.kill();
         until("both are shown without it", vec![flight.clone(), train.clone()]).await;
         // The copies also survive a restart of the whole province.

@@ -19,6 +19,7 @@ mod encrypted_password;
 mod first_province;
 mod init;
 mod ivr;
+mod nation;
 mod number_plan;
 mod overload;
 mod process_chaos;

@@ -1,14 +1,19 @@
 //! The number plan API: the national table against an independent parser, unassigned numbers, malformed plans, plan
 //! updates and ported numbers.
 
+#![allow(clippy::print_stdout, reason = "the test prints how far it got")]
+
 use std::collections::BTreeMap;
 
 use futures::StreamExt;
+use mpss_client::number_plan::{check_plan, port_files, upload_port_file};
 use mpss_client::{OpenAccountRequest, Request, Response, endpoints};
-use mpss_tests::fixture::{plan, with_cluster};
-use mpss_tests::harness::{Harness, NewProduct};
+use mpss_tests::fixture::{TIMEOUT, plan, with_cluster};
+use mpss_tests::harness::{Harness, NewProduct, purchase};
 use mpss_tests::number_table::{self, Row};
+use mpss_tests::poll;
 use mpss_tests::seeded::SeededRng;
+use mpss_tests::test_cluster::NATIONAL;
 use serde_json::json;
 
 const CONCURRENT_LOOKUPS: usize = 16;
@@ -50,7 +55,16 @@ fn is_row(number: &str, row: &Row, response: &Response) -> Option<String> {
 async fn install(harness: Harness<'_>, key: &str, epoch: u64, lines: &[String]) -> Response {
     let text = format!("first_prefix,last_prefix,province,operator\n{}\n", lines.join("\n"));
     let request = Request::new("PUT", format!("/v1/number-plan?epoch={epoch}")).body("text/csv", text).with_key(key);
-    harness.send("44", &request).await.expect("a response")
+    harness.send(NATIONAL, &request).await.expect("a response")
+}
+
+/// Waits until the province's lookup of `number` has `value` in `field`.
+async fn until_lookup(harness: Harness<'_>, number: &str, field: &str, value: &str) {
+    poll::until(&format!("{field} of {number} is {value}"), TIMEOUT, async || {
+        let found = look_up(harness, number).await.body;
+        if found[field] == value { Ok(()) } else { Err(found.to_string()) }
+    })
+    .await;
 }
 
 fn lines() -> Vec<String> {
@@ -95,7 +109,10 @@ async fn unassigned_numbers(harness: Harness<'_>) {
     .await;
     assert!(violations.is_empty(), "{} differ:\n{}", violations.len(), violations.join("\n"));
     // Neither an unassigned number nor another operator's can open an account.
-    let foreign = number_table::rows().iter().find(|row| row.operator == "china-mobile").expect("there are");
+    let foreign = number_table::rows()
+        .iter()
+        .find(|row| row.province == "44" && row.operator == "china-mobile")
+        .expect("there are");
     for (number, code) in [
         (number_table::unassigned(&mut seeded), "unknown_number"),
         (number_table::number_in(foreign, &mut seeded), "foreign_operator"),
@@ -141,20 +158,28 @@ async fn broken_plans(harness: Harness<'_>) {
     assert_eq!(now.body["epoch"], epoch, "a refused plan changes nothing");
 }
 
-/// Checks that a newer plan moves a range to another province without a restart.
+/// Checks that the platform's newer plan moves a range in the province too, except for a block with a subscriber.
 async fn newer_plan(harness: Harness<'_>) {
     let epoch = look_up(harness, "18912345678").await.body["epoch"].as_u64().expect("an epoch");
     let rows = number_table::rows();
-    let moved =
-        rows.iter().position(|row| row.province == "44" && row.operator == "china-telecom").expect("there is one");
+    let moved = rows
+        .iter()
+        .position(|row| row.province == "44" && row.operator == "china-telecom" && row.first < row.last)
+        .expect("there is one");
     let mut seeded = SeededRng::new(7);
-    let number = number_table::number_in(&rows[moved], &mut seeded);
+    let number = format!("{}0001", rows[moved].first);
+    let subscriber = format!("{}0001", rows[moved].last);
+    harness.open_with("44", &subscriber, 100).await;
     let mut lines = lines();
     lines[moved] = lines[moved].replace(",44,", ",51,");
+    let check = check_plan(format!("first_prefix,last_prefix,province,operator\n{}", lines.join("\n")));
+    let kept = &harness.send_ok(NATIONAL, &check).await.body["kept_blocks"];
+    assert_eq!(*kept, json!([{ "prefix": rows[moved].last, "province": "44", "subscribers": 1 }]));
     let response = install(harness, "newer", epoch + 5, &lines).await;
     assert_eq!((response.status, &response.body["epoch"]), (200, &json!(epoch + 5)), "{}", response.body);
-    let now = look_up(harness, &number).await.body;
-    assert_eq!((&now["home_province"], &now["epoch"]), (&json!("51"), &json!(epoch + 5)));
+    until_lookup(harness, &number, "home_province", "51").await;
+    let now = look_up(harness, &subscriber).await.body;
+    assert_eq!((&now["home_province"], &now["epoch"]), (&json!("44"), &json!(epoch + 5)));
     // Other ranges are unchanged.
     let others = (0..200).map(|_| seeded.index(rows.len())).filter(|row| *row != moved);
     let numbers = others.map(|row| number_table::number_in(&rows[row], &mut SeededRng::new(row as u64))).collect();
@@ -165,43 +190,7 @@ async fn newer_plan(harness: Harness<'_>) {
     assert!(violations.is_empty(), "{}", violations.join("\n"));
     let back = install(harness, "back", epoch + 6, &self::lines()).await;
     assert_eq!(back.status, 200, "{}", back.body);
-    assert_eq!(look_up(harness, &number).await.body["home_province"], "44");
-}
-
-/// Checks that porting a number changes its operator but not its home province.
-async fn ported_number(harness: Harness<'_>) {
-    let mut seeded = SeededRng::new(8);
-    let number = number_table::subscriber_of("44", &mut seeded);
-    let sp = harness.admit_sp("44", "sp").await;
-    let product = harness.publish("44", &NewProduct::new(&sp, "thing", "local", 100)).await;
-    let account = harness.open_with("44", &number, 10_000).await;
-    assert!(harness.buy("44", "buy-before", &number, &product).await.expect("a response").is_success());
-
-    let port = async |key: &str, operator: &str| {
-        let body = json!({ "msisdn": number, "operator": operator });
-        harness.send_ok("44", &Request::post("/v1/number-plan/portability", body).with_key(format!("port-{key}"))).await
-    };
-    port("away", "china-unicom").await;
-    let now = look_up(harness, &number).await.body;
-    assert_eq!((&now["home_province"], &now["operator"]), (&json!("44"), &json!("china-unicom")));
-    let refused = harness.buy("44", "buy-away", &number, &product).await.expect("a response");
-    assert_eq!((refused.status, refused.code()), (422, "foreign_operator"), "{}", refused.body);
-    assert_eq!(harness.balance("44", &account).await, 9_900);
-
-    port("back", "china-telecom").await;
-    assert_eq!(look_up(harness, &number).await.body["operator"], "china-telecom");
-    assert!(harness.buy("44", "buy-after", &number, &product).await.expect("a response").is_success());
-
-    // A number ported in from another operator keeps its home province.
-    let foreign =
-        number_table::rows().iter().find(|row| row.province == "44" && row.operator == "china-mobile").expect("some");
-    let came = number_table::number_in(foreign, &mut seeded);
-    let body = json!({ "msisdn": came, "operator": "china-telecom" });
-    harness.send_ok("44", &Request::post("/v1/number-plan/portability", body).with_key("port-came")).await;
-    let now = look_up(harness, &came).await.body;
-    assert_eq!((&now["home_province"], &now["operator"]), (&json!("44"), &json!("china-telecom")));
-    harness.open_with("44", &came, 10_000).await;
-    assert!(harness.buy("44", "buy-came", &came, &product).await.expect("a response").is_success());
+    until_lookup(harness, &number, "home_province", "44").await;
 }
 
 #[test]
@@ -230,7 +219,79 @@ fn newer_plan_takes_effect_without_restart() {
     with_cluster(plan(&["44"], 1), newer_plan);
 }
 
+/// Loads `count` ports into Guangdong while a subscriber buys, and kills its leader after the first page.
+async fn ports_are_loaded(harness: Harness<'_>, count: usize) {
+    let mut seeded = SeededRng::new(8);
+    let sp = harness.admit_sp("51", "sp").await;
+    let product = harness.publish("51", &NewProduct::new(&sp, "tour", "roaming", 1)).await;
+    let [buyer, leaver] = [(); 2].map(|()| number_table::subscriber_of("44", &mut seeded));
+    harness.open_with("44", &buyer, 10_000).await;
+    let left_behind = harness.open_with("44", &leaver, 10_000).await;
+
+    let foreign = number_table::rows().iter().filter(|row| row.province == "44" && row.operator == "china-mobile");
+    let numbers = foreign
+        .flat_map(|row| row.first..=row.last)
+        .flat_map(|prefix| (0..10_000).map(move |last| format!("{prefix}{last:04}")));
+    let numbers: Vec<String> = numbers.take(count).collect();
+    let of_sichuan = number_table::subscriber_of("51", &mut seeded);
+    let text = format!(
+        "msisdn,operator,date\n{leaver},china-unicom,2020-01-01\n{of_sichuan},china-unicom,2020-01-01\n\
+         {buyer},china-telecom,2021-01-01\n{buyer},china-unicom,2020-01-01\n{},china-telecom,2020-01-01\n",
+        numbers.join(",china-telecom,2020-01-01\n")
+    );
+    let patient = harness.client.with_attempt_timeout(TIMEOUT * 5);
+    let uploader = harness.with(&patient);
+    let malformed = upload_port_file(format!("{text}1.89E+10,china-mobile,2020-01-01\n").into_bytes());
+    let refused = uploader.send("44", &malformed).await.expect("a response");
+    assert_eq!((refused.code(), &refused.body["line"]), ("port_file_invalid", &json!(count + 6)), "{}", refused.body);
+
+    let leader = harness.cluster.leader("44").await;
+    let progress = async || harness.send_ok("44", &port_files()).await.body["files"][0].clone();
+    let is_done = |file: &serde_json::Value| file["processed"] == count + 2;
+    let kill = async {
+        let started =
+            async || Some(progress().await).filter(|file| file["processed"].as_u64() > Some(0)).ok_or_else(String::new);
+        let file = poll::until("the first page is applied", TIMEOUT * 5, started).await;
+        leader.process.kill();
+        println!("killed the leader at {} of {} ports", file["processed"], file["ports"]);
+    };
+    let buy = async {
+        let mut purchases = 0;
+        while !is_done(&progress().await) {
+            let placed = harness
+                .send("51", &purchase(&format!("meanwhile-{purchases}"), &buyer, &product, Some("51")))
+                .await
+                .expect("a response");
+            assert!(placed.is_success(), "{}", placed.body);
+            purchases += 1;
+        }
+        println!("{purchases} purchases meanwhile");
+    };
+    let file = upload_port_file(text.into_bytes());
+    tokio::join!(uploader.send_ok("44", &file), kill, buy);
+    assert_eq!(progress().await["leaving_subscribers"], 1);
+
+    // Sichuan knows of no port, and routes by range.
+    let refused = harness.send("51", &purchase("left", &leaver, &product, Some("51"))).await.expect("a response");
+    assert_eq!(refused.code(), "foreign_operator", "{}", refused.body);
+    assert_eq!(harness.balance("44", &left_behind).await, 10_000);
+    for came in [&numbers[0], &numbers[count - 1]] {
+        harness.open_with("44", came, 100).await;
+        let placed = harness
+            .send("51", &purchase(&format!("came-{came}"), came, &product, Some("51")))
+            .await
+            .expect("a response");
+        assert!(placed.is_success(), "{}", placed.body);
+    }
+}
+
 #[test]
-fn ported_number_changes_operator_but_not_home() {
-    with_cluster(plan(&["44"], 1), ported_number);
+fn port_file_is_applied_at_home_alone_and_survives_a_leader_crash() {
+    with_cluster(plan(&["44", "51"], 3).replicas("51", 1), async |harness| ports_are_loaded(harness, 50_000).await);
+}
+
+#[test]
+#[ignore = "full tier: a million ports"]
+fn million_ports_are_loaded_while_purchases_continue() {
+    with_cluster(plan(&["44", "51"], 3).replicas("51", 1), async |harness| ports_are_loaded(harness, 1_000_000).await);
 }

@@ -131,9 +131,13 @@ async fn every_catalogue(harness: Harness<'_>, table: &Table) {
                 let query = text.map(|location| format!("&location={location}")).unwrap_or_default();
                 let plain = catalogue(harness, &node.url(), &format!("msisdn={buyer}{query}")).await;
                 let explained = catalogue(harness, &node.url(), &format!("msisdn={buyer}{query}&explain=true")).await;
-                // A province shows its own products and the national ones.
-                let shown_here =
-                    |product: &&PublishedProduct| product.province == node.province || product.province == NATIONAL;
+                // A province shows its own products and the national ones, and the home also those that the visited one sells.
+                let shown_here = |product: &&PublishedProduct| {
+                    let is_visited = *home == node.province
+                        && product.province == location
+                        && hidden(product, home, location).is_none();
+                    product.province == node.province || product.province == NATIONAL || is_visited
+                };
                 for product in table.products.iter().filter(shown_here) {
                     let expected = hidden(product, home, location);
                     let what = format!(

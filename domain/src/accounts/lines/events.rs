@@ -1,4 +1,4 @@
-//! Line events from the ISMP: termination (拆机), new owner (过户), new number (改号) and new SIM (补换卡).
+//! Line events from the ISMP: termination (拆机), new owner (过户), new number (改号), new SIM (补换卡) and ports (携号转网).
 //!
 //! An event reports a fact, so neither a balance nor an open order can refuse it. Transactions in flight complete on
 //! the closed accounts.
@@ -20,6 +20,7 @@ use crate::corporate::{coverage_ends, uncoverable};
 use crate::fulfilment::lottery::awards::credit;
 use crate::fulfilment::payment_codes;
 use crate::number_plan::home_check;
+use crate::number_plan::{Operator, Port};
 use crate::orders::confirmation::reply;
 use crate::rails::binding;
 use crate::rails::binding_request::{BindingRequestStatus, commands};
@@ -44,6 +45,8 @@ pub enum LineEvent {
     NewNumber(Msisdn),
     /// The SIM card was replaced.
     NewSim,
+    /// The number was ported to this operator. A port to another operator than China Telecom ends the line.
+    Ported(Operator),
 }
 
 /// Records a change of a phone line. Runs in the home province.
@@ -60,12 +63,13 @@ pub struct RecordLineEvent {
 /// Applies a line event.
 ///
 /// # Errors
-/// Those of [`home_check::check_home_is_here`] if the number has no subscriber here; [`Refusal::LineEventOutdated`].
+/// [`Refusal::UnknownNumber`]; [`Refusal::NotHome`]; [`Refusal::LineEventOutdated`].
 pub(crate) fn record_line_event(state: &mut State, command: &RecordLineEvent) -> Result<Outcome, Refusal> {
     let &RecordLineEvent { msisdn, sequence, event } = command;
-    // A subscriber's number may already have been ported to another operator.
-    if state.subscriber(msisdn).is_none() {
-        home_check::check_home_is_here(state, msisdn)?;
+    match home_check::check_home_is_here(state, msisdn) {
+        // The event may have overtaken a port, or be one.
+        Ok(()) | Err(Refusal::ForeignOperator) => {}
+        Err(refusal) => return Err(refusal),
     }
     if is_outdated(state, msisdn, command) {
         return Err(Refusal::LineEventOutdated);
@@ -75,6 +79,11 @@ pub(crate) fn record_line_event(state: &mut State, command: &RecordLineEvent) ->
     state.entry.digest.feed(command);
     match event {
         LineEvent::NewSim => change_sim(state, msisdn, sequence),
+        LineEvent::Ported(operator) => {
+            line_mut(state, msisdn).port_sequence = sequence;
+            let day = state.now.business_day();
+            port(state, msisdn, Port { operator, day, is_event: true }, Some(sequence));
+        }
         LineEvent::NewNumber(new)
             if home_check::check_home_is_here(state, new).is_ok() && !is_outdated(state, new, command) =>
         {
@@ -84,7 +93,7 @@ pub(crate) fn record_line_event(state: &mut State, command: &RecordLineEvent) ->
         LineEvent::Terminated | LineEvent::NewOwner | LineEvent::NewNumber(_) => terminate(state, msisdn, sequence),
     }
     match event {
-        LineEvent::NewSim => {}
+        LineEvent::NewSim | LineEvent::Ported(_) => {}
         LineEvent::Terminated => coverage_ends::on_line_lost(state, msisdn, EndReason::Terminated, msisdn),
         LineEvent::NewOwner => coverage_ends::on_line_lost(state, msisdn, EndReason::NewOwner, msisdn),
         LineEvent::NewNumber(new) => coverage_ends::on_line_lost(state, msisdn, EndReason::NewNumber, new),
@@ -93,10 +102,28 @@ pub(crate) fn record_line_event(state: &mut State, command: &RecordLineEvent) ->
 }
 
 fn is_outdated(state: &State, msisdn: Msisdn, command: &RecordLineEvent) -> bool {
-    state.accounts.lines.get(&msisdn).is_some_and(|line| {
-        command.sequence <= line.owner_sequence
-            || command.event == LineEvent::NewSim && command.sequence <= line.sim_sequence
-    })
+    let last = |line: &Line| match command.event {
+        LineEvent::NewSim => line.owner_sequence.max(line.sim_sequence),
+        LineEvent::Ported(_) if state.subscriber(msisdn).is_none() => line.port_sequence,
+        LineEvent::Ported(_) => line.owner_sequence.max(line.port_sequence),
+        LineEvent::Terminated | LineEvent::NewOwner | LineEvent::NewNumber(_) => line.owner_sequence,
+    };
+    state.accounts.lines.get(&msisdn).is_some_and(|line| command.sequence <= last(line))
+}
+
+/// Records a port. A line of a file has no `sequence`.
+pub(crate) fn port(state: &mut State, msisdn: Msisdn, port: Port, sequence: Option<u64>) {
+    state.number_plan.ports.insert(msisdn, port);
+    if port.operator == Operator::ChinaTelecom {
+        return;
+    }
+    if state.subscriber(msisdn).is_some() {
+        // Unlike after a termination, the owner still has the number.
+        notify::notify(state, msisdn, SmsContent::PortedOut);
+        let sequence = sequence.unwrap_or_else(|| line_mut(state, msisdn).owner_sequence);
+        terminate(state, msisdn, sequence);
+    }
+    coverage_ends::on_line_lost(state, msisdn, EndReason::Ported, msisdn);
 }
 
 fn line_mut(state: &mut State, msisdn: Msisdn) -> &mut Line {

@@ -21,6 +21,8 @@ pub(crate) struct Line {
     owner_sequence: u64,
     /// Sequence number of the last SIM change. It is separate, so that a SIM change cannot hide a delayed termination.
     sim_sequence: u64,
+    /// Sequence number of the last port, which is separate for the same reason.
+    port_sequence: u64,
     /// End of the period after a SIM change in which an SMS cannot authorize a payment.
     sim_is_new_until: LogTime,
     /// Log time of the last change of SIM, owner or number.

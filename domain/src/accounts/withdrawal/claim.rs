@@ -12,7 +12,6 @@ use crate::accounts::withdrawal::payout::{self, Destination};
 use crate::base::ids::AccountId;
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
-use crate::number_plan::home_check;
 use crate::staff::case::{Case, StaffCommand};
 use crate::staff::{Actor, CallerType, Name, Permission};
 use crate::state::State;
@@ -71,8 +70,7 @@ pub(crate) fn claim_balance(state: &mut State, command: &ClaimBalance) -> Result
 
 fn destination_of(state: &State, wallet: &Account, payee: &ClaimPayee) -> Result<Destination, Refusal> {
     // Two employees must not be able to send a subscriber's money anywhere but to that subscriber's own card.
-    let has_left =
-        state.former_owner_of(wallet.id).is_some() || home_check::check_home_is_here(state, wallet.msisdn).is_err();
+    let has_left = state.former_owner_of(wallet.id).is_some();
     match *payee {
         ClaimPayee::Account(id) => match state.account(id).ok_or(Refusal::AccountNotFound)?.kind {
             AccountKind::Bank if state.customer_of(id) == state.customer_of(wallet.id) => {

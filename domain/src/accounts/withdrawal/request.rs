@@ -16,8 +16,7 @@ use crate::sms::templates::SmsContent;
 use crate::state::State;
 use crate::state::outcome::Outcome;
 
-/// 提现: pays money from an open or closed wallet to its owner's bound card. Runs in the wallet's province, even if
-/// the number has been ported out.
+/// 提现: pays money from an open or closed wallet to its owner's bound card. Runs in the wallet's province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Withdraw {
     /// The wallet.

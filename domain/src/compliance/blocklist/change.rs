@@ -11,6 +11,7 @@ use crate::compliance::blocklist::{
 };
 use crate::compliance::risk::{CaseAction, open};
 use crate::fulfilment::lottery::awards;
+use crate::nation::{Subject, feed};
 use crate::number_plan::home_check;
 use crate::rails::funding::FundingSource;
 use crate::staff::case::{Case, StaffCommand};
@@ -19,7 +20,7 @@ use crate::state::State;
 use crate::state::outcome::Outcome;
 use crate::state::timer::{Timer, TimerKind};
 
-/// Adds an entry to the blocklist. Runs in the province of the target.
+/// Adds an entry to the blocklist. Runs in the province of the target, or at the national platform for all provinces.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct AddBlocklistEntry {
     /// The party.
@@ -47,7 +48,8 @@ pub struct RemoveBlocklistEntry {
 fn case_of(state: &State, target: BlocklistTarget, reason: &str) -> Case {
     let about = match target {
         BlocklistTarget::Number(_) => "blocklist".to_owned(),
-        BlocklistTarget::Person(code) => code.to_string(),
+        BlocklistTarget::Person(code) => state.public_code(code).to_string(),
+        BlocklistTarget::NationalCode(code) => code.to_string(),
         BlocklistTarget::IdNumber(key) => key.reference(),
         BlocklistTarget::Card(account) => account.to_string(),
         BlocklistTarget::Sp(sp) => sp.to_string(),
@@ -94,14 +96,18 @@ pub(crate) fn add_entry(state: &mut State, command: &AddBlocklistEntry) -> Resul
     }
     let party = queries::party_of(state, target).ok_or(Refusal::BlocklistTargetUnknown)?;
     // Only the home province sees all of a number's payments.
-    if let BlocklistTarget::Number(msisdn) = target {
+    if let BlocklistTarget::Number(msisdn) = target
+        && !state.province.is_national()
+    {
         home_check::check_home_is_here(state, msisdn).map_err(|_| Refusal::BlocklistTargetUnknown)?;
     }
     if case.is_some_and(|case| state.risk_case(case).is_none()) {
         return Err(Refusal::RiskCaseNotFound);
     }
     let (rows, entries_max) = (&state.compliance.blocklist, state.compliance.policy.blocklist.entries_max as usize);
-    if rows.entries.len() >= entries_max || rows.active_of(&[party], state.now).len() >= PER_PARTY_MAX {
+    if rows.entries.len() >= entries_max + rows.national_count as usize
+        || rows.active_of(&[party], state.now).len() >= PER_PARTY_MAX
+    {
         return Err(Refusal::BlocklistFull);
     }
 
@@ -131,28 +137,40 @@ pub(super) fn insert(state: &mut State, command: &AddBlocklistEntry, party: Part
         until,
         case,
         is_freeze: matches!(party, Party::Customer(_)),
+        is_national: false,
         added,
         removed: None,
         parties: Vec::new(),
         due: until,
     };
+    store(state, entry, party);
+    number
+}
+
+pub(super) fn store(state: &mut State, entry: BlocklistEntry, party: Party) {
+    let number = entry.number;
     state.entry.digest.feed(&(&entry, party));
+    state.timers.insert(Timer::new(entry.due, TimerKind::BlocklistEntry(number)), ());
     let rows = &mut state.compliance.blocklist;
     rows.last = number;
+    rows.national_count += u32::from(entry.is_national);
     rows.entries.insert(number, entry);
     rows.attach(number, party);
-    state.timers.insert(Timer::new(until, TimerKind::BlocklistEntry(number)), ());
-    number
+    feed::publish(state, Subject::BlocklistEntry(number));
 }
 
 /// Removes an entry. It stays readable until the end of its retention.
 ///
 /// # Errors
-/// [`Refusal::BlocklistEntryNotFound`], [`Refusal::BlocklistEntryEnded`].
+/// [`Refusal::BlocklistEntryNotFound`], [`Refusal::BlocklistEntryEnded`]; for a national entry,
+/// [`Refusal::PublishedByPlatform`] unless this province has disconnected the platform.
 pub(crate) fn remove_entry(state: &mut State, command: &RemoveBlocklistEntry) -> Result<Outcome, Refusal> {
     let entry = state.blocklist_entry(command.entry).ok_or(Refusal::BlocklistEntryNotFound)?;
     if entry.status(state.now) != BlocklistStatus::Active {
         return Err(Refusal::BlocklistEntryEnded);
+    }
+    if entry.is_national && !state.distrusts_platform() {
+        return Err(Refusal::PublishedByPlatform);
     }
     let entry = BlocklistEntry { removed: Some(decision(state, &command.reason)), ..entry.clone() };
     end(state, entry);
@@ -167,6 +185,7 @@ pub(crate) fn on_timer(state: &mut State, timer: Timer, number: u64) {
     if entry.is_indexed() {
         end(state, entry);
     } else {
+        rows.national_count -= u32::from(entry.is_national);
         for party in entry.parties {
             rows.by_party.remove(&(party, number));
         }
@@ -174,7 +193,7 @@ pub(crate) fn on_timer(state: &mut State, timer: Timer, number: u64) {
 }
 
 /// Stores an entry outside the active index, starts its retention, and retries the prizes that it has held back.
-fn end(state: &mut State, mut entry: BlocklistEntry) {
+pub(super) fn end(state: &mut State, mut entry: BlocklistEntry) {
     let (number, target) = (entry.number, entry.target);
     state.timers.remove(&Timer::new(entry.due, TimerKind::BlocklistEntry(number)));
     entry.due = state.now.plus_ms(u64::from(state.compliance.policy.blocklist.retention_days) * DAY_MS);
@@ -184,6 +203,7 @@ fn end(state: &mut State, mut entry: BlocklistEntry) {
         state.compliance.blocklist.active.remove(&(*party, number));
     }
     state.compliance.blocklist.entries.insert(number, entry);
+    feed::publish(state, Subject::BlocklistEntry(number));
     for msisdn in state.blocklist_numbers(target) {
         awards::credit::wake_prizes(state, msisdn);
     }

@@ -41,7 +41,7 @@ pub(crate) fn follow_number(state: &mut State, old: Msisdn, new: Msisdn) {
 /// Extends the entries of a subscriber whose line has ended to the wallet that the subscriber can claim.
 pub(crate) fn follow_wallet(state: &mut State, former: &Subscriber, wallet: AccountId) {
     let mut parties = vec![Party::Number(former.msisdn)];
-    parties.extend(state.person_by_code(former.customer_code).map(Party::Person));
+    parties.extend(queries::parties_of_person(state, former.customer_code));
     follow(state, &parties, Party::Wallet(wallet));
 }
 

@@ -7,10 +7,12 @@ pub(crate) mod change;
 pub(crate) mod check;
 pub(crate) mod freeze;
 pub(crate) mod hooks;
+pub(crate) mod national;
 mod queries;
 
 use serde::{Deserialize, Serialize};
 
+use crate::base::customer_code::NationalCode;
 use crate::base::digest::ContentDigest;
 use crate::base::ids::{AccountId, CustomerCode, Msisdn, SpId, WorkOrderId};
 use crate::base::named_enum::named_enum;
@@ -77,7 +79,7 @@ impl BlocklistMode {
 /// The party of an entry, as staff name it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum BlocklistTarget {
-    /// A number of this province, with or without an account.
+    /// A number of this province, with or without an account. The national platform can list any number.
     Number(Msisdn),
     /// The verified person with this customer code, under all present and future numbers.
     Person(CustomerCode),
@@ -85,8 +87,10 @@ pub enum BlocklistTarget {
     IdNumber(PersonKey),
     /// The card that is bound to this bank account, under every number that binds it.
     Card(AccountId),
-    /// An SP of this province.
+    /// An SP of this province. The national platform can list any SP.
     Sp(SpId),
+    /// The person with this national code, who need not be a customer yet.
+    NationalCode(NationalCode),
 }
 
 impl BlocklistTarget {
@@ -95,7 +99,7 @@ impl BlocklistTarget {
     pub const fn kind(self) -> &'static str {
         match self {
             Self::Number(_) => "number",
-            Self::Person(_) | Self::IdNumber(_) => "person",
+            Self::Person(_) | Self::IdNumber(_) | Self::NationalCode(_) => "person",
             Self::Card(_) => "card",
             Self::Sp(_) => "sp",
         }
@@ -114,6 +118,7 @@ enum Party {
     Wallet(AccountId),
     /// A frozen customer, verified or not. The code follows a change of number, and the next owner gets another.
     Customer(CustomerCode),
+    NationalCode(NationalCode),
 }
 
 impl Party {
@@ -154,6 +159,8 @@ pub struct BlocklistEntry {
     pub case: Option<WorkOrderId>,
     /// Whether the entry is a compliance officer's freeze (冻结) of the subject of that case.
     pub is_freeze: bool,
+    /// Whether the entry is a province's copy of one of the national platform.
+    pub is_national: bool,
     /// The addition.
     pub added: BlocklistDecision,
     /// The removal before `until`.
@@ -203,6 +210,23 @@ pub(crate) struct BlocklistRows {
     active: Table<(Party, u64), (), 64>,
     /// All entries, by party.
     by_party: Table<(Party, u64), (), 64>,
+    /// The number of the copy of each national entry, by its number at the platform.
+    copies: Table<u64, u64, 64>,
+    /// The number of national entries in `entries`, including those that have ended.
+    national_count: u32,
+    /// The part of `copies` that the platform has not published again since its restore.
+    unconfirmed: Table<u64, u64, 64>,
+}
+
+/// An entry as the national platform publishes it. Its reason stays there, because free text may name the person.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NationalEntry {
+    /// A number, a national code or an SP.
+    pub target: BlocklistTarget,
+    /// The effect.
+    pub mode: BlocklistMode,
+    /// Log time at which the entry expires.
+    pub until: LogTime,
 }
 
 impl BlocklistRows {

@@ -1,5 +1,7 @@
 //! Queries about the blocklist.
 
+use crate::base::customer_code::PublicCode;
+use crate::base::ids::IssuedId;
 use crate::base::ids::{AccountId, CustomerCode, Msisdn, SpId};
 use crate::compliance::blocklist::{BlocklistEntry, BlocklistMode, BlocklistTarget, Flow, Party};
 use crate::rails::funding::FundingSource;
@@ -27,6 +29,13 @@ impl State {
             let accounts = self.subscriber(msisdn).into_iter().flat_map(|subscriber| subscriber.accounts).flatten();
             parties.extend(accounts.flat_map(|account| parties_of(self, account)));
         }
+        let customer = match target {
+            BlocklistTarget::Person(code) => Some(code),
+            BlocklistTarget::IdNumber(key) => self.person(key).map(|person| person.code),
+            BlocklistTarget::NationalCode(code) => self.provincial_code(PublicCode::National(code)),
+            BlocklistTarget::Number(_) | BlocklistTarget::Card(_) | BlocklistTarget::Sp(_) => None,
+        };
+        parties.extend(customer.into_iter().flat_map(|code| parties_of_person(self, code)));
         let mut entries: Vec<_> = parties.into_iter().flat_map(|party| rows.listed(&rows.by_party, party)).collect();
         entries.sort_unstable_by_key(|entry| entry.number);
         entries.dedup_by_key(|entry| entry.number);
@@ -64,6 +73,10 @@ impl State {
             BlocklistTarget::Card(account) => Vec::from_iter(self.account(account).map(|account| account.msisdn)),
             BlocklistTarget::IdNumber(key) => self.numbers_of(key),
             BlocklistTarget::Sp(_) => Vec::new(),
+            BlocklistTarget::NationalCode(code) => {
+                let code = self.provincial_code(PublicCode::National(code));
+                code.map(|code| self.blocklist_numbers(BlocklistTarget::Person(code))).unwrap_or_default()
+            }
         }
     }
 
@@ -90,7 +103,11 @@ pub(super) fn party_of(state: &State, target: BlocklistTarget) -> Option<Party> 
             FundingSource::Card(card) => Some(Party::of_card(card)),
             FundingSource::PhoneBill(_) | FundingSource::Upp => None,
         },
+        BlocklistTarget::Sp(sp) if state.province.is_national() && sp.province() != Some(state.province) => {
+            Some(Party::Sp(sp))
+        }
         BlocklistTarget::Sp(sp) => state.sp(sp).map(|_| Party::Sp(sp)),
+        BlocklistTarget::NationalCode(code) => Some(Party::NationalCode(code)),
     }
 }
 
@@ -111,5 +128,12 @@ pub(super) fn parties_of(state: &State, account: AccountId) -> Vec<Party> {
 
 /// Returns the keys of the entries that apply to all accounts of a customer.
 pub(super) fn parties_of_customer(state: &State, code: CustomerCode) -> impl Iterator<Item = Party> + use<> {
-    std::iter::once(Party::Customer(code)).chain(state.person_by_code(code).map(Party::Person))
+    std::iter::once(Party::Customer(code)).chain(parties_of_person(state, code))
+}
+
+/// Returns the keys of a customer's verified identity.
+pub(super) fn parties_of_person(state: &State, code: CustomerCode) -> impl Iterator<Item = Party> + use<> {
+    let identity = state.person_with_code(code).map(|person| &person.identity);
+    let national = identity.and_then(|identity| identity.national_code).map(Party::NationalCode);
+    identity.map(|identity| Party::Person(identity.key)).into_iter().chain(national)
 }

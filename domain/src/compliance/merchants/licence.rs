@@ -9,7 +9,7 @@ use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
 use crate::compliance::CompliancePolicy;
 use crate::compliance::merchants::{LicenceScan, MerchantNotice, SupervisionEvent, history};
-use crate::products::national_products;
+use crate::nation::{Subject, feed};
 use crate::sps::admission::DocumentKind;
 use crate::state::State;
 use crate::state::timer::{Timer, TimerKind};
@@ -95,7 +95,7 @@ pub(crate) fn enforce(state: &mut State, sp: SpId) {
 
 fn set_suspended(state: &mut State, sp: SpId, suspended: bool) {
     state.sps.by_id.get_mut(&sp).expect("SPs are never removed").suspended = suspended;
-    national_products::changes::sp_changed(state, sp);
+    feed::publish(state, Subject::Sp(sp));
     history::row_mut(state, sp).is_suspended_for_licence = suspended;
     let event = if suspended { SupervisionEvent::Suspended } else { SupervisionEvent::Resumed };
     history::append(state, sp, event, None, None);

@@ -25,7 +25,7 @@ pub struct GrantIdentityAccess {
 impl StaffCommand for GrantIdentityAccess {
     fn case(&self, state: &State) -> Case {
         let customers = state.person_with_code(self.code).map(|person| person.numbers.clone()).unwrap_or_default();
-        let case = Case::new(Permission::PersonAccess, format!("person:{}", self.code));
+        let case = Case::new(Permission::PersonAccess, format!("person:{}", state.public_code(self.code)));
         Case { customers, reason: Some(self.reason.clone()), ..case }
     }
 }

@@ -15,7 +15,9 @@ pub(crate) fn check_persons(state: &State) -> Result<(), String> {
         if !person.numbers.iter().copied().all(is_own) {
             return Err(format!("a number of the person {code} has another code or tier"));
         }
-        if rows.codes.get(&person.identity.key) != Some(code) {
+        let is_indexed =
+            person.identity.national_code.is_none_or(|national| rows.by_national_code.get(&national).is_some());
+        if rows.codes.get(&person.identity.key) != Some(code) || !is_indexed {
             return Err(format!("the person {code} is not indexed"));
         }
         let has_timer = |due| state.timers.get(&Timer::new(due, TimerKind::Person(*code))).is_some();

@@ -12,6 +12,7 @@ pub(crate) mod access;
 pub(crate) mod check;
 pub(crate) mod hooks;
 pub(crate) mod lowering;
+pub(crate) mod national;
 mod queries;
 pub(crate) mod review;
 pub(crate) mod rows;
@@ -20,6 +21,7 @@ pub(crate) mod verify;
 use serde::{Deserialize, Serialize};
 
 use crate::accounts::Tier;
+use crate::base::customer_code::NationalCode;
 use crate::base::encrypted::{EncryptedIdentity, EncryptedPersonKey};
 use crate::base::ids::{AccountId, CustomerCode, EffectId, Msisdn, StaffName};
 use crate::base::money::Money;
@@ -123,6 +125,19 @@ pub(crate) struct PersonRows {
     pub(crate) chosen_limits: Table<AccountId, (bool, bool), 64>,
     /// The recent log times at which the spending limits were enabled and disabled, alternately.
     pub(crate) switched_at: Vec<LogTime>,
+    pub(crate) by_national_code: Table<NationalCode, CustomerCode, 64>,
+    pub(crate) national_key: Option<NationalKey>,
+    /// The first person who may lack the national code for that key.
+    pub(crate) uncoded_from: Option<CustomerCode>,
+}
+
+/// The national platform's key for [`NationalCode`]s. This is also the command that stores it in a province.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NationalKey {
+    /// A digest that identifies the key.
+    pub id: u64,
+    /// The key, encrypted with this province's vault.
+    pub encrypted: Vec<u8>,
 }
 
 /// The progress of the two passes over all subscribers that announce and then lower the tiers of the unverified.
@@ -164,6 +179,8 @@ impl PersonKey {
 pub struct Identity {
     /// The digest of the ID number.
     pub key: PersonKey,
+    /// The person's code in all provinces; `None` until this province has the national key.
+    pub national_code: Option<NationalCode>,
     /// The person's own encryption key, encrypted with the vault key.
     pub data_key: EncryptedPersonKey,
     /// The name and the ID number, encrypted with the person's own key.

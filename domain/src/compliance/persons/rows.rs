@@ -21,6 +21,9 @@ use crate::state::timer::{Timer, TimerKind};
 pub(crate) fn take(state: &mut State, code: CustomerCode) -> Option<Person> {
     let rows = &mut state.compliance.persons;
     let person = rows.by_code.remove(&code)?;
+    if let Some(national) = &person.identity.national_code {
+        rows.by_national_code.remove(national);
+    }
     rows.by_tier[person.tier() as usize] -= u64::from(!person.numbers.is_empty());
     if let Some(due) = person.review_at {
         state.timers.remove(&Timer::new(due, TimerKind::Person(code)));
@@ -87,6 +90,9 @@ pub(crate) fn store(state: &mut State, mut person: Person) {
     let rows = &mut state.compliance.persons;
     rows.by_tier[person.tier() as usize] += u64::from(!person.numbers.is_empty());
     rows.codes.insert(person.identity.key, person.code);
+    if let Some(national) = person.identity.national_code {
+        rows.by_national_code.insert(national, person.code);
+    }
     rows.by_code.insert(person.code, person);
 }
 

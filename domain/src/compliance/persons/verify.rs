@@ -204,7 +204,15 @@ fn join(state: &mut State, msisdn: Msisdn, identity: &Identity) -> Person {
         review_at: None,
         readers: Vec::new(),
     });
-    (person.identity, person.granted, person.notified_on) = (identity.clone(), person.granted.max(tier), today);
+    let national_code = identity.national_code.or(person.identity.national_code);
+    person.identity = Identity { national_code, ..identity.clone() };
+    person.granted = person.granted.max(tier);
+    person.notified_on = today;
+    let tables = &mut state.compliance.persons;
+    // The request was made before the key arrived.
+    if national_code.is_none() && tables.national_key.is_some() {
+        tables.uncoded_from = Some(tables.uncoded_from.map_or(code, |first| first.min(code)));
+    }
     if !person.numbers.contains(&msisdn) {
         for &other in &person.numbers {
             notify(state, other, SmsContent::Identity(IdentitySms::NumberAdded { msisdn }));

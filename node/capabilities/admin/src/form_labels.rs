@@ -8,6 +8,8 @@ pub(crate) const LABELS: FormLabels = FormLabels {
         ("get_approval_policy", "查看复核策略"),
         ("set_approval_policy", "修改复核策略"),
         ("get_topology", "查看网络拓扑"),
+        ("get_nation", "查看全国运行状态"),
+        ("get_go_live_checklist", "查看上线检查清单"),
         ("get_service_levels", "查看服务质量月报"),
         ("get_recent_purchases", "查看近 1 小时和近 24 小时交易"),
         ("get_storage", "查看节点存储"),

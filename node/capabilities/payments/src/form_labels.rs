@@ -4,6 +4,8 @@ use mpss_pages::capability::FormLabels;
 
 pub(crate) const LABELS: FormLabels = FormLabels {
     titles: &[
+        ("check_number_plan", "预检号段表"),
+        ("list_port_files", "查询携号转网文件"),
         ("get_account", "查看账户"),
         ("get_statement", "查询账户明细"),
         ("get_account_month", "查询账户月账单"),
@@ -48,7 +50,8 @@ pub(crate) const LABELS: FormLabels = FormLabels {
         ("install_number_plan", "更新号段表", "Install plan"),
         ("list_sms", "短信记录", "SMS messages"),
         ("list_sp_keys", "商户密钥", "Keys"),
-        ("port_number", "携号转网", "Port a number"),
+        ("upload_port_file", "导入携号转网文件", "Import ports"),
+        ("check_number_plan", "预检号段表", "Check plan"),
         ("record_delivery", "登记交付", "Record delivery"),
         ("record_tier", "登记实名等级", "Record identity tier"),
         ("refund_order", "退款", "Refund"),
@@ -63,7 +66,6 @@ pub(crate) const LABELS: FormLabels = FormLabels {
     fields: &[
         ("admit_sp/name", "商户名称", "Merchant name"),
         ("request_sp_admission/name", "商户名称", "Merchant name"),
-        ("port_number/from", "生效时间", "Effective from"),
         ("claim_balance/to", "转入账户或代理点（银行转账填 BANK）", "Account or agent to pay, or BANK"),
     ],
 };

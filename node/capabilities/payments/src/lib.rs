@@ -7,7 +7,13 @@ use mpss_pages::capability::Capability;
 
 mod api;
 mod form_labels;
+mod ports;
 
 /// The endpoints of payments.
-pub const PAYMENTS: Capability =
-    Capability { routes: api::routes, pages: Vec::new, navigation: &[], labels: form_labels::LABELS, jobs: &[] };
+pub const PAYMENTS: Capability = Capability {
+    routes: api::routes,
+    pages: Vec::new,
+    navigation: &[],
+    labels: form_labels::LABELS,
+    jobs: &[("port files", ports::start)],
+};

@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{HandlerResult, Message, PeerState};
 
-/// Path at which a node announces itself to the national platform and receives the directory.
+/// Path at which a node announces itself to the national platform.
 pub const PATH: &str = "/peer/v1/directory";
 /// Path of connectivity probes.
 pub const PROBE_PATH: &str = "/peer/v1/probe";
@@ -70,11 +70,11 @@ pub(super) async fn announce(
     let change = DirectoryChange::Announced(province, number, message.read::<Announcement>()?);
     let known =
         context.replica.read_linearizable(|state| state.directory().clone()).await.map_err(RequestError::from)?;
-    let Some(new) = known.changed(&change) else { return Ok(Json(known).into_response()) };
+    let Some(new) = known.changed(&change) else { return Ok(().into_response()) };
     directory_changes.admit(province, context.env.clock.monotonic())?;
     mpss_core::topology::audit_directory(&context, format!("node:{province}/{number}"), &known, &new).await?;
     context.propose(&CallerRequest::without_id(message.caller), Command::ChangeDirectory(Box::new(change))).await?;
-    Ok(Json(new).into_response())
+    Ok(().into_response())
 }
 
 /// Imports the root CA's revocation list (PEM). Any province may send it, because it is signed and only a newer list is

@@ -22,7 +22,10 @@
 //! | `GET /peer/v1/positions/{day}` | get net positions from the national platform | positions, `null` |
 //! | `POST /peer/v1/certificates` | have the national platform countersign | a signature |
 //! | `POST /peer/v1/statistics` | report business statistics to the national platform | sums |
-//! | `POST /peer/v1/policies` | send the national platform's published policies to a province | a receipt |
+//! | `POST /peer/v1/publications` | send the national platform's publications to a province | its report |
+//! | `POST /peer/v1/occupied-blocks` | check a number plan before its approval | the blocks with subscribers |
+//! | `POST /peer/v1/custody-account` | confirm a published account with its owner | the account |
+//! | `POST /peer/v1/nation` | get the condition of all groups from the national platform | the groups |
 //!
 //! Under mutual TLS, `serving` and the issuer of every id must be the province of the client certificate; otherwise the
 //! response is 403 `not_your_province`.
@@ -48,6 +51,7 @@ use mpss_core::caller::{AuthMethod, Caller, CallerIdentity};
 use mpss_core::context::Context;
 use mpss_core::disputes::{CHARGEBACKS_PATH, DISPUTES_PATH};
 use mpss_core::home::{Home, IncomingPrize};
+use mpss_core::nation::{BLOCKS_PATH, CUSTODY_PATH, STATUS_PATH, UPDATE_PATH};
 use mpss_core::request_error::RequestError;
 use mpss_core::self_service::messages::{OFFERS_PATH, ORDERS_PATH, SMS_PATH};
 use mpss_core::staff::checkpoints;
@@ -76,6 +80,7 @@ use mpss_routing::wire::{
 use mpss_runtime::NodeName;
 use mpss_secrets::code_digits::CodeDigits;
 use mpss_secrets::password::PaymentPassword;
+use mpss_secrets::password::authorization::PayerProof;
 use mpss_secrets::password_encryption::{Binding, PasswordDecryptError};
 use mpss_secrets::sp_digest::scoped_to;
 use serde::Deserialize;
@@ -89,7 +94,7 @@ pub mod directory;
 mod disputes;
 pub mod forwarded;
 pub mod members;
-mod policies;
+mod nation;
 pub mod postings;
 mod self_service;
 mod signature;
@@ -150,7 +155,10 @@ pub fn router(context: Context, home: Home) -> (Router, InFlight) {
         (directory::REVOCATIONS_PATH, Method::POST),
         (directory::PATH, Method::POST),
         (directory::PROBE_PATH, Method::POST),
-        (wire::POLICIES_PATH, Method::POST),
+        (UPDATE_PATH, Method::POST),
+        (BLOCKS_PATH, Method::POST),
+        (CUSTODY_PATH, Method::POST),
+        (STATUS_PATH, Method::POST),
     ];
     let in_flight = InFlight::new(settings.requests_in_flight_max);
     let guard = Guard(Arc::new(GuardConfig {
@@ -193,7 +201,10 @@ pub fn router(context: Context, home: Home) -> (Router, InFlight) {
         .route(directory::REVOCATIONS_PATH, post(directory::import_list))
         .route(directory::PATH, post(directory::announce))
         .route(directory::PROBE_PATH, post(directory::probe))
-        .route(wire::POLICIES_PATH, post(policies::receive))
+        .route(UPDATE_PATH, post(nation::update))
+        .route(BLOCKS_PATH, post(nation::occupied_blocks))
+        .route(CUSTODY_PATH, post(nation::custody_account))
+        .route(STATUS_PATH, post(nation::status))
         .fallback(|| async { Problem::new(ErrorCode::UnknownRoute) })
         .method_not_allowed_fallback(|| async { Problem::new(ErrorCode::MethodNotAllowed) })
         .layer(guard)
@@ -225,7 +236,7 @@ impl FromRequest<PeerState> for Message {
         let id = params.iter().next().map_or_else(String::new, |(_, value)| value.to_owned());
         let bytes_max = match parts.uri.path() {
             certify::PATH => certify::BYTES_MAX,
-            wire::POLICIES_PATH => policies::BYTES_MAX,
+            UPDATE_PATH | BLOCKS_PATH => mpss_core::nation::MESSAGE_BYTES_MAX,
             _ => MESSAGE_BYTES_MAX,
         };
         let limits = BodyLimits { bytes_max, timeout: peer.body_timeout };
@@ -349,8 +360,18 @@ async fn pay(State(peer): State<PeerState>, mut message: Message) -> HandlerResu
     let span = tracing::Span::current();
     span.record("order_id", tracing::field::display(pay.order));
     span.record("payment_id", tracing::field::display(pay.payment));
+    let has_proof = request.encrypted_password.is_some() || request.authorization.is_some();
+    let binding = Binding {
+        home: peer.context.province,
+        serving,
+        payment: pay.payment,
+        order: pay.order,
+        msisdn: pay.msisdn,
+        amount: pay.amount,
+    };
+    let proof = || peer.proof(request.encrypted_password.as_ref(), request.authorization.as_deref(), &binding);
     if let Some(confirmation) = &request.confirmation {
-        if request.encrypted_password.is_some() || request.payment_code.is_some() || request.bill.is_some() {
+        if has_proof || request.payment_code.is_some() || request.bill.is_some() {
             let detail = "cannot be combined with encrypted_password, payment_code or bill";
             return Err(Problem::field(ErrorCode::ConflictingFields, "confirmation", detail));
         }
@@ -371,16 +392,13 @@ async fn pay(State(peer): State<PeerState>, mut message: Message) -> HandlerResu
                     "required without payment_code, bill or confirmation",
                 )
             };
-            let password = peer.password(request.encrypted_password.as_ref().ok_or_else(missing)?, &pay)?;
-            peer.home.pay(message.caller, pay, password).await
+            peer.home.pay(message.caller, pay, proof()?.ok_or_else(missing)?).await
         }
         (None, Some(bill)) => {
             let customer = bill.customer.as_deref().map(|digits| bill_customer(serving, digits)).transpose()?;
-            let password =
-                request.encrypted_password.as_ref().map(|encrypted| peer.password(encrypted, &pay)).transpose()?;
-            peer.home.pay_for_bill(message.caller, pay, customer, password).await
+            peer.home.pay_for_bill(message.caller, pay, customer, proof()?).await
         }
-        (Some(_), bill) if request.encrypted_password.is_some() || bill.is_some() => {
+        (Some(_), bill) if has_proof || bill.is_some() => {
             let detail = "cannot be combined with encrypted_password or bill";
             return Err(Problem::field(ErrorCode::ConflictingFields, "payment_code", detail));
         }
@@ -419,9 +437,14 @@ async fn code_owner(State(peer): State<PeerState>, message: Message) -> HandlerR
 /// Counts an order that was repeated in another province as a password attempt.
 async fn count_replay(State(peer): State<PeerState>, message: Message) -> HandlerResult {
     let request: wire::ReplayMessage = message.read()?;
-    message.serving(&request.serving)?;
+    let serving = message.serving(&request.serving)?;
     let msisdn = field::msisdn("msisdn", &request.msisdn)?;
-    let result = peer.home.count_replay(message.caller, msisdn, request.matches).await;
+    let binding = Binding::of_replay(peer.context.province, serving, msisdn);
+    let matches = match peer.proof(request.encrypted_password.as_ref(), request.authorization.as_deref(), &binding)? {
+        Some(proof) => peer.home.is_right(&proof, msisdn, serving).await?,
+        None => request.matches,
+    };
+    let result = peer.home.count_replay(message.caller, msisdn, matches).await;
     Ok(encoded(&peer.response(result)?))
 }
 
@@ -535,17 +558,26 @@ async fn encryption_key(State(peer): State<PeerState>) -> HandlerResult {
 }
 
 impl PeerState {
-    /// Decrypts the password of a payment.
-    fn password(&self, encrypted: &EncryptedPasswordMessage, pay: &PayRequest) -> Result<PaymentPassword, Problem> {
-        let binding = Binding {
-            home: self.context.province,
-            serving: pay.serving,
-            payment: pay.payment,
-            order: pay.order,
-            msisdn: pay.msisdn,
-            amount: pay.amount,
-        };
-        self.context.password_keys.decrypt(encrypted, &binding).map_err(|error| match error {
+    /// Returns the proof in a message, if it has one.
+    fn proof(
+        &self,
+        password: Option<&EncryptedPasswordMessage>,
+        authorization: Option<&str>,
+        binding: &Binding,
+    ) -> Result<Option<PayerProof>, Problem> {
+        match (password, authorization) {
+            (Some(_), Some(_)) => Err(Problem::field(
+                ErrorCode::ConflictingFields,
+                "authorization",
+                "cannot be combined with encrypted_password",
+            )),
+            (Some(encrypted), None) => Ok(Some(self.password(encrypted, binding)?.into())),
+            (None, text) => Ok(text.map(|text| PayerProof::Authorization(text.to_owned()))),
+        }
+    }
+
+    fn password(&self, encrypted: &EncryptedPasswordMessage, binding: &Binding) -> Result<PaymentPassword, Problem> {
+        self.context.password_keys.decrypt(encrypted, binding).map_err(|error| match error {
             // Not applied, and retryable: another node of this province may have the key.
             PasswordDecryptError::KeyUnknown(_) => Problem::from(RequestError::EncryptionKey(error.to_string())),
             PasswordDecryptError::WrongBinding => {

@@ -14,6 +14,7 @@ use mpss_domain::{Channel, Money, Msisdn, ProductCode, ProvinceId, Refusal, Repl
 use mpss_http::Problem;
 use mpss_http::validation::field;
 use mpss_routing::wire::refusal_to_wire;
+use mpss_secrets::password::authorization::PayerProof;
 use sha2::{Digest, Sha256};
 use zeroize::Zeroizing;
 
@@ -63,7 +64,7 @@ pub(super) async fn order(State(peer): State<PeerState>, message: Message) -> Ha
             .as_deref()
             .map(|kind| field::parse_as::<mpss_values::AccountKind>("account_kind", kind))
             .transpose()?,
-        password: field::password("payment_password", &Zeroizing::new(request.payment_password))?,
+        proof: PayerProof::Authorization(request.authorization),
         channel: field::choice("channel", &request.channel, &CHANNELS)?,
         received_in: field::province("received_in", &request.received_in)?,
     };

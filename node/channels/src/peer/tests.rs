@@ -16,7 +16,7 @@ use super::*;
 mod accounting;
 mod batch;
 mod disputes;
-mod policies;
+mod nation;
 mod self_service;
 
 struct TestPeer {

@@ -10,6 +10,7 @@ mod ca;
 mod clearing;
 mod init;
 pub(super) mod machine;
+pub(super) mod numbers;
 pub(super) mod operation;
 pub(super) mod policy;
 mod read_file;

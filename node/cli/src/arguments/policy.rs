@@ -9,7 +9,7 @@ use clap::Subcommand;
 pub enum PolicySubcommand {
     /// Print the active policy as commented TOML: mpss policy show > policy.toml
     ///
-    /// Lists the scheduled changes on standard error, and at the national platform the provinces that are behind.
+    /// Lists the scheduled changes on standard error, including the national ones that this province can decline.
     Show {
         /// Print a policy that ships with MPSS instead, offline
         #[arg(long, value_name = "NAME", value_parser = ["china-telecom", "payment-institution"])]

@@ -6,6 +6,7 @@ use clap::{Args, Subcommand};
 use jiff::Timestamp;
 use mpss_domain::ProvinceId;
 
+use super::numbers::NumbersSubcommand;
 use super::policy::PolicySubcommand;
 use super::sales::{AccountSubcommand, ApprovalSubcommand, ProductSubcommand, SpSubcommand};
 
@@ -122,6 +123,15 @@ pub enum StaffSubcommand {
         /// The action
         #[command(subcommand)]
         action: PolicySubcommand,
+    },
+    /// Check and install a number plan, and import ported numbers
+    Numbers {
+        /// The common options
+        #[command(flatten)]
+        options: StaffArguments,
+        /// The action
+        #[command(subcommand)]
+        action: NumbersSubcommand,
     },
     /// As a channel: open and top up a subscriber's account, and buy
     #[command(subcommand)]

@@ -17,6 +17,7 @@ pub(super) fn problems(report: &Report, lag_max: u64) -> Vec<String> {
         let responding: Vec<_> = group.iter().filter(|node| node.error.is_none()).collect();
         problems.extend(group_problems(&group[0].province, &responding, lag_max));
     }
+    problems.extend(crate::nation::problems(&report.nation));
     for other in &report.provinces {
         let province = &other.province;
         if other.reachable == Some(false) {

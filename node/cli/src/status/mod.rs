@@ -1,4 +1,4 @@
-//! `mpss status`: the health of a group and its nation. It uses only requests that need no quorum.
+//! `mpss status`: the health of a group and its nation. The group needs no quorum for it.
 
 use std::time::{Duration, Instant};
 
@@ -71,6 +71,8 @@ fn print(
     printer.set_json(arguments.json);
     printer.record("nodes", &report.nodes);
     printer.record("provinces", &report.provinces);
+    printer.record("nation", &report.nation);
+    printer.record("go_live", &report.go_live);
     printer.record("alarms", &report.alarms);
     printer.record("problems", problems);
     printer.record("warnings", &warnings);

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use mpss_client::{AlarmInfo, AlarmState, AlarmsResponse, Client, ClientError, Response, StorageResponse, endpoints};
+use mpss_client::{GoLiveChecklist, NationStatus};
 use serde::Serialize;
 
 use crate::arguments::StatusArguments;
@@ -18,6 +19,10 @@ pub(super) struct Report {
     pub(super) nodes: Vec<NodeStatus>,
     /// The other provinces; empty without `--nation`.
     pub(super) provinces: Vec<ProvinceStatus>,
+    /// The condition of all groups; empty in a province without `--nation`.
+    pub(super) nation: NationStatus,
+    /// What each group lacks for going live.
+    pub(super) go_live: BTreeMap<String, GoLiveChecklist>,
     /// The alarms that are not cleared.
     pub(super) alarms: Vec<AlarmInfo>,
     /// Failed requests that belong to no row.
@@ -126,6 +131,17 @@ pub(super) async fn poll(arguments: &StatusArguments, target: &Target) -> Report
         });
         let (nodes, alarms) = tokio::join!(join_all(nodes), open_alarms(client, via, timeout));
         report.nodes.extend(nodes);
+        if let Ok(checklist) = read_body(client.send_once(via, &endpoints::go_live()).await) {
+            report.go_live.insert(province.clone(), checklist);
+        }
+        // A rolling restart of the platform waits for its own nodes, not for every province.
+        let is_at_platform = province == "00" && arguments.wait.is_none();
+        if (arguments.nation || is_at_platform) && report.nation.groups.is_empty() {
+            match read_body(client.send_once(via, &endpoints::nation()).await) {
+                Ok(nation) => report.nation = nation,
+                Err(error) => report.errors.push(format!("cannot read the condition of the provinces: {error}")),
+            }
+        }
         match alarms {
             Ok(alarms) => report.alarms.extend(alarms),
             Err(error) => report.unread_alarms.push(format!("province {province}: cannot read the alarms: {error}")),

@@ -31,6 +31,7 @@ pub(super) fn print(report: &Report, warnings: &[String], problems: &[String], p
         }
         printer.table(&table);
     }
+    crate::nation::print(&report.nation, printer);
     if !report.provinces.is_empty() {
         let mut table = Table::new(&["province", "link", "nodes"].map(|name| (name, Align::Left)));
         for province in &report.provinces {
@@ -53,6 +54,12 @@ pub(super) fn print(report: &Report, warnings: &[String], problems: &[String], p
         }
         printer.line("");
         printer.table(&table);
+    }
+    for (province, checklist) in report.go_live.iter().filter(|(_, checklist)| !checklist.missing.is_empty()) {
+        printer.line(format!("\n  Before {province} goes live:"));
+        for item in &checklist.missing {
+            printer.line(format!("  - {}", item.description));
+        }
     }
     for (mark, paint, messages) in [('!', Paint::Warning, warnings), ('✗', Paint::Error, problems)] {
         for message in messages {

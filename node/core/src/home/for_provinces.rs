@@ -8,7 +8,7 @@ use mpss_domain::{
     AccountKind, AwardId, Command, Money, Msisdn, OrderId, Outcome, PasswordCheck, PaymentId, RefundId, Reply,
     ReversalId, TransferId,
 };
-use mpss_secrets::password::PaymentPassword;
+use mpss_secrets::password::authorization::PayerProof;
 
 use super::Home;
 use super::password_check::{Owner, propose_verified};
@@ -38,24 +38,26 @@ impl Home {
     ///
     /// # Errors
     /// [`RequestError`] if the request is refused or cannot be committed.
-    pub async fn pay(
-        &self,
-        caller: Caller,
-        pay_request: PayRequest,
-        password: PaymentPassword,
-    ) -> Result<Reply, RequestError> {
+    pub async fn pay(&self, caller: Caller, pay_request: PayRequest, proof: PayerProof) -> Result<Reply, RequestError> {
         // `apply` decides whether this is the home province and whether the payment is a duplicate, so a retry gets the
         // original reply even if the number plan has changed.
         let build =
             |check: PasswordCheck| Command::Pay(Box::new(PayRequest { password_check: check, ..pay_request.clone() }));
-        let reply = propose_verified(
-            &self.context,
-            &CallerRequest::without_id(caller),
-            Owner::Number(pay_request.msisdn),
-            password,
-            build,
-        )
-        .await?;
+        let reply = match proof {
+            PayerProof::Password(password) => {
+                propose_verified(
+                    &self.context,
+                    &CallerRequest::without_id(caller),
+                    Owner::Number(pay_request.msisdn),
+                    password,
+                    build,
+                )
+                .await?
+            }
+            PayerProof::Authorization(text) => {
+                Box::pin(self.pay_authorized(caller, pay_request.clone(), &text)).await?
+            }
+        };
         match reply.outcome {
             Outcome::PaymentPending(account) => self.await_rail(pay_request.payment, account, reply).await,
             _ => Ok(reply),
@@ -71,27 +73,15 @@ impl Home {
         caller: Caller,
         pay_request: PayRequest,
         customer: Option<BillCustomer>,
-        password: Option<PaymentPassword>,
+        proof: Option<PayerProof>,
     ) -> Result<Reply, RequestError> {
-        let (msisdn, payment) = (pay_request.msisdn, pay_request.payment);
-        let without_password = password.is_none();
-        let build = |check: PasswordCheck| {
-            let kind = PaymentKind::Bill { customer, without_password };
-            Command::Pay(Box::new(PayRequest { password_check: check, kind, ..pay_request.clone() }))
-        };
-        let reply = match password {
-            Some(password) => {
-                propose_verified(
-                    &self.context,
-                    &CallerRequest::without_id(caller),
-                    Owner::Number(msisdn),
-                    password,
-                    build,
-                )
-                .await?
-            }
-            None => self.propose(CallerRequest::without_id(caller), build(pay_request.password_check)).await?,
-        };
+        let payment = pay_request.payment;
+        let pay_request =
+            PayRequest { kind: PaymentKind::Bill { customer, without_password: proof.is_none() }, ..pay_request };
+        if let Some(proof) = proof {
+            return self.pay(caller, pay_request, proof).await;
+        }
+        let reply = self.propose(CallerRequest::without_id(caller), Command::Pay(Box::new(pay_request))).await?;
         match reply.outcome {
             Outcome::PaymentPending(account) => self.await_rail(payment, account, reply).await,
             _ => Ok(reply),

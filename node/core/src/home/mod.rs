@@ -26,6 +26,7 @@ use crate::context::Context;
 use crate::request_error::{RequestError, accepted};
 use crate::wait_for_state::wait_for_state;
 
+mod authorization;
 mod bank_balance;
 mod bank_top_ups;
 mod binding_requests;
@@ -545,14 +546,12 @@ impl Home {
     /// # Errors
     /// [`RequestError::Unavailable`] until the first number plan is active.
     fn home_of(&self, msisdn: Msisdn) -> Result<(ProvinceId, u64), RequestError> {
-        let wall = LogTime(self.context.env.clock.wall_ms());
         self.context.replica.read(|state| {
             let plan = state.plan();
             if plan.epoch == 0 {
                 return Err(RequestError::Unavailable("no number plan is installed yet".into()));
             }
-            let number_info = plan.home_of(msisdn, state.now().max(wall));
-            Ok((number_info.map_or(self.context.province, |number_info| number_info.home), plan.epoch))
+            Ok((plan.home_of(msisdn).unwrap_or(self.context.province), plan.epoch))
         })
     }
 

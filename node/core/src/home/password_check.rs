@@ -28,10 +28,10 @@ pub(crate) async fn propose_verified(
     password: PaymentPassword,
     build: impl Fn(PasswordCheck) -> Command + Send + Sync,
 ) -> Result<Reply, RequestError> {
-    let mut bound = PasswordRequest::new(context, request.clone(), owner, Some(&password));
+    let mut bound = PasswordRequest::new(context, request.clone(), owner, Some(&password.clone().into()));
     loop {
         let result = propose_bound(context, &bound.request, owner, password.clone(), &build).await;
-        if bound.is_final(context, &result).await? {
+        if bound.is_final(context, &result, None).await? {
             return result;
         }
     }
@@ -59,7 +59,11 @@ pub(crate) async fn propose_bound(
     accepted(context.propose(request, build(check)).await?)
 }
 
-fn verify(context: &Context, owner: Owner, password: &PaymentPassword) -> Result<PasswordCheck, RequestError> {
+pub(super) fn verify(
+    context: &Context,
+    owner: Owner,
+    password: &PaymentPassword,
+) -> Result<PasswordCheck, RequestError> {
     // Clone the subscriber, so that the tag is not computed while `apply` is blocked.
     let (msisdn, subscriber) = context.replica.read(|state| {
         let msisdn = match owner {

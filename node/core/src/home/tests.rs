@@ -2,12 +2,15 @@
 
 #![allow(clippy::unwrap_used, reason = "tests")]
 
+use mpss_domain::base::ids::IssuedId;
 use mpss_domain::orders::pay_request::PayRequest;
 use mpss_domain::{AccountKind, AccountSelector, Command, CommandEnvelope, Money, OrderId, Outcome, Refusal, command};
+use mpss_secrets::password::authorization::PayerProof;
 
 use super::password_check::{Owner, propose_verified};
 use super::*;
 use crate::caller::Caller;
+use crate::test_province::sichuan;
 use crate::test_province::{TEST_PASSWORD, TestNode, guangdong, local, opening, password, purchase, range, visitor};
 
 fn refused<T: std::fmt::Debug>(result: Result<T, RequestError>) -> Refusal {
@@ -151,13 +154,13 @@ async fn payment_for_another_province_is_verified_here_and_idempotent() {
         }
     };
     let (first, second) = (params(1), params(2));
-    let wrong = node.home.pay(Caller::ANONYMOUS, first.clone(), password("111112")).await;
+    let wrong = node.home.pay(Caller::ANONYMOUS, first.clone(), password("111112").into()).await;
     assert_eq!(refused(wrong), Refusal::WrongPassword);
-    let right = node.home.pay(Caller::ANONYMOUS, first, password(TEST_PASSWORD)).await;
+    let right = node.home.pay(Caller::ANONYMOUS, first, password(TEST_PASSWORD).into()).await;
     assert_eq!(refused(right), Refusal::WrongPassword, "a payment id is decided once");
     for _ in 0..2 {
         assert!(matches!(
-            node.home.pay(Caller::ANONYMOUS, second.clone(), password(TEST_PASSWORD)).await.unwrap().outcome,
+            node.home.pay(Caller::ANONYMOUS, second.clone(), password(TEST_PASSWORD).into()).await.unwrap().outcome,
             Outcome::Paid(_)
         ));
     }
@@ -216,4 +219,49 @@ async fn home_province_follows_the_active_number_plan() {
     node.install_plan(2, vec![range(1_330_000, 44)]).await;
     assert_eq!(node.home.home_of(visitor(1)).unwrap(), (guangdong(), 2));
     assert_eq!(node.home.home_of(local(1)).unwrap(), (guangdong(), 2), "routed locally, refused by apply");
+}
+
+#[tokio::test(start_paused = true)]
+async fn authorization_allows_one_payment_of_its_amount_to_its_province() {
+    let node = TestNode::start().await;
+    let account = node.open(local(1), Money::yuan(100)).await;
+    let authorize = async |digits: &str, serving| {
+        node.home.authorize(7, local(1), &password(digits), serving, Some(Money::yuan(2))).await.unwrap()
+    };
+    let now = node.context.replica.read(mpss_domain::State::now);
+    let pay = async |serial: u16, yuan: i64, text: &str| {
+        let request = mpss_domain::command::PayRequest {
+            payment: mpss_domain::PaymentId::issue(now, sichuan(), serial),
+            order: mpss_domain::OrderId::issue(now, sichuan(), serial),
+            serving: sichuan(),
+            msisdn: local(1),
+            epoch: 1,
+            scope: mpss_domain::Scope::Roaming,
+            location: sichuan(),
+            account: mpss_domain::AccountSelector::Default,
+            amount: Money::yuan(yuan),
+            title: "tea".to_owned(),
+            password_check: mpss_domain::PasswordCheck { verifier_version: 1, matches: true },
+            kind: mpss_domain::command::PaymentKind::Plain,
+        };
+        match node.home.pay(Caller::ANONYMOUS, request, PayerProof::Authorization(text.to_owned())).await {
+            Ok(_) => "paid",
+            Err(RequestError::Refused { refusal, .. }) => refusal.code(),
+            Err(RequestError::Malformed { .. }) => "invalid",
+            Err(other) => panic!("{other}"),
+        }
+    };
+    assert_eq!(pay(1, 2, &authorize("111112", sichuan()).await).await, "wrong_password");
+    assert_eq!(pay(2, 2, &authorize(TEST_PASSWORD, ProvinceId::NATIONAL).await).await, "invalid");
+    let text = authorize(TEST_PASSWORD, sichuan()).await;
+    assert_eq!(pay(2, 3, &text).await, "invalid");
+    assert_eq!(pay(2, 3, &text.replacen("200.", "300.", 1)).await, "invalid");
+    assert_eq!([pay(2, 2, &text).await, pay(2, 2, &text).await], ["paid"; 2]);
+
+    // A seller gains nothing by making the buyer retry.
+    let of_retry = authorize(TEST_PASSWORD, sichuan()).await;
+    assert_ne!(of_retry, text);
+    assert_eq!(pay(3, 2, &authorize("111112", sichuan()).await).await, "invalid", "no uncounted guess");
+    assert_eq!([pay(3, 2, &text).await, pay(3, 2, &of_retry).await], ["invalid"; 2]);
+    assert_eq!(node.context.replica.read(|state| state.account(account).unwrap().available), Money::yuan(98));
 }

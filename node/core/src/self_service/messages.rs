@@ -51,8 +51,8 @@ pub struct OrderMessage {
     pub amount_fen: i64,
     /// The kind of account to debit; absent for the default account.
     pub account_kind: Option<String>,
-    /// The buyer's payment password.
-    pub payment_password: String,
+    /// The home province's authorization of the payment.
+    pub authorization: String,
     /// `sms` or `ivr`.
     pub channel: String,
     /// Code of the province that first received the request.

@@ -5,8 +5,8 @@ use mpss_domain::accounts::{Language, Tier};
 use mpss_domain::command::{AcceptCoverage, LeaveCoverage};
 use mpss_domain::sms::reply::SmsReply;
 use mpss_domain::{
-    AccountId, AccountKind, AccountSelector, AccountStatus, BusinessDay, Channel, Command, LogTime, Money, Msisdn,
-    Outcome, ProductCode, ProvinceId, Refusal, Reply, State,
+    AccountId, AccountKind, AccountSelector, AccountStatus, BusinessDay, Channel, Command, Money, Msisdn, Outcome,
+    ProductCode, ProvinceId, Refusal, Reply, State,
 };
 use mpss_secrets::card_cipher::CardPin;
 use mpss_secrets::password::PaymentPassword;
@@ -128,8 +128,16 @@ impl SelfService {
             Operation::Offer { product } => return self.offer(msisdn, product).await,
             Operation::Buy { kind, product, quantity, amount, password } => {
                 let Requester { channel, received_in, .. } = by;
-                let order =
-                    OrderByProductCode { msisdn, product, quantity, amount, kind, password, channel, received_in };
+                let order = OrderByProductCode {
+                    msisdn,
+                    product,
+                    quantity,
+                    amount,
+                    kind,
+                    proof: password.into(),
+                    channel,
+                    received_in,
+                };
                 return self.buy(request, order).await;
             }
             // A card is bound by the bank, or requested through a channel in which its number can be entered.
@@ -294,11 +302,10 @@ impl SelfService {
     }
 }
 
-/// Returns the home province of one of this operator's numbers, by this replica's number plan.
+/// Returns the home province of a number, unless this replica knows that it is not one of this operator's.
 #[must_use]
 pub fn home_province(context: &Context, msisdn: Msisdn) -> Option<ProvinceId> {
-    let wall = LogTime(context.env.clock.wall_ms());
-    context.replica.read(|state| state.plan().home_of(msisdn, state.now().max(wall)).ok().map(|found| found.home))
+    context.replica.read(|state| state.home_of(msisdn).ok())
 }
 
 /// Returns the reply to a request that has no outcome in this province's log.

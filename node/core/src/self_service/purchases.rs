@@ -9,7 +9,7 @@ use mpss_domain::{
     State,
 };
 use mpss_runtime::BoxFuture;
-use mpss_secrets::password::PaymentPassword;
+use mpss_secrets::password::authorization::PayerProof;
 
 use super::messages::{MessageResult, OFFERS_PATH, ORDERS_PATH, OfferMessage, OrderMessage, send};
 use super::{OperationResult, SelfService, done};
@@ -33,8 +33,8 @@ pub struct OrderByProductCode {
     pub amount: Money,
     /// The account to debit; `None` for the default account.
     pub kind: Option<AccountKind>,
-    /// The buyer's payment password.
-    pub password: PaymentPassword,
+    /// The buyer's password in the home province, and its authorization in any other.
+    pub proof: PayerProof,
     /// SMS or voice.
     pub channel: Channel,
     /// The province that first received the request.
@@ -78,14 +78,14 @@ impl SelfService {
         order: OrderByProductCode,
     ) -> BoxFuture<'_, Result<Reply, RequestError>> {
         Box::pin(async move {
-            let OrderByProductCode { msisdn, product, quantity, amount, kind, password, channel, received_in } = order;
+            let OrderByProductCode { msisdn, product, quantity, amount, kind, proof, channel, received_in } = order;
             let found = self.context.replica.read_linearizable(move |state| state.product_by_code(product)).await?;
             let params = PlaceOrder {
                 msisdn,
                 product: found.ok_or(RequestError::refused(Refusal::ProductNotFound))?,
                 quantity,
                 account: kind.map_or(AccountSelector::Default, AccountSelector::Kind),
-                password: Some(password),
+                password: Some(proof),
                 channel,
                 location: Location::unclaimed(received_in),
                 kind: OrderKind::Quoted(amount),
@@ -132,13 +132,20 @@ impl SelfService {
         if serving == self.context.province {
             return self.sell(request, order).await.map(OperationResult::Applied);
         }
+        let key = request.id.expect("an SMS or a step of a call has a request id").key;
+        let authorization = match order.proof {
+            PayerProof::Password(password) => {
+                self.home.authorize(key, order.msisdn, &password, serving, Some(order.amount)).await?
+            }
+            PayerProof::Authorization(text) => text,
+        };
         let message = OrderMessage {
             offer: OfferMessage { msisdn: order.msisdn.to_string(), product_code: order.product.to_string() },
-            request_id: format!("{:032x}", request.id.expect("an SMS or a step of a call has a request id").key),
+            request_id: format!("{key:032x}"),
             quantity: order.quantity,
             amount_fen: order.amount.as_fen(),
             account_kind: order.kind.map(|kind| kind.name().to_owned()),
-            payment_password: order.password.reveal().to_owned(),
+            authorization,
             channel: order.channel.name().to_owned(),
             received_in: order.received_in.to_string(),
         };

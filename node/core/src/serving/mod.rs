@@ -18,11 +18,11 @@ use mpss_domain::fulfilment::shipping::Recipient;
 use mpss_domain::orders::ReversalReason;
 use mpss_domain::orders::confirmation::ConfirmationRequest;
 use mpss_domain::{
-    AccountSelector, Channel, Command, LogTime, Money, Msisdn, OrderId, Outcome, PasswordCheck, ProductId, ProvinceId,
-    Purchase, Refusal, Reply,
+    AccountSelector, Channel, Command, Money, Msisdn, OrderId, Outcome, PasswordCheck, ProductId, ProvinceId, Purchase,
+    Refusal, Reply,
 };
 use mpss_routing::Route;
-use mpss_secrets::password::PaymentPassword;
+use mpss_secrets::password::authorization::PayerProof;
 
 use crate::caller::CallerRequest;
 use crate::context::Context;
@@ -72,8 +72,8 @@ pub struct PlaceOrder {
     pub quantity: u32,
     /// The account to debit.
     pub account: AccountSelector,
-    /// The buyer's payment password. `None` for a bill paid without one, and for a purchase confirmed by SMS.
-    pub password: Option<PaymentPassword>,
+    /// The buyer's password, or its authorization. `None` for a bill paid without one, and for a purchase confirmed by SMS.
+    pub password: Option<PayerProof>,
     /// The channel of the request.
     pub channel: Channel,
     /// The location of the request.
@@ -107,7 +107,7 @@ struct PasswordInput {
     /// `true` if no password was given: a bill paid without one, or a purchase confirmed by SMS.
     is_absent: bool,
     /// The payment password, until it is sent to the home province.
-    password: Option<PaymentPassword>,
+    password: Option<PayerProof>,
 }
 
 /// Route of a purchase by this replica's number plan.
@@ -140,7 +140,7 @@ impl Serving {
             PasswordRequest::new(&self.context, request, Owner::Number(params.msisdn), input.password.as_ref());
         loop {
             let result = self.route_and_place(&bound.request, &mut params, &mut input).await;
-            let is_final = bound.is_final(&self.context, &result).await;
+            let is_final = bound.is_final(&self.context, &result, input.password.as_ref()).await;
             let result = match is_final {
                 Ok(true) => result,
                 Ok(false) => continue,
@@ -230,7 +230,9 @@ impl Serving {
         }
         if home == self.context.province {
             let placed = match &input.password {
-                Some(password) => {
+                // Only another province gets an authorization, so the two have different number plans.
+                Some(PayerProof::Authorization(_)) => return Err(RequestError::refused(Refusal::NotHome)),
+                Some(PayerProof::Password(password)) => {
                     let build = |check| build(Some(check));
                     let owner = Owner::Number(msisdn);
                     propose_bound(&self.context, request, owner, password.clone(), build).await?
@@ -245,16 +247,21 @@ impl Serving {
         }
         let slot = self.payment_slot(home)?;
         // Fetch the key before recording anything: without it the payment could not be sent.
-        let home_key = match input.is_absent {
-            true => None,
-            false => Some(self.key_for_request(request, home).await?),
+        let home_key = match input.password {
+            Some(PayerProof::Password(_)) => self.key_for_request(request, home).await?,
+            _ => None,
         };
         let placed = self.propose(request, build(None)).await?;
-        let proof = match (input.password.take(), home_key) {
-            (Some(password), Some(key)) => PayerCredential::Password(password, key, home),
-            (_, None) => PayerCredential::Bill,
+        let proof = match input.password.take() {
+            Some(PayerProof::Password(password)) => PayerCredential::Password(password, home_key, home),
+            Some(PayerProof::Authorization(text)) => {
+                // It is no secret, and a repeated request is checked with it.
+                input.password = Some(PayerProof::Authorization(text.clone()));
+                PayerCredential::Authorization(text)
+            }
+            None if input.is_absent => PayerCredential::Bill,
             // An earlier attempt has sent the password, and the leader resolves its payment.
-            (None, Some(_)) => return Ok(placed),
+            None => return Ok(placed),
         };
         match placed.outcome {
             Outcome::Order(order) => self.request_payment(order, placed, proof, presence, slot).await,
@@ -269,21 +276,20 @@ impl Serving {
     /// Finds the buyer's home province by this replica's number plan.
     fn resolve_route(&self, params: &PlaceOrder) -> Result<OrderRoute, RequestError> {
         let here = self.context.province;
-        let wall = LogTime(self.context.env.clock.wall_ms());
         self.context.replica.read(|state| {
-            let (plan, at) = (state.plan(), state.now().max(wall));
+            let plan = state.plan();
             if plan.epoch == 0 {
                 return Err(RequestError::Unavailable("no number plan is installed yet".into()));
             }
             let scope = state.product(params.product).map(|product| product.terms().scope);
-            let route = scope
-                .map(|scope| mpss_routing::route(plan, at, params.msisdn, here, scope, params.location.unverified()));
+            let route =
+                scope.map(|scope| mpss_routing::route(plan, params.msisdn, here, scope, params.location.unverified()));
             Ok(match route {
                 Some(Ok(Route::Local { epoch })) => OrderRoute { home: here, epoch, name: "local" },
                 Some(Ok(Route::Roaming { home, epoch })) => OrderRoute { home, epoch, name: "roaming" },
                 Some(Ok(Route::National { home, epoch })) => OrderRoute { home, epoch, name: "national" },
                 Some(Err(_)) | None => {
-                    let home = plan.home_of(params.msisdn, at).map_or(here, |number_info| number_info.home);
+                    let home = plan.home_of(params.msisdn).unwrap_or(here);
                     OrderRoute { home, epoch: plan.epoch, name: "refused" }
                 }
             })

@@ -50,6 +50,8 @@ const PAYMENTS_PER_PLACE: usize = 4;
 pub(super) enum PayerCredential {
     /// The payment password, the key of the home province if it is available, and that province.
     Password(PaymentPassword, Option<HomeKey>, ProvinceId),
+    /// The home province's authorization.
+    Authorization(String),
     /// A one-time code.
     Code(CodeDigits),
     /// No credential: a bill paid without a password.
@@ -109,6 +111,10 @@ impl Serving {
                     }
                     PayerCredential::Code(code) => {
                         message.payment_code = Some(code.reveal().to_owned());
+                        true
+                    }
+                    PayerCredential::Authorization(text) => {
+                        message.authorization = Some(text.clone());
                         true
                     }
                     PayerCredential::Bill => true,
@@ -246,6 +252,7 @@ fn message(state: &State, order: &Order) -> Option<PaymentMessage> {
         amount_fen: order.amount.as_fen(),
         title: state.terms_of(order)?.title.clone(),
         encrypted_password: None,
+        authorization: None,
         payment_code: None,
         bill: state.bill_of(order.id).map(|bill| BillMessage { customer: bill.customer.map(hex) }),
         confirmation: None,

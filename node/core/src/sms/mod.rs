@@ -108,7 +108,12 @@ impl SmsCommands {
         content: &str,
     ) -> Result<Reply, RequestError> {
         let here = self.context.province;
-        if received_in == here || home_province(&self.context, from) != Some(here) {
+        let home = self.context.replica.read(|state| state.home_of(from));
+        // Only this province can tell a stranger, who gets no reply.
+        if home == Err(Refusal::ForeignOperator) {
+            return Ok(done(&self.context, false));
+        }
+        if received_in == here || home != Ok(here) {
             return Err(RequestError::refused(Refusal::NotHome));
         }
         self.context.replica.read(|state| state.check_connected(received_in)).map_err(RequestError::refused)?;

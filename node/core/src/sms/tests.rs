@@ -521,7 +521,12 @@ async fn failed_order_in_another_province_is_reported_and_keeps_its_id() {
     node.peers.behave(HomeFaults::Responds);
     node.send_sms(me, "DG 5100011 3 739164").await;
     let orders = node.peers.records().messages;
-    assert_eq!((orders.len(), &orders[0]), (2, &orders[1]), "a redelivery is the same order");
+    assert!(orders.iter().all(|order| !order.to_string().contains("\"739164\"")), "{orders:?}");
+    assert_eq!(
+        (orders.len(), &orders[0]["request_id"]),
+        (2, &orders[1]["request_id"]),
+        "a redelivery is the same order"
+    );
 }
 
 #[tokio::test(start_paused = true)]

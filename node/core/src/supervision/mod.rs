@@ -9,7 +9,7 @@
 //!     ├── SmsRelay                 outbound SMS; or
 //!     │   SmsDispatcher            outbound SMS with delivery receipts, and inbound SMS
 //!     ├── Worker                   accounting: matcher, day-end close, digests and push of CDR files; each `LeaderJob`
-//!     ├── ProductPuller            replicates national products; only in provinces
+//!     ├── Worker                   the nation: publications, custody accounts, national customer codes
 //!     ├── Checkpointer             signs audit log checkpoints; only with `audit.key`
 //!     └── WebhookDispatcher        queues webhook notifications by SP
 //!         └── WebhookSender[sp]    delivers to one SP, so that a slow SP delays no other
@@ -33,7 +33,6 @@ use ractor::{Actor, ActorRef, SpawnErr};
 
 use crate::actors::leadership::LeadershipTerm;
 use crate::effect_worker::EffectWorker;
-use crate::national_products_puller::ProductPuller;
 use crate::outbox::sms_dispatcher::SmsDispatcher;
 use crate::outbox::sms_relay::SmsRelay;
 use crate::outbox::webhook_dispatcher::WebhookDispatcher;
@@ -115,10 +114,7 @@ fn leader_children(context: &Context, external: &ExternalSystems, leadership: &L
     };
     let mut children = vec![effects, sms, webhooks];
     children.extend(crate::accounting::leader_workers(context, leadership));
-    if !context.province.is_national() {
-        let (context, leadership) = (context.clone(), leadership.clone());
-        children.push(Child::new("product puller", move || (ProductPuller, (context.clone(), leadership.clone()))));
-    }
+    children.extend(crate::nation::leader_workers(context));
     if !context.settings.audit.key.is_empty() {
         let (context, leadership) = (context.clone(), leadership.clone());
         children.push(Child::new("checkpointer", move || (Checkpointer, (context.clone(), leadership.clone()))));

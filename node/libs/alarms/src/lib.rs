@@ -14,6 +14,7 @@
 mod api;
 pub mod conditions;
 mod health;
+pub mod nation;
 mod report;
 pub mod runbook;
 mod table;

@@ -26,9 +26,6 @@ pub struct Topology {
     /// The disconnections that this province or the national platform has made. A link to a disconnected province stays
     /// up, because accepted business still finishes.
     pub disconnections: Vec<TopologyDisconnection>,
-    /// At the national platform, the provinces that do not copy its directory. Its disconnections do not reach them, so
-    /// their staff must disconnect too. Empty in a province.
-    pub provinces_without_directory: Vec<values::ProvinceId>,
 }
 
 /// A decision to start no new business with a province.
@@ -170,7 +167,6 @@ impl Topology {
             nodes,
             links,
             disconnections: Vec::new(),
-            provinces_without_directory: Vec::new(),
         }
     }
 }

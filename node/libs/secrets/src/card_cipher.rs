@@ -24,6 +24,7 @@ use mpss_domain::fulfilment::pin_cards::card::CardNumber;
 use mpss_domain::fulfilment::shipping::Recipient;
 use mpss_domain::machine::reencrypt::SecretLocation;
 use mpss_domain::rails::recharge::RechargeCard;
+use mpss_domain::sps::admission::SettlementAccount;
 use mpss_domain::{AccountId, Msisdn, ProductId, SpId};
 use mpss_runtime::Random;
 use sha2::Sha256;
@@ -188,6 +189,19 @@ impl CardCipher {
     #[must_use]
     pub fn encrypt_bank_account(&self, sp_name: &str, number: &str, random: &dyn Random) -> EncryptedBankAccount {
         EncryptedBankAccount::new(self.encrypt(&settlement_account_aad(sp_name), number.as_bytes(), random))
+    }
+
+    /// Returns a bank account with its number encrypted for `holder`.
+    #[must_use]
+    pub fn settlement_account(
+        &self,
+        holder: &str,
+        bank: String,
+        number: &str,
+        random: &dyn Random,
+    ) -> SettlementAccount {
+        let last_four = number.chars().skip(number.chars().count().saturating_sub(4)).collect();
+        SettlementAccount { bank, last_four, number: self.encrypt_bank_account(holder, number, random) }
     }
 
     /// Decrypts the number of an SP's settlement account.

@@ -5,6 +5,8 @@
 //! module only compares: the result, match or not, is proposed with the request, and `State::apply` counts failures and
 //! locks the password. See `docs/decisions/0201-payment-password.md`.
 
+pub mod authorization;
+
 use std::sync::Arc;
 
 use hmac::{Hmac, KeyInit, Mac};

@@ -18,6 +18,7 @@ use hpke::kem::X25519HkdfSha256;
 use hpke::rand_core::{TryCryptoRng, TryRng};
 use hpke::{Deserializable, Kem as _, OpModeR, OpModeS, Serializable};
 use mpss_config::PasswordEncryptionSettings;
+use mpss_domain::base::ids::IssuedId;
 use mpss_domain::{Money, Msisdn, OrderId, PaymentId, ProvinceId};
 use mpss_routing::wire::{EncryptedPasswordMessage, EncryptionKeyMessage};
 use mpss_runtime::Random;
@@ -59,6 +60,19 @@ pub struct Binding {
 }
 
 impl Binding {
+    /// Returns the binding of a password that is only compared for a repeated order. No payment has it.
+    #[must_use]
+    pub fn of_replay(home: ProvinceId, serving: ProvinceId, msisdn: Msisdn) -> Self {
+        Self {
+            home,
+            serving,
+            payment: PaymentId::from_bits(0),
+            order: OrderId::from_bits(0),
+            msisdn,
+            amount: Money::fen(-1),
+        }
+    }
+
     /// Encodes the associated data. No part contains a newline, so the encoding is unambiguous.
     fn bytes(&self) -> Vec<u8> {
         let Self { home, serving, payment, order, msisdn, amount } = self;

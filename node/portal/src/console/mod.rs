@@ -13,6 +13,7 @@ mod audit;
 mod changes;
 mod cluster;
 mod credentials;
+mod groups;
 mod health;
 mod merchants;
 mod nation;

@@ -5,6 +5,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use mpss_accounting::pages::{days, positions};
+use mpss_client::StatisticsResponse;
 use mpss_client::approvals::ApprovalResponse;
 use mpss_client::{LinkHealth, Request, TopologyDisconnection};
 use mpss_domain::staff::Permission;
@@ -16,13 +17,14 @@ use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{DAYS, NATION, PENDING_APPROVALS};
 
 use super::health::{Group, link_status};
-use super::sales;
+use super::{groups, sales};
 
 /// Number of flows in the table beside the map.
 const FLOWS_MAX: usize = 10;
 /// The operations of this page.
 const DISCONNECT: &str = "disconnect_province";
 const CONNECT: &str = "connect_province";
+const REMOVE: &str = "remove_province";
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
     let console = Console::open(&request, Permission::GroupRead).await?;
@@ -42,7 +44,9 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
         tab(lang.t("昨天", "Yesterday"), console.days_ago(1)),
     ]);
 
-    page.operation_buttons(&[DISCONNECT], &[]);
+    if request.can(Permission::ProvinceDisconnect) {
+        page.quiet_button(lang.t("断开省际连接", "Disconnect a province"), format!("/operations/{DISCONNECT}"));
+    }
     let mut approvals: Vec<ApprovalResponse> = Vec::new();
     if !console.state.own_disconnections().is_empty() {
         approvals = Box::pin(request.api().call(Request::at("GET", &["approvals"]))).await.unwrap_or_default();
@@ -50,6 +54,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     add_disconnections(&console, &mut page, &approvals);
 
     let flows = flows(&mut page, day).await;
+    let nation = groups::read(&mut page).await;
     let group = request.or_error_page(Group::read(&request).await)?;
     let reported = group.leading().into_iter().flat_map(|health| &health.provinces);
     let links: BTreeMap<ProvinceId, &LinkHealth> =
@@ -57,8 +62,10 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     let sum = |is_wanted: &dyn Fn(&Flow) -> bool| {
         Cell::fen(flows.iter().filter(|flow| is_wanted(flow)).map(|flow| flow.fen).sum())
     };
-    let down = links.values().filter(|link| link.is_up == Some(false)).count();
-    let reachable = Cell::count(format!("{} / {}", links.len() - down, links.len())).highlighted(down > 0);
+    let is_down =
+        |province| links[&province].is_up == Some(false) || groups::colour(&nation, province) == Some(LinkState::Down);
+    let down = links.keys().filter(|province| is_down(**province)).count();
+    let working = Cell::count(format!("{} / {}", links.len() - down, links.len())).highlighted(down > 0);
     let roaming = if here.is_national() {
         vec![(lang.t("省际漫游成交", "Roaming sales"), sum(&|flow| !flow.serving.is_national()))]
     } else {
@@ -71,14 +78,14 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
         ]
     };
     let national = (lang.t("全国性业务成交", "National products"), sum(&|flow| flow.serving.is_national()));
-    page.figures(roaming.into_iter().chain([national, (lang.t("连接正常", "Links up"), reachable)]).collect());
+    page.figures(roaming.into_iter().chain([national, (lang.t("运行正常", "Working"), working)]).collect());
 
     let state = |province| match links.get(&province) {
         _ if province == here => LinkState::Own,
         _ if console.state.own_disconnections().contains_key(&province) => LinkState::Disconnected,
         Some(_) if console.state.check_connected(province).is_err() => LinkState::Disconnected,
         Some(link) if link.is_up == Some(false) => LinkState::Down,
-        Some(_) => LinkState::Up,
+        Some(_) => groups::colour(&nation, province).unwrap_or(LinkState::Up),
         None => LinkState::NotConnected,
     };
     let total = flows.iter().map(|flow| flow.fen).sum();
@@ -96,32 +103,79 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
             );
         });
     });
+    groups::add_table(&mut page, &nation);
     add_provinces(&console, &mut page, &links);
     Ok(page.render(None))
 }
 
+/// Adds the national platform's overview: the nation's sales, its last close, the map, and what needs attention.
+pub(super) async fn add_overview(console: &Console<'_>, page: &mut PageBuilder<'_>) {
+    let lang = console.lang;
+    let nation = groups::read(page).await;
+    let sold = sales_between(page, console.today(), "nation").await;
+    if let Some(sold) = &sold {
+        page.figures(sales::key_figures(lang, Some(&sold.total)));
+    }
+    let mut figures = vec![
+        (lang.t("运行正常的省份", "Provinces working"), groups::share(&nation, |group| !group.failing)),
+        (
+            lang.t("数据已同步的省份", "Provinces up to date"),
+            groups::share(&nation, |group| group.publication == nation.publication),
+        ),
+    ];
+    if let Some(day) = console.state.days().last().map(|day| day.cut.day) {
+        let certified =
+            groups::share(&nation, |group| group.certified_day.as_deref() >= Some(day.to_string().as_str()));
+        figures.push((lang.t("已轧账的省份", "Provinces certified"), certified.caption(day.to_string())));
+        if let Some(netting) = console.state.netting(day).filter(|_| console.request.can(Permission::DayRead)) {
+            let all = console.state.province_records().keys().map(|province| positions::net(&netting.pairs, *province));
+            let net = Cell::yuan(all.filter(|net| net.is_positive()).sum::<Money>()).caption(day.to_string());
+            figures.push((lang.t("省际清算净额", "Net clearing"), net.link(format!("{DAYS}/{day}"))));
+        }
+    }
+    page.figures(figures);
+    let state = |province| groups::colour(&nation, province).unwrap_or(LinkState::NotConnected);
+    let flows = largest_first(sold.as_slice());
+    page.columns(|page| {
+        page.map(ProvinceMap::new(lang, state, &flows[..flows.len().min(FLOWS_MAX)]));
+        groups::add_attention(page, &nation);
+    });
+}
+
 /// Returns the sales between different provinces on `day`, largest first.
 async fn flows(page: &mut PageBuilder<'_>, day: BusinessDay) -> Vec<Flow> {
-    let request = page.request;
-    let day = day.to_string();
-    let mut flows = Vec::new();
-    let areas: &[&str] = if request.portal.province().is_national() { &["nation"] } else { &["province", "away"] };
+    let areas: &[&str] = if page.request.portal.province().is_national() { &["nation"] } else { &["province", "away"] };
+    let mut sold = Vec::new();
     for area in areas {
-        let query = [("rows", "home"), ("columns", "serving"), ("to", &day), ("area", area)];
-        let Some(statistics) = sales::read(page, &query).await else { break };
-        if !statistics.missing_provinces.is_empty() {
-            let missing: Vec<_> = statistics.missing_provinces.iter().map(|code| request.province_name(code)).collect();
-            let missing = missing.join(request.t("、", ", "));
-            page.warning(&request.t(
-                format!("以下省份未响应，其销售未计入：{missing}。"),
-                format!("Sales in {missing} are missing: no response."),
-            ));
-        }
-        flows.extend(statistics.cells.iter().filter_map(|cell| {
-            let [home, serving] = &cell.keys[..] else { return None };
-            Some(Flow { home: home.parse().ok()?, serving: serving.parse().ok()?, fen: sales::amount(&cell.figures) })
-        }));
+        let Some(statistics) = sales_between(page, day, area).await else { break };
+        sold.push(statistics);
     }
+    largest_first(&sold)
+}
+
+/// Returns the sales of `area` by home and serving province, and warns of the provinces that are missing.
+async fn sales_between(page: &mut PageBuilder<'_>, day: BusinessDay, area: &str) -> Option<StatisticsResponse> {
+    let request = page.request;
+    let statistics =
+        sales::read(page, &[("rows", "home"), ("columns", "serving"), ("to", &day.to_string()), ("area", area)])
+            .await?;
+    if !statistics.missing_provinces.is_empty() {
+        let missing: Vec<_> = statistics.missing_provinces.iter().map(|code| request.province_name(code)).collect();
+        let missing = missing.join(request.t("、", ", "));
+        page.warning(&request.t(
+            format!("以下省份未响应，其销售未计入：{missing}。"),
+            format!("Sales in {missing} are missing: no response."),
+        ));
+    }
+    Some(statistics)
+}
+
+fn largest_first(sold: &[StatisticsResponse]) -> Vec<Flow> {
+    let flows = sold.iter().flat_map(|statistics| &statistics.cells).filter_map(|cell| {
+        let [home, serving] = &cell.keys[..] else { return None };
+        Some(Flow { home: home.parse().ok()?, serving: serving.parse().ok()?, fen: sales::amount(&cell.figures) })
+    });
+    let mut flows: Vec<_> = flows.collect();
     flows.retain(|flow| flow.home != flow.serving && flow.fen > 0);
     flows.sort_by_key(|flow| Reverse(flow.fen));
     flows
@@ -134,6 +188,14 @@ fn action(page: &PageBuilder<'_>, operation: &str, province: &str) -> Cell {
         (
             lang.t("恢复连接", "Connect"),
             lang.t("须经另一人复核后生效。", "This takes effect when a checker approves it."),
+        )
+    } else if operation == REMOVE {
+        (
+            lang.t("退网", "Remove"),
+            lang.t(
+                "复核通过后，各平台不再访问该省，未完成的退款和清算随之停止。",
+                "After a checker's approval, no group calls this province, so its open refunds and clearing stop.",
+            ),
         )
     } else if request.portal.province().is_national() {
         let consequence = lang.t(
@@ -164,21 +226,6 @@ fn add_disconnections(console: &Console<'_>, page: &mut PageBuilder<'_>, approva
         page.warning(lang.t(
             "全国平台已断开本省，所有新的省际业务均被拒绝，省内业务不受影响。",
             "The national platform has disconnected this province. All new business with other provinces is refused; local business continues.",
-        ));
-    }
-    if !all.is_empty() && portal.province().is_national() && !portal.settings().nation.has_directory() {
-        page.warning(lang.t(
-            "未启用省际目录（nation.directory），断开仅对全国性业务生效。请通知各省自行断开。",
-            "The directory is off (nation.directory), so a disconnection stops only national products. Ask each province to disconnect too.",
-        ));
-    }
-    let unreached = console.state.provinces_without_directory();
-    if !unreached.is_empty() && portal.settings().nation.has_directory() {
-        let names: Vec<_> = unreached.iter().map(|code| format!("{code} {}", province_name(lang, *code))).collect();
-        let names = names.join(lang.t("、", ", "));
-        page.warning(&lang.t(
-            format!("以下省份未同步省际目录（nation.directory），全国平台的断开决定对其不生效，须通知其自行断开：{names}。"),
-            format!("A disconnection made here does not reach {names}, which do not copy the directory (nation.directory). Ask their staff to disconnect too."),
         ));
     }
     let mut table = Table::new(lang.t(
@@ -263,11 +310,13 @@ fn add_provinces(console: &Console<'_>, page: &mut PageBuilder<'_>, links: &BTre
             Err(_) => Cell::badge(lang.t("已断开", "Disconnected"), Tone::Bad),
         };
         let is_offered = province != here && !console.state.own_disconnections().contains_key(&province);
-        let button = if is_offered { action(page, DISCONNECT, &province.to_string()) } else { Cell::default() };
+        let operation =
+            if is_offered { Some(DISCONNECT) } else { (here.is_national() && province != here).then_some(REMOVE) };
+        let button = operation.map(|operation| action(page, operation, &province.to_string())).unwrap_or_default();
         let cells = [name].into_iter().chain(link).chain(close(province).unwrap_or_default());
         table.row(cells.chain([business]).chain(may_disconnect.then_some(button)));
     }
-    page.section(lang.t("各省状态", "Provinces"), table);
+    page.section(lang.t("链路与清算", "Links and clearing"), table);
     if !here.is_national() && last.is_some() {
         page.hint(&lang.t(
             format!("净额为负表示{own_name}应付该省；{own_name}一行为合计。"),

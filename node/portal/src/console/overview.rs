@@ -15,7 +15,7 @@ use mpss_pages::routes::{APPLICATIONS, CLUSTER, HOME, MERCHANT_REVIEWS, PENDING_
 
 use super::cluster::node_name;
 use super::health::Group;
-use super::sales;
+use super::{nation, sales};
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
     request.require_staff(Permission::ProductRead)?;
@@ -27,7 +27,13 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
         request.or_error_page(request.api().call(Request::at("GET", &["approvals"])).await)?;
     let tasks = own_tasks(&console, approvals.iter().filter(|approval| approval.refusal.is_none()).count());
     let group = if request.can(Permission::GroupRead) { Group::read(&request).await.ok() } else { None };
-    let sold = sales::add_figures_of_province(&mut page, console.now()).await;
+    let sold = if request.portal.province().is_national() && request.can(Permission::GroupRead) {
+        Box::pin(nation::add_overview(&console, &mut page)).await;
+        None
+    } else {
+        sales::add_figures_of_province(&mut page, console.now()).await
+    };
+    let checklist = if group.is_some() { Box::pin(request.api().call(endpoints::go_live())).await.ok() } else { None };
     let topology = if group.is_some() { Box::pin(request.api().call(endpoints::topology())).await.ok() } else { None };
     page.columns(|page| {
         page.panel(lang.t("我的待办", "My tasks"), None, |page| match tasks.is_empty() {
@@ -43,6 +49,13 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
             page.panel(lang.t("集群", "Cluster"), Some(CLUSTER.to_owned()), |page| page.list(replicas.collect()));
         }
     });
+    if let Some(checklist) = checklist.filter(|checklist| !checklist.missing.is_empty()) {
+        let items = checklist
+            .missing
+            .iter()
+            .map(|item| (Cell::text(lang.t(&item.description_zh, &item.description)), Cell::default()));
+        page.panel(lang.t("上线前待完成", "Before going live"), None, |page| page.list(items.collect()));
+    }
     if let Some(sold) = sold {
         sales::add_charts_of_province(&mut page, sold);
     }

@@ -1,6 +1,8 @@
 //! The number plan and the policies.
 
 use mpss_client::Request;
+use mpss_domain::ProvinceId;
+use mpss_domain::number_plan::Blocks;
 use mpss_domain::staff::Permission;
 use mpss_pages::builder::{Cell, Form, PageBuilder, Tab, Table};
 use mpss_pages::console::Console;
@@ -27,13 +29,22 @@ pub(super) async fn number_plan(request: PageRequest) -> PageResult {
     let lang = console.lang;
     let plan = console.state.plan();
     let mut page = PageBuilder::named(&request, NUMBER_PLAN);
-    page.operation_buttons(&["install_number_plan", "port_number"], &[("epoch", &(plan.epoch + 1).to_string())]);
+    let operations: &[&str] = if request.portal.province().is_national() {
+        &["install_number_plan", "check_number_plan"]
+    } else if console.state.follows_platform() {
+        &["upload_port_file"]
+    } else {
+        &["install_number_plan", "upload_port_file"]
+    };
+    page.operation_buttons(operations, &[("epoch", &(plan.epoch + 1).to_string())]);
     page.figures(vec![
         (console.t("版本", "Version"), Cell::count(plan.epoch)),
         (console.t("号段", "Ranges"), Cell::count(plan.ranges.len())),
-        (console.t("携号转网号码", "Ported numbers"), Cell::count(plan.ported.len())),
+        (console.t("携号转网号码", "Ported numbers"), Cell::count(console.state.ported_numbers())),
     ]);
     changes::add_last(&mut page, "number_plan", "number-plan").await;
+    add_kept_blocks(&console, &mut page);
+    add_port_files(&console, &mut page);
     page.form(Form::search(&request, NUMBER_PLAN, console.t("号码前缀或省份", "Number prefix or province")));
     // The seven-digit prefixes that begin with the digits of the query.
     let digits: String = request.query.get("q").chars().take(7).collect();
@@ -58,6 +69,54 @@ pub(super) async fn number_plan(request: PageRequest) -> PageResult {
     });
     page.table_or(table, console.t("没有符合条件的号段。", "No matching ranges."));
     Ok(page.render(None))
+}
+
+/// Adds the blocks that the last plan has not moved, if there are any.
+fn add_kept_blocks(console: &Console<'_>, page: &mut PageBuilder<'_>) {
+    const SHOWN_MAX: usize = 20;
+    let lang = console.lang;
+    let mut table =
+        Table::new(lang.t(["归属省", "原因", "数量", "号段"], ["Home province", "Reason", "Count", "Blocks"]));
+    for province in ProvinceId::ALL.into_iter().filter_map(ProvinceId::new) {
+        let waiting = console.state.handover(province).map_or(&[][..], |handover| &handover.blocks);
+        let lists = [
+            (lang.t("仍有用户，保留原归属", "They have subscribers"), console.state.kept_blocks(province)),
+            (lang.t("等待迁出", "The handover is in progress"), waiting),
+        ];
+        for (reason, list) in lists.into_iter().filter(|(_, list)| !list.is_empty()) {
+            let shown = list
+                .iter()
+                .take(SHOWN_MAX)
+                .map(ToString::to_string)
+                .chain((list.len() > SHOWN_MAX).then(|| "…".to_owned()));
+            let shown = shown.collect::<Vec<_>>().join(", ");
+            table.row([
+                Cell::text(province_name(lang, province)),
+                Cell::text(reason),
+                Cell::count(Blocks::count(list)),
+                Cell::text(shown),
+            ]);
+        }
+    }
+    page.section(lang.t("未迁移的号段", "Blocks that have not moved"), table);
+}
+
+/// Adds the newest port files with their progress, if there are any.
+fn add_port_files(console: &Console<'_>, page: &mut PageBuilder<'_>) {
+    let lang = console.lang;
+    let rows = console.state.port_files().iter().rev().take(5).map(|file| {
+        [
+            Cell::time(file.imported_at),
+            Cell::count(file.summary.ports),
+            Cell::count(file.cursor),
+            Cell::count(file.closed),
+        ]
+    });
+    let table = Table::new(lang.t(
+        ["复核时间", "本省号码", "已处理", "携出销户"],
+        ["Approved", "Numbers", "Processed", "Subscribers who left"],
+    ));
+    page.section(lang.t("携号转网文件", "Port files"), table.with_rows(rows));
 }
 
 pub(super) async fn policies(request: PageRequest) -> PageResult {

@@ -100,7 +100,7 @@ fn find<'a>(statistics: &'a StatisticsResponse, row: &str) -> Option<&'a Figures
     statistics.row_totals.iter().find(|group| group.keys == [row]).map(|group| &group.figures)
 }
 
-fn key_figures(lang: Lang, today: Option<&Figures>) -> Vec<(&'static str, Cell)> {
+pub(super) fn key_figures(lang: Lang, today: Option<&Figures>) -> Vec<(&'static str, Cell)> {
     let (orders, rejected) = today.map_or((0, 0), |today| (today.orders, today.rejected));
     let returned = today.map_or(0, |today| today.refunded.0 + today.reversed.0);
     let rate = (1_000 * orders).checked_div(orders + rejected).map(|rate| format!("{}.{}%", rate / 10, rate % 10));

@@ -36,6 +36,7 @@ async fn create_order(request: &PageRequest, number: &str) -> Result<(u64, Strin
         msisdn: number.as_str().into(),
         product_id: request.id().into(),
         quantity,
+        price: request.form.non_empty("price").map(Into::into),
         account_id: None,
         account_kind: request.form.non_empty("account_kind").map(Into::into),
         payment_password: request.form.non_empty("payment_password").filter(|_| !confirm_by_sms).map(Into::into),

@@ -27,6 +27,8 @@ struct HomePage {
     wallet: Option<AccountResponse>,
     /// Home province of a roaming subscriber.
     roaming_from: Option<String>,
+    /// The other province in which a subscriber of this one is now.
+    roaming_in: Option<String>,
     products: ListPage<CatalogueProduct>,
     /// True if the products exceed one page.
     many: bool,
@@ -79,6 +81,8 @@ pub(super) async fn show(request: PageRequest) -> Response {
     let here = request.portal.province().into();
     let home = catalogue.as_ref().map(|catalogue| &catalogue.home_province).filter(|home| **home != here);
     let roaming_from = home.map(|home| request.province_name(home));
+    let visited = catalogue.as_ref().map(|catalogue| &catalogue.location).filter(|location| **location != here);
+    let roaming_in = visited.map(|location| request.province_name(location));
     let complete = catalogue.as_ref().is_none_or(|catalogue| catalogue.complete);
     let products = catalogue.map(|catalogue| catalogue.products).unwrap_or_default();
     let many = products.len() > ROWS;
@@ -87,6 +91,7 @@ pub(super) async fn show(request: PageRequest) -> Response {
     let q = request.query.get("q").to_owned();
     let status = if guest || p.error.is_none() { status } else { StatusCode::OK };
     let is_agreement_due = agreement::is_due(&request);
-    let page = HomePage { p, number, guest, wallet, roaming_from, products, many, q, complete, is_agreement_due };
+    let page =
+        HomePage { p, number, guest, wallet, roaming_from, roaming_in, products, many, q, complete, is_agreement_due };
     request.render(status, &page)
 }

@@ -29,6 +29,7 @@ pub(super) fn start(context: &Context, peers: Arc<HttpPeers>, tls: NodeTls) -> T
 async fn apply_directory(context: &Context, peers: &HttpPeers, tls: &NodeTls) {
     loop {
         let mut provinces = peers.provinces();
+        context.replica.read(|state| provinces.retain(|province, _| !state.directory().is_removed(*province)));
         provinces.extend(context.peer_urls());
         if provinces != peers.provinces() {
             tracing::info!(provinces = provinces.len(), "a new directory is active");
@@ -87,7 +88,7 @@ async fn announce(context: &Context, tls: &NodeTls) -> Result<(), Box<dyn Error 
         if reply.status != 200 {
             return Err(format!("the national platform responded with status {}", reply.status).into());
         }
-        if leads { vec![DirectoryChange::Copied(serde_json::from_slice(&reply.body)?)] } else { Vec::new() }
+        Vec::new()
     };
     for change in changes {
         let Some(new) = known.changed(&change) else { continue };

@@ -5,10 +5,12 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use metrics::{counter, gauge};
+use mpss_alarms::nation::NationStatus;
 use mpss_alarms::{AlarmState, NodeHealth};
 use mpss_cluster::Replica;
 use mpss_core::actors::tasks::Task;
 use mpss_core::context::Context;
+use mpss_domain::LogTime;
 use mpss_domain::State;
 
 /// Minimum interval between samples.
@@ -79,6 +81,7 @@ fn sample_storage(replica: &Replica) {
 /// Records the series that exist only for one scrape, so that those of a cleared alarm or a removed link disappear.
 pub(super) fn record_scraped(context: &Context) {
     record_health(&context.alarms.health());
+    record_nation(context);
     gauge!("mpss_draining").set(u8::from(context.drain.since_ms().is_some()));
     for alarm in context.alarms.open().iter() {
         let name = &alarm.name;
@@ -99,6 +102,23 @@ pub(super) fn record_scraped(context: &Context) {
             counter!("mpss_ledger_turnover_fen_total", "account" => account.to_owned(), "side" => side)
                 .absolute(u64::try_from(fen).unwrap_or(u64::MAX));
         }
+    }
+}
+
+fn record_nation(context: &Context) {
+    // Without a leader the records grow old, and would show a failed province as healthy.
+    if !context.replica.contact().has_leader {
+        return;
+    }
+    let now = LogTime(context.env.clock.wall_ms());
+    let nation = context.replica.read(|state| NationStatus::of(state, now));
+    for group in &nation.groups {
+        let peer = group.province.to_string();
+        gauge!("mpss_province_failing", "peer" => peer.clone(), "condition" => group.condition.name().to_owned())
+            .set(u8::from(group.failing));
+        gauge!("mpss_province_nodes_up", "peer" => peer.clone()).set(group.nodes_up);
+        gauge!("mpss_province_publications_behind", "peer" => peer)
+            .set(nation.publication.saturating_sub(group.publication) as f64);
     }
 }
 

@@ -6,24 +6,20 @@ use mpss_cluster::Role;
 use mpss_config::Settings;
 use mpss_core::context::Context;
 use mpss_domain::{Command, CommandEnvelope, NumberPlan};
-use mpss_routing::{national_plan, parse_plan_bytes, parse_portability_bytes};
+use mpss_routing::{national_plan, parse_plan_bytes};
 
 use super::NodeError;
 
 /// Backoff after a failed proposal.
 const RETRY_BACKOFF: Duration = Duration::from_millis(500);
 
-/// Loads the configured plan, or else the built-in national one, with the numbers ported to other operators.
+/// Loads the configured plan, or else the built-in national one.
 pub(super) async fn initial_plan(settings: &Settings) -> Result<NumberPlan, NodeError> {
     let named = &settings.number_plan;
-    let mut plan = match read("number_plan.file", &named.file).await? {
+    Ok(match read("number_plan.file", &named.file).await? {
         Some(text) => parse_plan_bytes(&text, named.epoch)?,
         None => NumberPlan { epoch: named.epoch, ..national_plan() },
-    };
-    if let Some(text) = read("number_plan.portability_file", &named.portability_file).await? {
-        plan.ported = parse_portability_bytes(&text, &plan).map_err(NodeError::Portability)?;
-    }
-    Ok(plan)
+    })
 }
 
 async fn read(setting: &'static str, path: &str) -> Result<Option<Vec<u8>>, NodeError> {
@@ -48,7 +44,7 @@ async fn install(context: Context, plan: NumberPlan) {
             return;
         }
         if leads {
-            let command = Command::InstallNumberPlan(Box::new(plan.clone()));
+            let command = Command::InstallNumberPlan(Box::new(plan.clone().into()));
             match context.replica.propose(CommandEnvelope::internal(command)).await {
                 Ok(reply) => tracing::info!(epoch = plan.epoch, outcome = ?reply.outcome, "number plan proposed"),
                 Err(error) => {

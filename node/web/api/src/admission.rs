@@ -41,7 +41,5 @@ pub fn validate_document(document: &SpDocument) -> Result<Document, Problem> {
 
 /// Encrypts an account number for its holder. [`field::bank_account`] must have validated the number.
 pub fn encrypt_account(api: &ApiState, holder: &str, bank: String, number: &str) -> Result<SettlementAccount, Problem> {
-    let last_four = number[number.len() - 4..].to_owned();
-    let number = api.card_cipher()?.encrypt_bank_account(holder, number, &*api.context.env.random);
-    Ok(SettlementAccount { bank, last_four, number })
+    Ok(api.card_cipher()?.settlement_account(holder, bank, number, &*api.context.env.random))
 }

@@ -15,7 +15,7 @@ use mpss_core::sms::SmsCommands;
 use mpss_core::staff::StaffAuth;
 use mpss_domain::number_plan::NumberInfo;
 use mpss_domain::sps::admission::SettlementAccount;
-use mpss_domain::{Command, LogTime, Msisdn, Operator, ProvinceId, Reply};
+use mpss_domain::{Command, LogTime, Msisdn, ProvinceId, Reply};
 use mpss_http::admission::Admission;
 use mpss_http::in_flight::InFlight;
 use mpss_http::rate_limit::{RateLimiter, key_of};
@@ -30,7 +30,6 @@ use crate::change_index::ChangeIndex;
 use crate::custody_cache::CustodyCache;
 use crate::daily_sales::DailySalesCache;
 use crate::leader::LeaderLink;
-use crate::national_cache::NationalCache;
 
 /// A function that renders the body of `/metrics`.
 pub type MetricsText = Arc<dyn Fn() -> String + Send + Sync>;
@@ -95,7 +94,6 @@ pub struct ApiParts {
 
     /// The limits of the API.
     pub options: HttpOptions,
-    pub(crate) national_cache: NationalCache,
     /// The client for requests that only the leader can serve.
     pub leader: LeaderLink,
     /// Counts long-polling requests.
@@ -155,7 +153,6 @@ impl ApiState {
 
             home,
             serving,
-            national_cache: NationalCache::default(),
             leader: LeaderLink::new(context.nodes.clone(), options.request_timeout),
             waits: InFlight::new(WAITS_MAX),
             in_flight: InFlight::new(options.requests_in_flight_max).counted_in(context.alarms.requests().clone()),
@@ -213,19 +210,18 @@ impl ApiParts {
         province.filter(|province| *province != self.here())
     }
 
-    /// Returns the home province of one of our numbers, if it is another province. An unknown number or another
-    /// operator's is handled here, so that the refusal is stored under the idempotency key.
+    /// Returns the home province of a number, if it is another province. An unknown number is handled here, so
+    /// that the refusal is stored under the idempotency key.
     pub fn remote_home(&self, msisdn: Msisdn) -> Result<Option<ProvinceId>, Problem> {
-        let home = self.number_info(msisdn)?.filter(|number_info| number_info.operator == Operator::ChinaTelecom);
+        let home = self.number_info(msisdn)?;
         Ok(self.remote_province(home.map(|number_info| number_info.home)))
     }
 
     /// Looks up a number in the number plan. A number ported to another operator keeps its home province.
     pub fn number_info(&self, msisdn: Msisdn) -> Result<Option<NumberInfo>, Problem> {
-        let wall = self.wall_time();
         let number_info = self.context.replica.read(|state| {
             let plan = state.plan();
-            (plan.epoch > 0).then(|| plan.lookup(msisdn, state.now().max(wall)))
+            (plan.epoch > 0).then(|| plan.lookup(msisdn))
         });
         number_info.ok_or_else(|| Problem::detailed(ErrorCode::Unavailable, "no number plan is installed yet"))
     }

@@ -1,4 +1,5 @@
-//! Forwarding of a request to the province that owns its record. A request is forwarded unchanged and at most once.
+//! Forwarding of a request to the province that owns its record. A request is forwarded at most once, and unchanged
+//! except for a payment password that has reached its home province.
 
 use axum::body::Body;
 use axum::http::header::{
@@ -7,6 +8,7 @@ use axum::http::header::{
 use axum::http::{HeaderName, HeaderValue, StatusCode};
 use axum::response::Response;
 use mpss_core::request_error::RequestError;
+use mpss_domain::{Money, Msisdn};
 use mpss_domain::{ProvinceId, Refusal};
 use mpss_http::guard::is_write;
 use mpss_http::prefer::PREFER;
@@ -15,7 +17,9 @@ use mpss_http::response::LOG_INDEX;
 use mpss_http::trace::TRACEPARENT;
 use mpss_http::validation::request_id::IDEMPOTENCY_KEY;
 use mpss_http::{ErrorCode, Problem};
+use mpss_routing::wire::FORWARDED_AUTHORIZATION_HEADER;
 use mpss_routing::{PeerCall, PeerReply};
+use mpss_secrets::password::authorization::PayerProof;
 
 use crate::api_request::{ApiRequest, FORWARDED_CHANNEL, HandlerResult};
 use crate::api_state::ApiParts;
@@ -30,10 +34,56 @@ static RESPONSE_HEADERS: [HeaderName; 7] =
 const PASSIVE_TYPES: [&str; 5] =
     ["application/json", "application/problem+json", "application/x-ndjson", "text/csv", "text/plain"];
 
-/// Marks a request to a former home province, which must not forward it.
-pub static FORMER_HOME: HeaderName = HeaderName::from_static("mpss-former-home");
+/// Stands in for a password that stays at home, so that the request keeps its shape and its id. No subscriber can choose it.
+const WITHHELD_PASSWORD: &str = "000000";
+
+/// The parts of a purchase that its authorization covers.
+pub struct ForwardedPurchase {
+    /// The buyer.
+    pub msisdn: Msisdn,
+    /// The request's password, if it has one.
+    pub proof: Option<PayerProof>,
+    /// The total in fen, if the buyer has stated it.
+    pub amount: Option<Money>,
+}
+
+impl ApiRequest {
+    /// Returns the home province's authorization if the request has one, and otherwise the password of its body.
+    #[must_use]
+    pub fn proof_or(&self, password: PayerProof) -> PayerProof {
+        let text = self.headers().get(FORWARDED_AUTHORIZATION_HEADER).and_then(|value| value.to_str().ok());
+        text.map_or(password, |text| PayerProof::Authorization(text.to_owned()))
+    }
+}
 
 impl ApiParts {
+    /// Forwards a purchase to the seller's province. The buyer's home province replaces the password by an authorization.
+    ///
+    /// # Errors
+    /// Those of [`Self::send_to_province`]; also if this province has no quorum.
+    pub async fn send_purchase(
+        &self,
+        call: &ApiRequest,
+        to: ProvinceId,
+        purchase: ForwardedPurchase,
+    ) -> Result<PeerReply, Problem> {
+        if call.is_forwarded() {
+            return Err(Refusal::NotHome.into());
+        }
+        let mut peer_call = self.peer_call(call, to).await?;
+        if let Some(PayerProof::Password(password)) = purchase.proof
+            && self.remote_home(purchase.msisdn)?.is_none()
+        {
+            let mut body: serde_json::Map<String, serde_json::Value> = call.json()?;
+            body.insert("payment_password".to_owned(), WITHHELD_PASSWORD.into());
+            peer_call.body = serde_json::Value::from(body).to_string().into();
+            let key = call.request_id(call.key()?, &()).key;
+            let authorization =
+                self.serving.home().authorize(key, purchase.msisdn, &password, to, purchase.amount).await?;
+            peer_call.headers.push((FORWARDED_AUTHORIZATION_HEADER.to_owned(), authorization));
+        }
+        self.send(call, to, peer_call).await
+    }
     /// Forwards the request and returns the other province's response.
     ///
     /// A route whose path names the record declares `forward_by_id` instead. A handler calls this only if it needs the parsed
@@ -43,19 +93,18 @@ impl ApiParts {
             // The two provinces have different number plans. The caller retries.
             return Err(Refusal::NotHome.into());
         }
-        into_response(self.send_to_province(call, to, None).await?)
+        into_response(self.send_to_province(call, to).await?)
     }
 
-    /// Forwards the request, optionally with one more header, and returns the raw reply.
+    /// Forwards the request and returns the raw reply.
     ///
     /// # Errors
     /// Returns a problem if the caller is staff whose request cannot be delegated, or if the province does not respond.
-    pub async fn send_to_province(
-        &self,
-        call: &ApiRequest,
-        to: ProvinceId,
-        more: Option<(&str, &str)>,
-    ) -> Result<PeerReply, Problem> {
+    pub async fn send_to_province(&self, call: &ApiRequest, to: ProvinceId) -> Result<PeerReply, Problem> {
+        self.send(call, to, self.peer_call(call, to).await?).await
+    }
+
+    async fn peer_call(&self, call: &ApiRequest, to: ProvinceId) -> Result<PeerCall, Problem> {
         // The other province's log cannot check a credential of this one.
         self.context.confirm(&call.caller).await?;
         let caller = match call.staff_request() {
@@ -66,14 +115,16 @@ impl ApiParts {
             let value = call.headers().get(name)?.to_str().ok()?;
             Some((name.as_str().to_owned(), value.to_owned()))
         });
-        let more = more.map(|(name, value)| (name.to_owned(), value.to_owned()));
         let headers = headers.chain(call.channel_name().map(|name| (FORWARDED_CHANNEL.to_owned(), name)));
-        let peer_call = PeerCall {
+        Ok(PeerCall {
             method: call.method().as_str().to_owned(),
             path: call.target().to_owned(),
-            headers: headers.chain(more).chain(caller).collect(),
+            headers: headers.chain(caller).collect(),
             body: call.body.clone(),
-        };
+        })
+    }
+
+    async fn send(&self, call: &ApiRequest, to: ProvinceId, peer_call: PeerCall) -> Result<PeerReply, Problem> {
         match self.context.dispatch.forward(to, peer_call).await {
             Ok(reply) => Ok(reply),
             Err(error) if is_write(call.method()) => Err(RequestError::from(error).into()),

@@ -30,7 +30,6 @@ pub mod leader;
 pub mod line_results;
 pub mod merged_page;
 pub mod names;
-pub mod national_cache;
 pub mod opening;
 pub mod payees;
 pub mod route_table;

@@ -533,20 +533,6 @@ pub struct BindingRequestResponse {
     pub log_index: u64,
 }
 
-/// A number that was ported to another operator, or back.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = PortNumber)]
-pub struct PortNumberRequest {
-    /// The phone number.
-    pub msisdn: Input<PhoneNumber>,
-    /// The new operator.
-    pub operator: Input<Operator>,
-    /// Effective time; immediately when not given.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub from: Option<Input<Timestamp>>,
-}
-
 /// Home province and operator of a number.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[schema(as = NumberLookup)]

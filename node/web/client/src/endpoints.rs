@@ -85,12 +85,6 @@ pub fn install_number_plan(epoch: u64, csv: String) -> Request {
     Request::at("PUT", &["number-plan"]).query(&[("epoch", &epoch.to_string())]).body("text/csv", csv)
 }
 
-/// Records that a number is ported to `operator`, effective immediately.
-pub fn port_number(msisdn: &str, operator: &str) -> Request {
-    let body = PortNumberRequest { msisdn: msisdn.into(), operator: operator.into(), from: None };
-    Request::at("POST", &["number-plan", "portability"]).json(body)
-}
-
 /// Tops up an account by recharge card or bank card.
 pub fn top_up_by_card(account: &str, body: &TopUpRequest<'_>) -> Request<CardTopUpResponse> {
     Request::at("POST", &["accounts", account, "top-ups"]).json(body)
@@ -428,6 +422,16 @@ pub fn transfer_leadership(node: u64) -> Request {
 pub fn set_drained(node: u64, is_drained: bool) -> Request {
     let change = if is_drained { "drain" } else { "undrain" };
     change_members(&MembersRequest { change: change.into(), node: Some(node), ..MembersRequest::default() })
+}
+
+/// Reads the condition of all groups from the national platform.
+pub fn nation() -> Request<crate::NationStatus> {
+    Request::at("GET", &["nation"])
+}
+
+/// Lists what the node's group lacks for going live.
+pub fn go_live() -> Request<crate::GoLiveChecklist> {
+    Request::at("GET", &["go-live"])
 }
 
 /// Reads the nodes, sites and links of the node's province.

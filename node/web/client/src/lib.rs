@@ -17,6 +17,7 @@ pub mod corporate;
 pub mod endpoints;
 mod fulfilment;
 mod line_results;
+pub mod number_plan;
 mod orders;
 mod policies;
 mod products;
@@ -41,6 +42,7 @@ pub use client::{Client, ClientError};
 pub use cluster::*;
 pub use fulfilment::*;
 pub use line_results::*;
+pub use mpss_alarms::nation::{GoLiveChecklist, GoLiveItem, GroupStatus, NationStatus};
 pub use mpss_alarms::topology::{
     Topology, TopologyDisconnection, TopologyLink, TopologyLinkKind, TopologyNode, TopologySite, TopologyState,
 };

@@ -79,13 +79,12 @@ pub struct CatalogueResponse {
     pub home_province: ProvinceId,
     /// The province the subscriber is in now.
     pub location: ProvinceId,
-    /// Available products: this province's, then national ones.
+    /// Available products: those of a visited province, then this province's, then national ones.
     pub products: Vec<CatalogueProduct>,
-    /// False if national products are missing, because none are cached and the national platform did not respond.
+    /// False if products may be missing, because the visited province does not respond, or the national platform has not
+    /// sent all of its own yet.
     pub complete: bool,
-    /// Sequence number of the newest change imported from the national platform.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub national_upto: Option<u64>,
+
     /// With `explain=true`: this province's other products, and why they are hidden.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub hidden: Option<Vec<HiddenProduct>>,

@@ -278,7 +278,6 @@ const FIELDS: &[(&str, &str, &str)] = &[
     ("channel", "渠道", "Channel"),
     ("object", "对象", "Object"),
     ("disconnections", "已断开的省", "Disconnected provinces"),
-    ("provinces_without_directory", "未同步省际目录的省", "Provinces without the directory"),
     ("decided_in", "决定方", "Decided in"),
     ("connected", "省际业务开通", "Connected"),
     ("format", "格式", "Format"),

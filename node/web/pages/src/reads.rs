@@ -16,7 +16,6 @@ use mpss_core::accounting::statements::{Statement, StatementRow};
 use mpss_core::context::Context;
 use mpss_core::request_error::RequestError;
 use mpss_core::sp_orders::SpOrders;
-use mpss_core::topology;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::clearing::memos::Memo;
 use mpss_domain::accounts::policy::Policy;
@@ -29,7 +28,7 @@ use mpss_domain::ledger::TrialBalanceLine;
 use mpss_domain::policy::Policies;
 use mpss_domain::staff::{Name, Permission};
 use mpss_domain::support::policy::ServicePolicy;
-use mpss_domain::{BusinessDay, LogTime, Msisdn, ProvinceId, Refusal, SpId, State};
+use mpss_domain::{BusinessDay, LogTime, Msisdn, Refusal, SpId, State};
 use mpss_http::ErrorCode;
 
 use crate::request::PageRequest;
@@ -116,12 +115,6 @@ impl Records<'_> {
     /// Fails if no replica provides an intact copy.
     pub async fn open_file(&self, id: BlobId) -> Result<BlobReader, BlobError> {
         self.context.replica.blobs().open(id).await
-    }
-
-    /// Returns the result of [`topology::provinces_without_directory`].
-    #[must_use]
-    pub fn provinces_without_directory(&self) -> Vec<ProvinceId> {
-        topology::provinces_without_directory(self.context)
     }
 }
 

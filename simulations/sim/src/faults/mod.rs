@@ -47,9 +47,8 @@ pub(crate) struct Injector {
     random: Arc<SeededRandom>,
     healed: watch::Receiver<bool>,
     spans: Arc<Mutex<Vec<FaultSpan>>>,
-    /// Subscribers whose home province changes with a new number plan; `ported_numbers` port their number to another operator.
+    /// One subscriber of each province, whose block a new number plan tries to move.
     subscribers: Arc<Vec<SimSubscriber>>,
-    ported_numbers: Arc<Vec<SimSubscriber>>,
     /// For each province, the one machine whose clock may be wrong by days.
     wrong_clocks: Arc<Mutex<BTreeMap<ProvinceId, String>>>,
     /// Gets a message when the fault takes effect.
@@ -67,7 +66,6 @@ impl Faults {
         let of = |home: &ProvinceId| {
             subscribers.iter().filter(|subscriber| subscriber.home == *home).cloned().collect::<Vec<_>>()
         };
-        let porters = homes.iter().filter_map(|home| of(home).first().cloned()).collect();
         let movers = homes.iter().filter_map(|home| of(home).pop()).collect();
         let injector = Injector {
             random: country.random().named("strikes"),
@@ -77,7 +75,6 @@ impl Faults {
             healed: healed_receiver,
             spans: Arc::default(),
             subscribers: Arc::new(movers),
-            ported_numbers: Arc::new(porters),
             wrong_clocks: Arc::default(),
             begun: None,
         };

@@ -3,15 +3,19 @@
 
 use std::time::Duration;
 
+use mpss_client::OpenAccountRequest;
+use mpss_client::number_plan::upload_port_file;
 use mpss_client::{Request, endpoints};
 use mpss_domain::number_plan::NumberRange;
 use mpss_domain::{Msisdn, NumberPlan, ProvinceId, StateVersion};
-use mpss_routing::plan_file::render_plan;
+use mpss_routing::plan_file::{PORTS_HEADER, render_plan};
+use mpss_routing::subscribers_of;
 use mpss_runtime::Clock;
 
 use super::{Injector, Supervisor};
 use crate::country::{Country, province_of};
 use crate::scenario::{FaultKind, Injection, Target};
+use crate::workload::PASSWORD;
 use crate::workload::{ApiSession, ClientRequest, ClientResponse};
 
 /// Time after which the operator gives up. Faults have ended long before.
@@ -20,6 +24,9 @@ const OPERATOR_TIMEOUT: Duration = Duration::from_secs(180);
 const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 /// Timeout for all attempts of one request.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Number of blocks without subscribers that a plan takes from each province.
+const EMPTY_BLOCKS: usize = 6;
 
 impl Injector {
     pub(super) async fn run_operator_action(&mut self, injection: &Injection) {
@@ -134,54 +141,73 @@ impl Injector {
     }
 
     async fn port(&mut self, injection: &Injection, province: ProvinceId) {
-        let Some(subscriber) = self.ported_numbers.iter().find(|subscriber| subscriber.home == province).cloned()
-        else {
-            return self.skip(injection);
-        };
-        let span = self.begin_span(injection, &subscriber.msisdn, "");
-        self.port_everywhere(&subscriber.msisdn, "china-mobile", injection.at_ms).await;
-        self.wait(injection.lasts_ms).await;
-        self.port_everywhere(&subscriber.msisdn, "china-telecom", injection.at_ms).await;
+        // No workload uses this number. Its block is that of a subscriber, so it does not move.
+        let first = subscribers_of(&crate::country::number_plan(), province).next();
+        let Some(msisdn) = first.and_then(|first| Msisdn::new(first.number() ^ 1)) else { return self.skip(injection) };
+        let span = self.begin_span(injection, &msisdn.to_string(), "");
+        for operator in ["china-mobile", "china-telecom"] {
+            let file = upload_port_file(format!("{PORTS_HEADER}\n{msisdn},{operator},2020-01-01\n").into_bytes());
+            let key = format!("port-{operator}-{}", injection.at_ms);
+            self.session.send(&ClientRequest::new("operator", "port_number", province, &key, &file)).await;
+            self.wait(injection.lasts_ms / 2).await;
+            let sign_in = endpoints::create_session(&msisdn.to_string(), PASSWORD);
+            self.session
+                .send(&ClientRequest::new("operator", "port_number", province, &format!("{key}-in"), &sign_in))
+                .await;
+        }
         self.end_span(span);
     }
 
-    async fn port_everywhere(&self, msisdn: &str, operator: &str, at_ms: u64) {
-        for province in self.country.plan().provinces.clone() {
-            let (key, port) = (format!("port-{msisdn}-{operator}-{at_ms}"), endpoints::port_number(msisdn, operator));
-            self.session.send(&ClientRequest::new("operator", "port_number", province, &key, &port)).await;
-        }
-    }
-
-    /// Activates the next number plan, one province at a time. Even epochs assign the `subscribers` to the next province;
-    /// odd epochs return them to their original home.
+    /// Publishes a plan that gives the next province one block with a subscriber and some empty ones. Meanwhile it opens
+    /// accounts in those, so that some openings precede the release of their block and others follow it.
     async fn install_plan(&mut self, injection: &Injection) {
-        let epochs = self.country.plan().provinces.iter().filter_map(|province| self.country.leader(*province));
-        let newest = epochs.filter_map(|leader| self.country.read(&leader, |state| state.plan().epoch)).max();
-        let Some(epoch) = newest.map(|newest| newest + 1) else { return self.skip(injection) };
-        let provinces: Vec<ProvinceId> =
-            self.country.plan().provinces.iter().copied().filter(|province| !province.is_national()).collect();
-        let away = epoch % 2 == 0 && provinces.len() > 1;
-        let moved = self.subscribers.iter().filter(|_| away).filter_map(|subscriber| {
-            let at = provinces.iter().position(|province| *province == subscriber.home)?;
-            let number: Msisdn = subscriber.msisdn.parse().ok()?;
-            Some((number.prefix(), provinces[(at + 1) % provinces.len()]))
-        });
-        let plan = with_moved(crate::country::number_plan(), moved.collect());
-        let span = self.begin_span(
-            injection,
-            "all",
-            format!("epoch {epoch}, {} move", if away { self.subscribers.len() } else { 0 }),
-        );
-        let install = endpoints::install_number_plan(epoch, render_plan(&plan));
-        let key = format!("plan-{epoch}-{}", injection.at_ms);
-        let mut all = self.country.plan().provinces.clone();
-        let first = usize::try_from(self.below(all.len() as u64)).unwrap_or(0);
-        all.rotate_left(first);
-        for province in all {
-            self.session.send(&ClientRequest::new("operator", "new_plan", province, &key, &install)).await;
-            self.wait(injection.lasts_ms / 4).await;
+        let leader = self.country.leader(ProvinceId::NATIONAL);
+        let epoch = leader.and_then(|leader| self.country.read(&leader, |state| state.plan().epoch + 1));
+        let Some(epoch) = epoch else { return self.skip(injection) };
+        let original = crate::country::number_plan();
+        let mut moved = Vec::new();
+        let mut newcomers = Vec::new();
+        for (subscriber, next) in self.subscribers.iter().zip(self.subscribers.iter().cycle().skip(1)) {
+            // Workloads take their numbers from the other end.
+            let numbers = subscribers_of(&original, subscriber.home);
+            let unused = (0..numbers.numbers()).rev().skip(epoch as usize * EMPTY_BLOCKS).take(EMPTY_BLOCKS);
+            let unused: Vec<Msisdn> = unused.filter_map(|position| numbers.at(position)).collect();
+            let leaving = unused.iter().copied().chain(subscriber.msisdn.parse());
+            moved.extend(leaving.map(|msisdn| (msisdn.prefix(), next.home)));
+            newcomers.push((subscriber.home, unused));
         }
+        let span = self.begin_span(injection, "all", format!("epoch {epoch}, {} blocks", moved.len()));
+        let install = endpoints::install_number_plan(epoch, render_plan(&with_moved(original, moved)));
+        let key = format!("plan-{epoch}-{}", injection.at_ms);
+        let session = &self.session;
+        let country = &self.country;
+        let install = ClientRequest::new("operator", "new_plan", ProvinceId::NATIONAL, &key, &install);
+        let openings = newcomers.into_iter().map(|(home, numbers)| async move {
+            for (nth, msisdn) in numbers.iter().map(Msisdn::to_string).enumerate() {
+                if nth == EMPTY_BLOCKS / 2 {
+                    until_epoch(country, home, epoch).await;
+                }
+                let open = endpoints::open_account(&OpenAccountRequest::new(&msisdn, "virtual", PASSWORD));
+                let request =
+                    ClientRequest::new("operator", "open_in_moving_block", home, &format!("open-{msisdn}"), &open);
+                // A retry could follow the block to its new home, and get another response there.
+                session.send_with_timeout(&request, REQUEST_TIMEOUT).await;
+            }
+        });
+        futures::future::join(session.send(&install), futures::future::join_all(openings)).await;
+        self.wait(injection.lasts_ms).await;
         self.end_span(span);
+    }
+}
+
+/// Waits up to two seconds until a province has the plan `epoch`. Its released blocks are then closed, but not moved yet.
+async fn until_epoch(country: &Country, province: ProvinceId, epoch: u64) {
+    for _ in 0..1_000 {
+        if country.leader(province).and_then(|leader| country.read(&leader, |state| state.plan().epoch)) >= Some(epoch)
+        {
+            return;
+        }
+        country.clock().sleep(Duration::from_millis(2)).await;
     }
 }
 
@@ -279,7 +305,7 @@ mod tests {
         let read = mpss_routing::parse_plan_bytes(render_plan(&moved).as_bytes(), 2).expect("a plan");
         let home = |plan: &NumberPlan, prefix: u32| {
             let number = Msisdn::new(u64::from(prefix) * 10_000 + 7).expect("a number");
-            plan.lookup(number, mpss_domain::LogTime(0)).map(|belonging| belonging.home)
+            plan.lookup(number).map(|belonging| belonging.home)
         };
         assert_eq!((home(&plan, prefix), home(&read, prefix)), (Some(guangdong), Some(sichuan)));
         for other in (1_330_000..1_340_000).filter(|other| *other != prefix) {

@@ -286,7 +286,7 @@ impl Machine {
         line("dispatch.attempt_timeout_ms = 1500".to_owned());
         line("dispatch.payment_timeout_ms = 3500".to_owned());
         // Frequent polling would keep a connection open, but the run ends only when all are closed.
-        line("dispatch.national_products_ms = 3600000".to_owned());
+        line("nation.report_ms = 3600000".to_owned());
         line(format!("http.connections_max = {CONNECTIONS_MAX}"));
         line(format!("http.requests_in_flight_max = {IN_FLIGHT_MAX}"));
         line(format!("http.body_bytes_max = {BODY_BYTES_MAX}"));

@@ -1,28 +1,17 @@
-//! A subscriber is debited only in the home province, according to the number plan of the debit or a newer one.
-//! Subscribers of other operators are never debited.
+//! A subscriber is debited only in the home province, according to the national platform's number plan. No plan takes
+//! an account's block from its province, and in the end all groups have the same plan.
 
-use mpss_domain::command;
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use mpss_domain::state::journal::{JournalBody, PostingReason};
-use mpss_domain::{Command, LogTime, Msisdn, NumberPlan, Operator, OrderId, Outcome, ProvinceId, TransferId};
+use mpss_domain::state::journal::JournalBody;
+use mpss_domain::{Msisdn, NumberPlan, ProvinceId};
 
 use super::{Observation, Property};
 
 #[derive(Default)]
 pub(super) struct DebitsAtHome {
-    plans: BTreeMap<u64, Arc<NumberPlan>>,
-    /// The active epoch of each province.
-    epochs: BTreeMap<ProvinceId, u64>,
-    /// The plan of each province after the previous entry.
-    before: BTreeMap<ProvinceId, Arc<NumberPlan>>,
-}
-
-/// Returns `true` if the number belongs to another operator under `plan`.
-fn is_foreign(plan: &NumberPlan, msisdn: Msisdn, now: LogTime) -> bool {
-    let ported = plan.ported.get(&msisdn).filter(|ported| ported.from <= now);
-    ported.is_some_and(|ported| ported.operator != Operator::ChinaTelecom)
+    /// The platform's newest plan, or the first one of a province until the platform has one.
+    plan: Option<Arc<NumberPlan>>,
 }
 
 /// Returns the province of the range that contains the number's first seven digits.
@@ -43,18 +32,6 @@ fn home_in(plan: &NumberPlan, msisdn: Msisdn) -> Option<ProvinceId> {
     None
 }
 
-impl DebitsAtHome {
-    fn check(&self, province: ProvinceId, msisdn: Msisdn, epoch: u64) -> Option<String> {
-        let own = self.epochs.get(&province).copied().unwrap_or_default();
-        let plan = self.plans.get(&own.max(epoch))?;
-        let home = home_in(plan, msisdn);
-        (home != Some(province)).then(|| {
-            let home = home.map_or("nowhere".to_owned(), |home| home.to_string());
-            format!("{province} debited {msisdn}, whose home is {home} under plan {}", plan.epoch)
-        })
-    }
-}
-
 impl Property for DebitsAtHome {
     fn name(&self) -> &'static str {
         "only the home province debits"
@@ -69,60 +46,34 @@ impl Property for DebitsAtHome {
             Observation::Applied { province, entry, first: true, .. } => (*province, entry),
             _ => return Vec::new(),
         };
-        let (mut orders, mut transfers) = (BTreeSet::<OrderId>::new(), BTreeSet::<TransferId>::new());
-        for record in entry.journal {
-            let JournalBody::Posted { reason, statement: Some(line), .. } = &record.body else { continue };
-            match *reason {
-                PostingReason::Purchase(order) => drop(orders.insert(order)),
-                PostingReason::Transfer(transfer) if line.amount.is_negative() => drop(transfers.insert(transfer)),
-                _ => {}
-            }
+        if entry.state.plan().epoch > 0 && (province.is_national() || self.plan.is_none()) {
+            self.plan = Some(entry.state.plan().clone());
         }
-        let mut violations = Vec::new();
-        // Each debit is checked once. A repeated request after a new plan in the same entry only replays its response.
-        for (command, reply) in entry.batch.commands.iter().zip(entry.replies) {
-            // A replayed response says nothing about the active plan.
-            if reply.replayed {
-                continue;
+        let Some(plan) = &self.plan else { return Vec::new() };
+        let debited = entry.journal.iter().filter_map(|record| match &record.body {
+            JournalBody::Posted { statement: Some(line), .. } if line.amount.is_negative() => {
+                entry.state.account(line.account)
             }
-            let debit = match (&*super::executed(&command.command, entry.state), &reply.outcome) {
-                (Command::InstallNumberPlan(plan), Outcome::Done) => {
-                    self.epochs.insert(province, plan.epoch);
-                    self.plans.entry(plan.epoch).or_insert_with(|| Arc::new((**plan).clone()));
-                    None
-                }
-                (Command::PlaceOrder(command::Purchase { msisdn, epoch, .. }), Outcome::Order(order))
-                    if orders.remove(order) =>
-                {
-                    Some((*msisdn, *epoch))
-                }
-                (Command::Pay(request), Outcome::Paid(_)) if orders.remove(&request.order) => {
-                    Some((request.msisdn, request.epoch))
-                }
-                // A confirmation carries no epoch, so the province's own plan applies.
-                (Command::Confirm(confirm), Outcome::ConfirmationReply(confirmed))
-                    if orders.remove(&confirmed.order)
-                        || confirmed.transfer.is_some_and(|id| transfers.remove(&id)) =>
-                {
-                    Some((confirm.msisdn, 0))
-                }
-                (Command::Transfer(command::TransferOrder { payer, epoch, .. }), Outcome::Transfer(transfer))
-                    if transfers.remove(transfer) =>
-                {
-                    Some((*payer, *epoch))
-                }
-                _ => None,
-            };
-            let Some((msisdn, epoch)) = debit else { continue };
-            violations.extend(self.check(province, msisdn, epoch));
-            // The same entry may have ported the number, before or after the debit.
-            let (after, now) = (entry.state.plan(), entry.state.now());
-            let was_foreign = self.before.get(&province).is_none_or(|before| is_foreign(before, msisdn, now));
-            if was_foreign && is_foreign(after, msisdn, now) && epoch <= after.epoch {
-                violations.push(format!("{province} debited {msisdn}, who is another operator's subscriber"));
-            }
-        }
-        self.before.insert(province, entry.state.plan().clone());
-        violations
+            _ => None,
+        });
+        let away = debited.filter(|account| home_in(plan, account.msisdn) != Some(province));
+        away.map(|account| {
+            format!("{province} debited {}, whose home is elsewhere under plan {}", account.msisdn, plan.epoch)
+        })
+        .collect()
+    }
+
+    fn check_final(&mut self, rest: &super::FinalState<'_>) -> Vec<String> {
+        let Some(plan) = &self.plan else { return Vec::new() };
+        let check = |state: &mpss_domain::State| {
+            let province = state.province();
+            let stranded = state.accounts().find(|account| home_in(plan, account.msisdn) != Some(province));
+            let stranded = stranded.map(|account| format!("{} is stranded in {province}", account.msisdn));
+            stranded.or_else(|| {
+                (state.plan() != plan).then(|| format!("{province} has another number plan than the platform"))
+            })
+        };
+        let leaders = rest.country.plan().provinces.iter().filter_map(|province| rest.country.leader(*province));
+        leaders.filter_map(|leader| rest.country.read(&leader, check)?).collect()
     }
 }

@@ -1,5 +1,6 @@
 //! Liveness: once faults stop, every order and transfer reaches a final status in time and the outbox drains.
 
+use mpss_domain::ProvinceId;
 use mpss_domain::{EffectId, State};
 
 use super::{FinalState, Property};
@@ -35,6 +36,19 @@ pub(super) fn is_done(country: &Country) -> bool {
     provinces
         .iter()
         .all(|province| country.leader(*province).is_some_and(|leader| country.read(&leader, done) == Some(true)))
+        && unsynchronised(country).is_empty()
+}
+
+/// Returns the provinces that the platform does not know to have all publications, or whose handover is open.
+fn unsynchronised(country: &Country) -> Vec<ProvinceId> {
+    let find = |state: &State| {
+        let is_behind = |province: &ProvinceId| {
+            let version = state.province_records().get(province).map(|row| row.progress.version);
+            version != Some(state.publication_version()) || state.handover(*province).is_some()
+        };
+        country.plan().provinces.iter().copied().filter(is_behind).collect()
+    };
+    country.leader(ProvinceId::NATIONAL).and_then(|leader| country.read(&leader, find)).unwrap_or_default()
 }
 
 /// Returns `true` if the next tick may sweep a wallet to the UPP.
@@ -45,7 +59,8 @@ fn is_sweep_due(state: &State) -> bool {
 
 /// Describes everything that is still pending.
 pub(crate) fn open(country: &Country) -> Vec<String> {
-    let mut open = Vec::new();
+    let mut open: Vec<_> =
+        unsynchronised(country).iter().map(|province| format!("{province} lacks publications")).collect();
     for province in &country.plan().provinces {
         let Some(leader) = country.leader(*province) else {
             open.push(format!("{province} has no leader"));

@@ -138,6 +138,7 @@ impl Property for SmsDelivery {
                         | SmsContent::AgreementAnnounced { .. }
                         | SmsContent::Withdrawal { .. }
                         | SmsContent::NumberChanged { .. }
+                        | SmsContent::PortedOut
                         | SmsContent::BindingRequestRefused { .. }
                         | SmsContent::BindingRequestExpired { .. }
                 );

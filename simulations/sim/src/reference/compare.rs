@@ -33,10 +33,7 @@ impl Reference {
         same(&mut out, "the last entry", &self.index, &state.index());
         same(&mut out, "log time", &self.now, &state.now());
         same(&mut out, "the policy", &self.policy, state.policy());
-        if self.plan != **state.plan() {
-            let (expected, found) = (self.plan.epoch, state.plan().epoch);
-            out.push(format!("the number plan differs: expected epoch {expected}, found epoch {found}"));
-        }
+        self.compare_numbers(state, &mut out);
         self.compare_subscribers(state, &mut out);
         self.compare_accounts(state, &mut out);
         self.compare_products(state, &mut out);

@@ -24,7 +24,7 @@ mod days;
 mod difference;
 mod draws;
 mod ids;
-mod national_products;
+mod number_rows;
 mod numbers;
 mod opening_codes;
 mod orders;
@@ -34,6 +34,7 @@ mod payments;
 mod pin_cards;
 mod products;
 mod pruning;
+mod publications;
 mod purchase;
 mod refunds;
 mod replies;
@@ -56,19 +57,19 @@ use mpss_domain::accounts::policy::Policy;
 use mpss_domain::accounts::transfer::IncomingTransfer;
 use mpss_domain::base::ids::DrawId;
 use mpss_domain::fulfilment::lottery::Draw;
-use mpss_domain::products::national_products::ProductChange;
+use mpss_domain::nation::{Publication, Version};
 use mpss_domain::products::{Product, Terms};
 use mpss_domain::sps::Sp;
 use mpss_domain::state::journal::{JournalBody, ManualChange};
 use mpss_domain::{
-    AccountId, Batch, Command, CommandEnvelope, JournalRecord, LedgerAccount, LogTime, Msisdn, NumberPlan, OrderId,
-    Outcome, PaymentId, ProductId, ProvinceId, RecordPosition, Refusal, Reply, SpId, StateVersion, Transfer,
-    TransferId,
+    AccountId, Batch, Command, CommandEnvelope, JournalRecord, LedgerAccount, LogTime, Msisdn, OrderId, Outcome,
+    PaymentId, ProductId, ProvinceId, RecordPosition, Refusal, Reply, SpId, StateVersion, Transfer, TransferId,
 };
 
 use self::accounts::SubscriberModel;
 use self::bill_limits::{Authorization, BillRules};
 use self::ids::IdGenerator;
+use self::number_rows::Numbers;
 use self::orders::Sale;
 use self::payments::Decision;
 use self::pin_cards::Vault;
@@ -95,7 +96,7 @@ pub struct Reference {
     version: StateVersion,
     ids: IdGenerator,
     policy: Policy,
-    plan: NumberPlan,
+    numbers: Numbers,
     subscribers: BTreeMap<Msisdn, SubscriberModel>,
     /// Times of the password attempts for numbers that have no password.
     guesses: BTreeMap<Msisdn, Vec<LogTime>>,
@@ -153,7 +154,7 @@ impl Reference {
             version: StateVersion::FIRST,
             ids: IdGenerator::default(),
             policy: Policy::default(),
-            plan: NumberPlan::default(),
+            numbers: Numbers::default(),
             subscribers: BTreeMap::new(),
             guesses: BTreeMap::new(),
             opening_codes: BTreeMap::new(),
@@ -335,7 +336,9 @@ impl Reference {
             Command::PublishProduct(command::PublishProduct { product }) => self.publish(*product),
             Command::WithdrawProduct(command::WithdrawProduct { product }) => self.withdraw(*product),
             Command::DeleteProduct(command::DeleteProduct { product }) => self.delete(*product),
-            Command::ImportNationalProducts(take) => self.import_national_products(take),
+            Command::ImportPublications(page) => self.import_publications(page),
+            Command::RecordReport(report) => Ok(self.record_report(report)),
+            Command::SetNationalKey(_) | Command::AdoptCustodyAccount(_) => Ok(Outcome::Done),
 
             Command::PlaceOrder(purchase) => {
                 let by = match &purchase.kind {
@@ -399,9 +402,8 @@ impl Reference {
             // Digests concern only replication.
             Command::CompareDigest(_) => Ok(Outcome::Done),
             Command::InstallNumberPlan(plan) => self.install_number_plan(plan),
-            Command::PortNumber(command::PortNumber { msisdn, operator, from }) => {
-                self.port_number(*msisdn, *operator, *from)
-            }
+            Command::ImportPortFile(_) => Ok(self.import_port_file()),
+            Command::ApplyPorts(page) => Ok(self.apply_ports(page)),
             Command::SetPolicy(policy) => self.set_policy(policy),
             // The version never decreases.
             Command::RaiseVersion(command::RaiseVersion { to }) => {
@@ -507,8 +509,8 @@ const fn is_day_close(command: &Command) -> bool {
 /// Changes to national products, as received from the national platform.
 #[derive(Debug, Clone, Default)]
 struct NationalProducts {
-    changes: Vec<ProductChange>,
-    upto: u64,
+    changes: Vec<Publication>,
+    upto: Version,
 }
 
 /// The SMS codes for opening an account of one number.

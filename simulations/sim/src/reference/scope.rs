@@ -2,6 +2,7 @@
 
 use mpss_domain::Command;
 use mpss_domain::command::{PaymentKind, PurchaseKind};
+use mpss_domain::nation::Publication;
 
 use super::Reference;
 
@@ -14,6 +15,12 @@ impl Reference {
         match command {
             Command::OpenAccount(opening) => opening.funding.is_none(),
             Command::OpenAccountByCode(request) => request.opening.funding.is_none(),
+            Command::ImportPublications(page) => page.publications.iter().all(|publication| match publication {
+                Publication::Directory(directory) => directory.disconnected.is_empty(),
+                Publication::Policies(list) => list.is_empty(),
+                Publication::BlocklistEntry(..) => false,
+                _ => true,
+            }),
             Command::PlaceOrder(purchase) => match purchase.kind {
                 PurchaseKind::Plain
                 | PurchaseKind::Bill { .. }
@@ -64,7 +71,8 @@ impl Reference {
             | Command::Tick
             | Command::CompareDigest(_)
             | Command::InstallNumberPlan(_)
-            | Command::PortNumber(_)
+            | Command::ImportPortFile(_)
+            | Command::ApplyPorts(_)
             | Command::SetPolicy(_)
             | Command::RaiseVersion(_)
             | Command::LoadCards(_)
@@ -75,7 +83,9 @@ impl Reference {
             | Command::SetDraw(_)
             | Command::SetBillPolicy(_)
             | Command::DeleteProduct(_)
-            | Command::ImportNationalProducts(_)
+            | Command::RecordReport(_)
+            | Command::SetNationalKey(_)
+            | Command::AdoptCustodyAccount(_)
             | Command::AcceptJournalLoss(_)
             | Command::CloseCdrFile(_)
             | Command::RecordCdrFiles(_)
@@ -100,8 +110,8 @@ impl Reference {
             | Command::SetAwardPolicy(_)
             | Command::ApplyPolicy(_)
             | Command::CancelPolicyChange(_)
-            | Command::ReceivePolicies(_)
-            | Command::RecordPolicyReceipt(_)
+            | Command::RemoveProvince(_)
+            | Command::AssignNationalCodes(_)
             | Command::TopUpByCard(_)
             | Command::MigrateWallet(_)
             | Command::MigrateWallets(_)

@@ -37,7 +37,7 @@ fn needs_approval(command: &Command) -> bool {
         | Command::RecordDeliveries(_)
         | Command::RecordShipment(_) => true,
         Command::AdmitSp(_) | Command::SetSpKey(_) | Command::SetPolicy(_) | Command::SetBillPolicy(_) => true,
-        Command::InstallNumberPlan(_) | Command::PortNumber(_) | Command::AcceptJournalLoss(_) => true,
+        Command::InstallNumberPlan(_) | Command::ImportPortFile(_) | Command::AcceptJournalLoss(_) => true,
         _ => false,
     }
 }

@@ -31,6 +31,7 @@ const FLOWS: &[(&str, &str)] = &[
     ("look", "检查"),
     ("new_plan", "下发号段表"),
     ("port_number", "携号转网"),
+    ("open_in_moving_block", "迁移号段内开户"),
     ("change_group", "调整副本组"),
     ("show_cluster", "查看副本组"),
 ];

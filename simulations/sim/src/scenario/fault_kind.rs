@@ -156,9 +156,9 @@ kinds! {
     BankTwice "bank_twice" Nation every 25_000 lasts 1_000..10_000 strength 100_000..600_000;
     /// The bank declines requests (strength: per million).
     BankRefuses "bank_refuses" Nation every 30_000 lasts 1_000..8_000 strength 100_000..800_000;
-    /// A new number plan is installed province by province; some numbers change their home province.
+    /// The national platform publishes a number plan that moves blocks with and without subscribers, while accounts are opened in them.
     NewPlan "new_plan" Nation every 40_000 lasts 500..8_000 strength 0..0;
-    /// A subscriber ports the number to another operator, and back.
+    /// Two port files take a number without accounts to another operator, and back.
     PortedNumber "ported_number" Province every 25_000 lasts 2_000..12_000 strength 0..0;
     /// The machines of a province are upgraded one by one to a binary with a newer state version.
     RollingUpgrade "rolling_upgrade" Province every 30_000 lasts 200..6_000 strength 0..0;

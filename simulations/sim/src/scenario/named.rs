@@ -18,6 +18,7 @@ pub const NAMED: &[(&str, &str)] = &[
     ("bad-disks", include_str!("../../../scenarios/bad-disks.toml")),
     ("disks", include_str!("../../../scenarios/disks.toml")),
     ("lost-index", include_str!("../../../scenarios/lost-index.toml")),
+    ("one-plan", include_str!("../../../scenarios/one-plan.toml")),
     ("whole-nation", include_str!("../../../scenarios/whole-nation.toml")),
     ("country", include_str!("../../../scenarios/country.toml")),
     ("one-replica", include_str!("../../../scenarios/one-replica.toml")),

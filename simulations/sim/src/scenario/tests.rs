@@ -26,6 +26,7 @@ fn only_the_listed_built_in_scenarios_are_partly_modelled() {
             "upp-wallet",
             "by-phone",
             "sp-requests",
+            "one-plan",
             "rails",
             "all-parties",
             "accounting",

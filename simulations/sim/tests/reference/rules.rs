@@ -1,4 +1,4 @@
-//! Catalogue, and the rules that are data: number plans, ported numbers, policies.
+//! Catalogue, and the rules that are data: number plans and policies.
 
 use mpss_domain::accounts::policy::Policy;
 use mpss_domain::base::ids::IssuedId;
@@ -8,7 +8,7 @@ use mpss_domain::products::{Application, ProductStatus, Terms};
 use mpss_domain::{AccountKind, Command, Money, NumberPlan, Operator, Outcome, ProductId, Scope, SpId, command};
 
 use super::draw::Draw;
-use super::payments::{any_subscriber, msisdn, province_of, verifier};
+use super::payments::{msisdn, province_of, verifier};
 use super::walk::{CODES, Walk};
 
 const HOUR_MS: u64 = 3_600_000;
@@ -140,15 +140,10 @@ impl Walk {
         province.propose(draw, mpss_domain::CommandEnvelope::named(by, command));
     }
 
-    /// Changes the number plan, a porting or a policy.
+    /// Changes the number plan or a policy.
     pub(crate) fn change_rules(&mut self, at: usize, draw: &mut Draw) {
         let command = match draw.below(9) {
-            0..=2 => Command::InstallNumberPlan(Box::new(self.plan(at, draw))),
-            3..=4 => Command::PortNumber(command::PortNumber {
-                msisdn: any_subscriber(draw, CODES[at]),
-                operator: if draw.one_in(4) { Operator::ChinaUnicom } else { Operator::ChinaTelecom },
-                from: self.provinces[at].at.plus_ms(if draw.one_in(2) { 0 } else { draw.below(3 * HOUR_MS) }),
-            }),
+            0..=4 => Command::InstallNumberPlan(Box::new(self.plan(at, draw).into())),
             _ if draw.one_in(3) => Command::SetBillPolicy(Box::new(self.bill_policy(at, draw))),
             _ => Command::SetPolicy(Box::new(self.policy(at, draw))),
         };
@@ -187,14 +182,7 @@ impl Walk {
             _ => {}
         }
         let old = self.provinces[at].state.plan();
-        let mut plan = NumberPlan { epoch: old.epoch + u64::from(!draw.one_in(5)), ranges, ..NumberPlan::default() };
-        // A plan may override a porting.
-        if let Some((msisdn, ported)) = old.ported.iter().next()
-            && draw.one_in(2)
-        {
-            plan.ported.insert(*msisdn, mpss_domain::number_plan::Porting { operator: telecom, ..*ported });
-        }
-        plan
+        NumberPlan { epoch: old.epoch + u64::from(!draw.one_in(5)), ranges }
     }
 
     fn policy(&self, at: usize, draw: &mut Draw) -> Policy {

@@ -1,7 +1,7 @@
 //! Subscribers of the scripted day, with numbers from the national number plan. The accounts are fictitious, so their
 //! numbers are shown unmasked.
 
-use mpss_domain::{LogTime, Msisdn, NumberPlan, Operator, ProvinceId, Refusal};
+use mpss_domain::{Msisdn, NumberPlan, Operator, ProvinceId};
 use mpss_routing::{national_plan, subscribers_of};
 
 use crate::command_line::Failure;
@@ -109,16 +109,15 @@ fn take<const N: usize>(users: Vec<DemoSubscriber>) -> [DemoSubscriber; N] {
     users.try_into().expect("one subscriber per name")
 }
 
-/// Returns the first number that belongs to `operator`, or to no range if that is `None`, and is refused for that
-/// reason.
+/// Returns the first number that belongs to `operator`, or to no range if that is `None`.
 fn unassigned(plan: &NumberPlan, operator: Option<Operator>) -> Result<Msisdn, Failure> {
     const HANDSETS: std::ops::Range<u64> = 1_390_000..1_999_999;
-    let expected = if operator.is_some() { Refusal::ForeignOperator } else { Refusal::UnknownNumber };
     HANDSETS
         .filter_map(|prefix| Msisdn::new(prefix * 10_000 + 1_234))
         .find(|number| {
-            let lookup = plan.lookup(*number, LogTime(0)).map(|belonging| belonging.operator);
-            lookup == operator && plan.home_of(*number, LogTime(0)).is_err_and(|refusal| refusal == expected)
+            // Only the home province refuses another operator's number.
+            plan.lookup(*number).map(|info| (info.operator, info.home.code()))
+                == operator.map(|operator| (operator, 44))
         })
         .ok_or_else(|| Failure::check("the number plan has no number that must be refused"))
 }
@@ -132,12 +131,12 @@ mod tests {
         let plan = national_plan();
         let (first, second) = (Subscribers::of_day(0).expect("subscribers"), Subscribers::of_day(1).expect("another"));
         for subscriber in [&first.traveller, &first.local, &first.payee, &first.careful, &first.crowd[7]] {
-            let home = plan.home_of(subscriber.msisdn, LogTime(0)).map(|belonging| belonging.home);
+            let home = plan.home_of(subscriber.msisdn);
             assert_eq!(home, Ok(subscriber.home), "{}", subscriber.name);
         }
         assert_eq!(first.crowd.len(), CROWD);
         assert_ne!(first.local.msisdn, second.local.msisdn);
-        assert_eq!(plan.home_of(first.unknown, LogTime(0)), Err(Refusal::UnknownNumber));
-        assert_eq!(plan.home_of(first.foreign, LogTime(0)), Err(Refusal::ForeignOperator));
+        assert_eq!(plan.home_of(first.unknown), Err(mpss_domain::Refusal::UnknownNumber));
+        assert!(plan.lookup(first.foreign).is_some_and(|info| info.operator != Operator::ChinaTelecom));
     }
 }

@@ -138,7 +138,10 @@ pub(crate) fn accept_prize(state: &mut State, command: &CreditAward) -> Result<(
     if state.province.is_national() {
         return Err(Refusal::NotHome);
     }
-    home_check::check_home(state, command.msisdn, state.province, command.epoch)?;
+    // A winner who has since gone to another operator claims the prize like a balance.
+    if state.former_owner_at(command.msisdn, command.order).is_none() {
+        home_check::check_home(state, command.msisdn, state.province, command.epoch)?;
+    }
     let serving = command.award.province().expect("an issued id names its province");
     let permit = MovementRequest {
         kind: MovementKind::PrizeIn,

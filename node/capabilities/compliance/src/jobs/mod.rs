@@ -2,13 +2,11 @@
 
 use mpss_core::supervision::LeaderJob;
 
-mod policy;
 pub(crate) mod reports;
 mod risk;
 
 pub(crate) const JOBS: &[LeaderJob] = &[
     ("risk patterns", risk::start_search),
     ("risk backtests", risk::start_backtests),
-    ("policy publisher", policy::start),
     ("regulator reports", reports::start),
 ];

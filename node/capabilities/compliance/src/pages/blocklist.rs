@@ -119,7 +119,7 @@ async fn show_form(request: PageRequest) -> PageResult {
 
 /// Returns `true` if the text that names a person is too long for a customer code, or has a letter.
 fn is_id_number(text: &str) -> bool {
-    text.len() > 15 || text.contains(char::is_alphabetic)
+    (16..=20).contains(&text.len()) || text.contains(char::is_alphabetic)
 }
 
 async fn add(request: PageRequest) -> PageResult {

@@ -11,7 +11,7 @@ use mpss_domain::Refusal;
 use mpss_domain::policy::{PolicyKey, is_accounting_key};
 use mpss_domain::staff::Permission;
 use mpss_http::ErrorCode;
-use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Tab, Table, Tone};
+use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Tab, Table};
 use mpss_pages::lang::Lang;
 use mpss_pages::layout::{FormError, china_time};
 use mpss_pages::page::Page;
@@ -149,16 +149,20 @@ fn add_scheduled(page: &mut PageBuilder<'_>, change: &PolicyFileScheduled) {
     let at = china_time(change.active_from, 16);
     let origin = origin(lang, change.national);
     let title = lang.t(format!("{at} 起生效 · {origin}"), format!("From {at} · {origin}"));
-    let may_cancel = if change.national { may_publish(request) } else { request.can(Permission::PolicySet) };
+    let may_cancel =
+        if change.national && !change.declinable { may_publish(request) } else { request.can(Permission::PolicySet) };
     let cancel = request.row_action("cancel_policy_change", POLICY_FILE, &[("number", &change.number.to_string())]);
     page.panel(&title, None, |page| {
         page.table(changes_table(request, &change.changes));
         if let Some(form) = cancel.filter(|_| may_cancel) {
+            let label = if change.declinable {
+                lang.t("本省不采用", "Decline")
+            } else {
+                lang.t("取消变更", "Cancel the change")
+            };
             let effect =
                 lang.t("取消须在生效前通过复核。", "A checker must approve the cancellation before the change is due.");
-            page.form(
-                form.field(forms::purpose_field(request)).confirm(lang.t("取消变更", "Cancel the change"), effect),
-            );
+            page.form(form.field(forms::purpose_field(request)).confirm(label, effect));
         }
     });
 }
@@ -175,24 +179,13 @@ fn add_values(page: &mut PageBuilder<'_>) {
 }
 
 fn add_versions(page: &mut PageBuilder<'_>, found: &PolicyFileResponse) {
-    let (request, lang) = (page.request, page.layout.lang);
+    let lang = page.layout.lang;
     let rows = found
         .history
         .iter()
         .map(|row| [Cell::text(row.version), Cell::time(row.active_from), Cell::text(origin(lang, row.national))]);
     let table = Table::new(lang.t(["版本", "生效时间", "来源"], ["Version", "Active from", "Origin"])).with_rows(rows);
     page.table_or(table, lang.t("策略尚未修改过。", "The policy has never been changed."));
-    let rows = found.provinces.iter().map(|row| {
-        let status = match (&row.dropped_publication, row.up_to_date) {
-            (Some(at), _) => Cell::badge(lang.t("有发布因冲突未生效", "Dropped a publication"), Tone::Bad)
-                .caption(china_time(at, 16)),
-            (None, true) => Cell::badge(lang.t("已同步", "Up to date"), Tone::Good),
-            (None, false) => Cell::badge(lang.t("尚未同步", "Behind"), Tone::Warn),
-        };
-        [Cell::text(request.province_name(&row.province)), status]
-    });
-    let table = Table::new(lang.t(["省份", "状态"], ["Province", "Status"])).with_rows(rows);
-    page.section(lang.t("各省接收情况", "Distribution to the provinces"), table);
 }
 
 async fn download(request: PageRequest) -> PageResult {

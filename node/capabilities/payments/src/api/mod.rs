@@ -8,6 +8,7 @@ mod fulfilment;
 mod ivr;
 mod number_plan;
 mod orders;
+pub(crate) mod port_files;
 mod products;
 mod rails;
 mod sms;
@@ -36,7 +37,6 @@ pub(crate) fn routes() -> Vec<Route> {
         sps::admission::policy::routes,
         products::routes,
         products::files::routes,
-        products::national_products::routes,
         fulfilment::bills::routes,
         fulfilment::draws::routes,
         fulfilment::pin_cards::routes,
@@ -65,6 +65,7 @@ pub(crate) fn routes() -> Vec<Route> {
         ivr::routes,
         sms::delivery_status::routes,
         number_plan::routes,
+        port_files::routes,
         accounts::policy::routes,
         fulfilment::bill_policy::routes,
     ];

@@ -1,4 +1,4 @@
-//! Number plan endpoints: look up a number, install a new plan and record a ported number.
+//! Number plan endpoints: look up a number, and check and install a new plan.
 
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -6,14 +6,16 @@ use mpss_api::access::record::Record;
 use mpss_api::access::{MIB, Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
-use mpss_client::{NumberLookupResponse, PortNumberRequest};
+use mpss_client::NumberLookupResponse;
+use mpss_client::number_plan::{KeptBlock, PlanCheck};
+use mpss_core::nation::plan_check;
 use mpss_core::request_error::RequestError;
+use mpss_domain::number_plan::{Blocks, NumberPlan};
 use mpss_domain::{Command, Refusal, command};
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
 use mpss_routing::plan_file::parse_plan_bytes;
 use mpss_values as values;
-use mpss_values::{PhoneNumber, Timestamp};
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -22,11 +24,13 @@ pub(super) fn routes() -> Vec<Route> {
         // Several times the national table.
         route!(install, PlanInstall).body_limit(4 * MIB),
         route!(look_up, CatalogueRead).record(Record::None),
-        route!(port, NumberPort).unmasked(),
+        route!(check, PlanInstall).body_limit(4 * MIB),
     ]
 }
 
 /// Look up the home province of a number.
+///
+/// Only the home province knows whether the number is ported. Any other group returns the operator of its range.
 #[utoipa::path(
     get, path = "/v1/number-plan/{msisdn}", tag = "number plan", operation_id = "look_up_number",
     params(("msisdn" = values::PhoneNumber, Path, description = "The number", example = "18912345678")),
@@ -35,8 +39,7 @@ pub(super) fn routes() -> Vec<Route> {
 pub(crate) async fn look_up(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.query(&[])?;
     let msisdn = call.msisdn()?;
-    let wall = api.wall_time();
-    let read = |state: &mpss_domain::State| state.plan().lookup(msisdn, state.now().max(wall));
+    let read = |state: &mpss_domain::State| state.number_info(msisdn);
     let found = api.context.replica.read_linearizable(read).await.map_err(RequestError::from)?;
     let number_info = found.ok_or_else(|| Problem::refused(Refusal::UnknownNumber).for_path_resource())?;
     Ok(response::found(&NumberLookupResponse {
@@ -61,8 +64,9 @@ pub(crate) struct InstalledPlan {
 
 /// Replace the number plan.
 ///
-/// Applies to this province. The plan is CSV with the columns `first_prefix,last_prefix,province,operator`. The error
-/// for an invalid file names the line.
+/// The national platform publishes the plan to all provinces; a province installs one only while it is on its own. A
+/// block that has subscribers keeps its home, and the checker sees those blocks. The plan is CSV with the columns
+/// `first_prefix,last_prefix,province,operator`. The error for an invalid file names the line.
 #[utoipa::path(
     put, path = "/v1/number-plan", tag = "number plan", operation_id = "install_number_plan",
     params(("epoch" = u64, Query, minimum = 1, maximum = 9223372036854775807_u64, description = "The plan's epoch, 1 to 9223372036854775807; higher than the active one", example = 2)),
@@ -75,53 +79,54 @@ pub(crate) async fn install(State(api): State<ApiState>, call: ApiRequest) -> Ha
     let epoch: u64 = (query.required("epoch")?.parse().ok())
         .filter(|epoch| (1..=field::NUMBER_MAX).contains(epoch))
         .ok_or_else(|| Problem::field(ErrorCode::OutOfRange, "epoch", "an integer of at least 1"))?;
-    call.media_type("text/csv")?;
-    let plan = parse_plan_bytes(&call.body, epoch).map_err(|error| {
-        Problem::field(ErrorCode::InvalidNumberPlan, format!("line {}", error.line), error.to_string())
-    })?;
+    let plan = parse_plan(&call, epoch)?;
     let ranges = plan.ranges.len();
     let text = std::str::from_utf8(&call.body).expect("a parsed plan is UTF-8");
     let request = call.request(key, &text);
-    let reply = api.propose(request, Command::InstallNumberPlan(Box::new(plan))).await?;
+    let command =
+        command::InstallNumberPlan { occupied: Box::pin(plan_check::occupied(&api.context, &plan)).await, plan };
+    let reply = api.propose(request, Command::InstallNumberPlan(Box::new(command))).await?;
     Ok(response::changed(StatusCode::OK, &InstalledPlan { epoch, ranges, log_index: reply.index }, &reply))
 }
 
-/// A number that was ported to another operator.
-#[derive(Debug, Serialize, ToSchema)]
-#[schema(as = PortedNumber)]
-pub(crate) struct PortedNumber {
-    /// The phone number.
-    msisdn: PhoneNumber,
-    /// The new operator.
-    operator: values::Operator,
-    /// Effective time; absent if effective immediately.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    from: Option<Timestamp>,
-    /// Position in the province's log.
-    log_index: u64,
+fn parse_plan(call: &ApiRequest, epoch: u64) -> Result<NumberPlan, Problem> {
+    call.media_type("text/csv")?;
+    parse_plan_bytes(&call.body, epoch).map_err(|error| {
+        Problem::field(ErrorCode::InvalidNumberPlan, format!("line {}", error.line), error.to_string())
+    })
 }
 
-/// Record a ported number (携号转网).
+/// Check a number plan for blocks with subscribers.
 ///
-/// Applies to this province. The number's home province does not change.
+/// Asks each province that would lose a block, and changes nothing.
 #[utoipa::path(
-    post, path = "/v1/number-plan/portability", tag = "number plan", operation_id = "port_number",
-    request_body = PortNumberRequest,
-    responses((status = 201, description = "Recorded", body = PortedNumber)),
+    post, path = "/v1/number-plan-checks", tag = "number plan", operation_id = "check_number_plan",
+    request_body(content = String, content_type = "text/csv", description = "The plan, at most 4 MiB"),
+    responses((status = 200, description = "The blocks that would keep their home", body = PlanCheck)),
 )]
-pub(crate) async fn port(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let key = call.key()?;
-    let input: PortNumberRequest = call.json()?;
-    let msisdn = field::parse("msisdn", &input.msisdn)?;
-    let operator = field::parse("operator", &input.operator)?;
-    let from = field::optional("from", &input.from)?;
-    let command = Command::PortNumber(command::PortNumber { msisdn, operator, from: from.unwrap_or_default() });
-    let reply = api.propose(call.request(key, &input), command).await?;
-    let body = PortedNumber {
-        msisdn: msisdn.into(),
-        operator: operator.into(),
-        from: from.map(Into::into),
-        log_index: reply.index,
-    };
-    Ok(response::changed(StatusCode::CREATED, &body, &reply))
+async fn check(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    call.key()?;
+    call.query(&[])?;
+    let plan = parse_plan(&call, 1)?;
+    let active =
+        api.context.replica.read_linearizable(|state| state.plan().clone()).await.map_err(RequestError::from)?;
+    let occupied = Box::pin(plan_check::occupied(&api.context, &plan)).await;
+    let kept = occupied.iter().flat_map(|(province, found)| {
+        let blocks = found.iter().flatten();
+        blocks.map(move |block| KeptBlock {
+            prefix: block.prefix,
+            province: province.into(),
+            subscribers: block.subscribers.into(),
+        })
+    });
+    Ok(response::found(&PlanCheck {
+        epoch: active.epoch,
+        changed_blocks: active.losses(&plan.ranges).values().map(|lost| Blocks::count(lost)).sum(),
+        kept_blocks: kept.collect(),
+        silent_provinces: occupied
+            .iter()
+            .filter(|(_, found)| found.is_none())
+            .map(|(province, _)| province.into())
+            .collect(),
+    }))
 }

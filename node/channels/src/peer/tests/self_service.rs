@@ -80,7 +80,7 @@ async fn roaming_product_is_ordered_once_by_the_home_province_at_the_quoted_amou
     let order = |id: &str, fen: i64| {
         json!({
             "offer": offer("4400016"), "request_id": id, "quantity": 2, "amount_fen": fen, "account_kind": "virtual",
-            "payment_password": TEST_PASSWORD, "channel": "sms", "received_in": "44",
+            "authorization": "of-51", "channel": "sms", "received_in": "44",
         })
     };
     assert_eq!(peer.post_from(11, ORDERS_PATH, &order("1", 200)).await.0, 403, "not the buyer's home");
@@ -101,7 +101,7 @@ async fn order_whose_payment_never_reaches_the_home_province_is_reported_as_refu
     peer.node.peers.behave(HomeFaults::Unreachable);
     let order = json!({
         "offer": { "msisdn": visitor(1).to_string(), "product_code": "4400016" }, "request_id": "1", "quantity": 1,
-        "amount_fen": 100, "payment_password": TEST_PASSWORD, "channel": "ivr", "received_in": "44",
+        "amount_fen": 100, "authorization": "of-51", "channel": "ivr", "received_in": "44",
     });
     for _ in 0..2 {
         let (_, result) = peer.post_from(51, ORDERS_PATH, &order).await;

@@ -2,7 +2,9 @@
 
 use std::fmt;
 
+use mpss_domain::NationalCode;
 use mpss_domain::base::encrypted::{EncryptedIdentity, EncryptedPersonKey};
+use mpss_domain::compliance::persons::NationalKey;
 use mpss_domain::compliance::persons::{Identity, PersonKey};
 use mpss_domain::support::recovery::IdDocumentCheck;
 use mpss_domain::{BusinessDay, without_grouping};
@@ -10,6 +12,7 @@ use mpss_runtime::Random;
 use subtle::ConstantTimeEq;
 use zeroize::Zeroizing;
 
+use super::derive_key;
 use super::{CardCipher, DecryptError, person_aad, truncated_hmac};
 
 /// The length of an ID number.
@@ -153,7 +156,62 @@ pub struct MaskedIdentity {
     pub id_number: String,
 }
 
+/// Domain separation label of the key for national customer codes.
+const NATIONAL_CODE: &[u8] = b"mpss-national-customer-code-v1";
+
+/// The key from which all groups derive a person's national customer code. It is zeroized on drop.
+pub struct NationalCodeKey(Zeroizing<[u8; 32]>);
+
+impl From<[u8; 32]> for NationalCodeKey {
+    fn from(bytes: [u8; 32]) -> Self {
+        Self(Zeroizing::new(bytes))
+    }
+}
+
+impl NationalCodeKey {
+    /// Returns the code of the person with this ID number.
+    #[must_use]
+    pub fn code(&self, number: &IdNumber) -> NationalCode {
+        NationalCode::of_digest(truncated_hmac(&*self.0, number.reveal().as_bytes()))
+    }
+
+    /// Returns a digest that identifies the key.
+    #[must_use]
+    pub fn id(&self) -> u64 {
+        truncated_hmac(&*self.0, NATIONAL_CODE) as u64
+    }
+
+    /// Returns the key, which may go only to a province.
+    #[must_use]
+    pub fn reveal(&self) -> &[u8; 32] {
+        &self.0
+    }
+}
+
 impl CardCipher {
+    /// At the national platform, returns the key for national codes. It survives a rotation of the vault key.
+    #[must_use]
+    pub fn national_code_key(&self) -> NationalCodeKey {
+        NationalCodeKey(derive_key(&*self.digest_key, NATIONAL_CODE))
+    }
+
+    /// Encrypts the platform's key for a province's state, with the digest key, which protects ID numbers in the same way.
+    #[must_use]
+    pub fn encrypt_national_key(&self, key: &NationalCodeKey, random: &dyn Random) -> NationalKey {
+        NationalKey {
+            id: key.id(),
+            encrypted: Self::new(&*self.digest_key).encrypt(NATIONAL_CODE, key.reveal(), random),
+        }
+    }
+
+    /// Decrypts the platform's key.
+    ///
+    /// # Errors
+    /// [`DecryptError`] if the vault does not match.
+    pub fn decrypt_national_key(&self, key: &NationalKey) -> Result<NationalCodeKey, DecryptError> {
+        let bytes = Self::new(&*self.digest_key).decrypt(NATIONAL_CODE, &key.encrypted)?;
+        <[u8; 32]>::try_from(bytes.as_slice()).map(Into::into).map_err(|_| DecryptError)
+    }
     /// Returns the keyed digest of an ID number.
     #[must_use]
     pub fn person_key(&self, number: &IdNumber) -> PersonKey {
@@ -176,6 +234,7 @@ impl CardCipher {
         let (aad, plaintext) = (person_aad(key), Zeroizing::new([number.reveal(), " ", name.reveal()].concat()));
         Identity {
             key,
+            national_code: None,
             data_key: EncryptedPersonKey::new(self.encrypt(&aad, &*data_key, random)),
             data: EncryptedIdentity::new(Self::new(&*data_key).encrypt(&aad, plaintext.as_bytes(), random)),
             valid_until,

@@ -34,6 +34,7 @@ choices! {
     /// Change of a phone line.
     closed LineEventKind {
         Terminated "terminated", NewOwner "new_owner", NewNumber "new_number", NewSim "new_sim",
+        PortedIn "ported_in", PortedOut "ported_out",
     };
     /// Source of a top-up.
     closed TopUpMethod {

@@ -11,6 +11,11 @@ choices! {
         Finance "finance", Auditor "auditor", Sp "sp", National "national", Monitor "monitor", Corporate "corporate",
         Compliance "compliance",
     };
+    /// Condition of a province, as the national platform sees it.
+    open GroupCondition mirrors domain::nation::Condition {
+        Silent "silent", NoQuorum "no_quorum", Critical "critical", Drifting "drifting", Disconnected "disconnected",
+        Degraded "degraded", Healthy "healthy",
+    };
     /// Status of a staff user.
     open UserStatus {
         Invited "invited", Active "active", Suspended "suspended",

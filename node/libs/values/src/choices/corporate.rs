@@ -49,7 +49,7 @@ choices! {
     /// Reason for which coverage ended.
     open CoverageEndReason from domain::corporate::coverages::EndReason {
         RemovedByCompany "removed_by_company", RemovedByStaff "removed_by_staff", OptedOut "opted_out",
-        Terminated "terminated", NewOwner "new_owner", NewNumber "new_number", Ported "ported", Moved "moved",
+        Terminated "terminated", NewOwner "new_owner", NewNumber "new_number", Ported "ported",
     };
     /// How the bills of a corporate product are paid without coverage.
     closed SettlementMethod from domain::corporate::coverages::SettlementMethod {

@@ -49,7 +49,7 @@ fn foreign_requests() -> Vec<(TestRequest, u8)> {
 }
 
 #[tokio::test(start_paused = true)]
-async fn request_is_forwarded_unchanged_to_owning_province() {
+async fn request_is_forwarded_to_owning_province_unchanged_except_for_a_password_entered_at_home() {
     let test_api = TestApi::open().await;
     let headers = vec![
         ("content-type", "application/json"),
@@ -62,7 +62,7 @@ async fn request_is_forwarded_unchanged_to_owning_province() {
     for (request, province) in foreign_requests() {
         let method = request.method;
         let path = request.path.clone();
-        let body = request.body.clone();
+        let body = String::from_utf8(request.body.clone()).unwrap();
         let prefer = request.headers.iter().find(|(name, _)| *name == "prefer").map(|(_, value)| value.clone());
         let response = test_api.execute(request.header("traceparent", TRACE).header("cookie", "mine")).await.is(201);
         assert_eq!(response.bytes, "{\"told\":\"elsewhere\"}", "{path}");
@@ -73,7 +73,10 @@ async fn request_is_forwarded_unchanged_to_owning_province() {
         assert_eq!(response.header("x-internal"), None);
         let (to, api, call) = test_api.peers.calls().pop().unwrap();
         assert_eq!((to.code(), api), (province, PeerApi::Public), "{path}");
-        assert_eq!((call.method.as_str(), &call.path, call.body.to_vec()), (method, &path, body));
+        let is_local_buyer = path == "/v1/orders" && body.contains(&local(1).to_string());
+        let body = if is_local_buyer { body.replace(TEST_PASSWORD, "000000") } else { body };
+        assert_eq!((call.method.as_str(), &call.path, call.body.to_vec()), (method, &path, body.into_bytes()));
+        assert_eq!(call.header("mpss-forwarded-authorization").is_some(), is_local_buyer);
         assert_eq!((call.header("mpss-forwarded"), call.header("traceparent")), (Some("44"), Some(TRACE)));
         assert_eq!((call.header("cookie"), call.header("prefer").map(str::to_owned)), (None, prefer));
         assert_eq!(call.header("idempotency-key"), (method != "GET").then_some("k"), "{path}");
@@ -186,8 +189,10 @@ async fn staff_and_channel_requests_for_another_province_are_refused_unless_dele
 
 #[tokio::test(start_paused = true)]
 async fn every_route_with_a_foreign_id_forwards_or_refuses_staff() {
-    // Only the province itself has the first. The handlers of the others forward after checking for a cash agent.
-    let exempt = ["/v1/payout-files/", "/v1/accounts/{id}/close", "/v1/accounts/{id}/top-ups"];
+    // Only the province itself has the first. The handlers of the others forward after checking for a cash agent, or
+    // after replacing the password.
+    let exempt =
+        ["/v1/payout-files/", "/v1/accounts/{id}/close", "/v1/accounts/{id}/top-ups", "/v1/signs/{id}/payments"];
     let (api, document) = (TestApi::open().await, openapi::openapi_document());
     let mut checked = 0;
     for (template, item) in document["paths"].as_object().unwrap() {

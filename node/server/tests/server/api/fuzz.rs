@@ -134,7 +134,7 @@ fn any_request() -> impl Strategy<Value = TestRequest> {
         ("PUT", "/v1/policy"),
         ("PUT", "/v1/bill-policy"),
         ("PUT", "/v1/number-plan?epoch=7"),
-        ("POST", "/v1/number-plan/portability"),
+        ("POST", "/v1/number-plan-checks"),
         ("POST", "/v1/cluster/members"),
         ("GET", "/v1/accounts/{}"),
         ("GET", "/v1/accounts/{}/statement?cursor={}"),

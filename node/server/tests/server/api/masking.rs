@@ -14,7 +14,6 @@ const PERSONAL: &str = "msisdn phone mobile address recipient contact holder pay
 const REVIEWED: &[(&str, &str)] = &[
     // The caller has sent this number in the request.
     ("request_award", "msisdn"),
-    ("port_number", "msisdn"),
     ("record_tier", "msisdn"),
     ("send_member_file", "msisdn"),
     // The handler masks it.

@@ -99,7 +99,6 @@ fn published_operations_still_exist() {
         "post /v1/products/{id}/withdraw",
         "post /v1/products/{id}/delete",
         "post /v1/product-files",
-        "get /v1/national-products",
         "post /v1/sp-applications",
         "post /v1/sp-applications/{id}/review",
         "post /v1/products/{id}/cards",
@@ -272,6 +271,9 @@ async fn responses_match_their_schemas() {
         "cluster",
         "storage",
         "topology",
+        "nation",
+        "go-live",
+        "port-files",
         "trial-balance",
         "clearing-postings",
     ] {

@@ -30,7 +30,6 @@ async fn each_invalid_field_of_each_request_is_named() {
     let transfer = json!({
         "payer_msisdn": "18900000001", "payee_msisdn": "18900000002", "amount": "1.00", "payment_password": TEST_PASSWORD,
     });
-    let port = json!({"msisdn": "18900000001", "operator": "china-mobile"});
     let wrong = [
         ("POST", "/v1/accounts", &open, "msisdn", json!("110"), "invalid_msisdn"),
         ("POST", "/v1/accounts", &open, "kind", json!("Virtual"), "invalid_choice"),
@@ -155,8 +154,6 @@ async fn each_invalid_field_of_each_request_is_named() {
         ("POST", "/v1/transfers", &transfer, "payer_msisdn", json!("x"), "invalid_msisdn"),
         ("POST", "/v1/transfers", &transfer, "payee_msisdn", json!("x"), "invalid_msisdn"),
         ("POST", "/v1/transfers", &transfer, "amount", json!("+1"), "invalid_amount"),
-        ("POST", "/v1/number-plan/portability", &port, "operator", json!("vodafone"), "invalid_choice"),
-        ("POST", "/v1/number-plan/portability", &port, "from", json!("1"), "invalid_time"),
     ];
     for (method, path, valid, field, value, code) in wrong {
         let mut body = valid.clone();
@@ -173,7 +170,6 @@ async fn each_invalid_field_of_each_request_is_named() {
         ("/v1/products", &upload),
         ("/v1/orders", &order),
         ("/v1/transfers", &transfer),
-        ("/v1/number-plan/portability", &port),
     ] {
         for field in valid.as_object().unwrap().keys() {
             let mut body = valid.clone();
@@ -377,12 +373,20 @@ async fn business_refusals_have_code_and_details() {
 async fn catalogue_explains_hidden_products() {
     let api = TestApi::open().await;
     let (own, guests) = (api.product(Scope::Local).await, api.product(Scope::Roaming).await);
-    let national = json!({"products": [{
-        "product_id": "G20260101120000000-00-00001", "province": "00", "sp_id": "S20260101120000000-00-00001",
-        "sp_name": "n", "title": "national", "application": "ticketing", "scope": "national", "price": "9.00",
-        "delivery_deadline_ms": 60_000, "product_code": "0000018",
-    }]});
-    api.peers.replies(Reply::Responds(200, vec![("content-type", "application/json")], national.to_string()));
+    let visited = "G20260101120000000-51-00001".to_owned();
+    // The visited province also claims a product of the national platform.
+    let products = [visited.as_str(), "G20260101120000000-00-00001"].map(|id: &str| {
+        json!({
+            "product_id": id, "province": "51", "sp_id": "S20260101120000000-51-00001", "sp_name": "n", "title": "tour",
+            "application": "ticketing", "scope": "roaming", "price": "9.00", "delivery_deadline_ms": 60_000,
+            "product_code": "5100011",
+        })
+    });
+    let catalogue = json!({
+        "msisdn": local(1).to_string(), "home_province": "44", "location": "51", "products": products, "complete": true,
+        "log_index": 1,
+    });
+    api.peers.replies(Reply::Responds(200, vec![("content-type", "application/json")], catalogue.to_string()));
     let read = async |msisdn: mpss_domain::Msisdn, location: &str| {
         let response = api.get(&format!("/v1/catalogue?msisdn={msisdn}&explain=true{location}")).await.is(200).json();
         let ids = |rows: &Value| -> Vec<String> {
@@ -393,28 +397,27 @@ async fn catalogue_explains_hidden_products() {
         assert_eq!(response["complete"], true);
         (ids(&response["products"]), because.collect::<Vec<_>>())
     };
-    let everywhere = "G20260101120000000-00-00001".to_owned();
     for (msisdn, location, shown, because) in [
-        (local(1), "", &own, "visitors_only"),
-        (local(1), "&location=51", &own, "visitors_only"),
-        (visitor(1), "", &guests, "not_home_subscriber"),
+        (local(1), "", vec![own.clone()], "visitors_only"),
+        (local(1), "&location=51", vec![visited, own], "visitors_only"),
+        (visitor(1), "", vec![guests], "not_home_subscriber"),
     ] {
-        assert_eq!(read(msisdn, location).await, (vec![shown.clone(), everywhere.clone()], vec![because.to_owned()]));
+        assert_eq!(read(msisdn, location).await, (shown, vec![because.to_owned()]));
     }
     let (shown, because) = read(visitor(1), "&location=51").await;
-    assert_eq!(shown, [everywhere.as_str()]);
+    assert!(shown.is_empty());
     assert_eq!(because, ["not_home_subscriber", "not_visiting"]);
-    assert_eq!(api.peers.calls().len(), 1, "the national catalogue is cached briefly");
+    assert_eq!(api.peers.calls().len(), 1, "only the home province asks the visited one");
     let silent = api.get("/v1/catalogue?msisdn=13999999999").await;
     assert_eq!(silent.problem(422, "unknown_number").as_deref(), Some("msisdn"));
 }
 
 #[tokio::test(start_paused = true)]
-async fn national_platform_outage_hides_no_local_product() {
+async fn outage_of_the_visited_province_hides_no_local_product() {
     let api = TestApi::open().await;
     let own = api.product(Scope::Local).await;
     api.peers.replies(Reply::Fails(PeerError::Unreachable));
-    let response = api.get(&format!("/v1/catalogue?msisdn={}", local(1))).await.is(200).json();
+    let response = api.get(&format!("/v1/catalogue?msisdn={}&location=51", local(1))).await.is(200).json();
     assert_eq!((&response["products"][0]["product_id"], &response["complete"]), (&json!(own), &json!(false)));
     assert!(response.get("hidden").is_none());
 }

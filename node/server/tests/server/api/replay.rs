@@ -148,8 +148,6 @@ async fn product_and_policy_changes_are_replayed() {
     let mut policy = api.get("/v1/policy").await.json();
     policy["version"] = json!(9);
     twice(&api, 200, || TestRequest::change("PUT", "/v1/policy", "policy", &policy), None).await;
-    let port = json!({"msisdn": local(1).to_string(), "operator": "china-unicom"});
-    twice(&api, 201, || TestRequest::post("/v1/number-plan/portability", "port", &port), None).await;
 }
 
 #[tokio::test(start_paused = true)]

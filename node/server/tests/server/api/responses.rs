@@ -383,8 +383,14 @@ async fn policies_are_read_and_replaced() {
         json!({"msisdn": msisdn.to_string(), "home_province": "44", "operator": "china-telecom", "epoch": 1});
     assert_eq!(found, expected);
     api.get("/v1/number-plan/19999999999").await.problem(404, "unknown_number");
-    let port = json!({"msisdn": msisdn.to_string(), "operator": "china-mobile"});
-    index(&api.post("/v1/number-plan/portability", "port", port).await.is(201));
+    let event = mpss_domain::command::LineEvent::Ported(mpss_domain::Operator::ChinaMobile);
+    api.node
+        .propose(mpss_domain::Command::RecordLineEvent(mpss_domain::command::RecordLineEvent {
+            msisdn,
+            sequence: 1,
+            event,
+        }))
+        .await;
     let found = api.get(&format!("/v1/number-plan/{msisdn}")).await.is(200).json();
     assert_eq!((&found["operator"], &found["home_province"]), (&json!("china-mobile"), &json!("44")));
     api.get(&format!("/v1/subscribers/{msisdn}")).await.problem(422, "foreign_operator");

@@ -178,7 +178,7 @@ fn reject_internal_headers(parts: &Parts, listener: Option<Listener>) -> Result<
     let is_internal = |name: &&HeaderName| {
         // Staff may read a follower's local view.
         let is_to_leader = **name == TO_LEADER && matches!(listener, Some(Listener::Public | Listener::Sp));
-        is_to_leader || name.as_str().starts_with(FORWARDED_HEADER) || **name == crate::forward::FORMER_HOME
+        is_to_leader || name.as_str().starts_with(FORWARDED_HEADER)
     };
     match parts.headers.keys().find(is_internal) {
         Some(name) => Err(Problem::field(ErrorCode::InvalidValue, name.to_string(), "only nodes may send this header")),

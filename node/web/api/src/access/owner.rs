@@ -176,7 +176,7 @@ impl AccessCheck<'_> {
                 Ok(Row { id: id.parse::<u64>().ok().map(|file| format!("cdr-file:{file}")), ..Row::default() })
             }
             Record::Person => {
-                let code = id.parse::<mpss_domain::CustomerCode>().ok();
+                let code = id.parse::<mpss_domain::PublicCode>().ok();
                 Ok(Row { id: code.map(|code| format!("person:{code}")), ..Row::default() })
             }
             Record::Subscriber => number(id),

@@ -18,7 +18,7 @@ pub struct AddBlocklistEntryRequest {
     pub msisdn: Option<Input<PhoneNumber>>,
     /// The customer code of a verified person. The entry applies to all the person's present and future numbers here.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(pattern = "^[0-9]{13}$")]
+    #[schema(pattern = "^([0-9]{13}|[0-9]{24})$")]
     pub customer_code: Option<String>,
     /// The ID number of a person, who need not be a customer yet. Only its keyed digest is stored.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -109,6 +109,8 @@ pub struct BlocklistEntryResponse {
     pub case_id: Option<WorkOrderId>,
     /// The addition.
     pub added: BlocklistDecisionResponse,
+    /// Whether the entry applies in all provinces. Only the national platform can remove it.
+    pub national: bool,
     /// The removal, if the entry was removed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub removed: Option<BlocklistDecisionResponse>,

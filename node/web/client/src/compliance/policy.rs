@@ -1,6 +1,6 @@
 //! Types and endpoints of the policy file.
 
-use mpss_values::{Input, ProvinceId, Timestamp};
+use mpss_values::{Input, Timestamp};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -21,8 +21,6 @@ pub struct PolicyFileResponse {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = PolicyFileScheduled, required = false)]
     pub dropped: Option<PolicyFileScheduled>,
-    /// At the national platform, once it has published a policy: the progress of each province.
-    pub provinces: Vec<PolicyFileProvince>,
 }
 
 /// The activation of a version.
@@ -45,6 +43,8 @@ pub struct PolicyFileScheduled {
     pub active_from: Timestamp,
     /// Whether the national platform has published it.
     pub national: bool,
+    /// Whether it is a publication that may restrict sales. The province can decline it by cancelling the change.
+    pub declinable: bool,
     /// Its keys that differ from the active values.
     pub changes: Vec<PolicyFileChange>,
 }
@@ -59,18 +59,6 @@ pub struct PolicyFileChange {
     pub before: String,
     /// The new value, as TOML.
     pub after: String,
-}
-
-/// A province's progress with the publications of the national platform.
-#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
-pub struct PolicyFileProvince {
-    /// The province.
-    pub province: ProvinceId,
-    /// Whether it has received all publications and withdrawals.
-    pub up_to_date: bool,
-    /// The time of the last publication that it has dropped, because it contradicted the province's other values.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub dropped_publication: Option<Timestamp>,
 }
 
 /// A policy file. The keys that it omits keep their values.

@@ -37,12 +37,14 @@ pub enum LinkState {
     Own,
     /// The province responds.
     Up,
-    /// The province does not respond.
+    /// The province does not respond, or needs action now.
     Down,
     /// There is no link to the province.
     NotConnected,
     /// New business with the province is refused, by a decision of staff.
     Disconnected,
+    /// The province sells, but a node is down or an alarm is open.
+    Degraded,
 }
 
 impl LinkState {
@@ -50,15 +52,16 @@ impl LinkState {
     pub fn label(self, lang: Lang) -> &'static str {
         match self {
             Self::Own => lang.t("本省", "This province"),
-            Self::Up => lang.t("连接正常", "Reachable"),
-            Self::Down => lang.t("无法连接", "Unreachable"),
+            Self::Up => lang.t("正常", "Working"),
+            Self::Down => lang.t("故障", "Failing"),
+            Self::Degraded => lang.t("需要关注", "Degraded"),
             Self::NotConnected => lang.t("未接入", "Not joined"),
             Self::Disconnected => lang.t("已断开", "Disconnected"),
         }
     }
 
     const fn class(self) -> &'static str {
-        ["own", "up", "down", "off", "cut"][self as usize]
+        ["own", "up", "down", "off", "cut", "weak"][self as usize]
     }
 }
 
@@ -146,7 +149,14 @@ impl ProvinceMap {
                 title: format!("{home} → {serving} {}", Cell::fen(flow.fen).plain_text()),
             })
         };
-        let states = [LinkState::Own, LinkState::Up, LinkState::Down, LinkState::Disconnected, LinkState::NotConnected];
+        let states = [
+            LinkState::Own,
+            LinkState::Up,
+            LinkState::Degraded,
+            LinkState::Down,
+            LinkState::Disconnected,
+            LinkState::NotConnected,
+        ];
         let money = ("flow", lang.t("资金流向：归属省 → 受理省", "Money: home → serving province"));
         Self {
             summary: lang.t("各省连接状态与资金流向示意图", "Diagram of the links and money flows between provinces"),

@@ -1,8 +1,8 @@
 //! Labels of the enumerations of compliance.
 
 use mpss_values::{
-    BlocklistMode, BlocklistStatus, BlocklistTargetKind, IdentitySource, RiskCaseStatus, RiskPattern, RiskSubjectKind,
-    RiskTransactionKind, SupervisionEvent,
+    BlocklistMode, BlocklistStatus, BlocklistTargetKind, GroupCondition, IdentitySource, RiskCaseStatus, RiskPattern,
+    RiskSubjectKind, RiskTransactionKind, SupervisionEvent,
 };
 
 use super::choice_labels;
@@ -45,6 +45,16 @@ choice_labels! {
         Number "号码" "Number";
         Person "客户" "Person";
         Sp "商户" "Merchant";
+        ..Unrecognized
+    }
+    GroupCondition {
+        Silent "无响应" "Silent";
+        NoQuorum "多数节点故障" "No quorum";
+        Critical "紧急告警" "Critical alarm";
+        Drifting "数据不一致" "Out of sync";
+        Disconnected "已断开" "Disconnected";
+        Degraded "需要关注" "Degraded";
+        Healthy "正常" "Healthy";
         ..Unrecognized
     }
     BlocklistMode {

@@ -81,7 +81,6 @@ choice_labels! {
         NewOwner "号码已过户" "The line has a new owner";
         NewNumber "已改号" "The line has a new number";
         Ported "已携号转网" "The number was ported";
-        Moved "号码已迁至外省" "The number moved to another province";
         ..Unrecognized
     }
     SettlementMethod {

@@ -42,7 +42,7 @@ impl FlowNation {
         // An SMS that a crashed leader has left unanswered delays later ones for twice this time, which must fit in a step.
         let plan = plan.set("smpp.receipt_wait_ms = 3000");
         // Steps poll faster than a subscriber may, and wait for national products.
-        Ok(plan.set("http.subscriber_requests_per_second = 0").set("dispatch.national_products_ms = 100"))
+        Ok(plan.set("http.subscriber_requests_per_second = 0"))
     }
 
     /// Creates the staff users, and the SPs behind the ISAG that `scripts` need, in a cluster of [`FlowNation::plan`].

@@ -11,6 +11,7 @@ use mpss_client::compliance::blocklist::{
     RemoveBlocklistEntryRequest,
 };
 use mpss_core::request_error::RequestError;
+use mpss_domain::PublicCode;
 use mpss_domain::command::{AddBlocklistEntry, RemoveBlocklistEntry};
 use mpss_domain::compliance::blocklist::{BlocklistDecision, BlocklistEntry, BlocklistTarget, DAYS_MAX};
 use mpss_domain::staff::Principal;
@@ -46,7 +47,10 @@ fn parse_target(values: [Option<&str>; 4]) -> Result<Option<BlocklistTarget>, Pr
     }
     Ok(Some(match name {
         "msisdn" => BlocklistTarget::Number(field::msisdn(name, value)?),
-        "customer_code" => BlocklistTarget::Person(field::id(name, value)?),
+        "customer_code" => match field::id(name, value)? {
+            PublicCode::Provincial(code) => BlocklistTarget::Person(code),
+            PublicCode::National(code) => BlocklistTarget::NationalCode(code),
+        },
         "account_id" => BlocklistTarget::Card(field::id(name, value)?),
         _ => BlocklistTarget::Sp(field::id(name, value)?),
     }))
@@ -89,7 +93,9 @@ fn describe(state: &ProvinceState, reader: &Principal, entry: &BlocklistEntry, n
         entry: entry.number,
         kind: match entry.target {
             BlocklistTarget::Number(_) => BlocklistTargetKind::Number,
-            BlocklistTarget::Person(_) | BlocklistTarget::IdNumber(_) => BlocklistTargetKind::Person,
+            BlocklistTarget::Person(_) | BlocklistTarget::IdNumber(_) | BlocklistTarget::NationalCode(_) => {
+                BlocklistTargetKind::Person
+            }
             BlocklistTarget::Card(_) => BlocklistTargetKind::Card,
             BlocklistTarget::Sp(_) => BlocklistTargetKind::Sp,
         },
@@ -104,14 +110,16 @@ fn describe(state: &ProvinceState, reader: &Principal, entry: &BlocklistEntry, n
         status: entry.status(now).into(),
         expires_at: entry.until.into(),
         case_id: entry.case.filter(|case| state.visible_risk_case(reader, *case).is_some()).map(Into::into),
+        national: entry.is_national || state.province().is_national(),
         added: decision(&entry.added),
         removed: entry.removed.as_ref().map(decision),
     };
     match entry.target {
         BlocklistTarget::Number(msisdn) => body.msisdn = Some(msisdn.into()),
-        BlocklistTarget::Person(code) => body.customer_code = Some(code.to_string()),
+        BlocklistTarget::Person(code) => body.customer_code = Some(state.public_code(code).to_string()),
+        BlocklistTarget::NationalCode(code) => body.customer_code = Some(code.to_string()),
         BlocklistTarget::IdNumber(key) => {
-            body.customer_code = state.person(key).map(|person| person.code.to_string());
+            body.customer_code = state.person(key).map(|person| state.public_code(person.code).to_string());
             body.id_reference = Some(key.reference());
         }
         BlocklistTarget::Card(account) => body.account_id = Some(account.into()),
@@ -129,7 +137,7 @@ fn describe(state: &ProvinceState, reader: &Principal, entry: &BlocklistEntry, n
     get, path = "/v1/blocklist", tag = "compliance", operation_id = "list_blocklist_entries",
     params(
         ("msisdn" = Option<values::PhoneNumber>, Query, description = "Only the entries that concern this number", example = "18912345678"),
-        ("customer_code" = Option<String>, Query, description = "Only the entries of this person", pattern = "^[0-9]{13}$"),
+        ("customer_code" = Option<String>, Query, description = "Only the entries of this person", pattern = "^([0-9]{13}|[0-9]{24})$"),
         ("account_id" = Option<values::AccountId>, Query, description = "Only the entries of this bank account's card", example = "A20260101120000000-44-00001"),
         ("sp_id" = Option<values::SpId>, Query, description = "Only the entries of this SP", example = "S20260101120000000-44-00001"),
         ("status" = Option<values::BlocklistStatus>, Query, description = "Status of a blocklist entry", example = "active"),
@@ -182,7 +190,11 @@ async fn add(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     };
     let target = match (parse_target(values)?, body.id_number.as_deref()) {
         (Some(_), Some(_)) => return Err(Problem::field(ErrorCode::ConflictingFields, "id_number", "name one party")),
-        (None, Some(number)) => BlocklistTarget::IdNumber(crate::api::persons::search::person_key(&api, number)?),
+        (None, Some(number)) => {
+            let digests = crate::api::persons::search::digests_of(&api, number)?;
+            let national = digests.national.filter(|_| api.here().is_national());
+            national.map_or(BlocklistTarget::IdNumber(digests.key), BlocklistTarget::NationalCode)
+        }
         (target, None) => target.ok_or_else(missing)?,
     };
     let entry = AddBlocklistEntry {

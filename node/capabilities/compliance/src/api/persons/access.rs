@@ -10,7 +10,7 @@ use mpss_api::submit::submit;
 use mpss_client::compliance::persons::{FullIdentityResponse, IdentityAccessRequest};
 use mpss_core::request_error::RequestError;
 use mpss_domain::command::GrantIdentityAccess;
-use mpss_domain::{Command, CustomerCode, Refusal};
+use mpss_domain::{Command, Refusal};
 use mpss_http::approval::OperationResult;
 use mpss_http::validation::text;
 use mpss_http::{ErrorCode, Problem, response};
@@ -24,13 +24,13 @@ pub(super) fn routes() -> Vec<Route> {
 /// The approval lets the maker, and no other user, read them for two hours.
 #[utoipa::path(
     post, path = "/v1/persons/{id}/identity-access", tag = "compliance", operation_id = "request_identity_access",
-    params(("id" = String, Path, description = "The customer code", pattern = "^[0-9]{13}$", example = "4400000000016")),
+    params(("id" = String, Path, description = "The customer code", pattern = "^([0-9]{13}|[0-9]{24})$", example = "4400000000016")),
     request_body = IdentityAccessRequest,
     responses((status = 200, description = "Granted", body = OperationResult)),
 )]
 async fn request_access(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let key = call.key()?;
-    let code: CustomerCode = call.id()?;
+    let code = super::search::customer_in_path(&api, &call).await?;
     let input: IdentityAccessRequest = call.json()?;
     let command = GrantIdentityAccess { code, reason: mask_text(&text::text("reason", &input.reason, 200)?) };
     submit(&api, call.request(key, &command), Command::GrantIdentityAccess(Box::new(command)), None).await
@@ -41,12 +41,12 @@ async fn request_access(State(api): State<ApiState>, call: ApiRequest) -> Handle
 /// Needs the caller's approved request for access. The audit log records every read.
 #[utoipa::path(
     get, path = "/v1/persons/{id}/identity", tag = "compliance", operation_id = "get_full_identity",
-    params(("id" = String, Path, description = "The customer code", pattern = "^[0-9]{13}$", example = "4400000000016")),
+    params(("id" = String, Path, description = "The customer code", pattern = "^([0-9]{13}|[0-9]{24})$", example = "4400000000016")),
     responses((status = 200, description = "The name and the ID number", body = FullIdentityResponse)),
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.query(&[])?;
-    let code: CustomerCode = call.id()?;
+    let code = super::search::customer_in_path(&api, &call).await?;
     let read = |state: &mpss_domain::State| Some((state.person_with_code(code)?.clone(), state.now()));
     let found = api.context.replica.read_linearizable(read).await.map_err(RequestError::from)?;
     let (person, now) = found.ok_or(ErrorCode::SubscriberNotFound)?;

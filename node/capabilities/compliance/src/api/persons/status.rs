@@ -41,12 +41,12 @@ async fn of_number(State(api): State<ApiState>, call: ApiRequest) -> HandlerResu
 /// The person can be read until the erasure, even without a number.
 #[utoipa::path(
     get, path = "/v1/persons/{id}", tag = "accounts", operation_id = "get_person",
-    params(("id" = String, Path, description = "The customer code", pattern = "^[0-9]{13}$", example = "4400000000016")),
+    params(("id" = String, Path, description = "The customer code", pattern = "^([0-9]{13}|[0-9]{24})$", example = "4400000000016")),
     responses((status = 200, description = "The person", body = PersonStatusResponse)),
 )]
 async fn of_person(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.query(&[])?;
-    respond(&api, &call, Customer::Person(call.id()?)).await
+    respond(&api, &call, Customer::Person(super::search::customer_in_path(&api, &call).await?)).await
 }
 
 #[derive(Clone, Copy)]
@@ -81,7 +81,7 @@ fn status(
         Customer::Person(code) => (code, state.person_with_code(code)?.tier(), None),
     };
     Some(PersonStatusResponse {
-        customer_code: code.to_string(),
+        customer_code: state.public_code(code).to_string(),
         tier: tier.into(),
         person: state.person_with_code(code).map(|person| describe(api, person, policy, today, own)),
         spending: state.spending_limit(code, tier, today).map(|spending| PersonSpendingInfo {

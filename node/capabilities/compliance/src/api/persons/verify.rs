@@ -10,6 +10,7 @@ use mpss_api::api_state::ApiState;
 use mpss_api::submit::submit;
 use mpss_client::compliance::persons::PersonDocumentRequest;
 use mpss_core::caller::CallerRequest;
+use mpss_core::nation;
 use mpss_core::request_error::RequestError;
 use mpss_domain::base::time::IdError;
 use mpss_domain::command::{BeginVerification, VerifyIdentity, VerifyInPerson};
@@ -56,7 +57,8 @@ fn read_document(api: &ApiState, call: &ApiRequest) -> Result<Document, Problem>
     let cipher = api.card_cipher()?;
     // The request id covers a keyed digest, because an unkeyed one would let a reader of the log test guesses.
     let request = call.request(key, &(cipher.digest(["identity", name.reveal(), number.reveal()]), valid_until));
-    let identity = cipher.encrypt_identity(&name, &number, valid_until, &*api.context.env.random);
+    let mut identity = cipher.encrypt_identity(&name, &number, valid_until, &*api.context.env.random);
+    identity.national_code = nation::persons::key(&api.context).map(|key| key.code(&number));
     Ok(Document { request, name, number, identity })
 }
 

@@ -6,8 +6,8 @@ use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
 use mpss_api::submit::submit;
 use mpss_client::compliance::policy::{
-    PolicyFileActivation, PolicyFileCancellation, PolicyFileChange, PolicyFileCheck, PolicyFileProvince,
-    PolicyFileRequest, PolicyFileResponse, PolicyFileScheduled,
+    PolicyFileActivation, PolicyFileCancellation, PolicyFileChange, PolicyFileCheck, PolicyFileRequest,
+    PolicyFileResponse, PolicyFileScheduled,
 };
 use mpss_core::request_error::RequestError;
 use mpss_domain::policy::{
@@ -97,23 +97,16 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
         number: row.number,
         active_from: row.active_from.into(),
         national: row.publication.is_some(),
+        declinable: row.is_declinable,
         changes: changes(&keys, &row.settings),
     };
-    let provinces = api.other_provinces().into_iter().filter(|_| rows.publications.revision.0 > 0).map(|province| {
-        let receipt = rows.receipts.get(&province).copied().unwrap_or_default();
-        PolicyFileProvince {
-            province: province.into(),
-            up_to_date: receipt.revision >= rows.publications.revision,
-            dropped_publication: receipt.dropped.map(Into::into),
-        }
-    });
+
     Ok(response::found(&PolicyFileResponse {
         version,
         file,
         history: history.collect(),
         scheduled: rows.scheduled.iter().map(describe).collect(),
         dropped: rows.dropped.as_ref().map(describe),
-        provinces: provinces.collect(),
     }))
 }
 
@@ -159,7 +152,8 @@ async fn apply(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 ///
 /// At the national platform only. The platform and every province take all keys of the file, except those that each
 /// province decides itself: `accounting`, `approvals`, the thresholds for a checker, the second line, password guessing
-/// and recovery, and retention periods. A province that is unreachable takes them when it is reached.
+/// and recovery, and retention periods. A province that is unreachable takes them when it is reached. A publication that may
+/// restrict sales waits in each province for its `nation.notice_hours`.
 #[utoipa::path(
     post, path = "/v1/policy-file/publications", tag = "operation", operation_id = "publish_policy_file",
     request_body = PolicyFileRequest,
@@ -202,7 +196,7 @@ fn command_of(
 /// Cancel a scheduled change of the policy.
 ///
 /// Needs the permission and the approval that the change itself needed. At the national platform, it also withdraws a
-/// publication from the provinces.
+/// publication from the provinces. In a province, it declines a publication that may restrict sales.
 #[utoipa::path(
     post, path = "/v1/policy-file/cancellations", tag = "operation", operation_id = "cancel_policy_change",
     request_body = PolicyFileCancellation,

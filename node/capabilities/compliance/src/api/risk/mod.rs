@@ -39,7 +39,7 @@ fn subject_info(state: &State, subject: RiskSubject, numbers: &[Msisdn]) -> Risk
     RiskSubjectInfo {
         kind,
         numbers: numbers.iter().copied().map(Into::into).collect(),
-        customer_code: person.map(|person| person.code.to_string()),
+        customer_code: person.map(|person| state.public_code(person.code).to_string()),
         sp_id: sp.map(Into::into),
         sp_name: sp.and_then(|sp| state.sp(sp)).map(|sp| sp.name.clone()),
     }

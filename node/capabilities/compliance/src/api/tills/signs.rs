@@ -6,9 +6,11 @@ use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
 use mpss_api::errors::unexpected;
+use mpss_api::forward::{self, ForwardedPurchase};
 use mpss_client::compliance::tills::{SignPaymentRequest, SignResponse, TillSaleResponse};
 use mpss_core::request_error::RequestError;
 use mpss_core::serving::{Location, OrderKind, PlaceOrder};
+use mpss_domain::base::ids::IssuedId;
 use mpss_domain::base::ids::TerminalId;
 use mpss_domain::compliance::tills::Terminal;
 use mpss_domain::{AccountSelector, Channel, Refusal, State as ProvinceState};
@@ -23,7 +25,7 @@ pub(super) fn routes() -> Vec<Route> {
     vec![
         // A sign is public, although its id is that of a merchant's terminal.
         route!(show, CatalogueRead).record(Record::None).forward_by_id::<TerminalId>(),
-        route!(pay, AccountUse).record(Record::None).forward_by_id::<TerminalId>(),
+        route!(pay, AccountUse).record(Record::None),
     ]
 }
 
@@ -84,13 +86,17 @@ async fn pay(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let password = field::password("payment_password", input.payment_password.reveal())?;
     let kind = field::optional("account_kind", &input.account_kind)?;
     api.admit(call.source(), msisdn.number())?;
+    if let Some(seller) = api.remote_province(id.province()) {
+        let purchase = ForwardedPurchase { msisdn, proof: Some(password.into()), amount: Some(amount) };
+        return forward::into_response(Box::pin(api.send_purchase(&call, seller, purchase)).await?);
+    }
     let is_visitor = api.remote_home(msisdn)?.is_some();
     let params = PlaceOrder {
         msisdn,
         product: find_sign(&api, id).await?.product_for(is_visitor),
         quantity: 1,
         account: kind.map_or(AccountSelector::Default, AccountSelector::Kind),
-        password: Some(password),
+        password: Some(call.proof_or(password.into())),
         channel: Channel::Wap,
         location: Location::unclaimed(api.here()),
         kind: OrderKind::Sign(id, amount),

@@ -98,7 +98,9 @@ fn customer(state: &State, msisdn: Msisdn, at: LogTime) -> String {
         Some(owner) => state.account(owner.wallet).map_or(msisdn, |wallet| wallet.msisdn),
         None => msisdn,
     };
-    state.subscriber(current).map_or_else(|| msisdn.masked(), |subscriber| subscriber.customer_code.to_string())
+    state
+        .subscriber(current)
+        .map_or_else(|| msisdn.masked(), |subscriber| state.public_code(subscriber.customer_code).to_string())
 }
 
 /// Reads the CDRs of `month`. It holds the sums of one day's customers in memory.

@@ -9,6 +9,7 @@ use mpss_api::submit::submit;
 use mpss_api::{names, payees};
 use mpss_client::Secret;
 use mpss_core::request_error::RequestError;
+use mpss_domain::Operator;
 use mpss_domain::accounts::lines::FormerOwner;
 use mpss_domain::command::{ClaimBalance, ClaimPayee, LineEvent, RecordLineEvent};
 use mpss_domain::{AccountId, Command, Msisdn};
@@ -44,11 +45,26 @@ struct LineEventRequest {
     /// The subscriber's new number; only for a change of number.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     new_msisdn: Option<Input<PhoneNumber>>,
+    /// The operator to which the number has gone; only for `ported_out`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    operator: Option<Input<values::Operator>>,
 }
 
 fn validate_event(input: &LineEventRequest, msisdn: Msisdn) -> Result<LineEvent, Problem> {
     let new = field::optional("new_msisdn", &input.new_msisdn)?;
-    let event = match field::parse("event", &input.event)? {
+    let kind = field::parse("event", &input.event)?;
+    let operator = field::optional("operator", &input.operator)?;
+    if operator.is_some_and(|operator| kind != LineEventKind::PortedOut || operator == Operator::ChinaTelecom) {
+        return Err(Problem::field(
+            ErrorCode::ConflictingFields,
+            "operator",
+            "only for ported_out, and not china-telecom",
+        ));
+    }
+    let missing = || Problem::field(ErrorCode::MissingField, "operator", "required for ported_out");
+    let event = match kind {
+        LineEventKind::PortedIn => Some(LineEvent::Ported(Operator::ChinaTelecom)),
+        LineEventKind::PortedOut => Some(LineEvent::Ported(operator.ok_or_else(missing)?)),
         LineEventKind::Terminated => Some(LineEvent::Terminated),
         LineEventKind::NewOwner => Some(LineEvent::NewOwner),
         LineEventKind::NewNumber => None,
@@ -65,11 +81,11 @@ fn validate_event(input: &LineEventRequest, msisdn: Msisdn) -> Result<LineEvent,
     }
 }
 
-/// Report a change of a phone line (拆机, 过户, 改号, 补换卡).
+/// Report a change of a phone line (拆机, 过户, 改号, 补换卡, 携号转网).
 ///
 /// A termination or a new owner ends the password, sessions, accounts and card bindings. With a new number, the password
-/// and the stored-value account move. After a SIM change, sessions end and payments need the password for a day. Called
-/// by the ISMP.
+/// and the stored-value account move. After a SIM change, sessions end and payments need the password for a day. A port
+/// to another operator also ends the line, and an SMS tells the owner how to claim the balance. Called by the ISMP.
 #[utoipa::path(
     post, path = "/v1/ismp/line-events", tag = "accounts", operation_id = "record_line_event",
     request_body = LineEventRequest,

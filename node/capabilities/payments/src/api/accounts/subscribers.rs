@@ -7,7 +7,7 @@ use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
 use mpss_client::SubscriberResponse;
 use mpss_core::request_error::RequestError;
-use mpss_domain::{Command, NumberPlan, Refusal, command};
+use mpss_domain::{Command, Refusal, command};
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
 use mpss_values as values;
@@ -37,11 +37,10 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
     let wall = api.wall_time();
     let found = api.context.replica.read_linearizable(|state| {
         let now = state.now().max(wall);
-        let plan: &NumberPlan = state.plan();
-        let number_info = plan.lookup(msisdn, now).ok_or(Refusal::UnknownNumber)?;
+        let number_info = state.number_info(msisdn).ok_or(Refusal::UnknownNumber)?;
         let Some(subscriber) = state.subscriber(msisdn) else {
             // Another operator's number gets a specific refusal; one of ours simply has no accounts yet.
-            plan.home_of(msisdn, now)?;
+            state.home_of(msisdn)?;
             return Ok(None);
         };
         let accounts = subscriber.accounts.iter().flatten().filter_map(|id| state.account(*id));
@@ -49,7 +48,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
             msisdn: msisdn.into(),
             operator: number_info.operator.into(),
             home_province: number_info.home.into(),
-            customer_code: subscriber.customer_code.to_string(),
+            customer_code: state.public_code(subscriber.customer_code).to_string(),
             tier: subscriber.tier.into(),
             language: subscriber.language.into(),
             accounts: accounts.map(|account| current_account(state, account, now.business_day())).collect(),

@@ -5,6 +5,7 @@ use mpss_api::access::guesses::Secret;
 use mpss_api::access::{MIB, Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
+use mpss_api::forward::ForwardedPurchase;
 use mpss_client::PlaceOrderRequest;
 use mpss_core::caller::CallerRequest;
 use mpss_core::serving::PlaceOrder;
@@ -51,7 +52,7 @@ struct Orders;
 enum Order {
     Local(CallerRequest, PlaceOrder),
     /// A purchase of another province's product.
-    Remote(Box<ApiRequest>, ProvinceId),
+    Remote(Box<ApiRequest>, ProvinceId, ForwardedPurchase),
 }
 
 impl BatchKind for Orders {
@@ -73,7 +74,10 @@ impl BatchKind for Orders {
             api.guesses.admit_unverified(line.source())?;
         }
         Ok(match api.remote_province(order.product.province()) {
-            Some(province) => (order.msisdn, Order::Remote(Box::new(line.to_single_request()), province)),
+            Some(province) => (
+                order.msisdn,
+                Order::Remote(Box::new(line.to_single_request()), province, super::to_forward(&input, order)?),
+            ),
             None => (order.msisdn, Order::Local(line.request(&PurchaseContent(&input)), order)),
         })
     }
@@ -84,8 +88,8 @@ impl BatchKind for Orders {
                 let reply = api.serving.place_order(request, order).await?;
                 Ok(LineOutcome::accepted(order_accepted(api, &reply).await?, &reply))
             }
-            Order::Remote(call, province) => {
-                let reply = Box::pin(api.send_to_province(&call, province, None)).await?;
+            Order::Remote(call, province, purchase) => {
+                let reply = Box::pin(api.send_purchase(&call, province, purchase)).await?;
                 let invalid_response =
                     || Problem::detailed(ErrorCode::OutcomeUnknown, "the other province's response is invalid");
                 remote_outcome(&reply).ok_or_else(invalid_response)

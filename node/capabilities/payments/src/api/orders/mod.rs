@@ -8,9 +8,12 @@ use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::{ApiParts, ApiState};
 use mpss_api::errors::{of_path, unexpected};
+use mpss_api::forward::{self, ForwardedPurchase};
 use mpss_client::{OrderResponse, PlaceOrderRequest, RefundOrderRequest, RefundSummary, ReverseOrderRequest};
+use mpss_core::amount::parse_amount;
 use mpss_core::request_error::RequestError;
 use mpss_core::serving::{Location, OrderKind, PlaceOrder};
+use mpss_domain::Money;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::cold::ColdRef;
 use mpss_domain::fulfilment::bills::Bill;
@@ -75,7 +78,7 @@ pub(super) fn validate_order(request: &PlaceOrderRequest<'_>, requested_at: Prov
         product: field::parse("product_id", &request.product_id)?,
         quantity: field::within("quantity", request.quantity, 1..=QUANTITY_MAX)?,
         account,
-        password: payment_password(request)?,
+        password: payment_password(request)?.map(Into::into),
         channel: field::parse("channel", &request.channel)?,
         location: validate_location(request.location.as_ref(), requested_at)?,
         kind: purchase_kind(request)?,
@@ -88,16 +91,29 @@ fn needs_verified_payer(order: &PlaceOrder) -> bool {
     order.password.is_none() && matches!(order.kind, OrderKind::Bill(_))
 }
 
+/// Returns the total at the price that the buyer has seen, if the request states it.
+fn stated_total(request: &PlaceOrderRequest<'_>) -> Result<Option<Money>, Problem> {
+    let total = |price: &str| parse_amount(price).ok()?.checked_mul(request.quantity);
+    let invalid = || Problem::field(ErrorCode::InvalidAmount, "price", "yuan, such as 3.50");
+    request.price.as_deref().map(|price| total(price).ok_or_else(invalid)).transpose()
+}
+
+pub(super) fn to_forward(request: &PlaceOrderRequest<'_>, order: PlaceOrder) -> Result<ForwardedPurchase, Problem> {
+    let amount = if let OrderKind::Bill(bill) = order.kind { Some(bill.amount) } else { stated_total(request)? };
+    Ok(ForwardedPurchase { msisdn: order.msisdn, proof: order.password, amount })
+}
+
 fn purchase_kind(request: &PlaceOrderRequest<'_>) -> Result<OrderKind, Problem> {
     let parts = [&request.recipient_name, &request.recipient_phone, &request.recipient_address].map(Option::as_ref);
     let [name, phone, address] = parts;
+    let total = stated_total(request)?;
     match (bill_of(request)?, shipping::recipient(name, phone, address)?) {
         (None, None) if request.confirm_by_sms => Ok(OrderKind::Consent { reserve: false }),
         (_, _) if request.confirm_by_sms => {
             let detail = "cannot be combined with a bill or a recipient";
             Err(Problem::field(ErrorCode::ConflictingFields, "confirm_by_sms", detail))
         }
-        (None, None) => Ok(OrderKind::Plain),
+        (None, None) => Ok(total.map_or(OrderKind::Plain, OrderKind::Quoted)),
         (Some(bill), None) => Ok(OrderKind::Bill(bill)),
         (None, Some(to)) => Ok(OrderKind::Recipient(to)),
         (Some(_), Some(_)) => {
@@ -175,7 +191,7 @@ pub(crate) async fn place(State(api): State<ApiState>, call: ApiRequest) -> Hand
     let input: PlaceOrderRequest<'_> = call.json()?;
     // The forwarding province is the default location. It travels in a header, so that the body and the request id are
     // the same at every node.
-    let order = validate_order(&input, call.forwarded_by().unwrap_or_else(|| api.here()))?;
+    let mut order = validate_order(&input, call.forwarded_by().unwrap_or_else(|| api.here()))?;
     api.admit(call.source(), order.msisdn.number())?;
     // Only the forwarding province knows its sessions and channels, and it has made this check.
     if needs_verified_payer(&order) && !call.is_forwarded() && !Box::pin(api.is_sent_by(&call, order.msisdn)).await? {
@@ -185,8 +201,9 @@ pub(crate) async fn place(State(api): State<ApiState>, call: ApiRequest) -> Hand
         api.guesses.admit_unverified(call.source())?;
     }
     if let Some(owner) = api.remote_province(order.product.province()) {
-        return api.forward(&call, owner).await;
+        return forward::into_response(Box::pin(api.send_purchase(&call, owner, to_forward(&input, order)?)).await?);
     }
+    order.password = order.password.map(|password| call.proof_or(password));
     let request = call.request(key, &PurchaseContent(&input));
     let reply = api.serving.place_order(request, order).await?;
     let Outcome::Order(id) = reply.outcome else { return Err(unexpected(&reply)) };

@@ -7,12 +7,16 @@ use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
 use mpss_client::{CatalogueProduct, CatalogueResponse, HiddenProduct};
 use mpss_core::request_error::RequestError;
+use mpss_domain::Msisdn;
 use mpss_domain::base::ids::IssuedId;
+use mpss_domain::nation::{NationalProduct, NationalSp};
 use mpss_domain::number_plan::visibility::visible;
 use mpss_domain::products::{Product, ProductStatus};
 use mpss_domain::{ProvinceId, Refusal};
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
+use mpss_routing::PeerCall;
+use mpss_routing::wire::DEADLINE_HEADER;
 use mpss_values as values;
 
 pub(crate) fn routes() -> Vec<Route> {
@@ -21,13 +25,14 @@ pub(crate) fn routes() -> Vec<Route> {
 
 /// List the products available to a subscriber.
 ///
-/// Availability depends on the subscriber's home province and current location. The location is verified only at
-/// purchase, so that the catalogue does not disclose where a subscriber is.
+/// Availability depends on the subscriber's home province and current location. The home province also lists the
+/// products of the visited one. It asks the network for the location only if the request has the subscriber's session, or
+/// comes from a channel that verifies numbers, so that the catalogue does not disclose where a subscriber is.
 #[utoipa::path(
     get, path = "/v1/catalogue", tag = "catalogue", operation_id = "get_catalogue",
     params(
         ("msisdn" = values::PhoneNumber, Query, description = "The subscriber's number", example = "18912345678"),
-        ("location" = Option<values::ProvinceId>, Query, description = "The subscriber's current province; defaults to the province of the receiving node", example = "44"),
+        ("location" = Option<values::ProvinceId>, Query, description = "The subscriber's current province; defaults to the network's location, or else the province of the receiving node", example = "44"),
         ("explain" = Option<bool>, Query, description = "Also list products that are hidden, with the reason"),
     ),
     responses((status = 200, description = "Products available", body = CatalogueResponse)),
@@ -35,20 +40,28 @@ pub(crate) fn routes() -> Vec<Route> {
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let query = call.query(&["msisdn", "location", "explain"])?;
     let msisdn = field::msisdn("msisdn", query.required("msisdn")?)?;
-    let location = query.get("location").map_or(Ok(api.here()), |province| field::province("location", province))?;
+    let stated = query.get("location").map(|province| field::province("location", province)).transpose()?;
     let explain = query.flag("explain")?;
     api.admit(call.source(), msisdn.number())?;
     let view = api.context.replica.read_linearizable(mpss_domain::State::clone).await.map_err(RequestError::from)?;
     if view.plan().epoch == 0 {
         return Err(Problem::detailed(ErrorCode::Unavailable, "no number plan is installed yet"));
     }
-    let number_info = view
-        .plan()
-        .home_of(msisdn, view.now().max(api.wall_time()))
-        .map_err(|refusal| Problem::refused(refusal).with_field("msisdn"))?;
-    let (mut products, mut hidden) = (Vec::new(), Vec::new());
+    let home = view.home_of(msisdn).map_err(|refusal| Problem::refused(refusal).with_field("msisdn"))?;
+    let is_at_home = home == api.here() && !call.is_forwarded();
+    let located = if stated.is_none() && is_at_home { Box::pin(locate(&api, &call, msisdn)).await } else { None };
+    let location = stated.or(located).unwrap_or(api.here());
+    let is_roaming = is_at_home && location != home && !location.is_national();
+    let visited = match is_roaming && api.context.is_connected(location) && view.check_connected(location).is_ok() {
+        true => Box::pin(products_of(&api, location, msisdn)).await,
+        false => Some(Vec::new()),
+    };
+    let complete = visited.is_some()
+        && (view.has_all_publications() || api.here().is_national() || !api.context.is_connected(ProvinceId::NATIONAL));
+    let mut products = visited.unwrap_or_default();
+    let mut hidden = Vec::new();
     for product in view.products().filter(|product| product.status != ProductStatus::Deleted) {
-        let hidden_reason = hidden_because(&view, product, number_info.home, location);
+        let hidden_reason = hidden_because(&view, product, home, location);
         match hidden_reason {
             None => products.push(catalogue_product(&view, product)),
             // Unpublished products are not disclosed.
@@ -63,23 +76,41 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
             Some(_) => {}
         }
     }
-    let mut complete = true;
-    if !api.here().is_national() {
-        match api.national_products(&view, msisdn).await {
-            Some(national_products) => products.extend(national_products),
-            None => complete = false,
-        }
-    }
+    // The home province has its own copies.
+    products.extend(view.national_products().filter(|_| !call.is_forwarded()).map(national_product));
     Ok(response::found(&CatalogueResponse {
         msisdn: msisdn.into(),
-        home_province: number_info.home.into(),
+        home_province: home.into(),
         location: location.into(),
         products,
         complete,
-        national_upto: Some(view.national_products_upto()).filter(|upto| *upto > 0),
         hidden: explain.then_some(hidden),
         log_index: view.index(),
     }))
+}
+
+/// Returns the province in which the network places a subscriber, if that subscriber has sent the request.
+async fn locate(api: &ApiState, call: &ApiRequest, msisdn: Msisdn) -> Option<ProvinceId> {
+    let ismp = api.context.rails.ismp.as_ref()?;
+    api.is_sent_by(call, msisdn).await.ok().filter(|is_own| *is_own)?;
+    ismp.location_of(msisdn).await.ok().flatten()
+}
+
+/// Returns the products that `visited` sells to a visitor, or `None` if it does not respond.
+async fn products_of(api: &ApiState, visited: ProvinceId, msisdn: Msisdn) -> Option<Vec<CatalogueProduct>> {
+    let call = PeerCall {
+        method: "GET".to_owned(),
+        path: format!("/v1/catalogue?msisdn={msisdn}&location={visited}"),
+        headers: vec![(DEADLINE_HEADER.to_owned(), api.context.settings.dispatch.attempt_timeout_ms.to_string())],
+        body: Default::default(),
+    };
+    let reply = api.context.dispatch.forward(visited, call).await.ok()?;
+    let mut products = serde_json::from_slice::<CatalogueResponse>(&reply.body).ok()?.products;
+    // Another province must not put its own title or price on a third party's product.
+    products.retain(|product| {
+        product.product_id.parse::<mpss_domain::ProductId>().is_ok_and(|id| id.province() == Some(visited))
+    });
+    Some(products)
 }
 
 fn hidden_because(
@@ -114,5 +145,22 @@ fn catalogue_product(state: &mpss_domain::State, product: &Product) -> Catalogue
         delivery_deadline_ms: terms.delivery_deadline_ms,
         version: u32::try_from(product.versions.len()).ok(),
         sold_out: state.stock(product.id).is_some_and(|stock| stock.in_stock == 0),
+    }
+}
+
+fn national_product((product, sp): (&NationalProduct, &NationalSp)) -> CatalogueProduct {
+    CatalogueProduct {
+        product_id: product.id.into(),
+        product_code: product.code.to_string(),
+        province: ProvinceId::NATIONAL.into(),
+        sp_id: sp.id.into(),
+        sp_name: sp.name.clone(),
+        title: product.terms.title.clone(),
+        application: product.terms.application.into(),
+        scope: product.terms.scope.into(),
+        price: product.terms.price.into(),
+        delivery_deadline_ms: product.terms.delivery_deadline_ms,
+        version: Some(product.version),
+        sold_out: false,
     }
 }

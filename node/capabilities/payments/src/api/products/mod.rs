@@ -23,7 +23,6 @@ use utoipa::ToSchema;
 
 pub(crate) mod catalogue;
 pub(crate) mod files;
-pub(crate) mod national_products;
 
 pub(super) fn routes() -> Vec<Route> {
     vec![

@@ -5,6 +5,5 @@ pub(crate) mod bank_balance;
 pub(crate) mod bank_top_up;
 pub(crate) mod binding_requests;
 pub(crate) mod card_change;
-pub(crate) mod former_home;
 pub(crate) mod recharge;
 pub(crate) mod upp;

@@ -33,8 +33,6 @@ use mpss_values::{PhoneNumber, Timestamp};
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use crate::api::rails::former_home::forward_upp;
-
 pub(crate) fn routes() -> Vec<Route> {
     vec![
         route!(pay, Credential::Upp),
@@ -50,11 +48,11 @@ async fn change_upp(
     api: &ApiParts,
     call: &ApiRequest,
     request: CallerRequest,
-    (number, msisdn): (UppNumber, Msisdn),
+    msisdn: Msisdn,
     command: Command,
 ) -> HandlerResult {
-    if let Some(response) = forward_upp(api, call, number, msisdn).await? {
-        return Ok(response);
+    if let Some(home) = api.remote_home(msisdn)? {
+        return api.forward(call, home).await;
     }
     let reply = api.propose(request, command).await.map_err(Problem::for_path_resource)?;
     let body = UppOrderResponse::new(view_of(&reply)?, reply.index);
@@ -175,8 +173,8 @@ pub(crate) async fn pay(State(api): State<ApiState>, call: ApiRequest) -> Handle
     api.admit(call.source(), order.msisdn.number())?;
     let guess = api.guesses.begin(Secret::Password, call.source()).await?;
     let result: HandlerResult = async {
-        if let Some(response) = forward_upp(&api, &call, order.number, order.msisdn).await? {
-            return Ok(response);
+        if let Some(home) = api.remote_home(order.msisdn)? {
+            return api.forward(&call, home).await;
         }
         let reply = api.home.pay_upp(call.request(key, &input), order, password).await?;
         paid(&reply)
@@ -200,8 +198,8 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
     let query = call.query(&["msisdn"])?;
     let number = number("id", call.param("id"))?;
     let msisdn = field::msisdn("msisdn", query.required("msisdn")?)?;
-    if let Some(response) = forward_upp(&api, &call, number, msisdn).await? {
-        return Ok(response);
+    if let Some(home) = api.remote_home(msisdn)? {
+        return api.forward(&call, home).await;
     }
     let read = |state: &ProvinceState| state.upp_view(number).map(|view| (view, state.index()));
     let found = api.context.replica.read_linearizable(read).await.map_err(RequestError::from)?;
@@ -232,7 +230,7 @@ pub(crate) async fn reverse(State(api): State<ApiState>, call: ApiRequest) -> Ha
         reversal: number("reversal_number", input.reversal_number.as_str())?,
         note: text::text("reason", input.reason.as_str(), text::REASON_CHARS_MAX)?,
     });
-    change_upp(&api, &call, call.request(key, &input), (order, msisdn), command).await
+    change_upp(&api, &call, call.request(key, &input), msisdn, command).await
 }
 
 /// Refund an order of the UPP (退款).
@@ -257,7 +255,7 @@ pub(crate) async fn refund(State(api): State<ApiState>, call: ApiRequest) -> Han
         refund: number("refund_number", input.refund_number.as_str())?,
         amount: fen("amount_fen", input.amount_fen)?,
     });
-    change_upp(&api, &call, call.request(key, &input), (order, msisdn), command).await
+    change_upp(&api, &call, call.request(key, &input), msisdn, command).await
 }
 
 /// Confirm the delivery of an order of the UPP.
@@ -277,5 +275,5 @@ pub(crate) async fn confirm(State(api): State<ApiState>, call: ApiRequest) -> Ha
     let msisdn = field::parse("msisdn", &input.msisdn)?;
     let order = number("id", call.param("id"))?;
     let command = Command::ConfirmUpp(command::ConfirmUpp { number: order, msisdn });
-    change_upp(&api, &call, call.request(key, &input), (order, msisdn), command).await
+    change_upp(&api, &call, call.request(key, &input), msisdn, command).await
 }

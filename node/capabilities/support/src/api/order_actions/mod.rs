@@ -40,7 +40,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let mut body: OrderActions = match api.remote_province(id.province()) {
         Some(_) if call.is_forwarded() => return Err(missing()),
         Some(serving) => {
-            let reply = Box::pin(api.send_to_province(&call, serving, None)).await?;
+            let reply = Box::pin(api.send_to_province(&call, serving)).await?;
             if reply.status != StatusCode::OK.as_u16() {
                 return into_response(reply);
             }

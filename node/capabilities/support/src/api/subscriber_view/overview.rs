@@ -54,7 +54,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let state = copy.await.map_err(RequestError::from)?;
     let now = state.now().max(api.wall_time());
     let Some(subscriber) = state.subscriber(msisdn) else {
-        state.plan().home_of(msisdn, now).map_err(|refusal| Problem::refused(refusal).for_path_resource())?;
+        state.home_of(msisdn).map_err(|refusal| Problem::refused(refusal).for_path_resource())?;
         return Err(ErrorCode::SubscriberNotFound.into());
     };
     let mut accounts = Vec::new();
@@ -74,7 +74,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     Ok(response::found(&SubscriberOverview {
         msisdn: msisdn.into(),
         home_province: state.province().into(),
-        customer_code: subscriber.customer_code.to_string(),
+        customer_code: state.public_code(subscriber.customer_code).to_string(),
         tier: subscriber.tier.into(),
         language: if subscriber.language == Language::English {
             values::Language::English

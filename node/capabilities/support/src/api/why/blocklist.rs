@@ -12,7 +12,9 @@ pub(super) fn describe(call: &ApiRequest, state: &State, number: Option<u64>) ->
     let (zh, en) = match entry.target {
         _ if !state.may_see_blocklist_entry(reader, entry) => return None,
         BlocklistTarget::Number(_) => ("号码", "number"),
-        BlocklistTarget::Person(_) | BlocklistTarget::IdNumber(_) => ("客户本人", "person"),
+        BlocklistTarget::Person(_) | BlocklistTarget::IdNumber(_) | BlocklistTarget::NationalCode(_) => {
+            ("客户本人", "person")
+        }
         BlocklistTarget::Card(_) => ("银行卡", "card"),
         BlocklistTarget::Sp(_) => ("商户", "merchant"),
     };

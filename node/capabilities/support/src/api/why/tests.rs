@@ -56,7 +56,8 @@ const OF_OTHER_OPERATIONS: &[&str] = &[
     "sp_not_found wrong_product_status wrong_sp_status product_changed not_from_vault batch_size batch_mismatch
      not_a_lottery draw_in_past draw_unknown draw_cancelled sp_key_unusable sp_key_period sp_key_exists
      sp_keys_full sp_key_not_found sp_key_revoked product_reference_used price_above_grade
-     product_changes_out_of_order documents_incomplete document_expired settlement_account_missing
+     publications_invalid published_by_platform port_file_invalid province_not_cleared
+     documents_incomplete document_expired settlement_account_missing
      sp_application_not_found sp_application_invalid_status",
     // The supervision of SPs.
     "sp_licence_expired sp_profile_incomplete sp_credit_code_used sp_grade_unchanged sp_not_graded",

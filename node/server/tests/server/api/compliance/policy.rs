@@ -1,12 +1,12 @@
 //! The policy file, its approval, its schedule and its publication.
 
 use mpss_client::compliance::policy::{PolicyFileCheck, PolicyFileResponse};
-use mpss_domain::policy::{ApplyPolicy, PolicyPublications, PolicyReceipt};
-use mpss_domain::{Command, LogTime, Outcome, Scope, State};
+use mpss_domain::policy::ApplyPolicy;
+use mpss_domain::{Command, Outcome, Scope, State};
 use mpss_test_province::{TestNode, local};
 use serde_json::{Value, json};
 
-use crate::api::{Reply, TestApi, TestRequest, purchase};
+use crate::api::{TestApi, TestRequest, purchase};
 
 const CHANGES: &str = "/v1/policy-file/changes";
 const PUBLICATIONS: &str = "/v1/policy-file/publications";
@@ -137,26 +137,13 @@ async fn return_to_the_active_value_can_be_scheduled_and_cancelled() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn publication_is_sent_until_the_province_confirms_it() {
+async fn publication_has_equal_values_too_and_no_accounting_key() {
     let node = TestNode::start_with(|settings| settings.node.province = "00".to_owned()).await;
     let api = TestApi::with_node(node, |_| {});
-    let mut context = api.node.context.clone();
-    context.dispatch = api.dispatch.clone();
-    let (_, start) = mpss_compliance::COMPLIANCE.jobs.iter().find(|(name, _)| *name == "policy publisher").unwrap();
-    let job = tokio::spawn(start(context));
 
     // The platform's own value is equal, but a province's may differ.
     let file = file_of("awards.tax_ppm = 200_000\naccounting.vat_ppm = 1");
     api.post(PUBLICATIONS, "publish", file).await.is(200);
-    mpss_test_province::eventually("a second attempt", || api.peers.calls().len() >= 2).await;
-    assert!(!shown(&api, "dev-operator").await.provinces[0].up_to_date);
-    let sent: PolicyPublications = serde_json::from_slice(&api.peers.calls()[0].2.body).unwrap();
-    assert_eq!(sent.list[0].settings, ApplyPolicy::of("awards.tax_ppm=200000").settings);
-
-    let receipt = PolicyReceipt { revision: sent.revision, dropped: Some(LogTime(0)) };
-    api.peers.replies(Reply::Responds(200, Vec::new(), json!(receipt).to_string()));
-    api.node.until("the receipt", |state| (!state.policy_rows().receipts.is_empty()).then_some(())).await;
-    let province = shown(&api, "dev-operator").await.provinces.remove(0);
-    assert!(province.up_to_date && province.dropped_publication.is_some(), "{province:?}");
-    job.abort();
+    let published = api.node.context.replica.read(|state| state.policy_rows().publications.clone());
+    assert_eq!(published[0].settings, ApplyPolicy::of("awards.tax_ppm=200000").settings);
 }

@@ -131,7 +131,10 @@ async fn line_for_another_provinces_product_is_forwarded_alone() {
     let (province, _, call) = api.peers.calls().remove(0);
     assert_eq!((province, call.path.as_str()), (ProvinceId::NATIONAL, "/v1/orders"));
     assert!(call.headers.contains(&("idempotency-key".to_owned(), "far".to_owned())), "{:?}", call.headers);
-    assert_eq!(serde_json::from_slice::<Value>(&call.body).unwrap(), national);
+    assert_eq!(
+        serde_json::from_slice::<Value>(&call.body).unwrap(),
+        with(national.clone(), "payment_password", "000000")
+    );
 
     api.peers.replies(Reply::Responds(422, Vec::new(), json!({"code": "sp_suspended"}).to_string()));
     assert_eq!(outcomes(&api.post(PATH, "k", batch([("far", national)])).await), ["sp_suspended"]);

@@ -10,7 +10,7 @@ use mpss_partners::faults::{FaultProfile, ScriptedFault};
 use mpss_partners::ismp::IsmpSimulator;
 use mpss_partners::upp::{Delivery, Fulfilment, NodeResponse, UppJob, UppOrderRecord, UppSimulator};
 use mpss_partners::upp_accounts::VirtualAccount;
-use mpss_test_province::{eventually, password, range, visitor};
+use mpss_test_province::{eventually, password, visitor};
 
 use super::*;
 
@@ -496,95 +496,24 @@ async fn order_from_before_porting_out_stays_at_home_province() {
     let alice = here.api.account(1, 100).await;
     let paid = here.pay("N1", 1, "virtual", 2_000).await;
     assert_eq!(paid.status, 201, "{paid:?}");
-    for msisdn in [local(1), visitor(1)] {
-        let command = Command::PortNumber(command::PortNumber {
-            msisdn,
-            operator: Operator::ChinaMobile,
-            from: mpss_domain::LogTime(0),
-        });
-        assert_eq!(here.api.node.propose(command).await.outcome, mpss_domain::Outcome::Done);
-    }
+    let port = command::RecordLineEvent {
+        msisdn: local(1),
+        sequence: 1,
+        event: command::LineEvent::Ported(Operator::ChinaMobile),
+    };
+    assert_eq!(here.api.node.propose(Command::RecordLineEvent(port)).await.outcome, mpss_domain::Outcome::Done);
     // A retry of the earlier order gets its result; a new order is refused.
     let again = here.pay("N1", 1, "virtual", 2_000).await;
     assert_eq!((again.status, &again.body["payment_id"]), (201, &paid.body["payment_id"]), "{again:?}");
     let new = here.pay("N2", 1, "virtual", 2_000).await;
     assert_eq!((new.status, &new.body["code"]), (422, &json!("foreign_operator")), "{new:?}");
     let back = here.about("N1", "reversal", 1, json!({"reversal_number": "V1", "reason": "r"})).await;
-    assert_eq!((back.status, here.balance(&alice).await), (200, "100.00".to_owned()), "{back:?}");
+    let left = here.api.node.context.replica.read(|state| state.account(alice.parse().unwrap()).unwrap().available);
+    assert_eq!((back.status, left), (200, Money::yuan(100)), "{back:?}");
     // For another home province the request is forwarded.
     here.api.peers.replies(Reply::Responds(201, vec![], json!({"order_id": "O1"}).to_string()));
     let mut body = payment(1, "virtual", 2_000);
     body["msisdn"] = json!(visitor(1).to_string());
     assert_eq!(here.run("N3", "payment", body).await.status, 201);
     assert_eq!(here.api.peers.calls().pop().unwrap().0.code(), 51);
-}
-
-#[tokio::test(start_paused = true)]
-async fn order_from_before_a_move_stays_at_former_home_province() {
-    let here = UppFixture::open().await;
-    // Numbers of 51 move to this province.
-    let ranges = vec![range(local(0).prefix(), 44), range(visitor(0).prefix(), 44)];
-    here.api.node.install_plan(9, ranges).await;
-    let alice = here.api.node.open(visitor(1), Money::yuan(100)).await.to_string();
-    let peer_responds = |status, body: Value| {
-        here.api.peers.replies(Reply::Responds(status, vec![("content-type", "application/json")], body.to_string()));
-    };
-    let request = async |number: &str, command: &str, more: Value| {
-        let mut body = json!({"msisdn": visitor(1).to_string()});
-        body.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
-        here.run(number, command, body).await
-    };
-    let binding_request = json!({
-        "account_kind": "virtual", "amount_fen": 2_000, "title": "a flight", "payment_password": TEST_PASSWORD,
-    });
-    let back = json!({"reversal_number": "V1", "reason": "no answer"});
-
-    // Paid at the former home: it handles every request about the order, and nothing changes here.
-    peer_responds(200, json!({"order_number": "N1", "order_id": "O1", "status": "reversed", "amount_fen": 2_000}));
-    for (command, more) in
-        [("payment", &binding_request), ("query", &json!({})), ("confirmation", &json!({})), ("reversal", &back)]
-    {
-        let response = request("N1", command, more.clone()).await;
-        assert_eq!((response.status, &response.body["order_id"]), (200, &json!("O1")), "{command}: {response:?}");
-        let (to, api, call) = here.api.peers.calls().pop().unwrap();
-        assert_eq!((to.code(), api), (51, PeerApi::Public));
-        assert_eq!((call.header("mpss-former-home"), call.header("mpss-signature").is_some()), (Some("1"), true));
-    }
-    let stored = || here.api.node.context.replica.read(|state| state.upp_orders().count());
-    assert_eq!((stored(), here.balance(&alice).await), (0, "100.00".to_owned()));
-
-    // The former home does not respond, so the order is not paid here either.
-    here.api.peers.replies(Reply::Fails(PeerError::Unknown));
-    assert_eq!(request("N2", "payment", binding_request.clone()).await.status, 504);
-    assert_eq!((stored(), here.balance(&alice).await), (0, "100.00".to_owned()));
-
-    // The former home never had it: it is paid here, and the former home is not queried again.
-    peer_responds(422, json!({"code": "not_home", "status": 422}));
-    assert_eq!(request("N2", "payment", binding_request.clone()).await.status, 201);
-    let requested = here.api.peers.calls().len();
-    assert_eq!(request("N2", "query", json!({})).await.body["status"], "captured");
-    assert_eq!((here.api.peers.calls().len(), here.balance(&alice).await), (requested, "80.00".to_owned()));
-
-    // The former home has the older plan and has blocked an order that never arrived; so does this province.
-    peer_responds(200, json!({"order_number": "N3", "status": "reversed", "amount_fen": 0}));
-    let response = request("N3", "reversal", back).await;
-    assert_eq!((response.status, &response.body["msisdn"]), (200, &json!(visitor(1).to_string())), "{response:?}");
-    peer_responds(404, json!({"code": "upp_order_not_found", "status": 404}));
-    assert_eq!(request("N3", "payment", binding_request).await.body["code"], "already_reversed");
-    assert_eq!(here.balance(&alice).await, "80.00");
-
-    // The numbers move back. As the former home, this province reports its own orders and pays no new one.
-    here.api.node.install_plan(10, vec![range(local(0).prefix(), 44), range(visitor(0).prefix(), 51)]).await;
-    let former = async |method: &'static str, target: String, body: &Value| {
-        let now = here.api.node.context.env.clock.wall_ms();
-        let sent = if method == "GET" { TestRequest::get(target) } else { TestRequest::post(target, "late", body) };
-        let sent = sent.header("mpss-forwarded", "51").header("mpss-former-home", "1");
-        here.api.execute(sent.signed(&KEY, now)).await
-    };
-    let response = former("GET", format!("/v1/upp/payments/N2?msisdn={}", visitor(1)), &Value::Null).await;
-    assert_eq!(response.is(200).json()["status"], "captured");
-    let mut late = payment(1, "virtual", 2_000);
-    (late["msisdn"], late["order_number"]) = (json!(visitor(1).to_string()), json!("N4"));
-    former("POST", "/v1/upp/payments".to_owned(), &late).await.problem(422, "not_home");
-    assert_eq!(here.balance(&alice).await, "80.00");
 }

@@ -1,10 +1,10 @@
-//! Replication of national products (source §5.5): after any catalogue changes and any split, repeated, lost or
-//! restarted pulls, a province that has caught up shows exactly the products that the national platform sells.
+//! The publications of the national platform. After any catalogue changes and any split, repeated or lost pages, and after
+//! a restore of the platform, a province that has caught up shows exactly the products that the platform sells.
 
 use mpss_domain::command;
 use std::collections::BTreeMap;
 
-use mpss_domain::products::national_products::ImportNationalProducts;
+use mpss_domain::nation::PublicationPage;
 use mpss_domain::products::{Application, Terms};
 use mpss_domain::{Command, Money, Outcome, ProductId, Scope, SpId};
 use proptest::prelude::*;
@@ -33,7 +33,8 @@ enum Move {
     },
     /// The result of an earlier pull is proposed again.
     Late(usize),
-    Restart,
+    /// The platform returns to its state before the previous such move.
+    Restore,
     Crash,
 }
 
@@ -50,7 +51,7 @@ fn moves() -> impl Strategy<Value = Vec<Move>> {
         3 => (one.clone(), any::<bool>()).prop_map(|(sp, suspended)| Move::Suspend(sp, suspended)),
         8 => (1..5_usize, 0..3_usize).prop_map(|(max, times)| Move::Pull { max, times }),
         2 => one.prop_map(Move::Late),
-        1 => Just(Move::Restart),
+        2 => Just(Move::Restore),
         1 => Just(Move::Crash),
     ];
     prop::collection::vec(step, 1..120)
@@ -61,13 +62,14 @@ struct Fixture {
     province: World,
     sps: Vec<SpId>,
     products: Vec<(ProductId, Terms)>,
-    imports: Vec<ImportNationalProducts>,
+    imports: Vec<PublicationPage>,
+    backup: Option<mpss_domain::State>,
 }
 
 impl Fixture {
     fn new() -> Self {
         let (platform, province) = (World::new(0), World::new(44));
-        Self { platform, province, sps: Vec::new(), products: Vec::new(), imports: Vec::new() }
+        Self { platform, province, sps: Vec::new(), products: Vec::new(), imports: Vec::new(), backup: None }
     }
 
     /// Returns the product at index `at`, counted from the newest.
@@ -143,16 +145,26 @@ impl Fixture {
                 let Some(sp) = self.sps.get(sp).copied() else { return };
                 self.platform.submit(Command::SetSpSuspended(command::SetSpSuspended { sp, suspended }));
             }
-            Move::Pull { max, times } => self.pull(self.province.state.national_products_upto(), max, times, false),
+            Move::Pull { max, times } => self.pull(max, times),
             Move::Late(at) => {
-                let Some(import) = self.imports.iter().rev().nth(at).filter(|import| !import.reset).cloned() else {
+                let Some(import) = self.imports.iter().rev().nth(at).cloned() else {
                     return;
                 };
                 let before = self.shown();
-                assert_eq!(code_of(&self.province.submit(Command::ImportNationalProducts(Box::new(import)))), "ok");
+                assert_eq!(
+                    code_of(&self.province.submit(Command::ImportPublications(Box::new(import)))),
+                    "publications_invalid"
+                );
                 assert_eq!(self.shown(), before, "a duplicate changes nothing");
             }
-            Move::Restart => self.pull(0, 3, 1, true),
+            Move::Restore => {
+                if let Some(mut backup) = self.backup.replace(self.platform.state.clone()) {
+                    mpss_domain::restore::fence::prepare_restore(&mut backup);
+                    self.platform.state = backup;
+                    self.platform.at = self.platform.at.plus_ms(1_000);
+                    self.platform.submit(Command::Tick);
+                }
+            }
             Move::Crash => {
                 self.platform.state = restored(&self.platform.state);
                 self.province.state = restored(&self.province.state);
@@ -163,14 +175,14 @@ impl Fixture {
         }
     }
 
-    fn pull(&mut self, after: u64, max: usize, times: usize, reset: bool) {
-        let (changes, upto) = self.platform.state.product_changes_after(after, max);
-        let import = ImportNationalProducts { after, upto, reset, changes };
-        for _ in 0..times {
-            assert_eq!(code_of(&self.province.submit(Command::ImportNationalProducts(Box::new(import.clone())))), "ok");
+    fn pull(&mut self, max: usize, times: usize) {
+        let own = &self.province.state;
+        let Some(import) = self.platform.state.next_page(own.province(), &own.progress(), max) else { return };
+        for time in 0..times {
+            let outcome = self.province.submit(Command::ImportPublications(Box::new(import.clone())));
+            assert_eq!(outcome == Outcome::Done, time == 0);
         }
         if times > 0 {
-            self.imports.retain(|_| !reset);
             self.imports.push(import);
         }
     }
@@ -205,7 +217,8 @@ proptest! {
         for step in &moves {
             fixture.step(step);
         }
-        while fixture.province.state.national_products_upto() < fixture.platform.state.last_product_change() {
+        fixture.step(&Move::Admit);
+while fixture.province.state.publication_version() != fixture.platform.state.publication_version() {
             fixture.step(&Move::Pull { max: 2, times: 1 });
         }
         assert_eq!(fixture.shown(), fixture.sold());

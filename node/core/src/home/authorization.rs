@@ -1,0 +1,106 @@
+//! Purchases from another province whose password was entered here (`docs/decisions/0409-password-encryption.md`).
+
+use mpss_domain::base::ids::IssuedId;
+use mpss_domain::command::PayRequest;
+use mpss_domain::{Command, Money, Msisdn, PasswordCheck, ProvinceId, Refusal, Reply, Request};
+use mpss_secrets::password::PaymentPassword;
+use mpss_secrets::password::authorization::{Authorization, PayerProof};
+use sha2::{Digest, Sha256};
+
+use super::Home;
+use super::password_check::{Owner, verify};
+use crate::caller::{Caller, CallerRequest};
+use crate::password_request::PasswordRequest;
+use crate::request_error::RequestError;
+
+/// Time for which an authorization is valid, in ms. It is far shorter than the memory of its use.
+const VALID_MS: u64 = 300_000;
+
+/// Not a refusal: nothing is stored under the payment's id, so the serving province must reverse it.
+fn invalid() -> RequestError {
+    RequestError::Malformed {
+        code: "invalid_value",
+        field: "authorization",
+        detail: "is not valid for this payment".into(),
+    }
+}
+
+impl Home {
+    /// Verifies a password, and returns an authorization for one payment to `serving`. `key` is the idempotency key of the
+    /// purchase, and `amount` the total in fen, if the buyer has stated it. A wrong password is counted with the payment.
+    ///
+    /// # Errors
+    /// Fails without a quorum.
+    pub async fn authorize(
+        &self,
+        key: u128,
+        msisdn: Msisdn,
+        password: &PaymentPassword,
+        serving: ProvinceId,
+        amount: Option<Money>,
+    ) -> Result<String, RequestError> {
+        let context = &self.context;
+        let digest = Sha256::digest(format!("mpss-authorized-purchase {msisdn} {serving} {key}"));
+        let terms = Authorization {
+            msisdn,
+            serving,
+            amount_max: amount.unwrap_or(Money::REQUEST_MAX),
+            purchase: digest[..16].iter().fold(0, |bits, byte| bits << 8 | u128::from(*byte)),
+            expires_ms: context.env.clock.real_ms() + VALID_MS,
+            check: self.verify_current(msisdn, password).await?,
+        };
+        Ok(context.password_verifier.issue(&terms, &*context.env.random))
+    }
+
+    /// Returns `true` if the proof of a repeated order is that of the right password. The caller must count the attempt.
+    ///
+    /// # Errors
+    /// Fails without a quorum, and for an invalid authorization.
+    pub async fn is_right(
+        &self,
+        proof: &PayerProof,
+        msisdn: Msisdn,
+        serving: ProvinceId,
+    ) -> Result<bool, RequestError> {
+        Ok(match proof {
+            PayerProof::Password(password) => self.verify_current(msisdn, password).await?.matches,
+            PayerProof::Authorization(text) => self.redeem(text, msisdn, serving)?.check.matches,
+        })
+    }
+
+    /// Proposes the payment that an authorization allows.
+    pub(super) async fn pay_authorized(
+        &self,
+        caller: Caller,
+        pay: PayRequest,
+        text: &str,
+    ) -> Result<Reply, RequestError> {
+        let terms = self.redeem(text, pay.msisdn, pay.serving)?;
+        if pay.amount > terms.amount_max {
+            return Err(invalid());
+        }
+        // As an idempotency key, the purchase admits one payment id, apart from those that a wrong password has ended.
+        // Nothing here depends on `terms.check`, so only the counted verification reveals it.
+        let request = CallerRequest { caller, id: Some(Request { key: terms.purchase, content: pay.payment.bits() }) };
+        let mut bound = PasswordRequest::new(&self.context, request, Owner::Number(pay.msisdn), None);
+        let command = Command::Pay(Box::new(PayRequest { password_check: terms.check, ..pay }));
+        loop {
+            let result = self.propose(bound.request.clone(), command.clone()).await;
+            if bound.is_final(&self.context, &result, None).await? {
+                let is_used = matches!(result, Err(RequestError::Refused { refusal: Refusal::DuplicateRequest, .. }));
+                return if is_used { Err(invalid()) } else { result };
+            }
+        }
+    }
+
+    /// The password is gone when the result is used, so the verification cannot be repeated on a newer state.
+    async fn verify_current(&self, msisdn: Msisdn, password: &PaymentPassword) -> Result<PasswordCheck, RequestError> {
+        self.context.replica.read_linearizable(|_| ()).await?;
+        verify(&self.context, Owner::Number(msisdn), password)
+    }
+
+    fn redeem(&self, text: &str, msisdn: Msisdn, serving: ProvinceId) -> Result<Authorization, RequestError> {
+        let terms = self.context.password_verifier.redeem(text, msisdn, serving);
+        terms.filter(|terms| self.context.env.clock.real_ms() < terms.expires_ms).ok_or_else(invalid)
+    }
+}
