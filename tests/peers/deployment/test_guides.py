@@ -29,6 +29,7 @@ ON_ONE_MACHINE = ["docs/how-to/access.md", "docs/tutorials/merchant.md", "docs/r
 RUN_BY = {
     "docs/how-to/compliance.md": "../test_compliance.py",
     "docs/how-to/kubernetes.md": "test_helm.py",
+    "docs/how-to/national-platform.md": "test_production_guide.py",
     "docs/how-to/production.md": "test_production_guide.py",
     "docs/tutorials/compose.md": "test_compose.py",
     "docs/tutorials/quick-start.md": "test_quick_start.py",
@@ -94,7 +95,6 @@ class Reader(transcript.Reader):
         Path("cn").symlink_to("00")
         Path("counter.token").write_text(staff.agent)
         shutil.copy(CA, "root.pem")
-        shutil.copy(ROOT / "routing/data/number-ranges.csv", "plan.csv")
         self.examples = {
             "10.44.0.1:8080": f"{province.hosts[1]}:{PUBLIC}",
             "10.44.0.1:8085": f"{province.hosts[1]}:{OPERATOR}",

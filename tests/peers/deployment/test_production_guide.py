@@ -1,20 +1,23 @@
-"""Runs docs/how-to/production.md as printed, on the machines of a lab, with the Debian package.
+"""Runs the production guide and the guide of the national platform as printed, on the machines of a lab, with the Debian package.
 
 `transcript.py` describes the notation. With `-s`, the test shows each command, its output and its duration as it runs.
 
-To work on the guide, set MPSS_GUIDE_PAUSE=1. After a failure the test then prints how to enter the machines, and waits
+To work on a guide, set MPSS_GUIDE_PAUSE=1. After a failure the test then prints how to enter the machines, and waits
 until the guide is saved or touched. It continues with the step at the same position.
 """
 
 import fnmatch
+import html
 import json
 import os
 import re
 import shutil
 import ssl
+import subprocess
 import time
 import traceback
 import urllib.parse
+import warnings
 from pathlib import Path
 
 import pytest
@@ -26,24 +29,41 @@ from support.checks import TIMEOUT, CheckFailed, expect, json_server, until
 from support.secure_demo import PASSWORD, ListenerClient, PageClient
 
 GUIDE = Path(__file__).parents[3] / "docs/how-to/production.md"
+NATIONAL_GUIDE = Path(__file__).parents[3] / "docs/how-to/national-platform.md"
 PAUSES = bool(os.environ.get("MPSS_GUIDE_PAUSE"))
-pytestmark = [pytest.mark.deployment, pytest.mark.timeout(0 if PAUSES else 3600)]
+pytestmark = pytest.mark.timeout(0 if PAUSES else 3600)
 
 ADDRESSES = {"admin": "10.44.0.100", "ca": "10.0.0.100"}
 ADDRESSES |= {f"gd{number}": f"10.44.0.{number}" for number in (1, 2, 3, 4)}
 ADDRESSES |= {f"gd{number}": f"10.44.1.{number}" for number in (5, 6, 7)}
 ADDRESSES |= {f"cn{number}": f"10.0.0.{number}" for number in (1, 2, 3)}
+ADDRESSES |= {f"sc{number}": f"10.51.0.{number}" for number in (1, 2, 3)}
+# The directory of each group, which also begins its machines' names, by the second byte of their addresses.
+GROUPS = {"0": "cn", "44": "gd", "51": "sc"}
+PLATFORM_CONSOLE, GUANGDONG_CONSOLE = "https://10.0.0.1:8085", "https://10.44.0.1:8085"
+CLOCK_DROP_IN, PAYOUT_ACCOUNT = "etc/systemd/system/mpss.service.d/clock.conf", "6222020000000001"
 # Staff users have their own sessions on the administrator's machine.
-STAFF, STAFF_PASSWORD, PASSPHRASE = ["an", "bao", "mei"], "correct horse battery", "correct horse battery staple"
+STAFF, STAFF_PASSWORD, PASSPHRASE = ["an", "cai", "guo", "mei", "rong"], "correct horse battery", "correct horse battery staple"
 # The partners have a public address, so the default of outbound.webhook_networks applies. It never leaves the lab.
-PARTNERS, PARTNER_ADDRESS = ["sms.example.com", "tea.example.com", "alarms.example.com"], "93.184.216.34"
+PARTNERS, PARTNER_ADDRESS = ["sms.example.com", "ismp.example.com", "tea.example.com", "alarms.example.com"], "93.184.216.34"
+
+
+def section(guide, heading):
+    """Returns the steps between a heading and the next one."""
+    return transcript.parse(re.search(rf"(?ms)^#+ {heading}$(.*?)^#", guide.read_text())[1])
+
+
+def link_to(text, page):
+    found = re.search(rf'<a [^>]*href="([^"]+)"[^>]*>{text}<', page)
+    assert found, f"no link {text!r} in:\n{re.sub(r'<[^>]*>', '', page)[-2000:]}"
+    return html.unescape(found[1])
 
 
 class Partners:
-    """The SMS gateway, the SP and the receiver of alarms: one HTTPS server, with a CA that the machines' systems trust."""
+    """The SMS gateway, the ISMP, the SP and the receiver of alarms: one HTTPS server, with a CA that the machines' systems trust."""
 
     def __init__(self, lab):
-        self.sms, self.webhooks, self.alarms = [], [], []
+        self.sms, self.webhooks, self.alarms, self.locations = [], [], [], {}
         new = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2"
         names = ",".join(f"DNS:{name}" for name in PARTNERS)
         processes.run(*f"{new} -subj /CN=public-ca -keyout public-ca.key -out public-ca.crt".split())
@@ -54,7 +74,10 @@ class Partners:
         json_server(self.respond, "partners.pem", (PARTNER_ADDRESS, 443))
 
     def respond(self, url, _, body):
-        request, path = json.loads(body), urllib.parse.urlsplit(url).path
+        path = urllib.parse.urlsplit(url).path
+        if line := re.fullmatch(r"/ismp/v1/lines/(\d+)(/location)?", path):
+            return 200, {"province": self.locations.get(line[1])} if line[2] else {"status": "in_service", "billing": "postpaid"}
+        request = json.loads(body)
         if path == "/messages":
             self.sms += request["messages"]
             return 200, {"accepted": [message["message_id"] for message in request["messages"]]}
@@ -88,8 +111,9 @@ class Authenticator:
 
 
 class Reader(transcript.Reader):
-    def __init__(self, lab, packages):
+    def __init__(self, lab, packages, clock_offset_s):
         super().__init__()
+        self.clock_offset_s = clock_offset_s
         self.lab, self.packages, self.partners = lab, packages, Partners(lab)
         self.authenticators, self.consoles = {}, {}
         self.started, self.first_sale = time.monotonic(), None
@@ -103,14 +127,17 @@ class Reader(transcript.Reader):
             return [(prompt, self.lab.machines["admin"])]
         names = [name for pattern in prompt.split(",") for name in fnmatch.filter(ADDRESSES, pattern)]
         assert names, f"no machine is named {prompt}"
-        for kind in ("gd", "cn"):
+        for kind in GROUPS.values():
             # Storage of another site, which outlives the machines. The user mpss does not exist yet.
             (self.backups / kind).mkdir(parents=True, exist_ok=True)
             (self.backups / kind).chmod(0o1777)
         new = {name: ADDRESSES[name] for name in names if name not in self.lab.machines}
-        mounts = {name: {"/var/backups/mpss": self.backups / name[:2]} for name in new if name[:2] in ("gd", "cn")}
+        mounts = {name: {"/var/backups/mpss": self.backups / name[:2]} for name in new if name[:2] in GROUPS.values()}
         for machine in self.lab.boot(new, self.packages, mounts):
             self.partners.introduce_to(machine)
+            if self.clock_offset_s:
+                (machine.root / CLOCK_DROP_IN).parent.mkdir()
+                (machine.root / CLOCK_DROP_IN).write_text(f"[Service]\nEnvironment=MPSS_TEST_CLOCK_OFFSET_MS={self.clock_offset_s * 1000}\n")
         return [(name, self.lab.machines[name]) for name in names]
 
     def answers(self, session):
@@ -122,9 +149,9 @@ class Reader(transcript.Reader):
         return self.lab.machines["admin"].root / labs.HOME.lstrip("/") / path
 
     def browser(self, url):
-        """A browser that trusts only gd/ca.pem, and checks the certificate against the address in the URL."""
+        """A browser that trusts only the group's ca.pem, and checks the certificate against the address in the URL."""
         parts = urllib.parse.urlsplit(url)
-        client = ListenerClient(f"https://{parts.netloc}", "", self.file("gd/ca.pem"))
+        client = ListenerClient(f"https://{parts.netloc}", "", self.file(GROUPS[parts.hostname.split(".")[1]]) / "ca.pem")
         client.name = parts.hostname
         client.tls.verify_flags |= ssl.VERIFY_X509_STRICT
         return PageClient(client)
@@ -153,19 +180,30 @@ class Reader(transcript.Reader):
             self.consoles[name, url] = pages
         return self.consoles[name, url]
 
-    def do_open_invitations(self, *names):
-        for name in names:
-            self.enrol(name, self.file(f"gd/invitations/{name}.txt").read_text().strip())
+    def do_follow_national_guide(self, *headings):
+        for heading in headings:
+            for step in section(NATIONAL_GUIDE, heading):
+                self.follow(step)
+
+    def do_open_invitations(self, group):
+        for file in sorted(self.file(f"{group}/invitations").iterdir()):
+            self.enrol(file.stem, file.read_text().strip())
 
     def do_approve(self, name):
         """Opens the link that the waiting command has printed, and presses the button that approves its request."""
-        request, link = re.search(r"(\S+) awaits \w+ at (https://[^\s,;]+)", self.screen).groups()
+        self.approve(name, *re.search(r"(\S+) awaits \w+ at (https://[^\s,;]+)", self.screen).groups())
+
+    def approve(self, name, request, link):
         pages = self.console(name, link[: link.index("/", len("https://"))])
         page = self.submit(pages, link[link.index("/", len("https://")) :])
         form = re.search(rf'<form[^>]* action="([^"]*/{request}(?:/review)?)"(.*?)</form>', page, re.DOTALL)
         assert form, f"{link} has no form for {request}"
         hidden = dict(re.findall(r'type="hidden" name="(\w+)" value="(.*?)"', form[2]))
         self.decided = self.submit(pages, form[1], decision="approve", **hidden)
+
+    def request_and_approve(self, url, maker, checker, path, **form):
+        page = self.submit(self.console(maker, url), path, **form)
+        self.approve(checker, re.search(r"M\d{17}-\d\d-\d+", page)[0], f"{url}/operator/approvals")
 
     def do_accept_invitation(self, name):
         """Enrols with the link that the last command has printed, and the code that the checker has seen."""
@@ -180,20 +218,85 @@ class Reader(transcript.Reader):
         code = re.search(r"(?<!\d)\d{6}(?!\d)", until("the SMS with the code arrives", TIMEOUT, texts)[0])[0]
         self.submit(pages, "/open", msisdn=msisdn, code=code, kind="virtual", payment_password=PASSWORD, again=PASSWORD)
 
-    def do_buy(self, msisdn, url, balance):
-        """Buys the only product, and checks the delivery, the SMS and the balance that remains."""
+    def do_travel(self, msisdn, province):
+        self.partners.locations[msisdn] = province
+
+    def do_buy(self, msisdn, url, title, price, balance):
+        """Buys a product of the wallet's front page, and checks the delivery, the SMS and the balance that remains."""
         pages, webhooks, sms = self.browser(url), len(self.partners.webhooks), len(self.partners.sms)
         pages.go("/sign-in")
         self.submit(pages, "/sign-in", msisdn=msisdn, payment_password=PASSWORD)
-        product = re.search(r'href="(/products/[\w-]+)', self.submit(pages, "/"))[1]
+        product = link_to(title, self.submit(pages, "/"))
         self.submit(pages, product)
         self.submit(pages, f"{product}/buy", quantity=1, account_kind="virtual", how="password", payment_password=PASSWORD)
         webhook = until("the SP is told to deliver", TIMEOUT, lambda: self.partners.webhooks[webhooks:])[-1]
-        expect("the webhook", (webhook["kind"], webhook["amount"]), ("deliver", "3.50"))
+        expect("the webhook", (webhook["kind"], webhook["amount"]), ("deliver", price))
         until("the order is delivered", TIMEOUT, lambda: 'data-status="delivered"' in self.submit(pages, f"/orders/{webhook['order_id']}"))
-        until("the SMS about the purchase arrives", TIMEOUT, lambda: any("3.50" in message["text"] for message in self.partners.sms[sms:]))
+        until("the SMS about the purchase arrives", TIMEOUT, lambda: any(price in message["text"] for message in self.partners.sms[sms:]))
         expect(f"the accounts page shows {balance}", f"¥{balance}" in self.submit(pages, "/accounts"), True)
         self.first_sale = self.first_sale or (self.commands, time.monotonic() - self.started)
+
+    def do_set_terms(self, merchant, maker, checker):
+        pages = self.console(maker, GUANGDONG_CONSOLE)
+        page = self.submit(pages, link_to(merchant, self.submit(pages, "/merchants?lang=en")))
+        page = self.submit(pages, link_to("Agreement and fees", page))
+        forms = {
+            "Edit agreement": {"settle.period": "daily", "settle.delay_days": 1},
+            "Edit payout account": {"name": merchant, "bank": "工商银行", "number": PAYOUT_ACCOUNT},
+        }
+        for button, form in forms.items():
+            self.submit(pages, link := link_to(button, page))
+            path, _, query = link.partition("?")
+            self.request_and_approve(GUANGDONG_CONSOLE, maker, checker, path, **dict(urllib.parse.parse_qsl(query)), **form)
+
+    def end_day(self):
+        """Restarts the nodes, which have run a day behind, at the real time. That ends all sessions."""
+        nodes = [machine for machine in self.lab.machines.values() if machine.name[:2] in GROUPS.values()]
+        for machine in nodes:
+            machine.run(f"sudo systemctl stop mpss && sudo rm /{CLOCK_DROP_IN} && sudo systemctl daemon-reload")
+        for machine in nodes:
+            machine.run("sudo systemctl start mpss")
+        self.clock_offset_s, self.consoles = 0, {}
+        days = lambda printed: re.findall(r"(?m)^ +\d\d .* \d{4}-\d\d-\d\d *$", printed)
+        self.wait_for_nation("all groups have certified the day", lambda printed: len(days(printed)) == len(GROUPS))
+
+    def wait_for_nation(self, what, condition):
+        check = lambda: condition(self.lab.machines["cn1"].run("sudo -u mpss mpss check nation || true")) or time.sleep(1)
+        until(what, transcript.COMMAND_SECONDS, check)
+
+    def do_pay_next_day(self, name, amount):
+        if not self.clock_offset_s:
+            warnings.warn("the payout is not tested, because the clock of a release cannot be shifted")
+            return
+        self.end_day()
+        pages = self.console(name, GUANGDONG_CONSOLE)
+        box = lambda: re.search(r'type="checkbox"[^>]* name="(\w+)" value="([^"]+)"', self.submit(pages, "/finance/settlements?lang=en"))
+        field, settlement = until("the settlement can be paid", TIMEOUT, box).groups()
+        page = self.submit(pages, "/finance/settlements/payouts", format="pain.001", **{field: settlement})
+        file = self.submit(pages, link_to("Download the payout file", page))
+        expect("the payout file has the amount and the account", (f">{amount}<" in file, PAYOUT_ACCOUNT in file), (True, True))
+        assert "Record as paid" in self.submit(pages, f"/finance/settlements/{settlement}")
+        page = self.submit(pages, f"/finance/settlements/{settlement}/payout", result="paid")
+        expect("the settlement is paid", (">Paid<" in page, "Record as paid" in page), (True, False))
+
+    def do_expect_home(self, msisdn, province):
+        for group in GROUPS.values():
+            client = self.browser(f"https://{ADDRESSES[f'{group}1']}:8080").client
+            home = lambda: client.request_ok(f"GET /v1/number-plan/{msisdn}")["home_province"]
+            until(f"{group} routes {msisdn} to {province}", TIMEOUT, lambda: home() == province)
+
+    def do_remove_province(self, province, maker, checker):
+        pages, form = self.console(maker, PLATFORM_CONSOLE), {"id": province, "reason": "leaves the nation"}
+        assert "/operations/disconnect_province" in self.submit(pages, "/nation")
+        self.submit(pages, "/operations/disconnect_province", **form)
+        if self.clock_offset_s:
+            self.end_day()
+        else:
+            # A silent province need not certify the day.
+            self.do_power_off(*fnmatch.filter(ADDRESSES, f"{GROUPS[province]}?"))
+            self.wait_for_nation(f"{province} is silent", lambda printed: re.search(rf"{province} +silent", printed))
+        assert "/operations/remove_province" in self.submit(self.console(maker, PLATFORM_CONSOLE), "/nation")
+        self.request_and_approve(PLATFORM_CONSOLE, maker, checker, "/operations/remove_province", **form)
 
     def do_wait_for_new_codes(self):
         for authenticator in self.authenticators.values():
@@ -228,35 +331,61 @@ def save_journals(lab):
     """Writes the journal of each node to a log file, which the report of a failure shows, and returns all lines."""
     lines = []
     for machine in lab.machines.values():
-        if machine.name[:2] in ("gd", "cn"):
+        if machine.name[:2] in GROUPS.values():
             journal = labs.call("journalctl", "--directory", machine.root / "var/log/journal", "--unit", "mpss", "--no-pager")
             Path(f"{machine.name}.log").write_text(journal)
             lines += journal.splitlines()
     return lines
 
 
-def test_guide_run_as_printed_sets_up_and_maintains_a_province(dist):
-    (package,) = dist.glob("mpss_*.deb")
+def follow(guide, packages):
+    """Follows a guide on empty machines. The nodes start a day behind, so that a step can end the day. A release has no such test clock."""
+    has_test_clock = b"MPSS_TEST_CLOCK_OFFSET_MS" in subprocess.check_output(["dpkg-deb", "--fsys-tarfile", packages[0]])
     with labs.Lab() as lab, lab.network():
-        reader, position = Reader(lab, [package, next_release(package)]), 0
-        while position < len(steps := transcript.parse(GUIDE.read_text())):
+        reader, position = Reader(lab, packages, -86_400 if has_test_clock else 0), 0
+        while position < len(steps := transcript.parse(guide.read_text())):
             try:
                 reader.follow(steps[position])
                 position += 1
             except Exception as error:
-                error.add_note(f"at {GUIDE}:{steps[position].line}")
+                error.add_note(f"at {guide}:{steps[position].line}")
                 save_journals(lab)
                 if not PAUSES:
                     raise
                 traceback.print_exception(error)
                 labs.print_instructions(lab)
                 print(f"paused at step {position}; save or touch the guide to continue", flush=True)
-                saved = GUIDE.stat().st_mtime
-                until("the guide is saved", 86_400, lambda: GUIDE.stat().st_mtime != saved)
+                saved = guide.stat().st_mtime
+                until("the guide is saved", 86_400, lambda: guide.stat().st_mtime != saved)
         journals = save_journals(lab)
     commands, seconds = reader.first_sale
     print(f"first sale: {commands} commands, {seconds:.0f} s; whole guide: {reader.commands} commands, {time.monotonic() - reader.started:.0f} s")
-    assert commands <= 10
     assert any("Started mpss.service" in line for line in journals)
     # systemd restarts a node that crashes or misses its watchdog, which the guide's commands might not notice.
     assert [line for line in journals if re.search(r" ERROR |Failed with result", line)] == []
+
+
+@pytest.mark.parametrize(("guide", "limit", "claim"), [(GUIDE, 10, "in ten commands"), (NATIONAL_GUIDE, 30, "in {} commands")], ids=["province", "nation"])
+def test_first_purchase_takes_few_commands(guide, limit, claim):
+    text = guide.read_text().partition("<!-- step: buy ")[0]
+    commands = [step.text for step in transcript.parse(text) if isinstance(step, transcript.Command)]
+    assert len(commands) <= limit
+    assert claim.format(len(commands)) in text
+    assert [command for command in commands if "&&" in command] == []
+
+
+def test_further_province_needs_no_command_in_the_existing_groups():
+    commands = [step for step in section(NATIONAL_GUIDE, "3 Admit further provinces") if isinstance(step, transcript.Command)]
+    assert {command.prompt for command in commands} == {"admin", "ca", "gd[123]", "gd1"}
+    assert [command.text for command in commands if re.search(r"\b(cn|sc)/|10\.51\.", command.text)] == []
+
+
+@pytest.mark.deployment
+def test_guide_run_as_printed_sets_up_and_maintains_a_province(dist):
+    (package,) = dist.glob("mpss_*.deb")
+    follow(GUIDE, [package, next_release(package)])
+
+
+@pytest.mark.deployment
+def test_national_guide_run_as_printed_founds_and_operates_a_nation(dist):
+    follow(NATIONAL_GUIDE, list(dist.glob("mpss_*.deb")))
