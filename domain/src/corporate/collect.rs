@@ -19,7 +19,7 @@ use crate::base::ids::{CorporateId, DifferenceId, PayerId, SettlementId};
 use crate::base::money::Money;
 use crate::base::month::Month;
 use crate::base::refusal::Refusal;
-use crate::base::time::{BusinessDay, LogTime};
+use crate::base::time::{BusinessDay, DAY_MS, LogTime};
 use crate::controls::MovementKind;
 use crate::controls::step::{MovementRequest, Party};
 use crate::corporate::customers::CustomerStatus;
@@ -36,7 +36,6 @@ use crate::state::outcome::Outcome;
 use crate::state::timer::{Timer, TimerKind};
 
 const HOUR_MS: u64 = 3_600_000;
-const DAY_MS: u64 = 24 * HOUR_MS;
 
 /// The days after the first attempt on which a collection is retried.
 const RETRY_DAYS: [u64; 3] = [1, 3, 7];

@@ -9,14 +9,15 @@ use crate::base::encoding;
 use crate::base::ids::{ApprovalId, EffectId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
+use crate::base::time::DAY_MS;
 use crate::cold::{Pin, pins};
 use crate::fulfilment::lottery::awards::request as awards;
 use crate::machine::command::{Command, DecideApproval};
 use crate::orders::{held_refund, refund};
 use crate::staff::case::{Case, check_not_maker};
 use crate::staff::{
-    Actor, Approval, ApprovalRequest, ApprovalStatus, ApprovalSubject, DAY_MS, Delegate, Name, Permission, Principal,
-    Role, UncheckedKind, delegation, requests, thresholds, tokens,
+    Actor, Approval, ApprovalRequest, ApprovalStatus, ApprovalSubject, Delegate, Name, Permission, Principal, Role,
+    UncheckedKind, delegation, requests, thresholds, tokens,
 };
 use crate::state::State;
 use crate::state::effect::Effect;

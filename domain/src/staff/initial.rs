@@ -8,8 +8,8 @@ use serde_json::json;
 use crate::audit::record::{self, AuditOutcome, AuditRecord};
 use crate::base::ids::ProvinceId;
 use crate::base::refusal::Refusal;
-use crate::base::time::LogTime;
-use crate::staff::{CreateToken, DAY_MS, Grant, Holder, Name, Permission, Role, SecretDigest, tokens, users};
+use crate::base::time::{DAY_MS, LogTime};
+use crate::staff::{CreateToken, Grant, Holder, Name, Permission, Role, SecretDigest, tokens, users};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 

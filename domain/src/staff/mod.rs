@@ -22,7 +22,7 @@ use crate::base::ids::{
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::table::Table;
-use crate::base::time::{BusinessDay, LogTime};
+use crate::base::time::{BusinessDay, DAY_MS, LogTime};
 use crate::orders::HeldRefund;
 
 pub mod approval;
@@ -43,9 +43,6 @@ pub mod users;
 pub use delegate::Delegate;
 pub use permissions::{CallerType, Permission};
 pub use role::Role;
-
-/// One day, in ms.
-pub const DAY_MS: u64 = 86_400_000;
 
 /// SHA-256 of a high-entropy secret: a token, an invitation or a recovery code.
 pub type SecretDigest = [u8; 32];

@@ -5,11 +5,12 @@ use serde::{Deserialize, Serialize};
 use crate::audit::record::{self, AuditOutcome, AuditRecord};
 use crate::base::ids::{ApprovalId, IssuedId, Msisdn, OrderId};
 use crate::base::refusal::Refusal;
+use crate::base::time::DAY_MS;
 use crate::sms::notify::notify_number;
 use crate::sms::templates::SmsContent;
 use crate::staff::case::{Case, StaffCommand};
 use crate::staff::{
-    Approval, ApprovalPolicy, ApprovalRequest, ApprovalStatus, ApprovalSubject, DAY_MS, Name, Permission, Role,
+    Approval, ApprovalPolicy, ApprovalRequest, ApprovalStatus, ApprovalSubject, Name, Permission, Role,
 };
 use crate::state::State;
 use crate::state::outcome::Outcome;

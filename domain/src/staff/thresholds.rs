@@ -3,7 +3,8 @@
 use mpss_mutants::mutant;
 
 use crate::base::money::Money;
-use crate::staff::{DAY_MS, Name, UncheckedAmount, UncheckedKind};
+use crate::base::time::DAY_MS;
+use crate::staff::{Name, UncheckedAmount, UncheckedKind};
 use crate::state::State;
 
 /// Amounts within one such period share a row, which bounds the number of rows, in ms. An amount therefore counts for

@@ -5,8 +5,9 @@ use serde_json::json;
 
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
+use crate::base::time::DAY_MS;
 use crate::staff::case::{Case, StaffCommand};
-use crate::staff::{Actor, CreateToken, DAY_MS, Holder, Name, Permission, Role, SecretDigest, Token};
+use crate::staff::{Actor, CreateToken, Holder, Name, Permission, Role, SecretDigest, Token};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 

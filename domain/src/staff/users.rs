@@ -6,11 +6,12 @@ use serde_json::json;
 use crate::audit::record::{self, AuditRecord};
 use crate::base::ids::{Msisdn, ProvinceId, SpId};
 use crate::base::refusal::Refusal;
+use crate::base::time::DAY_MS;
 use crate::staff::case::{Case, StaffCommand};
 use crate::staff::delegate::SEPARATOR;
 use crate::staff::lockout::Lockout;
 use crate::staff::principal::has_ended;
-use crate::staff::{DAY_MS, Grant, Name, Permission, Role, SecretDigest, StaffUser, requests, tokens};
+use crate::staff::{Grant, Name, Permission, Role, SecretDigest, StaffUser, requests, tokens};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 

@@ -5,10 +5,9 @@ use std::ops::RangeInclusive;
 use serde::{Deserialize, Serialize};
 
 use crate::base::money::Money;
-use crate::base::time::LogTime;
+use crate::base::time::{DAY_MS, LogTime};
 
 const HOUR_MS: u64 = 3_600_000;
-const DAY_MS: u64 = 24 * HOUR_MS;
 
 /// The place of a province's second line (二线).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

@@ -2,13 +2,14 @@
 
 use mpss_domain::audit::tree::{Tree, leaf};
 use mpss_domain::base::encrypted::EncryptedSpSecret;
+use mpss_domain::base::time::DAY_MS;
 use mpss_domain::command::*;
 use mpss_domain::number_plan::{NumberRange, Operator};
 use mpss_domain::products::Application;
 use mpss_domain::sps::keys::{SpKeyAlgorithm, SpKeyMaterial};
 use mpss_domain::staff::sign_in::SignInResult;
 use mpss_domain::staff::users::UserChange;
-use mpss_domain::staff::{Actor, ApprovalStatus, DAY_MS, Delegate, Factors, Grant, Holder, Name, Purpose, Role};
+use mpss_domain::staff::{Actor, ApprovalStatus, Delegate, Factors, Grant, Holder, Name, Purpose, Role};
 use mpss_domain::state::journal::JournalBody;
 use mpss_domain::{AccountId, AccountKind, ApprovalId, CommandEnvelope, Money, OrderId, Origin, Outcome, Scope, SpId};
 use proptest::prelude::*;

@@ -3,7 +3,7 @@
 use crate::accounts::{AccountSelector, AccountStatus};
 use crate::base::ids::Msisdn;
 use crate::base::month::Month;
-use crate::base::time::{BusinessDay, LogTime};
+use crate::base::time::{BusinessDay, DAY_MS, LogTime};
 use crate::compliance::CompliancePolicy;
 use crate::compliance::automatic_limits::{
     Assessment, AutomaticLimitPolicy, LimitReason, LimitScan, ScoreFacts, hooks,
@@ -11,7 +11,6 @@ use crate::compliance::automatic_limits::{
 use crate::sms::automatic_limits::AutomaticLimitSms;
 use crate::sms::notify;
 use crate::sms::templates::SmsContent;
-use crate::staff::DAY_MS;
 use crate::state::State;
 use crate::state::timer::{Timer, TimerKind};
 

@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 
 use crate::base::ids::WorkOrderId;
 use crate::base::refusal::Refusal;
+use crate::base::time::DAY_MS;
 use crate::compliance::blocklist::{
     BlocklistDecision, BlocklistEntry, BlocklistMode, BlocklistStatus, BlocklistTarget, DAYS_MAX, PER_PARTY_MAX, Party,
     queries,
@@ -14,8 +15,8 @@ use crate::fulfilment::lottery::awards;
 use crate::nation::{Subject, feed};
 use crate::number_plan::home_check;
 use crate::rails::funding::FundingSource;
+use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
-use crate::staff::{DAY_MS, Permission};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 use crate::state::timer::{Timer, TimerKind};

@@ -5,12 +5,13 @@ use serde_json::json;
 
 use crate::base::ids::WorkOrderId;
 use crate::base::refusal::Refusal;
+use crate::base::time::DAY_MS;
 use crate::compliance::blocklist::freeze;
 use crate::compliance::merchants::grade;
 use crate::compliance::risk::{CaseAction, CaseStatus, RiskCase, RiskSubject, open};
 use crate::sps::admit;
+use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
-use crate::staff::{DAY_MS, Permission};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 use crate::support::notes::SystemNote;

@@ -8,13 +8,12 @@ use std::collections::{BTreeMap, VecDeque};
 
 use crate::base::ids::{AnyId, IssuedId, SpId};
 use crate::base::money::Money;
-use crate::base::time::{BusinessDay, LogTime};
+use crate::base::time::{BusinessDay, DAY_MS, LogTime};
 use crate::compliance::risk::hit::{EVIDENCE_MAX, Hit, RiskFinding, RiskSubject, TransactionKind};
 use crate::compliance::risk::observe::{Event, Observation, Reversal};
 use crate::compliance::risk::patterns::{self, Condition, Match};
 use crate::compliance::risk::policy::{RiskPolicy, WINDOW_MS_MAX};
 
-const DAY_MS: u64 = 86_400_000;
 /// Maximum number of events in one window. It bounds the work for one transaction.
 const WINDOW_EVENTS_MAX: usize = 1_024;
 /// Interval at which expired windows are freed, in ms of log time.

@@ -1,9 +1,9 @@
 //! The opening of risk cases, and the entries in their history. Nothing here notifies the subject.
 
 use crate::base::ids::{RecordPosition, WorkOrderId};
+use crate::base::time::DAY_MS;
 use crate::compliance::risk::hit::{EVIDENCE_MAX, Hit, RiskFinding, Transaction};
 use crate::compliance::risk::{CaseAction, CaseStatus, RiskCase, RiskSubject};
-use crate::staff::DAY_MS;
 use crate::state::State;
 use crate::support::notes::SystemNote;
 use crate::support::work_orders::automatic;

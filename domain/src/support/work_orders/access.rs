@@ -2,7 +2,8 @@
 
 use crate::base::ids::{IssuedId, Msisdn, OrderId, SpId};
 use crate::base::refusal::Refusal;
-use crate::staff::{DAY_MS, Permission, Principal, Role};
+use crate::base::time::DAY_MS;
+use crate::staff::{Permission, Principal, Role};
 use crate::state::State;
 use crate::support::attachments;
 use crate::support::work_orders::{

@@ -5,10 +5,11 @@ use serde_json::json;
 
 use crate::base::ids::Msisdn;
 use crate::base::refusal::Refusal;
+use crate::base::time::DAY_MS;
 use crate::number_plan::home_check::check_home_is_here;
 use crate::sms::work_orders::WorkOrderSms;
 use crate::staff::case::{Case, StaffCommand};
-use crate::staff::{Actor, DAY_MS, Name, Permission};
+use crate::staff::{Actor, Name, Permission};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 use crate::support::work_orders::{

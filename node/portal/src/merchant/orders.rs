@@ -7,6 +7,7 @@ use mpss_api::ApiProblem;
 use mpss_client::support::why::explain_order;
 use mpss_client::{OrderResponse, endpoints};
 use mpss_domain::base::ids::IssuedId;
+use mpss_domain::base::time::DAY_MS;
 use mpss_domain::staff::Permission;
 use mpss_domain::{LogTime, OrderId, SpId, State};
 use mpss_formats::csv;
@@ -21,8 +22,6 @@ use mpss_values::{OrderStatus, Timestamp, Yuan};
 
 /// Approximate maximum number of orders in an export.
 const FILE_ROWS_MAX: usize = 500_000;
-/// Milliseconds per day.
-const DAY_MS: u64 = 86_400_000;
 
 /// An order as its merchant sees it.
 struct Row {

@@ -3,6 +3,7 @@
 use askama::Template;
 use mpss_api::ApiProblem;
 use mpss_client::{AccountResponse, StatementEntry, StatementResponse, endpoints};
+use mpss_domain::base::time::DAY_MS;
 use mpss_http::percent::encoded;
 use mpss_pages::labelled::Labelled;
 use mpss_pages::layout::Layout;
@@ -14,8 +15,6 @@ use super::{accounts, orders};
 const LINES: &str = "20";
 /// Maximum number of entries that get a product title, because each needs a request.
 const TITLES_MAX: usize = 50;
-/// Milliseconds per day.
-const DAY_MS: u64 = 86_400_000;
 
 #[derive(Template)]
 #[template(path = "portal/subscriber/statement.html")]

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use mpss_domain::alarms::AlarmCode;
+use mpss_domain::base::time::DAY_MS;
 use mpss_domain::command::RequestCall;
 use mpss_domain::sps::keys::SpKeyAlgorithm;
-use mpss_domain::staff::DAY_MS;
 use mpss_domain::support::notes::Attachment;
 use mpss_domain::{Command, State};
 use mpss_test_province::{sichuan, visitor};
