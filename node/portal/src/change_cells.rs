@@ -5,7 +5,7 @@ use mpss_corporate::pages::staff::approval as corporate;
 use mpss_domain::staff::Permission;
 use mpss_pages::builder::Cell;
 use mpss_pages::field_labels;
-use mpss_pages::labels::label;
+use mpss_pages::labels::{label, province_name};
 use mpss_pages::lang::Lang;
 use mpss_pages::terms::term;
 
@@ -20,6 +20,23 @@ fn identity_check(lang: Lang, change: &ApprovalChange) -> [Cell; 3] {
     [Cell::text(field_labels::label(lang, &change.field)), Cell::default(), Cell::text(words)]
 }
 
+/// Returns a change of the number plan, or a figure of a port file, with the names of the provinces.
+fn numbering(lang: Lang, action: &str, change: &ApprovalChange) -> [Cell; 3] {
+    let name = |code: &str| code.parse().map_or(code, |province| province_name(lang, province)).to_owned();
+    let item = |item: &str| match (change.field.as_str(), item.split(' ').collect::<Vec<_>>().as_slice()) {
+        (_, ["and", rest, "more"]) => lang.t(format!("另有 {rest} 项"), item.to_owned()),
+        ("lines", [blocks, code, operator]) => format!("{blocks} {} ({})", name(code), operator.trim_matches('"')),
+        ("kept_blocks", [block, code, count]) => {
+            let home = name(code.trim_end_matches(':'));
+            lang.t(format!("{block} {home}（{count} 户）"), format!("{block} {home} (subscribers: {count})"))
+        }
+        ("silent_provinces", [code]) => name(code),
+        _ => item.to_owned(),
+    };
+    let list = |items: &str| items.split(", ").map(item).collect::<Vec<_>>().join(lang.t("、", ", "));
+    [field_labels::label_in(lang, action, &change.field), list(&change.before), list(&change.after)].map(Cell::text)
+}
+
 /// Returns the field, the old value and the new value of a change that needs the permission called `action`.
 pub(crate) fn cells(lang: Lang, action: &str, change: &ApprovalChange) -> [Cell; 3] {
     match Permission::from_name(action) {
@@ -31,6 +48,7 @@ pub(crate) fn cells(lang: Lang, action: &str, change: &ApprovalChange) -> [Cell;
             | Permission::PasswordReset
             | Permission::PasswordUnlock,
         ) => identity_check(lang, change),
+        Some(Permission::PlanInstall | Permission::NumberPort) => numbering(lang, action, change),
         Some(permission) if corporate::is_corporate(permission) => corporate::cells(lang, None, action, change),
         Some(Permission::OrderRefund) if change.field == "amount" => {
             [&field_labels::label(lang, &change.field), &change.before, &change.after].map(Cell::text)
@@ -42,6 +60,17 @@ pub(crate) fn cells(lang: Lang, action: &str, change: &ApprovalChange) -> [Cell;
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn plan_change_is_shown_with_the_names_of_provinces() {
+        let shown = |field: &str, after: &str| {
+            let change = ApprovalChange { field: field.into(), before: String::new(), after: after.into() };
+            cells(Lang::Chinese, "number_plan.install", &change).map(|cell| cell.plain_text())
+        };
+        assert_eq!(shown("epoch", "44"), ["号段表版本", "", "44"]);
+        assert_eq!(shown("kept_blocks", "1898000 51: 44, and 11 more")[2], "1898000 四川（44 户）、另有 11 项");
+        assert_eq!(shown("silent_provinces", "44, 51")[2], "广东、四川");
+    }
 
     #[test]
     fn policy_change_is_shown_with_its_label_and_exact_values() {

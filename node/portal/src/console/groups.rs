@@ -56,6 +56,12 @@ fn badge(request: &PageRequest, group: &GroupStatus) -> Cell {
     Cell::badge(group.condition.label(request.lang), tone)
 }
 
+/// Returns the condition of a province that is down, and the time since which it has been.
+pub(super) fn outage(request: &PageRequest, nation: &NationStatus, province: ProvinceId) -> Option<[Cell; 2]> {
+    let group = nation.groups.iter().find(|group| group.province == province.into())?;
+    Some([badge(request, group), Cell::time(group.down_since?)])
+}
+
 fn alarm_title(request: &PageRequest, group: &GroupStatus) -> Option<String> {
     let name = group.worst_alarm.as_deref()?;
     let rule = AlarmCode::ALL.iter().map(|code| code.rule()).find(|rule| rule.name == name);

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use mpss_accounting::pages::{days, positions};
 use mpss_client::StatisticsResponse;
 use mpss_client::approvals::ApprovalResponse;
-use mpss_client::{LinkHealth, Request, TopologyDisconnection};
+use mpss_client::{LinkHealth, NationStatus, Request, TopologyDisconnection};
 use mpss_domain::staff::Permission;
 use mpss_domain::{BusinessDay, LogTime, Money, ProvinceId};
 use mpss_pages::builder::{Cell, Field, Flow, LinkState, PageBuilder, ProvinceMap, Tab, Table, Tone};
@@ -104,7 +104,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
         });
     });
     groups::add_table(&mut page, &nation);
-    add_provinces(&console, &mut page, &links);
+    add_provinces(&console, &mut page, &links, &nation);
     Ok(page.render(None))
 }
 
@@ -243,8 +243,10 @@ fn add_disconnections(console: &Console<'_>, page: &mut PageBuilder<'_>, approva
                 .link(format!("{PENDING_APPROVALS}?id={}", approval.approval_id)),
             None => action(page, CONNECT, &row.province),
         };
+        let name = Cell::text(format!("{} {}", row.province, request.province_name(&row.province)));
+        let is_removed = row.province.parse().is_ok_and(|province| console.state.directory().is_removed(province));
         table.row([
-            Cell::text(format!("{} {}", row.province, request.province_name(&row.province))),
+            if is_removed { name.caption(lang.t("已退网", "Removed")) } else { name },
             Cell::text(request.province_name(&row.decided_in)),
             Cell::time(row.since),
             Cell::text(&row.by),
@@ -256,7 +258,12 @@ fn add_disconnections(console: &Console<'_>, page: &mut PageBuilder<'_>, approva
 }
 
 /// Adds each known province with its link and its part in the close of the last day that is cut.
-fn add_provinces(console: &Console<'_>, page: &mut PageBuilder<'_>, links: &BTreeMap<ProvinceId, &LinkHealth>) {
+fn add_provinces(
+    console: &Console<'_>,
+    page: &mut PageBuilder<'_>,
+    links: &BTreeMap<ProvinceId, &LinkHealth>,
+    nation: &NationStatus,
+) {
     let lang = console.lang;
     let here = console.request.portal.province();
     let last = console.state.days().last().filter(|_| console.request.can(Permission::DayRead));
@@ -297,6 +304,10 @@ fn add_provinces(console: &Console<'_>, page: &mut PageBuilder<'_>, links: &BTre
     let mut table = Table::new(headings.into_iter().chain(may_disconnect.then(|| lang.t("操作", "Action").to_owned())));
     let own = [Cell::badge(LinkState::Own.label(lang), Tone::Plain), Cell::default()];
     let others = links.iter().map(|(province, link)| {
+        // A link has the result of the last business call, which may be older than the outage.
+        if let Some(outage) = groups::outage(console.request, nation, *province) {
+            return (*province, outage);
+        }
         (
             *province,
             [link_status(lang, link), link.is_up.map(|_| Cell::time(LogTime(link.since_ms))).unwrap_or_default()],

@@ -5,7 +5,7 @@ use mpss_core::context::Context;
 use mpss_domain::alarms::Severity;
 use mpss_domain::staff::{Permission, Principal};
 
-use crate::labels::Tone;
+use crate::labels::{Tone, province_name};
 use crate::lang::Lang;
 use crate::layout::Notice;
 use crate::routes::{ALARMS, CLUSTER};
@@ -31,7 +31,10 @@ pub(crate) fn notices(context: &Context, lang: Lang, user: &Principal) -> Vec<No
         }
     }
     let notice = |same: &Vec<&AlarmInfo>| {
-        let objects = same.iter().take(NOTICES_MAX).map(|alarm| alarm.object.as_str());
+        let objects = same.iter().take(NOTICES_MAX).map(|alarm| {
+            let province = alarm.object.strip_prefix("province:").and_then(|code| code.parse().ok());
+            province.map_or(alarm.object.as_str(), |province| province_name(lang, province))
+        });
         let is_urgent = |alarm: &&AlarmInfo| alarm.severity >= Severity::Major && alarm.state == AlarmState::Open;
         Notice {
             tone: if same.iter().any(is_urgent) { Tone::Bad } else { Tone::Warn },

@@ -51,7 +51,7 @@ impl LinkState {
     /// Returns the name of the state.
     pub fn label(self, lang: Lang) -> &'static str {
         match self {
-            Self::Own => lang.t("本省", "This province"),
+            Self::Own => lang.t("本平台", "This group"),
             Self::Up => lang.t("正常", "Working"),
             Self::Down => lang.t("故障", "Failing"),
             Self::Degraded => lang.t("需要关注", "Degraded"),
