@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::StreamExt;
 use mpss_channels::peer::directory::{PROBE_PATH, Probe, ProbeResult, REVOCATIONS_PATH};
 use mpss_client::NationStatus;
 use mpss_config::Settings;
@@ -18,6 +19,9 @@ use super::{Failure, Printer, client_runtime, error_chain, nation};
 
 /// Probe results from one province, by the code of the target province.
 type ProbeResults = BTreeMap<String, ProbeResult>;
+
+/// Number of provinces that probe at the same time. All at once would start a thousand TLS handshakes.
+const SURVEYS_AT_ONCE: usize = 2;
 
 /// The code of the national platform.
 const PLATFORM: &str = "00";
@@ -133,7 +137,7 @@ async fn survey(settings: &Settings) -> Result<Survey, Failure> {
     let others = probes
         .iter()
         .map(async |(code, probe_result)| (code.clone(), probe(&*link, code, &probe_result.urls, true, timeout).await));
-    let others = futures::future::join_all(others).await;
+    let others = futures::stream::iter(others).buffer_unordered(SURVEYS_AT_ONCE).collect::<Vec<_>>().await;
     let urls = match probes.get(PLATFORM) {
         Some(platform) => platform.urls.clone(),
         None => Vec::from_iter((here == PLATFORM).then(|| format!("https://{}", settings.listen.peer))),

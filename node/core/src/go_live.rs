@@ -4,7 +4,7 @@ use mpss_alarms::nation::{GoLiveChecklist, GoLiveItem};
 use mpss_domain::accounting::counterparty::Counterparty;
 use mpss_domain::base::time::DAY_MS;
 use mpss_domain::staff::{Actor, Role};
-use mpss_domain::{LogTime, State};
+use mpss_domain::{LogTime, ProvinceId, State};
 
 use crate::context::Context;
 
@@ -50,8 +50,8 @@ fn of_staff(state: &State, now: LogTime) -> Vec<GoLiveItem> {
         (count < 2).then(|| {
             item(
                 format!("role:{role}"),
-                format!("{role} 角色需要 2 名已激活用户，现有 {count} 名，无法复核{zh}。请新增用户。"),
-                format!("The role {role} has {count} of the 2 active users that {en} needs. Run `mpss user add`."),
+                format!("{role} 角色需要 2 名已激活用户，现有 {count} 名，无法复核{zh}。请激活已邀请的用户，或新增用户。"),
+                format!("The role {role} has {count} of 2 active users, so {en} cannot be approved. Open the pending invitations, or run `mpss user add`."),
             )
         })
     };
@@ -116,6 +116,7 @@ fn of_finance(context: &Context, state: &State) -> Vec<GoLiveItem> {
 fn of_links(context: &Context, state: &State) -> Vec<GoLiveItem> {
     let settings = &context.settings;
     let is_province = !context.province.is_national();
+    let is_detached = state.own_disconnections().contains_key(&ProvinceId::NATIONAL);
     let items = [
         (is_province && !settings.has_sms_receipts() && settings.outbox.sms_url.is_empty()).then(|| item(
             "sms",
@@ -127,7 +128,12 @@ fn of_links(context: &Context, state: &State) -> Vec<GoLiveItem> {
             "未接入 ISMP，无法确定用户所在省，漫游商品不能销售。请配置 rails.ismp_url。",
             "Without the ISMP, subscribers cannot be located, so roaming products are not sold. Set rails.ismp_url.",
         )),
-        (is_province && !state.follows_platform()).then(|| item(
+        is_detached.then(|| item(
+            "nation",
+            "本省已断开与全国平台的连接，不再接收号段表和全国黑名单。请在控制台恢复连接。",
+            "This province has disconnected the national platform, and receives no number plan or blocklist. Connect it on the page Nation.",
+        )),
+        (is_province && !is_detached && !state.follows_platform()).then(|| item(
             "nation",
             "尚未收到全国平台下发的数据，没有全国性商品和全国黑名单。请执行 mpss join nation。",
             "The national platform has sent nothing, so its products and blocklist are missing. Run `mpss join nation`.",

@@ -73,7 +73,6 @@ pub enum NodeError {
     /// The number plan file is invalid.
     #[error("setting number_plan.file: {0}")]
     Plan(#[from] PlanFileError),
-
     /// The directory of help articles is invalid.
     #[error("setting portal.help_dir")]
     Help(#[from] LoadError),

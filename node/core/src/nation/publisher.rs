@@ -48,7 +48,10 @@ pub(super) async fn run(context: Context) {
         let mut wait = interval(&context);
         // A province whose address this node lacks is silent, instead of keeping its last report.
         let recorded: Vec<_> = context.replica.read(|state| state.province_records().keys().copied().collect());
-        for province in context.peer_urls().into_keys().chain(recorded).chain([context.province]) {
+        let watched: Vec<_> = context.peer_urls().into_keys().chain(recorded).chain([context.province]).collect();
+        // A removed province that is admitted again starts without its old failures.
+        links.retain(|province, link| link.is_none() || watched.contains(province));
+        for province in watched {
             let slot = links.entry(province).or_insert_with(|| Some(Link::default()));
             if let Some(link) = slot.take_if(|link| link.due_at <= now || link.sent.is_some_and(|sent| sent != newest))
             {

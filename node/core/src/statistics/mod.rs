@@ -207,6 +207,10 @@ pub async fn of_nation(context: &Context, query: &Query) -> Result<Vec<(Province
     // A silent province must leave time for the response that names it.
     let timeout = Duration::from_millis(context.settings.http.request_timeout_ms / 2);
     let others = context.peer_urls().into_keys().map(|province| async move {
+        // Waiting for it would slow the platform's pages during the outage that they report.
+        if context.replica.read(|state| state.province_records().get(&province)?.down_since).is_some() {
+            return (province, None);
+        }
         let reply = context.dispatch.call_once(province, call.clone(), timeout).await.ok();
         let summary =
             reply.filter(|reply| reply.status == 200).and_then(|reply| serde_json::from_slice(&reply.body).ok());

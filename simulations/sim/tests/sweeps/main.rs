@@ -177,6 +177,13 @@ fn work_per_purchase_does_not_grow_from_2_to_31_provinces() {
 }
 
 #[test]
+#[ignore = "full tier: 96 replicas"]
+fn one_plan_reaches_31_provinces_despite_partitions_and_a_long_outage() {
+    let report = passes(&["run", "one-plan"]);
+    assert!(report.contains("new_plan 1"), "{report}");
+}
+
+#[test]
 fn same_seed_twice_gives_equal_traces() {
     let report = passes(&["twice", "--seeds", "2..2", "--seconds", "20"]);
     assert!(report.contains("twice: 1 equal traces"), "{report}");
