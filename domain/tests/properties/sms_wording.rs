@@ -48,6 +48,11 @@ fn samples() -> Vec<(SmsContent, &'static str, &'static str)> {
     let refund = |status| SmsContent::Withdrawal { amount, kind: AccountKind::Bank, status };
     vec![
         (
+            SmsContent::PortedOut,
+            "您的号码已携号转网，支付账户随之注销。如有余额，请持本人身份证件到中国电信营业厅或联系客服领取。",
+            "Your number was ported, so your accounts are closed. To claim any balance, contact customer service or bring your ID to an outlet.",
+        ),
+        (
             SmsContent::DefaultAccountChanged { kind: AccountKind::Communication },
             "您的默认付款账户已设为话费账户，未指定账户的支付将从该账户扣款。",
             "Your phone bill account is now your default account: it pays unless you choose another.",

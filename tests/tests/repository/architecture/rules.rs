@@ -75,13 +75,14 @@ fn compact_code<'a>(packages: impl IntoIterator<Item = &'a Package>) -> Vec<(&'a
 /// are proposed only by `Context::propose`, which authorizes them; the other files propose the node's own commands.
 pub(super) fn restricted_calls(packages: &[Package]) -> Vec<String> {
     let proposers = [
-        "node/capabilities/compliance/src/jobs/policy.rs",
         "node/capabilities/compliance/src/jobs/reports/mod.rs",
         "node/capabilities/compliance/src/jobs/risk.rs",
         "node/capabilities/corporate/src/jobs/phone_bills.rs",
+        "node/capabilities/payments/src/ports.rs",
         "node/core/src/accounting/cdr_files/recorder.rs",
         "node/core/src/actors/leadership.rs",
         "node/core/src/context.rs",
+        "node/core/src/nation/mod.rs",
         "node/core/src/serving/payment.rs",
         "node/core/src/staff/built_in.rs",
     ];
