@@ -24,6 +24,17 @@ pub(crate) fn check_home(state: &State, msisdn: Msisdn, home: ProvinceId, epoch:
     if found == home && !(is_released && home == state.province) { Ok(()) } else { Err(Refusal::NotHome) }
 }
 
+/// Like [`check_home_is_here`], but accepts a subscriber who has left for another operator and may have a balance to claim.
+///
+/// # Errors
+/// Those of [`check_home`].
+pub(crate) fn check_served_here(state: &State, msisdn: Msisdn) -> Result<(), Refusal> {
+    match check_home_is_here(state, msisdn) {
+        Err(Refusal::ForeignOperator) if !state.former_owners(msisdn).is_empty() => Ok(()),
+        result => result,
+    }
+}
+
 /// Checks that this province is the number's home under its own plan. The national platform is never a home.
 ///
 /// # Errors

@@ -6,7 +6,7 @@ use serde_json::json;
 use crate::base::ids::Msisdn;
 use crate::base::refusal::Refusal;
 use crate::base::time::DAY_MS;
-use crate::number_plan::home_check::check_home_is_here;
+use crate::number_plan::home_check::check_served_here;
 use crate::sms::work_orders::WorkOrderSms;
 use crate::staff::case::{Case, StaffCommand};
 use crate::staff::{Actor, Name, Permission};
@@ -74,7 +74,7 @@ pub struct RequestCall {
 /// # Errors
 /// Those of the home check; [`Refusal::WorkOrderQuotaExceeded`] if the province has too many work orders.
 pub(crate) fn request_call(state: &mut State, &RequestCall { msisdn }: &RequestCall) -> Result<Outcome, Refusal> {
-    check_home_is_here(state, msisdn)?;
+    check_served_here(state, msisdn)?;
     let is_open_call = |row: &&WorkOrder| row.channel == WorkOrderChannel::Voice && row.status.is_open();
     let known = state.work_orders_of(msisdn).find(is_open_call).cloned();
     if known.is_none() {

@@ -5,7 +5,7 @@ use serde_json::json;
 
 use crate::base::ids::{Msisdn, OrderId, SpId};
 use crate::base::refusal::Refusal;
-use crate::number_plan::home_check::check_home_is_here;
+use crate::number_plan::home_check::check_served_here;
 use crate::sms::work_orders::WorkOrderSms;
 use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
@@ -87,7 +87,7 @@ pub(crate) fn open_work_order(state: &mut State, command: &OpenWorkOrder) -> Res
         None if kind == WorkOrderKind::RiskCase => (None, command.msisdn, command.sp),
         None => (command.msisdn.map(Customer::Subscriber), command.msisdn, command.sp),
     };
-    msisdn.map_or(Ok(()), |msisdn| check_home_is_here(state, msisdn))?;
+    msisdn.map_or(Ok(()), |msisdn| check_served_here(state, msisdn))?;
     let sp = access::check_links(state, msisdn, command.order, sp)?;
     if command.is_sms
         && let Some(mut row) = conversation(state, &actor).cloned()
