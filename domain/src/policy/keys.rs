@@ -82,12 +82,13 @@ pub fn is_accounting_key(key: &str) -> bool {
 }
 
 /// Returns `true` if the national platform may publish a key. Each province keeps its accounting policy, and the keys
-/// that protect it from a compromised platform: checkers, the second line, password guessing and recovery, and the
-/// retention periods, because a deletion cannot be undone.
+/// that protect it from a compromised platform: checkers, the second line, password guessing and recovery, bills
+/// without a password, and the retention periods, because a deletion cannot be undone.
 #[must_use]
 pub fn is_publishable_key(key: &str) -> bool {
-    const PROVINCIAL: [&str; 8] = [
+    const PROVINCIAL: [&str; 9] = [
         "nation.",
+        "bills.without_password.",
         "approvals.",
         "awards.approval_from",
         "accounts.password_failures_max",

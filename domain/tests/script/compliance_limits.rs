@@ -10,6 +10,7 @@
 //! see-blocks alice 1,2                                 the entries that concern a number; or `none`
 //! ```
 
+use mpss_domain::base::customer_code::NationalCode;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::command::{AddBlocklistEntry, RemoveBlocklistEntry};
 use mpss_domain::compliance::blocklist::{BlocklistMode, BlocklistTarget};
@@ -49,6 +50,9 @@ impl Runner {
             _ if step.get("doc").is_some() => BlocklistTarget::IdNumber(mpss_domain::compliance::persons::PersonKey(
                 number(step.need("doc")?)?.into(),
             )),
+            _ if step.get("code").is_some() => {
+                BlocklistTarget::NationalCode(NationalCode::of_digest(number(step.need("code")?)?.into()))
+            }
             _ => BlocklistTarget::Sp(self.sp(step.need("sp")?)),
         };
         let mode = BlocklistMode::from_name(step.need("mode")?).ok_or("there is no such mode")?;

@@ -44,7 +44,9 @@ impl Runner {
             "national-key" => Command::SetNationalKey(NationalKey { id, encrypted: vec![1] }),
             "national-codes" => {
                 let keys = self.state.uncoded_persons().take(1).map(|person| person.identity.key);
-                let codes = keys.map(|key| (key, NationalCode::of_digest(key.0))).collect();
+                let codes = keys
+                    .map(|key| (key, NationalCode::of_digest(number(step, "doc").map_or(key.0, Into::into))))
+                    .collect();
                 Command::AssignNationalCodes(Box::new(AssignNationalCodes { key: id, codes }))
             }
             _ => {
@@ -56,7 +58,8 @@ impl Runner {
                     .map(|name| self.msisdn(name))
                     .transpose()?
                     .map(BlocklistTarget::Number)
-                    .or(person);
+                    .or(person)
+                    .or_else(|| Some(BlocklistTarget::Sp(self.sp(step.get("sp")?))));
                 let entry =
                     |target| NationalEntry { target, mode: BlocklistMode::Both, until: START.plus_ms(86_400_000) };
                 self.page_of(vec![Publication::BlocklistEntry(id, target.map(entry))])

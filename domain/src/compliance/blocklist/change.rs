@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+use crate::base::customer_code::PublicCode;
 use crate::base::ids::WorkOrderId;
 use crate::base::refusal::Refusal;
 use crate::base::time::DAY_MS;
@@ -95,7 +96,13 @@ pub(crate) fn add_entry(state: &mut State, command: &AddBlocklistEntry) -> Resul
     if !(1..=DAYS_MAX).contains(&days) {
         return Err(Refusal::AmountOutOfRange);
     }
-    let party = queries::party_of(state, target).ok_or(Refusal::BlocklistTargetUnknown)?;
+    // The platform can replace the national codes, which must not end this province's own entries.
+    let known = match target {
+        BlocklistTarget::NationalCode(code) => state.provincial_code(PublicCode::National(code)),
+        _ => None,
+    };
+    let party = queries::party_of(state, known.map_or(target, BlocklistTarget::Person))
+        .ok_or(Refusal::BlocklistTargetUnknown)?;
     // Only the home province sees all of a number's payments.
     if let BlocklistTarget::Number(msisdn) = target
         && !state.province.is_national()

@@ -59,7 +59,11 @@ impl State {
         if rows.active.is_empty() {
             return None;
         }
-        rows.active_of(&[Party::Sp(sp)], self.now).into_iter().find(|entry| entry.mode.blocks(flow))
+        // A compromised platform could list every SP, so its disconnection restores their sales. That needs no checker, and
+        // therefore releases no money.
+        let ignores_national = flow == Flow::Credit && self.distrusts_platform();
+        let blocks = |entry: &&BlocklistEntry| entry.mode.blocks(flow) && !(entry.is_national && ignores_national);
+        rows.active_of(&[Party::Sp(sp)], self.now).into_iter().find(blocks)
     }
 
     /// Returns the numbers that a target belongs to; none for an SP.
