@@ -19,6 +19,9 @@ use mpss_routing::PeerCall;
 use mpss_routing::wire::DEADLINE_HEADER;
 use mpss_values as values;
 
+/// Maximum number of products that a visited province sends. A longer response could exceed the limit of the peer link.
+const VISITED_PRODUCTS_MAX: usize = 5_000;
+
 pub(crate) fn routes() -> Vec<Route> {
     vec![route!(show, CatalogueRead)]
 }
@@ -56,11 +59,14 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
         true => Box::pin(products_of(&api, location, msisdn)).await,
         false => Some(Vec::new()),
     };
-    let complete = visited.is_some()
+    let complete = visited.as_ref().is_some_and(|products| products.len() < VISITED_PRODUCTS_MAX)
         && (view.has_all_publications() || api.here().is_national() || !api.context.is_connected(ProvinceId::NATIONAL));
     let mut products = visited.unwrap_or_default();
     let mut hidden = Vec::new();
     for product in view.products().filter(|product| product.status != ProductStatus::Deleted) {
+        if call.is_forwarded() && products.len() == VISITED_PRODUCTS_MAX {
+            break;
+        }
         let hidden_reason = hidden_because(&view, product, home, location);
         match hidden_reason {
             None => products.push(catalogue_product(&view, product)),
