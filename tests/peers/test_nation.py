@@ -292,7 +292,7 @@ def test_order_repeated_with_wrong_passwords_stays_hidden_and_locks_the_password
     headers = {"content-type": "application/json", "idempotency-key": "guessed"}
     repeat = lambda password: site.staff[second].public.request_once("POST", "/v1/orders", buyer.purchase(product) | {"payment_password": password}, headers)
     guesses = [repeat(str(int(WRONG_PASSWORD) + number)) for number in range(PASSWORD_FAILURES_MAX)]
-    expect("the guesses before the lock", {code_of(guess)[1] for guess in guesses[:-1]}, {"duplicate_request"})
+    expect("the guesses before the lock", {code_of(guess)[1] for guess in guesses[:-1]}, {"outcome_unknown"})
     expect("a new order", code_of(buyer.order(product))[1], "password_locked")
     guesses += [repeat(PASSWORD), repeat(WRONG_PASSWORD)]
     expect("the right password and a wrong one during the lock", [code_of(guess)[1] for guess in guesses[-2:]], ["outcome_unknown"] * 2)

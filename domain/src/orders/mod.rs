@@ -479,8 +479,8 @@ pub enum PurchaseKind {
         /// True when the payer gives no password.
         without_password: bool,
     },
-    /// A purchase of products that are shipped to this recipient (购物).
-    Shipped(Box<EncryptedRecipient>),
+    /// A purchase of products that are shipped to this recipient (购物). An amount has the meaning of `Quoted`.
+    Shipped(Box<EncryptedRecipient>, Option<Money>),
     /// A purchase that the subscriber confirms by SMS (二次确认).
     Confirmed(ConfirmationRequest),
     /// Like `Plain`, and refused unless the total is this amount, which the buyer has heard or written.
@@ -521,7 +521,7 @@ impl PurchaseKind {
     /// Returns the recipient of a shipped purchase.
     #[must_use]
     pub fn recipient(&self) -> Option<&EncryptedRecipient> {
-        if let Self::Shipped(recipient) = self { Some(recipient) } else { None }
+        if let Self::Shipped(recipient, _) = self { Some(recipient) } else { None }
     }
 }
 

@@ -137,7 +137,8 @@ fn check_purchase(state: &State, purchase: &Purchase) -> Result<Quote, Refusal> 
     MovementRequest { kind: MovementKind::Sale, payer: Party::Other, payee: Party::Merchant(terms.sp), amount }
         .check(state)?;
     visible(terms.scope, state.province, purchase.home, purchase.location).map_err(Refusal::NotVisible)?;
-    if matches!(purchase.kind, PurchaseKind::Quoted(quoted) if quoted != amount) {
+    if matches!(purchase.kind, PurchaseKind::Quoted(quoted) | PurchaseKind::Shipped(_, Some(quoted)) if quoted != amount)
+    {
         return Err(Refusal::PriceChanged);
     }
     crate::compliance::merchants::limits::check_sale(state, terms.sp, purchase, amount)?;
@@ -172,7 +173,7 @@ fn place_local(state: &mut State, purchase: &Purchase, quote: &Quote) -> Result<
         PurchaseKind::Bill { ref bill, without_password } => {
             Authorization::Bill(bill.customer, if without_password { None } else { Some(purchase.password()?) })
         }
-        PurchaseKind::Plain | PurchaseKind::Shipped(_) | PurchaseKind::Quoted(_) | PurchaseKind::Sign(..) => {
+        PurchaseKind::Plain | PurchaseKind::Shipped(..) | PurchaseKind::Quoted(_) | PurchaseKind::Sign(..) => {
             Authorization::Password(purchase.password()?)
         }
         PurchaseKind::Confirmed(terms) => {
@@ -186,7 +187,7 @@ fn place_local(state: &mut State, purchase: &Purchase, quote: &Quote) -> Result<
     {
         Err(Refusal::SmsCodeNeeded) => {
             let subject = match &purchase.kind {
-                PurchaseKind::Plain | PurchaseKind::Shipped(_) | PurchaseKind::Quoted(_) => StepUpSubject::Purchase,
+                PurchaseKind::Plain | PurchaseKind::Shipped(..) | PurchaseKind::Quoted(_) => StepUpSubject::Purchase,
                 PurchaseKind::Bill { bill, .. } => StepUpSubject::Bill(bill.customer),
                 // A confirmation would skip the rules of any other kind.
                 _ => return Err(Refusal::StepUpUnavailable),
@@ -309,7 +310,7 @@ fn new_order(state: &mut State, purchase: &Purchase, quote: &Quote) -> Order {
     match &purchase.kind {
         PurchaseKind::Plain | PurchaseKind::Confirmed(_) | PurchaseKind::Quoted(_) => {}
         PurchaseKind::Bill { bill, .. } => bills::queries::hold_bill(state, &order, **bill),
-        PurchaseKind::Shipped(recipient) => shipping::order_hooks::create_shipment(state, &order, recipient),
+        PurchaseKind::Shipped(recipient, _) => shipping::order_hooks::create_shipment(state, &order, recipient),
         PurchaseKind::Till(sale) => sales::record_sale(state, order.id, sale.terminal, Some(sale.reference)),
         PurchaseKind::Sign(sign, _) => sales::record_sale(state, order.id, *sign, None),
     }

@@ -46,7 +46,10 @@ impl Runner {
         Ok(match step.keyword {
             "order" => {
                 let kind = match (step.get("to"), step.get("bill")) {
-                    (Some(name), _) => command::PurchaseKind::Shipped(Box::new(shipping::recipient(name))),
+                    (Some(name), _) => command::PurchaseKind::Shipped(
+                        Box::new(shipping::recipient(name)),
+                        step.get("quoted").map(|_| step.money("quoted")).transpose()?,
+                    ),
                     (None, Some(number)) => {
                         let number = number.parse().map_err(|error| format!("{number}: {error}"))?;
                         let bill = Bill { number, amount: step.money("amount")?, customer: bills::customer(step) };

@@ -127,7 +127,8 @@ impl PasswordRequest {
                     Ok(false)
                 }
                 Some((refusal, order)) if was_wrong => Err(RequestError::Refused { refusal, order, replayed: true }),
-                _ if !self.is_confirmed => Err(RequestError::refused(Refusal::DuplicateRequest)),
+                // The password may have changed since the order was paid, and a refusal would invite a second order.
+                _ if !self.is_confirmed => Err(RequestError::Unknown),
                 _ => {
                     // The stored reply is due, and needs no further check.
                     self.request.id = original.id;

@@ -1,8 +1,8 @@
 //! Purchases from another province whose password was entered here (`docs/decisions/0409-password-encryption.md`).
 
 use mpss_domain::base::ids::IssuedId;
-use mpss_domain::command::PayRequest;
-use mpss_domain::{Command, Money, Msisdn, PasswordCheck, ProvinceId, Refusal, Reply, Request};
+use mpss_domain::command::{PayRequest, PaymentKind};
+use mpss_domain::{AccountSelector, Command, Money, Msisdn, PasswordCheck, ProvinceId, Refusal, Reply, Request};
 use mpss_secrets::password::PaymentPassword;
 use mpss_secrets::password::authorization::{Authorization, PayerProof};
 use sha2::{Digest, Sha256};
@@ -25,9 +25,28 @@ fn invalid() -> RequestError {
     }
 }
 
+/// The payment that a buyer has agreed to.
+#[derive(Debug, Clone, Copy)]
+pub struct AgreedPayment {
+    /// The account to debit.
+    pub account: AccountSelector,
+    /// The total in fen, if the buyer has stated it.
+    pub amount: Option<Money>,
+    /// Whether it pays a bill. A paid bill allows further ones without a password, so the seller must not choose this.
+    pub is_bill: bool,
+}
+
+fn digest(text: &str) -> u128 {
+    Sha256::digest(text)[..16].iter().fold(0, |bits, byte| bits << 8 | u128::from(*byte))
+}
+
+fn purpose(account: AccountSelector, is_bill: bool) -> u128 {
+    digest(&serde_json::json!([account, is_bill]).to_string())
+}
+
 impl Home {
     /// Verifies a password, and returns an authorization for one payment to `serving`. `key` is the idempotency key of the
-    /// purchase, and `amount` the total in fen, if the buyer has stated it. A wrong password is counted with the payment.
+    /// purchase. A wrong password is counted with the payment.
     ///
     /// # Errors
     /// Fails without a quorum.
@@ -37,15 +56,15 @@ impl Home {
         msisdn: Msisdn,
         password: &PaymentPassword,
         serving: ProvinceId,
-        amount: Option<Money>,
+        agreed: AgreedPayment,
     ) -> Result<String, RequestError> {
         let context = &self.context;
-        let digest = Sha256::digest(format!("mpss-authorized-purchase {msisdn} {serving} {key}"));
         let terms = Authorization {
             msisdn,
             serving,
-            amount_max: amount.unwrap_or(Money::REQUEST_MAX),
-            purchase: digest[..16].iter().fold(0, |bits, byte| bits << 8 | u128::from(*byte)),
+            amount_max: agreed.amount.unwrap_or(Money::REQUEST_MAX),
+            purpose: purpose(agreed.account, agreed.is_bill),
+            purchase: digest(&format!("mpss-authorized-purchase {msisdn} {serving} {key}")),
             expires_ms: context.env.clock.real_ms() + VALID_MS,
             check: self.verify_current(msisdn, password).await?,
         };
@@ -76,7 +95,8 @@ impl Home {
         text: &str,
     ) -> Result<Reply, RequestError> {
         let terms = self.redeem(text, pay.msisdn, pay.serving)?;
-        if pay.amount > terms.amount_max {
+        let is_bill = matches!(pay.kind, PaymentKind::Bill { .. });
+        if pay.amount > terms.amount_max || purpose(pay.account, is_bill) != terms.purpose {
             return Err(invalid());
         }
         // As an idempotency key, the purchase admits one payment id, apart from those that a wrong password has ended.

@@ -26,7 +26,7 @@ use crate::context::Context;
 use crate::request_error::{RequestError, accepted};
 use crate::wait_for_state::wait_for_state;
 
-mod authorization;
+pub mod authorization;
 mod bank_balance;
 mod bank_top_ups;
 mod binding_requests;

@@ -7,6 +7,7 @@ use mpss_domain::orders::pay_request::PayRequest;
 use mpss_domain::{AccountKind, AccountSelector, Command, CommandEnvelope, Money, OrderId, Outcome, Refusal, command};
 use mpss_secrets::password::authorization::PayerProof;
 
+use super::authorization::AgreedPayment;
 use super::password_check::{Owner, propose_verified};
 use super::*;
 use crate::caller::Caller;
@@ -225,8 +226,9 @@ async fn home_province_follows_the_active_number_plan() {
 async fn authorization_allows_one_payment_of_its_amount_to_its_province() {
     let node = TestNode::start().await;
     let account = node.open(local(1), Money::yuan(100)).await;
+    let agreed = AgreedPayment { account: AccountSelector::Default, amount: Some(Money::yuan(2)), is_bill: false };
     let authorize = async |digits: &str, serving| {
-        node.home.authorize(7, local(1), &password(digits), serving, Some(Money::yuan(2))).await.unwrap()
+        node.home.authorize(7, local(1), &password(digits), serving, agreed).await.unwrap()
     };
     let now = node.context.replica.read(mpss_domain::State::now);
     let pay = async |serial: u16, yuan: i64, text: &str| {
@@ -253,6 +255,12 @@ async fn authorization_allows_one_payment_of_its_amount_to_its_province() {
     };
     assert_eq!(pay(1, 2, &authorize("111112", sichuan()).await).await, "wrong_password");
     assert_eq!(pay(2, 2, &authorize(TEST_PASSWORD, ProvinceId::NATIONAL).await).await, "invalid");
+    for other in
+        [AgreedPayment { is_bill: true, ..agreed }, AgreedPayment { account: AccountSelector::Id(account), ..agreed }]
+    {
+        let text = node.home.authorize(7, local(1), &password(TEST_PASSWORD), sichuan(), other).await.unwrap();
+        assert_eq!(pay(2, 2, &text).await, "invalid", "{other:?}");
+    }
     let text = authorize(TEST_PASSWORD, sichuan()).await;
     assert_eq!(pay(2, 3, &text).await, "invalid");
     assert_eq!(pay(2, 3, &text.replacen("200.", "300.", 1)).await, "invalid");

@@ -14,6 +14,7 @@ use mpss_secrets::password::authorization::PayerProof;
 use super::messages::{MessageResult, OFFERS_PATH, ORDERS_PATH, OfferMessage, OrderMessage, send};
 use super::{OperationResult, SelfService, done};
 use crate::caller::CallerRequest;
+use crate::home::authorization::AgreedPayment;
 use crate::request_error::RequestError;
 use crate::serving::{Location, OrderKind, PlaceOrder, Serving};
 
@@ -135,7 +136,9 @@ impl SelfService {
         let key = request.id.expect("an SMS or a step of a call has a request id").key;
         let authorization = match order.proof {
             PayerProof::Password(password) => {
-                self.home.authorize(key, order.msisdn, &password, serving, Some(order.amount)).await?
+                let account = order.kind.map_or(AccountSelector::Default, AccountSelector::Kind);
+                let agreed = AgreedPayment { account, amount: Some(order.amount), is_bill: false };
+                self.home.authorize(key, order.msisdn, &password, serving, agreed).await?
             }
             PayerProof::Authorization(text) => text,
         };

@@ -89,8 +89,8 @@ pub enum OrderKind {
     Plain,
     /// The bill to pay, as the payer saw it.
     Bill(Bill),
-    /// The recipient of a shipped product.
-    Recipient(Recipient),
+    /// The recipient of a shipped product, and the total in fen if the buyer has stated it.
+    Recipient(Recipient, Option<Money>),
     /// The payer confirms by SMS instead of giving a password.
     Consent {
         /// If `true`, the money is only held.
@@ -201,8 +201,8 @@ impl Serving {
             &OrderKind::Quoted(amount) => command::PurchaseKind::Quoted(amount),
             &OrderKind::Sign(sign, amount) => command::PurchaseKind::Sign(sign, amount),
             &OrderKind::Bill(bill) => command::PurchaseKind::Bill { bill: Box::new(bill), without_password },
-            OrderKind::Recipient(to) => {
-                command::PurchaseKind::Shipped(Box::new(recipients::encrypt(&self.context, msisdn, to)?))
+            OrderKind::Recipient(to, quoted) => {
+                command::PurchaseKind::Shipped(Box::new(recipients::encrypt(&self.context, msisdn, to)?), *quoted)
             }
             &OrderKind::Consent { reserve } => {
                 command::PurchaseKind::Confirmed(ConfirmationRequest { code: self.home.six_digits(), reserve })

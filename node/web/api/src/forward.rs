@@ -7,9 +7,9 @@ use axum::http::header::{
 };
 use axum::http::{HeaderName, HeaderValue, StatusCode};
 use axum::response::Response;
+use mpss_core::home::authorization::AgreedPayment;
 use mpss_core::request_error::RequestError;
-use mpss_domain::{Money, Msisdn};
-use mpss_domain::{ProvinceId, Refusal};
+use mpss_domain::{Msisdn, ProvinceId, Refusal};
 use mpss_http::guard::is_write;
 use mpss_http::prefer::PREFER;
 use mpss_http::problem::{NOT_DONE, REPLAYED};
@@ -43,8 +43,8 @@ pub struct ForwardedPurchase {
     pub msisdn: Msisdn,
     /// The request's password, if it has one.
     pub proof: Option<PayerProof>,
-    /// The total in fen, if the buyer has stated it.
-    pub amount: Option<Money>,
+    /// The payment.
+    pub agreed: AgreedPayment,
 }
 
 impl ApiRequest {
@@ -79,11 +79,12 @@ impl ApiParts {
             peer_call.body = serde_json::Value::from(body).to_string().into();
             let key = call.request_id(call.key()?, &()).key;
             let authorization =
-                self.serving.home().authorize(key, purchase.msisdn, &password, to, purchase.amount).await?;
+                self.serving.home().authorize(key, purchase.msisdn, &password, to, purchase.agreed).await?;
             peer_call.headers.push((FORWARDED_AUTHORIZATION_HEADER.to_owned(), authorization));
         }
         self.send(call, to, peer_call).await
     }
+
     /// Forwards the request and returns the other province's response.
     ///
     /// A route whose path names the record declares `forward_by_id` instead. A handler calls this only if it needs the parsed

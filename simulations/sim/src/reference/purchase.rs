@@ -174,7 +174,8 @@ impl Reference {
             return Err(Refusal::SpSuspended);
         }
         check_visible(terms.scope, self.province, home, location)?;
-        if matches!(purchase.kind, mpss_domain::PurchaseKind::Quoted(quoted) if quoted != amount) {
+        if matches!(purchase.kind, mpss_domain::PurchaseKind::Quoted(quoted) | mpss_domain::PurchaseKind::Shipped(_, Some(quoted)) if quoted != amount)
+        {
             return Err(Refusal::PriceChanged);
         }
         if from_vault && self.for_sale(product.id).len() < quantity as usize {

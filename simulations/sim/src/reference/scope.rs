@@ -24,7 +24,7 @@ impl Reference {
             Command::PlaceOrder(purchase) => match purchase.kind {
                 PurchaseKind::Plain
                 | PurchaseKind::Bill { .. }
-                | PurchaseKind::Shipped(_)
+                | PurchaseKind::Shipped(..)
                 | PurchaseKind::Quoted(_) => true,
                 PurchaseKind::Confirmed(_) | PurchaseKind::Till(_) | PurchaseKind::Sign(..) => false,
             },

@@ -61,7 +61,7 @@ impl Walk {
         let is_sent = terms.is_some_and(|terms| terms.application == Application::Shopping);
         if if is_sent { !draw.one_in(8) } else { draw.one_in(30) } {
             return Command::PlaceOrder(Purchase {
-                kind: command::PurchaseKind::Shipped(Box::new(recipient(draw))),
+                kind: command::PurchaseKind::Shipped(Box::new(recipient(draw)), None),
                 ..purchase
             });
         }

@@ -245,7 +245,7 @@ impl Province {
             ) => self.products.push(*id),
             (Command::PlaceOrder(purchase), Outcome::Order(id)) => {
                 match purchase.kind {
-                    mpss_domain::PurchaseKind::Shipped(_) => self.note("product to be shipped"),
+                    mpss_domain::PurchaseKind::Shipped(..) => self.note("product to be shipped"),
                     mpss_domain::PurchaseKind::Bill { .. } => self.note("bill"),
                     _ => {}
                 }

@@ -37,6 +37,8 @@ pub struct Authorization {
     pub serving: ProvinceId,
     /// The highest amount, in fen.
     pub amount_max: Money,
+    /// A digest of the account and the kind of payment that the buyer has chosen.
+    pub purpose: u128,
     /// Identifies the purchase. The authorizations of all its retries together allow one payment.
     pub purchase: u128,
     /// The end of the validity, in Unix ms.
@@ -49,13 +51,14 @@ impl PasswordChecker {
     /// Returns the terms of an authorization, or `None` unless this province has issued it for `msisdn` and `serving`.
     #[must_use]
     pub fn redeem(&self, text: &str, msisdn: Msisdn, serving: ProvinceId) -> Option<Authorization> {
-        let [fen, purchase, expires_ms, version, salt, _tag] =
-            text.splitn(6, '.').collect::<Vec<_>>().try_into().ok()?;
+        let [fen, purpose, purchase, expires_ms, version, salt, _tag] =
+            text.splitn(7, '.').collect::<Vec<_>>().try_into().ok()?;
         let check = PasswordCheck { verifier_version: version.parse().ok()?, matches: true };
         let right = Authorization {
             msisdn,
             serving,
             amount_max: Money::fen(fen.parse().ok()?),
+            purpose: purpose.parse().ok()?,
             purchase: purchase.parse().ok()?,
             expires_ms: expires_ms.parse().ok()?,
             check,
@@ -76,8 +79,9 @@ impl PasswordChecker {
     }
 
     fn text_of(&self, terms: &Authorization, salt: &str) -> String {
-        let Authorization { msisdn, serving, amount_max, purchase, expires_ms, check } = terms;
-        let fields = format!("{}.{purchase}.{expires_ms}.{}.{salt}", amount_max.as_fen(), check.verifier_version);
+        let Authorization { msisdn, serving, amount_max, purpose, purchase, expires_ms, check } = terms;
+        let fields =
+            format!("{}.{purpose}.{purchase}.{expires_ms}.{}.{salt}", amount_max.as_fen(), check.verifier_version);
         // All nodes have the oldest pepper, also during a rotation.
         let mut mac = self.peppers[0].1.clone();
         mac.update(DOMAIN);

@@ -8,6 +8,7 @@ use mpss_api::api_state::ApiState;
 use mpss_api::errors::unexpected;
 use mpss_api::forward::{self, ForwardedPurchase};
 use mpss_client::compliance::tills::{SignPaymentRequest, SignResponse, TillSaleResponse};
+use mpss_core::home::authorization::AgreedPayment;
 use mpss_core::request_error::RequestError;
 use mpss_core::serving::{Location, OrderKind, PlaceOrder};
 use mpss_domain::base::ids::IssuedId;
@@ -85,9 +86,11 @@ async fn pay(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let amount = field::parse("amount", &input.amount)?;
     let password = field::password("payment_password", input.payment_password.reveal())?;
     let kind = field::optional("account_kind", &input.account_kind)?;
+    let account = kind.map_or(AccountSelector::Default, AccountSelector::Kind);
     api.admit(call.source(), msisdn.number())?;
     if let Some(seller) = api.remote_province(id.province()) {
-        let purchase = ForwardedPurchase { msisdn, proof: Some(password.into()), amount: Some(amount) };
+        let agreed = AgreedPayment { account, amount: Some(amount), is_bill: false };
+        let purchase = ForwardedPurchase { msisdn, proof: Some(password.into()), agreed };
         return forward::into_response(Box::pin(api.send_purchase(&call, seller, purchase)).await?);
     }
     let is_visitor = api.remote_home(msisdn)?.is_some();
@@ -95,7 +98,7 @@ async fn pay(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
         msisdn,
         product: find_sign(&api, id).await?.product_for(is_visitor),
         quantity: 1,
-        account: kind.map_or(AccountSelector::Default, AccountSelector::Kind),
+        account,
         password: Some(call.proof_or(password.into())),
         channel: Channel::Wap,
         location: Location::unclaimed(api.here()),

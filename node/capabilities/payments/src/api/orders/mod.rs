@@ -11,6 +11,7 @@ use mpss_api::errors::{of_path, unexpected};
 use mpss_api::forward::{self, ForwardedPurchase};
 use mpss_client::{OrderResponse, PlaceOrderRequest, RefundOrderRequest, RefundSummary, ReverseOrderRequest};
 use mpss_core::amount::parse_amount;
+use mpss_core::home::authorization::AgreedPayment;
 use mpss_core::request_error::RequestError;
 use mpss_core::serving::{Location, OrderKind, PlaceOrder};
 use mpss_domain::Money;
@@ -100,7 +101,8 @@ fn stated_total(request: &PlaceOrderRequest<'_>) -> Result<Option<Money>, Proble
 
 pub(super) fn to_forward(request: &PlaceOrderRequest<'_>, order: PlaceOrder) -> Result<ForwardedPurchase, Problem> {
     let amount = if let OrderKind::Bill(bill) = order.kind { Some(bill.amount) } else { stated_total(request)? };
-    Ok(ForwardedPurchase { msisdn: order.msisdn, proof: order.password, amount })
+    let agreed = AgreedPayment { account: order.account, amount, is_bill: matches!(order.kind, OrderKind::Bill(_)) };
+    Ok(ForwardedPurchase { msisdn: order.msisdn, proof: order.password, agreed })
 }
 
 fn purchase_kind(request: &PlaceOrderRequest<'_>) -> Result<OrderKind, Problem> {
@@ -115,7 +117,7 @@ fn purchase_kind(request: &PlaceOrderRequest<'_>) -> Result<OrderKind, Problem> 
         }
         (None, None) => Ok(total.map_or(OrderKind::Plain, OrderKind::Quoted)),
         (Some(bill), None) => Ok(OrderKind::Bill(bill)),
-        (None, Some(to)) => Ok(OrderKind::Recipient(to)),
+        (None, Some(to)) => Ok(OrderKind::Recipient(to, total)),
         (Some(_), Some(_)) => {
             let detail = "a bill cannot have a recipient";
             Err(Problem::field(ErrorCode::ConflictingFields, "recipient_name", detail))
