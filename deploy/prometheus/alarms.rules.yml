@@ -164,7 +164,7 @@ groups:
         annotations: {summary: 'Province down', summary_zh: '省平台无法提供服务', runbook_url: '{{ $externalLabels.console }}/alarms/runbooks/province_down'}
       - alert: publication_drift
         expr: max by (province, object, severity) (mpss_alarm{name="publication_drift"})
-        annotations: {summary: 'Province's shared data differs', summary_zh: '省平台数据与全国不一致', runbook_url: '{{ $externalLabels.console }}/alarms/runbooks/publication_drift'}
+        annotations: {summary: 'Province''s shared data differs', summary_zh: '省平台数据与全国不一致', runbook_url: '{{ $externalLabels.console }}/alarms/runbooks/publication_drift'}
       - alert: policy_differs
         expr: max by (province, object, severity) (mpss_alarm{name="policy_differs"})
         annotations: {summary: 'Province departs from the national policy', summary_zh: '省策略与全国策略不一致', runbook_url: '{{ $externalLabels.console }}/alarms/runbooks/policy_differs'}

@@ -324,7 +324,7 @@ tests:
     external_labels: {console: 'https://c'}
     input_series: [{series: 'mpss_alarm{province="44",node="1",name="publication_drift",object="x",severity="major"}', values: '1 1 stale'}, {series: 'mpss_alarm{province="44",node="2",name="publication_drift",object="x",severity="major"}', values: '1 1 stale'}]
     alert_rule_test:
-      - {eval_time: 1m, alertname: publication_drift, exp_alerts: [{exp_labels: {province: '44', object: x, severity: major}, exp_annotations: {summary: 'Province's shared data differs', summary_zh: '省平台数据与全国不一致', runbook_url: 'https://c/alarms/runbooks/publication_drift'}}]}
+      - {eval_time: 1m, alertname: publication_drift, exp_alerts: [{exp_labels: {province: '44', object: x, severity: major}, exp_annotations: {summary: 'Province''s shared data differs', summary_zh: '省平台数据与全国不一致', runbook_url: 'https://c/alarms/runbooks/publication_drift'}}]}
       - {eval_time: 3m, alertname: publication_drift}
   - interval: 1m
     external_labels: {console: 'https://c'}

@@ -57,9 +57,10 @@ fn golden_prometheus_rules_and_their_tests_are_current() {
     tests += "rule_files: [alarms.rules.yml]\ntests:\n";
     for rule in AlarmCode::ALL.iter().map(|code| code.rule()) {
         let (name, severity) = (rule.name, rule.severity.name());
+        let escape = |text: &str| text.replace('\'', "''");
         let annotations = |console: &str| {
             let url = format!("{console}{}/{name}", runbook::PATH);
-            format!("{{summary: '{}', summary_zh: '{}', runbook_url: '{url}'}}", rule.en, rule.zh)
+            format!("{{summary: '{}', summary_zh: '{}', runbook_url: '{url}'}}", escape(rule.en), escape(rule.zh))
         };
         let series = |node: u64| {
             let labels = format!(r#"province="44",node="{node}",name="{name}",object="x",severity="{severity}""#);
