@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use crate::alarms::{Alarm, AlarmCode, Severity};
 use crate::base::ids::ProvinceId;
 use crate::base::time::LogTime;
+use crate::nation::pages::first_missing;
 use crate::nation::{Condition, ProvinceRecord};
 use crate::state::State;
 
@@ -27,7 +28,7 @@ impl State {
             Condition::NoQuorum
         } else if severity == Some(Severity::Critical) {
             Condition::Critical
-        } else if self.drift_of(row, now).is_some() {
+        } else if drift_of(self, row, now).is_some() {
             Condition::Drifting
         } else if self.directory.disconnected.contains_key(&province) {
             Condition::Disconnected
@@ -36,20 +37,6 @@ impl State {
         } else {
             Condition::Healthy
         }
-    }
-
-    /// Describes how a group's shared data differs from the platform's.
-    fn drift_of(&self, row: &ProvinceRecord, now: LogTime) -> Option<String> {
-        let progress = &row.progress;
-        let first_missing = self.first_missing(progress.version);
-        if let Some((_, (_, published_at))) = self.nation.feed.iter_from(first_missing).next() {
-            let is_late = now.ms_since(row.progressed_at.max(*published_at)) > BEHIND_MS_MAX;
-            return is_late.then(|| format!("has publication {} of {}", first_missing - 1, self.nation.version.number));
-        }
-        (self.plan().epoch > 0 && progress.plan_digest != self.number_plan.digest).then(|| {
-            let blocks: Vec<_> = progress.contested_blocks.iter().map(ToString::to_string).collect();
-            format!("has another number plan; it keeps these blocks for their subscribers: {}", blocks.join(", "))
-        })
     }
 
     /// Returns the platform's alarms about provinces, and a province's alarms about publications.
@@ -71,7 +58,7 @@ impl State {
                     |health| format!("has no quorum: {} of {} nodes respond", health.nodes_up, health.nodes),
                 );
                 add(AlarmCode::ProvinceDown, about, since);
-            } else if let Some(about) = self.drift_of(row, now) {
+            } else if let Some(about) = drift_of(self, row, now) {
                 add(AlarmCode::PublicationDrift, about, now);
             }
             if !row.progress.differing_keys.is_empty() {
@@ -89,4 +76,18 @@ impl State {
         }
         alarms
     }
+}
+
+/// Describes how a group's shared data differs from the platform's.
+fn drift_of(state: &State, row: &ProvinceRecord, now: LogTime) -> Option<String> {
+    let progress = &row.progress;
+    let first_missing = first_missing(state, progress.version);
+    if let Some((_, (_, published_at))) = state.nation.feed.iter_from(first_missing).next() {
+        let is_late = now.ms_since(row.progressed_at.max(*published_at)) > BEHIND_MS_MAX;
+        return is_late.then(|| format!("has publication {} of {}", first_missing - 1, state.nation.version.number));
+    }
+    (state.plan().epoch > 0 && progress.plan_digest != state.number_plan.digest).then(|| {
+        let blocks: Vec<_> = progress.contested_blocks.iter().map(ToString::to_string).collect();
+        format!("has another number plan; it keeps these blocks for their subscribers: {}", blocks.join(", "))
+    })
 }

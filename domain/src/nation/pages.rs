@@ -2,6 +2,7 @@
 
 use crate::base::encoding;
 use crate::base::ids::{ProductId, ProvinceId};
+use crate::compliance::blocklist::national::national_entry;
 use crate::nation::{NationalProduct, NationalSp, Progress, Publication, PublicationPage, Subject, Version};
 use crate::number_plan::{Blocks, blocks};
 use crate::products::ProductStatus;
@@ -25,7 +26,7 @@ impl State {
         let mut page =
             PublicationPage { after: progress.version, upto: newest, is_last: false, publications: Vec::new() };
         let mut bytes = Vec::new();
-        let mut missing = self.nation.feed.iter_from(self.first_missing(progress.version)).peekable();
+        let mut missing = self.nation.feed.iter_from(first_missing(self, progress.version)).peekable();
         missing.peek()?;
         for (&number, &(subject, _)) in missing.take(max) {
             page.upto.number = number;
@@ -33,7 +34,7 @@ impl State {
             if matches!(subject, Subject::Segment(_)) && progress.plan_digest == self.number_plan.digest {
                 continue;
             }
-            let publication = self.publication(subject, province);
+            let publication = publication(self, subject, province);
             encoding::encode_onto(&publication, &mut bytes);
             page.publications.push(publication);
             if bytes.len() >= PAGE_BYTES {
@@ -43,37 +44,37 @@ impl State {
         page.is_last = page.upto == newest;
         Some(page)
     }
+}
 
-    /// Returns the lowest number that a province at `version` lacks.
-    pub(super) fn first_missing(&self, version: Version) -> u64 {
-        let newest = self.nation.version;
-        if version.series == newest.series && version.number <= newest.number { version.number + 1 } else { 1 }
-    }
+/// Returns the lowest number that a province at `version` lacks.
+pub(super) fn first_missing(state: &State, version: Version) -> u64 {
+    let newest = state.nation.version;
+    if version.series == newest.series && version.number <= newest.number { version.number + 1 } else { 1 }
+}
 
-    fn publication(&self, subject: Subject, to: ProvinceId) -> Publication {
-        match subject {
-            Subject::Directory => Publication::Directory((*self.directory).clone()),
-            Subject::Segment(segment) => {
-                Publication::Segment(segment, blocks::within(&self.plan().ranges, &[Blocks::of_segment(segment)]))
-            }
-            Subject::Plan => {
-                let requested = self.handover(to).map(|request| request.blocks.clone());
-                Publication::Plan(self.plan().epoch, requested.unwrap_or_default())
-            }
-            Subject::Policies => Publication::Policies(self.policy_rows.publications.clone()),
-            Subject::CustodyAccounts => Publication::CustodyAccounts((*self.nation.custody_accounts).clone()),
-            Subject::Sp(id) => {
-                let sp = self.sp(id).expect("SPs are never removed");
-                Publication::Sp(NationalSp { id, name: sp.name.clone(), suspended: sp.suspended })
-            }
-            Subject::Product(id) => self.on_sale(id).map_or(Publication::ProductWithdrawn(id), Publication::Product),
-            Subject::BlocklistEntry(number) => Publication::BlocklistEntry(number, self.national_entry(number)),
+fn publication(state: &State, subject: Subject, to: ProvinceId) -> Publication {
+    match subject {
+        Subject::Directory => Publication::Directory((*state.directory).clone()),
+        Subject::Segment(segment) => {
+            Publication::Segment(segment, blocks::within(&state.plan().ranges, &[Blocks::of_segment(segment)]))
         }
+        Subject::Plan => {
+            let requested = state.handover(to).map(|request| request.blocks.clone());
+            Publication::Plan(state.plan().epoch, requested.unwrap_or_default())
+        }
+        Subject::Policies => Publication::Policies(state.policy_rows.publications.clone()),
+        Subject::CustodyAccounts => Publication::CustodyAccounts((*state.nation.custody_accounts).clone()),
+        Subject::Sp(id) => {
+            let sp = state.sp(id).expect("SPs are never removed");
+            Publication::Sp(NationalSp { id, name: sp.name.clone(), suspended: sp.suspended })
+        }
+        Subject::Product(id) => on_sale(state, id).map_or(Publication::ProductWithdrawn(id), Publication::Product),
+        Subject::BlocklistEntry(number) => Publication::BlocklistEntry(number, national_entry(state, number)),
     }
+}
 
-    fn on_sale(&self, id: ProductId) -> Option<NationalProduct> {
-        let product = self.product(id).filter(|product| product.status == ProductStatus::Published)?;
-        let version = u32::try_from(product.versions.len()).ok()?;
-        Some(NationalProduct { id, version, terms: product.terms().clone(), code: self.product_code(id)? })
-    }
+fn on_sale(state: &State, id: ProductId) -> Option<NationalProduct> {
+    let product = state.product(id).filter(|product| product.status == ProductStatus::Published)?;
+    let version = u32::try_from(product.versions.len()).ok()?;
+    Some(NationalProduct { id, version, terms: product.terms().clone(), code: state.product_code(id)? })
 }

@@ -13,6 +13,7 @@ use std::sync::Arc;
 use crate::base::digest::ContentDigest;
 use crate::base::ids::ProvinceId;
 use crate::nation::{Subject, feed};
+use crate::number_plan::occupancy::occupied;
 use crate::number_plan::{Blocks, Handover, NumberPlan, NumberRange, blocks};
 use crate::state::State;
 
@@ -70,7 +71,7 @@ pub(crate) fn complete(state: &mut State, province: ProvinceId, response: &Hando
 /// those out, unless the province has joined with a plan of its own or a group was restored.
 pub(crate) fn replace(state: &mut State, epoch: u64, scope: Blocks, ranges: &[NumberRange]) {
     let old = NumberPlan { epoch, ranges: blocks::within(&state.plan().ranges, &[scope]) };
-    let mut kept = state.occupied(&old.losses(ranges).remove(&state.province).unwrap_or_default());
+    let mut kept = occupied(state, &old.losses(ranges).remove(&state.province).unwrap_or_default());
     if old.ranges != ranges || epoch != state.plan().epoch {
         let ranges = blocks::overlay(&state.plan().ranges, ranges, &blocks::without(&[scope], &kept));
         activate(state, NumberPlan { epoch, ranges });
@@ -82,7 +83,7 @@ pub(crate) fn replace(state: &mut State, epoch: u64, scope: Blocks, ranges: &[Nu
 
 /// In a province, takes the epoch of the platform's plan, and releases the empty blocks of its request, if it has one.
 pub(crate) fn follow(state: &mut State, epoch: u64, requested: &[Blocks]) {
-    let released = Handover { epoch, blocks: blocks::without(requested, &state.occupied(requested)) };
+    let released = Handover { epoch, blocks: blocks::without(requested, &occupied(state, requested)) };
     let own = (!requested.is_empty()).then_some((state.province, released));
     let rows = &mut state.number_plan;
     rows.handovers = Arc::new(own.into_iter().collect());

@@ -83,7 +83,7 @@ pub(crate) fn apply_ports(state: &mut State, command: &ApplyPorts) -> Outcome {
             break;
         }
         file.cursor += 1;
-        if state.is_port_outdated(line) {
+        if is_port_outdated(state, line) {
             file.outdated += 1;
         } else {
             file.closed += u32::from(state.closes_accounts(line));
@@ -107,15 +107,15 @@ impl State {
     pub fn closes_accounts(&self, line: &PortedNumber) -> bool {
         line.operator != Operator::ChinaTelecom
             && self.subscriber(line.msisdn).is_some()
-            && !self.is_port_outdated(line)
+            && !is_port_outdated(self, line)
     }
+}
 
-    fn is_port_outdated(&self, line: &PortedNumber) -> bool {
-        let is_later = |known: &Port| known.day > line.day || known.day == line.day && known.is_event;
-        // A number that has come back and has a new owner must not be closed by its former owner's port.
-        let has_later_owner = line.operator != Operator::ChinaTelecom
-            && self.subscriber(line.msisdn).is_some()
-            && self.number_history(line.msisdn).since.business_day() > line.day;
-        has_later_owner || self.number_plan.ports.get(&line.msisdn).is_some_and(is_later)
-    }
+fn is_port_outdated(state: &State, line: &PortedNumber) -> bool {
+    let is_later = |known: &Port| known.day > line.day || known.day == line.day && known.is_event;
+    // A number that has come back and has a new owner must not be closed by its former owner's port.
+    let has_later_owner = line.operator != Operator::ChinaTelecom
+        && state.subscriber(line.msisdn).is_some()
+        && state.number_history(line.msisdn).since.business_day() > line.day;
+    has_later_owner || state.number_plan.ports.get(&line.msisdn).is_some_and(is_later)
 }

@@ -20,7 +20,7 @@ pub(crate) fn receive(state: &mut State, number: u64, published: Option<National
     let rows = &mut state.compliance.blocklist;
     rows.unconfirmed.remove(&number);
     if let Some(copy) = rows.copies.get(&number).copied() {
-        if published.is_some() && state.national_entry(copy) == published {
+        if published.is_some() && national_entry(state, copy) == published {
             return;
         }
         state.compliance.blocklist.copies.remove(&number);
@@ -77,17 +77,15 @@ pub(crate) fn end_reload(state: &mut State) {
     }
 }
 
-impl State {
-    /// Returns the published form of an entry, unless it has ended.
-    pub(crate) fn national_entry(&self, number: u64) -> Option<NationalEntry> {
-        let entry = self.blocklist_entry(number).filter(|entry| entry.is_indexed())?;
-        Some(NationalEntry { target: entry.target, mode: entry.mode, until: entry.until })
-    }
+/// Returns the published form of an entry, unless it has ended.
+pub(crate) fn national_entry(state: &State, number: u64) -> Option<NationalEntry> {
+    let entry = state.blocklist_entry(number).filter(|entry| entry.is_indexed())?;
+    Some(NationalEntry { target: entry.target, mode: entry.mode, until: entry.until })
+}
 
-    /// Returns `true` if this province's own staff have listed a number of the block that begins with `first`.
-    pub(crate) fn has_listed_number_in_block(&self, first: Msisdn) -> bool {
-        let keys = self.compliance.blocklist.active.iter_from((Party::Number(first), 0)).map(|(key, ())| *key);
-        keys.take_while(|(party, _)| matches!(party, Party::Number(msisdn) if msisdn.prefix() == first.prefix()))
-            .any(|(_, number)| self.blocklist_entry(number).is_some_and(|entry| !entry.is_national))
-    }
+/// Returns `true` if this province's own staff have listed a number of the block that begins with `first`.
+pub(crate) fn has_listed_number_in_block(state: &State, first: Msisdn) -> bool {
+    let keys = state.compliance.blocklist.active.iter_from((Party::Number(first), 0)).map(|(key, ())| *key);
+    keys.take_while(|(party, _)| matches!(party, Party::Number(msisdn) if msisdn.prefix() == first.prefix()))
+        .any(|(_, number)| state.blocklist_entry(number).is_some_and(|entry| !entry.is_national))
 }
