@@ -369,7 +369,7 @@ def test_invalid_message_part_returns_its_fault(shop):
     cases = [
         ({"endUserIdentifier": "tel:86189"}, "SVC0004 endUserIdentifier"),
         ({"endUserIdentifier": "sip:someone@example"}, "SVC0004 endUserIdentifier"),
-        ({"endUserIdentifier": "13900000000"}, "SVC0004 endUserIdentifier"),
+        ({"endUserIdentifier": "13900050000"}, "SVC0004 endUserIdentifier"),
         ({"charge": shop.charge(PRICE, currency="USD")}, "SVC0003 charge.currency CNY, 156, RMB, 0"),
         ({"charge": shop.charge(PRICE + 1)}, "SVC0007"),
         ({"charge": {"description": "neither amount nor code"}}, "SVC0007"),
@@ -437,7 +437,7 @@ def test_sms_is_sent_once_and_invalid_ones_are_refused(shop):
         # The simulated SMSC sends no receipts, so "accepted by the network" is the final status.
         until("the SMS is sent", TIMEOUT, lambda: delivery_status() == [(f"tel:{reader.msisdn}", "DeliveredToNetwork")])
         for what, change, expected in [
-            ("another operator's number", {"addresses": ["13900000000"]}, "SVC0004 addresses"),
+            ("another operator's number", {"addresses": ["13900050000"]}, "SVC0004 addresses"),
             ("a number of another province", {"addresses": ["13301020001"]}, "SVC0004 addresses"),
             ("not a phone number", {"addresses": ["sip:a@b"]}, "SVC0004 addresses"),
             ("too long", {"message": "长" * 301}, "SVC0280 300"),

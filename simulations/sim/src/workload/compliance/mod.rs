@@ -18,7 +18,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::try_join_all;
-use mpss_client::compliance::policy::{PolicyFileRequest, publish_policy_file};
+use mpss_client::compliance::policy::{PolicyFileRequest, apply_policy_file, publish_policy_file};
 use mpss_domain::{LogTime, ProvinceId, State};
 use mpss_runtime::{BoxFuture, Clock};
 use parking_lot::Mutex;
@@ -133,6 +133,11 @@ impl ComplianceWorkload {
         let sites = (0..homes.len()).map(site).collect();
         let national = Client::new(session, ProvinceId::NATIONAL, FLOW);
         let mut workload = Self { section, national, sites, casts: Vec::new(), model: Mutex::default() };
+        // These policies restrict sales, and a run is shorter than the default notice.
+        let waiver = PolicyFileRequest { file: "nation.notice_hours = 0".to_owned(), active_from: None };
+        for site in &workload.sites {
+            Box::pin(site.client.call(STAFF, &apply_policy_file(&waiver))).await?;
+        }
         Box::pin(workload.publish(PAYMENT_INSTITUTION, None)).await?;
         Box::pin(workload.publish(SCALED_POLICY, None)).await?;
         for site in &workload.sites {
