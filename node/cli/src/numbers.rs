@@ -28,7 +28,7 @@ pub(super) fn run(options: &StaffArguments, action: &NumbersSubcommand, printer:
         NumbersSubcommand::Check { file } => {
             let found = check(&connect()?, text(file)?, printer)?;
             format!(
-                "blocks that change their home: {}, of which {} stay",
+                "blocks that the plan moves or drops: {}; kept for their subscribers: {}",
                 found.changed_blocks,
                 found.kept_blocks.len()
             )

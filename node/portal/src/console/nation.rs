@@ -82,6 +82,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
 
     let state = |province| match links.get(&province) {
         _ if province == here => LinkState::Own,
+        _ if console.state.directory().is_removed(province) => LinkState::NotConnected,
         _ if console.state.own_disconnections().contains_key(&province) => LinkState::Disconnected,
         Some(_) if console.state.check_connected(province).is_err() => LinkState::Disconnected,
         Some(link) if link.is_up == Some(false) => LinkState::Down,

@@ -149,6 +149,26 @@ fn finance_amount(state: &State, approval: &ApprovalResponse) -> Option<[Money; 
     }
 }
 
+/// Describes a request to connect or remove a province; `None` for any other.
+fn describe_province(request: &PageRequest, approval: &ApprovalResponse) -> Option<Description> {
+    let change = |field: &str| approval.changes.iter().find(|change| change.field == field);
+    let effect = |zh, en| (request.t("影响", "Effect"), Cell::text(request.t(zh, en)));
+    let facts = match Permission::from_name(&approval.permission)? {
+        Permission::ProvinceConnect => vec![
+            (request.t("断开原因", "Disconnected because"), Cell::maybe(change("reason").map(|row| &row.before))),
+            effect("恢复受理与该省之间的新业务。", "New business with this province resumes."),
+        ],
+        Permission::ProvinceRemove => vec![
+            (request.t("最近轧账日", "Last certified day"), Cell::maybe(change("certified_day").map(|row| &row.after))),
+            effect("该省未完成的退款和清算随之停止。", "The province's open refunds and clearing stop."),
+        ],
+        _ => return None,
+    };
+    let code = approval.about.first()?.strip_prefix("province:")?;
+    let subject = Cell::text(format!("{code} {}", request.province_name(code)));
+    Some(Description { subject, facts, ..Description::default() })
+}
+
 /// Adds one approval request: its changes, postings and SMS messages, and the decision forms. There is a `console` if
 /// the user may read accounting data.
 fn add_request(
@@ -159,8 +179,9 @@ fn add_request(
 ) {
     page.heading(title(request, approval));
     let plain = || Description { subject: Cell::text(about(approval)), ..Description::default() };
-    let complete =
-        corporate::describe(request, approval).or_else(|| mpss_compliance::pages::describe_request(request, approval));
+    let complete = corporate::describe(request, approval)
+        .or_else(|| mpss_compliance::pages::describe_request(request, approval))
+        .or_else(|| describe_province(request, approval));
     // Those descriptions have all changes.
     let changes: &[_] = if complete.is_some() { &[] } else { approval.changes.as_slice() };
     let Description { subject, facts: details, tables, covered } =
