@@ -1,7 +1,7 @@
 //! Connection handshakes: the hook through which TLS authenticates the peer of a socket.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
@@ -142,14 +142,72 @@ impl Ration {
     }
 }
 
+/// The [`address_key`] of a pending handshake, and its number in the order of arrival.
+#[derive(Clone, Copy)]
+struct PendingId {
+    address: u64,
+    number: u64,
+}
+
+/// The unfinished handshakes of a listener. No operation scans them, because a flood causes one for each connection.
+#[derive(Default)]
+struct PendingHandshakes {
+    count: usize,
+    next_number: u64,
+    by_address: BTreeMap<u64, BTreeMap<u64, AbortHandle>>,
+    /// For each address: its count of handshakes, the number of its oldest, and its key.
+    busiest_last: BTreeSet<(usize, Reverse<u64>, u64)>,
+}
+
+impl PendingHandshakes {
+    fn insert(&mut self, address: u64, spawn: impl FnOnce(PendingId) -> AbortHandle) {
+        let number = self.next_number;
+        self.next_number += 1;
+        self.update(address, |tasks| tasks.insert(number, spawn(PendingId { address, number })));
+    }
+
+    fn remove(&mut self, id: PendingId) -> Option<AbortHandle> {
+        self.update(id.address, |tasks| tasks.remove(&id.number))
+    }
+
+    /// Aborts the oldest handshake of the address that has the most, so that a flood displaces only itself.
+    fn evict(&mut self) {
+        if let Some(&(_, Reverse(number), address)) = self.busiest_last.last()
+            && let Some(task) = self.remove(PendingId { address, number })
+        {
+            task.abort();
+        }
+    }
+
+    fn update<R>(&mut self, address: u64, change: impl FnOnce(&mut BTreeMap<u64, AbortHandle>) -> R) -> R {
+        let mut tasks = self.by_address.remove(&address).unwrap_or_default();
+        if let Some(&oldest) = tasks.keys().next() {
+            self.count -= tasks.len();
+            self.busiest_last.remove(&(tasks.len(), Reverse(oldest), address));
+        }
+        let result = change(&mut tasks);
+        if let Some(&oldest) = tasks.keys().next() {
+            self.count += tasks.len();
+            self.busiest_last.insert((tasks.len(), Reverse(oldest), address));
+            self.by_address.insert(address, tasks);
+        }
+        result
+    }
+}
+
+/// The result of a task of an [`Acceptor`].
+enum Step {
+    /// The handshake with the client at this address is complete.
+    Accepted(AcceptedConnection, SocketAddr),
+}
+
 /// A listener that yields connections after their handshake. Each handshake runs in its own task, so a stalled peer
 /// neither delays others nor counts against the server's connection limit.
 pub struct Acceptor {
     listener: TcpListener,
     handshake: Arc<dyn Handshake>,
-    pending: JoinSet<Option<(AcceptedConnection, SocketAddr)>>,
-    /// The pending handshakes, each with its [`address_key`].
-    oldest_first: VecDeque<(u64, AbortHandle)>,
+    tasks: JoinSet<(PendingId, Option<Step>)>,
+    pending: PendingHandshakes,
     ration: Ration,
     /// Whether [`close_when_silent`] applies to its connections.
     pub(crate) closes_when_silent: bool,
@@ -162,8 +220,8 @@ impl Acceptor {
         Self {
             listener,
             handshake,
-            pending: JoinSet::new(),
-            oldest_first: VecDeque::new(),
+            tasks: JoinSet::new(),
+            pending: PendingHandshakes::default(),
             ration: Ration::new(),
             closes_when_silent: false,
         }
@@ -190,9 +248,11 @@ impl Acceptor {
             };
             tokio::select! {
                 biased;
-                Some(finished) = self.pending.join_next() => {
-                    if let Ok(Some(connection)) = finished {
-                        return Ok(connection);
+                Some(finished) = self.tasks.join_next() => {
+                    let Ok((id, step)) = finished else { continue };
+                    self.pending.remove(id);
+                    if let Some(Step::Accepted(connection, address)) = step {
+                        return Ok((connection, address));
                     }
                 }
                 accepted = next => self.start_handshake(accepted?),
@@ -202,34 +262,27 @@ impl Acceptor {
 
     fn start_handshake(&mut self, (socket, address): (TcpStream, SocketAddr)) {
         let handshake = self.handshake.clone();
-        let (bounds, closes_when_silent) = (handshake.limits(), self.closes_when_silent);
+        let closes_when_silent = self.closes_when_silent;
         let used_us = handshake.is_rationed().then(|| Arc::clone(&self.ration.used_us));
-        let task = self.pending.spawn(async move {
+        self.spawn(address, async move {
             // Nagle's algorithm would delay small writes by up to 40 ms.
             socket.set_nodelay(true).ok()?;
             if closes_when_silent {
                 close_when_silent(&socket).ok()?;
             }
-            let accepted = Ration::measure(used_us, handshake.accept(socket));
-            tokio::time::timeout(bounds.timeout, accepted).await.ok()?.ok().zip(Some(address))
+            let connection = Ration::measure(used_us, handshake.accept(socket)).await.ok()?;
+            Some(Step::Accepted(connection, address))
         });
-        self.oldest_first.retain(|(_, task)| !task.is_finished());
-        self.oldest_first.push_back((address_key(Some(address.ip())), task));
-        if self.oldest_first.len() > bounds.pending_max {
-            self.evict();
-        }
     }
 
-    /// Aborts the oldest handshake of the address that has the most, so that a flood displaces only itself.
-    fn evict(&mut self) {
-        let mut by_address = BTreeMap::new();
-        for (index, (address, _)) in self.oldest_first.iter().enumerate() {
-            by_address.entry(*address).or_insert((0_usize, Reverse(index))).0 += 1;
-        }
-        if let Some((_, Reverse(oldest))) = by_address.into_values().max()
-            && let Some((_, task)) = self.oldest_first.remove(oldest)
-        {
-            task.abort();
+    /// Runs a step of the connection from `address`, within the [`HandshakeLimits`].
+    fn spawn(&mut self, address: SocketAddr, step: impl Future<Output = Option<Step>> + Send + 'static) {
+        let limits = self.handshake.limits();
+        self.pending.insert(address_key(Some(address.ip())), |id| {
+            self.tasks.spawn(async move { (id, tokio::time::timeout(limits.timeout, step).await.ok().flatten()) })
+        });
+        if self.pending.count > limits.pending_max {
+            self.pending.evict();
         }
     }
 }

@@ -200,13 +200,15 @@ pub(super) fn check_ports(settings: &Settings, is_running: bool, report: &mut Re
 
 /// Checks the hard limit, to which `mpss serve` raises its own.
 pub(super) fn check_open_files(settings: &Settings, report: &mut Report<'_>) {
+    let listeners = listeners(settings).len() as u64;
     // The Raft listener has few connections.
-    let needed = (listeners(settings).len() as u64 - 1) * settings.http.connections_max as u64 + OTHER_FILES;
+    let connections = (listeners - 1) * settings.http.connections_max as u64;
+    let needed = connections + listeners * settings.http.handshakes_max as u64 + OTHER_FILES;
     match getrlimit(Resource::Nofile).maximum.filter(|limit| *limit < needed) {
         Some(limit) => report.warning(
             "open files",
             format!("this process may open {limit} files, and a node with full listeners needs {needed}"),
-            "raise the node's limit (LimitNOFILE, --ulimit nofile), or lower http.connections_max",
+            "raise the node's limit (LimitNOFILE, --ulimit nofile), or lower http.connections_max and http.handshakes_max",
         ),
         None => report.ok("open files", format!("the limit allows the {needed} that full listeners need")),
     }

@@ -15,6 +15,7 @@ use mpss_runtime::real::TokioClock;
 use mpss_runtime::real::handshake::{Handshake, HandshakeLimits, Plaintext};
 use mpss_tls::directory::TlsDir;
 use mpss_tls::{CaChain, CallerTls, ClientKind, Credentials, DAY, MutualTls, ProvinceLink, TlsError};
+use rustix::process::{Resource, getrlimit};
 use tokio::sync::Notify;
 use tokio_rustls::TlsConnector;
 
@@ -22,6 +23,8 @@ use super::NodeError;
 use super::development_link::DevelopmentLink;
 use super::signing_link::SigningLink;
 
+/// A listener may have one pending handshake for this many files that the process may open.
+const OPEN_FILES_PER_HANDSHAKE: usize = 16;
 /// Poll interval of `tls.dir`.
 const REFRESH_INTERVAL: Duration = Duration::from_mins(1);
 /// A warning is logged daily from this many days before the province's CA expires.
@@ -269,5 +272,8 @@ impl Certificates for OwnCertificates {
 
 fn handshake_limits(settings: &Settings) -> HandshakeLimits {
     let http = &settings.http;
-    HandshakeLimits { timeout: Duration::from_millis(http.header_timeout_ms), pending_max: http.handshakes_max }
+    // Anonymous callers on all seven listeners together must not take the file descriptors that storage needs.
+    let open_files = getrlimit(Resource::Nofile).current.and_then(|limit| usize::try_from(limit).ok());
+    let pending_max = http.handshakes_max.min(open_files.unwrap_or(usize::MAX) / OPEN_FILES_PER_HANDSHAKE);
+    HandshakeLimits { timeout: Duration::from_millis(http.header_timeout_ms), pending_max }
 }
