@@ -41,8 +41,8 @@ pub(crate) enum Kind {
     SocketAddressOrEmpty,
     /// `true` or `false`.
     Boolean,
-    /// The name of a header in lowercase letters, or empty.
-    HeaderOrEmpty,
+    /// The name of a header in lowercase letters.
+    Header,
     /// A DNS name or an IP address, or empty.
     HostOrEmpty,
     HostPort,
@@ -162,7 +162,7 @@ impl Kind {
                 "must be an IP address and a port such as \"127.0.0.1:8083\", or empty".into()
             }
             Self::Boolean => "must be true or false".into(),
-            Self::HeaderOrEmpty => "must be the name of a header in lowercase letters, or empty".into(),
+            Self::Header => "must be the name of a header in lowercase letters".into(),
             Self::HostOrEmpty => {
                 "must be a DNS name or an IP address (IPv6 in brackets) without a port, or empty".into()
             }
@@ -243,7 +243,7 @@ impl Kind {
             Self::DirectoryOrEmpty => !text.contains('\0'),
             Self::SocketAddress => text.parse::<SocketAddr>().is_ok(),
             Self::SocketAddressOrEmpty => text.is_empty() || Self::SocketAddress.accepts(text),
-            Self::HeaderOrEmpty => text.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'-'),
+            Self::Header => !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'-'),
             Self::HostOrEmpty => text.is_empty() || is_host_port(&format!("{text}:1")),
             Self::HostPort => is_host_port(text),
             Self::BaseUrl => is_base_url(text),

@@ -13,7 +13,6 @@ pub(crate) const KEYS: &[Key] = &[
     Key { path: "portal.listen", kind: Kind::SocketAddressOrEmpty },
     Key { path: "portal.public_url", kind: Kind::UrlOrEmpty },
     Key { path: "portal.session_key", kind: Kind::LongKeyOrEmpty },
-    Key { path: "portal.address_header", kind: Kind::HeaderOrEmpty },
     number("portal.idle_ms", 10_000, 86_400_000, "ms"),
     number("portal.session_ms", 10_000, 604_800_000, "ms"),
     number("portal.address_requests_per_second", 0, 1_000_000, "requests per second (0 for no limit)"),
@@ -34,8 +33,6 @@ pub struct PortalSettings {
     /// Key that encrypts sessions: 32 bytes as 64 hex digits, the same on all nodes of a province. Replacing it ends
     /// all sessions.
     pub session_key: String,
-    /// Header in which a reverse proxy sends the client's IP address; empty without a proxy.
-    pub address_header: String,
     /// Idle timeout of a session, in ms.
     pub idle_ms: u64,
     /// Maximum lifetime of a session, in ms.
@@ -61,6 +58,15 @@ impl PortalSettings {
     pub fn address(&self) -> Option<SocketAddr> {
         let address = || self.listen.parse().expect("loaded settings have an address");
         (!self.listen.is_empty()).then(address)
+    }
+
+    /// Returns [`Self::public_url`] as a browser sends it in `Origin`: without a path or a default port.
+    #[must_use]
+    pub fn public_origin(&self) -> Option<String> {
+        let (scheme, rest) = self.public_url.split_once("://")?;
+        let authority = rest.split('/').next()?;
+        let default_port = if scheme == "https" { ":443" } else { ":80" };
+        Some(format!("{scheme}://{}", authority.strip_suffix(default_port).unwrap_or(authority)))
     }
 
     /// Session encryption key; `None` when it is not set.

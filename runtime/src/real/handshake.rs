@@ -13,6 +13,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::Instant;
 
+use super::proxy_protocol;
 use crate::{BoxFuture, NodeName};
 
 /// A bidirectional byte stream. Writes may be buffered until flushed.
@@ -94,6 +95,15 @@ pub(crate) fn close_when_silent(socket: &TcpStream) -> io::Result<()> {
     let socket = socket2::SockRef::from(socket);
     socket.set_tcp_keepalive(&probes)?;
     socket.set_tcp_user_timeout(Some(SILENCE_MAX))
+}
+
+/// The proxies that forward TCP connections to a listener.
+pub trait TcpProxies: Send + Sync + 'static {
+    /// Returns `true` if a connection from `address` must begin with a header of the PROXY protocol.
+    fn contains(&self, address: IpAddr) -> bool;
+
+    /// Reports that a connection from `proxy` was closed because it has no valid header.
+    fn report_missing_header(&self, proxy: IpAddr);
 }
 
 /// The time that the handshakes of one listener may use. While it is spent, new clients wait in the kernel's queue.
@@ -197,6 +207,8 @@ impl PendingHandshakes {
 
 /// The result of a task of an [`Acceptor`].
 enum Step {
+    /// A proxy has named the client of this socket. The handshake follows, and counts against that client.
+    Proxied(TcpStream, SocketAddr),
     /// The handshake with the client at this address is complete.
     Accepted(AcceptedConnection, SocketAddr),
 }
@@ -209,6 +221,7 @@ pub struct Acceptor {
     tasks: JoinSet<(PendingId, Option<Step>)>,
     pending: PendingHandshakes,
     ration: Ration,
+    proxies: Option<Arc<dyn TcpProxies>>,
     /// Whether [`close_when_silent`] applies to its connections.
     pub(crate) closes_when_silent: bool,
 }
@@ -223,8 +236,15 @@ impl Acceptor {
             tasks: JoinSet::new(),
             pending: PendingHandshakes::default(),
             ration: Ration::new(),
+            proxies: None,
             closes_when_silent: false,
         }
+    }
+
+    /// Takes the client's address from the PROXY protocol on the connections of `proxies`.
+    #[must_use]
+    pub fn behind(self, proxies: Arc<dyn TcpProxies>) -> Self {
+        Self { proxies: Some(proxies), ..self }
     }
 
     /// Returns the next connection that completes its handshake. Cancel-safe.
@@ -235,7 +255,7 @@ impl Acceptor {
         Ok(self.accept_from().await?.0)
     }
 
-    /// Like [`Self::accept`], but also returns the peer's address.
+    /// Like [`Self::accept`], but also returns the client's address.
     ///
     /// # Errors
     /// Returns the listener's errors.
@@ -251,28 +271,54 @@ impl Acceptor {
                 Some(finished) = self.tasks.join_next() => {
                     let Ok((id, step)) = finished else { continue };
                     self.pending.remove(id);
-                    if let Some(Step::Accepted(connection, address)) = step {
-                        return Ok((connection, address));
+                    match step {
+                        Some(Step::Proxied(socket, client)) => self.start_proxied_handshake(socket, client),
+                        Some(Step::Accepted(connection, client)) => return Ok((connection, client)),
+                        None => {}
                     }
                 }
-                accepted = next => self.start_handshake(accepted?),
+                accepted = next => self.start(accepted?),
             }
         }
     }
 
-    fn start_handshake(&mut self, (socket, address): (TcpStream, SocketAddr)) {
+    fn start(&mut self, (mut socket, address): (TcpStream, SocketAddr)) {
+        let Some(proxies) = self.proxies.clone().filter(|proxies| proxies.contains(address.ip())) else {
+            let handshake = self.handshake_on(socket);
+            return self.spawn(address, async move { Some(Step::Accepted(handshake.await?, address)) });
+        };
+        self.spawn(address, async move {
+            let client = proxy_protocol::read_client(&mut socket).await;
+            if client.as_ref().is_err_and(|error| error.kind() == io::ErrorKind::InvalidData) {
+                proxies.report_missing_header(address.ip());
+            }
+            Some(Step::Proxied(socket, client.ok()?.unwrap_or(address)))
+        });
+    }
+
+    fn start_proxied_handshake(&mut self, socket: TcpStream, client: SocketAddr) {
+        let handshake = self.handshake_on(socket);
+        self.spawn(client, async move {
+            match handshake.await? {
+                // A node has more permissions on its own machine, so a proxy must not vouch for its address.
+                (_, Some(PeerIdentity::Node(_))) => None,
+                connection => Some(Step::Accepted(connection, client)),
+            }
+        });
+    }
+
+    fn handshake_on(&self, socket: TcpStream) -> impl Future<Output = Option<AcceptedConnection>> + use<> {
         let handshake = self.handshake.clone();
         let closes_when_silent = self.closes_when_silent;
         let used_us = handshake.is_rationed().then(|| Arc::clone(&self.ration.used_us));
-        self.spawn(address, async move {
+        async move {
             // Nagle's algorithm would delay small writes by up to 40 ms.
             socket.set_nodelay(true).ok()?;
             if closes_when_silent {
                 close_when_silent(&socket).ok()?;
             }
-            let connection = Ration::measure(used_us, handshake.accept(socket)).await.ok()?;
-            Some(Step::Accepted(connection, address))
-        });
+            Ration::measure(used_us, handshake.accept(socket)).await.ok()
+        }
     }
 
     /// Runs a step of the connection from `address`, within the [`HandshakeLimits`].

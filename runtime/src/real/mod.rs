@@ -6,6 +6,7 @@
 pub mod clock;
 pub mod disk;
 pub mod handshake;
+mod proxy_protocol;
 pub mod random;
 pub mod spawner;
 pub mod tcp;

@@ -26,7 +26,9 @@ BACKENDS = ("preferred", "ready", "running")
 PER_SECOND, SUBSCRIBERS, NEW_STATE_VERSION = 200, 200, 2
 # The number of purchases between two steps.
 STEP = 2 * PER_SECOND
+PROXY_ADDRESS = "127.0.0.100"
 SETTINGS = {
+    "proxies.tcp": [PROXY_ADDRESS],
     # The default limits, which `configure` lifts.
     "http.address_requests_per_second": 20,
     "http.subscriber_requests_per_second": 20,
@@ -43,6 +45,7 @@ class LoadBalancer:
         host, self.servers = f"{province.network}.100", {number: f"node{number}" for number in province.hosts}
         environment = {f"MPSS_NODE_{number}": address for number, address in province.hosts.items()}
         environment |= {"MPSS_BIND": f"{host}:{PUBLIC}", "MPSS_CHECK_PORT": str(METRICS), "MPSS_CA": CA, "MPSS_SOCKET": os.path.abspath("haproxy.sock")}
+        environment["MPSS_SOURCE"] = PROXY_ADDRESS
         self.public = ListenerClient(f"https://{host}:{PUBLIC}", "44", CA)
         process = province.stack.enter_context(Process(["haproxy", "-db", "-f", CONFIG], "haproxy.log", environment))
         process.wait_for("HAProxy forwards requests", self.public.is_ready)

@@ -13,6 +13,7 @@ use mpss_core::isag_sps::IsagSpRegistry;
 use mpss_core::serving::Serving;
 use mpss_http::accept::OverTls;
 use mpss_http::in_flight::InFlight;
+use mpss_http::proxies::TrustedProxies;
 use mpss_http::{ServeOptions, drain, serve};
 use mpss_pages::knowledge_base::KnowledgeBase;
 use mpss_runtime::TaskHandle;
@@ -94,29 +95,35 @@ impl Servers {
         let (shutdown, shut) = watch::channel(false);
         let (tls, env) = (listeners.tls, &context.env);
         let at = |operator| tls.with_callers(&context.settings, operator);
+        let for_provinces = ServeOptions::new(&context.settings.http);
+        let proxies = TrustedProxies::new(&context.settings.proxies, env.clock.clone());
+        let for_staff = ServeOptions { proxies, ..for_provinces.clone() };
+        let for_clients = ServeOptions { drain: Some(context.drain.clone()), ..for_staff.clone() };
         let portal = listeners
             .portal
             .zip(services.portal)
-            .map(|(listener, router)| (listener, tls.with_browsers(&context.settings), router, true));
+            .map(|(listener, router)| (listener, tls.with_browsers(&context.settings), router, &for_clients));
         let restricted = listeners.restricted.into_iter().filter_map(|(operator, _, listener)| {
+            let options = if operator == Listener::Sp { &for_clients } else { &for_staff };
             services
                 .restricted
                 .iter()
                 .find(|(known, _)| *known == operator)
-                .map(|(_, router)| (listener, at(operator), router.clone(), operator == Listener::Sp))
+                .map(|(_, router)| (listener, at(operator), router.clone(), options))
         });
         let members_only = peer::members::restrict(services.peer, context.clone());
-        let peer = (listeners.peer, tls.with_provinces(&context.settings), members_only, false);
+        let peer = (listeners.peer, tls.with_provinces(&context.settings), members_only, &for_provinces);
         // In development mode, the public listener also serves staff.
-        let public = (listeners.public, at(Listener::Public), services.public, !context.settings.auth.is_development());
+        let options = if context.settings.auth.is_development() { &for_staff } else { &for_clients };
+        let public = (listeners.public, at(Listener::Public), services.public, options);
         let tasks = [public, peer]
             .into_iter()
             .chain(portal)
             .chain(restricted)
-            .map(|(listener, handshake, router, is_for_clients)| {
-                let drain = is_for_clients.then(|| context.drain.clone());
+            .map(|(listener, handshake, router, options)| {
                 let local_only = handshake.is_none() && context.settings.auth.local_only;
-                let options = ServeOptions { local_only, drain, ..ServeOptions::new(&context.settings.http) };
+                let proxies = options.proxies.clone().filter(|_| !local_only);
+                let options = ServeOptions { local_only, proxies, ..options.clone() };
                 let operator = serve(listener, handshake, router, options, context.env.clone(), shut.clone());
                 let (ended, end) = oneshot::channel();
                 let task = async move {

@@ -28,7 +28,7 @@ pub struct RemoteEnd {
     pub certified: Option<PeerIdentity>,
 }
 
-/// Request extension: the remote IP address of the connection.
+/// Request extension: the client's IP address, by the rule of [`crate::proxies`]. Absent if it is unknown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RemoteAddress(pub IpAddr);
 

@@ -17,16 +17,17 @@ use hyper_util::rt::TokioIo;
 use mpss_config::HttpSettings;
 use mpss_core::drain::Drain;
 use mpss_runtime::Env;
-use mpss_runtime::real::handshake::{Acceptor, Handshake, PeerIdentity};
+use mpss_runtime::real::handshake::{Acceptor, Handshake, PeerIdentity, Plaintext};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::sync::watch;
 use tower::Service;
 
-use crate::accept::{Accept, Authenticated, RemoteEnd, address_key};
+use crate::accept::{Accept, Authenticated, RemoteAddress, RemoteEnd, address_key};
 use crate::admission::PausedUntil;
 use crate::connection_limit::{ActiveRequest, ConnectionLimit, Progress, Slot};
 use crate::framing::FramingScanner;
 use crate::local_only::is_local;
+use crate::proxies::TrustedProxies;
 use crate::unread_body::SharedBody;
 use crate::{ErrorCode, Problem};
 
@@ -59,6 +60,8 @@ pub struct ServeOptions {
     pub local_only: bool,
     /// For a listener of clients, the node's drain. After its grace period, idle connections are closed.
     pub drain: Option<Drain>,
+    /// The proxies that may name a client's address.
+    pub proxies: Option<Arc<TrustedProxies>>,
 }
 
 impl ServeOptions {
@@ -73,6 +76,7 @@ impl ServeOptions {
             shutdown_timeout: CLOSING_MAX,
             local_only: false,
             drain: None,
+            proxies: None,
         }
     }
 }
@@ -91,9 +95,14 @@ pub async fn serve(
     // A second `listen` call raises the backlog from its default of 128. A client that finds the backlog full retries
     // only after 1 s, 3 s and 7 s.
     let listening = socket2::SockRef::from(&listener).listen(BACKLOG).and_then(|()| listener.set_nonblocking(true));
+    let handshake = handshake.or_else(|| options.proxies.as_ref().map(|_| Arc::new(Plaintext) as _));
     match (listening.and_then(|()| tokio::net::TcpListener::from_std(listener)), handshake) {
         (Ok(listener), Some(handshake)) => {
-            serve_on(Acceptor::new(listener, handshake), router, options, env, shutdown).await
+            let mut acceptor = Acceptor::new(listener, handshake);
+            if let Some(proxies) = options.proxies.clone() {
+                acceptor = acceptor.behind(proxies);
+            }
+            serve_on(acceptor, router, options, env, shutdown).await;
         }
         (Ok(listener), None) => serve_on(listener, router, options, env, shutdown).await,
         (Err(error), _) => tracing::error!(%error, "cannot start the listener"),
@@ -157,9 +166,13 @@ async fn connection<S: AsyncRead + AsyncWrite + Send + Unpin + 'static>(
     mut shutdown: watch::Receiver<bool>,
     mut slot: Slot,
 ) {
-    let limited_address =
-        other_end.address.filter(|_| other_end.certified.is_none()).map(|from| address_key(Some(from.0)));
     let is_node = matches!(other_end.certified, Some(PeerIdentity::Node(_)));
+    let peer = other_end.address.map(|from| from.0);
+    let proxies =
+        options.proxies.clone().filter(|proxies| !is_node && peer.is_some_and(|peer| proxies.is_http_proxy(peer)));
+    // A proxy's connections carry the requests of many clients.
+    let limited_address =
+        peer.filter(|_| other_end.certified.is_none() && proxies.is_none()).map(|peer| address_key(Some(peer)));
     let progress = slot.progress();
     let (is_ambiguous, local_only) = (Arc::new(AtomicBool::new(false)), options.local_only);
     let stream = CountingStream {
@@ -180,8 +193,9 @@ async fn connection<S: AsyncRead + AsyncWrite + Send + Unpin + 'static>(
                 Some(PeerIdentity::Client(client)) => drop(request.extensions_mut().insert(client.clone())),
                 None => {}
             }
-            if let Some(from) = other_end.address {
-                request.extensions_mut().insert(from);
+            let client = proxies.as_ref().map_or(peer, |proxies| proxies.client_of(peer?, request.headers()));
+            if let Some(client) = client {
+                request.extensions_mut().insert(RemoteAddress(client));
             }
             if let Some(pause) = progress.take_pause() {
                 request.extensions_mut().insert(pause);

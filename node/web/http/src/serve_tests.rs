@@ -45,6 +45,7 @@ async fn open(router: Router, change: impl FnOnce(&mut ServeOptions)) -> TestSer
         shutdown_timeout: Duration::from_secs(10),
         local_only: false,
         drain: None,
+        proxies: None,
     };
     change(&mut options);
     let port = ReservedPort::new().unwrap();
@@ -308,4 +309,51 @@ async fn local_listener_rejects_other_hosts_and_proxied_requests() {
         let text = read_until(&mut stream, "hello").await;
         assert!(text.starts_with(&format!("HTTP/1.1 {status}")), "{request}{text}");
     }
+}
+
+/// Opens a server that responds with the client's address.
+async fn open_behind(tcp: &str, http: &str) -> TestServer {
+    let networks = |network: &str| vec![network.to_owned()].try_into().unwrap();
+    let settings =
+        mpss_config::ProxySettings { tcp: networks(tcp), http: networks(http), header: "x-real-ip".to_owned() };
+    let handler = get(async |client: axum::Extension<RemoteAddress>| format!("<{}>", client.0.0));
+    open(Router::new().route("/", handler), |options| {
+        options.proxies = TrustedProxies::new(&settings, Arc::new(TokioClock::new()));
+    })
+    .await
+}
+
+/// Sends `prefix` and a request that names 203.0.113.9. Returns the address that the server saw, if it responds.
+async fn address_after(server: &TestServer, prefix: &[u8]) -> Option<String> {
+    let mut stream = connect(server).await;
+    stream.write_all(&[prefix, b"GET / HTTP/1.1\r\nhost: n\r\nx-real-ip: 203.0.113.9\r\n\r\n"].concat()).await.unwrap();
+    let response = read_until(&mut stream, ">").await;
+    Some(response.strip_suffix('>')?.rsplit_once('<')?.1.to_owned())
+}
+
+const PROXY_V1: &[u8] = b"PROXY TCP4 198.51.100.7 10.0.0.1 50123 443\r\n";
+
+#[tokio::test(start_paused = true)]
+async fn tcp_proxy_must_name_its_client() {
+    let server = open_behind("127.0.0.0/8", "10.0.0.9").await;
+    let version_2 = |rest: &[u8]| [b"\r\n\r\n\0\r\nQUIT\n", rest].concat();
+    // The padding makes the header longer than one read.
+    let padded = [&[0x21, 0x11, 2, 15, 198, 51, 100, 8, 10, 0, 0, 1, 0, 1, 0, 2, 4, 2, 0][..], &[0; 512]].concat();
+    for (prefix, client) in [
+        (PROXY_V1.to_vec(), Some("198.51.100.7")),
+        (version_2(&padded), Some("198.51.100.8")),
+        (version_2(&[0x20, 0, 0, 0]), Some("127.0.0.1")),
+        (b"PROXY TCP4 10.0.0.9 10.0.0.1 50123 443\r\n".to_vec(), Some("203.0.113.9")),
+        (PROXY_V1.repeat(2), None),
+        (Vec::new(), None),
+    ] {
+        assert_eq!(address_after(&server, &prefix).await.as_deref(), client, "{prefix:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn untrusted_peer_cannot_name_a_client() {
+    let server = open_behind("10.0.0.8", "10.0.0.9").await;
+    assert_eq!(address_after(&server, PROXY_V1).await, None);
+    assert_eq!(address_after(&server, b"").await.as_deref(), Some("127.0.0.1"));
 }

@@ -12,6 +12,7 @@ use mpss_core::request_error::RequestError;
 use mpss_domain::{ProvinceId, State};
 use mpss_gateways::tls::PartnerTls;
 use mpss_http::body::BodyLimits;
+use mpss_http::log_throttle::LogThrottle;
 use mpss_http::rate_limit::RateLimiter;
 use mpss_runtime::Env;
 
@@ -45,6 +46,7 @@ pub struct PortalParts {
     pub map: &'static SiteMap,
     /// The path templates of the pages that accept a file.
     pub upload_routes: Vec<&'static str>,
+    pub(crate) origin_warnings: LogThrottle,
 }
 
 /// The contents of the console, which are the same for all nodes of a process.
@@ -83,7 +85,18 @@ impl PortalParts {
         let timeout = Duration::from_millis(settings.http.header_timeout_ms);
         let body = BodyLimits { bytes_max: settings.portal.form_bytes_max, timeout };
         let addresses = RateLimiter::new(settings.portal.address_requests_per_second, &*context.env.random);
-        Self { context, api, session_keys, body, addresses, site, help, map, upload_routes }
+        Self {
+            context,
+            api,
+            session_keys,
+            body,
+            addresses,
+            site,
+            help,
+            map,
+            upload_routes,
+            origin_warnings: LogThrottle::default(),
+        }
     }
 
     /// Returns the node's province.

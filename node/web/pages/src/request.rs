@@ -3,7 +3,6 @@
 //!
 //! A POST without the session's CSRF token never becomes a [`PageRequest`], so a handler cannot omit the check.
 
-use std::net::IpAddr;
 use std::sync::Arc;
 
 use axum::extract::{FromRequest, FromRequestParts, MatchedPath, RawPathParams, Request};
@@ -144,9 +143,8 @@ impl PageRequest {
             let params = RawPathParams::from_request_parts(&mut parts, &()).await.ok();
             let id =
                 params.and_then(|params| params.iter().next().map(|(_, value)| value.to_owned())).unwrap_or_default();
-            // Only `portal.listen` is behind the proxy that sets this header.
-            let header = if portal.site == Site::Staff { "" } else { &portal.own_settings().address_header };
-            let address = address_of(&parts.headers, parts.extensions.get::<RemoteAddress>(), header);
+            let address =
+                parts.extensions.get::<RemoteAddress>().map_or_else(|| "unknown".to_owned(), |from| from.0.to_string());
             let mut request =
                 Self::begin(portal, parts.uri.path(), parts.uri.query().unwrap_or_default(), &parts.headers);
             (request.id, request.address) = (id, address);
@@ -306,7 +304,7 @@ impl PageRequest {
         let route = parts.extensions.get::<MatchedPath>().map(MatchedPath::as_str);
         let has_file = may_upload && route.is_some_and(|route| self.portal.upload_routes.contains(&route));
         let wanted = if has_file { "multipart/form-data" } else { "application/x-www-form-urlencoded" };
-        if !media.eq_ignore_ascii_case(wanted) || !is_same_origin(headers) {
+        if !media.eq_ignore_ascii_case(wanted) || !self.portal.is_own_origin(headers) {
             return Err(self.csrf_rejection());
         }
         if has_file {
@@ -636,6 +634,25 @@ pub fn next_query(path: &str) -> String {
 }
 
 impl PortalParts {
+    /// Returns `false` if `Origin` names another site. Old browsers omit the header; the CSRF token covers them.
+    fn is_own_origin(&self, headers: &HeaderMap) -> bool {
+        let Some(origin) = headers.get(ORIGIN) else { return true };
+        let origin = origin.to_str().unwrap_or_default();
+        let host = headers.get(HOST).and_then(|host| host.to_str().ok());
+        // A proxy may drop the port from `Host`, or replace the name.
+        let public_origin = self.own_settings().public_origin().filter(|_| self.site != Site::Staff);
+        let is_own = origin.split_once("://").is_some_and(|(_, authority)| Some(authority) == host)
+            || public_origin.is_some_and(|public| public.eq_ignore_ascii_case(origin));
+        if !is_own && self.origin_warnings.admit(self.context.env.clock.monotonic()) {
+            tracing::warn!(
+                ?origin,
+                ?host,
+                "a form from another origin was refused; a proxy must pass on Host with its port"
+            );
+        }
+        is_own
+    }
+
     /// The name includes the province, because cookies ignore ports and two provinces may share a host.
     fn cookie_name(&self, cookie: Cookie) -> String {
         let prefix = if self.secure() { "__Host-" } else { "" };
@@ -687,22 +704,4 @@ fn cross_site_target(parts: &Parts) -> Option<&str> {
     let here = parts.uri.path_and_query()?.as_str();
     // A leading `//` would redirect to another host.
     (is_followed && cookies_of(&parts.headers).next().is_none() && !here.starts_with("//")).then_some(here)
-}
-
-/// Returns false if `Origin` names another site. Old browsers omit the header; the CSRF token covers them.
-fn is_same_origin(headers: &HeaderMap) -> bool {
-    let Some(origin) = headers.get(ORIGIN) else { return true };
-    let host = headers.get(HOST).and_then(|host| host.to_str().ok());
-    let origin = origin.to_str().ok().and_then(|origin| Some(origin.split_once("://")?.1));
-    origin.is_some() && origin == host
-}
-
-/// Returns the client address: from the proxy's `header` if one is configured, otherwise from the connection.
-fn address_of(headers: &HeaderMap, from: Option<&RemoteAddress>, header: &str) -> String {
-    if header.is_empty() {
-        return from.map_or_else(|| "unknown".to_owned(), |from| from.0.to_string());
-    }
-    let actual = headers.get_all(header).iter().next_back().and_then(|value| value.to_str().ok());
-    let last = actual.and_then(|actual| actual.rsplit(',').next()).and_then(|last| last.trim().parse::<IpAddr>().ok());
-    last.map_or_else(|| "unknown".to_owned(), |address| address.to_string())
 }
