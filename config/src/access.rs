@@ -1,16 +1,25 @@
 //! The authentication mode, company sign-in of staff, and the signing of the audit log.
 
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+
+use mpss_domain::staff::Role;
 use serde::Deserialize;
 use zeroize::Zeroizing;
 
 use crate::check::{CheckedValues, number};
 use crate::key::{Key, Kind};
+use crate::networks::{NETWORKS, Networks};
+
+/// The entry of `operator.networks` for the operator's own roles that have none.
+pub(crate) const OWN_STAFF: &str = "staff";
 
 pub(crate) const KEYS: &[Key] = &[
     Key { path: "auth.mode", kind: Kind::OneOf(&["production", "development"]) },
     Key { path: "auth.local_only", kind: Kind::Boolean },
     Key { path: "auth.verifying_channels", kind: Kind::AnyText },
     Key { path: "operator.client_certificate", kind: Kind::OneOf(&["off", "optional", "required"]) },
+    Key { path: "operator.networks.*", kind: NETWORKS },
     Key { path: "operator.oidc.issuer", kind: Kind::UrlOrEmpty },
     Key { path: "operator.oidc.client_id", kind: Kind::AnyText },
     Key { path: "operator.oidc.client_secret", kind: Kind::SecretText },
@@ -62,6 +71,22 @@ pub struct OperatorSettings {
     pub oidc: OidcSettings,
     /// Client certificates of staff users (`mpss ca user`).
     pub client_certificate: ClientCertificate,
+    /// Allowed networks by the name of a role, and under `staff` for the operator's other roles.
+    pub networks: BTreeMap<String, Networks>,
+}
+
+impl OperatorSettings {
+    /// Returns the entry of [`Self::networks`] that does not allow one of `roles` at `address`, if there is one. An
+    /// unknown address is in no network.
+    #[must_use]
+    pub fn forbidding_entry(&self, roles: &[Role], address: Option<IpAddr>) -> Option<&'static str> {
+        roles.iter().find_map(|role| {
+            let has_own = matches!(role, Role::Sp | Role::Corporate) || self.networks.contains_key(role.name());
+            let entry = if has_own { role.name() } else { OWN_STAFF };
+            let networks = self.networks.get(entry).filter(|networks| !networks.is_empty())?;
+            address.is_none_or(|address| !networks.contains(address)).then_some(entry)
+        })
+    }
 }
 
 /// A listener's policy for client certificates.

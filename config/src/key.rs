@@ -3,8 +3,10 @@
 use std::net::SocketAddr;
 
 use config::{Value, ValueKind};
+use mpss_domain::staff::Role;
 use mpss_domain::{BankName, ProvinceId};
 
+use crate::access::OWN_STAFF;
 use crate::isag::{NUMBER_DIGITS, is_sp};
 use crate::ivr::NAME_BYTES_MAX;
 
@@ -100,6 +102,8 @@ pub(crate) enum Name {
     Bank,
     /// The name of a staff user or a token.
     Staff,
+    /// A role, or `staff`.
+    Role,
 }
 
 impl Name {
@@ -112,6 +116,7 @@ impl Name {
             "isag_sps" => Self::IsagNumber,
             "ivr_gateways" => Self::IvrGateway,
             "initial_users" | "initial_tokens" => Self::Staff,
+            "operator.networks" => Self::Role,
             _ => Self::PepperVersion,
         }
     }
@@ -129,6 +134,10 @@ impl Name {
             Self::Bank => name.parse::<BankName>().map(drop).map_err(|reason| reason.to_string()),
             Self::Staff if crate::is_staff_name(name) => Ok(()),
             Self::Staff => Err("a user or token is named by 1 to 32 lowercase letters, digits, '-' or '_'".to_owned()),
+            Self::Role if name == OWN_STAFF || Role::from_name(name).is_some() => Ok(()),
+            Self::Role => {
+                Err(format!("must be named {OWN_STAFF} or after a role: {}", Role::ALL.map(Role::name).join(", ")))
+            }
             Self::IvrGateway if is_gateway_name(name) => Ok(()),
             Self::IvrGateway => Err(format!(
                 "a gateway is named by 1 to {NAME_BYTES_MAX} lowercase letters, digits and single underscores"

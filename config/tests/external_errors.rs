@@ -293,3 +293,24 @@ fn plaintext_beyond_loopback_requires_a_listed_host() {
         }
     }
 }
+
+#[test]
+fn user_must_be_in_a_network_of_each_role() {
+    use mpss_domain::staff::Role::{Finance, Monitor, Reviewer, Sp};
+
+    let parse = |lines: &str| Settings::parse(&format!("{VALID}\n[operator.networks]\n{lines}"), "test", []);
+    let settings = parse("staff = ['10.44.0.0/16']\nfinance = ['10.45.0.8']\nmonitor = []").unwrap();
+    for (roles, address, entry) in [
+        (&[Reviewer][..], "::ffff:10.44.0.1", None),
+        (&[Reviewer], "unknown", Some("staff")),
+        (&[Finance], "10.45.0.8", None),
+        (&[Finance], "10.44.0.1", Some("finance")),
+        (&[Finance, Reviewer], "10.45.0.8", Some("staff")),
+        (&[Sp], "192.0.2.1", None),
+        (&[Monitor], "192.0.2.1", None),
+    ] {
+        assert_eq!(settings.operator.forbidding_entry(roles, address.parse().ok()), entry, "{roles:?} {address}");
+    }
+    assert!(parse("finanse = []").unwrap_err().to_string().contains("after a role"));
+    assert!(parse("staff = ['10.44.0.0/33']").unwrap_err().to_string().contains("IP addresses or networks"));
+}

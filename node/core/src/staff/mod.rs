@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use mpss_domain::command::{Enrol, SignIn};
 use mpss_domain::staff::sign_in::SignInResult;
-use mpss_domain::staff::{Actor, Factors, Name, Principal, SecretDigest};
+use mpss_domain::staff::{Actor, Factors, Name, Principal, SecretDigest, StaffUser};
 use mpss_domain::{Command, LogTime, Refusal, Reply, State, without_grouping};
 use mpss_runtime::real::handshake::Client;
 use mpss_secrets::long_password;
@@ -90,12 +90,23 @@ impl StaffAuth {
             )
     }
 
-    /// Checks an invitation without consuming it.
+    /// Returns `true` if `operator.networks` allows the user at `address`. Elsewhere the user counts as unknown, so that a
+    /// caller can test neither names nor passwords.
+    fn is_allowed_at(&self, name: Name, user: &StaffUser, address: &str) -> bool {
+        let forbidding = self.context.settings.operator.forbidding_entry(&user.grant.roles, address.parse().ok());
+        if let Some(entry) = forbidding {
+            tracing::warn!(%name, address, "a user was refused, because operator.networks.{entry} lacks the address");
+        }
+        forbidding.is_none()
+    }
+
+    /// Checks an invitation that is presented from `address`, without consuming it.
     ///
     /// # Errors
     /// [`Refusal::InvitationUnknown`]; any error of a linearizable read.
-    pub async fn check_invitation(&self, name: Name, invitation: &str) -> Result<(), RequestError> {
-        match self.context.replica.read_linearizable(|state| state.staff_user(name)?.invitation).await? {
+    pub async fn check_invitation(&self, name: Name, invitation: &str, address: &str) -> Result<(), RequestError> {
+        let user = self.context.replica.read_linearizable(|state| state.staff_user(name).cloned()).await?;
+        match user.and_then(|user| user.invitation.filter(|_| self.is_allowed_at(name, &user, address))) {
             Some((open, until)) if open == digest(invitation) && LogTime(self.context.env.clock.wall_ms()) <= until => {
                 Ok(())
             }
@@ -140,6 +151,7 @@ impl StaffAuth {
     ) -> Result<Reply, RequestError> {
         let user = self.context.replica.read_linearizable(|state| state.staff_user(name).cloned()).await?;
         let verified_at = user.as_ref().map_or(0, |user| user.sessions_from);
+        let user = user.filter(|user| self.is_allowed_at(name, user, address));
         let missing_pepper = || RequestError::Unavailable("this node lacks a version of password.peppers".to_owned());
         let opened =
             user.and_then(|user| user.factors).map(|factors| self.keys.decrypt(&purpose(name), &factors.encrypted));
@@ -183,8 +195,10 @@ impl StaffAuth {
         account: Option<&str>,
         address: &str,
     ) -> Result<(Name, Reply), RequestError> {
-        let find =
-            |state: &State| state.staff_user_with_account(account?).map(|(name, row)| (*name, row.sessions_from));
+        let find = |state: &State| {
+            let (name, user) = state.staff_user_with_account(account?)?;
+            self.is_allowed_at(*name, user, address).then_some((*name, user.sessions_from))
+        };
         let unknown = (mpss_domain::audit::UNKNOWN.parse().expect("a visible character"), 0);
         let (name, verified_at) = self.context.replica.read_linearizable(find).await?.unwrap_or(unknown);
         let attempt = SignIn { name, address: address.to_owned(), verified_at, result: SignInResult::Company };

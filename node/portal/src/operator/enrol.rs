@@ -14,7 +14,8 @@ use mpss_secrets::staff_keys::{draw, totp_step};
 
 async fn invited<'a>(request: &PageRequest, fields: &'a Fields) -> Result<(Name, &'a str), ErrorPage> {
     let (name, invitation) = (fields.get("name").parse().map_err(|_| request.not_found())?, fields.get("invitation"));
-    request.or_error_page(request.portal.api.staff().check_invitation(name, invitation).await.map_err(Into::into))?;
+    let checked = request.portal.api.staff().check_invitation(name, invitation, &request.address).await;
+    request.or_error_page(checked.map_err(Into::into))?;
     Ok((name, invitation))
 }
 

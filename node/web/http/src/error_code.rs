@@ -200,6 +200,8 @@ error_codes! {
     AmbiguousLength = 350 "ambiguous_length" 400 never "Send either Content-Length or Transfer-Encoding, not both" "Content-Length 与 Transfer-Encoding 不能同时使用";
     /// A request to a listener without TLS names another host or came through a proxy.
     LocalOnly = 351 "local_only" 403 never "This listener serves only its own machine: use localhost or a loopback address, and no proxy" "此端口仅限本机直接访问";
+    /// A role of the caller may not be used from the client's address.
+    NetworkNotAllowed = 352 "network_not_allowed" 403 never "Your role cannot be used from this network" "当前网络不在该角色允许的范围内";
 }
 
 #[cfg(test)]

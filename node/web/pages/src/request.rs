@@ -13,11 +13,12 @@ use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderValue, Method, StatusCode};
 use axum::response::{Html, IntoResponse, Response};
 use futures::future::BoxFuture;
+use mpss_api::access::networks::check_network;
 use mpss_api::{ApiProblem, InProcessClient};
 use mpss_core::caller::{AuthMethod, Caller, CallerIdentity};
 use mpss_core::staff::principal_in_session;
 use mpss_domain::audit::events::AuditEvent;
-use mpss_domain::staff::Principal;
+use mpss_domain::staff::{Permission, Principal};
 use mpss_domain::{Msisdn, State, WorkOrderId};
 use mpss_http::ErrorCode;
 use mpss_http::accept::{RemoteAddress, address_key};
@@ -247,10 +248,12 @@ impl PageRequest {
         let read = move |state: &State| principal_in_session(state, name?, index).map(Box::new);
         // An error page shows the sidebar from this read.
         self.principal = self.portal.context.replica.read(read);
+        self.check_staff_network().map_err(ErrorPage::into_response)?;
         let is_monitoring =
             !is_write(method) && navigation::current([CLUSTER, ALARMS].into_iter(), &self.path).is_some();
         if !is_monitoring || self.principal.is_none() {
             self.principal = self.portal.read_newest(read).await.map_err(|problem| self.error_page(&problem))?;
+            self.check_staff_network().map_err(ErrorPage::into_response)?;
         }
         if self.principal.is_none() {
             self.session_expired = true;
@@ -261,6 +264,25 @@ impl PageRequest {
             principal.work_order = named.and_then(|id| id.parse().ok());
         }
         Ok(())
+    }
+
+    /// Refuses a staff session outside its allowed networks, and removes its cookie instead of renewing it.
+    fn check_staff_network(&mut self) -> Result<(), ErrorPage> {
+        let Some(principal) = &self.principal else { return Ok(()) };
+        let Err(problem) = check_network(self.portal.settings(), principal, self.address.parse().ok()) else {
+            return Ok(());
+        };
+        self.portal.api.staff().audit_refusal(AuditEvent {
+            action: Permission::SignIn.rule().name.to_owned(),
+            actor: principal.to_string(),
+            about: vec![self.route.clone(), self.address.clone()],
+            refused: Some(problem.code().to_owned()),
+            ..AuditEvent::default()
+        });
+        self.principal = None;
+        self.cookies.clear();
+        self.set(Cookie::Staff, None);
+        Err(self.error_page(&problem.into()).into())
     }
 
     /// Returns the work order that the staff user is handling. The audit log records it with each request to the API.

@@ -39,6 +39,7 @@ pub mod guesses;
 mod identity;
 mod listener;
 pub mod masking;
+pub mod networks;
 pub mod operations;
 mod owner;
 mod rates;
@@ -206,6 +207,15 @@ impl AccessCheck<'_> {
                 return Err(self.audit_refusal(&Caller::ANONYMOUS, problem));
             }
         };
+        // The portal checks its own requests, and a delegate's province those of its users.
+        if matches!(self.listener, Some(Listener::Operator | Listener::Metrics))
+            && let Some(principal) = caller.principal()
+            && let Err(problem) = networks::check_network(&self.api.context.settings, principal, self.address())
+        {
+            // A stolen credential must not use up its owner's rate.
+            self.check_rate(&Caller::ANONYMOUS)?;
+            return Err(self.audit_refusal(&caller, problem));
+        }
         self.charge_caller(&caller)?;
         self.read_work_order(&mut caller)?;
         self.check_permission(&caller).map_err(|problem| self.audit_refusal(&caller, problem))?;
