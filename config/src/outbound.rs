@@ -23,6 +23,11 @@ pub(crate) const KEYS: &[Key] = &[
         path: "outbound.webhook_exceptions",
         kind: Kind::List { of: "\"host:port\" or \"*\"", accepts: |address| address == "*" || is_host_port(address) },
     },
+    Key { path: "outbound.proxy.address", kind: Kind::HostPortOrEmpty },
+    Key { path: "outbound.proxy.user", kind: Kind::AnyText },
+    Key { path: "outbound.proxy.password", kind: Kind::SecretText },
+    Key { path: "outbound.proxy.partners", kind: Kind::List { of: "names of partners", accepts: |_| true } },
+    Key { path: "outbound.proxy.filters_webhooks", kind: Kind::Boolean },
 ];
 
 /// Section `[outbound]`.
@@ -35,6 +40,38 @@ pub struct OutboundSettings {
     pub webhook_networks: Vec<String>,
     /// `host:port` of webhooks that may be in any network and need no TLS; `*` for all.
     pub webhook_exceptions: Vec<String>,
+    /// The forward proxy.
+    pub proxy: ForwardProxySettings,
+}
+
+/// Section `[outbound.proxy]`.
+#[derive(Clone, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ForwardProxySettings {
+    /// `host:port` of an HTTP proxy; empty for none.
+    pub address: String,
+    /// User name for Basic authentication; empty for none.
+    pub user: String,
+    /// The password of that user.
+    pub password: String,
+    /// The [names](Partner::name) of the partners that are reached through the proxy.
+    pub partners: Vec<String>,
+    /// If `true`, the node leaves it to the proxy to refuse a webhook whose host name has an internal address.
+    pub filters_webhooks: bool,
+}
+
+impl ForwardProxySettings {
+    /// Returns `true` if connections to `partner` go through the proxy.
+    #[must_use]
+    pub fn serves(&self, partner: Partner) -> bool {
+        !self.address.is_empty() && self.partners.contains(&partner.name())
+    }
+}
+
+impl std::fmt::Debug for ForwardProxySettings {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("ForwardProxySettings").field("address", &self.address).finish_non_exhaustive()
+    }
 }
 
 /// A kind of external system. Each has its own trusted CAs and client certificate.
@@ -104,6 +141,15 @@ impl Partner {
             Self::Upp => "upp",
         };
         name.to_owned()
+    }
+}
+
+/// Checks that the proxy's partners exist.
+pub(crate) fn check_proxy(checked: &mut CheckedValues) {
+    let banks = checked.names("banks").into_iter().filter_map(|name| name.parse().ok()).map(Partner::NamedBank);
+    let known: Vec<_> = Partner::ALL.into_iter().chain(banks).map(Partner::name).collect();
+    if checked.texts("outbound.proxy.partners").iter().any(|name| !known.contains(name)) {
+        checked.add("outbound.proxy.partners", format!("may contain only {}", known.join(", ")));
     }
 }
 

@@ -16,6 +16,7 @@ use serde::de::DeserializeOwned;
 pub mod alarm_webhook;
 pub mod bank;
 pub mod cdr_push;
+pub mod forward_proxy;
 pub mod fuzz;
 pub mod identity;
 pub mod isag;

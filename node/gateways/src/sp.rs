@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 
 use super::NoResponse;
 use super::tls::ClientTls;
-use super::webhook_policy::{Destination, WebhookPolicy, parse_url};
+use super::webhook_policy::{Destination, ForbiddenUrl, NameCheck, WebhookPolicy, parse_url};
 use super::webhook_signing::WebhookSigner;
 
 /// Maximum number of idle connections per host. One aggregator may serve hundreds of SPs that are notified at once.
@@ -168,7 +168,8 @@ pub trait SpGateway: Send + Sync + 'static {
 #[derive(Debug, Clone)]
 pub struct HttpSpGateway {
     restricted: reqwest::Client,
-    exempt: reqwest::Client,
+    unrestricted: reqwest::Client,
+    timeout: Duration,
     policy: WebhookPolicy,
     signing: Option<WebhookSigner>,
 }
@@ -187,7 +188,8 @@ impl HttpSpGateway {
         let builder = || tls.http(timeout).pool_max_idle_per_host(IDLE_CONNECTIONS_MAX);
         Ok(Self {
             restricted: builder().dns_resolver(policy.clone()).build()?,
-            exempt: builder().build()?,
+            unrestricted: builder().build()?,
+            timeout,
             policy,
             signing,
         })
@@ -195,9 +197,16 @@ impl HttpSpGateway {
 
     async fn post<A: DeserializeOwned>(&self, url: &str, body: &impl Serialize) -> Result<A, NoResponse> {
         let url = parse_url(url)?;
-        let client = match self.policy.check_parsed(&url)? {
-            Destination::Restricted => &self.restricted,
-            Destination::Exempt => &self.exempt,
+        // Behind a proxy, the client resolves only the proxy's own name.
+        let client = match (self.policy.check_parsed(&url)?, self.policy.name_check) {
+            (Destination::Restricted, NameCheck::OnConnect) => &self.restricted,
+            (Destination::Restricted, NameCheck::BeforeProxy) => {
+                #[expect(clippy::disallowed_methods, reason = "the simulator replaces this gateway")]
+                let checked = tokio::time::timeout(self.timeout, self.policy.check_name(&url)).await;
+                checked.unwrap_or(Err(ForbiddenUrl::Unresolved))?;
+                &self.unrestricted
+            }
+            (Destination::Restricted, NameCheck::ByProxy) | (Destination::Exempt, _) => &self.unrestricted,
         };
         let Some(signing) = &self.signing else { return super::read_json(client.post(url).json(body)).await };
         let body = serde_json::to_vec(body).expect("the request serialises to JSON");

@@ -13,6 +13,8 @@ use tokio::io::{AsyncWriteExt, ReadHalf, WriteHalf};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 
+use crate::forward_proxy::ForwardProxy;
+
 /// Maximum number of idle connections per host.
 const IDLE_CONNECTIONS_MAX: usize = 8;
 
@@ -33,27 +35,39 @@ impl PartnerTls {
     }
 }
 
-/// The trusted CAs and the client certificate for one partner. The default trusts no server.
+/// The trusted CAs, the client certificate and the proxy for one partner. The default trusts no server.
 #[derive(Debug, Clone, Default)]
-pub struct ClientTls(Option<Arc<ClientConfig>>);
+pub struct ClientTls {
+    config: Option<Arc<ClientConfig>>,
+    proxy: Option<Arc<ForwardProxy>>,
+}
 
 impl From<ClientConfig> for ClientTls {
     fn from(config: ClientConfig) -> Self {
-        Self(Some(Arc::new(config)))
+        Self { config: Some(Arc::new(config)), proxy: None }
     }
 }
 
 impl ClientTls {
-    /// Returns an HTTP client builder without proxies or redirects: a partner must not be able to redirect a request to
-    /// another host.
+    /// Sends TLS connections through `proxy`, if there is one.
+    #[must_use]
+    pub fn through(self, proxy: Option<ForwardProxy>) -> Self {
+        Self { proxy: proxy.map(Arc::new), ..self }
+    }
+
+    /// Returns an HTTP client builder that ignores the environment's proxies and follows no redirects: a partner must
+    /// not be able to redirect a request to another host.
     pub fn http(&self, timeout: Duration) -> reqwest::ClientBuilder {
-        let builder = reqwest::Client::builder()
+        let mut builder = reqwest::Client::builder()
             .no_proxy()
             .tcp_nodelay(true)
             .redirect(reqwest::redirect::Policy::none())
             .pool_max_idle_per_host(IDLE_CONNECTIONS_MAX)
             .timeout(timeout);
-        match &self.0 {
+        if let Some(proxy) = &self.proxy {
+            builder = builder.proxy(proxy.for_requests());
+        }
+        match &self.config {
             Some(config) => builder.tls_backend_preconfigured(ClientConfig::clone(config)),
             None => builder.tls_certs_only([]),
         }
@@ -62,12 +76,16 @@ impl ClientTls {
     /// Connects to `tls://host:port`, or in plaintext to `host:port`.
     pub(crate) async fn connect(&self, address: &str) -> io::Result<(Reader, Writer)> {
         let secure = address.strip_prefix("tls://");
-        let socket = TcpStream::connect(secure.unwrap_or(address)).await?;
+        let destination = secure.unwrap_or(address);
+        let socket = match secure.and(self.proxy.as_ref()) {
+            Some(proxy) => proxy.connect(destination).await?,
+            None => TcpStream::connect(destination).await?,
+        };
         socket.set_nodelay(true)?;
         let Some(address) = secure else { return Ok(split(Box::new(socket))) };
         let host = address.rsplit_once(':').map_or(address, |(host, _)| host).trim_matches(['[', ']']);
         let name = ServerName::try_from(host.to_owned()).map_err(io::Error::other)?;
-        let config = self.0.clone().ok_or_else(|| io::Error::other("no CA is trusted"))?;
+        let config = self.config.clone().ok_or_else(|| io::Error::other("no CA is trusted"))?;
         let stream = TlsConnector::from(config).connect(name, socket).await?;
         Ok(split(Box::new(stream)))
     }

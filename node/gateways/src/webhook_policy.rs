@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use std::sync::LazyLock;
 
 use ipnet::IpNet;
-use mpss_config::Settings;
+use mpss_config::{Partner, Settings};
 use reqwest::Url;
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 
@@ -26,6 +26,9 @@ pub enum ForbiddenUrl {
     /// The URL is not `https`.
     #[error("a webhook URL must begin with https://, unless outbound.webhook_exceptions lists its host and port")]
     Plaintext,
+    /// The node cannot check a host name before it goes to the forward proxy.
+    #[error("the host of a webhook URL cannot be resolved; check the DNS, or set outbound.proxy.filters_webhooks")]
+    Unresolved,
     /// The host has no address in an allowed network.
     #[error("the host of a webhook URL must have an address in outbound.webhook_networks")]
     Network,
@@ -40,6 +43,17 @@ pub enum Destination {
     Exempt,
 }
 
+/// The point at which the addresses of a webhook's host name are checked.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum NameCheck {
+    /// When the node connects to one of them.
+    OnConnect,
+    /// Before the name goes to the forward proxy, which resolves it again.
+    BeforeProxy,
+    /// At the forward proxy.
+    ByProxy,
+}
+
 /// The rules for webhook URLs. As a resolver it returns only allowed addresses, so the address that was checked is the
 /// one that is connected to.
 #[derive(Debug, Clone)]
@@ -47,6 +61,7 @@ pub struct WebhookPolicy {
     allows_public: bool,
     networks: Vec<IpNet>,
     exceptions: Vec<String>,
+    pub(crate) name_check: NameCheck,
 }
 
 impl WebhookPolicy {
@@ -57,17 +72,29 @@ impl WebhookPolicy {
             return Self::unrestricted();
         }
         let networks = &settings.outbound.webhook_networks;
+        let proxy = &settings.outbound.proxy;
+        let name_check = match (proxy.serves(Partner::Sp), proxy.filters_webhooks) {
+            (false, _) => NameCheck::OnConnect,
+            (true, false) => NameCheck::BeforeProxy,
+            (true, true) => NameCheck::ByProxy,
+        };
         Self {
             allows_public: networks.iter().any(|network| network == "public"),
             networks: networks.iter().filter_map(|network| network.parse().ok()).collect(),
             exceptions: settings.outbound.webhook_exceptions.clone(),
+            name_check,
         }
     }
 
     /// Returns the policy that exempts every URL.
     #[must_use]
     pub fn unrestricted() -> Self {
-        Self { allows_public: true, networks: Vec::new(), exceptions: vec!["*".to_owned()] }
+        Self {
+            allows_public: true,
+            networks: Vec::new(),
+            exceptions: vec!["*".to_owned()],
+            name_check: NameCheck::OnConnect,
+        }
     }
 
     /// Checks `url` as far as that is possible without DNS.
@@ -107,6 +134,13 @@ impl WebhookPolicy {
         is_in(self.networks.as_slice()) || (self.allows_public && !is_in(NOT_PUBLIC.as_slice()))
     }
 
+    /// Checks that all addresses of the URL's host name are allowed, because a proxy may choose any of them.
+    pub(crate) async fn check_name(&self, url: &Url) -> Result<(), ForbiddenUrl> {
+        let Some(name) = url.domain() else { return Ok(()) };
+        let mut addresses = tokio::net::lookup_host((name, 0_u16)).await.map_err(|_| ForbiddenUrl::Unresolved)?;
+        if addresses.all(|address| self.allows(address.ip())) { Ok(()) } else { Err(ForbiddenUrl::Network) }
+    }
+
     async fn lookup(self, host: String) -> Result<Addrs, Box<dyn std::error::Error + Send + Sync>> {
         let all = tokio::net::lookup_host((host, 0_u16)).await?;
         let allowed: Vec<_> = all.filter(|address| self.allows(address.ip())).collect();
@@ -135,7 +169,12 @@ mod tests {
 
     fn policy(network: &str) -> WebhookPolicy {
         let networks = vec![network.parse().expect("a network")];
-        WebhookPolicy { allows_public: true, networks, exceptions: vec!["10.0.0.7:80".to_owned()] }
+        WebhookPolicy {
+            allows_public: true,
+            networks,
+            exceptions: vec!["10.0.0.7:80".to_owned()],
+            name_check: NameCheck::OnConnect,
+        }
     }
 
     #[test]
@@ -157,5 +196,7 @@ mod tests {
     async fn name_resolves_only_to_allowed_addresses() {
         assert!(policy("10.44.3.0/24").lookup("localhost".to_owned()).await.is_err());
         assert!(policy("127.0.0.0/8").lookup("localhost".to_owned()).await.is_ok());
+        let url = parse_url("https://localhost/").expect("a URL");
+        assert_eq!(policy("10.44.3.0/24").check_name(&url).await, Err(ForbiddenUrl::Network));
     }
 }

@@ -10,6 +10,7 @@ use mpss_channels::peer::directory::{PROBE_PATH, Probe};
 use mpss_client::{Client, ClusterResponse, endpoints};
 use mpss_cluster::{Member, slow_link_remedy};
 use mpss_config::{Partner, Settings, local_address};
+use mpss_gateways::forward_proxy::ForwardProxy;
 use mpss_routing::PeerCall;
 use mpss_runtime::real::handshake::Handshake;
 use mpss_server::node::NodeTls;
@@ -206,6 +207,17 @@ pub(super) async fn check_provinces(tls: &NodeTls, settings: &Settings, report: 
 
 /// Connects to each configured partner, with a TLS handshake if the node would make one, and sends no request.
 pub(super) async fn check_partners(tls: &NodeTls, settings: &Settings, report: &mut Report<'_>) {
+    let proxy = &settings.outbound.proxy.address;
+    if !proxy.is_empty() {
+        match connect(proxy).await {
+            Ok(_) => report.ok("partners", format!("outbound.proxy.address: {proxy} accepts connections")),
+            Err(error) => report.warning(
+                "partners",
+                format!("outbound.proxy.address: {proxy} is unreachable: {error}"),
+                "check the setting, the DNS and the firewall",
+            ),
+        }
+    }
     let fixed = [
         ("outbox.sms_url", Partner::Smsc, &settings.outbox.sms_url),
         ("smpp.address", Partner::Smsc, &settings.smpp.address),
@@ -230,7 +242,8 @@ pub(super) async fn check_partners(tls: &NodeTls, settings: &Settings, report: &
         partners.push((format!("banks.{name}.webhook_url"), Partner::NamedBank(name), &bank.rails.bank_webhook_url));
     }
     partners.retain(|(_, _, value)| !value.is_empty());
-    let results = join_all(partners.iter().map(|(_, partner, value)| probe_partner(tls, *partner, value))).await;
+    let results =
+        join_all(partners.iter().map(|(_, partner, value)| probe_partner(tls, settings, *partner, value))).await;
     for ((setting, _, value), result) in partners.iter().zip(results) {
         // A URL may contain a credential, so only its host and port are shown.
         let address = address_of(value);
@@ -242,12 +255,24 @@ pub(super) async fn check_partners(tls: &NodeTls, settings: &Settings, report: &
 }
 
 /// Returns the state of the partner at the URL or address `value`, or else its fault and the remedy.
-async fn probe_partner(tls: &NodeTls, partner: Partner, value: &str) -> Result<&'static str, (String, String)> {
+async fn probe_partner(
+    tls: &NodeTls,
+    settings: &Settings,
+    partner: Partner,
+    value: &str,
+) -> Result<&'static str, (String, String)> {
     let address = address_of(value);
-    let (socket, _) = connect(&address).await.map_err(|error| {
+    let is_secure = value.starts_with("https://") || value.starts_with("tls://");
+    let socket = async {
+        match ForwardProxy::of(&settings.outbound.proxy, partner)?.filter(|_| is_secure) {
+            Some(proxy) => timeout(TIMEOUT, proxy.connect(&address)).await?,
+            None => Ok(connect(&address).await?.0),
+        }
+    };
+    let socket = socket.await.map_err(|error| {
         (format!("is unreachable: {error}"), "check the setting, the DNS and the firewall".to_owned())
     })?;
-    if !value.starts_with("https://") && !value.starts_with("tls://") {
+    if !is_secure {
         return Ok("accepts connections");
     }
     let Err(error) = partner_handshake(tls, partner, &address, socket).await else {

@@ -70,7 +70,8 @@ fn provider_for_callers() -> rustls::crypto::CryptoProvider {
 pub struct TlsError(String);
 
 impl TlsError {
-    fn new(what: impl std::fmt::Display) -> Self {
+    /// Creates an error with this message.
+    pub fn new(what: impl std::fmt::Display) -> Self {
         Self(what.to_string())
     }
 

@@ -8,7 +8,8 @@ use mpss_config::{ClientCertificate, Partner, Settings};
 use mpss_core::external::Certificates;
 use mpss_domain::ProvinceId;
 use mpss_domain::directory::RevocationList;
-use mpss_gateways::tls::PartnerTls;
+use mpss_gateways::forward_proxy::ForwardProxy;
+use mpss_gateways::tls::{ClientTls, PartnerTls};
 use mpss_routing::http::{NodeLink, sockets};
 use mpss_runtime::Clock;
 use mpss_runtime::real::TokioClock;
@@ -102,7 +103,9 @@ impl NodeTls {
         let mut partners = PartnerTls::default();
         for partner in Partner::ALL.into_iter().chain(settings.named_banks().map(|(name, _)| Partner::NamedBank(name)))
         {
-            partners.insert(partner, mpss_tls::partner_config(self.credentials.as_deref(), partner)?.into());
+            let tls = ClientTls::from(mpss_tls::partner_config(self.credentials.as_deref(), partner)?);
+            let proxy = ForwardProxy::of(&settings.outbound.proxy, partner).map_err(TlsError::new)?;
+            partners.insert(partner, tls.through(proxy));
         }
         Ok(partners)
     }

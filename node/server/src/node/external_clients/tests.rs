@@ -15,7 +15,7 @@ use mpss_tls::directory::{TlsDir, write};
 use rustls::pki_types::PrivatePkcs8KeyDer;
 use rustls::server::WebPkiClientVerifier;
 use rustls::{RootCertStore, ServerConfig};
-use tokio::io::AsyncReadExt;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 use tokio_rustls::TlsAcceptor;
 
@@ -59,9 +59,26 @@ fn recharge_request() -> RailRequest {
     RailRequest { call, pin: None, corporate: None, covered: None }
 }
 
+#[derive(Clone, Copy, PartialEq)]
+enum Route {
+    Direct,
+    Proxy,
+}
+
+/// Plays a proxy that expects an authenticated request for a tunnel to `destination`.
+async fn accept_tunnel(socket: &mut tokio::net::TcpStream, destination: &str) {
+    let mut head = String::new();
+    while !head.ends_with("\r\n\r\n") {
+        head.push(socket.read_u8().await.unwrap().into());
+        assert!(head.starts_with('C'), "the client bypasses the proxy");
+    }
+    assert!(head.starts_with(&format!("CONNECT {destination} ")) && head.contains("Basic bXBzczpzZWNyZXQ="), "{head}");
+    socket.write_all(b"HTTP/1.1 200 OK\r\n\r\n").await.unwrap();
+}
+
 /// Returns `true` if the client of `partner` sends data to a server whose certificate is for `name` and is in the CA
 /// file of `trusted_for`.
-async fn sends_data(partner: Partner, scheme: &str, trusted_for: Partner, name: &str) -> bool {
+async fn sends_data(partner: Partner, scheme: &str, trusted_for: Partner, name: &str, route: Route) -> bool {
     let (dir, data_dir) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let (address, (acceptor, pem)) = (listener.local_addr().unwrap(), server(name));
@@ -78,6 +95,11 @@ async fn sends_data(partner: Partner, scheme: &str, trusted_for: Partner, name: 
     settings.rails.bank_connect_timeout_ms = 60_000;
     settings.rails.bank_inbound_key = "09".repeat(32);
     settings.upp.inbound_key = "07".repeat(32);
+    let proxy = &mut settings.outbound.proxy;
+    proxy.address = address.to_string();
+    proxy.user = "mpss".to_owned();
+    proxy.password = "secret".to_owned();
+    proxy.partners = vec![if route == Route::Proxy { partner } else { Partner::Billing }.name()];
     let url = format!("{scheme}://{address}");
     match (partner, scheme) {
         (Partner::Bank, "tls") => settings.rails.bank_address = url,
@@ -116,7 +138,10 @@ async fn sends_data(partner: Partner, scheme: &str, trusted_for: Partner, name: 
         }
     };
     let receive = async {
-        let (socket, _) = listener.accept().await?;
+        let (mut socket, _) = listener.accept().await?;
+        if route == Route::Proxy {
+            accept_tunnel(&mut socket, &address.to_string()).await;
+        }
         acceptor.accept(socket).await?.read_u8().await
     };
     tokio::join!(notify, Box::pin(receive)).1.is_ok()
@@ -135,10 +160,14 @@ async fn partner_gets_data_only_with_its_own_ca_and_name() {
         (Partner::Sp, "https"),
         (Partner::Upp, "https"),
     ] {
-        for (trusted_for, name, expected) in
-            [(partner, "127.0.0.1", true), (partner, "other.example", false), (Partner::Billing, "127.0.0.1", false)]
-        {
-            let has_sent = Box::pin(sends_data(partner, scheme, trusted_for, name)).await;
+        for (trusted_for, name, route, expected) in [
+            (partner, "127.0.0.1", Route::Direct, true),
+            (partner, "other.example", Route::Direct, false),
+            (Partner::Billing, "127.0.0.1", Route::Direct, false),
+            (partner, "127.0.0.1", Route::Proxy, true),
+            (partner, "other.example", Route::Proxy, false),
+        ] {
+            let has_sent = Box::pin(sends_data(partner, scheme, trusted_for, name, route)).await;
             assert_eq!(has_sent, expected, "{partner:?} {scheme} {trusted_for:?} {name}");
         }
     }
