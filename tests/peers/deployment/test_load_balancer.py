@@ -6,29 +6,22 @@ start with that one.
 
 import collections
 import contextlib
-import csv
 import os
-import socket
-from pathlib import Path
 
 import pytest
 
-from deployment.province import PUBLIC, Load, Province, debited_orders
+from deployment.province import Load, Province, debited_orders
+from deployment.proxies import BACKENDS, HAPROXY_ADDRESS, LoadBalancer
 from support.checks import TIMEOUT, expect, until
-from support.processes import Process
-from support.production import CA, METRICS
-from support.secure_demo import ListenerClient, cli
+from support.secure_demo import cli
 
 pytestmark = pytest.mark.deployment
 
-CONFIG = Path(__file__).parents[3] / "deploy/haproxy/haproxy.cfg"
-BACKENDS = ("preferred", "ready", "running")
 PER_SECOND, SUBSCRIBERS, NEW_STATE_VERSION = 200, 200, 2
 # The number of purchases between two steps.
 STEP = 2 * PER_SECOND
-PROXY_ADDRESS = "127.0.0.100"
 SETTINGS = {
-    "proxies.tcp": [PROXY_ADDRESS],
+    "proxies.tcp": [HAPROXY_ADDRESS],
     # The default limits, which `configure` lifts.
     "http.address_requests_per_second": 20,
     "http.subscriber_requests_per_second": 20,
@@ -38,35 +31,6 @@ SETTINGS = {
     "replication.election_max_ms": 1_500,
     "replication.propose_timeout_ms": 10_000,
 }
-
-
-class LoadBalancer:
-    def __init__(self, province):
-        host, self.servers = f"{province.network}.100", {number: f"node{number}" for number in province.hosts}
-        environment = {f"MPSS_NODE_{number}": address for number, address in province.hosts.items()}
-        environment |= {"MPSS_BIND": f"{host}:{PUBLIC}", "MPSS_CHECK_PORT": str(METRICS), "MPSS_CA": CA, "MPSS_SOCKET": os.path.abspath("haproxy.sock")}
-        environment["MPSS_SOURCE"] = PROXY_ADDRESS
-        self.public = ListenerClient(f"https://{host}:{PUBLIC}", "44", CA)
-        process = province.stack.enter_context(Process(["haproxy", "-db", "-f", CONFIG], "haproxy.log", environment))
-        process.wait_for("HAProxy forwards requests", self.public.is_ready)
-
-    def command(self, line):
-        with socket.socket(socket.AF_UNIX) as admin:
-            admin.connect("haproxy.sock")
-            admin.sendall(line.encode() + b"\n")
-            return admin.makefile().read()
-
-    def server(self, number, backend="ready"):
-        rows = csv.DictReader(self.command("show stat").removeprefix("# ").splitlines())
-        return next(row for row in rows if (row["pxname"], row["svname"]) == (backend, self.servers[number]))
-
-    def wait_until(self, number, status, backend="ready"):
-        until(f"HAProxy has node {number} {status} in {backend}", TIMEOUT, lambda: self.server(number, backend)["status"] == status)
-
-    def replace(self, old, new, host):
-        self.servers[new] = self.servers.pop(old)
-        for backend in BACKENDS:
-            self.command(f"set server {backend}/{self.servers[new]} addr {host}")
 
 
 def test_no_purchase_fails_while_nodes_are_replaced_upgraded_and_drained(mpss, capsys):

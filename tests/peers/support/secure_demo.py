@@ -37,7 +37,8 @@ def one_time_code(secret, steps=0):
 class ListenerClient:
     """A client of one listener. The listener's certificate must be issued to `province` under the CA in the file `ca`."""
 
-    def __init__(self, url, province, ca, certificate=None):
+    def __init__(self, url, province, ca, certificate=None, source=None):
+        self.source = source and (source, 0)
         self.url, self.name, self.tls = url, f"{province}.mpss.internal", ssl.create_default_context(cafile=ca)
         # With `keep_alive` the connection is reused, and only one thread may use this object.
         self.keep_alive, self.idle = False, None
@@ -55,7 +56,7 @@ class ListenerClient:
 
     def connect(self):
         url = urllib.parse.urlsplit(self.url)
-        connection = http.client.HTTPConnection(url.netloc, timeout=TIMEOUT)
+        connection = http.client.HTTPConnection(url.netloc, timeout=TIMEOUT, source_address=self.source)
         connection.connect()
         if url.scheme == "https":
             connection.sock = self.tls.wrap_socket(connection.sock, server_hostname=self.name)
@@ -97,13 +98,14 @@ class ListenerClient:
 class PageClient:
     """A client for HTML pages that keeps cookies and the hidden fields of the last form."""
 
-    def __init__(self, client):
+    def __init__(self, client, headers=None):
+        self.headers = headers or {}
         self.client, self.cookies, self.hidden = client, {}, {}
 
     def go(self, path, **form):
         headers = {"cookie": "; ".join(map("=".join, self.cookies.items())), "content-type": "application/x-www-form-urlencoded"}
         body = urllib.parse.urlencode(self.hidden | form) if form else None
-        response = self.client.request(f"{'POST' if form else 'GET'} {path}", None, body, headers)
+        response = self.client.request(f"{'POST' if form else 'GET'} {path}", None, body, headers | self.headers)
         for cookie in response.headers.get_all("set-cookie", []):
             self.cookies |= {name: morsel.value for name, morsel in http.cookies.SimpleCookie(cookie).items()}
         self.hidden |= dict(re.findall(r'type="hidden" name="(\w+)" value="(.*?)"', str(response.body)))

@@ -1,0 +1,126 @@
+"""Clients behind HAProxy and nginx, and partners behind Tinyproxy, with the default failure budgets and connection limits."""
+
+import collections
+import contextlib
+import socket
+import uuid
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import pytest
+
+from deployment.province import OPERATOR, PORTAL, PUBLIC, Province
+from deployment.proxies import HAPROXY_ADDRESS, NGINX_ADDRESS, LoadBalancer, Nginx
+from support.checks import TIMEOUT, expect
+from support.processes import FIRST_PORT, Process, reserve_network
+from support.production import CA, STAFF_PASSWORD
+from support.secure_demo import PASSWORD, ListenerClient, PageClient, cli, code_of
+
+pytestmark = pytest.mark.deployment
+
+OFFICE = "127.0.1.1"
+INTERNET = "127.0.2.1"
+MSISDN = "18922000000"
+SIGN_IN = {"msisdn": MSISDN, "payment_password": PASSWORD}
+
+
+@pytest.fixture(scope="module")
+def province(mpss):
+    with contextlib.ExitStack() as stack:
+        host = f"{reserve_network()}.1"
+        Path("tinyproxy.conf").write_text(f"Listen {host}\nPort {FIRST_PORT}\nBasicAuth mpss secret\nLogLevel Connect\n")
+        forward_proxy = stack.enter_context(Process(["tinyproxy", "-d", "-c", "tinyproxy.conf"], "tinyproxy.log"))
+        settings = {
+            "proxies.tcp": [HAPROXY_ADDRESS],
+            "proxies.http": [NGINX_ADDRESS],
+            # It contains the proxies, as an operator's network would.
+            "operator.networks.staff": ["127.0.0.0/23"],
+            "portal.public_url": "https://pay.example.cn:8443/",
+            "outbound.proxy.address": f"{host}:{FIRST_PORT}",
+            "outbound.proxy.user": "mpss",
+            "outbound.proxy.password": "secret",
+            "outbound.proxy.partners": ["sp", "smsc"],
+            # A slow machine must not turn a burst into timeouts.
+            "http.header_timeout_ms": 60_000,
+        }
+        province = Province(mpss, stack, settings)
+        province.add_subscribers(1)
+        province.forward_proxy = forward_proxy
+        province.entrances = {"direct": province.hosts[1], "haproxy": LoadBalancer(province).host, "nginx": Nginx(province).host}
+        yield province
+
+
+def client(province, entrance, port, source):
+    return ListenerClient(f"https://{province.entrances[entrance]}:{port}", "44", CA, source=source)
+
+
+@pytest.mark.parametrize(("entrance", "network"), [("direct", 3), ("haproxy", 4), ("nginx", 5)])
+def test_guesser_with_forged_headers_is_stopped_alone(province, entrance, network):
+    def sign_in(source, body, claimed):
+        headers = {"content-type": "application/json", "idempotency-key": uuid.uuid4().hex, "x-forwarded-for": claimed}
+        return client(province, entrance, PUBLIC, source).request_once("POST", "/v1/sessions", body, headers).status
+
+    guesser = f"127.0.{network}.1"
+    honest = f"127.0.{network}.2"
+    guesses = ({"msisdn": f"1892200{network}{turn:03}", "payment_password": "000001"} for turn in range(150))
+    statuses = collections.Counter(sign_in(guesser, guess, honest) for guess in guesses)
+    # Each of three nodes judges 30 guesses, and two more a minute.
+    assert statuses[422] >= 30 and statuses[429] >= 30, statuses
+    expect("the other client's sign-ins", {sign_in(honest, SIGN_IN, guesser) for _ in range(6)}, {200})
+
+
+@pytest.mark.parametrize("entrance", ["direct", "haproxy", "nginx"])
+def test_staff_credentials_work_only_in_the_allowed_network(province, entrance):
+    office = client(province, entrance, OPERATOR, OFFICE)
+    internet = client(province, entrance, OPERATOR, INTERNET)
+    session = province.staff.wei["MPSS_TOKEN"]
+    office.request_ok("GET /v1/cluster", session)
+    refusal = internet.request("GET /v1/cluster", session, headers={"x-forwarded-for": OFFICE})
+    expect("a session on the internet", code_of(refusal), (403, "network_not_allowed"))
+    assert f"operator.networks.staff does not contain {INTERNET}" in refusal.body["detail"]
+
+    link, approver_code = province.staff.approved(f"user add {entrance} --role finance", province.staff.an)
+    assert "invitation_unknown" in PageClient(internet).go(link[link.index("/operator") :]).body
+    code = province.staff.enrol(entrance, link, approver_code)
+    refusal = internet.request("POST /v1/staff-sessions", None, {"name": entrance, "password": STAFF_PASSWORD, "code": code})
+    expect("a sign-in on the internet", code_of(refusal), (422, "sign_in_refused"))
+
+    pages = PageClient(office)
+    pages.go("/operator/sign-in")
+    expect("a sign-in at the office", pages.go("/operator/sign-in", name=entrance, password=STAFF_PASSWORD, one_time_code=code).status, 200)
+    pages.client = internet
+    assert "network_not_allowed" in pages.go("/finance").body
+
+
+def test_form_behind_nginx_is_accepted_only_from_its_host_or_the_public_url(province):
+    portal = client(province, "nginx", PORTAL, INTERNET)
+    for origin, status in [(portal.url, 200), ("https://pay.example.cn:8443", 200), ("https://pay.example.cn", 403)]:
+        pages = PageClient(portal, {"origin": origin})
+        pages.go("/sign-in")
+        expect(origin, pages.go("/sign-in", **SIGN_IN).status, status)
+
+
+@pytest.mark.parametrize("entrance", ["direct", "haproxy"])
+def test_burst_of_600_connections_from_one_address_is_served(province, entrance):
+    listener = client(province, entrance, PUBLIC, INTERNET)
+
+    def status_line(connection):
+        with listener.tls.wrap_socket(connection, server_hostname=listener.name) as secure:
+            secure.sendall(b"GET /healthz HTTP/1.1\r\nhost: mpss\r\n\r\n")
+            return secure.makefile().readline().strip()
+
+    # All connections are open before the first handshake begins.
+    connections = [socket.create_connection((province.entrances[entrance], PUBLIC), TIMEOUT, listener.source) for _ in range(600)]
+    with ThreadPoolExecutor(32) as threads:
+        expect("the responses", collections.Counter(threads.map(status_line, connections)), {"HTTP/1.1 200 OK": 600})
+
+
+def test_webhook_and_config_check_use_the_forward_proxy(province):
+    public = province.staff.public
+    session = public.request_ok("POST /v1/sessions", None, SIGN_IN)["token"]
+    order = public.request_ok("POST /v1/orders", None, SIGN_IN | {"product_id": province.product, "quantity": 1, "channel": "app"})["order_id"]
+    expect("the order", public.request_ok(f"GET /v1/orders/{order}", session, headers={"prefer": "wait=50"})["status"], "delivered")
+    assert f"POST {province.sp_url}" in province.forward_proxy.log.read_text()
+    for password, is_refused in [("secret", False), ("wrong", True)]:
+        report = "".join(cli(province.mpss, f"config check --config {province.config(1)}", MPSS__OUTBOUND__PROXY__PASSWORD=password)[1:])
+        assert "outbox.sms_url" in report and ("tunnel" in report) == is_refused, report
