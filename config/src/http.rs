@@ -16,6 +16,7 @@ pub(crate) const KEYS: &[Key] = &[
     number("http.requests_admitted_max", 1, 1_000_000, "requests"),
     number("http.queue_delay_ms", 1, 60_000, "ms"),
     number("http.body_bytes_max", 1_024, 16_777_216, "bytes"),
+    number("http.buffered_bytes_max", 268_435_456, 68_719_476_736, "bytes"),
     number("http.header_timeout_ms", 10, 60_000, "ms"),
     number("http.request_timeout_ms", 100, 600_000, "ms"),
     number("http.drain_grace_ms", 0, 600_000, "ms"),
@@ -51,6 +52,8 @@ pub struct HttpSettings {
     pub queue_delay_ms: u64,
     /// Maximum size of a request body, in bytes.
     pub body_bytes_max: usize,
+    /// Memory for the request bodies of all listeners together, in bytes. One caller gets at most an eighth.
+    pub buffered_bytes_max: usize,
     /// Timeout for receiving the request headers, in ms.
     pub header_timeout_ms: u64,
     /// Timeout for handling a request, in ms.

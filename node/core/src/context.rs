@@ -23,6 +23,7 @@ use mpss_traces::Tracer;
 
 use crate::accounting::local_state::LocalAccountingState;
 use crate::alarms::shared::Alarms;
+use crate::body_budget::BodyBudget;
 use crate::caller::{Caller, CallerRequest};
 use crate::drain::Drain;
 use crate::external::{Certificates, ExternalSystems, Rails};
@@ -95,6 +96,8 @@ pub struct Context {
     pub alarms: Alarms,
     /// Whether an operator has taken this node out of service.
     pub drain: Drain,
+    /// The memory for request bodies.
+    pub bodies: BodyBudget,
     /// The webhook attempts that this node has made.
     pub webhooks: WebhookLog,
     /// Progress of this node's accounting jobs.
@@ -264,6 +267,7 @@ pub async fn context(
     let tracer = is_traced.then(|| Tracer::new(province, number, one_in, env.clock.clone(), env.random.fork("traces")));
     let settings = Arc::new(settings);
     Ok(Context {
+        bodies: BodyBudget::new(settings.http.buffered_bytes_max),
         province,
         number,
         replica,

@@ -16,6 +16,7 @@ pub mod actors;
 pub mod alarms;
 pub mod amount;
 pub mod balance;
+pub mod body_budget;
 pub mod caller;
 pub mod context;
 pub mod disputes;

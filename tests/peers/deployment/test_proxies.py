@@ -11,7 +11,7 @@ import pytest
 
 from deployment.province import OPERATOR, PORTAL, PUBLIC, Province
 from deployment.proxies import HAPROXY_ADDRESS, NGINX_ADDRESS, LoadBalancer, Nginx
-from support.checks import TIMEOUT, expect
+from support.checks import TIMEOUT, expect, until
 from support.processes import FIRST_PORT, Process, reserve_network
 from support.production import CA, STAFF_PASSWORD
 from support.secure_demo import PASSWORD, ListenerClient, PageClient, cli, code_of
@@ -113,6 +113,29 @@ def test_burst_of_600_connections_from_one_address_is_served(province, entrance)
     connections = [socket.create_connection((province.entrances[entrance], PUBLIC), TIMEOUT, listener.source) for _ in range(600)]
     with ThreadPoolExecutor(32) as threads:
         expect("the responses", collections.Counter(threads.map(status_line, connections)), {"HTTP/1.1 200 OK": 600})
+
+
+def test_unfinished_bodies_use_up_only_their_senders_share(province):
+    mebibyte = 1 << 20
+    body = b"{}".rjust(mebibyte)
+    headers = {"content-type": "application/json", "idempotency-key": "k"}
+    greedy = client(province, "direct", PUBLIC, "127.0.6.1")
+
+    def refusal():
+        # The node reads the bodies concurrently, so any of them may be the one that is refused.
+        connection = stack.enter_context(contextlib.closing(greedy.connect()))
+        connection.request("POST", "/v1/order-batches", body[:-1], headers | {"content-length": mebibyte})
+        held.append(connection)
+        response = greedy.request_once("POST", "/v1/order-batches", body, headers)
+        return response.status == 429 and response
+
+    held = []
+    with contextlib.ExitStack() as stack:
+        assert "http.buffered_bytes_max" in until("the share is used up", TIMEOUT, refusal).body["detail"]
+        assert len(held) >= 32
+        other = client(province, "direct", PUBLIC, "127.0.6.2")
+        expect("another address", code_of(other.request_once("POST", "/v1/order-batches", body, headers)), (400, "missing_field"))
+        greedy.request_ok("POST /v1/sessions", None, SIGN_IN)
 
 
 def test_webhook_and_config_check_use_the_forward_proxy(province):

@@ -23,6 +23,7 @@ use axum::http::header::{CONTENT_TYPE, HOST, RETRY_AFTER};
 use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, Uri};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
+use mpss_core::body_budget::BodySender;
 use mpss_core::caller::{Caller, CallerIdentity};
 use mpss_core::context::Context;
 use mpss_core::serving::Serving;
@@ -231,8 +232,12 @@ impl IsagParts {
         let unnamed = |fault: Fault| (fault, Namespaces::served(Family::ParlayX));
         is_xml(headers).map_err(unnamed)?;
         let clock = &self.context.env.clock;
-        let message = read_body(headers, body, &self.body, &**clock).await;
-        let message = message.map_err(|problem| unnamed(Fault::Soap("soapenv:Client", problem.code().to_owned())))?;
+        let reserve = |bytes| self.context.bodies.reserve(BodySender::Address(address), bytes);
+        let message = read_body(headers, body, &self.body, &**clock, &reserve).await;
+        let message = message.map_err(|problem| {
+            let side = if matches!(problem.status(), 429 | 503) { "soapenv:Server" } else { "soapenv:Client" };
+            unnamed(Fault::Soap(side, problem.code().to_owned()))
+        })?;
         let envelope = Envelope::read(&message).map_err(|error| unnamed(error.into()))?;
         let names = Namespaces::of_local(&envelope.body.namespace)
             .map_or(Namespaces::served(Family::ParlayX), |(names, _)| names);

@@ -16,7 +16,6 @@ use futures::channel::mpsc;
 use futures::stream::FuturesUnordered;
 use mpss_domain::ProvinceId;
 use mpss_http::accept::RemoteAddress;
-use mpss_http::body::{BodyLimits, read_body};
 use mpss_http::{ErrorCode, Problem};
 use mpss_routing::wire::{
     BATCH_BYTES_MAX, BATCH_CALLS_MAX, BatchCall, BatchReply, MESSAGE_BYTES_MAX, decode_batch, encode_line, moves_money,
@@ -34,8 +33,7 @@ const BATCH_BUCKETS: u64 = 256;
 pub(super) async fn receive(State((peer, router)): State<(PeerState, Router)>, outer: Request) -> HandlerResult {
     let (outer, body) = outer.into_parts();
     let clock = &*peer.context.env.clock;
-    let limits = BodyLimits { bytes_max: BATCH_BYTES_MAX, timeout: peer.body_timeout };
-    let body = read_body(&outer.headers, body, &limits, clock).await?;
+    let body = peer.read_body(&outer, body, BATCH_BYTES_MAX).await?;
     let node = outer.extensions.get::<NodeName>();
     let province = node.map(|node| ProvinceId::new(node.province).ok_or(ErrorCode::NotYourProvince)).transpose()?;
     if let Some(province) = province {

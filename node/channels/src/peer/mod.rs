@@ -42,11 +42,13 @@ use axum::Router;
 use axum::body::Body;
 use axum::extract::{FromRequest, RawPathParams, Request, State};
 use axum::http::header::CONTENT_TYPE;
+use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method};
 use axum::response::Response;
 use axum::routing::{get, post};
 use bytes::Bytes;
 use mpss_core::accounting::close::certify;
+use mpss_core::body_budget::BodySender;
 use mpss_core::caller::{AuthMethod, Caller, CallerIdentity};
 use mpss_core::context::Context;
 use mpss_core::disputes::{CHARGEBACKS_PATH, DISPUTES_PATH};
@@ -225,6 +227,17 @@ struct Message {
     signature: Option<signature::Verified>,
 }
 
+impl PeerState {
+    async fn read_body(&self, parts: &Parts, body: Body, bytes_max: usize) -> Result<Bytes, Problem> {
+        let limits = BodyLimits { bytes_max, timeout: self.body_timeout };
+        let reserve = |bytes| {
+            let province = parts.extensions.get::<NodeName>().map_or(0, |node| node.province);
+            self.context.bodies.reserve(BodySender::Province(province), bytes)
+        };
+        read_body(&parts.headers, body, &limits, &*self.context.env.clock, &reserve).await
+    }
+}
+
 impl FromRequest<PeerState> for Message {
     type Rejection = Problem;
 
@@ -239,8 +252,7 @@ impl FromRequest<PeerState> for Message {
             UPDATE_PATH | BLOCKS_PATH => mpss_core::nation::MESSAGE_BYTES_MAX,
             _ => MESSAGE_BYTES_MAX,
         };
-        let limits = BodyLimits { bytes_max, timeout: peer.body_timeout };
-        let body = read_body(&parts.headers, body, &limits, &*peer.context.env.clock).await?;
+        let body = peer.read_body(&parts, body, bytes_max).await?;
         let caller = match parts.extensions.get::<NodeName>() {
             Some(node) => {
                 let province = ProvinceId::new(node.province).ok_or(ErrorCode::NotYourProvince)?;

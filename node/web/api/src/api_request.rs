@@ -8,6 +8,7 @@ use axum::http::header::{CONTENT_ENCODING, CONTENT_TYPE};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, Method};
 use bytes::Bytes;
+use mpss_core::body_budget::BodySender;
 use mpss_core::caller::{Caller, CallerIdentity, CallerRequest, in_namespace_of};
 use mpss_domain::base::time::IdError;
 use mpss_domain::{Msisdn, ProvinceId, Request as RequestId, SpId};
@@ -17,6 +18,7 @@ use mpss_http::query::Query;
 use mpss_http::validation::request_id::{RequestContent, RequestKey};
 use mpss_http::validation::{field, json};
 use mpss_http::{ErrorCode, Problem};
+use mpss_runtime::NodeName;
 use mpss_secrets::message_signature::Fault;
 use serde::Deserialize;
 
@@ -54,7 +56,7 @@ impl FromRequest<ApiState> for ApiRequest {
         let mut call = Self { parts, body: Bytes::new(), params, caller: known.unwrap_or(Caller::ANONYMOUS) };
         match credential {
             Some(credential) => Box::pin(api.admit_partner(&mut call, body, credential)).await?,
-            None => call.body = api.read_body(&call.parts, body).await?,
+            None => call.body = api.read_body(&call.caller, &call.parts, body).await?,
         }
         call.caller.record();
         Ok(call)
@@ -63,7 +65,7 @@ impl FromRequest<ApiState> for ApiRequest {
 
 impl ApiParts {
     /// Reads the body of a write, within the limits of its route. The body of a read is ignored.
-    pub async fn read_body(&self, parts: &Parts, body: Body) -> Result<Bytes, Problem> {
+    pub async fn read_body(&self, caller: &Caller, parts: &Parts, body: Body) -> Result<Bytes, Problem> {
         if !is_write(&parts.method) {
             return Ok(Bytes::new());
         }
@@ -71,7 +73,16 @@ impl ApiParts {
         let bytes_max = own.bytes_max.unwrap_or(self.options.body_bytes_max);
         let timeout = own.timeout.unwrap_or(self.options.body_timeout);
         let bounds = BodyLimits { bytes_max, timeout };
-        read_body(&parts.headers, body, &bounds, &*self.context.env.clock).await
+        let reserve = |bytes| self.context.bodies.reserve(body_sender(caller, parts), bytes);
+        read_body(&parts.headers, body, &bounds, &*self.context.env.clock, &reserve).await
+    }
+}
+
+fn body_sender(caller: &Caller, parts: &Parts) -> BodySender {
+    match Source::of_request(caller, parts) {
+        Source::Anonymous(address) | Source::Subscriber(address) => BodySender::Address(address),
+        Source::Named(key) => BodySender::Named(key),
+        Source::Forwarded => BodySender::Forwarded(parts.extensions.get::<NodeName>().map_or(0, |node| node.province)),
     }
 }
 

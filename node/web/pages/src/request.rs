@@ -5,6 +5,7 @@
 
 use std::sync::Arc;
 
+use axum::body::{Body, Bytes};
 use axum::extract::{FromRequest, FromRequestParts, MatchedPath, RawPathParams, Request};
 use axum::http::header::{
     ACCEPT_LANGUAGE, CACHE_CONTROL, CONTENT_DISPOSITION, CONTENT_TYPE, COOKIE, HOST, LOCATION, ORIGIN, SET_COOKIE,
@@ -13,8 +14,10 @@ use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderValue, Method, StatusCode};
 use axum::response::{Html, IntoResponse, Response};
 use futures::future::BoxFuture;
+use mpss_api::access::guesses::principal_key;
 use mpss_api::access::networks::check_network;
 use mpss_api::{ApiProblem, InProcessClient};
+use mpss_core::body_budget::BodySender;
 use mpss_core::caller::{AuthMethod, Caller, CallerIdentity};
 use mpss_core::staff::principal_in_session;
 use mpss_domain::audit::events::AuditEvent;
@@ -318,11 +321,38 @@ impl PageRequest {
         }
     }
 
-    async fn read_form(&mut self, parts: &Parts, body: axum::body::Body) -> Result<(), Response> {
+    /// Reads an uploaded file of at most `bytes_max` into memory.
+    ///
+    /// # Errors
+    /// Those of [`read_body`].
+    pub async fn read_upload(&self, file: Upload, bytes_max: usize) -> Result<Bytes, ApiProblem> {
+        self.read_body(&HeaderMap::new(), file.into_body(), &BodyLimits { bytes_max, timeout: upload::TIMEOUT }).await
+    }
+
+    async fn read_body(&self, headers: &HeaderMap, body: Body, limits: &BodyLimits) -> Result<Bytes, ApiProblem> {
+        let context = &self.portal.context;
+        let reserve = |bytes| {
+            // A form is read before `self.principal` is set.
+            let principal = match self.staff.as_ref().map(|session| &session.identity) {
+                Some(Identity::Staff { name, sign_in_index }) => {
+                    context.replica.read(|state| principal_in_session(state, name.parse().ok()?, *sign_in_index))
+                }
+                _ => None,
+            };
+            let sender = match principal {
+                Some(principal) => BodySender::Named(principal_key(&principal)),
+                None => BodySender::Address(address_key(self.address.parse().ok())),
+            };
+            context.bodies.reserve(sender, bytes)
+        };
+        Ok(read_body(headers, body, limits, &*context.env.clock, &reserve).await?)
+    }
+
+    async fn read_form(&mut self, parts: &Parts, body: Body) -> Result<(), Response> {
         let headers = &parts.headers;
         let content_type = headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
         let media = content_type.split(';').next().unwrap_or_default().trim();
-        let may_upload = self.area == Area::Staff || self.subscriber.is_some();
+        let may_upload = self.staff.is_some() || self.subscriber.is_some();
         let route = parts.extensions.get::<MatchedPath>().map(MatchedPath::as_str);
         let has_file = may_upload && route.is_some_and(|route| self.portal.upload_routes.contains(&route));
         let wanted = if has_file { "multipart/form-data" } else { "application/x-www-form-urlencoded" };
@@ -338,8 +368,8 @@ impl PageRequest {
             // A staff form may carry a whole request of the API, whose size percent-encoding can triple.
             let of_staff = self.staff.as_ref().map_or(0, |_| 3 * self.portal.context.settings.http.body_bytes_max);
             let limits = BodyLimits { bytes_max: self.portal.body.bytes_max.max(of_staff), ..self.portal.body };
-            let read = read_body(headers, body, &limits, &*self.portal.context.env.clock).await;
-            let bytes = read.map_err(|problem| self.error_page(&problem.into()))?;
+            let read = self.read_body(headers, body, &limits).await;
+            let bytes = read.map_err(|problem| self.error_page(&problem))?;
             self.form = Fields::read(&String::from_utf8_lossy(&bytes));
         }
         // The form was served with a cookie, so the browser blocks cookies and a retry would not help.

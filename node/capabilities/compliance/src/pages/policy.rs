@@ -198,8 +198,8 @@ async fn download(request: PageRequest) -> PageResult {
 async fn upload(mut request: PageRequest) -> PageResult {
     request.require_staff(Permission::BooksRead)?;
     let upload = request.upload.take().ok_or_else(|| request.error_page(&ErrorCode::BodyIncomplete.into()))?;
-    let bytes = axum::body::to_bytes(upload.into_body(), request.portal.settings().http.body_bytes_max).await;
-    let bytes = bytes.map_err(|_| request.error_page(&ErrorCode::BodyTooLarge.into()))?;
+    let bytes = request.read_upload(upload, request.portal.settings().http.body_bytes_max).await;
+    let bytes = request.or_error_page(bytes)?;
     let Ok(text) = std::str::from_utf8(&bytes) else {
         let advice = request.t("请将文件另存为 UTF-8 编码后重新上传。", "Save the file as UTF-8, and upload it again.");
         return Err(request.message(StatusCode::BAD_REQUEST, advice, ErrorCode::InvalidPolicy.code()).into());

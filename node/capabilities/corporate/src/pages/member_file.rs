@@ -66,7 +66,7 @@ pub(super) async fn upload(mut request: PageRequest) -> PageResult {
 
 async fn import(company: &Company<'_>, file: Option<Upload>) -> Result<Report, ApiProblem> {
     let (request, file) = (company.request, file.ok_or(ErrorCode::BodyIncomplete)?);
-    let file = to_bytes(file.into_body(), FILE_BYTES_MAX).await.map_err(|_| ErrorCode::BodyTooLarge)?;
+    let file = request.read_upload(file, FILE_BYTES_MAX).await?;
     // A browser declares no charset, and Chinese editions of Excel save CSV in GBK.
     let media_type =
         if str::from_utf8(&file).is_ok() { "text/csv; charset=utf-8" } else { "text/csv; charset=gb18030" };

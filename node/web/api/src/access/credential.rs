@@ -58,12 +58,12 @@ impl ApiParts {
         if credential == Credential::Sp {
             // An SP may send large files, so nothing is buffered before its signature over the headers is verified.
             call.caller = self.authenticate(call, credential).await?;
-            call.body = self.read_body(&call.parts, body).await?;
+            call.body = self.read_body(&call.caller, &call.parts, body).await?;
             if is_write(call.method()) {
                 check_digest(call.headers(), Some(&call.body[..]))?;
             }
         } else {
-            call.body = self.read_body(&call.parts, body).await?;
+            call.body = self.read_body(&call.caller, &call.parts, body).await?;
             call.caller = self.authenticate(call, credential).await?;
         }
         Ok(())

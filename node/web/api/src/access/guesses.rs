@@ -11,6 +11,7 @@ use mpss_core::caller::{Caller, CallerIdentity};
 use mpss_core::context::Context;
 use mpss_domain::Refusal;
 use mpss_domain::base::ids::IssuedId;
+use mpss_domain::staff::Principal;
 use mpss_http::accept::{RemoteAddress, address_key};
 use mpss_http::failure_budget::{Attempt, FailureBudget};
 use mpss_http::rate_limit::key_of;
@@ -55,10 +56,7 @@ impl Source {
         match &caller.identity {
             CallerIdentity::Anonymous => Self::Anonymous(address_key(address)),
             CallerIdentity::Subscriber(_) => Self::Subscriber(address_key(address)),
-            // An SP cannot multiply its budget by registering tills.
-            CallerIdentity::Staff(principal, _) => {
-                Self::Named(principal.sp.map_or_else(|| key_of(principal.name), IssuedId::bits))
-            }
+            CallerIdentity::Staff(principal, _) => Self::Named(principal_key(principal)),
             CallerIdentity::Sp(sp) => Self::Named(sp.bits()),
             partner => Self::Named(key_of(std::mem::discriminant(partner))),
         }
@@ -72,6 +70,13 @@ impl Source {
         }
         Self::new(caller, parts.extensions.get::<RemoteAddress>().map(|from| from.0))
     }
+}
+
+/// Returns the key under which budgets count `principal`. A company's users, tokens and tills share one, so that it
+/// cannot multiply its budget.
+pub fn principal_key(principal: &Principal) -> u64 {
+    let company = principal.sp.map(IssuedId::bits).or_else(|| principal.corporate.map(key_of));
+    company.unwrap_or_else(|| key_of(principal.name))
 }
 
 /// A kind of secret that has its own failure budgets.

@@ -135,7 +135,7 @@ async fn handle(api: &ApiState, listener: Option<Listener>, request: Request, ne
     let (body, guess) = match operation.secret() {
         Some(secret) => {
             // The body comes first, so that a slow sender does not hold a part of the budget.
-            let body = api.read_body(&check.parts, body).await?;
+            let body = api.read_body(&caller, &check.parts, body).await?;
             (Body::from(body), api.guesses.begin(secret, Source::of_request(&caller, &check.parts)).await?)
         }
         None => (body, Guess::NONE),
