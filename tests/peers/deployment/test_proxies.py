@@ -88,8 +88,10 @@ def test_staff_credentials_work_only_in_the_allowed_network(province, entrance):
     pages = PageClient(office)
     pages.go("/operator/sign-in")
     expect("a sign-in at the office", pages.go("/operator/sign-in", name=entrance, password=STAFF_PASSWORD, one_time_code=code).status, 200)
-    pages.client = internet
-    assert "network_not_allowed" in pages.go("/finance").body
+    for form in ({}, {"form_token": "wrong"}):
+        thief = PageClient(internet)
+        thief.cookies |= pages.cookies
+        assert "network_not_allowed" in thief.go("/operator/sign-in" if form else "/finance", **form).body
 
 
 def test_form_behind_nginx_is_accepted_only_from_its_host_or_the_public_url(province):

@@ -157,12 +157,15 @@ impl PageRequest {
             request.headers = Arc::new(parts.headers.clone());
             let key = address_key(request.address.parse().ok());
             if portal.addresses.admit(key, portal.context.env.clock.monotonic()).is_err() {
+                // No session is renewed before its network is checked.
+                request.cookies.clear();
                 return Err(request.message(
                     StatusCode::TOO_MANY_REQUESTS,
                     request.t("请求过于频繁，请稍后再试。", "Too many requests. Please try again in a moment."),
                     "too_many_requests",
                 ));
             }
+            request.check_staff_network().map_err(ErrorPage::into_response)?;
             // The local state may not have a sign-out at another node yet.
             for cookie in [Cookie::Subscriber, Cookie::Buyer] {
                 let Some(holder) = request.slot(cookie).and_then(Session::holder) else { continue };
@@ -251,7 +254,6 @@ impl PageRequest {
         let read = move |state: &State| principal_in_session(state, name?, index).map(Box::new);
         // An error page shows the sidebar from this read.
         self.principal = self.portal.context.replica.read(read);
-        self.check_staff_network().map_err(ErrorPage::into_response)?;
         let is_monitoring =
             !is_write(method) && navigation::current([CLUSTER, ALARMS].into_iter(), &self.path).is_some();
         if !is_monitoring || self.principal.is_none() {
@@ -269,9 +271,17 @@ impl PageRequest {
         Ok(())
     }
 
+    /// Returns the user of the staff session as this replica knows it, for the checks that precede authentication.
+    fn local_principal(&self) -> Option<Principal> {
+        let Identity::Staff { name, sign_in_index } = &self.staff.as_ref()?.identity else { return None };
+        self.portal.context.replica.read(|state| principal_in_session(state, name.parse().ok()?, *sign_in_index))
+    }
+
     /// Refuses a staff session outside its allowed networks, and removes its cookie instead of renewing it.
     fn check_staff_network(&mut self) -> Result<(), ErrorPage> {
-        let Some(principal) = &self.principal else { return Ok(()) };
+        let Some(principal) = &self.principal.as_deref().cloned().or_else(|| self.local_principal()) else {
+            return Ok(());
+        };
         let Err(problem) = check_network(self.portal.settings(), principal, self.address.parse().ok()) else {
             return Ok(());
         };
@@ -332,14 +342,7 @@ impl PageRequest {
     async fn read_body(&self, headers: &HeaderMap, body: Body, limits: &BodyLimits) -> Result<Bytes, ApiProblem> {
         let context = &self.portal.context;
         let reserve = |bytes| {
-            // A form is read before `self.principal` is set.
-            let principal = match self.staff.as_ref().map(|session| &session.identity) {
-                Some(Identity::Staff { name, sign_in_index }) => {
-                    context.replica.read(|state| principal_in_session(state, name.parse().ok()?, *sign_in_index))
-                }
-                _ => None,
-            };
-            let sender = match principal {
+            let sender = match self.local_principal() {
                 Some(principal) => BodySender::Named(principal_key(&principal)),
                 None => BodySender::Address(address_key(self.address.parse().ok())),
             };
