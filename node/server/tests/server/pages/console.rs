@@ -99,6 +99,12 @@ async fn disconnected_province_is_listed_with_its_reason_and_a_button_to_connect
     assert!(page.contains("<title>Sichuan: Disconnected</title>") && page.contains("tile cut"), "{page}");
     browser.edit("/operations/connect_province", &[("id", "51"), ("reason", "cleared")]).await;
     browser.assert_contains("/nation", &["Reconnection awaits approval"]).await;
+    browser
+        .assert_contains(
+            "/operator/approvals",
+            &["51 Sichuan", "suspected fraud", "New business with this province resumes"],
+        )
+        .await;
 }
 
 #[tokio::test(start_paused = true)]
