@@ -314,3 +314,15 @@ fn user_must_be_in_a_network_of_each_role() {
     assert!(parse("finanse = []").unwrap_err().to_string().contains("after a role"));
     assert!(parse("staff = ['10.44.0.0/33']").unwrap_err().to_string().contains("IP addresses or networks"));
 }
+
+#[test]
+fn harmful_or_misspelt_proxy_setting_is_refused() {
+    for (text, fragment) in [
+        ("[proxies]\ntcp = ['127.0.0.0/24']", "this node's address 127.0.0.1"),
+        ("[proxies]\nhttp = ['::/0']", "must list only the proxies"),
+        ("[outbound.proxy]\npartners = ['bank_icbc']", "may contain only alarms, bank,"),
+    ] {
+        let found = message(text, &[]);
+        assert!(found.len() == 1 && found[0].contains(fragment), "{text}: {found:?}");
+    }
+}

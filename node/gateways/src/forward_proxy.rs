@@ -49,7 +49,11 @@ impl ForwardProxy {
     pub async fn connect(&self, address: &str) -> io::Result<TcpStream> {
         let destination: Uri = address.parse().map_err(io::Error::other)?;
         let tunnel = self.for_tunnels.clone().oneshot(destination).await;
-        Ok(tunnel.map_err(|error| io::Error::other(format!("outbound.proxy: {error}")))?.into_inner())
+        Ok(tunnel
+            .map_err(|error| {
+                io::Error::other(format!("{error}; check outbound.proxy, its user and password, and the proxy's log"))
+            })?
+            .into_inner())
     }
 
     pub(crate) fn for_requests(&self) -> reqwest::Proxy {

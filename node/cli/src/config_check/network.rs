@@ -210,7 +210,8 @@ pub(super) async fn check_partners(tls: &NodeTls, settings: &Settings, report: &
     let proxy = &settings.outbound.proxy.address;
     if !proxy.is_empty() {
         match connect(proxy).await {
-            Ok(_) => report.ok("partners", format!("outbound.proxy.address: {proxy} accepts connections")),
+            Ok(_) => report
+                .ok("partners", format!("outbound.proxy.address: {proxy} accepts connections; no webhook was tried")),
             Err(error) => report.warning(
                 "partners",
                 format!("outbound.proxy.address: {proxy} is unreachable: {error}"),

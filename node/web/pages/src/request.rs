@@ -702,7 +702,7 @@ impl PortalParts {
             tracing::warn!(
                 ?origin,
                 ?host,
-                "a form from another origin was refused; a proxy must pass on Host with its port"
+                "a form from another origin was refused; a proxy must forward Host with its port"
             );
         }
         is_own
