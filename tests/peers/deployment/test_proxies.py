@@ -2,7 +2,12 @@
 
 import collections
 import contextlib
+import http.server
+import json
 import socket
+import ssl
+import subprocess
+import threading
 import uuid
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -14,7 +19,7 @@ from deployment.proxies import HAPROXY_ADDRESS, NGINX_ADDRESS, LoadBalancer, Ngi
 from support.checks import TIMEOUT, expect, until
 from support.processes import FIRST_PORT, Process, reserve_network
 from support.production import CA, STAFF_PASSWORD
-from support.secure_demo import PASSWORD, ListenerClient, PageClient, cli, code_of
+from support.secure_demo import NODE_KEY, PASSWORD, ListenerClient, PageClient, cli, code_of
 
 pytestmark = pytest.mark.deployment
 
@@ -24,8 +29,33 @@ MSISDN = "18922000000"
 SIGN_IN = {"msisdn": MSISDN, "payment_password": PASSWORD}
 
 
+class Merchant(http.server.BaseHTTPRequestHandler):
+    def do_POST(self):
+        webhooks = json.loads(self.rfile.read(int(self.headers["content-length"])))["webhooks"]
+        body = json.dumps({"results": [{"order_id": webhook["order_id"], "result": "accepted"} for webhook in webhooks]}).encode()
+        self.send_response(200)
+        self.send_header("content-length", len(body))
+        self.end_headers()
+        self.wfile.write(body)
+
+
 @pytest.fixture(scope="module")
-def province(mpss):
+def merchant():
+    """`host:port` of an HTTPS server that accepts every delivery, and that the nodes trust."""
+    line = f"openssl req -x509 -newkey {NODE_KEY} -nodes -keyout sp.key -out sp.pem -subj /CN=sp -addext subjectAltName=DNS:localhost -addext basicConstraints=CA:FALSE"
+    subprocess.run(line.split(), check=True, capture_output=True)
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain("sp.pem", "sp.key")
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Merchant) as server, pytest.MonkeyPatch.context() as patch:
+        patch.setenv("SSL_CERT_FILE", str(Path("sp.pem").absolute()))
+        server.socket = tls.wrap_socket(server.socket, server_side=True)
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        yield f"localhost:{server.server_port}"
+        server.shutdown()
+
+
+@pytest.fixture(scope="module")
+def province(mpss, merchant):
     with contextlib.ExitStack() as stack:
         host = f"{reserve_network()}.1"
         Path("tinyproxy.conf").write_text(f"Listen {host}\nPort {FIRST_PORT}\nBasicAuth mpss secret\nLogLevel Connect\n")
@@ -40,10 +70,13 @@ def province(mpss):
             "outbound.proxy.user": "mpss",
             "outbound.proxy.password": "secret",
             "outbound.proxy.partners": ["sp", "smsc"],
+            "outbound.webhook_networks": ["127.0.0.1/32", "::1/128"],
+            "outbound.webhook_exceptions": [],
             # A slow machine must not turn a burst into timeouts.
             "http.header_timeout_ms": 60_000,
         }
         province = Province(mpss, stack, settings)
+        province.sp_url = f"https://{merchant}/webhooks"
         province.add_subscribers(1)
         province.forward_proxy = forward_proxy
         province.entrances = {"direct": province.hosts[1], "haproxy": LoadBalancer(province).host, "nginx": Nginx(province).host}
@@ -64,7 +97,7 @@ def test_guesser_with_forged_headers_is_stopped_alone(province, entrance, networ
     honest = f"127.0.{network}.2"
     guesses = ({"msisdn": f"1892200{network}{turn:03}", "payment_password": "000001"} for turn in range(150))
     statuses = collections.Counter(sign_in(guesser, guess, honest) for guess in guesses)
-    # Each of three nodes judges 30 guesses, and two more a minute.
+    # Each of three nodes verifies 30 guesses, and two more a minute.
     assert statuses[422] >= 30 and statuses[429] >= 30, statuses
     expect("the other client's sign-ins", {sign_in(honest, SIGN_IN, guesser) for _ in range(6)}, {200})
 
@@ -140,12 +173,13 @@ def test_unfinished_bodies_use_up_only_their_senders_share(province):
         greedy.request_ok("POST /v1/sessions", None, SIGN_IN)
 
 
-def test_webhook_and_config_check_use_the_forward_proxy(province):
+def test_webhook_and_config_check_use_the_forward_proxy(province, merchant):
     public = province.staff.public
     session = public.request_ok("POST /v1/sessions", None, SIGN_IN)["token"]
     order = public.request_ok("POST /v1/orders", None, SIGN_IN | {"product_id": province.product, "quantity": 1, "channel": "app"})["order_id"]
     expect("the order", public.request_ok(f"GET /v1/orders/{order}", session, headers={"prefer": "wait=50"})["status"], "delivered")
-    assert f"POST {province.sp_url}" in province.forward_proxy.log.read_text()
+    assert f"CONNECT {merchant}" in province.forward_proxy.log.read_text()
     for password, is_refused in [("secret", False), ("wrong", True)]:
-        report = "".join(cli(province.mpss, f"config check --config {province.config(1)}", MPSS__OUTBOUND__PROXY__PASSWORD=password)[1:])
+        environment = {"MPSS__OUTBOX__SMS_URL": f"https://{merchant}/", "MPSS__OUTBOUND__PROXY__PASSWORD": password}
+        report = "".join(cli(province.mpss, f"config check {province.config(1)}", **environment)[1:])
         assert "outbox.sms_url" in report and ("tunnel" in report) == is_refused, report
