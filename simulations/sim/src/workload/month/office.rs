@@ -84,7 +84,10 @@ impl Office {
             self.post_vat().await?;
         }
         if let Some(theft) = self.theft.filter(|theft| theft.day == today) {
-            self.client.book(Booking::new(Movement::Payout, theft.amount, "某贸易有限公司", "货款"));
+            // Only a small debit that names no payee could be mistaken for a charge of the bank.
+            let (payee, purpose) =
+                if theft.amount <= Money::yuan(1) { ("", "") } else { ("某贸易有限公司", "货款") };
+            self.client.book(Booking::new(Movement::Payout, theft.amount, payee, purpose));
         }
         Ok(())
     }
