@@ -162,7 +162,7 @@ class Subscriber:
         return self.public.request_ok(f"GET /v1/subscribers/{self.msisdn}", self.session)["accounts"][0]["balance"]
 
     def purchase(self, product):
-        return self.credentials | {"product_id": product.id, "quantity": 1, "channel": "app"}
+        return self.credentials | {"product_id": product.id, "quantity": 1, "price": PRICE, "channel": "app"}
 
     def order(self, product, at=None, key=None, **fields):
         public = self.site.staff[at or self.home].public

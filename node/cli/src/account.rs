@@ -135,20 +135,29 @@ fn top_up(
     Ok(format!("top-up {id} has credited {amount} yuan to {account}"))
 }
 
-/// Returns the id of the product with this title, code or id in the subscriber's catalogue.
-fn product_id(channel: &OperatorClient, number: &str, name: &str) -> Result<String, Failure> {
-    if name.parse::<ProductId>().is_ok() {
-        return Ok(name.to_owned());
-    }
+/// Returns the product with this title, code or id in the subscriber's catalogue, as an order.
+fn order_of<'a>(
+    channel: &OperatorClient,
+    number: &'a str,
+    name: &'a str,
+    password: &'a str,
+) -> Result<PlaceOrderRequest<'a>, Failure> {
+    let order = PlaceOrderRequest::new(number, name, password);
     let mut matches = channel.call(&endpoints::catalogue(number))?.products;
-    matches.retain(|product| product.title == name || product.product_code == name);
-    Ok(only("product", name, matches, |product| &product.product_id)?.product_id.to_string())
+    matches.retain(|product| product.title == name || product.product_code == name || *product.product_id == *name);
+    // The node explains why it does not sell a product.
+    if matches.is_empty() && name.parse::<ProductId>().is_ok() {
+        return Ok(order);
+    }
+    let product = only("product", name, matches, |product| &product.product_id)?;
+    Ok(PlaceOrderRequest { product_id: product.product_id.into(), price: Some(product.price.into()), ..order })
 }
 
 fn buy(channel: &OperatorClient, arguments: &PurchaseArguments, printer: &mut Printer) -> Result<String, Failure> {
     let (number, quantity) = (arguments.number.to_string(), arguments.quantity);
-    let (product, password) = (product_id(channel, &number, &arguments.product)?, payment_password()?);
-    let purchase = PlaceOrderRequest { quantity, ..PlaceOrderRequest::new(&number, &product, &password) };
+    let password = payment_password()?;
+    let purchase = PlaceOrderRequest { quantity, ..order_of(channel, &number, &arguments.product, &password)? };
+    let product = &purchase.product_id;
     let (request, content) = (endpoints::place_order(&purchase), format!("buy {number} {product} {quantity}"));
     let (mut order, is_repeated) = send_once(channel, &request, arguments.request_id.as_deref(), &content, printer)?;
     printer.record("order", &order);

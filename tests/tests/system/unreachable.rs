@@ -39,6 +39,12 @@ async fn set_up(harness: Harness<'_>, name: &str) -> Fixture {
     }
 }
 
+fn national_purchase(fixture: &Fixture, key: &str) -> Job {
+    let price = yuan(PRICE);
+    let request = purchase(key, &fixture.local, &fixture.for_all, None).with_field("price", price);
+    Job { request, kind: Kind::Purchase { sp_accepts: true } }
+}
+
 fn only_node(harness: Harness<'_>, province: &str) -> std::sync::Arc<Node> {
     harness.cluster.nodes_of(province).remove(0)
 }
@@ -121,11 +127,7 @@ fn home_province_outage_loses_no_money() {
                 .is_success()
         );
         assert!(
-            harness
-                .buy("44", "gone-national", &fixture.local, &fixture.for_all)
-                .await
-                .expect("a response")
-                .is_success()
+            harness.run("44", national_purchase(&fixture, "gone-national")).await.expect("a response").is_success()
         );
         home.process.start();
         harness.cluster.ready(&home).await;
@@ -156,13 +158,12 @@ fn provinces_work_without_national_platform() {
             shown["products"].as_array().expect("products").iter().map(|row| &row["product_id"]).collect();
         assert!(ids.contains(&&json!(fixture.for_locals)), "{shown}");
         // A national purchase gets a retryable error and has no effect.
-        let request = purchase("alone-national", &fixture.local, &fixture.for_all, None);
+        let job = national_purchase(&fixture, "alone-national");
         let url = harness.cluster.urls("44").remove(0);
-        let refused = harness.client.send_once(&url, &request).await.expect("a response");
+        let refused = harness.client.send_once(&url, &job.request).await.expect("a response");
         assert_eq!((refused.status, refused.header("retry-after").is_some()), (503, true), "{}", refused.body);
         national.process.start();
         harness.cluster.ready(&national).await;
-        let job = Job { request, kind: Kind::Purchase { sp_accepts: true } };
         assert!(harness.run("44", job).await.expect("a response").is_success());
         reconcile::check(harness).await;
     });

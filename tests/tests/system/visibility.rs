@@ -107,7 +107,7 @@ async fn every_order(harness: Harness<'_>, table: &Table) {
                         harness.client.call(&ismp, &travel).await.expect("the ISMP moves the phone");
                     }
                     let key = format!("v-{requests}");
-                    let request = purchase(&key, buyer, &product.id, text);
+                    let request = purchase(&key, buyer, &product.id, text).with_field("price", "0.01");
                     let response =
                         harness.client.send_within(&[node.url()], &request, TIMEOUT).await.map_err(String::from);
                     let expected = hidden(product, home, location);

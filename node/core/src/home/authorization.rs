@@ -30,8 +30,8 @@ fn invalid() -> RequestError {
 pub struct AgreedPayment {
     /// The account to debit.
     pub account: AccountSelector,
-    /// The total in fen, if the buyer has stated it.
-    pub amount: Option<Money>,
+    /// The total in fen.
+    pub amount: Money,
     /// Whether it pays a bill. A paid bill allows further ones without a password, so the seller must not choose this.
     pub is_bill: bool,
 }
@@ -62,7 +62,7 @@ impl Home {
         let terms = Authorization {
             msisdn,
             serving,
-            amount_max: agreed.amount.unwrap_or(Money::REQUEST_MAX),
+            amount_max: agreed.amount,
             purpose: purpose(agreed.account, agreed.is_bill),
             purchase: digest(&format!("mpss-authorized-purchase {msisdn} {serving} {key}")),
             expires_ms: context.env.clock.real_ms() + VALID_MS,

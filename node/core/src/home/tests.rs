@@ -226,7 +226,7 @@ async fn home_province_follows_the_active_number_plan() {
 async fn authorization_allows_one_payment_of_its_amount_to_its_province() {
     let node = TestNode::start().await;
     let account = node.open(local(1), Money::yuan(100)).await;
-    let agreed = AgreedPayment { account: AccountSelector::Default, amount: Some(Money::yuan(2)), is_bill: false };
+    let agreed = AgreedPayment { account: AccountSelector::Default, amount: Money::yuan(2), is_bill: false };
     let authorize = async |digits: &str, serving| {
         node.home.authorize(7, local(1), &password(digits), serving, agreed).await.unwrap()
     };

@@ -137,7 +137,7 @@ impl SelfService {
         let authorization = match order.proof {
             PayerProof::Password(password) => {
                 let account = order.kind.map_or(AccountSelector::Default, AccountSelector::Kind);
-                let agreed = AgreedPayment { account, amount: Some(order.amount), is_bill: false };
+                let agreed = AgreedPayment { account, amount: order.amount, is_bill: false };
                 self.home.authorize(key, order.msisdn, &password, serving, agreed).await?
             }
             PayerProof::Authorization(text) => text,

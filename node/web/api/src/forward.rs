@@ -43,8 +43,8 @@ pub struct ForwardedPurchase {
     pub msisdn: Msisdn,
     /// The request's password, if it has one.
     pub proof: Option<PayerProof>,
-    /// The payment.
-    pub agreed: AgreedPayment,
+    /// The payment, if the request states its amount.
+    pub agreed: Option<AgreedPayment>,
 }
 
 impl ApiRequest {
@@ -60,7 +60,8 @@ impl ApiParts {
     /// Forwards a purchase to the seller's province. The buyer's home province replaces the password by an authorization.
     ///
     /// # Errors
-    /// Those of [`Self::send_to_province`]; also if this province has no quorum.
+    /// Those of [`Self::send_to_province`]; also if this province has no quorum, and
+    /// [`ErrorCode::MissingField`] if the seller could choose the amount.
     pub async fn send_purchase(
         &self,
         call: &ApiRequest,
@@ -74,12 +75,15 @@ impl ApiParts {
         if let Some(PayerProof::Password(password)) = purchase.proof
             && self.remote_home(purchase.msisdn)?.is_none()
         {
+            let agreed = purchase.agreed.ok_or_else(|| {
+                let detail = "required for a national product or another province's; send the price from the catalogue";
+                Problem::field(ErrorCode::MissingField, "price", detail)
+            })?;
             let mut body: serde_json::Map<String, serde_json::Value> = call.json()?;
             body.insert("payment_password".to_owned(), WITHHELD_PASSWORD.into());
             peer_call.body = serde_json::Value::from(body).to_string().into();
             let key = call.request_id(call.key()?, &()).key;
-            let authorization =
-                self.serving.home().authorize(key, purchase.msisdn, &password, to, purchase.agreed).await?;
+            let authorization = self.serving.home().authorize(key, purchase.msisdn, &password, to, agreed).await?;
             peer_call.headers.push((FORWARDED_AUTHORIZATION_HEADER.to_owned(), authorization));
         }
         self.send(call, to, peer_call).await

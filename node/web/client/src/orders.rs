@@ -25,8 +25,9 @@ pub struct PlaceOrderRequest<'a> {
     /// Quantity.
     #[schema(minimum = 1, maximum = 1000, example = 1)]
     pub quantity: u32,
-    /// The unit price that the buyer has seen, in yuan. The home province authorizes no more than this. An order with a
-    /// password, and without a bill, is refused with `price_changed` at any other price.
+    /// The unit price that the buyer has seen, in yuan. An order with a password, and without a bill, is refused with
+    /// `price_changed` at any other price. The buyer's home province requires it in such an order for a national product or
+    /// another province's, and authorizes no more than this.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub price: Option<Input<Yuan>>,
     /// Id of the account to debit. Cannot be combined with `account_kind`.

@@ -320,7 +320,8 @@ impl Caller {
 
 /// Returns the request for a purchase.
 pub fn purchase(subscriber: &SimSubscriber, products: &SimProduct) -> Request<OrderResponse> {
-    let body = PlaceOrderRequest::new(&subscriber.msisdn, &products.product, PASSWORD);
+    let mut body = PlaceOrderRequest::new(&subscriber.msisdn, &products.product, PASSWORD);
+    body.price = Some(Money::fen(PRICE).to_string().into());
     let request = endpoints::place_order(&body).with_field("account_kind", "virtual");
     if products.scope != "roaming" {
         return request;

@@ -271,6 +271,7 @@ impl SubscriberWorkload {
     pub(super) fn order_body<'a>(&'a self, product: &'a SimProduct) -> PlaceOrderRequest<'a> {
         let mut order = PlaceOrderRequest::new(&self.me.msisdn, &product.product, self.password);
         order.account_kind = Some("virtual".into());
+        order.price = (product.province != self.me.home).then(|| yuan(PRICE).into());
         if product.application == Application::Shopping {
             order.recipient_name = Some("王小明".into());
             order.recipient_phone = Some(self.me.msisdn.as_str().into());

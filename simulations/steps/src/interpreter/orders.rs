@@ -37,6 +37,7 @@ impl Interpreter<'_> {
         let request: Request = endpoints::place_order(&PlaceOrderRequest {
             quantity: step.count("quantity").unwrap_or(1),
             account_kind: step.get("account").map(Into::into),
+            price: self.offers.get(step.value("product")).map(|(_, price)| price.as_str().into()),
             ..PlaceOrderRequest::new(&number, &product.id, password(step))
         })
         .cast();

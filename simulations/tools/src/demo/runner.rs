@@ -113,8 +113,9 @@ impl<'a> Purchase<'a> {
         let (bill_number, bill_amount) = self.bill.map(|(number, fen)| (number.into(), yuan(fen).into())).unzip();
         let (msisdn, quantity) = (msisdn.to_string(), self.quantity);
         let account_kind = (self.account != "default").then(|| self.account.into());
+        let price = self.bill.is_none().then(|| yuan(self.product.price).into());
         let single = PlaceOrderRequest::new(&msisdn, &self.product.id, self.password);
-        endpoints::place_order(&PlaceOrderRequest { quantity, account_kind, bill_number, bill_amount, ..single })
+        endpoints::place_order(&PlaceOrderRequest { quantity, price, account_kind, bill_number, bill_amount, ..single })
             .with_field("location", self.place().to_string())
     }
 

@@ -10,7 +10,7 @@ fn sichuan() -> ProvinceId {
 
 fn foreign_requests() -> Vec<(TestRequest, u8)> {
     let order = json!({
-        "msisdn": local(1).to_string(), "product_id": "G20260101120000000-51-00001", "quantity": 1,
+        "msisdn": local(1).to_string(), "product_id": "G20260101120000000-51-00001", "quantity": 1, "price": "1.00",
         "payment_password": TEST_PASSWORD, "channel": "app",
     });
     let mut national = order.clone();
@@ -82,6 +82,21 @@ async fn request_is_forwarded_to_owning_province_unchanged_except_for_a_password
         assert_eq!(call.header("idempotency-key"), (method != "GET").then_some("k"), "{path}");
     }
     assert_eq!(test_api.node.context.replica.read(|state| state.row_counts().orders), 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn order_without_a_price_gets_no_authorization_at_home() {
+    let api = TestApi::open().await;
+    for seller in ["51", "00"] {
+        let order = json!({
+            "msisdn": local(1).to_string(), "product_id": format!("G20260101120000000-{seller}-00001"), "quantity": 1,
+            "payment_password": TEST_PASSWORD, "channel": "app",
+        });
+        let response = api.execute(TestRequest::post("/v1/orders", "k", &order)).await;
+        response.problem(400, "missing_field");
+        assert_eq!(response.json()["field"], "price");
+    }
+    assert!(api.peers.calls().is_empty());
 }
 
 #[tokio::test(start_paused = true)]

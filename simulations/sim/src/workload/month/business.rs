@@ -158,6 +158,7 @@ impl Business {
         client.country().rails().move_phone(&me.msisdn, location);
         let quantity = (fen / PRICE).max(1);
         let order = endpoints::place_order(&PlaceOrderRequest::new(&me.msisdn, &product.product, PASSWORD))
+            .with_field("price", yuan(PRICE))
             .with_field("account_kind", account_kind)
             .with_field("quantity", quantity);
         let response = client.send(&client.request(&me.msisdn, &order)).await?;

@@ -81,6 +81,7 @@ impl Case {
         desk.country().rails().move_phone(&buyer.msisdn, location);
         let quantity = desk.random.between(2, 8);
         let request = endpoints::place_order(&PlaceOrderRequest::new(&buyer.msisdn, &product.product, PASSWORD))
+            .with_field("price", yuan(PRICE))
             .with_field("quantity", quantity);
         let response = desk.send_to(location, Caller::Subscriber(buyer), &request).await?;
         let order = response.text("order_id").parse().ok()?;

@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use futures::future::join_all;
-use mpss_client::{PlaceOrderRequest, Request, Response, endpoints};
+use mpss_client::{PlaceOrderRequest, Request, Response, endpoints, yuan};
 use mpss_domain::{BusinessDay, LogTime};
 use serde_json::json;
 
@@ -154,7 +154,8 @@ pub(super) async fn buy(nation: &Nation, purchase: Purchase<'_>) -> Option<Strin
     let Purchase { product, buyer, account, quantity } = purchase;
     let place = if product.serving.is_national() { buyer.home } else { product.serving };
     let order = PlaceOrderRequest::new(&buyer.msisdn, &product.id, PASSWORD);
-    let order = PlaceOrderRequest { quantity, account_kind: Some(account.into()), ..order };
+    let price = Some(yuan(product.price).into());
+    let order = PlaceOrderRequest { quantity, price, account_kind: Some(account.into()), ..order };
     let request = endpoints::place_order(&order).with_field("location", place.to_string());
     let (caller, urls) = (&nation.caller, nation.cluster.urls(place));
     let mut result = caller.send(&urls, &request).await;

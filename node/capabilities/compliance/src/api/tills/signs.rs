@@ -89,7 +89,7 @@ async fn pay(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let account = kind.map_or(AccountSelector::Default, AccountSelector::Kind);
     api.admit(call.source(), msisdn.number())?;
     if let Some(seller) = api.remote_province(id.province()) {
-        let agreed = AgreedPayment { account, amount: Some(amount), is_bill: false };
+        let agreed = Some(AgreedPayment { account, amount, is_bill: false });
         let purchase = ForwardedPurchase { msisdn, proof: Some(password.into()), agreed };
         return forward::into_response(Box::pin(api.send_purchase(&call, seller, purchase)).await?);
     }

@@ -101,7 +101,8 @@ fn stated_total(request: &PlaceOrderRequest<'_>) -> Result<Option<Money>, Proble
 
 pub(super) fn to_forward(request: &PlaceOrderRequest<'_>, order: PlaceOrder) -> Result<ForwardedPurchase, Problem> {
     let amount = if let OrderKind::Bill(bill) = order.kind { Some(bill.amount) } else { stated_total(request)? };
-    let agreed = AgreedPayment { account: order.account, amount, is_bill: matches!(order.kind, OrderKind::Bill(_)) };
+    let is_bill = matches!(order.kind, OrderKind::Bill(_));
+    let agreed = amount.map(|amount| AgreedPayment { account: order.account, amount, is_bill });
     Ok(ForwardedPurchase { msisdn: order.msisdn, proof: order.password, agreed })
 }
 
