@@ -124,6 +124,7 @@ alarms! {
     PublicationDrift "publication_drift" Major 10 any "省平台数据与全国不一致" "Province's shared data differs";
     PolicyDiffers "policy_differs" Minor 10 any "省策略与全国策略不一致" "Province departs from the national policy";
     PolicyAnnounced "policy_announced" Major 10 any "全国限制性策略即将生效" "Restrictive national policy announced";
+    BlocklistAnnounced "blocklist_announced" Major 10 any "全国黑名单条目即将生效" "National blocklist entries announced";
 }
 
 impl AlarmCode {

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use crate::alarms::{Alarm, AlarmCode, Severity};
 use crate::base::ids::ProvinceId;
 use crate::base::time::LogTime;
+use crate::compliance::blocklist::national;
 use crate::nation::pages::first_missing;
 use crate::nation::{Condition, ProvinceRecord};
 use crate::state::State;
@@ -74,6 +75,7 @@ impl State {
                 format!("a national policy may restrict sales from {}; see `mpss policy show`", change.active_from);
             alarms.push(Alarm::new(AlarmCode::PolicyAnnounced, format!("policy-change:{}", change.number), about, now));
         }
+        alarms.extend(national::announcement(self, now));
         alarms
     }
 }

@@ -9,6 +9,7 @@ use crate::base::policy_problem::PolicyProblem;
 use crate::base::policy_section::policy_section;
 use crate::base::policy_section::{Bounds, Declaration, Field, Scalar, Slots, policy_choice, policy_keys};
 use crate::base::policy_value::{PolicySetting, PolicyValue};
+use crate::base::time::LogTime;
 use crate::compliance::CompliancePolicy;
 use crate::fulfilment::bills::{BillLimits, BillPolicy};
 use crate::fulfilment::lottery::awards::AwardPolicy;
@@ -45,8 +46,17 @@ pub struct Policies {
 policy_section! {
     /// The publications of the national platform.
     pub struct NationPolicy {
-        /// The hours for which a published policy that may restrict sales waits here, so that staff can decline it.
+        /// The hours for which a published policy or blocklist entry that may restrict sales waits here, so that staff can decline it.
         notice_hours: u16 = 24 => 0..=720,
+        /// The most national blocklist entries for numbers and persons that apply at once on one day. Further ones wait too.
+        immediate_entries_daily: u32 = 10_000 => 0..=1_000_000,
+    }
+}
+
+impl NationPolicy {
+    /// Returns the end of a notice period that begins at `now`.
+    pub(crate) fn notice_end(&self, now: LogTime) -> LogTime {
+        now.plus_ms(u64::from(self.notice_hours) * 3_600_000)
     }
 }
 

@@ -65,7 +65,7 @@ pub(crate) fn receive(state: &mut State, list: &[PolicyPublication]) {
         active.iter().any(|old| old.key == new.key && restriction::may_restrict(&new.key, &old.value, &new.value))
     };
     let rows = Arc::make_mut(&mut state.policy_rows);
-    let after_notice = now.plus_ms(u64::from(rows.nation.notice_hours) * 3_600_000);
+    let after_notice = rows.nation.notice_end(now);
     let known = std::mem::replace(&mut rows.publications, list.clone());
     rows.scheduled.retain(|change| change.publication.is_none_or(|id| list.iter().any(|row| row.id == id)));
     for row in list.into_iter().filter(|row| known.iter().all(|old| old.id != row.id)) {

@@ -61,7 +61,7 @@ impl Runner {
                     .or(person)
                     .or_else(|| Some(BlocklistTarget::Sp(self.sp(step.get("sp")?))));
                 let entry =
-                    |target| NationalEntry { target, mode: BlocklistMode::Both, until: START.plus_ms(86_400_000) };
+                    |target| NationalEntry { target, mode: BlocklistMode::Both, until: START.plus_ms(30 * 86_400_000) };
                 self.page_of(vec![Publication::BlocklistEntry(id, target.map(entry))])
             }
         })

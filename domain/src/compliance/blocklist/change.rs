@@ -1,5 +1,7 @@
 //! The addition, removal and expiry of blocklist entries. None of them notifies the listed party.
 
+use std::cmp::Reverse;
+
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -146,6 +148,7 @@ pub(super) fn insert(state: &mut State, command: &AddBlocklistEntry, party: Part
         case,
         is_freeze: matches!(party, Party::Customer(_)),
         is_national: false,
+        notice_until: None,
         added,
         removed: None,
         parties: Vec::new(),
@@ -162,6 +165,9 @@ pub(super) fn store(state: &mut State, entry: BlocklistEntry, party: Party) {
     let rows = &mut state.compliance.blocklist;
     rows.last = number;
     rows.national_count += u32::from(entry.is_national);
+    if let Some(until) = entry.notice_until {
+        rows.announced.insert(Reverse(number), until);
+    }
     rows.entries.insert(number, entry);
     rows.attach(number, party);
     feed::publish(state, Subject::BlocklistEntry(number));
@@ -171,13 +177,13 @@ pub(super) fn store(state: &mut State, entry: BlocklistEntry, party: Party) {
 ///
 /// # Errors
 /// [`Refusal::BlocklistEntryNotFound`], [`Refusal::BlocklistEntryEnded`]; for a national entry,
-/// [`Refusal::PublishedByPlatform`] unless this province has disconnected the platform.
+/// [`Refusal::PublishedByPlatform`] unless its notice period is running or this province has disconnected the platform.
 pub(crate) fn remove_entry(state: &mut State, command: &RemoveBlocklistEntry) -> Result<Outcome, Refusal> {
     let entry = state.blocklist_entry(command.entry).ok_or(Refusal::BlocklistEntryNotFound)?;
     if entry.status(state.now) != BlocklistStatus::Active {
         return Err(Refusal::BlocklistEntryEnded);
     }
-    if entry.is_national && !state.distrusts_platform() {
+    if entry.is_national && !entry.is_in_notice(state.now) && !state.distrusts_platform() {
         return Err(Refusal::PublishedByPlatform);
     }
     let entry = BlocklistEntry { removed: Some(decision(state, &command.reason)), ..entry.clone() };
@@ -210,6 +216,7 @@ pub(super) fn end(state: &mut State, mut entry: BlocklistEntry) {
     for party in &entry.parties {
         state.compliance.blocklist.active.remove(&(*party, number));
     }
+    state.compliance.blocklist.announced.remove(&Reverse(number));
     state.compliance.blocklist.entries.insert(number, entry);
     feed::publish(state, Subject::BlocklistEntry(number));
     for msisdn in state.blocklist_numbers(target) {

@@ -10,6 +10,8 @@ pub(crate) mod hooks;
 pub(crate) mod national;
 mod queries;
 
+use std::cmp::Reverse;
+
 use serde::{Deserialize, Serialize};
 
 use crate::base::customer_code::NationalCode;
@@ -19,7 +21,7 @@ use crate::base::named_enum::named_enum;
 use crate::base::policy_problem::PolicyProblem;
 use crate::base::policy_section::policy_section;
 use crate::base::table::Table;
-use crate::base::time::LogTime;
+use crate::base::time::{BusinessDay, LogTime};
 use crate::compliance::persons::PersonKey;
 use crate::rails::funding::Card;
 
@@ -161,6 +163,9 @@ pub struct BlocklistEntry {
     pub is_freeze: bool,
     /// Whether the entry is a province's copy of one of the national platform.
     pub is_national: bool,
+    /// The end of the notice period of a national entry that has one. Until then the province can remove the entry, and
+    /// it stops only the payments of an SP to others.
+    pub notice_until: Option<LogTime>,
     /// The addition.
     pub added: BlocklistDecision,
     /// The removal before `until`.
@@ -194,6 +199,10 @@ impl BlocklistEntry {
         }
     }
 
+    fn is_in_notice(&self, at: LogTime) -> bool {
+        self.notice_until.is_some_and(|until| at < until)
+    }
+
     /// Returns `true` until the entry is removed or its expiry timer has fired.
     fn is_indexed(&self) -> bool {
         self.removed.is_none() && self.due == self.until
@@ -216,6 +225,10 @@ pub(crate) struct BlocklistRows {
     national_count: u32,
     /// The part of `copies` that the platform has not published again since its restore.
     unconfirmed: Table<u64, u64, 64>,
+    /// The end of the notice period of each active copy that has one, newest copy first.
+    announced: Table<Reverse<u64>, LogTime, 64>,
+    /// The last day on which a copy has applied without notice, and the number of such copies.
+    immediate: (BusinessDay, u32),
 }
 
 /// An entry as the national platform publishes it. Its reason stays there, because free text may name the person.

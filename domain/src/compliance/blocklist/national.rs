@@ -1,9 +1,13 @@
 //! The national blocklist. A province stores each of the platform's entries as one of its own.
 
+use std::cmp::Reverse;
+
+use crate::alarms::{Alarm, AlarmCode};
 use crate::base::ids::Msisdn;
-use crate::base::time::DAY_MS;
+use crate::base::time::{DAY_MS, LogTime};
 use crate::compliance::blocklist::{
-    BlocklistDecision, BlocklistEntry, BlocklistTarget, DAYS_MAX, NationalEntry, PER_PARTY_MAX, Party, change, queries,
+    BlocklistDecision, BlocklistEntry, BlocklistMode, BlocklistTarget, DAYS_MAX, NationalEntry, PER_PARTY_MAX, Party,
+    change, queries,
 };
 use crate::state::State;
 
@@ -34,6 +38,7 @@ pub(crate) fn receive(state: &mut State, number: u64, published: Option<National
     let Some(party) = party_here(state, target) else { return };
     // The extra day allows for the platform's clock.
     let until = until.min(state.now.plus_ms(u64::from(DAYS_MAX + 1) * DAY_MS));
+    let has_notice = mode != BlocklistMode::Alert && (matches!(party, Party::Sp(_)) || !count_immediate(state));
     let entry = BlocklistEntry {
         number: state.compliance.blocklist.last + 1,
         target,
@@ -43,6 +48,7 @@ pub(crate) fn receive(state: &mut State, number: u64, published: Option<National
         case: None,
         is_freeze: false,
         is_national: true,
+        notice_until: has_notice.then(|| state.policy_rows.nation.notice_end(state.now)),
         added: decision(state, number),
         removed: None,
         parties: Vec::new(),
@@ -50,6 +56,22 @@ pub(crate) fn receive(state: &mut State, number: u64, published: Option<National
     };
     state.compliance.blocklist.copies.insert(number, entry.number);
     change::store(state, entry, party);
+}
+
+/// Counts an entry that applies without notice. Returns `false` if today's number is used up.
+fn count_immediate(state: &mut State) -> bool {
+    let today = state.now.business_day();
+    let (day, count) = &mut state.compliance.blocklist.immediate;
+    *count = if *day == today { count.saturating_add(1) } else { 1 };
+    *day = today;
+    *count <= state.policy_rows.nation.immediate_entries_daily
+}
+
+/// Returns the alarm about entries in their notice period. It names the newest, so an acknowledgement hides no later one.
+pub(crate) fn announcement(state: &State, now: LogTime) -> Option<Alarm> {
+    let (Reverse(number), until) = state.compliance.blocklist.announced.first().filter(|(_, until)| now < **until)?;
+    let about = format!("national blocklist entries up to number {number} apply in full by {until}");
+    Some(Alarm::new(AlarmCode::BlocklistAnnounced, format!("blocklist-entry:{number}"), about, now))
 }
 
 /// Returns the party of a published target, unless it is another province's SP or exceeds what a platform can list.

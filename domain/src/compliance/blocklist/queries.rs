@@ -2,7 +2,7 @@
 
 use crate::base::customer_code::PublicCode;
 use crate::base::ids::IssuedId;
-use crate::base::ids::{AccountId, CustomerCode, Msisdn, SpId};
+use crate::base::ids::{AccountId, CustomerCode, Msisdn, ProvinceId, SpId};
 use crate::compliance::blocklist::{BlocklistEntry, BlocklistMode, BlocklistTarget, Flow, Party};
 use crate::rails::funding::FundingSource;
 use crate::staff::{Permission, Principal};
@@ -49,7 +49,10 @@ impl State {
         if rows.active.is_empty() {
             return None;
         }
-        rows.active_of(&parties_of(self, account), self.now).into_iter().find(|entry| entry.mode.blocks(flow))
+        // A disconnection of the platform stops the notice periods, because staff cannot remove a million entries in time.
+        let at = self.disconnections.get(&ProvinceId::NATIONAL).map_or(self.now, |row| row.at);
+        let blocks = |entry: &&BlocklistEntry| entry.mode.blocks(flow) && !entry.is_in_notice(at);
+        rows.active_of(&parties_of(self, account), self.now).into_iter().find(blocks)
     }
 
     /// Returns an entry that stops money from leaving or reaching an SP.
@@ -61,8 +64,10 @@ impl State {
         }
         // A compromised platform could list every SP, so its disconnection restores their sales. That needs no checker, and
         // therefore releases no money.
-        let ignores_national = flow == Flow::Credit && self.distrusts_platform();
-        let blocks = |entry: &&BlocklistEntry| entry.mode.blocks(flow) && !(entry.is_national && ignores_national);
+        let allows_sales =
+            |entry: &BlocklistEntry| entry.is_in_notice(self.now) || entry.is_national && self.distrusts_platform();
+        let blocks =
+            |entry: &&BlocklistEntry| entry.mode.blocks(flow) && !(flow == Flow::Credit && allows_sales(entry));
         rows.active_of(&[Party::Sp(sp)], self.now).into_iter().find(blocks)
     }
 

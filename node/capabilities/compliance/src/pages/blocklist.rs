@@ -48,7 +48,12 @@ fn party(entry: &BlocklistEntryResponse) -> Cell {
 }
 
 fn status(lang: Lang, entry: &BlocklistEntryResponse) -> Cell {
-    Cell::badge(entry.status.label(lang), if entry.status == BlocklistStatus::Active { Tone::Bad } else { Tone::Plain })
+    let tone = if entry.status == BlocklistStatus::Active { Tone::Bad } else { Tone::Plain };
+    let badge = Cell::badge(entry.status.label(lang), tone);
+    match entry.notice_ends_at.map(|end| china_time(end, 16)) {
+        Some(end) => badge.caption(lang.t(format!("预告期至 {end}"), format!("Notice period until {end}"))),
+        None => badge,
+    }
 }
 
 fn title(lang: Lang, entry: &BlocklistEntryResponse) -> String {

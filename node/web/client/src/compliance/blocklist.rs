@@ -109,8 +109,11 @@ pub struct BlocklistEntryResponse {
     pub case_id: Option<WorkOrderId>,
     /// The addition.
     pub added: BlocklistDecisionResponse,
-    /// Whether the entry applies in all provinces. Only the national platform can remove it.
+    /// Whether the entry applies in all provinces. A province can remove it only during its notice period.
     pub national: bool,
+    /// The end of a national entry's notice period, before which it stops no sales.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub notice_ends_at: Option<Timestamp>,
     /// The removal, if the entry was removed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub removed: Option<BlocklistDecisionResponse>,
