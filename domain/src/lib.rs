@@ -35,6 +35,7 @@ pub mod machine;
 pub mod nation;
 pub mod number_plan;
 pub mod orders;
+pub mod partners;
 pub mod policy;
 pub mod products;
 pub mod rails;

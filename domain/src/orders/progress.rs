@@ -7,7 +7,8 @@ use crate::fulfilment::{bills, pin_cards, shipping, tickets};
 use crate::orders::confirmation::CONFIRM_WITHIN_MS;
 use crate::orders::payment::{Payment, PaymentStatus};
 use crate::orders::{Order, OrderEvent, OrderStatus};
-use crate::sps::{busy, events};
+use crate::partners::admission;
+use crate::sps::events;
 use crate::state::State;
 use crate::state::effect::Effect;
 use crate::state::journal::JournalBody;
@@ -26,7 +27,7 @@ pub(crate) fn order_event(state: &mut State, order: &mut Order, event: OrderEven
     tickets::issue::update_tickets(state, order, event);
     bills::queries::update_bill(state, order, event);
     shipping::order_hooks::update_shipment(state, order, event);
-    busy::update_queue(state, order, event, before);
+    admission::update_queue(state, order, event, before);
     crate::compliance::merchants::limits::order_moved(state, order, event, before);
     events::notify::publish_order_event(state, order, event, before);
     accounting::order_moved(state, order, event);

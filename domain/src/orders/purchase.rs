@@ -65,8 +65,8 @@ use crate::orders::confirmation::StepUpSubject;
 use crate::orders::confirmation::request::{PendingDebit, Reason};
 use crate::orders::progress::TIMELINE_USUAL;
 use crate::orders::{Order, OrderEvent, OrderStatus, Purchase, PurchaseKind, confirmation, debit};
+use crate::partners::admission;
 use crate::products::{ProductRef, ProductStatus};
-use crate::sps::busy;
 use crate::state::State;
 use crate::state::effect::Effect;
 use crate::state::outcome::Outcome;
@@ -154,7 +154,7 @@ fn check_purchase(state: &State, purchase: &Purchase) -> Result<Quote, Refusal> 
     bills::queries::check_bill(state, terms, purchase.kind.bill().as_ref())?;
     shipping::steps::check_recipient(terms, purchase.kind.recipient())?;
     if !from_vault && terminal.is_none() {
-        busy::check_queue(state, terms.sp, terms.delivery_deadline_ms)?;
+        admission::check_queue(state, terms.sp, terms.delivery_deadline_ms)?;
     }
     Ok(Quote {
         product: ProductRef { id: product.id, version: product.versions.len() as u32 },

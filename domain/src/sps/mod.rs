@@ -1,9 +1,7 @@
-//! Service providers (SPs, 商户): admission, signing keys, delivery queues and event streams.
+//! Service providers (SPs, 商户): admission, signing keys and event streams.
 
 pub mod admission;
 pub(crate) mod admit;
-pub(crate) mod busy;
-pub(crate) mod delivery_queue;
 pub mod events;
 pub mod keys;
 
@@ -23,7 +21,7 @@ pub(crate) struct SpRows {
     pub(crate) events: events::SpEvents,
     pub(crate) admissions: admission::Admissions,
     /// The backlog and delivery rate of each SP.
-    pub(crate) queues: Table<SpId, delivery_queue::DeliveryQueue, 32>,
+    pub(crate) queues: Table<SpId, crate::partners::queue::PartnerQueue, 32>,
 }
 
 /// A service provider.

@@ -2,7 +2,7 @@
 
 use mpss_mutants::mutant;
 
-use super::delivery_queue::DeliveryQueue;
+use super::queue::PartnerQueue;
 use crate::base::ids::SpId;
 use crate::base::refusal::Refusal;
 use crate::orders::{Order, OrderEvent, OrderStatus, ReversalReason};
@@ -14,7 +14,7 @@ pub(crate) fn update_queue(state: &mut State, order: &Order, event: OrderEvent, 
     if was_queued == is_queued {
         return;
     }
-    let mut queue: DeliveryQueue = state.sps.queues.get(&order.sp).copied().unwrap_or_default();
+    let mut queue: PartnerQueue = state.sps.queues.get(&order.sp).copied().unwrap_or_default();
     if is_queued {
         queue.join(state.now);
     } else {

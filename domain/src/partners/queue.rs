@@ -20,7 +20,7 @@ const PROVISIONAL_RATE_AFTER_MS: u64 = 1_000;
 
 /// Length and response rate of one SP's delivery queue.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct DeliveryQueue {
+pub(crate) struct PartnerQueue {
     /// Number of orders that await the SP's response.
     waiting: u32,
     /// Start of the current measurement, in log time; zero without a backlog.
@@ -31,7 +31,7 @@ pub(crate) struct DeliveryQueue {
     per_minute: u32,
 }
 
-impl DeliveryQueue {
+impl PartnerQueue {
     /// Adds an order to the queue.
     pub(crate) fn join(&mut self, now: LogTime) {
         self.waiting += 1;
@@ -87,8 +87,8 @@ mod tests {
     use super::*;
 
     /// Returns the queue of an SP that sends `per_second` responses in one burst each second.
-    fn queue(waiting: u32, per_second: u32, seconds: u64) -> DeliveryQueue {
-        let mut queue = DeliveryQueue { waiting, since: LogTime(1), ..DeliveryQueue::default() };
+    fn queue(waiting: u32, per_second: u32, seconds: u64) -> PartnerQueue {
+        let mut queue = PartnerQueue { waiting, since: LogTime(1), ..PartnerQueue::default() };
         for second in 1..=seconds {
             (0..per_second).for_each(|_| queue.count(LogTime(1 + second * 1_000), 1));
         }
