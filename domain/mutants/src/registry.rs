@@ -78,6 +78,8 @@ mutants! {
         BillUsageNotRestored "bill-usage-not-restored",
         /// An SP receives more orders than it can deliver in time.
         SpOversold "sp-oversold",
+        /// A provider receives more debits than it can respond to in time.
+        RailOversold "rail-oversold",
         /// The value of a recharge card is credited when the card is reserved, whether or not it is then used.
         RechargeCreditedBeforeUse "recharge-credited-before-use",
         /// A repeated UPP order number is paid again.

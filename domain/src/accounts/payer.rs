@@ -16,6 +16,7 @@ use crate::controls::{MovementKind, Permit};
 use crate::fulfilment::bills::{BillCustomer, BillPayer, allowance};
 use crate::fulfilment::payment_codes::{PaymentCode, present};
 use crate::ledger::LedgerAccount;
+use crate::partners::admission;
 use crate::state::State;
 
 /// The payer's authorisation of a payment, which determines the limits that apply.
@@ -82,7 +83,7 @@ pub(crate) struct Debit {
 /// Checks that the subscriber may pay `amount` from the selected account.
 ///
 /// # Errors
-/// Steps 7 to 11 of the list in [`crate::orders::purchase`]. After [`Refusal::SmsCodeNeeded`] every other check has
+/// Steps 7 to 11 of the list in [`crate::orders::purchase`], then [`Refusal::RailBusy`]. After [`Refusal::SmsCodeNeeded`] those steps have
 /// passed, and the caller requests a confirmation.
 pub(crate) fn check_payer(
     state: &mut State,
@@ -160,6 +161,7 @@ pub(crate) fn check_payer(
         attempts::check(state, msisdn, Attempt::FreeOrder, 1)?;
         return Ok(Payer { rail: None, ..payer });
     }
+    rail.map_or(Ok(()), |rail| admission::check_rail(state, rail))?;
     Ok(payer)
 }
 

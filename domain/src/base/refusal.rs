@@ -1029,6 +1029,14 @@ refusals! {
     /// Too much of a withdrawal came from recharge cards and transfers.
     WithdrawalLimitExceeded = 14815 "withdrawal_limit_exceeded" never "充值卡及转账所得的款项已超过30天自助提现限额，请减少金额或联系客服办理"
         "The 30-day limit for money from recharge cards and transfers would be exceeded. Withdraw less, or ask customer service.";
+
+    /// The provider could not respond within `accounts.payment_timeout_ms`; no request was sent. The refusal is stored,
+    /// so that a serving province can decline its order without a reversal.
+    RailBusy = 14901 "rail_busy" retry "支付渠道繁忙，未扣款，请换用其他账户或稍后重新发起"
+        "The payment provider has more requests than it can handle in time. Nothing was debited. Use another account, or make a new request shortly.";
+    /// The buyer's home province could not respond within `accounts.payment_timeout_ms`; no order was created.
+    ProvinceBusy = 14902 "province_busy" retry "归属省平台繁忙，未扣款，请稍后再试"
+        "The buyer's home province has more payments than it can handle in time. Nothing was debited. Try again shortly.";
 }
 
 impl Refusal {
@@ -1042,6 +1050,7 @@ impl Refusal {
                 | Self::NotHome
                 | Self::UpgradeInProgress
                 | Self::SpBusy
+                | Self::ProvinceBusy
                 | Self::IdentityServiceSilent
         )
     }

@@ -27,7 +27,7 @@ pub(crate) fn order_event(state: &mut State, order: &mut Order, event: OrderEven
     tickets::issue::update_tickets(state, order, event);
     bills::queries::update_bill(state, order, event);
     shipping::order_hooks::update_shipment(state, order, event);
-    admission::update_queue(state, order, event, before);
+    admission::order_moved(state, order, event, before);
     crate::compliance::merchants::limits::order_moved(state, order, event, before);
     events::notify::publish_order_event(state, order, event, before);
     accounting::order_moved(state, order, event);

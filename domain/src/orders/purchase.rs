@@ -24,7 +24,7 @@
 //!    [`Refusal::ProductNotShippable`]; with a payment code, [`Refusal::BarcodeLicenceMissing`] and
 //!    the product's kind: [`Refusal::NotPayPerUse`]; the SP's
 //!    backlog: [`Refusal::SpBusy`]; the draw of a bet: [`Refusal::DrawClosed`]; the connection to another home
-//!    province: [`Refusal::ProvinceDisconnected`]
+//!    province: [`Refusal::ProvinceDisconnected`], and its backlog: [`Refusal::ProvinceBusy`]
 //!
 //! The home province then runs [`payer::check_payer`], for local and remote orders alike. With a payment code,
 //! [`payment_codes::present::check_code`] replaces step 7. Up to that step, a number without an account gets the same
@@ -154,7 +154,7 @@ fn check_purchase(state: &State, purchase: &Purchase) -> Result<Quote, Refusal> 
     bills::queries::check_bill(state, terms, purchase.kind.bill().as_ref())?;
     shipping::steps::check_recipient(terms, purchase.kind.recipient())?;
     if !from_vault && terminal.is_none() {
-        admission::check_queue(state, terms.sp, terms.delivery_deadline_ms)?;
+        admission::check_sp(state, terms.sp, terms.delivery_deadline_ms)?;
     }
     Ok(Quote {
         product: ProductRef { id: product.id, version: product.versions.len() as u32 },
@@ -251,6 +251,7 @@ fn place_remote(state: &mut State, purchase: &Purchase, quote: &Quote) -> Result
         amount: quote.amount,
     }
     .check(state)?;
+    admission::check_province(state, purchase.home)?;
 
     // All checks have passed; nothing below may fail.
     let mut order = new_order(state, purchase, quote);

@@ -254,6 +254,12 @@ impl Call {
         self.rail.has_accounts() && self.account.bits() != 0
     }
 
+    /// Returns `true` for a hold or a debit that a subscriber waits for.
+    #[must_use]
+    pub const fn is_awaited(&self) -> bool {
+        self.step.is_authorization() && !self.subject.is_corporate()
+    }
+
     /// Returns the subscriber's number, or `None` if the field `msisdn` is a placeholder.
     #[must_use]
     pub fn subscriber(&self) -> Option<Msisdn> {

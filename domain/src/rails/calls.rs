@@ -8,6 +8,7 @@ use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
 use crate::controls::Permit;
+use crate::partners::admission;
 use crate::rails::call::{Call, CallKeys, CallStep, OriginalCall, Phase, Subject};
 use crate::rails::funding::{Card, FundingSource, Link, RailPayment};
 use crate::rails::{QueryMode, corporate_calls};
@@ -177,6 +178,7 @@ pub(crate) fn add_call(
         make_ready(state, &mut call);
     }
     record_call(state, &call);
+    admission::call_moved(state, &call, Phase::Queued);
     if call.has_link() {
         if step.is_authorization() {
             permit.assert_may_debit(account);
@@ -228,7 +230,9 @@ fn record_call(state: &mut State, call: &Call) {
 /// Runs `change` on a copy of the call, so that it can also mutate `state`, then journals and stores the copy.
 pub(crate) fn change_call<R>(state: &mut State, id: CallId, change: impl FnOnce(&mut State, &mut Call) -> R) -> R {
     let mut call = state.rails.calls.get(&id).expect("the caller has found the call").clone();
+    let before = call.phase;
     let result = change(state, &mut call);
+    admission::call_moved(state, &call, before);
     record_call(state, &call);
     *state.rails.calls.get_mut(&id).expect("just found") = call;
     result

@@ -20,6 +20,7 @@ use crate::base::ids::{CallId, RailName};
 use crate::base::refusal::Refusal;
 use crate::controls::step::{MovementRequest, Party};
 use crate::controls::{MovementKind, Permit};
+use crate::partners::admission;
 use crate::rails::call::{Call, CallReport, CallResult, CallStep, Phase, Subject};
 use crate::rails::subjects::{self, CallOutcome};
 use crate::rails::{self, QueryMode, abandon};
@@ -57,6 +58,7 @@ pub(crate) fn begin_calls(state: &mut State, BeginCalls { calls: ids }: &BeginCa
             {
                 withhold(state, id)
             }
+            Phase::Ready if admission::is_too_late(state, call) => fail_unsent(state, id),
             Phase::Ready => send_first(state, id),
             Phase::Unknown if call.step.is_authorization() => rails::calls::change_call(state, id, query),
             // Do not resend after the deadline: reconciliation searches only the files up to that day.
@@ -229,11 +231,7 @@ pub(crate) fn record_result(state: &mut State, id: CallId, response: &CallResult
             rails::calls::next_call(state, id);
         }
         // Conclusive only for the first attempt; on a retry, an earlier attempt may have arrived.
-        (Phase::Sent, CallResult::NotSent) if is_authorization && sent == 1 => {
-            rails::calls::finish_call(state, id, Phase::NotDone, "");
-            subjects::on_call_final(state, id, CallOutcome::Failed);
-            rails::calls::next_call(state, id);
-        }
+        (Phase::Sent, CallResult::NotSent) if is_authorization && sent == 1 => fail_unsent(state, id),
 
         (Phase::Sent, CallResult::NoResponse) if is_authorization && mutant_declines(state, id) => {}
         (Phase::Sent | Phase::Querying, CallResult::NotSent | CallResult::NoResponse) => handle_no_response(state, id),
@@ -288,6 +286,13 @@ fn handle_no_response(state: &mut State, id: CallId) {
     });
 }
 
+/// Ends a call that has not reached its provider.
+fn fail_unsent(state: &mut State, id: CallId) {
+    rails::calls::finish_call(state, id, Phase::NotDone, "");
+    subjects::on_call_final(state, id, CallOutcome::Failed);
+    rails::calls::next_call(state, id);
+}
+
 fn drop_undo_of(state: &mut State, id: CallId) {
     let subject = state.call(id).expect("the caller has found it").subject;
     let undo = state.calls_about(subject).find(|call| {
@@ -296,9 +301,7 @@ fn drop_undo_of(state: &mut State, id: CallId) {
             && call.original.as_ref().is_some_and(|original| original.call == id)
     });
     if let Some(undo) = undo.map(|call| call.id) {
-        rails::calls::finish_call(state, undo, Phase::NotDone, "");
-        subjects::on_call_final(state, undo, CallOutcome::Failed);
-        rails::calls::next_call(state, undo);
+        fail_unsent(state, undo);
     }
 }
 

@@ -20,8 +20,6 @@ pub(crate) struct SpRows {
     pub(crate) keys: keys::SpKeys,
     pub(crate) events: events::SpEvents,
     pub(crate) admissions: admission::Admissions,
-    /// The backlog and delivery rate of each SP.
-    pub(crate) queues: Table<SpId, crate::partners::queue::PartnerQueue, 32>,
 }
 
 /// A service provider.

@@ -29,6 +29,7 @@ use crate::base::ids::{
     AccountId, EffectId, IssuedId, Msisdn, OrderId, PaymentId, ProductId, ProvinceId, SpId, TransferId,
 };
 use crate::base::refusal::Refusal;
+use crate::base::table::Table;
 use crate::base::time::LogTime;
 use crate::base::version::StateVersion;
 use crate::cold::ColdRows;
@@ -48,6 +49,8 @@ use crate::number_plan::visibility::visible;
 use crate::number_plan::{NumberPlan, NumberPlanRows};
 use crate::orders::payment::Payment;
 use crate::orders::{Order, OrderRows};
+use crate::partners::Partner;
+use crate::partners::queue::PartnerQueue;
 use crate::policy::PolicyRows;
 use crate::products::{Product, ProductRows, ProductStatus, Terms};
 use crate::rails::RailRows;
@@ -106,6 +109,7 @@ pub struct State {
     pub(crate) number_plan: NumberPlanRows,
     pub(crate) accounts: AccountRows,
     pub(crate) sps: SpRows,
+    pub(crate) partner_queues: Table<Partner, PartnerQueue, 32>,
     pub(crate) products: ProductRows,
     pub(crate) nation: NationRows,
     pub(crate) orders: OrderRows,
@@ -172,6 +176,7 @@ impl State {
             number_plan: NumberPlanRows::default(),
             accounts: AccountRows::default(),
             sps: SpRows::default(),
+            partner_queues: Table::default(),
             products: ProductRows::default(),
             nation: NationRows::default(),
             orders: OrderRows::default(),

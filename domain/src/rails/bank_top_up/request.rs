@@ -15,6 +15,7 @@ use crate::controls::step::{MovementRequest, Party};
 use crate::controls::{MovementKind, Permit};
 use crate::ledger::LedgerAccount;
 use crate::number_plan::home_check;
+use crate::partners::admission;
 use crate::rails::bank_top_up::{BankTopUp, BankTopUpStatus, TopUpByBank};
 use crate::rails::call::{Call, CallStep, Phase, Subject};
 use crate::rails::{self, payment_calls};
@@ -54,6 +55,7 @@ pub(crate) fn top_up_by_bank(state: &mut State, command: &TopUpByBank) -> Result
         amount,
     }
     .check(state)?;
+    admission::check_rail(state, rail)?;
     let today = state.now.business_day();
     let bank = bank.id;
 

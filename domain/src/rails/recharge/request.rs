@@ -16,6 +16,7 @@ use crate::controls::step::{MovementRequest, Party};
 use crate::controls::{MovementKind, Permit};
 use crate::ledger::LedgerAccount;
 use crate::number_plan::home_check;
+use crate::partners::admission;
 use crate::rails::call::{Call, CallStep, Phase, Subject};
 use crate::rails::recharge::{PIN_FAILURES_MAX, Recharge, RechargeCard, RechargeStatus};
 use crate::sms::templates::SmsContent;
@@ -87,6 +88,7 @@ pub(crate) fn top_up_by_card(
     if by_owner && !movement::fits_balance_limit(state, id, Money::fen(1)) {
         return Err(Refusal::BalanceLimitExceeded);
     }
+    admission::check_rail(state, RAIL)?;
 
     // All checks have passed; nothing below may fail.
     let top_up: TopUpId = state.ids.issue(state.now, state.province);

@@ -38,7 +38,7 @@ pub(crate) struct Declined {
 
 /// Records a purchase that was refused without an order, unless the node repeats it by itself.
 pub(crate) fn purchase_refused(state: &mut State, purchase: &Purchase, refusal: Refusal) {
-    if refusal.is_transient() && refusal != Refusal::SpBusy {
+    if refusal.is_transient() && !matches!(refusal, Refusal::SpBusy | Refusal::ProvinceBusy) {
         return;
     }
     let (product, bill) = (state.product(purchase.product), purchase.kind.bill());

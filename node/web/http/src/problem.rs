@@ -161,7 +161,7 @@ impl Problem {
             order: None,
             pending_approval: None,
             position: None,
-            retry_after_s: (refusal == Refusal::SpBusy).then_some(RETRY_AFTER_S),
+            retry_after_s: matches!(refusal, Refusal::SpBusy | Refusal::ProvinceBusy).then_some(RETRY_AFTER_S),
             replayed: false,
         }
     }

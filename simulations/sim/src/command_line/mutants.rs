@@ -76,6 +76,7 @@ pub(super) fn scenario_of(mutant: &str) -> &'static str {
         "spending-limit-per-number" | "risk-hit-raised-twice" => "compliance",
         "journal-index-not-rebuilt" => "lost-index",
         "sp-oversold" => "rush",
+        "rail-oversold" => "slow-bank",
         "code-pays-twice" | "replacement-card-used" => "all-parties",
         _ => DEFAULT_SCENARIO,
     }

@@ -57,6 +57,7 @@ mod money;
 pub(crate) mod month;
 mod one_debit;
 mod payment_codes;
+mod rail_work;
 mod rails;
 mod recharges;
 mod registry;

@@ -5,8 +5,8 @@ use super::{
     Property, accounting, acknowledged, after_commit, agreement, attacks, awards, balance_reads, bill_payers, bills,
     card_buyers, clearing, cold_rows, compliance, corporate, debits_at_home, delegation, deliveries, dispute_progress,
     dispute_refunds, durability, finality, forgeries, group, idempotency, late_debits, limits, log_ids, log_time,
-    milestones, money, month, one_debit, payment_codes, rails, recharges, replay, reversals, sms, sp_work, stock,
-    storage, takeovers, ticket_checks, upp, used_products, versions, visibility,
+    milestones, money, month, one_debit, payment_codes, rail_work, rails, recharges, replay, reversals, sms, sp_work,
+    stock, storage, takeovers, ticket_checks, upp, used_products, versions, visibility,
 };
 use crate::country::Country;
 use crate::tally::Tally;
@@ -78,6 +78,7 @@ pub(crate) fn all_properties(tally: &Tally, twins: &Shadows) -> Vec<Box<dyn Prop
         Box::<awards::Awards>::default(),
         Box::<deliveries::Deliveries>::default(),
         Box::<sp_work::SpWork>::default(),
+        Box::<rail_work::RailWork>::default(),
         Box::<acknowledged::AcknowledgedChanges>::default(),
         Box::<balance_reads::BalanceReads>::default(),
         Box::<group::Group>::default(),

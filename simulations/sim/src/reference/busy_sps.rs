@@ -1,7 +1,7 @@
-//! Admission control for overloaded SPs (source §6.3.1). The model does not estimate throughput; it only requires
+//! Admission control for overloaded SPs and provinces (source §6.3.1). The model does not estimate throughput; it only requires
 //! that no order is refused while few are waiting.
 
-use mpss_domain::{Command, OrderStatus, ProductId};
+use mpss_domain::{Command, OrderStatus, Refusal};
 
 use super::Reference;
 
@@ -9,19 +9,15 @@ use super::Reference;
 const ALWAYS_ADMITTED: usize = 64;
 
 impl Reference {
-    /// Returns `true` if a purchase may be refused with `sp_busy`.
-    pub(super) fn may_be_busy(&self, command: &Command) -> bool {
-        let Some(sp) = bought(command).and_then(|product| self.terms_of(product)).map(|terms| terms.sp) else {
-            return false;
-        };
-        let waits = self.waiting.iter().map(|order| &self.orders[order]).filter(|order| order.sp == sp);
-        waits.filter(|order| order.status() == OrderStatus::Delivering).count() >= ALWAYS_ADMITTED
-    }
-}
-
-fn bought(command: &Command) -> Option<ProductId> {
-    match command {
-        Command::PlaceOrder(purchase) => Some(purchase.product),
-        _ => None,
+    /// Returns `true` if `refusal` reports a busy partner, and enough orders wait for that partner.
+    pub(super) fn may_be_busy(&self, command: &Command, refusal: Refusal) -> bool {
+        let Command::PlaceOrder(purchase) = command else { return false };
+        let sp = self.terms_of(purchase.product).map(|terms| terms.sp);
+        let waiting = self.waiting.iter().map(|order| &self.orders[order]).filter(|order| match refusal {
+            Refusal::SpBusy => order.status() == OrderStatus::Delivering && Some(order.sp) == sp,
+            Refusal::ProvinceBusy => order.status() == OrderStatus::Paying && order.home == purchase.home,
+            _ => false,
+        });
+        waiting.count() >= ALWAYS_ADMITTED
     }
 }

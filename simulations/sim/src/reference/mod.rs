@@ -245,8 +245,10 @@ impl Reference {
         if found.outcome == Outcome::CredentialEnded && matches!(command.origin, mpss_domain::Origin::Credential(_)) {
             return now(Outcome::CredentialEnded, self.index);
         }
-        if found.outcome == Outcome::Refused(Refusal::SpBusy) && self.may_be_busy(&command.command) {
-            return now(Outcome::Refused(Refusal::SpBusy), self.index);
+        if let Outcome::Refused(refusal) = found.outcome
+            && self.may_be_busy(&command.command, refusal)
+        {
+            return now(Outcome::Refused(refusal), self.index);
         }
         if let (Command::PostPositions(positions), Outcome::Done) = (&command.command, &found.outcome) {
             self.follow_positions(positions.day);
@@ -476,7 +478,8 @@ fn equal(expected: &JournalRecord, found: &JournalRecord) -> bool {
 
 /// Returns `true` for transient refusals, which are not stored because a retry may succeed at once.
 fn is_transient(refusal: Refusal) -> bool {
-    [Refusal::PasswordChanged, Refusal::NotHome, Refusal::UpgradeInProgress, Refusal::SpBusy].contains(&refusal)
+    [Refusal::PasswordChanged, Refusal::NotHome, Refusal::UpgradeInProgress, Refusal::SpBusy, Refusal::ProvinceBusy]
+        .contains(&refusal)
 }
 
 fn quoted(command: &Command) -> String {

@@ -32,6 +32,7 @@ pub const NAMED: &[(&str, &str)] = &[
     ("cold-rows", include_str!("../../../scenarios/cold-rows.toml")),
     ("one-wrong-machine", include_str!("../../../scenarios/one-wrong-machine.toml")),
     ("rush", include_str!("../../../scenarios/rush.toml")),
+    ("slow-bank", include_str!("../../../scenarios/slow-bank.toml")),
     ("hot-sp", include_str!("../../../scenarios/hot-sp.toml")),
     ("interrupted-replacement", include_str!("../../../scenarios/interrupted-replacement.toml")),
     ("lying-province", include_str!("../../../scenarios/lying-province.toml")),

@@ -19,7 +19,7 @@ use crate::world::SeededRandom;
 /// A payment password that no victim has.
 pub(super) const WRONG_PASSWORD: &str = "135792";
 /// Error codes that depend on the moment of a request rather than on its content.
-const TRANSIENT: [&str; 4] = ["not_home", "password_changed", "sp_busy", "upgrade_in_progress"];
+const TRANSIENT: [&str; 5] = ["not_home", "password_changed", "province_busy", "sp_busy", "upgrade_in_progress"];
 /// Maximum pause before a request, in ms. It lets faults begin and end during an attack.
 const PAUSE_MAX_MS: u64 = 300;
 /// Interval between polls, and their maximum number.

@@ -81,6 +81,7 @@ refusal_causes! {
     "sp_limit_exceeded" SP_LIMIT "这笔交易超过了该商户的单价或当日收款限额"
         "the purchase {was} above the merchant's price limit or its limit for the day";
     "out_of_stock" OTHER_PRODUCT "该商品库存不足" "the product was out of stock";
+    "province_busy" TRY_LATER "归属省平台积压的支付过多，无法按时处理" "the home province had more payments than it could handle in time";
     "sp_busy" TRY_LATER "商户积压的订单过多，无法按时发货" "the merchant had more orders than it could deliver in time";
     "draw_closed" NEXT_DRAW "本期投注已经截止" "the draw had closed";
     "not_home_subscriber" OWN_CATALOGUE "该商品只售给{seller}本地的用户" "the product is sold only to subscribers of {seller}";
@@ -161,6 +162,7 @@ refusal_causes! {
     "card_unusable" ASK_BANK "银行答复该卡已过期、已挂失或不允许此类交易"
         "the bank reported the card as expired, lost or not allowed for this payment";
     "line_not_in_service" RESTORE_LINE "该号码已停机，不能从话费扣款" "the phone line {was} out of service and could not be charged";
+    "rail_busy" TRY_LATER "{provider}积压的扣款过多，无法按时处理" "{provider} had too many debits to handle in time";
     "rail_unavailable" PROVIDER_DOWN "{provider}暂时无法受理扣款" "{provider} {was} unavailable";
 
     // The platform
