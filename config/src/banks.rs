@@ -113,7 +113,7 @@ pub(crate) fn nest(checked: &mut CheckedValues) {
             checked.rename(&key.path.replace("rails.bank_", &section), format!("{section}{}", key.path));
         }
         for key in rails::KEYS {
-            checked.put(&format!("{section}{}", key.path), "");
+            checked.put(&format!("{section}{}", key.path), if key.path.ends_with("_max") { "0" } else { "" });
         }
     }
 }

@@ -14,6 +14,7 @@ pub(crate) const KEYS: &[Key] = &[
     number("dispatch.backoff_max_ms", 1, 300_000, "ms"),
     number("dispatch.circuit_failures", 1, 10_000, "failures"),
     number("dispatch.circuit_open_ms", 1, 300_000, "ms"),
+    number("dispatch.in_flight_max", 1, 10_000, "calls"),
 ];
 
 /// Calls to other provinces.
@@ -32,6 +33,8 @@ pub struct DispatchSettings {
     pub circuit_failures: u32,
     /// Time for which an open circuit breaker rejects calls before it allows a probe, in ms.
     pub circuit_open_ms: u64,
+    /// Maximum number of background calls of one kind, such as status queries, that await a response of one province.
+    pub in_flight_max: usize,
 }
 
 impl DispatchSettings {

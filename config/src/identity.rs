@@ -5,8 +5,11 @@ use serde::Deserialize;
 use crate::check::{CheckedValues, number};
 use crate::key::{Key, Kind};
 
-pub(crate) const KEYS: &[Key] =
-    &[Key { path: "identity.url", kind: Kind::UrlOrEmpty }, number("identity.timeout_ms", 10, 60_000, "ms")];
+pub(crate) const KEYS: &[Key] = &[
+    Key { path: "identity.url", kind: Kind::UrlOrEmpty },
+    number("identity.timeout_ms", 10, 60_000, "ms"),
+    number("identity.in_flight_max", 1, 10_000, "calls"),
+];
 
 /// The identity service.
 #[derive(Debug, Clone, Deserialize)]
@@ -16,6 +19,8 @@ pub struct IdentitySettings {
     pub url: String,
     /// Time to wait for its response, in ms.
     pub timeout_ms: u64,
+    /// Maximum number of checks that await a response at one node. Further ones are refused at once.
+    pub in_flight_max: usize,
 }
 
 /// Checks that `vault.key` is set, which protects names and ID numbers.

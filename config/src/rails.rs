@@ -8,6 +8,7 @@ use crate::key::{Key, Kind};
 pub(crate) const KEYS: &[Key] = &[
     Key { path: "rails.ismp_url", kind: Kind::UrlOrEmpty },
     Key { path: "rails.ismp_inbound_key", kind: Kind::LongKeyOrEmpty },
+    number("rails.ismp_in_flight_max", 1, 10_000, "calls"),
 ];
 
 /// Declares the settings that every bank has.
@@ -53,6 +54,8 @@ pub struct RailSettings {
     pub ismp_url: String,
     /// HMAC key of the ISMP's line events: 32 bytes as 64 hex digits; empty to reject them.
     pub ismp_inbound_key: String,
+    /// Maximum number of payment calls that await a response of the ISMP.
+    pub ismp_in_flight_max: usize,
     /// `[tls://]host:port` of the bank's front-end or the card switch; empty for none.
     pub bank_address: String,
     /// Acquiring institution code (field 32).

@@ -2,10 +2,11 @@
 
 use serde::Deserialize;
 
-use crate::check::CheckedValues;
+use crate::check::{CheckedValues, number};
 use crate::key::{Key, Kind};
 
-pub(crate) const KEYS: &[Key] = &[Key { path: "recharge.url", kind: Kind::UrlOrEmpty }];
+pub(crate) const KEYS: &[Key] =
+    &[Key { path: "recharge.url", kind: Kind::UrlOrEmpty }, number("recharge.in_flight_max", 1, 10_000, "calls")];
 
 /// The recharge platform.
 #[derive(Debug, Clone, Deserialize)]
@@ -13,6 +14,8 @@ pub(crate) const KEYS: &[Key] = &[Key { path: "recharge.url", kind: Kind::UrlOrE
 pub struct RechargeSettings {
     /// Base URL of the platform that verifies and redeems recharge cards; empty to disable top-ups by card.
     pub url: String,
+    /// Maximum number of calls that await a response.
+    pub in_flight_max: usize,
 }
 
 /// Checks that `vault.key` is set, which encrypts a PIN until it is sent to the platform.

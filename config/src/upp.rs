@@ -3,13 +3,14 @@
 use serde::Deserialize;
 use zeroize::Zeroizing;
 
-use crate::check::CheckedValues;
+use crate::check::{CheckedValues, number};
 use crate::key::{Key, Kind};
 
 pub(crate) const KEYS: &[Key] = &[
     Key { path: "upp.inbound_key", kind: Kind::LongKeyOrEmpty },
     Key { path: "upp.webhook_url", kind: Kind::UrlOrEmpty },
     Key { path: "upp.account_url", kind: Kind::UrlOrEmpty },
+    number("upp.in_flight_max", 1, 10_000, "calls"),
     Key { path: "upp.virtual_accounts", kind: Kind::OneOf(&["here", "upp"]) },
 ];
 
@@ -25,6 +26,8 @@ pub struct UppSettings {
     pub webhook_url: String,
     /// Base URL of the UPP's virtual accounts; empty if it holds none.
     pub account_url: String,
+    /// Maximum number of calls to those accounts that await a response.
+    pub in_flight_max: usize,
     /// Holder of newly opened virtual accounts: "here" or "upp". Existing accounts do not move.
     pub virtual_accounts: String,
 }

@@ -8,14 +8,16 @@
 //!
 //! A call is logged as sent before transmission, so that the next leader knows that it may have taken effect.
 
-use mpss_domain::command;
+use std::sync::Arc;
+
 use mpss_domain::rails::call::{CallReport, CallResult, Phase, Subject};
-use mpss_domain::{CallId, Command, EffectId, RailName, Reply, State};
+use mpss_domain::{CallId, EffectId, RailName, State};
 use mpss_gateways::rail::{CorporateAccount, RailRequest};
 use mpss_traces::{Attribute, Operation, Span, in_span};
 
+use super::call_resources::CallResources;
 use super::steps::{RetryReason, Step};
-use crate::actors::leadership::{LeadershipTerm, RecordError};
+use crate::actors::leadership::RecordError;
 use crate::actors::tasks::Task;
 use crate::context::Context;
 
@@ -24,8 +26,13 @@ impl Step<'_> {
     ///
     /// # Errors
     /// Fails if the attempt could not be recorded. The current or next leader retries.
-    pub(super) async fn call(&self, row: EffectId, id: CallId) -> Result<(), RetryReason> {
-        let begun = self.leadership.record(Command::BeginCalls(command::BeginCalls { calls: vec![id] })).await?;
+    pub(super) async fn call(&self, row: EffectId, id: CallId, rail: RailName) -> Result<(), RetryReason> {
+        // The call's timeout starts when it is marked as sent, so it must not wait after that.
+        let place = self.calls.enter_window(rail).await;
+        if self.context.replica.read(|state| state.effect(row).is_none()) {
+            return Ok(());
+        }
+        let begun = self.calls.beginnings.record(id).await?;
         let query = |state: &State| {
             // Beginning an attempt replaces the row. If it remains, the phase is that of an earlier attempt.
             if state.effect(row).is_some() {
@@ -58,7 +65,6 @@ impl Step<'_> {
         if !self.leadership.is_current() {
             return Err(RecordError::TermEnded.into());
         }
-        let rail = request.call.rail;
         let operation = if is_query { "query" } else { request.call.step.name() };
         let span = Span::child(Operation::RailCall(rail, operation));
         let response = match self.context.rails.of(rail) {
@@ -66,6 +72,7 @@ impl Step<'_> {
             Some(gateway) => in_span(span.as_ref(), gateway.send(&request)).await,
             None => CallResult::NotSent,
         };
+        drop(place);
         tracing::debug!(call = %id, step = request.call.step.name(), ?response, "received the response to a call");
         let result = match &response {
             CallResult::Approved { .. } | CallResult::CardValue { .. } | CallResult::Settled { .. } => "approved",
@@ -81,28 +88,23 @@ impl Step<'_> {
         }
         metrics::counter!("mpss_calls_total", "rail" => rail.to_string(), "operation" => operation, "result" => result)
             .increment(1);
-        record_result(self.leadership, CallReport { call: id, result: response }).await?;
+        self.calls.results.record(CallReport { call: id, result: response }).await?;
         Ok(())
     }
 }
 
-/// Records the response to a call.
-async fn record_result(leadership: &LeadershipTerm, response: CallReport) -> Result<Reply, RecordError> {
-    leadership.record(Command::RecordCalls(command::RecordCalls { results: vec![response] })).await
-}
-
 /// Spawns tasks that record responses to calls that were already abandoned. Such responses do not revive the call.
-pub(super) fn record_late_responses(context: &Context, leadership: &LeadershipTerm) -> Vec<Task> {
+pub(super) fn record_late_responses(context: &Context, calls: &Arc<CallResources>) -> Vec<Task> {
     // The two rails of a bank share one gateway.
     let named = context.rails.named_banks.keys().copied().map(RailName::NamedBankRealTime);
     let rails = [RailName::Communication, RailName::BankRealTime].into_iter().chain(named);
-    let spawn_receiver = |gateway: std::sync::Arc<dyn mpss_gateways::rail::RailGateway>| {
-        let leadership = leadership.clone();
+    let spawn_receiver = |gateway: Arc<dyn mpss_gateways::rail::RailGateway>| {
+        let calls = Arc::clone(calls);
         let work = async move {
             loop {
                 let late = gateway.late().await;
                 let call = late.call;
-                if let Err(error) = record_result(&leadership, late).await {
+                if let Err(error) = calls.results.record(late).await {
                     tracing::debug!(%call, %error, "cannot record a late response");
                 }
             }

@@ -12,6 +12,7 @@
 //! finds the row and resends with the same ids, and the other province returns its original response.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 use mpss_domain::{BankName, EffectId, EffectRow, LogTime, ProvinceId, RailName};
@@ -19,6 +20,7 @@ use mpss_mutants::{Mutant, is_planted};
 use mpss_traces::in_span;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 
+use self::call_resources::CallResources;
 use crate::actors::backoff::Backoff;
 use crate::actors::keyed_queues::KeyedQueues;
 use crate::actors::leadership::LeadershipTerm;
@@ -27,14 +29,12 @@ use crate::actors::tasks::{CompletionGuard, Task, Timer};
 use crate::actors::wakeup::Wakeup;
 use crate::context::Context;
 
+mod call_resources;
 mod calls;
 mod steps;
 
-/// Maximum concurrent steps in a lane to a province.
-const RUNNING_MAX: usize = 32;
-
-/// Maximum concurrent steps in a lane to a rail, whose external system may take a second for each.
-const RUNNING_CALLS_MAX: usize = 256;
+/// Maximum concurrent steps in a lane of webhooks.
+const RUNNING_WEBHOOKS_MAX: usize = 32;
 
 /// Maximum concurrent steps in a lane of corporate bill credits, of which 100 000 may become due together.
 const RUNNING_BILL_CREDITS_MAX: usize = 64;
@@ -43,7 +43,7 @@ const RUNNING_BILL_CREDITS_MAX: usize = 64;
 /// allows 64 open requests by default.
 const RUNNING_CORPORATE_BANK_CALLS_MAX: usize = 8;
 
-/// Maximum rows that a lane has dequeued, whether running or delayed. Postponed rows do not count.
+/// Maximum rows that a lane has dequeued, whether running or delayed, unless more may run. Postponed rows do not count.
 const DEQUEUED_MAX: usize = 512;
 
 /// Delay of a row that needs a record that the other province has lost. A copy may still be found.
@@ -65,23 +65,14 @@ enum Kind {
     BankWebhook(Option<BankName>),
     /// Webhooks to the UPP.
     UppWebhook,
-    /// A call that is due immediately.
+    /// A hold or a debit that a subscriber waits for.
+    AwaitedCall(RailName),
+    /// Any other call that is due immediately.
     Call(RailName),
     /// A call that is scheduled for later.
     CallLater(RailName),
     /// A corporate call. These come in monthly bursts, and must not delay calls that a subscriber waits for.
     CorporateCall { rail: RailName, is_later: bool },
-}
-
-impl Kind {
-    const fn running_max(self) -> usize {
-        match self {
-            Self::Resolve | Self::Confirm | Self::Forward | Self::BankWebhook(_) | Self::UppWebhook => RUNNING_MAX,
-            Self::Call(_) | Self::CallLater(_) => RUNNING_CALLS_MAX,
-            Self::CorporateCall { rail: RailName::Communication, .. } => RUNNING_BILL_CREDITS_MAX,
-            Self::CorporateCall { .. } => RUNNING_CORPORATE_BANK_CALLS_MAX,
-        }
-    }
 }
 
 /// The destination province and the kind of work.
@@ -116,6 +107,7 @@ pub(crate) struct Lane(LaneKey);
 pub(crate) struct WorkerState {
     context: Context,
     leadership: LeadershipTerm,
+    calls: Arc<CallResources>,
     wakeup: Wakeup,
     clock_wakeup: Option<Wakeup>,
     timer: Timer,
@@ -168,9 +160,11 @@ impl Actor for EffectWorker {
             max: Duration::from_millis(dispatch.backoff_max_ms),
         };
         let last_at_start = is_planted(Mutant::ReversalLostOnLeaderChange).then(|| mutant_last_effect(&context));
-        let late = calls::record_late_responses(&context, &leadership);
+        let calls = Arc::new(CallResources::start(&context, &leadership));
+        let late = calls::record_late_responses(&context, &calls);
         Ok(WorkerState {
             _late: late,
+            calls,
             last_at_start,
             context,
             leadership,
@@ -237,6 +231,18 @@ impl Actor for EffectWorker {
 }
 
 impl WorkerState {
+    /// Returns the maximum number of concurrent steps in a lane.
+    fn running_max(&self, kind: Kind) -> usize {
+        match kind {
+            Kind::Resolve | Kind::Confirm | Kind::Forward => self.context.settings.dispatch.in_flight_max,
+            Kind::BankWebhook(_) | Kind::UppWebhook => RUNNING_WEBHOOKS_MAX,
+            // A step that records its result has left the window.
+            Kind::AwaitedCall(rail) | Kind::Call(rail) | Kind::CallLater(rail) => 2 * self.calls.window_size(rail),
+            Kind::CorporateCall { rail: RailName::Communication, .. } => RUNNING_BILL_CREDITS_MAX,
+            Kind::CorporateCall { .. } => RUNNING_CORPORATE_BANK_CALLS_MAX,
+        }
+    }
+
     /// Assigns new rows to lanes and starts those that are due.
     fn read(&mut self, myself: &ActorRef<WorkerMessage>) -> Result<(), ActorProcessingErr> {
         let mut touched = BTreeSet::new();
@@ -284,13 +290,14 @@ impl WorkerState {
     /// Starts steps in a lane up to its concurrency limit.
     fn pump(&mut self, myself: &ActorRef<WorkerMessage>, key: LaneKey) {
         let now = self.context.env.clock.monotonic();
+        let running_max = self.running_max(key.1);
         loop {
             let lane = self.lanes.entry(key).or_default();
             while let Some(&(at, id)) = lane.later.first().filter(|(at, _)| *at <= now) {
                 lane.later.remove(&(at, id));
                 lane.ready.push(id);
             }
-            if lane.running.len() >= key.1.running_max() {
+            if lane.running.len() >= running_max {
                 return;
             }
             if lane.ready.is_empty() && !self.dequeue(key) {
@@ -308,7 +315,8 @@ impl WorkerState {
     /// Dequeues more rows of a lane. Returns `false` if there are none or the lane is full.
     fn dequeue(&mut self, key: LaneKey) -> bool {
         let postponed = self.lanes.get(&key).map_or(0, |lane| lane.postponed.len());
-        let capacity = (DEQUEUED_MAX + postponed).saturating_sub(self.queues.in_flight(key));
+        let capacity =
+            (DEQUEUED_MAX.max(self.running_max(key.1)) + postponed).saturating_sub(self.queues.in_flight(key));
         loop {
             let ids = self.queues.take_batch(key, capacity);
             if !ids.is_empty() {
@@ -325,8 +333,9 @@ impl WorkerState {
 
     /// Starts the ready rows. Rows that no longer exist are completed, and rows that are not due are delayed.
     fn start(&mut self, myself: &ActorRef<WorkerMessage>, key: LaneKey, now: Duration) {
+        let running_max = self.running_max(key.1);
         let lane = self.lanes.entry(key).or_default();
-        let capacity = key.1.running_max() - lane.running.len();
+        let capacity = running_max - lane.running.len();
         let ids: Vec<_> = lane.ready.drain(..capacity.min(lane.ready.len())).collect();
         let rows: Vec<(EffectId, Option<EffectRow>)> =
             self.context.replica.read(|state| ids.into_iter().map(|id| (id, state.effect(id).cloned())).collect());
@@ -350,9 +359,10 @@ impl WorkerState {
             }
             let report = CompletionGuard::new(myself.clone(), WorkerMessage::Stepped(Lane(key), id));
             let (context, leadership) = (self.context.clone(), self.leadership.clone());
+            let calls = Arc::clone(&self.calls);
             let span = crate::traces::resume_effect(&self.context, &row.effect);
             let work = async move {
-                report.send(steps::step(&context, &leadership, Lane(key), &row).await);
+                report.send(steps::step(&context, &leadership, &calls, Lane(key), &row).await);
             };
             let work = Box::pin(in_span(span.as_ref(), work));
             lane.running.insert(id, Task::start(&self.context.env, "effect step", work));

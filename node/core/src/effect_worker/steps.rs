@@ -32,6 +32,7 @@ use mpss_routing::wire::{AwardMessage, RemotePaymentStatus};
 use mpss_secrets::card_cipher::DecryptError;
 use tracing::Instrument;
 
+use super::call_resources::{BatchError, CallResources};
 use super::{Kind, Lane, LaneKey, WorkerMessage};
 use crate::actors::leadership::{LeadershipTerm, RecordError};
 use crate::context::Context;
@@ -54,6 +55,9 @@ pub(super) enum RetryReason {
     /// The response or decision could not be recorded.
     #[error(transparent)]
     NotRecorded(#[from] RecordError),
+    /// The beginning or the result of a call could not be recorded.
+    #[error(transparent)]
+    Batch(#[from] BatchError),
     /// The home province does not know the payment, but the request may still arrive.
     #[error("the home province does not know the payment yet")]
     PaymentUnknown,
@@ -85,6 +89,9 @@ pub(super) fn lane_of(state: &State, row: &EffectRow) -> Option<LaneKey> {
             Some((here, Kind::CorporateCall { rail, is_later: row.not_before > row.at }))
         }
         Effect::Call { rail, .. } if row.not_before > row.at => Some((here, Kind::CallLater(rail))),
+        Effect::Call { call, rail } if state.call(call).is_some_and(|call| call.is_awaited()) => {
+            Some((here, Kind::AwaitedCall(rail)))
+        }
         Effect::Call { rail, .. } => Some((here, Kind::Call(rail))),
         Effect::CreditTransfer { payee_home, .. } => Some((payee_home, Kind::Forward)),
         Effect::Sms { .. } | Effect::DeliveryWebhook { .. } | Effect::CancelWebhook { .. } => None,
@@ -92,9 +99,15 @@ pub(super) fn lane_of(state: &State, row: &EffectRow) -> Option<LaneKey> {
 }
 
 /// Makes one attempt of an effect, and returns the message that reports its end.
-pub(super) async fn step(context: &Context, leadership: &LeadershipTerm, lane: Lane, row: &EffectRow) -> WorkerMessage {
+pub(super) async fn step(
+    context: &Context,
+    leadership: &LeadershipTerm,
+    calls: &CallResources,
+    lane: Lane,
+    row: &EffectRow,
+) -> WorkerMessage {
     let exchange = context.dispatch.exchange(context.replica.read(|state| note_of(state, &row.effect)));
-    let driver = Step { context, leadership, exchange };
+    let driver = Step { context, leadership, calls, exchange };
     let stepped = match row.effect {
         Effect::ResolvePayment { order, home } => driver.resolve(order, home).await,
         Effect::RequestConfirmation { order, home } => driver.request_confirmation(order, home).await,
@@ -104,7 +117,7 @@ pub(super) async fn step(context: &Context, leadership: &LeadershipTerm, lane: L
         Effect::CapturePayment { order, home } => driver.capture(order, home).await,
         Effect::CreditAward { award, home } => driver.credit_award(award, home).await,
         Effect::ReportDispute { .. } | Effect::ReportChargeback { .. } => Box::pin(driver.report(row)).await,
-        Effect::Call { call, .. } => driver.call(row.id, call).await,
+        Effect::Call { call, rail } => driver.call(row.id, call, rail).await,
         Effect::NotifyBank { binding, bank_name } => driver.notify_bank(row.id, binding, bank_name).await,
         Effect::RequestBinding { binding_request, .. } => driver.send_binding_request(row.id, binding_request).await,
         Effect::NotifyUpp { payment, number, result: end } => {
@@ -146,6 +159,7 @@ pub(super) async fn step(context: &Context, leadership: &LeadershipTerm, lane: L
 pub(super) struct Step<'a> {
     pub(super) context: &'a Context,
     pub(super) leadership: &'a LeadershipTerm,
+    pub(super) calls: &'a CallResources,
     exchange: Exchange,
 }
 

@@ -98,6 +98,8 @@ pub struct ApiParts {
     pub leader: LeaderLink,
     /// Counts long-polling requests.
     pub waits: InFlight,
+    /// Counts the checks that await the identity service.
+    pub identity_checks: InFlight,
     /// Counts requests in flight, except at the operator and metrics listeners.
     pub in_flight: InFlight,
     /// The queue in which requests of clients and partners wait under load.
@@ -155,6 +157,7 @@ impl ApiState {
             serving,
             leader: LeaderLink::new(context.nodes.clone(), options.request_timeout),
             waits: InFlight::new(WAITS_MAX),
+            identity_checks: InFlight::new(context.settings.identity.in_flight_max),
             in_flight: InFlight::new(options.requests_in_flight_max).counted_in(context.alarms.requests().clone()),
             admission: Admission::of(&context),
             document,

@@ -98,6 +98,12 @@ async fn online(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult 
     };
     let mut finding = IdentityFinding::NoAnswer;
     if api.context.replica.read_linearizable(is_needed).await.map_err(RequestError::from)? {
+        let Some(_slot) = api.identity_checks.try_acquire() else {
+            let open = api.context.settings.identity.in_flight_max;
+            let detail =
+                format!("{open} checks await the identity service (identity.in_flight_max); try again shortly");
+            return Err(Problem::refused(Refusal::IdentityServiceSilent).with_detail(detail));
+        };
         let reservation = Command::BeginVerification(BeginVerification { msisdn });
         Box::pin(api.propose(CallerRequest::without_id(call.caller.clone()), reservation)).await?;
         let query = IdentityQuery {
