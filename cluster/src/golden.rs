@@ -53,7 +53,7 @@ fn id<T: IssuedId>(serial: u64) -> T {
 }
 
 fn commands() -> Vec<CommandEnvelope> {
-    let password_check = PasswordCheck { verifier_version: 3, matches: true };
+    let password_check = PasswordCheck { verifier_version: 3, matches: true, by_owner: false };
     vec![
         CommandEnvelope::internal(Command::Tick),
         CommandEnvelope::internal(Command::CompareDigest(command::CompareDigest { index: 300, digest: 1 << 100 })),

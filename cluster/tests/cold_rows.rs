@@ -86,7 +86,7 @@ async fn purchase_at(replica: &Replica) -> CommandEnvelope {
         quantity: 1,
         account: AccountSelector::Kind(AccountKind::StoredValue),
         channel: Channel::App,
-        password_check: Some(PasswordCheck { verifier_version: 1, matches: true }),
+        password_check: Some(PasswordCheck { verifier_version: 1, matches: true, by_owner: false }),
         kind: command::PurchaseKind::Plain,
     });
     CommandEnvelope::new(Some(Request { key: 1, content: 1 }), command)

@@ -171,7 +171,7 @@ fn open_accounts(machine: &mut Machine, accounts: usize) -> Vec<AccountId> {
                 tier: Tier::Basic,
                 language: Language::Chinese,
                 verifier: PasswordVerifier { pepper: 1, salt: [7; 16], tag: [9; 32] },
-                password_check: PasswordCheck { verifier_version: 0, matches: false },
+                password_check: PasswordCheck { verifier_version: 0, matches: false, by_owner: false },
                 per_payment_limit: None,
                 daily_limit: None,
                 funding: None,
@@ -206,7 +206,7 @@ fn purchase(msisdn: Msisdn, province: ProvinceId, product: ProductId) -> Command
         quantity: 1,
         account: AccountSelector::Kind(AccountKind::StoredValue),
         channel: Channel::App,
-        password_check: Some(PasswordCheck { verifier_version: 1, matches: true }),
+        password_check: Some(PasswordCheck { verifier_version: 1, matches: true, by_owner: false }),
         kind: command::PurchaseKind::Plain,
     })
 }

@@ -28,7 +28,7 @@ use crate::{codec, framed_file};
 
 /// 2026-11-23 10:00 China time.
 const MORNING: u64 = 1_795_399_200_000;
-const RIGHT: PasswordCheck = PasswordCheck { verifier_version: 1, matches: true };
+const RIGHT: PasswordCheck = PasswordCheck { verifier_version: 1, matches: true, by_owner: false };
 const STORED_VALUE: AccountSelector = AccountSelector::Kind(AccountKind::StoredValue);
 
 /// The golden snapshot, without the zero padding after its header.

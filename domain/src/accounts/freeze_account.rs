@@ -29,7 +29,8 @@ pub struct FreezeAccount {
     pub until: Option<LogTime>,
 }
 
-/// Freezes an account, indefinitely or until a date.
+/// Freezes an account, indefinitely or until a date. An owner who is locked out can do so with any password, which
+/// therefore reveals nothing.
 ///
 /// # Errors
 /// Checks in this order: account, password, status, date.
@@ -37,8 +38,10 @@ pub(crate) fn freeze_account(
     state: &mut State,
     &FreezeAccount { account: id, password_check, until }: &FreezeAccount,
 ) -> Result<Outcome, Refusal> {
-    password_check::owner_of(state, id, password_check)?;
-    freeze(state, id, until)
+    match password_check::owner_of(state, id, password_check) {
+        Err(Refusal::PasswordLocked(_)) if password_check.by_owner => freeze(state, id, until),
+        checked => checked.and_then(|_| freeze(state, id, until)),
+    }
 }
 
 /// Freezes an existing account without checking the caller.

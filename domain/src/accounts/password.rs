@@ -32,6 +32,8 @@ pub struct PasswordCheck {
     pub verifier_version: u32,
     /// Whether the password matched that verifier.
     pub matches: bool,
+    /// Whether the sender has the subscriber's phone or session. Wrong passwords of other senders do not lock it out.
+    pub by_owner: bool,
 }
 
 /// A subscriber's verifier and the count of wrong attempts.
@@ -45,8 +47,10 @@ pub struct Credential {
     pub failures: u8,
     /// The business day that `failures` refers to.
     pub failures_day: BusinessDay,
-    /// Log time at which the lock ends; in the past if the password is not locked.
+    /// Log time at which the lock for senders without the phone or a session ends; in the past if the password is not locked.
     pub locked_until: LogTime,
+    /// Number of wrong passwords on `failures_day` from senders with the phone or a session.
+    pub owner_failures: u8,
     /// Number of times that the subscriber has signed out.
     pub sign_outs: u32,
     /// End of the restriction of payments after a reset, an unlock or a change of owner; in the past if there is none.
@@ -56,6 +60,12 @@ pub struct Credential {
 }
 
 impl Credential {
+    /// Returns the end of the lock that applies at `now` to the owner, or to any other sender.
+    #[must_use]
+    pub fn lock_end(&self, by_owner: bool, now: LogTime, failures_max: u8) -> Option<LogTime> {
+        (self.locked_until > now && (!by_owner || self.owner_failures >= failures_max)).then_some(self.locked_until)
+    }
+
     /// Returns the version of valid sessions. It increases with each password change and each sign-out.
     #[must_use]
     pub const fn session_version(&self) -> u32 {

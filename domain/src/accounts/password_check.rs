@@ -1,5 +1,8 @@
 //! Payment password lockout (source §12.1). A failed attempt is counted in the log before the caller gets a
 //! response, so parallel requests cannot bypass the attempt limit.
+//!
+//! Wrong passwords of any sender lock out strangers. Only those of the owner, who has the phone or a session, lock out
+//! the owner too.
 
 use mpss_mutants::mutant;
 use serde::{Deserialize, Serialize};
@@ -21,13 +24,16 @@ use crate::state::outcome::Outcome;
 use crate::support::recovery::guards;
 
 /// Counts a failed attempt and returns the end of the lock if this attempt triggers one.
-fn count_failure(credential: &mut Credential, now: LogTime, max: u8) -> Option<LogTime> {
+fn count_failure(credential: &mut Credential, by_owner: bool, now: LogTime, max: u8) -> Option<LogTime> {
     let today = now.business_day();
     if credential.failures_day != today {
-        (credential.failures, credential.failures_day) = (0, today);
+        credential.failures = 0;
+        credential.owner_failures = 0;
+        credential.failures_day = today;
     }
     credential.failures = credential.failures.saturating_add(1);
-    (credential.failures >= max).then(|| {
+    credential.owner_failures = credential.owner_failures.saturating_add(by_owner.into());
+    (credential.failures.max(credential.owner_failures) >= max).then(|| {
         credential.locked_until = today.next().start();
         credential.failures = 0;
         credential.locked_until
@@ -46,9 +52,7 @@ pub(crate) fn check_password(
     password_check: PasswordCheck,
 ) -> Result<(), Refusal> {
     let credential = &state.accounts.subscribers.at(subscriber).credential;
-    if credential.locked_until > state.now {
-        return Err(Refusal::PasswordLocked(credential.locked_until));
-    }
+    check_lock(state, credential, password_check.by_owner)?;
     if credential.version != password_check.verifier_version {
         return Err(Refusal::PasswordChanged);
     }
@@ -58,7 +62,7 @@ pub(crate) fn check_password(
     }
     let max = state.policy.password_failures_max;
     let credential = &mut state.accounts.subscribers.at_mut(subscriber).credential;
-    if let Some(until) = count_failure(credential, state.now, max) {
+    if let Some(until) = count_failure(credential, password_check.by_owner, state.now, max) {
         movement::record_change(state, account, AccountChange::PasswordLocked { until });
         sms::notify::notify_at(state, subscriber, SmsContent::PasswordLocked { until });
         let msisdn = state.accounts.subscribers.at(subscriber).msisdn;
@@ -99,6 +103,8 @@ pub struct CountReplay {
     pub msisdn: Msisdn,
     /// Whether the request has the password of the original one.
     pub matches: bool,
+    /// See [`PasswordCheck::by_owner`].
+    pub by_owner: bool,
 }
 
 /// Applies the comparison of a repeated request's password. A match changes nothing.
@@ -107,12 +113,12 @@ pub struct CountReplay {
 /// In this order: [`Refusal::PasswordLocked`], [`Refusal::WrongPassword`].
 pub(crate) fn count_replay(
     state: &mut State,
-    &CountReplay { msisdn, matches }: &CountReplay,
+    &CountReplay { msisdn, matches, by_owner }: &CountReplay,
 ) -> Result<Outcome, Refusal> {
-    check_unlocked(state, msisdn)?;
+    check_unlocked(state, msisdn, by_owner)?;
     if !matches {
         let verifier_version = state.subscriber(msisdn).map_or(0, |subscriber| subscriber.credential.version);
-        check_password_of(state, msisdn, PasswordCheck { verifier_version, matches })?;
+        check_password_of(state, msisdn, PasswordCheck { verifier_version, matches, by_owner })?;
     }
     Ok(Outcome::Done)
 }
@@ -126,9 +132,9 @@ pub(crate) fn check_password_of(
 ) -> Result<(), Refusal> {
     let Some(subscriber) = state.accounts.subscribers.find(&msisdn) else {
         mutant!(AccountRevealedBeforeProof, return Err(Refusal::AccountNotFound));
-        check_unlocked(state, msisdn)?;
+        check_unlocked(state, msisdn, false)?;
         attempts::count(state, msisdn, Attempt::Password);
-        if let Err(Refusal::PasswordLocked(until)) = check_unlocked(state, msisdn) {
+        if let Err(Refusal::PasswordLocked(until)) = check_unlocked(state, msisdn, false) {
             sms::notify::notify_number(state, msisdn, SmsContent::PasswordLocked { until });
         }
         return Err(Refusal::WrongPassword);
@@ -142,12 +148,17 @@ pub(crate) fn check_password_of(
 ///
 /// # Errors
 /// [`Refusal::PasswordLocked`].
-pub(crate) fn check_unlocked(state: &State, msisdn: Msisdn) -> Result<(), Refusal> {
-    match state.subscriber(msisdn).map(|subscriber| subscriber.credential.locked_until) {
-        Some(until) if until > state.now => Err(Refusal::PasswordLocked(until)),
-        Some(_) => Ok(()),
+pub(crate) fn check_unlocked(state: &State, msisdn: Msisdn, by_owner: bool) -> Result<(), Refusal> {
+    match state.subscriber(msisdn) {
+        Some(subscriber) => check_lock(state, &subscriber.credential, by_owner),
+        None if by_owner => Ok(()),
         None => attempts::check(state, msisdn, Attempt::Password, 1),
     }
+}
+
+fn check_lock(state: &State, credential: &Credential, by_owner: bool) -> Result<(), Refusal> {
+    let end = credential.lock_end(by_owner, state.now, state.policy.password_failures_max);
+    end.map_or(Ok(()), |until| Err(Refusal::PasswordLocked(until)))
 }
 
 /// Checks the password of the account's owner and returns the owner's number.

@@ -104,7 +104,7 @@ pub(crate) fn check_payer(
     let limit = state.accounts.by_id.at(account).per_payment_limit;
     match authorization {
         Authorization::Code(..) => {}
-        Authorization::Consent => password_check::check_unlocked(state, msisdn)?,
+        Authorization::Consent => password_check::check_unlocked(state, msisdn, true)?,
         Authorization::Password(password_check) | Authorization::Bill(_, Some(password_check)) => {
             password_check::check_password(state, subscriber, id, password_check)?;
         }
@@ -177,11 +177,13 @@ fn find_account(state: &State, msisdn: Msisdn, selector: AccountSelector) -> Opt
 fn refuse_without_account(state: &mut State, msisdn: Msisdn, authorization: Authorization) -> Refusal {
     let proof = match authorization {
         Authorization::Code(..) => Ok(()),
-        Authorization::Consent => password_check::check_unlocked(state, msisdn),
+        Authorization::Consent => password_check::check_unlocked(state, msisdn, true),
         Authorization::Password(check) | Authorization::Bill(_, Some(check)) => {
             password_check::check_password_of(state, msisdn, check)
         }
-        Authorization::Bill(_, None) => password_check::check_unlocked(state, msisdn).and(Err(Refusal::PasswordNeeded)),
+        Authorization::Bill(_, None) => {
+            password_check::check_unlocked(state, msisdn, true).and(Err(Refusal::PasswordNeeded))
+        }
     };
     proof.err().unwrap_or(Refusal::AccountNotFound)
 }

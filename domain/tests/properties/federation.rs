@@ -162,7 +162,7 @@ impl Federation {
             amount: row.amount,
             title: "product".into(),
             // Replaced by the home province on arrival.
-            password_check: PasswordCheck { verifier_version: 0, matches: true },
+            password_check: PasswordCheck { verifier_version: 0, matches: true, by_owner: false },
             kind: command::PaymentKind::Plain,
         };
         self.net.push((row.home, Message::Pay(Box::new(request))));
@@ -178,7 +178,7 @@ impl Federation {
             payee_home: province(payee_home),
             epoch: 0,
             amount: Money::yuan(draw.below(65) as i64 + 1),
-            password_check: PasswordCheck { verifier_version: version, matches: !draw.one_in(8) },
+            password_check: PasswordCheck { verifier_version: version, matches: !draw.one_in(8), by_owner: false },
         }));
     }
 
@@ -187,7 +187,8 @@ impl Federation {
         let world = self.world(province(home));
         let subscriber = world.state.subscriber(payer).expect("opened");
         let account = subscriber.accounts[1].expect("stored value");
-        let password_check = PasswordCheck { verifier_version: subscriber.credential.version, matches: true };
+        let password_check =
+            PasswordCheck { verifier_version: subscriber.credential.version, matches: true, by_owner: false };
         world.submit(Command::ChangeAccount(command::ChangeAccount {
             account,
             password_check,
@@ -275,7 +276,8 @@ impl Federation {
                 if let Some(draw) = draw {
                     (stale, matches) = (draw.one_in(10), !draw.one_in(10));
                 }
-                request.password_check = PasswordCheck { verifier_version: version - u32::from(stale), matches };
+                request.password_check =
+                    PasswordCheck { verifier_version: version - u32::from(stale), matches, by_owner: false };
                 let (serving, order) = (request.serving, request.order);
                 let result = response(world.submit(Command::Pay(request)));
                 self.net.push((serving, Message::PayResponse(order, result)));

@@ -228,7 +228,9 @@ fn roaming_payment_with_two_faults_returns_earlier_refusal() {
     let faults: [PaymentFault; 9] = [
         ("amount_out_of_range", |_, pay| pay.amount = Money::fen(-1)),
         ("wrong_platform_for_scope", |_, pay| pay.scope = Scope::National),
-        ("password_changed", |_, pay| pay.password_check = PasswordCheck { verifier_version: 7, matches: false }),
+        ("password_changed", |_, pay| {
+            pay.password_check = PasswordCheck { verifier_version: 7, matches: false, by_owner: false }
+        }),
         ("wrong_password", |_, pay| pay.password_check = WRONG),
         ("account_not_found", |_, pay| pay.account = AccountSelector::Kind(mpss_domain::AccountKind::Bank)),
         ("account_frozen", |world, pay| {

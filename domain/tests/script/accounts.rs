@@ -76,7 +76,9 @@ impl Runner {
         let account = self.account(step.name(0)?)?;
         let owner = self.state.account(account).map(|account| account.msisdn);
         let password_check = owner
-            .map_or(PasswordCheck { verifier_version: 0, matches: false }, |owner| self.password_check(step, owner));
+            .map_or(PasswordCheck { verifier_version: 0, matches: false, by_owner: false }, |owner| {
+                self.password_check(step, owner)
+            });
         Ok(match step.keyword {
             "change" => Command::ChangeAccount(command::ChangeAccount {
                 account,
@@ -108,10 +110,11 @@ impl Runner {
     /// Returns the result with which the HTTP layer would verify the step's password.
     pub(super) fn password_check(&self, step: &ScriptStep<'_>, msisdn: Msisdn) -> PasswordCheck {
         let version = self.state.subscriber(msisdn).map_or(0, |subscriber| subscriber.credential.version);
+        let by_owner = step.get("sender") != Some("stranger");
         match step.get("password") {
-            Some("wrong") => PasswordCheck { verifier_version: version, matches: false },
-            Some("stale") => PasswordCheck { verifier_version: version.saturating_sub(1), matches: true },
-            _ => PasswordCheck { verifier_version: version, matches: true },
+            Some("wrong") => PasswordCheck { verifier_version: version, matches: false, by_owner },
+            Some("stale") => PasswordCheck { verifier_version: version.saturating_sub(1), matches: true, by_owner },
+            _ => PasswordCheck { verifier_version: version, matches: true, by_owner },
         }
     }
 

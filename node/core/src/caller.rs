@@ -76,6 +76,9 @@ pub struct Caller {
     pub identity: CallerIdentity,
     /// The credential; [`AuthMethod::Unauthenticated`] if the identity is unverified.
     pub auth: AuthMethod,
+    /// The number whose phone or session this province has itself seen the caller use. It selects the password lockout
+    /// and the failure budget, and grants nothing.
+    pub proven_number: Option<Msisdn>,
     /// Accounting data that another province sent with its message.
     pub note: Option<Box<Note>>,
     /// For a subscriber of another province, the numbers that the home province reports.
@@ -94,7 +97,19 @@ impl Caller {
     /// Creates a caller without accounting data.
     #[must_use]
     pub const fn new(identity: CallerIdentity, auth: AuthMethod) -> Self {
-        Self { identity, auth, note: None, reported_numbers: None, session_begun_ms: 0, unconfirmed: None }
+        let proven_number = match (&identity, auth) {
+            (CallerIdentity::Subscriber(msisdn), AuthMethod::Session | AuthMethod::CallingNumber) => Some(*msisdn),
+            _ => None,
+        };
+        Self {
+            identity,
+            auth,
+            proven_number,
+            note: None,
+            reported_numbers: None,
+            session_begun_ms: 0,
+            unconfirmed: None,
+        }
     }
 
     /// Returns the numbers of the subscriber who has `msisdn`, as this province and the caller's home province know them.

@@ -148,8 +148,13 @@ impl PasswordRequest {
                 Err(RequestError::Refused { refusal, order, replayed: true })
             }
             (_, Some((msisdn, home))) => {
+                let by_owner = self.request.caller.proven_number == Some(msisdn);
                 // Not `password_locked`: the original request may have succeeded.
-                if admit_replay(context, home, msisdn, matches).await { Ok(true) } else { Err(RequestError::Unknown) }
+                if admit_replay(context, home, CountReplay { msisdn, matches, by_owner }).await {
+                    Ok(true)
+                } else {
+                    Err(RequestError::Unknown)
+                }
             }
         }
     }
@@ -199,14 +204,14 @@ async fn verify_at_home(
 
 /// Counts a repetition in the lockout, and returns `true` if its result may be revealed. A match goes through the log
 /// too, so that it cannot overtake parallel wrong guesses.
-async fn admit_replay(context: &Context, home: ProvinceId, msisdn: Msisdn, matches: bool) -> bool {
+async fn admit_replay(context: &Context, home: ProvinceId, replay: CountReplay) -> bool {
     if home == context.province {
-        let command = Command::CountReplay(CountReplay { msisdn, matches });
+        let command = Command::CountReplay(replay);
         let reply = context.propose(&CallerRequest::without_id(Caller::ANONYMOUS), command).await;
         return reply
             .is_ok_and(|reply| matches!(reply.outcome, Outcome::Done | Outcome::Refused(Refusal::WrongPassword)));
     }
-    match context.dispatch.count_replay(home, &replay_message(context, msisdn, matches)).await {
+    match context.dispatch.count_replay(home, &replay_message(context, replay.msisdn, replay.matches)).await {
         Ok(Err(Refusal::PasswordLocked(_) | Refusal::UpgradeInProgress)) | Err(PeerError::Busy(_)) => false,
         // A buyer must be able to learn the outcome of an order while the home province is down.
         Ok(_) | Err(_) => true,

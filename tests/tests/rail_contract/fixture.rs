@@ -112,7 +112,7 @@ fn serving() -> ProvinceId {
     ProvinceId::new(51).expect("Sichuan")
 }
 
-pub(crate) const VERIFIED: PasswordCheck = PasswordCheck { verifier_version: 1, matches: true };
+pub(crate) const VERIFIED: PasswordCheck = PasswordCheck { verifier_version: 1, matches: true, by_owner: false };
 
 impl Fixture {
     pub(crate) fn new(rail: Rail, bug: Option<GatewayBug>) -> Self {

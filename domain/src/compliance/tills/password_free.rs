@@ -38,7 +38,7 @@ pub(crate) fn issue_code(state: &mut State, command: &IssuePasswordFreeCode) -> 
     let row = state.account(account).filter(|_| state.former_owner_of(account).is_none());
     let row = row.ok_or(Refusal::AccountNotFound)?;
     let msisdn = row.msisdn;
-    password_check::check_unlocked(state, msisdn)?;
+    password_check::check_unlocked(state, msisdn, true)?;
     state.password_free_until(msisdn, session, state.now).ok_or(Refusal::PasswordNeeded)?;
     issue::check_account(state, row)?;
     let left = state.allowance_left(msisdn, Allowance::PasswordFree, state.now.business_day());

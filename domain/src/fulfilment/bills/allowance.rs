@@ -69,8 +69,8 @@ pub(crate) fn check_without_password(
     amount: Money,
 ) -> Result<(), Refusal> {
     let &Subscriber { msisdn, ref credential, .. } = subscriber;
-    if credential.locked_until > state.now {
-        return Err(Refusal::PasswordLocked(credential.locked_until));
+    if let Some(until) = credential.lock_end(true, state.now, state.policy.password_failures_max) {
+        return Err(Refusal::PasswordLocked(until));
     }
     let Allowances { policy, known, .. } = &state.bills.allowances;
     let known = customer.and_then(|customer| known.get(&(msisdn, customer))).is_some_and(|known| {

@@ -129,7 +129,7 @@ fn check_again(state: &mut State, row: &Confirmation) -> Result<Payer, Refusal> 
     let (authorization, purpose) = match row.step_up {
         None => (Authorization::Consent, Purpose::Purchase),
         Some(StepUp { password_version, subject }) => {
-            let password = PasswordCheck { verifier_version: password_version, matches: true };
+            let password = PasswordCheck { verifier_version: password_version, matches: true, by_owner: true };
             match subject {
                 StepUpSubject::Purchase => (Authorization::Password(password), Purpose::Purchase),
                 StepUpSubject::Bill(customer) => (Authorization::Bill(customer, Some(password)), Purpose::Purchase),

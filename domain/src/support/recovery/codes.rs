@@ -171,6 +171,7 @@ fn restrict(state: &mut State, msisdn: Msisdn) -> LogTime {
         credential.spent_while_restricted = Money::ZERO;
     }
     (credential.failures, credential.locked_until) = (0, LogTime(0));
+    credential.owner_failures = 0;
     credential.restricted_until = credential.restricted_until.max(until);
     state.entry.digest.feed(&(msisdn, credential.restricted_until));
     credential.restricted_until

@@ -360,7 +360,7 @@ async fn pay(State(peer): State<PeerState>, mut message: Message) -> HandlerResu
         amount: Money::fen(field::within("amount_fen", request.amount_fen, 0..=Money::REQUEST_MAX.as_fen())?),
         title: text::text("title", &request.title, text::TITLE_CHARS_MAX)?,
         // A placeholder: the home side verifies the password and sets the result.
-        password_check: PasswordCheck { verifier_version: 0, matches: false },
+        password_check: PasswordCheck { verifier_version: 0, matches: false, by_owner: false },
         kind: if request.at_sign { command::PaymentKind::Sign } else { command::PaymentKind::Plain },
     };
     if let Some(signature) = message.signature.take() {
@@ -452,11 +452,12 @@ async fn count_replay(State(peer): State<PeerState>, message: Message) -> Handle
     let serving = message.serving(&request.serving)?;
     let msisdn = field::msisdn("msisdn", &request.msisdn)?;
     let binding = Binding::of_replay(peer.context.province, serving, msisdn);
-    let matches = match peer.proof(request.encrypted_password.as_ref(), request.authorization.as_deref(), &binding)? {
-        Some(proof) => peer.home.is_right(&proof, msisdn, serving).await?,
-        None => request.matches,
-    };
-    let result = peer.home.count_replay(message.caller, msisdn, matches).await;
+    let mut replay = command::CountReplay { msisdn, matches: request.matches, by_owner: false };
+    if let Some(proof) = peer.proof(request.encrypted_password.as_ref(), request.authorization.as_deref(), &binding)? {
+        let PasswordCheck { matches, by_owner, .. } = peer.home.verify_proof(&proof, msisdn, serving).await?;
+        replay = command::CountReplay { msisdn, matches, by_owner };
+    }
+    let result = peer.home.count_replay(message.caller, replay).await;
     Ok(encoded(&peer.response(result)?))
 }
 

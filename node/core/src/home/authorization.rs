@@ -52,6 +52,7 @@ impl Home {
     /// Fails without a quorum.
     pub async fn authorize(
         &self,
+        caller: &Caller,
         key: u128,
         msisdn: Msisdn,
         password: &PaymentPassword,
@@ -66,24 +67,24 @@ impl Home {
             purpose: purpose(agreed.account, agreed.is_bill),
             purchase: digest(&format!("mpss-authorized-purchase {msisdn} {serving} {key}")),
             expires_ms: context.env.clock.real_ms() + VALID_MS,
-            check: self.verify_current(msisdn, password).await?,
+            check: self.verify_current(caller, msisdn, password).await?,
         };
         Ok(context.password_verifier.issue(&terms, &*context.env.random))
     }
 
-    /// Returns `true` if the proof of a repeated order is that of the right password. The caller must count the attempt.
+    /// Verifies the proof of an order that another province has seen repeated. The caller must count the attempt.
     ///
     /// # Errors
     /// Fails without a quorum, and for an invalid authorization.
-    pub async fn is_right(
+    pub async fn verify_proof(
         &self,
         proof: &PayerProof,
         msisdn: Msisdn,
         serving: ProvinceId,
-    ) -> Result<bool, RequestError> {
+    ) -> Result<PasswordCheck, RequestError> {
         Ok(match proof {
-            PayerProof::Password(password) => self.verify_current(msisdn, password).await?.matches,
-            PayerProof::Authorization(text) => self.redeem(text, msisdn, serving)?.check.matches,
+            PayerProof::Password(password) => self.verify_current(&Caller::ANONYMOUS, msisdn, password).await?,
+            PayerProof::Authorization(text) => self.redeem(text, msisdn, serving)?.check,
         })
     }
 
@@ -114,9 +115,14 @@ impl Home {
     }
 
     /// The password is gone when the result is used, so the verification cannot be repeated on a newer state.
-    async fn verify_current(&self, msisdn: Msisdn, password: &PaymentPassword) -> Result<PasswordCheck, RequestError> {
+    async fn verify_current(
+        &self,
+        caller: &Caller,
+        msisdn: Msisdn,
+        password: &PaymentPassword,
+    ) -> Result<PasswordCheck, RequestError> {
         self.context.replica.read_linearizable(|_| ()).await?;
-        verify(&self.context, Owner::Number(msisdn), password)
+        verify(&self.context, caller, Owner::Number(msisdn), password)
     }
 
     fn redeem(&self, text: &str, msisdn: Msisdn, serving: ProvinceId) -> Result<Authorization, RequestError> {

@@ -92,9 +92,8 @@ impl Home {
     ///
     /// # Errors
     /// [`RequestError`] if the password differs or is locked, or the attempt cannot be committed.
-    pub async fn count_replay(&self, caller: Caller, msisdn: Msisdn, matches: bool) -> Result<Reply, RequestError> {
-        let command = Command::CountReplay(command::CountReplay { msisdn, matches });
-        self.propose(CallerRequest::without_id(caller), command).await
+    pub async fn count_replay(&self, caller: Caller, replay: command::CountReplay) -> Result<Reply, RequestError> {
+        self.propose(CallerRequest::without_id(caller), Command::CountReplay(replay)).await
     }
 
     /// Captures the hold for an order that another province has delivered.

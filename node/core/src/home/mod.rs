@@ -150,7 +150,7 @@ impl Home {
             tier: Tier::default(),
             language,
             verifier: mpss_domain::PasswordVerifier { pepper: 0, salt: [0; 16], tag: [0; 32] },
-            password_check: PasswordCheck { verifier_version: 0, matches: false },
+            password_check: PasswordCheck { verifier_version: 0, matches: false, by_owner: false },
             per_payment_limit: None,
             daily_limit: None,
             funding: None,

@@ -8,7 +8,7 @@ use mpss_domain::{Command, Msisdn, Outcome, PasswordCheck, Refusal, Reply};
 use mpss_mutants::mutant;
 use mpss_secrets::password::PaymentPassword;
 
-use crate::caller::CallerRequest;
+use crate::caller::{Caller, CallerRequest};
 use crate::context::Context;
 pub(crate) use crate::password_request::Owner;
 use crate::password_request::PasswordRequest;
@@ -45,7 +45,7 @@ pub(crate) async fn propose_bound(
     password: PaymentPassword,
     build: impl Fn(PasswordCheck) -> Command + Send,
 ) -> Result<Reply, RequestError> {
-    let first_attempt = build(verify(context, owner, &password)?);
+    let first_attempt = build(verify(context, &request.caller, owner, &password)?);
     mutant!(LimitOutsideApply, mutant_check_limit(context, &first_attempt)?);
     let reply = context.propose(request, first_attempt).await?;
     if reply.outcome != Outcome::Refused(Refusal::PasswordChanged) {
@@ -54,13 +54,14 @@ pub(crate) async fn propose_bound(
     }
     // A linearizable read, so that the state includes every acknowledged change.
     context.replica.read_linearizable(|_| ()).await?;
-    let check = verify(context, owner, &password)?;
+    let check = verify(context, &request.caller, owner, &password)?;
     drop(password);
     accepted(context.propose(request, build(check)).await?)
 }
 
 pub(super) fn verify(
     context: &Context,
+    caller: &Caller,
     owner: Owner,
     password: &PaymentPassword,
 ) -> Result<PasswordCheck, RequestError> {
@@ -73,7 +74,8 @@ pub(super) fn verify(
         let subscriber = msisdn.and_then(|msisdn| state.subscriber(msisdn)).cloned();
         (msisdn.map_or_else(dummy_msisdn, |msisdn| state.password_number(msisdn)), subscriber)
     });
-    Ok(context.password_verifier.verify(msisdn, password, subscriber.as_ref())?)
+    let check = context.password_verifier.verify(msisdn, password, subscriber.as_ref())?;
+    Ok(PasswordCheck { by_owner: subscriber.is_some_and(|row| caller.proven_number == Some(row.msisdn)), ..check })
 }
 
 /// Injected fault: the daily limit is checked before the log has ordered the commands.

@@ -150,7 +150,7 @@ async fn payment_for_another_province_is_verified_here_and_idempotent() {
             account: AccountSelector::Kind(AccountKind::StoredValue),
             amount: Money::yuan(3),
             title: "a thing".into(),
-            password_check: mpss_domain::PasswordCheck { verifier_version: 0, matches: false },
+            password_check: mpss_domain::PasswordCheck { verifier_version: 0, matches: false, by_owner: false },
             kind: command::PaymentKind::Plain,
         }
     };
@@ -228,7 +228,7 @@ async fn authorization_allows_one_payment_of_its_amount_to_its_province() {
     let account = node.open(local(1), Money::yuan(100)).await;
     let agreed = AgreedPayment { account: AccountSelector::Default, amount: Money::yuan(2), is_bill: false };
     let authorize = async |digits: &str, serving| {
-        node.home.authorize(7, local(1), &password(digits), serving, agreed).await.unwrap()
+        node.home.authorize(&Caller::ANONYMOUS, 7, local(1), &password(digits), serving, agreed).await.unwrap()
     };
     let now = node.context.replica.read(mpss_domain::State::now);
     let pay = async |serial: u16, yuan: i64, text: &str| {
@@ -243,7 +243,7 @@ async fn authorization_allows_one_payment_of_its_amount_to_its_province() {
             account: mpss_domain::AccountSelector::Default,
             amount: Money::yuan(yuan),
             title: "tea".to_owned(),
-            password_check: mpss_domain::PasswordCheck { verifier_version: 1, matches: true },
+            password_check: mpss_domain::PasswordCheck { verifier_version: 1, matches: true, by_owner: false },
             kind: mpss_domain::command::PaymentKind::Plain,
         };
         match node.home.pay(Caller::ANONYMOUS, request, PayerProof::Authorization(text.to_owned())).await {
@@ -258,7 +258,11 @@ async fn authorization_allows_one_payment_of_its_amount_to_its_province() {
     for other in
         [AgreedPayment { is_bill: true, ..agreed }, AgreedPayment { account: AccountSelector::Id(account), ..agreed }]
     {
-        let text = node.home.authorize(7, local(1), &password(TEST_PASSWORD), sichuan(), other).await.unwrap();
+        let text = node
+            .home
+            .authorize(&Caller::ANONYMOUS, 7, local(1), &password(TEST_PASSWORD), sichuan(), other)
+            .await
+            .unwrap();
         assert_eq!(pay(2, 2, &text).await, "invalid", "{other:?}");
     }
     let text = authorize(TEST_PASSWORD, sichuan()).await;

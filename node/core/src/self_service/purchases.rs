@@ -138,7 +138,7 @@ impl SelfService {
             PayerProof::Password(password) => {
                 let account = order.kind.map_or(AccountSelector::Default, AccountSelector::Kind);
                 let agreed = AgreedPayment { account, amount: order.amount, is_bill: false };
-                self.home.authorize(key, order.msisdn, &password, serving, agreed).await?
+                self.home.authorize(&request.caller, key, order.msisdn, &password, serving, agreed).await?
             }
             PayerProof::Authorization(text) => text,
         };

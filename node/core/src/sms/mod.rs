@@ -296,7 +296,10 @@ impl SmsCommands {
         operation: Operation,
     ) -> Result<OperationResult, RequestError> {
         let by = Requester { msisdn: sms.from, language, channel: Channel::Sms, received_in: sms.received_in };
-        self.service.execute(by, request(sms.from, number, Step::Execute), operation).await
+        let mut request = request(sms.from, number, Step::Execute);
+        // Another province could invent the SMS.
+        request.caller.proven_number.take_if(|_| sms.received_in != self.context.province);
+        self.service.execute(by, request, operation).await
     }
 }
 

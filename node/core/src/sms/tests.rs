@@ -449,7 +449,7 @@ async fn command_without_a_kind_does_not_fall_through_to_another_account() {
         tier: Tier::Basic,
         language: Language::Chinese,
         verifier,
-        password_check: PasswordCheck { verifier_version: 1, matches: true },
+        password_check: PasswordCheck { verifier_version: 1, matches: true, by_owner: false },
         per_payment_limit: None,
         daily_limit: None,
         funding: Some(FundingSource::PhoneBill(Billing::Postpaid)),

@@ -81,7 +81,11 @@ async fn trade(node: &TestNode) -> Vec<Expected> {
                 quantity: 1 + pick(3) as u32,
                 account: AccountSelector::Kind(AccountKind::StoredValue),
                 channel: [Channel::App, Channel::Sms, Channel::Web][pick(3)],
-                password_check: is_local.then_some(PasswordCheck { verifier_version: 1, matches: true }),
+                password_check: is_local.then_some(PasswordCheck {
+                    verifier_version: 1,
+                    matches: true,
+                    by_owner: false,
+                }),
                 kind: PurchaseKind::Plain,
             };
             let (buyer, fate) = (purchase.msisdn, pick(6));

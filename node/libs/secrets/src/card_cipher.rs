@@ -625,7 +625,7 @@ mod tests {
         assert_eq!(safe.decrypt_code(account(2), &encrypted), Err(DecryptError), "another account's");
         let code = safe.payment_code(&digits);
         assert_ne!(code, CardCipher::new(&[2; 32]).payment_code(&digits), "the digest depends on the key");
-        let verification = mpss_domain::PasswordCheck { verifier_version: 1, matches: true };
+        let verification = mpss_domain::PasswordCheck { verifier_version: 1, matches: true, by_owner: false };
         let amount = mpss_domain::Money::yuan(1);
         let request = mpss_domain::fulfilment::payment_codes::IssueCode {
             account: account(1),

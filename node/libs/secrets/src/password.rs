@@ -140,6 +140,7 @@ impl PasswordChecker {
         Ok(PasswordCheck {
             verifier_version: credential.map_or(0, |credential| credential.version),
             matches: same && credential.is_some(),
+            by_owner: false,
         })
     }
 
@@ -253,6 +254,7 @@ mod tests {
                 failures: 0,
                 failures_day: BusinessDay(0),
                 locked_until: LogTime(0),
+                owner_failures: 0,
                 sign_outs: 0,
                 restricted_until: LogTime(0),
                 spent_while_restricted: mpss_domain::Money::ZERO,
@@ -285,8 +287,14 @@ mod tests {
         let owner = subscriber(checker.verifier(number(), &password("838291"), &CountingRandom));
         let verification =
             |msisdn, text: &str| checker.verify(msisdn, &password(text), Some(&owner)).expect("pepper is there");
-        assert_eq!(verification(number(), "838291"), PasswordCheck { verifier_version: 3, matches: true });
-        assert_eq!(verification(number(), "838290"), PasswordCheck { verifier_version: 3, matches: false });
+        assert_eq!(
+            verification(number(), "838291"),
+            PasswordCheck { verifier_version: 3, matches: true, by_owner: false }
+        );
+        assert_eq!(
+            verification(number(), "838290"),
+            PasswordCheck { verifier_version: 3, matches: false, by_owner: false }
+        );
         let other = Msisdn::new(18_912_345_679).expect("valid");
         assert!(!verification(other, "838291").matches, "the tag is bound to the number");
     }
@@ -297,7 +305,7 @@ mod tests {
         for text in ["838291", "000000"] {
             let before = TAGS.get();
             let verification = checker.verify(number(), &password(text), None).expect("needs no verifier");
-            assert_eq!(verification, PasswordCheck { verifier_version: 0, matches: false });
+            assert_eq!(verification, PasswordCheck { verifier_version: 0, matches: false, by_owner: false });
             assert_eq!(TAGS.get() - before, 1, "one tag, as for a subscriber who is known");
         }
         let owner = subscriber(checker.verifier(number(), &password("838291"), &CountingRandom));

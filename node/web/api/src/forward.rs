@@ -83,7 +83,8 @@ impl ApiParts {
             body.insert("payment_password".to_owned(), WITHHELD_PASSWORD.into());
             peer_call.body = serde_json::Value::from(body).to_string().into();
             let key = call.request_id(call.key()?, &()).key;
-            let authorization = self.serving.home().authorize(key, purchase.msisdn, &password, to, agreed).await?;
+            let authorization =
+                self.serving.home().authorize(&call.caller, key, purchase.msisdn, &password, to, agreed).await?;
             peer_call.headers.push((FORWARDED_AUTHORIZATION_HEADER.to_owned(), authorization));
         }
         self.send(call, to, peer_call).await

@@ -26,6 +26,8 @@ pub(super) struct SubscriberModel {
     /// Times of the wrong passwords on the most recent day that had any, since the last lock.
     pub(super) failures: Vec<LogTime>,
     pub(super) locked_until: LogTime,
+    /// Times of the wrong passwords that came with the phone or a session.
+    pub(super) owner_failures: Vec<LogTime>,
     /// All accounts, including closed ones, oldest first.
     pub(super) accounts: Vec<AccountId>,
 }
@@ -84,6 +86,7 @@ impl Reference {
             version: 1,
             failures: Vec::new(),
             locked_until: LogTime(0),
+            owner_failures: Vec::new(),
             accounts: Vec::new(),
         });
         (subscriber.tier, subscriber.language) = (tier, *language);
@@ -184,7 +187,10 @@ impl Reference {
         check_result: PasswordCheck,
         until: Option<LogTime>,
     ) -> Result<Outcome, Refusal> {
-        let msisdn = self.owner(id, check_result)?;
+        let msisdn = match self.owner(id, check_result) {
+            Err(Refusal::PasswordLocked(_)) if check_result.by_owner => self.wallets[&id].msisdn,
+            checked => checked?,
+        };
         let wallet = &self.wallets[&id];
         if let AccountStatus::Frozen { .. } = wallet.status {
             return Err(Refusal::AlreadyFrozen);

@@ -64,9 +64,7 @@ impl Reference {
         (amount, limit): (Money, Money),
     ) -> Result<(), Refusal> {
         let subscriber = &self.subscribers[&msisdn];
-        if self.now < subscriber.locked_until {
-            return Err(Refusal::PasswordLocked(subscriber.locked_until));
-        }
+        self.check_unlocked(msisdn, true)?;
         let BillLimits { per_payment, daily } = self.bills.policy.without_password;
         let known = customer.and_then(|customer| self.bills.known.get(&msisdn)?.get(&customer));
         let known = known.is_some_and(|(at, version)| {

@@ -293,7 +293,7 @@ impl Reference {
         match command {
             Command::DecideApproval(_) => Err(Refusal::NotPermitted),
             Command::PermitGroupChange(_) | Command::AcceptJournalLoss(_) => Ok(Outcome::Done),
-            Command::CountReplay(replay) => self.count_replay(replay.msisdn, replay.matches),
+            Command::CountReplay(replay) => self.count_replay(replay),
             Command::CheckPassword(request) => self.sign_in(request.msisdn, request.password_check),
             Command::OpenAccount(_) => self.open_account(command),
             Command::OpenAccountByCode(request) => self.open_account_by_code(request),

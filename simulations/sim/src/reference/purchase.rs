@@ -212,7 +212,7 @@ impl Reference {
                 Authorization::Password(check_result) | Authorization::Bill(_, Some(check_result)) => {
                     self.check_password_of(msisdn, check_result).and(Err(Refusal::AccountNotFound))
                 }
-                Authorization::Bill(_, None) => self.check_unlocked(msisdn).and(Err(Refusal::PasswordNeeded)),
+                Authorization::Bill(_, None) => self.check_unlocked(msisdn, true).and(Err(Refusal::PasswordNeeded)),
             };
         };
         let wallet = &self.wallets[&id];

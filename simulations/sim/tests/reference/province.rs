@@ -143,16 +143,16 @@ impl Province {
         let subscriber = owner.and_then(|msisdn| self.state.subscriber(msisdn));
         let version = subscriber.map_or(0, |subscriber| subscriber.credential.version);
         let stale = u32::from(version > 0 && draw.one_in(15));
-        PasswordCheck { verifier_version: version - stale, matches: !draw.one_in(7) }
+        PasswordCheck { verifier_version: version - stale, matches: !draw.one_in(7), by_owner: draw.one_in(2) }
     }
 
     /// Submits a series of wrong passwords; the last may be correct.
     pub(crate) fn guess(&mut self, draw: &mut Draw, account: AccountId) {
-        let verifier_version = self.password_check(draw, Some(account)).verifier_version;
+        let PasswordCheck { verifier_version, by_owner, .. } = self.password_check(draw, Some(account));
         let times = 4 + draw.below(4);
         for time in 1..=times {
             let matches = time == times && draw.one_in(2);
-            let check_result = PasswordCheck { verifier_version, matches };
+            let check_result = PasswordCheck { verifier_version, matches, by_owner };
             self.propose(
                 draw,
                 Command::UnfreezeAccount(command::UnfreezeAccount { account, password_check: check_result }),

@@ -62,7 +62,7 @@ impl Walk {
                 tier: Default::default(),
                 language: Default::default(),
                 verifier: verifier(draw),
-                password_check: mpss_domain::PasswordCheck { verifier_version: 0, matches: true },
+                password_check: mpss_domain::PasswordCheck { verifier_version: 0, matches: true, by_owner: false },
                 per_payment_limit: None,
                 daily_limit: (n == 0).then_some(Money::yuan(90)),
                 funding: None,

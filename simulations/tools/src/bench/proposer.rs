@@ -288,7 +288,7 @@ async fn open(run: &Run, msisdn: Msisdn, turn: u64, balance: i64) {
             tier: Tier::Basic,
             language: Language::Chinese,
             verifier,
-            password_check: PasswordCheck { verifier_version: 0, matches: false },
+            password_check: PasswordCheck { verifier_version: 0, matches: false, by_owner: false },
             per_payment_limit: None,
             daily_limit: None,
             funding: None,
@@ -395,7 +395,7 @@ fn purchase(context: &Context, msisdn: Msisdn, product: ProductId, epoch: u64, r
             account: AccountSelector::Kind(AccountKind::StoredValue),
             channel: Channel::App,
             // No account of the benchmark has changed its password.
-            password_check: Some(PasswordCheck { verifier_version: 1, matches: true }),
+            password_check: Some(PasswordCheck { verifier_version: 1, matches: true, by_owner: false }),
             kind: command::PurchaseKind::Plain,
         }),
     )

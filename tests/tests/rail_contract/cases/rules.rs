@@ -24,7 +24,7 @@ pub(super) fn used_limits_are_restored(fixture: &mut Fixture) -> Check {
 pub(super) fn concurrent_payments_respect_limit(fixture: &mut Fixture) -> Check {
     fixture.apply(Command::ChangeAccount(command::ChangeAccount {
         account: fixture.account,
-        password_check: mpss_domain::PasswordCheck { verifier_version: 1, matches: true },
+        password_check: mpss_domain::PasswordCheck { verifier_version: 1, matches: true, by_owner: false },
         verifier: None,
         is_from_number: false,
         per_payment_limit: Some(Money::yuan(100)),
@@ -40,7 +40,7 @@ pub(super) fn concurrent_payments_respect_limit(fixture: &mut Fixture) -> Check 
 
 pub(super) fn frozen_account_is_credited(fixture: &mut Fixture) -> Check {
     paid(fixture, 1, 120)?;
-    let verification = mpss_domain::PasswordCheck { verifier_version: 1, matches: true };
+    let verification = mpss_domain::PasswordCheck { verifier_version: 1, matches: true, by_owner: false };
     fixture.apply(Command::FreezeAccount(command::FreezeAccount {
         account: fixture.account,
         password_check: verification,
@@ -54,7 +54,7 @@ pub(super) fn frozen_account_is_credited(fixture: &mut Fixture) -> Check {
 pub(super) fn account_with_open_call_cannot_close(fixture: &mut Fixture) -> Check {
     fixture.hold(1, 300);
     fixture.begin_capture(1, Some(100));
-    let verification = mpss_domain::PasswordCheck { verifier_version: 1, matches: true };
+    let verification = mpss_domain::PasswordCheck { verifier_version: 1, matches: true, by_owner: false };
     let close = Command::CloseAccount(command::CloseAccount {
         account: fixture.account,
         password_check: verification,

@@ -94,7 +94,11 @@ impl Purchases for FakePurchases {
                 quantity: charge.quantity,
                 account: mpss_domain::AccountSelector::Kind(mpss_domain::AccountKind::StoredValue),
                 channel: mpss_domain::Channel::App,
-                password_check: Some(mpss_domain::PasswordCheck { verifier_version: 1, matches: true }),
+                password_check: Some(mpss_domain::PasswordCheck {
+                    verifier_version: 1,
+                    matches: true,
+                    by_owner: false,
+                }),
                 kind: mpss_domain::command::PurchaseKind::Plain,
             };
             accepted(self.context.propose(&request, mpss_domain::Command::PlaceOrder(order)).await?)

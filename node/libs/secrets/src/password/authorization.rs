@@ -51,9 +51,9 @@ impl PasswordChecker {
     /// Returns the terms of an authorization, or `None` unless this province has issued it for `msisdn` and `serving`.
     #[must_use]
     pub fn redeem(&self, text: &str, msisdn: Msisdn, serving: ProvinceId) -> Option<Authorization> {
-        let [fen, purpose, purchase, expires_ms, version, salt, _tag] =
-            text.splitn(7, '.').collect::<Vec<_>>().try_into().ok()?;
-        let check = PasswordCheck { verifier_version: version.parse().ok()?, matches: true };
+        let [fen, purpose, purchase, expires_ms, version, by_owner, salt, _tag] =
+            text.splitn(8, '.').collect::<Vec<_>>().try_into().ok()?;
+        let check = PasswordCheck { verifier_version: version.parse().ok()?, matches: true, by_owner: by_owner == "1" };
         let right = Authorization {
             msisdn,
             serving,
@@ -80,8 +80,12 @@ impl PasswordChecker {
 
     fn text_of(&self, terms: &Authorization, salt: &str) -> String {
         let Authorization { msisdn, serving, amount_max, purpose, purchase, expires_ms, check } = terms;
-        let fields =
-            format!("{}.{purpose}.{purchase}.{expires_ms}.{}.{salt}", amount_max.as_fen(), check.verifier_version);
+        let fields = format!(
+            "{}.{purpose}.{purchase}.{expires_ms}.{}.{}.{salt}",
+            amount_max.as_fen(),
+            check.verifier_version,
+            u8::from(check.by_owner)
+        );
         // All nodes have the oldest pepper, also during a rotation.
         let mut mac = self.peppers[0].1.clone();
         mac.update(DOMAIN);

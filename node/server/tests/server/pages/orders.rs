@@ -74,7 +74,7 @@ async fn order_page_shows_the_remaining_records_when_either_province_is_down() {
         account: AccountSelector::Kind(AccountKind::StoredValue),
         amount: Money::yuan(7),
         title: "a thing".into(),
-        password_check: PasswordCheck { verifier_version: 1, matches: true },
+        password_check: PasswordCheck { verifier_version: 1, matches: true, by_owner: false },
         kind: command::PaymentKind::Plain,
     };
     assert!(matches!(site.node.propose(Command::Pay(Box::new(pay))).await.outcome, Outcome::Paid(_)));

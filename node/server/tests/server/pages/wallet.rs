@@ -180,7 +180,11 @@ async fn default_account_is_chosen_and_the_monthly_bill_shows_the_closing_refund
         kind: mpss_domain::AccountKind::Communication,
         tier: Tier::Basic,
         language: Language::Chinese,
-        password_check: mpss_domain::PasswordCheck { verifier_version: credential.version, matches: true },
+        password_check: mpss_domain::PasswordCheck {
+            verifier_version: credential.version,
+            matches: true,
+            by_owner: false,
+        },
         verifier: credential.verifier,
         per_payment_limit: None,
         daily_limit: None,

@@ -91,6 +91,17 @@ impl AccessCheck<'_> {
         Ok((Caller { unconfirmed: unconfirmed.map(Box::new), ..caller }, renewed))
     }
 
+    /// Returns the subscriber whose session came with a request that needs none. It grants nothing, so a local read suffices.
+    pub(super) fn optional_session_holder(&self) -> Option<Msisdn> {
+        let found = self.api.staff.open_session(session(&self.parts.headers)?)?;
+        let SessionHolder::Subscriber(msisdn, version) = found.of else { return None };
+        self.api
+            .context
+            .replica
+            .read(|state| CredentialVersion::Session(msisdn, version).is_current(state))
+            .then_some(msisdn)
+    }
+
     /// Returns the forwarding province, from its certificate. In development mode without TLS, the header is trusted.
     pub(super) fn forwarder(&self) -> Option<ProvinceId> {
         if self.listener != Some(Listener::Forwarded) {

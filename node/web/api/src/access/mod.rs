@@ -217,6 +217,9 @@ impl AccessCheck<'_> {
             return Err(self.audit_refusal(&caller, problem));
         }
         self.charge_caller(&caller)?;
+        if permission == Permission::AccountUse {
+            caller.proven_number = caller.proven_number.or_else(|| self.optional_session_holder());
+        }
         self.read_work_order(&mut caller)?;
         self.check_permission(&caller).map_err(|problem| self.audit_refusal(&caller, problem))?;
         let row = self.check_ownership(&caller).await.map_err(|problem| self.audit_refusal(&caller, problem))?;

@@ -167,7 +167,7 @@ pub(crate) async fn pay(State(api): State<ApiState>, call: ApiRequest) -> Handle
         amount: fen("amount_fen", input.amount_fen)?,
         title: text::text("title", input.title.as_str(), text::TITLE_CHARS_MAX)?,
         // A placeholder: the home province verifies the password.
-        password_check: PasswordCheck { verifier_version: 0, matches: false },
+        password_check: PasswordCheck { verifier_version: 0, matches: false, by_owner: false },
     };
     let password = field::password("payment_password", input.payment_password.reveal())?;
     api.admit(call.source(), order.msisdn.number())?;

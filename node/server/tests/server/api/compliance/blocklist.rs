@@ -107,7 +107,7 @@ async fn only_customer_service_learns_which_entry_matched() {
         account: AccountSelector::Default,
         amount: Money::yuan(1),
         title: "panda".to_owned(),
-        password_check: PasswordCheck { verifier_version: 1, matches: true },
+        password_check: PasswordCheck { verifier_version: 1, matches: true, by_owner: false },
         kind: command::PaymentKind::Plain,
     };
     api.node.propose(Command::Pay(Box::new(request))).await;

@@ -68,7 +68,7 @@ async fn actions_give_their_effect_or_the_refusal_of_the_rule() {
         account: AccountSelector::Kind(AccountKind::Bank),
         amount: Money::yuan(60),
         title: "a thing".into(),
-        password_check: PasswordCheck { verifier_version: 1, matches: true },
+        password_check: PasswordCheck { verifier_version: 1, matches: true, by_owner: false },
         kind: command::PaymentKind::Plain,
     };
     api.node.propose(Command::Pay(Box::new(pay))).await;

@@ -34,7 +34,7 @@ async fn pay_in_sichuan(api: &TestApi, serial: u16, yuan: i64) -> String {
         account: AccountSelector::Default,
         amount: Money::yuan(yuan),
         title: "panda".to_owned(),
-        password_check: PasswordCheck { verifier_version: 1, matches: true },
+        password_check: PasswordCheck { verifier_version: 1, matches: true, by_owner: false },
         kind: command::PaymentKind::Plain,
     };
     api.node.propose(Command::Pay(Box::new(request))).await;
