@@ -28,6 +28,9 @@ pub(crate) const KEYS: &[Key] = &[
     number("http.province_requests_per_second", 0, 1_000_000, "requests per second (0 for no limit)"),
     number("http.address_failures_max", 0, 1_000_000, "failures (0 for no limit)"),
     number("http.channel_failures_max", 0, 1_000_000, "failures (0 for no limit)"),
+    number("http.province_failures_max", 0, 1_000_000, "failures (0 for no limit)"),
+    number("http.session_failures_max", 0, 1_000_000, "failures"),
+    number("http.till_failures_max", 0, 1_000_000, "failures (0 for no limit)"),
     number("http.payment_code_failures_max", 0, 1_000_000, "failures (0 for no limit)"),
 ];
 
@@ -77,7 +80,13 @@ pub struct HttpSettings {
     pub address_failures_max: u32,
     /// Wrong passwords and SMS codes per channel, and of the UPP, in 15 minutes; 0 for no limit.
     pub channel_failures_max: u32,
-    /// Unknown payment codes per channel in 24 hours; 0 for no limit.
+    /// Wrong passwords and SMS codes per province in 15 minutes, separately for payments and forwarded requests; 0 for no limit.
+    pub province_failures_max: u32,
+    /// Further wrong passwords per signed-in subscriber in 24 hours, after others have used up a shared budget; 0 for none.
+    pub session_failures_max: u32,
+    /// Unknown payment codes per till in 24 hours; 0 for no limit.
+    pub till_failures_max: u32,
+    /// Unknown payment codes of visitors per SP in 24 hours; 0 for no limit.
     pub payment_code_failures_max: u32,
 }
 

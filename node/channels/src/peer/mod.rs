@@ -67,6 +67,7 @@ use mpss_domain::{
     Reply, ReversalId, Scope, TransferId, command,
 };
 use mpss_http::body::{BodyLimits, read_body};
+use mpss_http::failure_budget::{FailureBudget, PASSWORD_PERIOD};
 use mpss_http::guard::{Guard, GuardConfig};
 use mpss_http::in_flight::InFlight;
 use mpss_http::rate_limit::RateLimiter;
@@ -95,6 +96,7 @@ mod days;
 pub mod directory;
 mod disputes;
 pub mod forwarded;
+mod guesses;
 pub mod members;
 mod nation;
 pub mod postings;
@@ -121,6 +123,8 @@ struct PeerState {
     body_timeout: Duration,
     /// Rate limit of each province.
     rates: Arc<RateLimiter>,
+    /// The wrong passwords that each province may send; `None` for no limit.
+    failures: Option<Arc<FailureBudget>>,
     directory_changes: Arc<directory::ChangeLimit>,
 }
 
@@ -175,7 +179,14 @@ pub fn router(context: Context, home: Home) -> (Router, InFlight) {
         upload_timeouts: BTreeMap::new(),
     }));
     let rates = Arc::new(RateLimiter::new(settings.province_requests_per_second, &*context.env.random));
-    let peer = PeerState { context, home, body_timeout, rates, directory_changes: Arc::default() };
+    let failures = FailureBudget::new(
+        "http.province_failures_max",
+        settings.province_failures_max,
+        PASSWORD_PERIOD,
+        Arc::clone(&context.env.clock),
+    )
+    .map(Arc::new);
+    let peer = PeerState { context, home, body_timeout, rates, failures, directory_changes: Arc::default() };
     let router: Router = Router::new()
         .route(PAYMENTS, post(pay))
         .route(PAYMENT, get(payment_status))
@@ -395,6 +406,7 @@ async fn pay(State(peer): State<PeerState>, mut message: Message) -> HandlerResu
             )
             .await;
     }
+    let guess = request.encrypted_password.is_some().then_some((serving, pay.msisdn));
     let result = match (&request.payment_code, &request.bill) {
         (None, None) => {
             let missing = || {
@@ -404,11 +416,12 @@ async fn pay(State(peer): State<PeerState>, mut message: Message) -> HandlerResu
                     "required without payment_code, bill or confirmation",
                 )
             };
-            peer.home.pay(message.caller, pay, proof()?.ok_or_else(missing)?).await
+            peer.within_budget(guess, Box::pin(peer.home.pay(message.caller, pay, proof()?.ok_or_else(missing)?)))
+                .await?
         }
         (None, Some(bill)) => {
             let customer = bill.customer.as_deref().map(|digits| bill_customer(serving, digits)).transpose()?;
-            peer.home.pay_for_bill(message.caller, pay, customer, proof()?).await
+            peer.within_budget(guess, Box::pin(peer.home.pay_for_bill(message.caller, pay, customer, proof()?))).await?
         }
         (Some(_), bill) if has_proof || bill.is_some() => {
             let detail = "cannot be combined with encrypted_password or bill";
@@ -457,7 +470,11 @@ async fn count_replay(State(peer): State<PeerState>, message: Message) -> Handle
         let PasswordCheck { matches, by_owner, .. } = peer.home.verify_proof(&proof, msisdn, serving).await?;
         replay = command::CountReplay { msisdn, matches, by_owner };
     }
-    let result = peer.home.count_replay(message.caller, replay).await;
+    let guess = (request.encrypted_password.is_some() || request.authorization.is_none()).then_some((serving, msisdn));
+    let result = match peer.context.replica.read(|state| state.check_connected(serving)) {
+        Err(refusal) if guess.is_some() => Err(RequestError::refused(refusal)),
+        _ => peer.within_budget(guess, Box::pin(peer.home.count_replay(message.caller, replay))).await?,
+    };
     Ok(encoded(&peer.response(result)?))
 }
 

@@ -135,6 +135,12 @@ fn of_callers(context: &Context) -> Vec<Alarm> {
         alarms.condition(AlarmCode::CredentialGuessing, format!("address:{}", address_of(key)), about)
     };
     let mut all: Vec<_> = keys.into_iter().map(guessing).collect();
+    let mut exhausted = shared.exhausted_budgets.lock();
+    exhausted.retain(|_, (_, at)| context.env.clock.monotonic() < *at + shared.timing.seconds(GUESSES_S));
+    all.extend(exhausted.iter().map(|(sender, (limit, _))| {
+        let about = format!("has used up its wrong passwords or codes at node {}: {limit}", context.number);
+        alarms.condition(AlarmCode::CredentialGuessing, sender.clone(), about)
+    }));
     let mut test = shared.test.lock();
     if let Some((object, left)) = test.take() {
         all.push(alarms.condition(AlarmCode::Test, object.clone(), "requested with `mpss alarm test`".to_owned()));

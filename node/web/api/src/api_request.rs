@@ -18,7 +18,6 @@ use mpss_http::query::Query;
 use mpss_http::validation::request_id::{RequestContent, RequestKey};
 use mpss_http::validation::{field, json};
 use mpss_http::{ErrorCode, Problem};
-use mpss_runtime::NodeName;
 use mpss_secrets::message_signature::Fault;
 use serde::Deserialize;
 
@@ -82,7 +81,7 @@ fn body_sender(caller: &Caller, parts: &Parts) -> BodySender {
     match Source::of_request(caller, parts) {
         Source::Anonymous(address) | Source::Subscriber(address) => BodySender::Address(address),
         Source::Named(key) => BodySender::Named(key),
-        Source::Forwarded => BodySender::Forwarded(parts.extensions.get::<NodeName>().map_or(0, |node| node.province)),
+        Source::Forwarded(province) => BodySender::Forwarded(province),
     }
 }
 

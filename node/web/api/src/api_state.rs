@@ -190,7 +190,7 @@ impl ApiParts {
     /// Counts a request against the rate limit of one subscriber or account. Each source has its own bucket, so that
     /// no caller can use up the subscriber's.
     pub fn admit(&self, source: Source, owner: u64) -> Result<(), Problem> {
-        if source == Source::Forwarded {
+        if matches!(source, Source::Forwarded(_)) {
             return Ok(());
         }
         self.rates.admit(key_of((source, owner)), self.context.env.clock.monotonic())

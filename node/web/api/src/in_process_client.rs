@@ -169,7 +169,7 @@ impl InProcessClient {
     pub async fn sign_in(&self, msisdn: &str, password: &str) -> Result<(Msisdn, u32), ApiProblem> {
         let (msisdn, password) = (field::msisdn("msisdn", msisdn)?, field::password("payment_password", password)?);
         let source = self.admit_local(msisdn)?;
-        let guess = self.state.guesses.begin(Secret::Password, source).await?;
+        let guess = self.state.guesses.begin(Secret::Password, source, &self.caller).await?;
         let version = self.state.home.sign_in(self.caller.clone(), msisdn, password).await.map_err(Problem::from);
         guess.finish(version.as_ref().err().map(Problem::code));
         Ok((msisdn, version?))
@@ -192,7 +192,7 @@ impl InProcessClient {
         let source = self.admit_local(opening.msisdn)?;
         let id = RequestKey::parse(key.as_bytes())?.with_content("POST", "opening", &(input, code));
         let request = CallerRequest::new(self.caller.clone(), id);
-        let guess = self.state.guesses.begin(Secret::Password, source).await?;
+        let guess = self.state.guesses.begin(Secret::Password, source, &self.caller).await?;
         let opened = self.state.home.open_account_by_code(request, opening, Some(code)).await;
         let opened = opened.map(drop).map_err(Problem::from);
         guess.finish(opened.as_ref().err().map(Problem::code));

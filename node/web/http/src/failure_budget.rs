@@ -1,4 +1,4 @@
-//! Failure budgets: a leaky bucket per caller that only wrong guesses fill.
+//! Failure budgets: a leaky bucket per caller that wrong guesses fill and successes drain.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -7,6 +7,7 @@ use std::time::Duration;
 use mpss_runtime::Clock;
 use parking_lot::Mutex;
 
+use crate::rate_limit::key_of;
 use crate::{ErrorCode, Problem};
 
 /// Number of keys at which the emptier half of the buckets is dropped. Keys never share a bucket, because an attacker
@@ -20,6 +21,22 @@ const EARLY_CANCEL: Duration = Duration::from_secs(1);
 /// Number of attempts with an unknown outcome that count as one failure. At full cost, one election would lock out
 /// every busy caller.
 const UNKNOWN_PER_FAILURE: u32 = 10;
+/// Number of successes that make up for one failure. It is also the most that one subscriber contributes in a period,
+/// so each account of an attacker earns one guess.
+const SUCCESSES_PER_FAILURE: u8 = 10;
+/// Number of one-byte counters of subscribers' successes. A collision only withholds a refill.
+const SUCCESS_COUNTERS: usize = 1 << 21;
+
+/// Time in which a budget for passwords refills.
+pub const PASSWORD_PERIOD: Duration = Duration::from_secs(900);
+
+/// The successes that have refilled a budget in the current period.
+#[derive(Default)]
+struct Successes {
+    /// Monotonic time at which the period ends.
+    until: Duration,
+    by_subscriber: Vec<u8>,
+}
 
 #[derive(Default)]
 struct Bucket {
@@ -31,18 +48,51 @@ struct Bucket {
 
 /// The failures that each caller may still have at this node.
 pub struct FailureBudget {
+    /// The limit and its setting, as a refusal names them.
+    limit: String,
     period: Duration,
     /// Time in which one failure leaks out.
     cost: Duration,
     clock: Arc<dyn Clock>,
     buckets: Mutex<BTreeMap<u64, Bucket>>,
+    successes: Mutex<Successes>,
 }
 
 impl FailureBudget {
     /// Creates a budget of `failures_max` per key that refills evenly over `period`. Returns `None` for 0, which means
     /// no limit.
-    pub fn new(failures_max: u32, period: Duration, clock: Arc<dyn Clock>) -> Option<Self> {
-        Some(Self { period, cost: period.checked_div(failures_max)?, clock, buckets: Mutex::default() })
+    pub fn new(setting: &str, failures_max: u32, period: Duration, clock: Arc<dyn Clock>) -> Option<Self> {
+        let limit = format!("{failures_max} in {} minutes, by {setting}", period.as_secs() / 60);
+        Some(Self {
+            limit,
+            period,
+            cost: period.checked_div(failures_max)?,
+            clock,
+            buckets: Mutex::default(),
+            successes: Mutex::default(),
+        })
+    }
+
+    /// Returns the limit and its setting, in English.
+    #[must_use]
+    pub fn limit(&self) -> &str {
+        &self.limit
+    }
+
+    /// Refills a budget by a part of a failure, for a payment with the right secret of `subscriber`. A full budget stays as it is.
+    pub fn count_success(&self, key: u64, subscriber: u64) {
+        let now = self.clock.monotonic();
+        let mut buckets = self.buckets.lock();
+        let Some(bucket) = buckets.get_mut(&key).filter(|bucket| bucket.empty_at > now) else { return };
+        let mut successes = self.successes.lock();
+        if now >= successes.until {
+            *successes = Successes { until: now + self.period, by_subscriber: vec![0; SUCCESS_COUNTERS] };
+        }
+        let count = &mut successes.by_subscriber[key_of(subscriber) as usize % SUCCESS_COUNTERS];
+        if *count < SUCCESSES_PER_FAILURE {
+            *count += 1;
+            bucket.empty_at = bucket.empty_at.saturating_sub(self.cost / SUCCESSES_PER_FAILURE.into());
+        }
     }
 
     /// Starts an attempt. Waits while unfinished attempts could use up the budget, so that parallel guesses cannot
@@ -67,7 +117,10 @@ impl FailureBudget {
     pub fn charge(&self, key: u64) -> Result<(), Problem> {
         let now = self.clock.monotonic();
         if !self.reserve(key, now).unwrap_or(false) {
-            let detail = "too many requests of this kind from this caller; wait for the time in Retry-After";
+            let detail = format!(
+                "too many requests of this kind from this caller ({}); wait for the time in Retry-After",
+                self.limit
+            );
             return Err(Problem::detailed(ErrorCode::TooManyRequests, detail).retry_after(self.cost));
         }
         Attempt { budget: self, key, begun: now, charge: None }.finish(true);
@@ -85,7 +138,10 @@ impl FailureBudget {
         let level = bucket.empty_at.saturating_sub(now) + self.cost;
         if level > self.period {
             metrics::counter!("mpss_guesses_refused_total").increment(1);
-            let detail = "too many wrong passwords or codes from this caller; wait for the time in Retry-After";
+            let detail = format!(
+                "too many wrong passwords or codes from this caller ({}); wait for the time in Retry-After",
+                self.limit
+            );
             return Err(Problem::detailed(ErrorCode::TooManyRequests, detail).retry_after(level - self.period));
         }
         let fits = level + self.cost * bucket.pending <= self.period;
@@ -141,7 +197,7 @@ mod tests {
     use super::*;
 
     fn budget(failures_max: u32, period_s: u64) -> FailureBudget {
-        FailureBudget::new(failures_max, Duration::from_secs(period_s), Arc::new(VirtualClock::default()))
+        FailureBudget::new("test", failures_max, Duration::from_secs(period_s), Arc::new(VirtualClock::default()))
             .expect("a limit")
     }
 
@@ -165,6 +221,30 @@ mod tests {
                 failures += exhaust(&budget, 1).await;
             }
             assert_eq!((failures, exhaust(&budget, 2).await), (per_day, failures_max));
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn three_percent_of_typing_errors_at_a_peak_are_never_refused() {
+        let budget = budget(1_000, 900);
+        for buyer in 0..200_000 {
+            let is_mistyped = buyer % 33 == 0;
+            budget.begin(1).await.expect("within the share").finish(is_mistyped);
+            if !is_mistyped {
+                budget.count_success(1, buyer);
+            }
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn successes_earn_one_guess_per_subscriber_and_period_and_are_not_saved_up() {
+        let budget = budget(30, 900);
+        for _ in 0..2 {
+            (100..1_000).for_each(|buyer| budget.count_success(1, buyer));
+            assert_eq!(exhaust(&budget, 1).await, 30);
+            (0..1_000).for_each(|turn| budget.count_success(1, turn % 3));
+            assert_eq!(exhaust(&budget, 1).await, 3);
+            tokio::time::advance(PASSWORD_PERIOD).await;
         }
     }
 

@@ -223,7 +223,7 @@ pub(super) async fn handle<K: BatchKind>(api: &ApiState, call: &ApiRequest) -> H
 
     let results = Mutex::new(results);
     let all = futures::stream::iter(by_subscriber)
-        .for_each_concurrent(CONCURRENT_LINES, |lines| execute_in_order::<K>(api, call.source(), lines, &results));
+        .for_each_concurrent(CONCURRENT_LINES, |lines| execute_in_order::<K>(api, call, lines, &results));
     tokio::select! {
         biased;
         () = all => {}
@@ -257,13 +257,13 @@ fn unless_credential_ended(mut results: Vec<LineOutcome>) -> Result<Vec<LineOutc
 /// final.
 async fn execute_in_order<K: BatchKind>(
     api: &ApiState,
-    source: Source,
+    call: &ApiRequest,
     lines: Vec<(usize, K::Input)>,
     results: &Mutex<Vec<LineOutcome>>,
 ) {
     for (position, input) in lines {
         let begun = match K::SECRET {
-            Some(secret) => api.guesses.begin(secret, source).await,
+            Some(secret) => api.guesses.begin(secret, call.source(), &call.caller).await,
             None => Ok(Guess::NONE),
         };
         let guess = match begun {

@@ -73,6 +73,7 @@ async fn forwarded_requests_and_batch_lines_share_the_budget() {
         api.account(last, 0).await;
         let mut body = purchase(last, if last < 10 { "G20260101120000000-00-00001" } else { product.as_str() });
         body["payment_password"] = json!(WRONG);
+        body["price"] = json!("1.00");
         lines.push(json!({"request_id": format!("line-{last}"), "body": body}));
     }
     let batch = api.post("/v1/order-batches", "k", json!({"requests": lines})).await.is(200).json();
@@ -95,11 +96,11 @@ async fn flood_for_a_number_does_not_use_up_its_owners_rate() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn till_gets_a_hundred_code_guesses_and_locks_out_only_itself() {
+async fn till_gets_twenty_code_guesses_and_locks_out_only_itself() {
     let api = open().await;
     let account = api.account(1, 100).await;
     let till = Till::register(&api, "device", Scope::Local).await;
-    let other = Till::register(&api, "device", Scope::Local).await;
+    let other = till.neighbour(&api, "back").await;
     let guess = |home: ProvinceId| {
         let code = CodeDigits::draw(home, &*api.node.context.env.random);
         TestRequest::post(
@@ -111,8 +112,14 @@ async fn till_gets_a_hundred_code_guesses_and_locks_out_only_itself() {
     api.execute(guess(guangdong()).anonymous()).await.problem(401, "credential_needed");
     api.execute(guess(guangdong()).header("mpss-forwarded", "51")).await.problem(401, "credential_needed");
 
+    let screenshot = CodeDigits::draw(guangdong(), &*api.node.context.env.random);
+    for turn in 0..30 {
+        till.sell(&api, &till.token, &format!("old{turn}"), screenshot.reveal())
+            .await
+            .problem(422, "payment_code_unknown");
+    }
     let responses = join_all((0..120).map(|_| api.execute(guess(guangdong()).token(&till.token)))).await;
-    assert_eq!((count(&responses, "payment_code_unknown"), count(&responses, "too_many_requests")), (100, 20));
+    assert_eq!((count(&responses, "payment_code_unknown"), count(&responses, "too_many_requests")), (19, 101));
     api.execute(guess(sichuan()).token(&till.token)).await.problem(429, "too_many_requests");
     assert!(api.peers.calls().is_empty());
 
@@ -210,4 +217,64 @@ async fn staff_sign_in_has_its_own_budget_per_address() {
             .problem(status, code);
     }
     execute(&client_at(&api, 1), sign_in(local(1), TEST_PASSWORD)).await.is(200);
+}
+
+#[tokio::test(start_paused = true)]
+async fn owner_with_a_session_buys_and_freezes_after_strangers_at_the_same_address_have_guessed() {
+    let node = TestNode::start_with(|settings| settings.http.address_failures_max = 5).await;
+    let api = TestApi::with_node(node, |_| {});
+    let account = api.account(1, 100).await;
+    api.account(2, 0).await;
+    let product = api.product(Scope::Local).await;
+    let client = client_at(&api, 1);
+    let session = async |last| {
+        execute(&client, sign_in(local(last), TEST_PASSWORD)).await.is(200).json()["token"].as_str().unwrap().to_owned()
+    };
+    let own = session(1).await;
+    let other = session(2).await;
+    for _ in 0..5 {
+        execute(&client, sign_in(local(1), WRONG)).await.problem(422, "wrong_password");
+    }
+    let buy = |key| TestRequest::post("/v1/orders", key, &purchase(1, &product));
+    execute(&client, buy("a").anonymous()).await.problem(429, "too_many_requests");
+    execute(&client, buy("b").token(&other)).await.problem(422, "password_locked");
+    // The second request is a replay.
+    for _ in 0..2 {
+        execute(&client, buy("c").token(&own)).await.is(201);
+    }
+    let freeze =
+        TestRequest::post(format!("/v1/accounts/{account}/freeze"), "k", &json!({"payment_password": TEST_PASSWORD}));
+    execute(&client, freeze.token(&own)).await.is(200);
+}
+
+#[tokio::test(start_paused = true)]
+async fn channel_earns_one_guess_with_the_purchases_of_each_subscriber() {
+    let node = TestNode::start_with(|settings| settings.http.channel_failures_max = 3).await;
+    let api = TestApi::with_node(node, |_| {});
+    api.account(1, 100).await;
+    let product = api.product(Scope::Local).await;
+    let guess = async |last| api.execute(sign_in(local(last), WRONG).token(CHANNEL.token)).await;
+    guess(2).await.is(422);
+    guess(3).await.is(422);
+    for turn in 0..25 {
+        api.post_as(CHANNEL.token, "/v1/orders", &format!("k{turn}"), purchase(1, &product)).await.is(201);
+    }
+    guess(4).await.is(422);
+    guess(5).await.is(422);
+    let refused = guess(6).await.is(429).json();
+    assert!(refused["detail"].as_str().unwrap().contains("http.channel_failures_max"), "{refused}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn province_forwards_no_guess_beyond_its_budget_or_while_disconnected() {
+    let node = TestNode::start_with(|settings| settings.http.province_failures_max = 2).await;
+    let api = TestApi::with_node(node, |_| {});
+    api.account(1, 0).await;
+    let guess = || sign_in(local(1), WRONG).header("mpss-forwarded", "51").header("mpss-forwarded-authorization", "x");
+    for status in [422, 422, 429] {
+        api.execute(guess()).await.is(status);
+    }
+    api.post("/v1/provinces/51/disconnect", "k", json!({"reason": "guessing"})).await.is(200);
+    api.execute(guess()).await.is(503);
+    api.execute(sign_in(local(1), TEST_PASSWORD)).await.is(200);
 }

@@ -9,30 +9,31 @@ use http_body_util::BodyExt;
 use mpss_core::alarms::shared::Alarms;
 use mpss_core::caller::{Caller, CallerIdentity};
 use mpss_core::context::Context;
-use mpss_domain::Refusal;
-use mpss_domain::base::ids::IssuedId;
+use mpss_domain::base::ids::{IssuedId, TerminalId};
 use mpss_domain::staff::Principal;
+use mpss_domain::{Msisdn, Refusal, SpId};
 use mpss_http::accept::{RemoteAddress, address_key};
-use mpss_http::failure_budget::{Attempt, FailureBudget};
+use mpss_http::failure_budget::{Attempt, FailureBudget, PASSWORD_PERIOD};
 use mpss_http::rate_limit::key_of;
 use mpss_http::{ErrorCode, Problem};
 use mpss_mutants::mutant;
 use mpss_routing::wire::FORWARDED_HEADER;
+use mpss_runtime::NodeName;
+use parking_lot::Mutex;
 
-/// Time in which a budget for passwords refills.
-const PASSWORD_PERIOD: Duration = Duration::from_secs(900);
-/// Time in which a budget for payment codes refills.
-const PAYMENT_CODE_PERIOD: Duration = Duration::from_secs(86_400);
+/// Time in which a budget of a till, an SP or a subscriber refills.
+const DAY: Duration = Duration::from_secs(86_400);
+/// Number of unknown payment codes that a node remembers.
+const UNKNOWN_CODES: usize = 4_096;
 /// Size of an address's budget for unverified requests, relative to that for passwords. Honest requests count too.
 const UNVERIFIED_PER_FAILURE: u32 = 10;
 /// The refusals that count as a wrong guess. An unknown account counts, so that the budget does not reveal it. A
 /// conflict counts, because it is the response to a replay with another password.
-const WRONG_GUESSES: [Refusal; 6] = [
+const WRONG_GUESSES: [Refusal; 5] = [
     Refusal::DuplicateRequest,
     Refusal::WrongPassword,
     Refusal::WrongCode,
     Refusal::AccountNotFound,
-    Refusal::PaymentCodeUnknown,
     Refusal::SignInRefused,
 ];
 
@@ -45,8 +46,8 @@ pub enum Source {
     Subscriber(u64),
     /// A channel, a partner or staff, with the key of its name.
     Named(u64),
-    /// Another province, which has already limited the sender. A limit here would be shared by all of its callers.
-    Forwarded,
+    /// The province with this code, which has already limited the sender; 0 without TLS.
+    Forwarded(u8),
 }
 
 impl Source {
@@ -66,7 +67,7 @@ impl Source {
     pub fn of_request(caller: &Caller, parts: &Parts) -> Self {
         // The access middleware accepts this header only from nodes.
         if parts.headers.contains_key(FORWARDED_HEADER) {
-            return Self::Forwarded;
+            return Self::Forwarded(parts.extensions.get::<NodeName>().map_or(0, |node| node.province));
         }
         Self::new(caller, parts.extensions.get::<RemoteAddress>().map(|from| from.0))
     }
@@ -84,8 +85,6 @@ pub fn principal_key(principal: &Principal) -> u64 {
 pub enum Secret {
     /// A payment password, or a code from an SMS.
     Password,
-    /// A payment code that a merchant presents.
-    PaymentCode,
     /// A staff user's password.
     StaffPassword,
 }
@@ -94,7 +93,14 @@ pub enum Secret {
 pub struct GuessLimits {
     addresses: Option<FailureBudget>,
     channels: Option<FailureBudget>,
-    payment_codes: Option<FailureBudget>,
+    provinces: Option<FailureBudget>,
+    /// Used only after the budget of the subscriber's address, channel or province.
+    sessions: Option<FailureBudget>,
+    tills: Option<FailureBudget>,
+    /// By SP. A home province refuses all codes from this province after too many unknown ones.
+    visitors_codes: Option<FailureBudget>,
+    /// Keyed digests of recent unknown payment codes. A collision forgets the older one.
+    unknown_codes: Mutex<Vec<Option<u64>>>,
     staff: Option<FailureBudget>,
     unverified: Option<FailureBudget>,
     alarms: Alarms,
@@ -103,13 +109,22 @@ pub struct GuessLimits {
 impl GuessLimits {
     pub(crate) fn new(context: &Context) -> Self {
         let http = &context.settings.http;
-        let budget = |failures_max, period| FailureBudget::new(failures_max, period, context.env.clock.clone());
+        let budget = |setting, failures_max, period| {
+            FailureBudget::new(setting, failures_max, period, context.env.clock.clone())
+        };
+        let per_address = |factor| {
+            budget("http.address_failures_max", http.address_failures_max.saturating_mul(factor), PASSWORD_PERIOD)
+        };
         Self {
-            addresses: budget(http.address_failures_max, PASSWORD_PERIOD),
-            channels: budget(http.channel_failures_max, PASSWORD_PERIOD),
-            payment_codes: budget(http.payment_code_failures_max, PAYMENT_CODE_PERIOD),
-            staff: budget(http.address_failures_max, PASSWORD_PERIOD),
-            unverified: budget(http.address_failures_max.saturating_mul(UNVERIFIED_PER_FAILURE), PASSWORD_PERIOD),
+            addresses: per_address(1),
+            channels: budget("http.channel_failures_max", http.channel_failures_max, PASSWORD_PERIOD),
+            provinces: budget("http.province_failures_max", http.province_failures_max, PASSWORD_PERIOD),
+            sessions: budget("http.session_failures_max", http.session_failures_max, DAY),
+            tills: budget("http.till_failures_max", http.till_failures_max, DAY),
+            visitors_codes: budget("http.payment_code_failures_max", http.payment_code_failures_max, DAY),
+            unknown_codes: Mutex::new(vec![None; UNKNOWN_CODES]),
+            staff: per_address(1),
+            unverified: per_address(UNVERIFIED_PER_FAILURE),
             alarms: context.alarms.clone(),
         }
     }
@@ -129,24 +144,110 @@ impl GuessLimits {
     /// Starts a request that presents a secret.
     ///
     /// # Errors
-    /// [`ErrorCode::TooManyRequests`] if `source` has used up its budget.
-    pub async fn begin(&self, secret: Secret, source: Source) -> Result<Guess<'_>, Problem> {
+    /// [`ErrorCode::TooManyRequests`] if `source` has used up its budget, unless `caller` has a session with a budget left.
+    pub async fn begin(&self, secret: Secret, source: Source, caller: &Caller) -> Result<Guess<'_>, Problem> {
         mutant!(GuessesUnlimited, return Ok(Guess::NONE));
-        let (Source::Anonymous(key) | Source::Subscriber(key) | Source::Named(key)) = source else {
-            return Ok(Guess::NONE);
+        let Some((budget, key)) = self.budget_of(secret, source) else { return Ok(Guess::NONE) };
+        let address = matches!(source, Source::Anonymous(_) | Source::Subscriber(_)).then_some((&self.alarms, key));
+        let refusal = match budget.begin(key).await {
+            Ok(attempt) => return Ok(Guess(Some(attempt), address)),
+            Err(refusal) => refusal,
+        };
+        match source {
+            Source::Forwarded(code) => self.alarms.note_exhausted_budget(format!("province:{code:02}"), budget.limit()),
+            Source::Named(_) => {
+                let sender = caller.name().map_or_else(|| "upp".to_owned(), |name| format!("channel:{name}"));
+                self.alarms.note_exhausted_budget(sender, budget.limit());
+            }
+            // The budget ends before the threshold of the alarm, so refused attempts count too.
+            Source::Anonymous(_) | Source::Subscriber(_) => count_failure(address),
+        }
+        let (sessions, number) = self.sessions.as_ref().zip(caller.proven_number).ok_or(refusal)?;
+        Ok(Guess(Some(sessions.begin(number.number()).await?), None))
+    }
+
+    /// Refills the budget of `source` for a payment with the right password of `payer`.
+    pub fn count_success(&self, source: Source, payer: Msisdn) {
+        if let Some((budget, key)) = self.budget_of(Secret::Password, source) {
+            budget.count_success(key, payer.number());
+        }
+    }
+
+    fn budget_of(&self, secret: Secret, source: Source) -> Option<(&FailureBudget, u64)> {
+        let key = match source {
+            Source::Anonymous(key) | Source::Subscriber(key) | Source::Named(key) => key,
+            Source::Forwarded(code) => code.into(),
         };
         let budget = match (secret, source) {
-            (Secret::Password, Source::Named(_)) => &self.channels,
-            (Secret::Password, _) => &self.addresses,
-            (Secret::PaymentCode, _) => &self.payment_codes,
             (Secret::StaffPassword, _) => &self.staff,
+            (Secret::Password, Source::Named(_)) => &self.channels,
+            (Secret::Password, Source::Forwarded(_)) => &self.provinces,
+            (Secret::Password, _) => &self.addresses,
         };
-        let Some(budget) = budget else { return Ok(Guess::NONE) };
-        let address = (!matches!(source, Source::Named(_))).then_some((&self.alarms, key));
-        // The budget ends before the threshold of the alarm, so refused attempts count too.
-        let attempt = budget.begin(key).await.inspect_err(|_| count_failure(address))?;
-        Ok(Guess(Some(attempt), address))
+        Some((budget.as_ref()?, key))
     }
+
+    /// Runs `sale` as a guess at a payment code. A code that was recently unknown is refused without it, and counts once.
+    ///
+    /// # Errors
+    /// Those of `sale`; [`ErrorCode::TooManyRequests`] if a budget is used up.
+    pub async fn present_code<T>(
+        &self,
+        scan: CodeScan,
+        sale: impl Future<Output = Result<T, Problem>>,
+    ) -> Result<T, Problem> {
+        mutant!(GuessesUnlimited, return sale.await);
+        let slot = scan.digest as usize % UNKNOWN_CODES;
+        if self.unknown_codes.lock()[slot] == Some(scan.digest) {
+            return Err(Refusal::PaymentCodeUnknown.into());
+        }
+        let mut attempts = Vec::new();
+        for (budget, key) in self.budgets_of_scan(scan) {
+            match budget.begin(key).await {
+                Ok(attempt) => attempts.push(attempt),
+                Err(refusal) => {
+                    attempts.into_iter().for_each(|attempt| attempt.finish(false));
+                    self.alarms.note_exhausted_budget(
+                        format!("sp:{}", scan.sp),
+                        &format!("{}; last at till {}", budget.limit(), scan.till),
+                    );
+                    return Err(refusal);
+                }
+            }
+        }
+        let result = sale.await;
+        let is_unknown = result.as_ref().is_err_and(|problem| problem.code() == Refusal::PaymentCodeUnknown.code());
+        if is_unknown {
+            self.unknown_codes.lock()[slot] = Some(scan.digest);
+        }
+        attempts.into_iter().for_each(|attempt| attempt.finish(is_unknown));
+        result
+    }
+
+    /// Refills the budgets of a till for a sale that `payer` has paid.
+    pub fn count_sale(&self, scan: CodeScan, payer: Msisdn) {
+        self.budgets_of_scan(scan).into_iter().for_each(|(budget, key)| budget.count_success(key, payer.number()));
+    }
+
+    fn budgets_of_scan(&self, scan: CodeScan) -> Vec<(&FailureBudget, u64)> {
+        let of_till = self.tills.iter().map(|budget| (budget, scan.till.bits()));
+        of_till
+            .chain(self.visitors_codes.iter().filter(|_| scan.is_visitor).map(|budget| (budget, scan.sp.bits())))
+            .collect()
+    }
+}
+
+/// A payment code at a till, as limits count it.
+#[derive(Clone, Copy)]
+pub struct CodeScan {
+    /// The till.
+    pub till: TerminalId,
+    /// Its SP.
+    pub sp: SpId,
+    /// A keyed digest of the code.
+    pub digest: u64,
+    /// Whether the code belongs to another province.
+    pub is_visitor: bool,
 }
 
 /// Counts a failure for the alarm `credential_guessing`, if the sender is known by the key of its address.

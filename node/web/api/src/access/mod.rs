@@ -26,7 +26,7 @@ use mpss_domain::staff::{CallerType, Permission};
 use mpss_domain::{ProvinceId, Refusal};
 use mpss_http::guard::is_write;
 use mpss_http::{ErrorCode, Problem};
-use mpss_routing::wire::FORWARDED_HEADER;
+use mpss_routing::wire::{FORWARDED_AUTHORIZATION_HEADER, FORWARDED_HEADER};
 use mpss_runtime::NodeName;
 
 use self::operations::OwnBodyLimits;
@@ -52,7 +52,7 @@ use crate::api_state::ApiState;
 use crate::delegation::StaffRequest;
 use crate::leader::TO_LEADER;
 pub use crate::route;
-use guesses::{Guess, Source};
+use guesses::{Guess, Secret, Source};
 pub use listener::Listener;
 use operations::Operation;
 pub use operations::{LARGE_FILE_TIMEOUT, MIB, Route};
@@ -132,11 +132,11 @@ async fn handle(api: &ApiState, listener: Option<Listener>, request: Request, ne
     let is_masked = operation.is_masked_for(&caller)
         && check.parts.extensions.get::<StaffRequest>().is_none_or(|request| !request.is_unmasked);
     let (is_staff, is_unconfirmed) = (caller.principal().is_some(), caller.unconfirmed.is_some());
-    let (body, guess) = match operation.secret() {
+    let (body, guess) = match check.presented_secret()? {
         Some(secret) => {
             // The body comes first, so that a slow sender does not hold a part of the budget.
             let body = api.read_body(&caller, &check.parts, body).await?;
-            (Body::from(body), api.guesses.begin(secret, Source::of_request(&caller, &check.parts)).await?)
+            (Body::from(body), api.guesses.begin(secret, Source::of_request(&caller, &check.parts), &caller).await?)
         }
         None => (body, Guess::NONE),
     };
@@ -227,6 +227,26 @@ impl AccessCheck<'_> {
             Box::pin(self.admit_staff(&caller, principal, row)).await?;
         }
         Ok((caller, session))
+    }
+
+    /// Returns the kind of secret that the request may guess at.
+    ///
+    /// # Errors
+    /// [`ErrorCode::Unavailable`] for a disconnected province. A refusal would tell a client that retries that its first
+    /// attempt has failed.
+    fn presented_secret(&self) -> Result<Option<Secret>, Problem> {
+        let Some(province) = self.forwarder() else { return Ok(self.operation.secret()) };
+        // These operations ignore the password if the home province has verified and counted it.
+        let is_authorized = matches!(self.operation.id.as_str(), "place_order" | "pay_at_sign")
+            && self.parts.headers.get(FORWARDED_AUTHORIZATION_HEADER).is_some_and(|value| value.to_str().is_ok());
+        let secret = self.operation.secret().filter(|_| !is_authorized);
+        if secret.is_some() && self.api.context.replica.read(|state| state.check_connected(province)).is_err() {
+            let detail = format!(
+                "province {province} is disconnected from this one; send the request to the subscriber's home province"
+            );
+            return Err(Problem::detailed(ErrorCode::Unavailable, detail));
+        }
+        Ok(secret)
     }
 
     fn check_permission(&self, caller: &Caller) -> Result<(), Problem> {

@@ -290,13 +290,9 @@ impl Operation {
 
     /// Returns the kind of secret that a request may present.
     pub(super) fn secret(&self) -> Option<Secret> {
-        match self.permissions[0] {
-            // Each line of a batch is counted separately.
-            AccountUse | AccountOpen if self.id != "place_orders" => Some(Secret::Password),
-            // A till can reverse its sales even without a budget.
-            TillUse if self.id == "sell_at_till" => Some(Secret::PaymentCode),
-            _ => None,
-        }
+        // Each line of a batch is counted separately.
+        (matches!(self.permissions[0], AccountUse | AccountOpen) && self.id != "place_orders")
+            .then_some(Secret::Password)
     }
 
     pub(super) fn is_served_at(&self, listener: Listener) -> bool {

@@ -38,7 +38,7 @@ impl ApiParts {
     ) -> Result<Reply, Problem> {
         self.admit_sign_in(Some(name), address)?;
         let source = Source::new(&Caller::ANONYMOUS, address.parse().ok());
-        let guess = self.guesses.begin(Secret::StaffPassword, source).await?;
+        let guess = self.guesses.begin(Secret::StaffPassword, source, &Caller::ANONYMOUS).await?;
         let result = self.staff.sign_in(name, password, code, address, client).await.map_err(Problem::from);
         guess.finish(result.as_ref().err().map(Problem::code));
         result

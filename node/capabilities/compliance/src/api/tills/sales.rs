@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use axum::extract::State;
 use axum::http::StatusCode;
+use mpss_api::access::guesses::CodeScan;
 use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
@@ -125,13 +126,16 @@ async fn sell(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let amount = field::optional("amount", &input.amount)?;
     let named: Option<ProductId> = field::optional("product_id", &input.product_id)?;
     let is_visitor = code.home() != api.here();
-    let (own, within_ms) = api.context.replica.read(|state| {
-        let product = state.terminal(terminal).map(|row| row.product_for(is_visitor));
-        (product, state.compliance_policy().tills.answer_within_ms)
-    });
-    let product = named.unwrap_or(own.ok_or_else(|| Problem::not_found(Refusal::TerminalNotFound))?);
+    let within_ms = api.context.replica.read(|state| state.compliance_policy().tills.answer_within_ms);
+    let found = api
+        .context
+        .replica
+        .read(|state| state.terminal(terminal).map(|row| (row.terms.sp, row.product_for(is_visitor))));
+    let (sp, own) = found.ok_or_else(|| Problem::not_found(Refusal::TerminalNotFound))?;
+    let product = named.unwrap_or(own);
+    let scan = CodeScan { till: terminal, sp, digest: api.card_cipher()?.digest([code.reveal()]), is_visitor };
     // The request id covers a keyed digest of the code, because the code itself must not be stored.
-    let content = (&input, api.card_cipher()?.digest([code.reveal()]));
+    let content = (&input, scan.digest);
     let id = key.in_namespace(&format!("terminal:{terminal}")).with_content("POST", call.target(), &content);
     let timeout = api.context.env.clock.sleep(Duration::from_millis(within_ms.saturating_sub(REVERSAL_MS)));
     let caller = as_till(&api, &call, terminal).await?;
@@ -139,11 +143,21 @@ async fn sell(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let sale = TillSale { terminal, reference, amount, code: None };
     let params = OrderByCode { product, code, sale };
     let placing = Box::pin(api.serving.place_by_code(CallerRequest::new(caller.clone(), id), params));
-    let placed = tokio::select! {
-        biased;
-        placed = placing => Some(placed?),
-        () = timeout => None,
+    let placing = async {
+        tokio::select! {
+            biased;
+            placed = placing => placed.map(Some).map_err(Problem::from),
+            () = timeout => Ok(None),
+        }
     };
+    // A till must learn the outcome of a sale even without a budget, and after the code is forgotten.
+    api.context.replica.recall_response(Some(id)).await.map_err(RequestError::from)?;
+    let is_repeated = api
+        .context
+        .replica
+        .read(|state| state.stored_reply(id))
+        .is_some_and(|first| matches!(first.outcome, Outcome::Order(_)));
+    let placed = if is_repeated { placing.await? } else { api.guesses.present_code(scan, placing).await? };
     let paid = |order: Option<Order>, reply: &Reply| {
         let order = order?;
         let index = paid_index(&order)?;
@@ -154,6 +168,7 @@ async fn sell(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
         {
             return Some(Err(Problem::from(Refusal::SaleReversed)));
         }
+        api.guesses.count_sale(scan, order.msisdn);
         let body = sale_response(terminal, Some(reference), Some(&order), index);
         Some(Ok(response::created(&body, reply, &format!("/v1/terminals/{terminal}/sales/{reference}"))))
     };

@@ -19,6 +19,7 @@ use mpss_values::OrderId;
 use serde::Deserialize;
 
 use super::content::PurchaseContent;
+use super::successes::PasswordAttempt;
 use super::{needs_verified_payer, validate_order};
 use crate::api::batch::{self, AcceptedRequest, AcceptedStatus, BatchKind, BatchResponse, Line, LineOutcome};
 use crate::api::orders::order_accepted;
@@ -58,9 +59,9 @@ enum Order {
 impl BatchKind for Orders {
     const PATH: &'static str = "/v1/orders";
     const SECRET: Option<Secret> = Some(Secret::Password);
-    type Input = Order;
+    type Input = (Order, PasswordAttempt);
 
-    fn read(api: &ApiState, line: &Line<'_>) -> Result<(Msisdn, Order), Problem> {
+    fn read(api: &ApiState, line: &Line<'_>) -> Result<(Msisdn, Self::Input), Problem> {
         let input: PlaceOrderRequest<'_> = line.json()?;
         let order = validate_order(&input, api.here())?;
         api.admit(line.source(), order.msisdn.number())?;
@@ -73,23 +74,28 @@ impl BatchKind for Orders {
         if input.confirm_by_sms {
             api.guesses.admit_unverified(line.source())?;
         }
-        Ok(match api.remote_province(order.product.province()) {
-            Some(province) => (
-                order.msisdn,
-                Order::Remote(Box::new(line.to_single_request()), province, super::to_forward(&input, order)?),
-            ),
-            None => (order.msisdn, Order::Local(line.request(&PurchaseContent(&input)), order)),
-        })
+        let attempt = PasswordAttempt::new(api, line.source(), &order);
+        let buyer = order.msisdn;
+        let order = match api.remote_province(order.product.province()) {
+            Some(province) => {
+                Order::Remote(Box::new(line.to_single_request()), province, super::to_forward(&input, order)?)
+            }
+            None => Order::Local(line.request(&PurchaseContent(&input)), order),
+        };
+        Ok((buyer, (order, attempt)))
     }
 
-    async fn execute(api: &ApiState, input: Order) -> Result<LineOutcome, Problem> {
+    async fn execute(api: &ApiState, (input, attempt): Self::Input) -> Result<LineOutcome, Problem> {
         match input {
             Order::Local(request, order) => {
                 let reply = api.serving.place_order(request, order).await?;
-                Ok(LineOutcome::accepted(order_accepted(api, &reply).await?, &reply))
+                let accepted = order_accepted(api, &reply).await?;
+                attempt.count_accepted(api, &accepted.status);
+                Ok(LineOutcome::accepted(accepted, &reply))
             }
             Order::Remote(call, province, purchase) => {
                 let reply = Box::pin(api.send_purchase(&call, province, purchase)).await?;
+                attempt.count_reply(api, &reply);
                 let invalid_response =
                     || Problem::detailed(ErrorCode::OutcomeUnknown, "the other province's response is invalid");
                 remote_outcome(&reply).ok_or_else(invalid_response)

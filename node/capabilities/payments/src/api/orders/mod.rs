@@ -36,6 +36,7 @@ use utoipa::{PartialSchema, ToSchema};
 
 use self::content::PurchaseContent;
 use self::order_response::OrderSnapshot;
+use self::successes::PasswordAttempt;
 use crate::api::batch::{AcceptedRequest, AcceptedStatus};
 use crate::api::fulfilment::shipping;
 
@@ -43,6 +44,7 @@ pub(crate) mod batches;
 pub(crate) mod confirmations;
 mod content;
 pub(crate) mod order_response;
+mod successes;
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
@@ -203,10 +205,13 @@ pub(crate) async fn place(State(api): State<ApiState>, call: ApiRequest) -> Hand
     if input.confirm_by_sms {
         api.guesses.admit_unverified(call.source())?;
     }
-    if let Some(owner) = api.remote_province(order.product.province()) {
-        return forward::into_response(Box::pin(api.send_purchase(&call, owner, to_forward(&input, order)?)).await?);
-    }
     order.password = order.password.map(|password| call.proof_or(password));
+    let attempt = PasswordAttempt::new(&api, call.source(), &order);
+    if let Some(owner) = api.remote_province(order.product.province()) {
+        let reply = Box::pin(api.send_purchase(&call, owner, to_forward(&input, order)?)).await?;
+        attempt.count_reply(&api, &reply);
+        return forward::into_response(reply);
+    }
     let request = call.request(key, &PurchaseContent(&input));
     let reply = api.serving.place_order(request, order).await?;
     let Outcome::Order(id) = reply.outcome else { return Err(unexpected(&reply)) };
@@ -220,6 +225,10 @@ pub(crate) async fn place(State(api): State<ApiState>, call: ApiRequest) -> Hand
     } else {
         PlacedOrder::Whole(Box::new(order_of(&api, &reply, id).await?.as_of(reply.index)))
     };
+    match &body {
+        PlacedOrder::Short(order) => attempt.count_accepted(&api, &order.status),
+        PlacedOrder::Whole(order) => attempt.count_accepted(&api, &AcceptedStatus::Order(order.status)),
+    }
     let mut response = response::created(&body, &reply, &format!("/v1/orders/{id}"));
     if is_short {
         response.headers_mut().insert(PREFERENCE_APPLIED, HeaderValue::from_static("return=minimal"));

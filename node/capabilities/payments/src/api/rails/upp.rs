@@ -171,7 +171,8 @@ pub(crate) async fn pay(State(api): State<ApiState>, call: ApiRequest) -> Handle
     };
     let password = field::password("payment_password", input.payment_password.reveal())?;
     api.admit(call.source(), order.msisdn.number())?;
-    let guess = api.guesses.begin(Secret::Password, call.source()).await?;
+    let payer = order.msisdn;
+    let guess = api.guesses.begin(Secret::Password, call.source(), &call.caller).await?;
     let result: HandlerResult = async {
         if let Some(home) = api.remote_home(order.msisdn)? {
             return api.forward(&call, home).await;
@@ -180,6 +181,9 @@ pub(crate) async fn pay(State(api): State<ApiState>, call: ApiRequest) -> Handle
         paid(&reply)
     }
     .await;
+    if result.as_ref().is_ok_and(|response| response.status().is_success()) {
+        api.guesses.count_success(call.source(), payer);
+    }
     guess.finish_with_response(result.into_response()).await
 }
 

@@ -30,6 +30,16 @@ impl Till {
         Self { sp: key, id: text("terminal_id"), token: text("secret") }
     }
 
+    /// Registers another device of the same SP.
+    pub(in crate::api) async fn neighbour(&self, api: &TestApi, name: &str) -> Self {
+        let product =
+            api.node.context.replica.read(|state| state.terminal(self.id.parse().unwrap()).unwrap().product_for(false));
+        let terms = json!({"name": name, "kind": "device", "product_id": product.to_string()});
+        let added = api.post_as("dev-sp", &format!("/v1/sps/{}/terminals", self.sp), name, terms).await.is(201).json();
+        let text = |name: &str| added[name].as_str().unwrap().to_owned();
+        Self { sp: self.sp.clone(), id: text("terminal_id"), token: text("secret") }
+    }
+
     pub(in crate::api) fn path(&self, rest: &str) -> String {
         format!("/v1/terminals/{}{rest}", self.id)
     }
