@@ -11,6 +11,7 @@ use serde_json::json;
 
 use crate::base::ids::ProvinceId;
 use crate::base::refusal::Refusal;
+use crate::compliance::blocklist::national;
 use crate::directory::{Disconnection, Disconnections};
 use crate::nation::{Subject, Version, feed};
 use crate::staff::Permission;
@@ -57,6 +58,9 @@ pub(crate) fn set_province_connected(state: &mut State, command: &SetProvinceCon
         let request = state.entry.approval.and_then(|(id, _)| state.approval_request(id));
         if request.is_some_and(|request| request.at < current.at) {
             return Err(Refusal::ApprovalExpired);
+        }
+        if command.province.is_national() {
+            national::renew_notices(state, current.at);
         }
     }
     state.entry.digest.feed(command);

@@ -183,7 +183,7 @@ pub(crate) fn remove_entry(state: &mut State, command: &RemoveBlocklistEntry) ->
     if entry.status(state.now) != BlocklistStatus::Active {
         return Err(Refusal::BlocklistEntryEnded);
     }
-    if entry.is_national && !entry.is_in_notice(state.now) && !state.distrusts_platform() {
+    if entry.is_national && !state.is_in_notice(entry, state.now) && !state.distrusts_platform() {
         return Err(Refusal::PublishedByPlatform);
     }
     let entry = BlocklistEntry { removed: Some(decision(state, &command.reason)), ..entry.clone() };

@@ -165,7 +165,7 @@ pub struct BlocklistEntry {
     pub is_national: bool,
     /// The end of the notice period of a national entry that has one. Until then the province can remove the entry, and
     /// it stops only the payments of an SP to others.
-    pub notice_until: Option<LogTime>,
+    notice_until: Option<LogTime>,
     /// The addition.
     pub added: BlocklistDecision,
     /// The removal before `until`.
@@ -199,10 +199,6 @@ impl BlocklistEntry {
         }
     }
 
-    fn is_in_notice(&self, at: LogTime) -> bool {
-        self.notice_until.is_some_and(|until| at < until)
-    }
-
     /// Returns `true` until the entry is removed or its expiry timer has fired.
     fn is_indexed(&self) -> bool {
         self.removed.is_none() && self.due == self.until
@@ -229,6 +225,22 @@ pub(crate) struct BlocklistRows {
     announced: Table<Reverse<u64>, LogTime, 64>,
     /// The last day on which a copy has applied without notice, and the number of such copies.
     immediate: (BusinessDay, u32),
+    renewal: NoticeRenewal,
+}
+
+/// The notice periods that a reconnection of the platform has started again.
+#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
+struct NoticeRenewal {
+    /// Log time of the disconnection that has interrupted them.
+    interrupted_at: LogTime,
+    /// Their new end.
+    until: LogTime,
+}
+
+impl NoticeRenewal {
+    fn end_of(self, first_end: LogTime) -> LogTime {
+        if first_end > self.interrupted_at { first_end.max(self.until) } else { first_end }
+    }
 }
 
 /// An entry as the national platform publishes it. Its reason stays there, because free text may name the person.

@@ -67,9 +67,20 @@ fn count_immediate(state: &mut State) -> bool {
     *count <= state.policy_rows.nation.immediate_entries_daily
 }
 
+/// Starts the notice periods again that were running when the platform was disconnected.
+pub(crate) fn renew_notices(state: &mut State, disconnected_at: LogTime) {
+    let renewal = &mut state.compliance.blocklist.renewal;
+    if renewal.until <= disconnected_at {
+        renewal.interrupted_at = disconnected_at;
+    }
+    renewal.until = state.policy_rows.nation.notice_end(state.now);
+}
+
 /// Returns the alarm about entries in their notice period. It names the newest, so an acknowledgement hides no later one.
 pub(crate) fn announcement(state: &State, now: LogTime) -> Option<Alarm> {
-    let (Reverse(number), until) = state.compliance.blocklist.announced.first().filter(|(_, until)| now < **until)?;
+    let rows = &state.compliance.blocklist;
+    let (Reverse(number), first_end) = rows.announced.first()?;
+    let until = Some(rows.renewal.end_of(*first_end)).filter(|until| now < *until)?;
     let about = format!("national blocklist entries up to number {number} apply in full by {until}");
     Some(Alarm::new(AlarmCode::BlocklistAnnounced, format!("blocklist-entry:{number}"), about, now))
 }

@@ -3,6 +3,7 @@
 use crate::base::customer_code::PublicCode;
 use crate::base::ids::IssuedId;
 use crate::base::ids::{AccountId, CustomerCode, Msisdn, ProvinceId, SpId};
+use crate::base::time::LogTime;
 use crate::compliance::blocklist::{BlocklistEntry, BlocklistMode, BlocklistTarget, Flow, Party};
 use crate::rails::funding::FundingSource;
 use crate::staff::{Permission, Principal};
@@ -42,6 +43,16 @@ impl State {
         entries
     }
 
+    /// Returns the end of a national entry's notice period, if it has one.
+    #[must_use]
+    pub fn notice_end_of(&self, entry: &BlocklistEntry) -> Option<LogTime> {
+        entry.notice_until.map(|until| self.compliance.blocklist.renewal.end_of(until))
+    }
+
+    pub(super) fn is_in_notice(&self, entry: &BlocklistEntry, at: LogTime) -> bool {
+        self.notice_end_of(entry).is_some_and(|until| at < until)
+    }
+
     /// Returns an entry that stops money from leaving or reaching an account.
     #[must_use]
     pub fn account_block(&self, account: AccountId, flow: Flow) -> Option<&BlocklistEntry> {
@@ -51,7 +62,7 @@ impl State {
         }
         // A disconnection of the platform stops the notice periods, because staff cannot remove a million entries in time.
         let at = self.disconnections.get(&ProvinceId::NATIONAL).map_or(self.now, |row| row.at);
-        let blocks = |entry: &&BlocklistEntry| entry.mode.blocks(flow) && !entry.is_in_notice(at);
+        let blocks = |entry: &&BlocklistEntry| entry.mode.blocks(flow) && !self.is_in_notice(entry, at);
         rows.active_of(&parties_of(self, account), self.now).into_iter().find(blocks)
     }
 
@@ -64,8 +75,9 @@ impl State {
         }
         // A compromised platform could list every SP, so its disconnection restores their sales. That needs no checker, and
         // therefore releases no money.
-        let allows_sales =
-            |entry: &BlocklistEntry| entry.is_in_notice(self.now) || entry.is_national && self.distrusts_platform();
+        let allows_sales = |entry: &BlocklistEntry| {
+            self.is_in_notice(entry, self.now) || entry.is_national && self.distrusts_platform()
+        };
         let blocks =
             |entry: &&BlocklistEntry| entry.mode.blocks(flow) && !(flow == Flow::Credit && allows_sales(entry));
         rows.active_of(&[Party::Sp(sp)], self.now).into_iter().find(blocks)

@@ -111,7 +111,7 @@ fn describe(state: &ProvinceState, reader: &Principal, entry: &BlocklistEntry, n
         expires_at: entry.until.into(),
         case_id: entry.case.filter(|case| state.visible_risk_case(reader, *case).is_some()).map(Into::into),
         national: entry.is_national || state.province().is_national(),
-        notice_ends_at: entry.notice_until.map(Into::into),
+        notice_ends_at: state.notice_end_of(entry).map(Into::into),
         added: decision(&entry.added),
         removed: entry.removed.as_ref().map(decision),
     };
