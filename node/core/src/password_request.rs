@@ -212,7 +212,13 @@ async fn admit_replay(context: &Context, home: ProvinceId, replay: CountReplay) 
             .is_ok_and(|reply| matches!(reply.outcome, Outcome::Done | Outcome::Refused(Refusal::WrongPassword)));
     }
     match context.dispatch.count_replay(home, &replay_message(context, replay.msisdn, replay.matches)).await {
-        Ok(Err(Refusal::PasswordLocked(_) | Refusal::UpgradeInProgress)) | Err(PeerError::Busy(_)) => false,
+        Ok(Err(
+            Refusal::PasswordLocked(_)
+            | Refusal::UpgradeInProgress
+            | Refusal::ProvinceDisconnected
+            | Refusal::ProvinceBusy,
+        ))
+        | Err(PeerError::Busy(_)) => false,
         // A buyer must be able to learn the outcome of an order while the home province is down.
         Ok(_) | Err(_) => true,
     }

@@ -209,5 +209,7 @@ fn request(of: &StepId<'_>, operation: &str) -> CallerRequest {
     let key = u128::from_be_bytes(digest.finalize()[..16].try_into().expect("SHA-256 has 32 bytes"));
     let content = Sha256::new().chain_update(b"mpss-ivr-operation").chain_update(operation).finalize();
     let id = Request { key, content: u64::from_be_bytes(content[..8].try_into().expect("SHA-256 has 32 bytes")) };
-    CallerRequest::new(Caller::new(CallerIdentity::Subscriber(of.caller), AuthMethod::CallingNumber), id)
+    let caller = Caller::new(CallerIdentity::Subscriber(of.caller), AuthMethod::CallingNumber);
+    // The calling number of a voice call can be forged.
+    CallerRequest::new(Caller { proven_number: None, ..caller }, id)
 }

@@ -2,7 +2,6 @@
 
 use mpss_core::request_error::RequestError;
 use mpss_domain::{Msisdn, Outcome, ProvinceId, Refusal, Reply};
-use mpss_http::Problem;
 
 use super::PeerState;
 
@@ -10,17 +9,19 @@ impl PeerState {
     /// Runs `work`. If it is a province's `guess` at a subscriber's password, its result counts in that province's budget.
     ///
     /// # Errors
-    /// Fails without running `work` if the budget is used up.
+    /// Those of `work`; [`Refusal::ProvinceBusy`] if the budget is used up. The seller would retry a 429, and its waiting
+    /// orders would displace those that guess nothing.
     pub(super) async fn within_budget(
         &self,
         guess: Option<(ProvinceId, Msisdn)>,
         work: impl Future<Output = Result<Reply, RequestError>>,
-    ) -> Result<Result<Reply, RequestError>, Problem> {
-        let Some((budget, (province, payer))) = self.failures.as_ref().zip(guess) else { return Ok(work.await) };
+    ) -> Result<Reply, RequestError> {
+        let Some((budget, (province, payer))) = self.failures.as_ref().zip(guess) else { return work.await };
         let key = province.code().into();
-        let raise_alarm =
-            |_: &Problem| self.context.alarms.note_exhausted_budget(format!("province:{province}"), budget.limit());
-        let attempt = budget.begin(key).await.inspect_err(raise_alarm)?;
+        let Ok(attempt) = budget.begin(key).await else {
+            self.context.alarms.note_exhausted_budget(format!("province:{province}"), budget.limit());
+            return Err(RequestError::refused(Refusal::ProvinceBusy));
+        };
         let result = work.await;
         if matches!(result, Ok(Reply { outcome: Outcome::Paid(_) | Outcome::Held(_), .. })) {
             budget.count_success(key, payer.number());
@@ -29,6 +30,6 @@ impl PeerState {
             Err(RequestError::Unknown) => attempt.finish_unknown(),
             _ => attempt.finish(matches!(result, Err(RequestError::Refused { refusal: Refusal::WrongPassword, .. }))),
         }
-        Ok(result)
+        result
     }
 }

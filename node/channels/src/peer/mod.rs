@@ -406,7 +406,12 @@ async fn pay(State(peer): State<PeerState>, mut message: Message) -> HandlerResu
             )
             .await;
     }
-    let guess = request.encrypted_password.is_some().then_some((serving, pay.msisdn));
+    // The seller could have obtained any other authorization itself, with a guessed password.
+    let by_owner = request
+        .authorization
+        .as_deref()
+        .is_some_and(|text| peer.home.is_authorized_by_owner(text, pay.msisdn, serving));
+    let guess = (has_proof && !by_owner).then_some((serving, pay.msisdn));
     let result = match (&request.payment_code, &request.bill) {
         (None, None) => {
             let missing = || {
@@ -416,12 +421,11 @@ async fn pay(State(peer): State<PeerState>, mut message: Message) -> HandlerResu
                     "required without payment_code, bill or confirmation",
                 )
             };
-            peer.within_budget(guess, Box::pin(peer.home.pay(message.caller, pay, proof()?.ok_or_else(missing)?)))
-                .await?
+            peer.within_budget(guess, Box::pin(peer.home.pay(message.caller, pay, proof()?.ok_or_else(missing)?))).await
         }
         (None, Some(bill)) => {
             let customer = bill.customer.as_deref().map(|digits| bill_customer(serving, digits)).transpose()?;
-            peer.within_budget(guess, Box::pin(peer.home.pay_for_bill(message.caller, pay, customer, proof()?))).await?
+            peer.within_budget(guess, Box::pin(peer.home.pay_for_bill(message.caller, pay, customer, proof()?))).await
         }
         (Some(_), bill) if has_proof || bill.is_some() => {
             let detail = "cannot be combined with encrypted_password or bill";
@@ -470,10 +474,16 @@ async fn count_replay(State(peer): State<PeerState>, message: Message) -> Handle
         let PasswordCheck { matches, by_owner, .. } = peer.home.verify_proof(&proof, msisdn, serving).await?;
         replay = command::CountReplay { msisdn, matches, by_owner };
     }
-    let guess = (request.encrypted_password.is_some() || request.authorization.is_none()).then_some((serving, msisdn));
+    let guess = (!replay.by_owner).then_some((serving, msisdn));
     let result = match peer.context.replica.read(|state| state.check_connected(serving)) {
-        Err(refusal) if guess.is_some() => Err(RequestError::refused(refusal)),
-        _ => peer.within_budget(guess, Box::pin(peer.home.count_replay(message.caller, replay))).await?,
+        Err(refusal) if request.authorization.is_none() => Err(RequestError::refused(refusal)),
+        _ => {
+            peer.within_budget(
+                guess,
+                Box::pin(peer.home.count_replay(message.caller, replay, request.authorization.as_deref())),
+            )
+            .await
+        }
     };
     Ok(encoded(&peer.response(result)?))
 }

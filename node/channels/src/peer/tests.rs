@@ -27,7 +27,10 @@ struct TestPeer {
 
 impl TestPeer {
     async fn open() -> Self {
-        let node = TestNode::start().await;
+        Self::with_node(TestNode::start().await).await
+    }
+
+    async fn with_node(node: TestNode) -> Self {
         node.open(local(1), Money::yuan(10)).await;
         let (router, _) = router(node.context.clone(), node.home.clone());
         Self { node, router, next: 1.into() }
@@ -494,6 +497,17 @@ async fn encrypted_password_is_valid_only_for_its_payment() {
     assert_eq!(peer.balance(), 700);
     let failures = peer.node.context.replica.read(|state| state.subscriber(local(1)).unwrap().credential.failures);
     assert_eq!(failures, 0, "none of them was an attempt");
+}
+
+#[tokio::test(start_paused = true)]
+async fn province_without_a_failure_budget_gets_no_password_checked() {
+    let peer =
+        TestPeer::with_node(TestNode::start_with(|settings| settings.http.province_failures_max = 1).await).await;
+    for (password, refusal) in [("000001", Refusal::WrongPassword), (TEST_PASSWORD, Refusal::ProvinceBusy)] {
+        let (_, response) = peer.post(PAYMENTS, &peer.payment_with(300, password, |_| {})).await;
+        assert_eq!(response["result"]["number"], refusal.number(), "{response}");
+    }
+    assert_eq!(peer.balance(), 1_000);
 }
 
 #[tokio::test(start_paused = true)]

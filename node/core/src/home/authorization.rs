@@ -1,7 +1,7 @@
 //! Purchases from another province whose password was entered here (`docs/decisions/0409-password-encryption.md`).
 
 use mpss_domain::base::ids::IssuedId;
-use mpss_domain::command::{PayRequest, PaymentKind};
+use mpss_domain::command::{CountReplay, PayRequest, PaymentKind};
 use mpss_domain::{AccountSelector, Command, Money, Msisdn, PasswordCheck, ProvinceId, Refusal, Reply, Request};
 use mpss_secrets::password::PaymentPassword;
 use mpss_secrets::password::authorization::{Authorization, PayerProof};
@@ -86,6 +86,28 @@ impl Home {
             PayerProof::Password(password) => self.verify_current(&Caller::ANONYMOUS, msisdn, password).await?,
             PayerProof::Authorization(text) => self.redeem(text, msisdn, serving)?.check,
         })
+    }
+
+    /// Counts an order that was repeated in another province as a password attempt. An authorization counts once, or its
+    /// holder could lock out the subscriber with one typing error.
+    ///
+    /// # Errors
+    /// [`RequestError`] if the password differs or is locked, or the attempt cannot be committed.
+    pub async fn count_replay(
+        &self,
+        caller: Caller,
+        replay: CountReplay,
+        authorization: Option<&str>,
+    ) -> Result<Reply, RequestError> {
+        let id =
+            authorization.map(|text| Request { key: digest(&format!("mpss-authorized-replay {text}")), content: 0 });
+        self.propose(CallerRequest { caller, id }, Command::CountReplay(replay)).await
+    }
+
+    /// Returns `true` for a valid authorization whose password came with the subscriber's phone or session.
+    #[must_use]
+    pub fn is_authorized_by_owner(&self, text: &str, msisdn: Msisdn, serving: ProvinceId) -> bool {
+        self.redeem(text, msisdn, serving).is_ok_and(|terms| terms.check.by_owner)
     }
 
     /// Proposes the payment that an authorization allows.

@@ -88,14 +88,6 @@ impl Home {
         }
     }
 
-    /// Counts an order that was repeated in another province as a password attempt.
-    ///
-    /// # Errors
-    /// [`RequestError`] if the password differs or is locked, or the attempt cannot be committed.
-    pub async fn count_replay(&self, caller: Caller, replay: command::CountReplay) -> Result<Reply, RequestError> {
-        self.propose(CallerRequest::without_id(caller), Command::CountReplay(replay)).await
-    }
-
     /// Captures the hold for an order that another province has delivered.
     ///
     /// # Errors

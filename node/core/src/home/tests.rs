@@ -277,3 +277,17 @@ async fn authorization_allows_one_payment_of_its_amount_to_its_province() {
     assert_eq!([pay(3, 2, &text).await, pay(3, 2, &of_retry).await], ["invalid"; 2]);
     assert_eq!(node.context.replica.read(|state| state.account(account).unwrap().available), Money::yuan(98));
 }
+
+#[tokio::test(start_paused = true)]
+async fn mistyped_authorization_counts_once_in_any_number_of_replays() {
+    let node = TestNode::start().await;
+    node.open(local(1), Money::yuan(1)).await;
+    for text in ["first", "first", "second", "first"] {
+        let replay = mpss_domain::command::CountReplay { msisdn: local(1), matches: false, by_owner: true };
+        assert_eq!(
+            refused(node.home.count_replay(Caller::ANONYMOUS, replay, Some(text)).await),
+            Refusal::WrongPassword
+        );
+    }
+    assert_eq!(node.context.replica.read(|state| state.subscriber(local(1)).unwrap().credential.owner_failures), 2);
+}

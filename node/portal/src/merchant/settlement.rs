@@ -124,7 +124,7 @@ pub(super) async fn show_one(request: PageRequest) -> PageResult {
     let (console, sp) = open(&request).await?;
     let row = own(&console, sp)?;
     let mut page = statement::head(&console, row);
-    statement::add_lines(&console, &mut page, row).await?;
+    Box::pin(statement::add_lines(&console, &mut page, row)).await?;
     Ok(page.render(None))
 }
 

@@ -262,7 +262,7 @@ async fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> PageResu
     let row = console.lookup(|state, id| state.settlement(id))?;
     let (mut page, here) = (head(console, row), format!("{SETTLEMENTS}/{}", row.id));
     console.add_approval_link(&mut page, row.approval);
-    add_lines(console, &mut page, row).await?;
+    Box::pin(add_lines(console, &mut page, row)).await?;
 
     if console.request.can(Permission::PayoutRelease) && row.payout.is_positive() {
         let form = |result| Form::post(format!("{here}/payout")).hidden("result", [result]);
