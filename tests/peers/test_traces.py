@@ -1,13 +1,10 @@
 """Roaming purchases by bank card, as an OTLP receiver sees them. The receiver decodes with the OpenTelemetry project's
 Python package. The nodes have production settings and trace every request."""
 
-import hmac
 import http.server
 import json
 import re
 import threading
-import time
-import urllib.request
 import uuid
 
 import pytest
@@ -97,22 +94,8 @@ class Shop:
         staff("lin", f"POST /v1/products/{self.product}/review", {"decision": "approve"})
         staff("hua", f"POST /v1/products/{self.product}/publish")
         self.msisdn, _, self.session = demo.subscriber(7391)
-        self.simulator("ismp", f"lines/{self.msisdn}/location", {"province": SERVING})
-        self.bind_card()
-
-    def simulator(self, name, path, body=None):
-        url, content = f"{self.demo.ready['simulators'][name]}/simulator/{name}/{path}", body and json.dumps(body).encode()
-        request = urllib.request.Request(url, content, {"content-type": "application/json"}, method="PUT" if body else "GET")
-        with urllib.request.urlopen(request, timeout=TIMEOUT) as response:
-            return response.read().decode()
-
-    def bind_card(self):
-        card = {"msisdn": self.msisdn, "bank": BANK, "card_token": CARD, "card_last_four": CARD[-4:], "mode": "real_time", "holder_checked": True}
-        now, key, body = time.time_ns() // 10**6, uuid.uuid4().hex, json.dumps(card)
-        mac = hmac.digest(BANK_KEY, f"{now}\nPOST\n/v1/bank/bindings\n{key}\n{body}".encode(), "sha256").hex()
-        self.demo.listener("sp").request_ok("POST /v1/bank/bindings", None, body, {"idempotency-key": key, "mpss-signature": f"t={now},v1={mac}"})
-        code = until("the SMS with the code", TIMEOUT, lambda: re.search(r"验证码(\d{6})", self.simulator("sms", self.msisdn)))[1]
-        self.demo.public.request_ok("POST /v1/bindings/confirm", None, {"msisdn": self.msisdn, "code": code, "payment_password": PASSWORD})
+        demo.simulator("ismp", f"lines/{self.msisdn}/location", {"province": SERVING})
+        demo.bind_card(self.msisdn, CARD, BANK, BANK_KEY)
 
     def webhook(self, _url, headers, body):
         orders = [webhook["order_id"] for webhook in json.loads(body)["webhooks"]]

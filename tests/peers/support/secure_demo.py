@@ -2,6 +2,7 @@
 
 import collections
 import contextlib
+import hmac
 import http.client
 import http.cookies
 import json
@@ -152,6 +153,20 @@ class Demo(DemoProcess):
         account = self.public.request_ok("POST /v1/accounts", self.tokens["app"], credentials | {"kind": "virtual"})["account_id"]
         self.public.request_ok(f"POST /v1/accounts/{account}/top-ups", self.tokens["counter"], {"method": "cash", "amount": "500.00"})
         return credentials["msisdn"], account, self.listener("public", "51").request_ok("POST /v1/sessions", None, credentials)["token"]
+
+    def simulator(self, name, path, body=None):
+        url, content = f"{self.ready['simulators'][name]}/simulator/{name}/{path}".rstrip("/"), body and json.dumps(body).encode()
+        request = urllib.request.Request(url, content, {"content-type": "application/json"}, method="PUT" if body else "GET")
+        with urllib.request.urlopen(request, timeout=TIMEOUT) as response:
+            return response.read().decode()
+
+    def bind_card(self, msisdn, token, bank, bank_key):
+        card = {"msisdn": msisdn, "bank": bank, "card_token": token, "card_last_four": token[-4:], "mode": "real_time", "holder_checked": True}
+        now, key, body = time.time_ns() // 10**6, uuid.uuid4().hex, json.dumps(card)
+        mac = hmac.digest(bank_key, f"{now}\nPOST\n/v1/bank/bindings\n{key}\n{body}".encode(), "sha256").hex()
+        self.listener("sp").request_ok("POST /v1/bank/bindings", None, body, {"idempotency-key": key, "mpss-signature": f"t={now},v1={mac}"})
+        code = until("the SMS with the code", TIMEOUT, lambda: re.search(r"验证码(\d{6})", self.simulator("sms", msisdn)))[1]
+        self.public.request_ok("POST /v1/bindings/confirm", None, {"msisdn": msisdn, "code": code, "payment_password": PASSWORD})
 
     def buy(self, subscriber, product, province="44"):
         """Travels to `province`, buys with the payment password, waits for the delivery, and returns the order id."""
