@@ -171,3 +171,6 @@ groups:
       - alert: policy_announced
         expr: max by (province, object, severity) (mpss_alarm{name="policy_announced"})
         annotations: {summary: 'Restrictive national policy announced', summary_zh: '全国限制性策略即将生效', runbook_url: '{{ $externalLabels.console }}/alarms/runbooks/policy_announced'}
+      - alert: blocklist_announced
+        expr: max by (province, object, severity) (mpss_alarm{name="blocklist_announced"})
+        annotations: {summary: 'National blocklist entries announced', summary_zh: '全国黑名单条目即将生效', runbook_url: '{{ $externalLabels.console }}/alarms/runbooks/blocklist_announced'}

@@ -338,3 +338,9 @@ tests:
     alert_rule_test:
       - {eval_time: 1m, alertname: policy_announced, exp_alerts: [{exp_labels: {province: '44', object: x, severity: major}, exp_annotations: {summary: 'Restrictive national policy announced', summary_zh: '全国限制性策略即将生效', runbook_url: 'https://c/alarms/runbooks/policy_announced'}}]}
       - {eval_time: 3m, alertname: policy_announced}
+  - interval: 1m
+    external_labels: {console: 'https://c'}
+    input_series: [{series: 'mpss_alarm{province="44",node="1",name="blocklist_announced",object="x",severity="major"}', values: '1 1 stale'}, {series: 'mpss_alarm{province="44",node="2",name="blocklist_announced",object="x",severity="major"}', values: '1 1 stale'}]
+    alert_rule_test:
+      - {eval_time: 1m, alertname: blocklist_announced, exp_alerts: [{exp_labels: {province: '44', object: x, severity: major}, exp_annotations: {summary: 'National blocklist entries announced', summary_zh: '全国黑名单条目即将生效', runbook_url: 'https://c/alarms/runbooks/blocklist_announced'}}]}
+      - {eval_time: 3m, alertname: blocklist_announced}
