@@ -49,7 +49,9 @@ impl State {
         entry.notice_until.map(|until| self.compliance.blocklist.renewal.end_of(until))
     }
 
-    pub(super) fn is_in_notice(&self, entry: &BlocklistEntry, at: LogTime) -> bool {
+    /// Returns `true` if an entry has a notice period that has not ended at `at`.
+    #[must_use]
+    pub fn is_in_notice(&self, entry: &BlocklistEntry, at: LogTime) -> bool {
         self.notice_end_of(entry).is_some_and(|until| at < until)
     }
 

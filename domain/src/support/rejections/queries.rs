@@ -56,7 +56,8 @@ impl State {
     #[must_use]
     pub fn would_refuse(&self, msisdn: Msisdn, kind: AccountKind, amount: Money, now: LogTime) -> Option<Refusal> {
         let Some(subscriber) = self.subscriber(msisdn) else { return Some(Refusal::AccountNotFound) };
-        let password = PasswordCheck { verifier_version: subscriber.credential.version, matches: true, by_owner: true };
+        let password =
+            PasswordCheck { verifier_version: subscriber.credential.version, matches: true, by_owner: false };
         // The checks of a real debit run on a copy, so that the answer cannot differ from theirs.
         let mut copy = self.clone();
         copy.now = self.now.max(now);
