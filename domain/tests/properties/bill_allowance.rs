@@ -181,7 +181,8 @@ impl Fixture {
         let approved = CallResult::Approved { reference: "X".into() };
         let requested = call.step == CallStep::Hold;
         let response = if approves || !requested { approved } else { CallResult::Declined(Refusal::InsufficientFunds) };
-        let declined = matches!(response, CallResult::Declined(_));
+        let is_too_late = self.world.state.call(call.id).is_some_and(|call| call.phase == Phase::NotDone);
+        let declined = is_too_late || matches!(response, CallResult::Declined(_));
         self.world.submit(Command::RecordCalls(command::RecordCalls {
             results: vec![CallReport { call: call.id, result: response }],
         }));

@@ -13,8 +13,8 @@ use mpss_domain::{
 
 /// Log time at the start: 2026-11-23 10:00 in China.
 pub(crate) const START: LogTime = LogTime(1_795_399_200_000);
-pub(crate) const RIGHT: PasswordCheck = PasswordCheck { verifier_version: 1, matches: true, by_owner: true };
-pub(crate) const WRONG: PasswordCheck = PasswordCheck { verifier_version: 1, matches: false, by_owner: true };
+pub(crate) const RIGHT: PasswordCheck = PasswordCheck { verifier_version: 1, matches: true, by_owner: false };
+pub(crate) const WRONG: PasswordCheck = PasswordCheck { verifier_version: 1, matches: false, by_owner: false };
 pub(crate) const STORED_VALUE: AccountSelector = AccountSelector::Kind(AccountKind::StoredValue);
 
 /// A province's state, its log, and its leader's clock.

@@ -31,6 +31,7 @@ fn only_the_listed_built_in_scenarios_are_partly_modelled() {
             "all-parties",
             "accounting",
             "month",
+            "slow-bank",
             "attackers",
             "takeover",
             "customer-service",

@@ -123,7 +123,7 @@ async fn batch_of_1000_is_accepted_and_larger_or_empty_one_is_rejected() {
 #[tokio::test(start_paused = true)]
 async fn line_for_another_provinces_product_is_forwarded_alone() {
     let api = TestApi::open().await;
-    let national = purchase(1, "G20260101120000000-00-00001");
+    let national = with(purchase(1, "G20260101120000000-00-00001"), "price", "1.00");
     let accepted = json!({"order_id": "O20260101120000000-00-00007", "status": "paying", "log_index": 9});
     api.peers.replies(Reply::Responds(201, Vec::new(), with(accepted.clone(), "amount", "1.00").to_string()));
     let response = api.post(PATH, "k", batch([("far", national.clone())])).await.is(200);
@@ -144,7 +144,7 @@ async fn line_for_another_provinces_product_is_forwarded_alone() {
 async fn batch_timeout_leaves_in_flight_line_unknown_and_unstarted_line_not_done() {
     let api = TestApi::open_with(|options| options.request_timeout = Duration::from_millis(50)).await;
     api.peers.replies(Reply::Never);
-    let national = purchase(1, "G20260101120000000-00-00001");
+    let national = with(purchase(1, "G20260101120000000-00-00001"), "price", "1.00");
     let response = api.post(PATH, "k", batch(["first", "second"].map(|id| (id, national.clone())))).await.is(200);
     assert_eq!(outcomes(&response), ["outcome_unknown", "busy"]);
 }
