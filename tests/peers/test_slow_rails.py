@@ -2,6 +2,7 @@
 With -s it prints its figures."""
 
 import collections
+import concurrent.futures
 import json
 import re
 import time
@@ -21,7 +22,8 @@ SECONDS, BUYERS = 300, 100
 
 @pytest.fixture
 def demo(mpss, workdir):
-    with Demo(mpss, workdir, {"rails.bank_inbound_key": BANK_KEY.hex(), "outbound.webhook_exceptions": ["*"]}) as demo:
+    settings = {"rails.bank_inbound_key": BANK_KEY.hex(), "outbound.webhook_exceptions": ["*"], "auth.verifying_channels": "app"}
+    with Demo(mpss, workdir, settings | {"dispatch.attempt_timeout_ms": 2_000, "dispatch.payment_timeout_ms": 4_000}) as demo:
         yield demo
 
 
@@ -62,16 +64,25 @@ def test_rail_at_three_times_its_capacity_keeps_selling(demo, partner, kind, lat
     buyers = [(demo.subscriber(7000)[0], "virtual")] + [open_buyer(demo, 7001 + index, kind) for index in range(BUYERS)]
     terms = {"product_id": product, "quantity": 1, "payment_password": PASSWORD, "channel": "app"}
     demo.simulator(partner, "", {"latency_ms": latency_ms})
-    demo.public.keep_alive, start, offered = True, time.monotonic(), 0
-    while time.monotonic() < start + SECONDS:
+    nodes, start = [demo.listener("public", node=node) for node in range(3)], time.monotonic()
+
+    def send(turn):
+        time.sleep(max(0, start + turn * BUYERS / (3 * capacity) - time.monotonic()))
+        if time.monotonic() > start + SECONDS:
+            return None
         lines = [{"request_id": uuid.uuid4().hex, "body": terms | {"msisdn": msisdn, "account_kind": kind}} for msisdn, kind in buyers]
-        wallet, *results = demo.public.request_ok("POST /v1/order-batches", demo.tokens["app"], {"requests": lines})["results"]
+        return nodes[turn % 3].request_ok("POST /v1/order-batches", demo.tokens["app"], {"requests": lines})["results"]
+
+    # A request waits up to 4 s for the rail, so many must be open.
+    with concurrent.futures.ThreadPoolExecutor(64) as pool:
+        batches = pool.map(send, range(int(3 * capacity * SECONDS / BUYERS)))
+        time.sleep(SECONDS)
+        in_time = delivered.copy()
+    for wallet, *results in filter(None, batches):
         expect("the problem of a wallet purchase", wallet.get("problem"), None)
         accepted.update(line["accepted"]["order_id"] for line in results if "accepted" in line)
         refused.update(line["problem"]["code"] for line in results if "problem" in line)
-        offered += BUYERS
-        time.sleep(max(0, start + offered / (3 * capacity) - time.monotonic()))
-    sold = len(accepted & delivered.copy()) / SECONDS
+    offered, sold = len(accepted) + refused.total(), len(accepted & in_time) / SECONDS
     until("99 % of the accepted orders are delivered", TIMEOUT, lambda: len(accepted - delivered.copy()) <= len(accepted) / 100)
     voids = metric(demo, r'mpss_calls_total.*operation="(?:undo|void|release)"')
     print(f"\n{partner}: offered {offered / SECONDS:.0f}/s, sold {sold:.0f}/s of {capacity:.0f}/s, accepted {len(accepted)}, voids {voids:.0f}, refused {dict(refused)}")
