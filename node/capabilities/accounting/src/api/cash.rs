@@ -6,6 +6,7 @@ use axum::extract::State;
 use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
+use mpss_api::cursor;
 use mpss_api::payees;
 use mpss_client::ReturnReceiptRequest;
 use mpss_domain::accounting::Counterparty;
@@ -141,7 +142,7 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
         run.is_none_or(|run| row.run == run)
             && is_applied.is_none_or(|wanted| wanted == (state.unapplied(row.id) == Money::ZERO))
     });
-    let (page, next_cursor) = rows::page(&query, wanted, |row| row.id)?;
+    let (page, next_cursor) = cursor::page(&query, wanted, |row| row.id)?;
     let entries = page.into_iter().map(|row| CustodyEntry::of(&state, row)).collect();
     Ok(response::found(&CustodyEntryPage { entries, next_cursor }))
 }

@@ -4,6 +4,7 @@ use axum::extract::State;
 use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
+use mpss_api::cursor;
 use mpss_api::errors::unexpected;
 use mpss_client::AdjustmentSummary;
 use mpss_core::caller::CallerRequest;
@@ -186,7 +187,7 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let status = query.value::<values::AdjustmentStatus>("status")?;
     let state = rows::newest(&api).await?;
     let wanted = state.adjustments().filter(|row| status.is_none_or(|status| row.status == status));
-    let (page, next_cursor) = rows::page(&query, wanted, |row| row.id)?;
+    let (page, next_cursor) = cursor::page(&query, wanted, |row| row.id)?;
     Ok(response::found(&AdjustmentPage {
         adjustments: page.into_iter().map(AdjustmentResponse::of).collect(),
         next_cursor,

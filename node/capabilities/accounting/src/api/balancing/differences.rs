@@ -4,6 +4,7 @@ use axum::extract::State;
 use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
+use mpss_api::cursor;
 use mpss_api::download;
 use mpss_core::accounting::differences::{Filter, resolutions_of};
 use mpss_domain::accounting::balancing::{Difference, Side};
@@ -198,7 +199,7 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
         return Err(Problem::refused(Refusal::RunNotFound).with_field("run_id"));
     }
     let all = filter.select(&state);
-    let (page, next_cursor) = rows::page(&query, all.iter(), |row| row.id)?;
+    let (page, next_cursor) = cursor::page(&query, all.iter(), |row| row.id)?;
     if is_csv.unwrap_or_else(|| download::accepts_only(&call, "text/csv")) {
         return download::csv("differences", filter.csv(state.clone())).await;
     }

@@ -4,6 +4,7 @@ use axum::extract::State;
 use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
+use mpss_api::cursor;
 use mpss_core::accounting::differences::ageing;
 use mpss_domain::accounting::balancing::Difference;
 use mpss_http::response;
@@ -76,7 +77,7 @@ struct SuspenseBand {
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let query = call.query(&["cursor", "limit"])?;
     let state = rows::newest(&api).await?;
-    let (page, next_cursor) = rows::page(&query, state.suspense_items(), |row| row.id)?;
+    let (page, next_cursor) = cursor::page(&query, state.suspense_items(), |row| row.id)?;
     let item = |row: &Difference| SuspenseItem {
         difference_id: row.id.into(),
         counterparty: (&row.counterparty).into(),

@@ -4,6 +4,7 @@ use axum::extract::State;
 use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
+use mpss_api::cursor;
 use mpss_domain::accounting::general_ledger::JournalEntry;
 use mpss_domain::accounting::general_ledger::entries::{
     LINE_AMOUNT_MAX, LINES_MAX, PostJournalEntry, ReverseJournalEntry,
@@ -162,7 +163,7 @@ fn validate(request: &NewJournalEntry, state: &mpss_domain::State) -> Result<Pos
 )]
 async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (query, state) = (call.query(&["cursor", "limit"])?, rows::newest(&api).await?);
-    let (page, next_cursor) = rows::page(&query, state.journal_entries(), |row| row.id)?;
+    let (page, next_cursor) = cursor::page(&query, state.journal_entries(), |row| row.id)?;
     Ok(response::found(&JournalEntryPage { entries: page.into_iter().map(EntryResponse::of).collect(), next_cursor }))
 }
 

@@ -4,6 +4,7 @@ use axum::extract::State;
 use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
+use mpss_api::cursor;
 use mpss_api::errors::unexpected;
 use mpss_core::accounting::journal::EntryReader;
 use mpss_core::caller::CallerRequest;
@@ -232,7 +233,7 @@ async fn page(api: &ApiState, call: &ApiRequest, query: &Query, counterparty: Op
         None => Box::new(state.settlements()),
     };
     let wanted = all.filter(|row| status.is_none_or(|status| row.status == status));
-    let (page, next_cursor) = rows::page(query, wanted, |row| row.id)?;
+    let (page, next_cursor) = cursor::page(query, wanted, |row| row.id)?;
     let settlements = page.into_iter().map(|row| SettlementResponse::of(call, &state, row)).collect();
     Ok(response::found(&SettlementPage { settlements, next_cursor }))
 }

@@ -6,6 +6,7 @@ use axum::http::{HeaderName, HeaderValue, StatusCode};
 use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
+use mpss_api::cursor;
 use mpss_api::download;
 use mpss_api::errors::unexpected;
 use mpss_core::accounting::payout_files;
@@ -218,7 +219,7 @@ struct PayoutFilePage {
 async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let query = call.query(&["cursor", "limit"])?;
     let state = rows::newest(&api).await?;
-    let (page, next_cursor) = rows::sized_page(&query, PAGE, state.payout_files(), |file| file.id)?;
+    let (page, next_cursor) = cursor::sized_page(&query, PAGE, state.payout_files(), |file| file.id)?;
     let payout_files = page.into_iter().map(|file| PayoutFileResponse::of(&state, file)).collect();
     Ok(response::found(&PayoutFilePage { payout_files, next_cursor }))
 }
