@@ -278,7 +278,7 @@ def test_refund_needs_a_second_user_and_is_paid_once(staff):
     approvals = demo.request_as("mei", f"GET /v1/orders/{order}")["approvals"]
     expect("maker and checker in the order", [(one["maker"], one["checker"]) for one in approvals], [("mei", "chen")])
     smsc = ListenerClient(tomllib.loads((demo.data / "44-1.toml").read_text())["outbox"]["sms_url"], "", None)
-    numbers = {user["name"]: str(user["staff_number"]) for user in demo.request_as("wei", "GET /v1/users")}
+    numbers = {user["name"]: str(user["staff_number"]) for user in demo.request_as("wei", "GET /v1/users")["users"]}
     maker, checker = numbers["mei"], numbers["chen"]
     approvals = demo.public.request_ok(f"GET /v1/orders/{order}", staff.buyer[2])["approvals"]
     expect("the buyer sees staff numbers", [(one["maker"], one["checker"]) for one in approvals], [(maker, checker)])

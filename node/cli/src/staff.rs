@@ -168,14 +168,15 @@ impl OperatorClient {
     }
 
     /// Prints a list with one column per JSON pointer.
-    fn list<T: serde::Serialize + DeserializeOwned>(
+    fn list<P: DeserializeOwned, T: serde::Serialize>(
         &self,
-        request: &Request<Vec<T>>,
+        request: &Request<P>,
+        split: fn(P) -> (Vec<T>, Option<String>),
         name: &str,
         columns: &[&str],
         printer: &mut Printer,
     ) -> Result<(), Failure> {
-        let rows = self.call(request)?;
+        let rows = self.all_pages(request, split)?;
         printer.table(&table(&rows, columns));
         printer.record(name, &rows);
         printer.conclude(format!("{name}: {}", rows.len()));
@@ -286,7 +287,13 @@ fn user(options: &StaffArguments, action: &UserSubcommand, printer: &mut Printer
                 "/grant/msisdn",
                 "/grant/company_account",
             ];
-            return operator.list(&endpoints::users(), "users", &columns, printer);
+            return operator.list(
+                &endpoints::users(),
+                |page| (page.users, page.next_cursor),
+                "users",
+                &columns,
+                printer,
+            );
         }
     };
     operator.grant(&request, &result, options, printer).map_err(|mut failure| {
@@ -339,7 +346,13 @@ fn token(options: &StaffArguments, action: &TokenSubcommand, printer: &mut Print
         TokenSubcommand::Revoke { name } => (endpoints::revoke_token(name), format!("the token {name} is revoked")),
         TokenSubcommand::List => {
             let columns = ["/name", "/valid", "/maker", "/roles", "/daily_limit", "/from", "/until", "/used_at"];
-            return operator.list(&endpoints::tokens(), "tokens", &columns, printer);
+            return operator.list(
+                &endpoints::tokens(),
+                |page| (page.tokens, page.next_cursor),
+                "tokens",
+                &columns,
+                printer,
+            );
         }
     };
     operator.grant(&request, &result, options, printer)

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use mpss_accounting::pages::agreements;
+use mpss_api::ApiProblem;
 use mpss_client::approvals::ApprovalChange;
 use mpss_client::{AuditChanges, LastChange, encoded, endpoints};
 use mpss_domain::staff::Permission;
@@ -18,13 +19,25 @@ use serde_json::Value;
 use super::audit::{Record, action_title};
 use crate::change_cells;
 
+/// Returns the changes, with `latest` from all pages.
+async fn all_changes(request: &PageRequest, kind: &str, object: Option<&str>) -> Result<AuditChanges, ApiProblem> {
+    let first = endpoints::audit_changes(kind, object);
+    let mut changes = request.api().call(first.clone()).await?;
+    while let Some(cursor) = changes.next_cursor.take() {
+        let next = request.api().call(first.clone().query(&[("cursor", &cursor)])).await?;
+        changes.latest.extend(next.latest);
+        changes.next_cursor = next.next_cursor;
+    }
+    Ok(changes)
+}
+
 /// Returns the changes if the user may read them and they are up to date. Otherwise the page says what is wrong.
 async fn read(page: &mut PageBuilder<'_>, kind: &str, object: Option<&str>) -> Option<AuditChanges> {
     let request = page.request;
     if !request.can(Permission::AuditRead) {
         return None;
     }
-    let read = request.api().call(endpoints::audit_changes(kind, object)).await;
+    let read = all_changes(request, kind, object).await;
     let changes = read.map_err(|problem| page.warning(&FormError::of(&problem, request.lang).text)).ok()?;
     let (upto, newest) = (changes.upto, changes.newest);
     if upto < newest {

@@ -28,7 +28,7 @@ fn name_link(list: &str, name: &str) -> Cell {
 
 async fn all_users(request: &PageRequest) -> Result<Vec<UserInfo>, ErrorPage> {
     request.require_staff(Permission::UserRead)?;
-    request.or_error_page(request.api().call(endpoints::users()).await)
+    request.or_error_page(request.api().all_pages(endpoints::users(), |page| (page.users, page.next_cursor)).await)
 }
 
 /// Returns the title and URL of the form that changes the roles, filled with the current ones.
@@ -77,7 +77,7 @@ fn employer(user: &UserInfo) -> Cell {
 
 async fn all_tokens(request: &PageRequest) -> Result<Vec<Token>, ErrorPage> {
     request.require_staff(Permission::UserRead)?;
-    request.or_error_page(request.api().call(endpoints::tokens()).await)
+    request.or_error_page(request.api().all_pages(endpoints::tokens(), |page| (page.tokens, page.next_cursor)).await)
 }
 
 fn token_headings(lang: Lang) -> [&'static str; 6] {

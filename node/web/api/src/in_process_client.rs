@@ -128,6 +128,21 @@ impl InProcessClient {
         decode(self.send(request.cast(), None).await?).await
     }
 
+    /// Returns the rows of all pages. `split` returns the rows of a page and the cursor of the next.
+    pub async fn all_pages<P: DeserializeOwned, T>(
+        &self,
+        request: Request<P>,
+        split: fn(P) -> (Vec<T>, Option<String>),
+    ) -> Result<Vec<T>, ApiProblem> {
+        let (mut all, mut cursor) = split(self.call(request.clone()).await?);
+        while let Some(after) = cursor {
+            let (rows, next) = split(self.call(request.clone().query(&[("cursor", &after)])).await?);
+            all.extend(rows);
+            cursor = next;
+        }
+        Ok(all)
+    }
+
     /// Like [`InProcessClient::call`], but streams `file` as the body.
     pub async fn upload<T: DeserializeOwned>(&self, request: Request<T>, file: Body) -> Result<T, ApiProblem> {
         decode(self.send(request.cast(), Some(file)).await?).await

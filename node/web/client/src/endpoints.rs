@@ -603,7 +603,7 @@ pub fn sign_in(name: &str, password: &str, code: &str) -> Request {
 }
 
 /// Lists the staff users.
-pub fn users() -> Request<Vec<UserInfo>> {
+pub fn users() -> Request<UserPage> {
     Request::at("GET", &["users"])
 }
 
@@ -633,7 +633,7 @@ pub fn recover_user(name: &str) -> Request {
 }
 
 /// Lists the API tokens.
-pub fn tokens() -> Request<Vec<Token>> {
+pub fn tokens() -> Request<TokenPage> {
     Request::at("GET", &["tokens"])
 }
 

@@ -90,6 +90,9 @@ pub struct AuditPage {
 pub struct AuditChanges {
     /// The last change of each requested object that has one.
     pub latest: Vec<LastChange>,
+    /// The `cursor` of the next page; absent on the last page.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub next_cursor: Option<String>,
     /// For one object, the audit records of its last 50 changes, newest first. Each is a JSON object.
     pub lines: Vec<String>,
     /// Number of the last record that the node has indexed. Below `newest`, later changes are missing: ask again.
@@ -145,6 +148,16 @@ pub struct UserInfo {
     pub grant: UserRoles,
 }
 
+/// A page of users.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct UserPage {
+    /// The users, ordered by name.
+    pub users: Vec<UserInfo>,
+    /// The `cursor` of the next page; absent on the last page.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub next_cursor: Option<String>,
+}
+
 /// The token of a script or a channel.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct Token {
@@ -164,4 +177,14 @@ pub struct Token {
     pub until: Timestamp,
     /// The time of the last use, accurate to an hour; initially the creation time.
     pub used_at: Timestamp,
+}
+
+/// A page of tokens.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct TokenPage {
+    /// The tokens, ordered by name.
+    pub tokens: Vec<Token>,
+    /// The `cursor` of the next page; absent on the last page.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub next_cursor: Option<String>,
 }

@@ -10,7 +10,7 @@ use mpss_api::cursor;
 use mpss_api::payees;
 use mpss_client::ReturnReceiptRequest;
 use mpss_domain::accounting::Counterparty;
-use mpss_domain::accounting::cash::{ALLOCATION_AMOUNT_MAX, ALLOCATIONS_MAX, StatementEntry};
+use mpss_domain::accounting::cash::{self, ALLOCATION_AMOUNT_MAX, ALLOCATIONS_MAX, StatementEntry};
 use mpss_domain::command::{ApplyCash, ReturnReceipt};
 use mpss_domain::{Command, DifferenceId, Money, Refusal, RunId, State as ProvinceState};
 use mpss_http::validation::{field, text};
@@ -21,9 +21,6 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::rows;
-
-/// Maximum number of open items in a response.
-const ITEMS_MAX: usize = 5_000;
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
@@ -243,32 +240,48 @@ struct OpenItem {
     from_day: Day,
 }
 
-/// A list of open items.
+/// A page of open items.
 #[derive(Debug, Serialize, ToSchema)]
 struct OpenItems {
-    /// Up to 5000 items, receivables first.
+    /// The items, grouped by the kind of target, settlements first.
     items: Vec<OpenItem>,
-    /// True if there are more; filter by counterparty to see them.
-    #[schema(example = false)]
-    truncated: bool,
+    /// The `cursor` of the next page; absent on the last page.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    next_cursor: Option<String>,
 }
 
 /// List the open items that statement entries can be applied to.
 #[utoipa::path(
     get, path = "/v1/open-items", tag = "accounting", operation_id = "list_open_items",
-    params(("counterparty" = Option<values::Counterparty>, Query, description = "Filter by counterparty", example = "bank")),
+    params(
+        ("counterparty" = Option<values::Counterparty>, Query, description = "Filter by counterparty", example = "bank"),
+        ("cursor" = Option<String>, Query, description = "`next_cursor` of the previous page"),
+        ("limit" = Option<u32>, Query, minimum = 1, maximum = 5000, description = "Rows on the page, 1 to 5000; default 1000"),
+    ),
     responses((status = 200, description = "The items", body = OpenItems)),
 )]
 async fn open_items(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let party = rows::optional(&call.query(&["counterparty"])?, "counterparty", field::id::<Counterparty>)?;
+    let query = call.query(&["counterparty", "cursor", "limit"])?;
+    let party = rows::optional(&query, "counterparty", field::id::<Counterparty>)?;
     let state = rows::newest(&api).await?;
-    let mut wanted = state.open_items().filter(|item| party.as_ref().is_none_or(|party| item.counterparty == *party));
-    let items = wanted.by_ref().take(ITEMS_MAX).map(|item| OpenItem {
+    let wanted = state.open_items().filter(|item| party.as_ref().is_none_or(|party| item.counterparty == *party));
+    let (page, next_cursor) = cursor::sorted_page(&query, wanted, |item| sort_key(&item.target))?;
+    let items = page.into_iter().map(|item| OpenItem {
         target: item.target.into(),
         counterparty: item.counterparty.into(),
         amount_fen: item.amount.as_fen(),
         from_day: item.since.into(),
     });
-    let items = items.collect();
-    Ok(response::found(&OpenItems { items, truncated: wanted.next().is_some() }))
+    Ok(response::found(&OpenItems { items: items.collect(), next_cursor }))
+}
+
+fn sort_key(target: &cash::CashTarget) -> String {
+    let group = match target {
+        cash::CashTarget::Settlement(_) => 0,
+        cash::CashTarget::Movement(_) => 1,
+        cash::CashTarget::Fees(_) => 2,
+        cash::CashTarget::Payout(_) => 3,
+        _ => 4,
+    };
+    format!("{group}.{target}")
 }

@@ -6,6 +6,7 @@ use axum::extract::State;
 use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
+use mpss_api::cursor;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::terms::{Agreement, Period, SettleTerms};
 use mpss_domain::{BusinessDay, Command, Money, Refusal, State as ProvinceState};
@@ -228,17 +229,25 @@ struct Agreements {
     /// The newest version of each.
     #[schema(value_type = Vec<AgreementJson>)]
     agreements: Vec<Value>,
+    /// The `cursor` of the next page; absent on the last page.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    next_cursor: Option<String>,
 }
 
 /// List the agreements.
 #[utoipa::path(
     get, path = "/v1/agreements", tag = "accounting", operation_id = "list_agreements",
+    params(
+        ("cursor" = Option<String>, Query, description = "`next_cursor` of the previous page"),
+        ("limit" = Option<u32>, Query, minimum = 1, maximum = 5000, description = "Rows on the page, 1 to 5000; default 1000"),
+    ),
     responses((status = 200, description = "The agreements of this node's province", body = Agreements)),
 )]
 async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    call.query(&[])?;
-    let agreements = rows::newest(&api).await?.agreements().map(Agreement::to_json).collect();
-    Ok(response::found(&Agreements { agreements }))
+    let query = call.query(&["cursor", "limit"])?;
+    let state = rows::newest(&api).await?;
+    let (page, next_cursor) = cursor::sorted_page(&query, state.agreements(), |row| row.counterparty.to_string())?;
+    Ok(response::found(&Agreements { agreements: page.into_iter().map(Agreement::to_json).collect(), next_cursor }))
 }
 
 /// Get an agreement.

@@ -5,6 +5,7 @@ use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
 use mpss_api::change_index::{Changes, line_of};
+use mpss_api::cursor;
 use mpss_client::{AuditChanges, AuditCheckpoint, AuditPage};
 use mpss_core::accounting::journal;
 use mpss_core::request_error::RequestError;
@@ -75,23 +76,26 @@ async fn lines(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     params(
         ("kind" = values::AuditObjectKind, Query, description = "Kind of object whose changes the audit log lists", example = "user"),
         ("object" = Option<String>, Query, description = "An id or a name; by default, all objects of the kind", example = "mei"),
+        ("cursor" = Option<String>, Query, description = "`next_cursor` of the previous page"),
+        ("limit" = Option<u32>, Query, minimum = 1, maximum = 5000, description = "Rows on the page, 1 to 5000; default 1000"),
     ),
     responses((status = 200, description = "The changes", body = AuditChanges)),
 )]
 async fn changes(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let (_, query) = (call.staff()?, call.query(&["kind", "object"])?);
+    let (_, query) = (call.staff()?, call.query(&["kind", "object", "cursor", "limit"])?);
     let kind = field::parse_as::<values::AuditObjectKind>("kind", query.required("kind")?)?;
     let newest = api.context.replica.read_linearizable(|state| state.audit_tree().size()).await;
     let newest = newest.map_err(RequestError::from)?;
     api.changes.update(&api.context, newest).await?;
     let Changes { latest, numbers, upto, has_lost_records } = api.changes.changes(kind, query.get("object"));
+    let (latest, next_cursor) = cursor::sorted_page(&query, latest.into_iter(), |change| change.object.clone())?;
     let (mut found, mut incomplete) = (Vec::new(), has_lost_records);
     for number in numbers {
         let page = streams::read(&api.context, RECORDS, number - 1, 1, number).await?;
         incomplete |= page.lost > 0;
         found.extend(page.records.into_iter().filter_map(line_of));
     }
-    Ok(response::found(&AuditChanges { latest, lines: found, upto, newest: newest.max(upto), incomplete }))
+    Ok(response::found(&AuditChanges { latest, next_cursor, lines: found, upto, newest: newest.max(upto), incomplete }))
 }
 
 /// Read the checkpoints of the audit log.

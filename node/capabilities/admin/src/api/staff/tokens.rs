@@ -7,8 +7,9 @@ use ipnet::IpNet;
 use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
+use mpss_api::cursor;
 use mpss_api::submit::submit;
-use mpss_client::{ChannelTerms, Token, TokenTerms};
+use mpss_client::{ChannelTerms, Token, TokenPage, TokenTerms};
 use mpss_core::caller::CallerRequest;
 use mpss_core::request_error::RequestError;
 use mpss_domain::staff::tokens::RevokeToken;
@@ -112,12 +113,17 @@ async fn revoke(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult 
 /// List the tokens of scripts and channels.
 #[utoipa::path(
     get, path = "/v1/tokens", tag = "staff", operation_id = "list_tokens",
-    responses((status = 200, description = "The tokens, ordered by name", body = Vec<Token>)),
+    params(
+        ("cursor" = Option<String>, Query, description = "`next_cursor` of the previous page"),
+        ("limit" = Option<u32>, Query, minimum = 1, maximum = 5000, description = "Rows on the page, 1 to 5000; default 1000"),
+    ),
+    responses((status = 200, description = "The tokens, ordered by name", body = TokenPage)),
 )]
 async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let _ = (call.staff()?, call.query(&[])?);
+    let (_, query) = (call.staff()?, call.query(&["cursor", "limit"])?);
     let state = api.context.replica.read_linearizable(Clone::clone).await.map_err(RequestError::from)?;
-    let tokens = state.tokens().map(|row| {
+    let (page, next_cursor) = cursor::sorted_page(&query, state.tokens(), |row| row.created.name.to_string())?;
+    let tokens = page.into_iter().map(|row| {
         let (roles, daily_limit) = match &row.created.holder {
             Holder::Script { roles, .. } => (roles.iter().map(Into::into).collect(), None),
             Holder::Channel { daily_cash_limit } => (Vec::new(), Some(Yuan(*daily_cash_limit))),
@@ -134,5 +140,5 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
             used_at: row.used_at.into(),
         }
     });
-    Ok(response::found(&tokens.collect::<Vec<_>>()))
+    Ok(response::found(&TokenPage { tokens: tokens.collect(), next_cursor }))
 }

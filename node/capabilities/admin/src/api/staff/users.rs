@@ -4,8 +4,9 @@ use axum::extract::State;
 use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
+use mpss_api::cursor;
 use mpss_api::submit::submit;
-use mpss_client::{UserInfo, UserRoles};
+use mpss_client::{UserInfo, UserPage, UserRoles};
 use mpss_core::caller::{CallerIdentity, CallerRequest};
 use mpss_core::request_error::RequestError;
 use mpss_core::staff::NEEDS_APPROVER;
@@ -51,12 +52,17 @@ fn grant(user: &UserRoles, current: Option<Msisdn>) -> Result<Grant, Problem> {
 /// List the staff users of this province.
 #[utoipa::path(
     get, path = "/v1/users", tag = "staff", operation_id = "list_users",
-    responses((status = 200, description = "The users, ordered by name", body = Vec<UserInfo>)),
+    params(
+        ("cursor" = Option<String>, Query, description = "`next_cursor` of the previous page"),
+        ("limit" = Option<u32>, Query, minimum = 1, maximum = 5000, description = "Rows on the page, 1 to 5000; default 1000"),
+    ),
+    responses((status = 200, description = "The users, ordered by name", body = UserPage)),
 )]
 async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let _ = (call.staff()?, call.query(&[])?);
+    let (_, query) = (call.staff()?, call.query(&["cursor", "limit"])?);
     let state = api.context.replica.read_linearizable(Clone::clone).await.map_err(RequestError::from)?;
-    let users = state.staff_users().map(|(name, row)| UserInfo {
+    let (page, next_cursor) = cursor::sorted_page(&query, state.staff_users(), |(name, _)| name.to_string())?;
+    let users = page.into_iter().map(|(name, row)| UserInfo {
         name: name.to_string(),
         staff_number: row.number,
         status: match (state.is_user_suspended(row), &row.factors, &row.grant.company_account) {
@@ -72,7 +78,7 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
             company_account: row.grant.company_account.clone(),
         },
     });
-    Ok(response::found(&users.collect::<Vec<_>>()))
+    Ok(response::found(&UserPage { users: users.collect(), next_cursor }))
 }
 
 /// Returns the user name in the path.

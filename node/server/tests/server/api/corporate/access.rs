@@ -143,7 +143,7 @@ async fn administrators_of_a_closed_customer_are_suspended() {
     let here = CorporateFixture::open().await;
     let listed = async || {
         let users = here.api.get("/v1/users").await.is(200).json();
-        users.as_array().unwrap().iter().find(|user| user["name"] == here.ours.administrator).unwrap().clone()
+        users["users"].as_array().unwrap().iter().find(|user| user["name"] == here.ours.administrator).unwrap().clone()
     };
     let user = listed().await;
     assert_eq!((&user["status"], &user["grant"]["corporate_id"]), (&json!("active"), &json!(here.ours.id)));

@@ -4,6 +4,7 @@ use axum::extract::State;
 use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
+use mpss_api::cursor;
 use mpss_core::request_error::RequestError;
 use mpss_domain::fulfilment::lottery::awards::Prize;
 use mpss_http::response;
@@ -16,8 +17,8 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![route!(waiting, SubscriberRead).forward_by_msisdn().delegated()]
 }
 
-/// The maximum number of prizes in a response.
-const PRIZES_MAX: usize = 100;
+/// Default and maximum page size.
+const PAGE: (usize, usize) = (100, 500);
 
 /// A prize in the winner's home province.
 #[derive(Debug, Serialize, ToSchema)]
@@ -59,8 +60,11 @@ impl PrizeInfo {
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = PrizesWaiting)]
 pub(crate) struct UnclaimedPrizesResponse {
-    /// At most 100 prizes, oldest first.
+    /// The prizes, oldest first.
     prizes: Vec<PrizeInfo>,
+    /// The `cursor` of the next page; absent on the last page.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    next_cursor: Option<String>,
     /// The home province's log index at which this was read.
     log_index: u64,
 }
@@ -70,16 +74,18 @@ pub(crate) struct UnclaimedPrizesResponse {
 /// A prize waits if the subscriber has no account, the account is frozen, or its balance would exceed the limit.
 #[utoipa::path(
     get, path = "/v1/subscribers/{msisdn}/prizes", tag = "awards", operation_id = "get_prizes",
-    params(("msisdn" = values::PhoneNumber, Path, description = "The subscriber", example = "18912345678")),
+    params(
+        ("msisdn" = values::PhoneNumber, Path, description = "The subscriber", example = "18912345678"),
+        ("cursor" = Option<values::AwardId>, Query, description = "`next_cursor` of the previous page"),
+        ("limit" = Option<u32>, Query, minimum = 1, maximum = 500, description = "Rows on the page, 1 to 500; default 100"),
+    ),
     responses((status = 200, description = "Unclaimed prizes", body = UnclaimedPrizesResponse)),
 )]
 pub(crate) async fn waiting(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    call.query(&[])?;
+    let query = call.query(&["cursor", "limit"])?;
     let msisdn = call.msisdn()?;
-    let read = |state: &mpss_domain::State| UnclaimedPrizesResponse {
-        prizes: state.prizes_waiting(msisdn).take(PRIZES_MAX).map(|prize| PrizeInfo::new(state, prize)).collect(),
-        log_index: state.index(),
-    };
-    let body = api.context.replica.read_linearizable(read).await.map_err(RequestError::from)?;
-    Ok(response::found(&body))
+    let state = api.context.replica.read_linearizable(mpss_domain::State::clone).await.map_err(RequestError::from)?;
+    let (page, next_cursor) = cursor::sized_page(&query, PAGE, state.prizes_waiting(msisdn), |prize| prize.id)?;
+    let prizes = page.into_iter().map(|prize| PrizeInfo::new(&state, prize)).collect();
+    Ok(response::found(&UnclaimedPrizesResponse { prizes, next_cursor, log_index: state.index() }))
 }

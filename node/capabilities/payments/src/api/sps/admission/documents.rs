@@ -6,6 +6,7 @@ use mpss_api::access::{Route, route};
 use mpss_api::admission::{document_response, validate_document};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
+use mpss_api::cursor;
 use mpss_client::SpDocument;
 use mpss_core::request_error::RequestError;
 use mpss_domain::{BusinessDay, Command, SpApplicationId, command};
@@ -26,8 +27,6 @@ pub(crate) fn routes() -> Vec<Route> {
 const DAYS_DEFAULT: usize = 30;
 /// Largest look-ahead for documents that expire, in days.
 const DAYS_MAX: usize = 3_650;
-/// The maximum number of documents in a response.
-const LISTED_MAX: usize = 1_000;
 
 /// A new document of an SP.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
@@ -90,8 +89,11 @@ pub(crate) struct DueDocument {
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = DueSpDocuments)]
 pub(crate) struct DueList {
-    /// At most 1000 documents, earliest expiry first.
+    /// The documents, earliest expiry first.
     documents: Vec<DueDocument>,
+    /// The `cursor` of the next page; absent on the last page.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    next_cursor: Option<String>,
     /// The log index at which this was read.
     log_index: u64,
 }
@@ -101,25 +103,28 @@ pub(crate) struct DueList {
 /// Covers this province, and includes documents that have already expired.
 #[utoipa::path(
     get, path = "/v1/sp-documents", tag = "catalogue", operation_id = "list_due_sp_documents",
-    params(("due_within_days" = Option<u32>, Query, minimum = 1, maximum = 3650, description = "Days ahead, 1 to 3650; default 30")),
+    params(
+        ("due_within_days" = Option<u32>, Query, minimum = 1, maximum = 3650, description = "Days ahead, 1 to 3650; default 30"),
+        ("cursor" = Option<String>, Query, description = "`next_cursor` of the previous page"),
+        ("limit" = Option<u32>, Query, minimum = 1, maximum = 5000, description = "Rows on the page, 1 to 5000; default 1000"),
+    ),
     responses((status = 200, description = "Documents that expire soon", body = DueList)),
 )]
 pub(crate) async fn due(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let query = call.query(&["due_within_days"])?;
+    let query = call.query(&["due_within_days", "cursor", "limit"])?;
     let days = query.limit("due_within_days", DAYS_DEFAULT, DAYS_MAX)?;
     let today = api.wall_time().business_day();
     let upto = BusinessDay(today.0 + u32::try_from(days).unwrap_or(u32::MAX - today.0));
-    let read = |state: &mpss_domain::State| {
-        let mut due: Vec<_> = state.documents_due(upto).collect();
-        due.sort_by_key(|due| (due.document.valid_until, due.sp));
-        let documents = due.into_iter().take(LISTED_MAX).map(|due| DueDocument {
-            sp_id: due.sp.into(),
-            name: due.application.name.clone(),
-            application_id: due.application.id.into(),
-            document: document_response(due.document),
-            expired: due.document.valid_until < today,
-        });
-        DueList { documents: documents.collect(), log_index: state.index() }
-    };
-    Ok(response::found(&api.context.replica.read_linearizable(read).await.map_err(RequestError::from)?))
+    let state = api.context.replica.read_linearizable(mpss_domain::State::clone).await.map_err(RequestError::from)?;
+    let (page, next_cursor) = cursor::sorted_page(&query, state.documents_due(upto), |due| {
+        format!("{}.{}.{}", due.document.valid_until, due.sp, due.document.kind as u8)
+    })?;
+    let documents = page.into_iter().map(|due| DueDocument {
+        sp_id: due.sp.into(),
+        name: due.application.name.clone(),
+        application_id: due.application.id.into(),
+        document: document_response(due.document),
+        expired: due.document.valid_until < today,
+    });
+    Ok(response::found(&DueList { documents: documents.collect(), next_cursor, log_index: state.index() }))
 }
