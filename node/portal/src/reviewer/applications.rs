@@ -10,7 +10,7 @@ use mpss_pages::request::{PageRequest, PageResult};
 
 use super::submit;
 
-/// Number of applications shown, oldest first.
+/// Number of applications per page, oldest first.
 const ROWS: &str = "50";
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
@@ -19,8 +19,10 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
 
 async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResult {
     request.require_reviewer()?;
-    let found = request.api().call(endpoints::sp_applications("in_review").query(&[("limit", ROWS)])).await;
-    let applications = request.or_error_page(found)?.applications;
+    let list = endpoints::sp_applications("in_review").query(&[("limit", ROWS)]);
+    let found = request.api().call(list.optional_query("cursor", request.query.non_empty("cursor"))).await;
+    let found = request.or_error_page(found)?;
+    let applications = found.applications;
     let mut page = PageBuilder::new(request, request.t("商户申请", "Merchant applications"), "/review/applications");
     page.operation_buttons(&["request_sp_admission"], &[]);
     if applications.is_empty() {
@@ -29,6 +31,7 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
     for application in &applications {
         page.card(&application.application_id, |page| add_application(request, page, application));
     }
+    page.next_page(found.next_cursor.as_deref());
     if !applications.is_empty() {
         let state = request.or_error_page(request.read(Permission::SpRead).await)?;
         let grades = merchants::grade_table(request.lang, &state);
