@@ -143,10 +143,12 @@ fn order_of<'a>(
     password: &'a str,
 ) -> Result<PlaceOrderRequest<'a>, Failure> {
     let order = PlaceOrderRequest::new(number, name, password);
-    let mut matches = channel.call(&endpoints::catalogue(number))?.products;
+    let is_id = name.parse::<ProductId>().is_ok();
+    let request = endpoints::catalogue(number).query(&[(if is_id { "product_id" } else { "search" }, name)]);
+    let mut matches = channel.all_pages(&request, |page| (page.products, page.next_cursor))?;
     matches.retain(|product| product.title == name || product.product_code == name || *product.product_id == *name);
     // The node explains why it does not sell a product.
-    if matches.is_empty() && name.parse::<ProductId>().is_ok() {
+    if matches.is_empty() && is_id {
         return Ok(order);
     }
     let product = only("product", name, matches, |product| &product.product_id)?;

@@ -6,14 +6,13 @@ use axum::response::Response;
 use mpss_api::ApiProblem;
 use mpss_client::{AccountResponse, CatalogueProduct, CatalogueResponse, endpoints};
 use mpss_pages::layout::Layout;
-use mpss_pages::paging::ListPage;
 use mpss_pages::request::PageRequest;
 use mpss_values::{AccountKind, AccountStatus};
 
 use super::{accounts, agreement};
 
 /// Products per page. Search is offered when there are more.
-const ROWS: usize = 30;
+const ROWS: &str = "30";
 
 #[derive(Template)]
 #[template(path = "portal/subscriber/home.html")]
@@ -29,9 +28,13 @@ struct HomePage {
     roaming_from: Option<String>,
     /// The other province in which a subscriber of this one is now.
     roaming_in: Option<String>,
-    products: ListPage<CatalogueProduct>,
-    /// True if the products exceed one page.
-    many: bool,
+    products: Vec<CatalogueProduct>,
+    /// URL of the first page, unless this is it.
+    first: Option<String>,
+    /// URL of the next page.
+    next: Option<String>,
+    /// True if the products exceed one page, or are the result of a search.
+    has_search: bool,
     /// Search words, as typed; empty for all products.
     q: String,
     complete: bool,
@@ -44,14 +47,13 @@ pub(super) fn number(request: &PageRequest) -> String {
     request.subscriber().map_or_else(|| request.query.number("number"), |msisdn| msisdn.to_string())
 }
 
-/// Returns the products that `number` may buy in this province.
-pub(super) async fn catalogue(
-    request: &PageRequest,
-    number: &str,
-    explain: bool,
-) -> Result<CatalogueResponse, ApiProblem> {
-    let explain = if explain { "true" } else { "false" };
-    request.api().call(endpoints::catalogue(number).query(&[("explain", explain)])).await
+/// Returns the requested page of the products that `number` may buy.
+async fn catalogue(request: &PageRequest, number: &str) -> Result<CatalogueResponse, ApiProblem> {
+    let page = endpoints::catalogue(number)
+        .query(&[("limit", ROWS)])
+        .optional_query("search", request.query.non_empty("q"))
+        .optional_query("cursor", request.query.non_empty("cursor"));
+    request.api().call(page).await
 }
 
 /// Returns the signed-in subscriber's wallet, unless it is closed.
@@ -65,7 +67,7 @@ pub(super) async fn wallet(request: &PageRequest) -> Result<Option<AccountRespon
 
 pub(super) async fn show(request: PageRequest) -> Response {
     let (number, guest) = (number(&request), request.subscriber().is_none());
-    let found = if number.is_empty() { None } else { Some(catalogue(&request, &number, false).await) };
+    let found = if number.is_empty() { None } else { Some(catalogue(&request, &number).await) };
     let (catalogue, problem) = match found {
         Some(Ok(catalogue)) => (Some(catalogue), None),
         Some(Err(problem)) => (None, Some(problem)),
@@ -84,14 +86,27 @@ pub(super) async fn show(request: PageRequest) -> Response {
     let visited = catalogue.as_ref().map(|catalogue| &catalogue.location).filter(|location| **location != here);
     let roaming_in = visited.map(|location| request.province_name(location));
     let complete = catalogue.as_ref().is_none_or(|catalogue| catalogue.complete);
-    let products = catalogue.map(|catalogue| catalogue.products).unwrap_or_default();
-    let many = products.len() > ROWS;
-    let wanted = products.into_iter().filter(|item| request.matches_search(&[&item.title, &item.sp_name])).collect();
-    let products = request.paged("/", wanted, ROWS);
+    let (products, next_cursor) = catalogue.map(|page| (page.products, page.next_cursor)).unwrap_or_default();
+    let first = request.query.non_empty("cursor").map(|_| request.link("/", &[("cursor", "")]));
+    let next = next_cursor.map(|cursor| request.link("/", &[("cursor", &cursor)]));
     let q = request.query.get("q").to_owned();
+    let has_search = first.is_some() || next.is_some() || !q.is_empty();
     let status = if guest || p.error.is_none() { status } else { StatusCode::OK };
     let is_agreement_due = agreement::is_due(&request);
-    let page =
-        HomePage { p, number, guest, wallet, roaming_from, roaming_in, products, many, q, complete, is_agreement_due };
+    let page = HomePage {
+        p,
+        number,
+        guest,
+        wallet,
+        roaming_from,
+        roaming_in,
+        products,
+        first,
+        next,
+        has_search,
+        q,
+        complete,
+        is_agreement_due,
+    };
     request.render(status, &page)
 }

@@ -88,12 +88,15 @@ pub(super) async fn render(
     if guest && number.is_empty() {
         return number_page(None);
     }
-    let found = match home::catalogue(request, number, true).await {
+    let lookup = endpoints::catalogue(number).query(&[("explain", "true"), ("product_id", request.id())]);
+    let found = match request.api().call(lookup).await {
         Ok(found) => found,
         Err(problem) => {
             let error = FormError::of(&problem, request.lang);
             return if guest && error.field == "msisdn" {
                 number_page(Some(error))
+            } else if error.field == "product_id" {
+                request.not_found()
             } else {
                 request.error_page(&problem)
             };

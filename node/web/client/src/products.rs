@@ -69,7 +69,7 @@ pub struct ReviewProductRequest<'a> {
     pub version: Option<u32>,
 }
 
-/// Products available to a subscriber.
+/// A page of the products available to a subscriber.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[schema(as = Catalogue)]
 pub struct CatalogueResponse {
@@ -88,6 +88,9 @@ pub struct CatalogueResponse {
     /// With `explain=true`: this province's other products, and why they are hidden.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub hidden: Option<Vec<HiddenProduct>>,
+    /// The `cursor` of the next page; absent on the last page.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub next_cursor: Option<String>,
     /// Position in the province's log at which this was read.
     pub log_index: u64,
 }

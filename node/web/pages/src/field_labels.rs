@@ -512,6 +512,7 @@ const FIELDS: &[(&str, &str, &str)] = &[
     ("note", "说明", "Note"),
     ("memo", "摘要", "Memo"),
     ("after", "起始位置", "After"),
+    ("search", "搜索词", "Search words"),
     ("cursor", "翻页游标", "Cursor"),
     ("limit", "条数上限", "Maximum rows"),
 ];

@@ -123,7 +123,8 @@ impl Interpreter<'_> {
 
     async fn check_catalogue(&self, step: &Step) -> Verdict {
         let (subscriber, product) = (self.subscriber(step.name()), self.object(step.argument(1))?);
-        let request: Request = endpoints::catalogue(&subscriber.msisdn.to_string()).cast();
+        let request: Request =
+            endpoints::catalogue(&subscriber.msisdn.to_string()).query(&[("product_id", &product.id)]).cast();
         let catalogue = self.read(subscriber.location, Caller::Subscriber(subscriber.msisdn), request).await?;
         let mut products = catalogue["products"].as_array().into_iter().flatten();
         let listed = if products.any(|row| row["product_id"] == product.id) { "yes" } else { "no" };

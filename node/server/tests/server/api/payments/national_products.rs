@@ -1,4 +1,4 @@
-//! National products in a province's catalogue.
+//! National products in a province's catalogue, and its pages and filters.
 
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::nation::{NationalProduct, NationalSp, Publication, PublicationPage, Version};
@@ -65,4 +65,65 @@ async fn national_products_are_listed_while_national_platform_is_down() {
         (&json!("00"), &json!(3), &json!("9.00"), &json!("airline"))
     );
     assert!(api.peers.calls().is_empty());
+}
+
+/// Makes province 51 respond with the page of its three products that follows `cursor`.
+fn serve_visited_page(api: &TestApi, cursor: Option<&str>, limit: usize) {
+    let ids = [1, 2, 3].map(|serial| format!("G20260101120000000-51-0000{serial}"));
+    let rest: Vec<_> = ids.iter().filter(|id| Some(id.as_str()) > cursor).collect();
+    let products = rest.iter().take(limit).map(|id| {
+        json!({
+            "product_id": id, "province": "51", "sp_id": "S20260101120000000-51-00001", "sp_name": "n", "title": "tour",
+            "application": "ticketing", "scope": "roaming", "price": "9.00", "delivery_deadline_ms": 60_000,
+            "product_code": "5100011",
+        })
+    });
+    let page = json!({
+        "msisdn": local(1).to_string(), "home_province": "44", "location": "51", "products": Vec::from_iter(products),
+        "complete": true, "next_cursor": (rest.len() > limit).then(|| rest[limit - 1]), "log_index": 1,
+    });
+    api.peers.replies(Reply::Responds(200, vec![("content-type", "application/json")], page.to_string()));
+}
+
+#[tokio::test(start_paused = true)]
+async fn catalogue_read_in_small_pages_equals_the_whole_list() {
+    let api = with_cached_products().await;
+    for scope in [Scope::Local, Scope::Roaming, Scope::Local] {
+        api.product(scope).await;
+    }
+    let path = format!("/v1/catalogue?msisdn={}&location=51&explain=true", local(1));
+    let rows = |page: &Value| ["products", "hidden"].map(|list| page[list].as_array().unwrap().clone());
+    serve_visited_page(&api, None, 200);
+    let whole = rows(&api.get(&path).await.is(200).json());
+    let provinces: Vec<_> = whole[0].iter().map(|row| row["province"].as_str().unwrap()).collect();
+    assert_eq!((provinces, whole[1].len()), (vec!["51", "51", "51", "44", "44", "00", "00"], 1));
+
+    for limit in 1..=4 {
+        let (mut walked, mut cursor) = ([Vec::new(), Vec::new()], None::<String>);
+        for _ in 0..8_usize.div_ceil(limit) {
+            serve_visited_page(&api, cursor.as_deref(), limit);
+            let after = cursor.as_ref().map_or_else(String::new, |cursor| format!("&cursor={cursor}"));
+            let (paging, calls_before) = (format!("&limit={limit}{after}"), api.peers.calls().len());
+            let page = api.get(&format!("{path}{paging}")).await.is(200).json();
+            let is_forwarded = api.peers.calls().get(calls_before).map(|(_, _, call)| call.path.ends_with(&paging));
+            assert_eq!(is_forwarded, cursor.is_none_or(|cursor| cursor.contains("-51-")).then_some(true), "{paging}");
+            let [products, hidden] = rows(&page);
+            assert!(products.len() + hidden.len() <= limit, "{page}");
+            walked[0].extend(products);
+            walked[1].extend(hidden);
+            cursor = page["next_cursor"].as_str().map(str::to_owned);
+        }
+        assert_eq!((&walked, cursor), (&whole, None), "pages of {limit}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn catalogue_with_a_filter_finds_a_product_beyond_the_first_page() {
+    let api = with_cached_products().await;
+    let id = ProductId::issue(ISSUED, ProvinceId::NATIONAL, 3);
+    let code = mpss_domain::ProductCode::new(ProvinceId::NATIONAL, 3);
+    for filter in [format!("product_id={id}"), format!("search={code}"), "search=AIR+train".to_owned()] {
+        let page = api.get(&format!("/v1/catalogue?msisdn={}&limit=1&{filter}", local(1))).await.is(200).json();
+        assert_eq!((&page["products"][0]["title"], page.get("next_cursor")), (&json!("train"), None), "{filter}");
+    }
 }
