@@ -213,6 +213,68 @@ fn every_reference_resolves_and_every_field_is_described() {
     assert_eq!(order["properties"]["payment_password"]["format"], "password");
 }
 
+/// The operations that return a list without a cursor, grouped by what bounds its length.
+const UNPAGED: &[&str] = &[
+    // A fixed set of kinds, rules or periods.
+    "get_automatic_limit get_automatic_limit_summary get_award_policy get_bill_policy get_difference \
+     get_disclosures get_go_live_checklist get_recent_purchases get_subscriber list_order_actions list_risk_rules",
+    // The provinces, nodes and keys of the deployment.
+    "get_cluster get_nation get_platform_keys get_positions get_topology list_alarms",
+    // The request or file that wrote the record.
+    "get_accounting_policy get_adjustment get_approval get_corporate_customer get_fee_plan get_incident \
+     get_journal_entry get_member get_payment_signature get_phone_bill_file get_product get_sp_application \
+     get_subscriber_coverage get_tickets",
+    // A limit on the number or age of the rows that are kept.
+    "get_accepted_terms get_payer_account get_payout_file get_policy_file get_regulator_report get_sp_supervision \
+     get_work_order list_payer_statements list_port_files list_risk_backtests list_sp_keys sp_get_work_order",
+    // A cut-off: only the newest, oldest or largest rows are shown.
+    "get_account_month get_risk_backtest get_risk_case get_service_levels get_subscriber_overview get_trace \
+     get_webhook_log list_accounting_days list_purchases list_rejections list_sms",
+    // The history of one order, top-up, dispute, statement entry or number.
+    "explain_order get_dispute get_order get_statement_entry get_top_up list_former_owners list_order_disputes \
+     sp_explain_order sp_get_dispute",
+    // The ledger accounts, which must be read as one snapshot.
+    "get_accounting_day get_chart_of_accounts get_trial_balance",
+    // The custody accounts and one day's bank charges.
+    "get_custody",
+    // The dimensions of one table with its totals.
+    "get_statistics",
+    // The losses that operators have accepted.
+    "get_storage",
+];
+
+/// Returns true if `schema` is an array, or has one within `depth` levels of fields.
+fn has_array(document: &Value, schema: &Value, depth: usize) -> bool {
+    if let Some(reference) = schema["$ref"].as_str() {
+        return has_array(document, document.pointer(&reference[1..]).unwrap(), depth);
+    }
+    let mut parts = ["allOf", "oneOf", "anyOf"].into_iter().filter_map(|key| schema[key].as_array()).flatten();
+    let mut fields = schema["properties"].as_object().into_iter().flatten();
+    schema.get("items").is_some()
+        || parts.any(|part| has_array(document, part, depth))
+        || depth > 0 && fields.any(|(_, field)| has_array(document, field, depth - 1))
+}
+
+#[test]
+fn every_list_is_paged_or_has_a_stated_bound() {
+    let document = openapi_document();
+    let mut unpaged = BTreeSet::new();
+    for (_, method, operation) in operations(&document) {
+        let mut parameters = operation["parameters"].as_array().into_iter().flatten();
+        let is_paged = parameters.any(|parameter| parameter["name"] == "cursor" || parameter["name"] == "after");
+        let successes =
+            operation["responses"].as_object().unwrap().iter().filter(|(status, _)| status.starts_with('2'));
+        let mut bodies = successes.filter_map(|(_, response)| response["content"].as_object()).flatten();
+        if method == "get" && !is_paged && bodies.any(|(_, body)| has_array(&document, &body["schema"], 1)) {
+            unpaged.insert(operation["operationId"].as_str().unwrap().to_owned());
+        }
+    }
+    for id in UNPAGED.iter().flat_map(|group| group.split_whitespace()) {
+        assert!(unpaged.remove(id), "{id} is stale or repeated in UNPAGED");
+    }
+    assert!(unpaged.is_empty(), "page these lists, or state their bound in UNPAGED: {unpaged:?}");
+}
+
 fn references(value: &Value, found: &mut BTreeSet<String>) {
     match value {
         Value::Object(fields) => {
