@@ -2,7 +2,9 @@
 //!
 //! ```text
 //!  free space                   commands                         entries from the leader, snapshots   blobs
-//!  at least the reserve         all                              yes                                  yes
+//!  at least 16 reserves         all                              yes                                  yes
+//!  below 16 reserves            all                              yes                                  no uploads of customers
+//!  below 4 reserves             all                              yes                                  no
 //!  below the reserve            those that finish accepted work  yes                                  no
 //!  below an eighth of it        none                             no                                   no
 //! ```
@@ -25,6 +27,8 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(200);
 const DIRS: [&str; 3] = ["log", "journal", "snapshots"];
 /// Divisor of the reserve that gives the part left for writes in progress and for the next start.
 const FLOOR_DIVISOR: u64 = 8;
+/// Number of reserves that blobs leave free.
+pub(crate) const BLOB_RESERVES: u64 = 4;
 /// Divisor of a threshold that gives the additional space needed to rise above it again.
 const HYSTERESIS_DIVISOR: u64 = 16;
 
@@ -39,6 +43,17 @@ pub struct DiskSpace {
     pub reserve_bytes: u64,
     /// `true` if the replica rejects new writes because its free space has fallen below the reserve.
     pub is_low: bool,
+}
+
+impl DiskSpace {
+    /// Number of reserves that the uploads of SPs and subscribers leave free, so that a bank's statement still fits.
+    pub const UPLOAD_RESERVES: u64 = 16;
+
+    /// Returns the space that the uploads of SPs and subscribers may take, in bytes.
+    #[must_use]
+    pub const fn upload_room(&self) -> u64 {
+        self.free_bytes.saturating_sub(self.reserve_bytes.saturating_mul(Self::UPLOAD_RESERVES))
+    }
 }
 
 /// Free space relative to the reserve, from best to worst.

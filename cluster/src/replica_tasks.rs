@@ -20,7 +20,7 @@ use crate::blobs::dir::BlobDir;
 use crate::cold::ColdReader;
 use crate::contact::{LeaderContact, StepDown};
 use crate::digests::DigestVote;
-use crate::disk_space::DiskGuard;
+use crate::disk_space::{BLOB_RESERVES, DiskGuard};
 use crate::errors::StartError;
 use crate::fatal::Fatal;
 use crate::file_scrubber::FileScrubber;
@@ -521,7 +521,8 @@ impl StorageOpener {
         }
         let identity = identity::claim(disk, &env.random, &options).await?;
         // Unfinished blobs and snapshots are removed first: the later steps may need their space.
-        let blob_dir = BlobDir::open(disk, options.disk_reserve_bytes).await.map_err(io)?;
+        let blob_dir =
+            BlobDir::open(disk, options.disk_reserve_bytes.saturating_mul(BLOB_RESERVES)).await.map_err(io)?;
         let group_id = disks::derive_group_id(options.province, &options.initial_members, identity.key_check);
         let (disks, disk_changes) = Disks::open(disk, group_id).await?;
         let snapshots_disk = disk.subdir("snapshots").await.map_err(io)?;

@@ -109,13 +109,21 @@ async fn replicated_blob_survives_loss_of_origin_and_power_failure() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn removed_blob_is_durably_gone_and_can_be_stored_again() {
+async fn blob_is_deleted_only_if_two_sweeps_find_it_unused_and_it_is_not_offered_in_between() {
     let group = MemoryGroup::start(1).await;
     let store = blobs(&group, 1);
     let id = store.put(&statement()).await.unwrap();
-    for _ in 0..2 {
-        store.remove(id).await.unwrap();
-    }
+    let sweep = async |needed: &[_]| store.sweep(needed.iter().copied().collect()).await.unwrap();
+    sweep(&[]).await;
+    sweep(&[id]).await;
+    sweep(&[]).await;
+    assert!(has_durably(&group.devices[&1], id), "it was needed in between");
+    store.put(&statement()).await.unwrap();
+    sweep(&[]).await;
+    store.replicate(id).await.unwrap();
+    sweep(&[]).await;
+    assert!(has_durably(&group.devices[&1], id), "it was offered in between");
+    sweep(&[]).await;
     assert!(!has_durably(&group.devices[&1], id));
     assert!(matches!(store.read(id).await, Err(BlobError::Missing)));
     store.put(&statement()).await.unwrap();
@@ -158,9 +166,9 @@ async fn corrupt_blob_is_neither_read_nor_fetched() {
 async fn blobs_do_not_use_space_reserved_for_log() {
     let (group, [leader, follower, other]) = three().await;
     let id = blobs(&group, leader).put(&statement()).await.unwrap();
-    // Enough space for the blob, but not in addition to the reserve of 4 MiB.
+    // Enough space for the blob, but not in addition to four reserves of 4 MiB.
     for device in group.devices.values() {
-        device.set_capacity(Some(device.used() + (5 << 20)));
+        device.set_capacity(Some(device.used() + (17 << 20)));
     }
     assert!(matches!(blobs(&group, leader).replicate(id).await, Err(BlobError::NoMajority { holders: 1, .. })));
     assert!(matches!(blobs(&group, follower).put(&statement()).await, Err(BlobError::DiskFull)));

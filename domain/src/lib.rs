@@ -38,6 +38,7 @@ pub mod orders;
 pub mod partners;
 pub mod policy;
 pub mod products;
+pub mod quotas;
 pub mod rails;
 pub mod restore;
 pub mod sms;

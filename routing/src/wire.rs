@@ -23,6 +23,7 @@
 
 use std::fmt;
 
+use mpss_domain::quotas::{Quota, QuotaLimit};
 use mpss_domain::{HiddenReason, LogTime, Refusal};
 use serde::{Deserialize, Serialize};
 
@@ -295,6 +296,7 @@ pub fn refusal_to_wire(refusal: Refusal) -> (u16, Option<String>) {
         | Refusal::TicketUsed(at)
         | Refusal::RechargeLocked(at)
         | Refusal::PaymentCodesLocked(at) => Some(at.0.to_string()),
+        Refusal::QuotaExceeded(QuotaLimit { quota, limit }) => Some(format!("{}={limit}", quota.key())),
         Refusal::NotVisible(reason) => Some(reason.name().to_owned()),
         Refusal::PayoutDebited(id) | Refusal::PayoutAccountFailed(id) => Some(id.to_string()),
         _ => None,
@@ -315,6 +317,11 @@ pub fn refusal_from_wire(number: u16, detail: Option<&str>) -> Option<Refusal> {
     if number == Refusal::NotVisible(HiddenReason::NotVisiting).number() {
         let name = detail?;
         return HIDDEN_BECAUSE.into_iter().find(|reason| reason.name() == name).map(Refusal::NotVisible);
+    }
+    if let Some((key, limit)) = detail.and_then(|detail| detail.split_once('=')) {
+        let quota = *Quota::ALL.iter().find(|quota| quota.key() == key)?;
+        let refusal = Refusal::QuotaExceeded(QuotaLimit { quota, limit: limit.parse().ok()? });
+        return (refusal.number() == number).then_some(refusal);
     }
     if let Some(detail) = detail {
         let id = detail.parse().ok()?;
@@ -450,7 +457,8 @@ mod tests {
     /// Returns every refusal, with sample values for the variants that carry data.
     fn every_refusal() -> Vec<Refusal> {
         let id = "N20260101120000000-44-00001".parse().expect("a settlement id");
-        let with_ids = [Refusal::PayoutDebited(id), Refusal::PayoutAccountFailed(id)];
+        let quota = Refusal::QuotaExceeded(QuotaLimit { quota: Quota::ProvinceCredits, limit: 7 });
+        let with_data = [quota, Refusal::PayoutDebited(id), Refusal::PayoutAccountFailed(id)];
         let mut all = Vec::new();
         for (number, _) in Refusal::TABLE {
             if *number == Refusal::PasswordLocked(LogTime(0)).number() {
@@ -463,7 +471,7 @@ mod tests {
                 all.extend(TIMES.map(|ms| Refusal::RechargeLocked(LogTime(ms))));
             } else if *number == Refusal::NotVisible(HiddenReason::NotVisiting).number() {
                 all.extend(HIDDEN_BECAUSE.map(Refusal::NotVisible));
-            } else if let Some(refusal) = with_ids.into_iter().find(|one| one.number() == *number) {
+            } else if let Some(refusal) = with_data.into_iter().find(|one| one.number() == *number) {
                 all.push(refusal);
             } else {
                 all.push(refusal_from_wire(*number, None).unwrap_or_else(|| panic!("{number} is not read back")));

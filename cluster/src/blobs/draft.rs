@@ -133,6 +133,9 @@ impl StagedBlob {
 
     async fn commit(mut self) -> Result<BlobId, BlobError> {
         let (id, blobs) = (self.id(), self.removal.blobs.clone());
+        let blob_lock = blobs.blob_lock(id);
+        let _guard = blob_lock.lock().await;
+        blobs.unused.lock().remove(&id);
         // Do not replace a valid copy: it may have readers.
         match blobs.store.copy_of(id).await? {
             Some(copy) if copy.has_hash(id).await => blobs.store.sync().await?,

@@ -52,6 +52,8 @@ pub struct BlobStore {
     status: watch::Receiver<ReplicaStatus>,
     /// Blobs that were verified or written since this replica started.
     verified: Arc<Mutex<BTreeSet<BlobId>>>,
+    /// Blobs that the last sweep has found unused, and that have not been offered again.
+    unused: Arc<Mutex<BTreeSet<BlobId>>>,
     /// Per-blob locks that serialize verification and fetching, so that a blob is transferred only once.
     locks: Arc<Mutex<BTreeMap<BlobId, Weak<tokio::sync::Mutex<()>>>>>,
 }
@@ -79,6 +81,7 @@ impl BlobStore {
             raft,
             status,
             verified: Arc::default(),
+            unused: Arc::default(),
             locks: Arc::default(),
         }
     }
@@ -158,30 +161,27 @@ impl BlobStore {
         self.on_disk(async move { Ok(store.list().await?) }).await
     }
 
-    /// Returns `true` if this replica has a copy that starts with `prefix`, of at most 256 KiB. It is not verified.
+    /// Deletes this replica's blobs that neither this sweep nor the one before has found in `needed`, unless they were
+    /// stored or replicated in between. The interval must exceed the time from an upload to its command. Backups keep
+    /// their copies.
     ///
     /// # Errors
     /// Fails if the disk fails or the replica has stopped.
-    pub async fn starts_with(&self, id: BlobId, prefix: &'static [u8]) -> Result<bool, BlobError> {
-        let store = self.store.clone();
-        self.on_disk(async move {
-            let Some(copy) = store.copy_of(id).await? else { return Ok(false) };
-            Ok(copy.part(0).await?.starts_with(prefix))
-        })
-        .await
-    }
-
-    /// Deletes this replica's copy of a blob, if it has one. The log must no longer refer to it. Backups keep theirs.
-    ///
-    /// # Errors
-    /// Fails if the disk fails or the replica has stopped.
-    pub async fn remove(&self, id: BlobId) -> Result<(), BlobError> {
+    pub async fn sweep(&self, needed: BTreeSet<BlobId>) -> Result<(), BlobError> {
         let blobs = self.clone();
         self.on_disk(async move {
-            let blob_lock = blobs.blob_lock(id);
-            let _guard = blob_lock.lock().await;
-            blobs.verified.lock().remove(&id);
-            Ok(blobs.store.remove(id).await?)
+            blobs.unused.lock().retain(|id| !needed.contains(id));
+            for id in blobs.store.list().await?.into_iter().filter(|id| !needed.contains(id)) {
+                let blob_lock = blobs.blob_lock(id);
+                let _guard = blob_lock.lock().await;
+                let is_new = blobs.unused.lock().insert(id);
+                if !is_new {
+                    blobs.verified.lock().remove(&id);
+                    blobs.store.remove(id).await?;
+                    blobs.unused.lock().remove(&id);
+                }
+            }
+            Ok(())
         })
         .await
     }
@@ -196,6 +196,9 @@ impl BlobStore {
         self.on_disk(async move {
             let blob_lock = blobs.blob_lock(id);
             let _guard = blob_lock.lock().await;
+            if check == Check::Once {
+                blobs.unused.lock().remove(&id);
+            }
             let is_known = blobs.verified.lock().contains(&id);
             if let Some(copy) = blobs.store.copy_of(id).await? {
                 if is_known && check == Check::Once {
@@ -237,7 +240,7 @@ impl BlobStore {
 /// When the hash of a copy is verified.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Check {
-    /// Once per start of the replica.
+    /// Once per start of the replica. The log refers to the blob or is about to, so a pending deletion is cancelled.
     Once,
     /// On this call, even if it was verified before.
     Always,

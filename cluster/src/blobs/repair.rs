@@ -61,9 +61,15 @@ impl BlobStore {
             Ok(listed) => stored.extend(listed),
             Err(error) => pass.unrepaired(format!("blobs: {error}; check the disk")),
         }
+        let needed = ids.clone();
         ids.extend(&stored);
         for id in ids {
             if self.store.is_intact(id, Some(&*pass)).await {
+                continue;
+            }
+            // A sweep may have deleted it during this pass.
+            let is_forgotten = !needed.contains(&id) && !self.verified.lock().contains(&id);
+            if is_forgotten && matches!(self.store.copy_of(id).await, Ok(None)) {
                 continue;
             }
             let file = format!("blobs/{}", dir::name(id));

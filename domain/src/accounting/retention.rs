@@ -114,6 +114,9 @@ fn prune(state: &mut State) -> bool {
     for run in &runs {
         rows.runs.by_day.remove(&(run.counterparty.key(), run.day));
         rows.runs.watched.remove(&run.id);
+        for (file, ..) in run.active_files().filter(|_| !run.is_of_sp()) {
+            rows.runs.archived_files.insert(file.sha256, ());
+        }
         if run.counterparty.is_custody() && run.file().is_some() {
             let history = rows.cash.accounts.get_or_insert_with(run.counterparty.key(), AccountHistory::default);
             history.pruned_upto = history.pruned_upto.max(Some(run.day));

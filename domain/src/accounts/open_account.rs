@@ -14,6 +14,7 @@ use crate::compliance::disclosures;
 use crate::compliance::persons;
 use crate::fulfilment::lottery::awards;
 use crate::number_plan::home_check;
+use crate::quotas::{Owner, Quota};
 use crate::rails::funding::{FundingSource, Link};
 use crate::sms;
 use crate::sms::templates::SmsContent;
@@ -65,7 +66,7 @@ pub(crate) fn check_limits((per_payment, daily): (Money, Money), limits: &Limits
 ///
 /// # Errors
 /// Checks in this order: number ([`home_check::check_home_is_here`]), kind, existing account, password of an existing
-/// subscriber, loss report, a recent reset if the funds are external, limits.
+/// subscriber, loss report, a recent reset if the funds are external, limits, quota.
 pub(crate) fn open_account(state: &mut State, opening: &OpenAccount) -> Result<Outcome, Refusal> {
     if opening.kind != opening.funding.as_ref().map_or(AccountKind::StoredValue, FundingSource::account_kind) {
         home_check::check_home_is_here(state, opening.msisdn)?;
@@ -105,6 +106,9 @@ fn open(state: &mut State, opening: &OpenAccount) -> Result<AccountId, Refusal> 
     let daily = opening.daily_limit.unwrap_or(limits.daily);
     let per_payment = opening.per_payment_limit.unwrap_or(limits.per_payment.min(daily));
     check_limits((per_payment, daily), limits)?;
+    if known.is_some_and(|subscriber| state.accounts.subscribers.at(subscriber).accounts[kind as usize].is_some()) {
+        Quota::SubscriberReopenings.take(state, Owner::Subscriber(msisdn), 1)?;
+    }
 
     // All checks have passed; nothing below may fail.
     let id: AccountId = state.ids.issue(state.now, state.province);

@@ -29,6 +29,7 @@ use crate::ledger::LedgerAccount;
 use crate::number_plan::home_check;
 use crate::orders::confirmation::request::{self, PendingDebit, Reason};
 use crate::orders::confirmation::{StepUpSubject, transfer_keys};
+use crate::quotas::{Owner, Quota};
 use crate::rails::call::CallStep;
 use crate::rails::payment_calls;
 use crate::rails::upp_wallet::sweep;
@@ -113,6 +114,7 @@ fn place_transfer(state: &mut State, command: &TransferOrder) -> Result<Outcome,
         checked => checked?,
     };
     let local_payee = check_local_payee(state, command.payee_home, command.payee, command.amount)?;
+    Quota::SubscriberTransfers.check(state, Owner::Subscriber(command.payer), 1)?;
     guards::count_transfer(state, command.payer, command.amount)?;
 
     // All checks have passed; nothing below may fail.
@@ -123,6 +125,7 @@ fn place_transfer(state: &mut State, command: &TransferOrder) -> Result<Outcome,
 }
 
 fn new_transfer(state: &mut State, command: &TransferOrder, payer_account: AccountId) -> Transfer {
+    Quota::SubscriberTransfers.count(state, Owner::Subscriber(command.payer), 1);
     Transfer {
         id: state.ids.issue(state.now, state.province),
         payer: command.payer,
@@ -160,6 +163,7 @@ fn request_step_up(state: &mut State, command: &TransferOrder) -> Result<Outcome
     let &TransferOrder { payer: msisdn, payee, payee_home, epoch, amount, .. } = command;
     check_local_payee(state, payee_home, payee, amount)?;
     request::check_step_up(state, msisdn)?;
+    Quota::SubscriberTransfers.check(state, Owner::Subscriber(msisdn), 1)?;
 
     // All checks have passed; nothing below may fail.
     let wallet = state.select_account(msisdn, WALLET).expect("the payer was checked").id;
@@ -357,7 +361,7 @@ fn check_payee(
 ///
 /// # Errors
 /// In this order: [`Refusal::PaymentMismatch`] for a transfer of this province or a known id with different content;
-/// the stored decision; [`Refusal::RequestTooOld`] if a decision may have been pruned, the only response that decides
+/// the stored decision; [`Refusal::RequestTooOld`] if a decision may have been pruned, and [`Refusal::QuotaExceeded`], which decide
 /// nothing; [`Refusal::Unresolved`] if the transfer is past retention; then the checks of the amount, the
 /// connection, the payee's number and home, and [`check_payee`].
 pub(crate) fn credit_transfer(state: &mut State, command: &CreditTransfer) -> Result<Outcome, Refusal> {
@@ -373,6 +377,7 @@ pub(crate) fn credit_transfer(state: &mut State, command: &CreditTransfer) -> Re
     if state.may_be_pruned(command.transfer.issued_at()) {
         return Err(Refusal::RequestTooOld);
     }
+    Quota::ProvinceCredits.take(state, Owner::Province(payer_home), 1)?;
     let result = check_credit(state, payer_home, command);
     if let Ok((account, permit)) = result {
         let &CreditTransfer { transfer, payer, payee, amount, .. } = command;

@@ -125,6 +125,7 @@ alarms! {
     PolicyDiffers "policy_differs" Minor 10 any "省策略与全国策略不一致" "Province departs from the national policy";
     PolicyAnnounced "policy_announced" Major 10 any "全国限制性策略即将生效" "Restrictive national policy announced";
     BlocklistAnnounced "blocklist_announced" Major 10 any "全国黑名单条目即将生效" "National blocklist entries announced";
+    QuotaNearLimit "quota_near_limit" Minor 10 any "配额即将用尽" "Quota nearly used up";
 }
 
 impl AlarmCode {

@@ -18,6 +18,7 @@ pub mod policy_problem;
 pub(crate) mod policy_section;
 pub mod policy_value;
 pub mod product_code;
+pub mod quota;
 pub mod refusal;
 pub mod refusal_macro;
 pub mod table;

@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::base::hidden_reason::HiddenReason;
 use crate::base::ids::SettlementId;
+use crate::base::quota::QuotaLimit;
 use crate::base::refusal_macro::{RefusalInfo, refusals};
 use crate::base::time::LogTime;
 
@@ -427,8 +428,6 @@ refusals! {
     SignInRefused = 11013 "sign_in_refused" never "用户名、密码或动态码错误；连续错误5次将锁定15分钟" "Wrong name, password or code. After five wrong attempts, wait 15 minutes.";
     /// The first step of a user recovery was recorded; it must be repeated on a second node.
     SecondNodeNeeded = 11014 "second_node_needed" never "请在10分钟内于另一节点再次执行" "Recorded. Repeat the request on another node within ten minutes.";
-    /// The user already has 200 pending approval requests or 32 tokens.
-    UserQuotaExceeded = 11015 "user_quota_exceeded" retry "本人的待复核事项或令牌过多" "This user has too many pending approval requests or tokens.";
     /// The agent's cash top-up limit for the business day would be exceeded.
     AgentLimitExceeded = 11016 "agent_limit_exceeded" retry "超过代理点当日现金充值限额" "The agent's daily cash limit would be exceeded.";
     /// The province's audit log does not extend the one that the witness has recorded.
@@ -635,9 +634,6 @@ refusals! {
     /// The action does not fit the work order's status, queue or links.
     WorkOrderInvalidStatus = 12002 "work_order_invalid_status" never "工单当前状态不支持此操作"
         "The work order does not allow this action now. Its field `actions` lists those that it allows.";
-    /// The customer or the province has too many work orders or attachments.
-    WorkOrderQuotaExceeded = 12003 "work_order_quota_exceeded" never "提交的工单或附件过多，请在已有工单中留言"
-        "There are too many work orders or attachments. Add a message to an open work order instead.";
     /// The work order has its maximum number of entries or attachments.
     WorkOrderFull = 12004 "work_order_full" never "该工单的留言或附件已达上限，请新建工单"
         "The work order has too many messages or attachments. Open a new one.";
@@ -805,9 +801,6 @@ refusals! {
     /// The member has opted out. For 90 days, only staff can add the number again.
     MemberOptedOut = 13049 "member_opted_out" never "该成员已主动退出代付，90天内重新加入须由客服办理"
         "The member has opted out. For 90 days, only staff can add the number again.";
-    /// The monthly limit of coverage changes is reached. Try again next month, or ask staff.
-    CoverageChangesExceeded = 13050 "coverage_changes_exceeded" retry "本月变更代付关系的次数已达上限，请下月再试或联系客服"
-        "The monthly limit of coverage changes is reached. Try again next month, or ask staff.";
     /// The customer has no such corporate product.
     CorporateProductNotFound = 13051 "corporate_product_not_found" missing "集团产品不存在"
         "The customer has no such corporate product.";
@@ -967,9 +960,6 @@ refusals! {
     /// The till or sign is blocked.
     TerminalBlocked = 14602 "terminal_blocked" never "终端或收款码已停用，请联系商户"
         "The till or sign is blocked. The merchant must register a new one.";
-    /// The SP has the maximum number of tills and signs.
-    TerminalQuotaExceeded = 14603 "terminal_quota_exceeded" retry "商户的终端和收款码数量已达上限"
-        "The SP has too many tills and signs. Block those that are unused; they stop counting after 30 days.";
     /// The sale was reversed before it was paid, by its till or because the till's answer was due.
     SaleReversed = 14604 "sale_reversed" never "本笔收款已冲正，不会扣款，请重新收款"
         "The sale was reversed and takes no money. Start a new sale with a new reference and a new payment code.";
@@ -1037,6 +1027,9 @@ refusals! {
     /// The buyer's home province could not respond within `accounts.payment_timeout_ms`; no order was created.
     ProvinceBusy = 14902 "province_busy" retry "归属省平台繁忙，未扣款，请稍后再试"
         "The buyer's home province has more payments than it can handle in time. Nothing was debited. Try again shortly.";
+    /// The request would exceed a quota of its owner.
+    QuotaExceeded(QuotaLimit) = 14903 "quota_exceeded" retry "已达到数量上限，请稍后再试或联系客服"
+        "A quota is used up. Try again later, or contact customer service.";
 }
 
 impl Refusal {
@@ -1051,6 +1044,7 @@ impl Refusal {
                 | Self::UpgradeInProgress
                 | Self::SpBusy
                 | Self::ProvinceBusy
+                | Self::QuotaExceeded(_)
                 | Self::IdentityServiceSilent
         )
     }

@@ -68,14 +68,13 @@ pub(crate) fn prune_coverages_due(state: &State) -> Option<LogTime> {
     let rows = &state.corporate.coverages;
     let end_of = |month: Month| month.next().first_day().start();
     let earlier = rows.earlier.first().map(|(key, _)| end_of((0..KEPT_MONTHS).fold(key.0, |month, _| month.next())));
-    let changes = rows.changes.first().map(|(key, _)| end_of(key.0));
     let ended =
         rows.ended_by_position.first().and_then(|(position, customer)| rows.ended.get(&(*customer, !*position)));
     let invitation = oldest_invitation(state).map(|(_, expires_at)| expires_at);
-    [invitation, earlier, changes, ended.map(|ended| ended.at.plus_ms(ENDED_RETENTION_MS))].into_iter().flatten().min()
+    [invitation, earlier, ended.map(|ended| ended.at.plus_ms(ENDED_RETENTION_MS))].into_iter().flatten().min()
 }
 
-/// Removes up to `rows_max` each of the expired invitations, past coverages, quota counters and ended coverages.
+/// Removes up to `rows_max` each of the expired invitations, past coverages and ended coverages.
 pub(crate) fn prune_coverages(state: &mut State, rows_max: usize) {
     let (now, month) = (state.now, Month::at(state.now));
     for _ in 0..rows_max {
@@ -88,10 +87,6 @@ pub(crate) fn prune_coverages(state: &mut State, rows_max: usize) {
     for _ in 0..rows_max {
         let Some((&key, _)) = rows.earlier.first().filter(|(key, _)| key.0 < month.minus(KEPT_MONTHS)) else { break };
         rows.earlier.remove(&key);
-    }
-    for _ in 0..rows_max {
-        let Some((&key, _)) = rows.changes.first().filter(|(key, _)| key.0 < month) else { break };
-        rows.changes.remove(&key);
     }
     for _ in 0..rows_max {
         let Some((&position, &customer)) = rows.ended_by_position.first() else { break };

@@ -36,8 +36,6 @@ pub(crate) struct CoverageRows {
     pub(crate) invitations_by_position: Table<u64, (Msisdn, CorporateId), 64>,
     /// The last position given to an invitation, a coverage or an ended coverage.
     pub(crate) last_position: u64,
-    /// The administrator's additions and changes in a month: for one number, and in total (`None`).
-    pub(crate) changes: Table<(Month, CorporateId, Option<Msisdn>), u32, 64>,
     /// Keyed by the complement of the position, so that the newest comes first.
     pub(crate) ended: Table<(CorporateId, u64), EndedCoverage, 64>,
     pub(crate) ended_by_position: Table<u64, CorporateId, 64>,

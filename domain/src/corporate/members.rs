@@ -14,17 +14,12 @@ use crate::base::refusal::Refusal;
 use crate::corporate::coverages::{Consent, Coverage, CoverageRule, ENDED_RETENTION_MS};
 use crate::corporate::{admission, coverage_writes, invitations, member_notices};
 use crate::number_plan::home_check;
+use crate::quotas::{Owner, Quota};
 use crate::sms::members::MemberSms;
 use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::outcome::Outcome;
-
-/// Maximum number of additions and changes of one number by a customer's administrators in a month.
-const NUMBER_CHANGES_MAX: u32 = 5;
-
-/// Maximum number of additions and changes by a customer's administrators in a month.
-const CUSTOMER_CHANGES_MAX: u32 = 200_000;
 
 /// The requested coverage of one member.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -125,10 +120,8 @@ impl State {
             {
                 return Err(Refusal::MemberOptedOut);
             }
-            let changes = |of| rows.changes.get(&(month, customer, of)).copied().unwrap_or(0);
-            if changes(Some(line.msisdn)) >= NUMBER_CHANGES_MAX || changes(None) >= CUSTOMER_CHANGES_MAX {
-                return Err(Refusal::CoverageChangesExceeded);
-            }
+            Quota::MemberChanges.check(self, Owner::Member(customer, line.msisdn), 1)?;
+            Quota::CompanyMemberChanges.check(self, Owner::Company(customer), 1)?;
         }
         home_check::check_home_is_here(self, line.msisdn)
             .map_err(|refusal| if refusal == Refusal::NotHome { Refusal::MemberElsewhere } else { refusal })?;
@@ -165,11 +158,9 @@ fn set_member(state: &mut State, customer: CorporateId, line: &MemberLine) -> Re
 
     // All checks have passed; nothing below may fail.
     let (msisdn, month) = (line.msisdn, Month::at(state.now));
-    let rows = &mut state.corporate.coverages;
     if by_administrator {
-        for of in [Some(msisdn), None] {
-            *rows.changes.get_or_insert_with((month, customer, of), || 0) += 1;
-        }
+        Quota::MemberChanges.count(state, Owner::Member(customer, msisdn), 1);
+        Quota::CompanyMemberChanges.count(state, Owner::Company(customer), 1);
     }
     let coverage = Coverage { payer: line.payer, rule: line.rule.clone(), since: line.since.unwrap_or(month) };
     if has_consent(state, customer, line) {

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::accounting::notes::Note;
 use crate::audit::signatures::DebitEvidence;
+use crate::base::ids::SpId;
 use crate::base::time::LogTime;
 use crate::base::version::StateVersion;
 use crate::machine::command::{Command, RaiseVersion};
@@ -57,6 +58,23 @@ pub enum Origin {
     /// A caller whose credential the proposing node has checked only locally. The command has no effect unless the
     /// credential is still current.
     Credential(Box<CredentialVersion>),
+}
+
+impl Origin {
+    /// Returns the SP whose server has sent the command.
+    pub(crate) fn sp(&self) -> Option<SpId> {
+        match self {
+            Self::Credential(credential) => {
+                if let CredentialVersion::SpKey(sp, _) = **credential {
+                    Some(sp)
+                } else {
+                    None
+                }
+            }
+            Self::Named(name) => name.to_string().strip_prefix("sp:")?.parse().ok(),
+            _ => None,
+        }
+    }
 }
 
 impl CommandEnvelope {

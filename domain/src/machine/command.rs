@@ -125,6 +125,7 @@ pub use crate::policy::{ApplyPolicy, CancelPolicyChange};
 pub use crate::products::product_review::{
     DeleteProduct, PublishProduct, ReviewProduct, UploadProduct, UploadTarget, WithdrawProduct,
 };
+pub use crate::quotas::uploads::ReserveUpload;
 pub use crate::rails::bank_top_up::TopUpByBank;
 pub use crate::rails::binding::{BindCard, ConfirmBinding, PushTopUp, UnbindCard};
 pub use crate::rails::binding_request::commands::RefuseBindingRequest;
@@ -449,6 +450,7 @@ commands! {
     plain ApplyPorts(ApplyPorts) => number_plan::port_files::apply_ports;
     plain SetNationalKey(NationalKey) => crate::compliance::persons::national::set_key;
     plain AssignNationalCodes(Box<AssignNationalCodes>) => crate::compliance::persons::national::assign_codes;
+    plain ReserveUpload(ReserveUpload) => crate::quotas::uploads::reserve_upload;
     plain NoOp since TEST => machine::raise_version::no_op;
 }
 

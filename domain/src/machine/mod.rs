@@ -3,6 +3,7 @@
 
 pub(crate) mod acknowledge;
 pub mod batch;
+mod blobs;
 pub(crate) mod check_all;
 pub mod command;
 pub mod compare_digest;
@@ -21,6 +22,7 @@ use crate::accounting::days::cut;
 use crate::accounting::events;
 use crate::accounting::notes::CommandNotes;
 use crate::audit::signatures;
+use crate::base::ids::SpId;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
 use crate::base::version::StateVersion;
@@ -28,6 +30,7 @@ use crate::cold::{evict, residency};
 use crate::machine::batch::{Batch, CommandEnvelope, Origin};
 use crate::machine::command::{Command, RefundOrder, RevealCards, ReverseOrder};
 use crate::policy::activate;
+use crate::quotas::{Owner, Quota};
 use crate::restore::fence;
 use crate::staff::approval;
 use crate::state::State;
@@ -133,13 +136,31 @@ fn reply_to(state: &mut State, command: &CommandEnvelope) -> Reply {
             return Reply { outcome, index: state.index, replayed: false };
         }
     };
-    let outcome = execute(state, command);
+    let outcome = match command.origin.sp() {
+        Some(sp) => execute_for_sp(state, sp, command),
+        None => execute(state, command),
+    };
     if !matches!(outcome, Outcome::Refused(refusal) if refusal.is_transient()) {
         // Replies stored under an order are pruned with it, so the order must exist.
         let kept = order.filter(|id| state.order(*id).is_some());
         state.store_reply(&slot, request, kept, outcome.clone());
     }
     Reply { outcome, index: state.index, replayed: false }
+}
+
+/// Executes a request of an SP's server, which stores a reply and maybe an order even if it sells nothing.
+fn execute_for_sp(state: &mut State, sp: SpId, command: &CommandEnvelope) -> Outcome {
+    if let Err(refusal) = Quota::SpRequests.take(state, Owner::Sp(sp), 1) {
+        return Outcome::Refused(refusal);
+    }
+    let outcome = execute(state, command);
+    // Orders bound the number of refunds and awards.
+    if matches!(outcome, Outcome::Refund(..) | Outcome::Award(_))
+        || matches!(outcome, Outcome::Refused(refusal) if refusal.is_transient())
+    {
+        Quota::SpRequests.release(state, Owner::Sp(sp), 1);
+    }
+    outcome
 }
 
 fn execute(state: &mut State, CommandEnvelope { origin, command, .. }: &CommandEnvelope) -> Outcome {

@@ -8,12 +8,16 @@ use crate::orders::confirmation::CONFIRM_WITHIN_MS;
 use crate::orders::payment::{Payment, PaymentStatus};
 use crate::orders::{Order, OrderEvent, OrderStatus};
 use crate::partners::admission;
+use crate::quotas::{Owner, Quota};
 use crate::sps::events;
 use crate::state::State;
 use crate::state::effect::Effect;
 use crate::state::journal::JournalBody;
 use crate::state::timer::{Timer, TimerKind};
 use crate::support::rejections;
+
+/// Number of an SP's requests that a delivered order makes up for.
+const REQUESTS_PER_SALE: u32 = 10;
 
 /// Typical number of events in a timeline, used as its initial capacity.
 pub(crate) const TIMELINE_USUAL: usize = 4;
@@ -32,6 +36,9 @@ pub(crate) fn order_event(state: &mut State, order: &mut Order, event: OrderEven
     events::notify::publish_order_event(state, order, event, before);
     accounting::order_moved(state, order, event);
     rejections::record::order_moved(state, order, event, before);
+    if before == OrderStatus::Delivering && order.status == OrderStatus::Delivered {
+        Quota::SpRequests.release(state, Owner::Sp(order.sp), REQUESTS_PER_SALE);
+    }
     if matches!(event, OrderEvent::Refunded(..) | OrderEvent::RefundDeclined(..) | OrderEvent::Reversed) {
         crate::support::disputes::queries::review_disputes(state, order.id);
     }

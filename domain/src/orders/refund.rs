@@ -25,6 +25,7 @@ use crate::ledger::LedgerAccount;
 use crate::orders::payment::PaymentStatus;
 use crate::orders::reversal::{ReverseOrder, reverse_order};
 use crate::orders::{HeldRefund, OrderEvent, OrderStatus, ReversalReason};
+use crate::quotas::Quota;
 use crate::rails::payment_calls;
 use crate::sms::templates::SmsContent;
 use crate::staff::case::{Case, StaffCommand};
@@ -65,7 +66,7 @@ impl StaffCommand for RefundOrder {
 /// that fails its controls is held.
 ///
 /// # Errors
-/// Those of [`State::check_refund`]; [`Refusal::SpFundsInsufficient`] if the refund cannot be held because the order
+/// Those of [`State::check_refund`]; [`Refusal::QuotaExceeded`]; [`Refusal::SpFundsInsufficient`] if the refund cannot be held because the order
 /// is disputed or the SP has too many held refunds.
 pub(crate) fn refund_order(
     state: &mut State,
@@ -77,6 +78,10 @@ pub(crate) fn refund_order(
     let checked = if state.entry.has_checker() {
         Ok(Permit::GRANTED_REFUND)
     } else {
+        if state.full_refund(id, state.now) != Ok(amount) {
+            let refunds = order.timeline.iter().filter(|step| matches!(step.event, OrderEvent::RefundRequested(..)));
+            Quota::OrderRefunds.check_beside(state, refunds.count())?;
+        }
         step::check_merchant_return(state, order, amount)
     };
     let refund = match checked {

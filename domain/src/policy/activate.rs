@@ -67,8 +67,10 @@ fn install(state: &mut State, mut new: Policies) -> Result<(), Refusal> {
         service => support::set_policy::set_service_policy,
         accounting => accounting::terms::set::set_policy,
     }
-    state.entry.digest.feed(&(&new.compliance, &new.nation));
-    Arc::make_mut(&mut state.policy_rows).nation = new.nation;
+    state.entry.digest.feed(&(&new.compliance, &new.nation, &new.quotas));
+    let rows = Arc::make_mut(&mut state.policy_rows);
+    rows.nation = new.nation;
+    rows.quotas = new.quotas;
     state.compliance.policy = Arc::new(new.compliance);
     Ok(())
 }

@@ -9,6 +9,7 @@ use crate::base::policy_problem::PolicyProblem;
 use crate::base::policy_section::policy_section;
 use crate::base::policy_section::{Bounds, Declaration, Field, Scalar, Slots, policy_choice, policy_keys};
 use crate::base::policy_value::{PolicySetting, PolicyValue};
+use crate::base::quota::QuotaPolicy;
 use crate::base::time::LogTime;
 use crate::compliance::CompliancePolicy;
 use crate::fulfilment::bills::{BillLimits, BillPolicy};
@@ -41,6 +42,8 @@ pub struct Policies {
     pub compliance: CompliancePolicy,
     /// The publications of the national platform.
     pub nation: NationPolicy,
+    /// The table `quotas`.
+    pub quotas: QuotaPolicy,
 }
 
 policy_section! {
@@ -92,11 +95,12 @@ pub fn is_accounting_key(key: &str) -> bool {
 }
 
 /// Returns `true` if the national platform may publish a key. Each province keeps its accounting policy, and the keys
-/// that protect it from a compromised platform: checkers, the second line, password guessing and recovery, bills
+/// that protect it from a compromised platform: quotas, checkers, the second line, password guessing and recovery, bills
 /// without a password, and the retention periods, because a deletion cannot be undone.
 #[must_use]
 pub fn is_publishable_key(key: &str) -> bool {
-    const PROVINCIAL: [&str; 9] = [
+    const PROVINCIAL: [&str; 10] = [
+        "quotas.",
         "nation.",
         "bills.without_password.",
         "approvals.",
@@ -164,6 +168,7 @@ impl Policies {
         self.approvals.add_slots(table("approvals", "Maker-checker (双人复核)."), &mut slots);
         self.service.add_slots(table("service", "Deadlines and limits of customer service."), &mut slots);
         self.compliance.add_slots(Declaration::default(), &mut slots);
+        self.quotas.add_slots(table("quotas", "The most that one owner can store or move."), &mut slots);
         self.nation.add_slots(table("nation", "The publications of the national platform."), &mut slots);
         let comment = "Accounting. A change needs the permission agreement.set, and is never published to provinces.";
         self.accounting.add_slots(table("accounting", comment), &mut slots);

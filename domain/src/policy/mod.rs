@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 
 pub use self::keys::{KeyProblem, NationPolicy, Policies, PolicyKey, is_accounting_key, is_publishable_key};
 pub use crate::base::policy_value::{PolicySetting, PolicyValue};
+use crate::base::quota::QuotaPolicy;
 use crate::base::time::LogTime;
 
 /// Maximum number of scheduled changes that a province, or the national platform, has made itself.
@@ -111,6 +112,8 @@ pub struct PolicyRows {
     pub publications: Vec<PolicyPublication>,
     /// This province's terms for publications.
     pub nation: NationPolicy,
+    /// The limits of the quotas.
+    pub quotas: QuotaPolicy,
 }
 
 impl PolicyRows {

@@ -18,6 +18,7 @@ impl State {
             service: *self.service_policy(),
             accounting: self.accounting_policy().clone(),
             compliance: self.compliance_policy().clone(),
+            quotas: self.policy_rows.quotas.clone(),
             nation: self.policy_rows.nation.clone(),
         }
     }

@@ -5,12 +5,13 @@
 //! off sale meanwhile. As an exception, an approved or published product keeps its status if only the delivery deadline
 //! changes, unless the operator's staff shorten it.
 
-use crate::base::ids::{ProductId, ProductReference};
+use crate::base::ids::{ProductId, ProductReference, SpId};
 use crate::base::refusal::Refusal;
 use crate::compliance::merchants::licence;
 use crate::nation::{Subject, feed};
 use crate::number_plan::visibility::Scope;
 use crate::products::{Product, ProductStatus, Terms, codes};
+use crate::quotas::{Owner, Quota};
 use crate::sps::admission;
 use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand, check_not_maker};
@@ -121,7 +122,7 @@ fn upload_referenced(
 ///
 /// # Errors
 /// In this order: SP unknown or suspended; [`Refusal::WrongPlatformForScope`]; invalid price;
-/// [`Refusal::PriceAboveGrade`]; [`Refusal::ProductNotFound`]; [`Refusal::SpLicenceExpired`].
+/// [`Refusal::PriceAboveGrade`]; [`Refusal::ProductNotFound`]; [`Refusal::SpLicenceExpired`]; [`Refusal::QuotaExceeded`].
 pub(crate) fn upload_product(state: &mut State, product: Option<ProductId>, terms: &Terms) -> Result<Outcome, Refusal> {
     if state.sp(terms.sp).ok_or(Refusal::SpNotFound)?.suspended {
         return Err(Refusal::SpSuspended);
@@ -141,10 +142,12 @@ pub(crate) fn upload_product(state: &mut State, product: Option<ProductId>, term
         let is_shorter = terms.delivery_deadline_ms < known.terms().delivery_deadline_ms;
         let needs_review = is_shorter && is_by_operator_staff(state);
         if passed && !needs_review && terms.differs_in_deadline_only(known.terms()) {
+            take_version(state, terms.sp)?;
             return Ok(change_deadline(state, id, terms));
         }
     }
     licence::check_licence(state, terms.sp)?;
+    take_version(state, terms.sp)?;
 
     // All checks have passed; nothing below may fail.
     let id = product.unwrap_or_else(|| state.ids.issue(state.now, state.province));
@@ -180,6 +183,13 @@ pub(crate) fn upload_product(state: &mut State, product: Option<ProductId>, term
         feed::publish(state, Subject::Product(id));
     }
     Ok(Outcome::Product(id))
+}
+
+fn take_version(state: &mut State, sp: SpId) -> Result<(), Refusal> {
+    Quota::SpProductVersions.check(state, Owner::Sp(sp), 1)?;
+    Quota::SpNewProductVersions.take(state, Owner::Sp(sp), 1)?;
+    Quota::SpProductVersions.count(state, Owner::Sp(sp), 1);
+    Ok(())
 }
 
 /// Returns `true` if the current command comes from one of the operator's own users or tokens.

@@ -23,6 +23,7 @@ use crate::controls::MovementKind;
 use crate::controls::step::{MovementRequest, Party};
 use crate::ledger::LedgerAccount;
 use crate::number_plan::home_check;
+use crate::quotas::{Owner, Quota, usage};
 use crate::rails::funding::{Binding, BindingStatus, Card, FundingSource};
 use crate::sms;
 use crate::sms::templates::SmsContent;
@@ -81,12 +82,13 @@ pub(crate) fn start_binding(
 /// Creates a binding that awaits confirmation. An earlier unconfirmed binding of the number expires.
 ///
 /// # Errors
-/// In this order: number not homed here ([`home_check::check_home_is_here`]); [`Refusal::AccountExists`].
+/// In this order: number not homed here ([`home_check::check_home_is_here`]); [`Refusal::AccountExists`]; [`Refusal::QuotaExceeded`].
 pub(crate) fn bind_card(state: &mut State, msisdn: Msisdn, card: &Card, code: u32) -> Result<Outcome, Refusal> {
     home_check::check_home_is_here(state, msisdn)?;
     if has_bank_account(state, msisdn) {
         return Err(Refusal::AccountExists);
     }
+    Quota::BankBindings.take(state, Owner::Bank(card.bank_name), 1)?;
     if let Some(waiting) = state.waiting_binding(msisdn).map(|binding| binding.id) {
         close_binding(state, waiting, BindingStatus::Expired);
     }
@@ -256,7 +258,7 @@ pub struct PushTopUp {
 ///
 /// # Errors
 /// In this order: invalid amount; number not homed here; account unknown or inactive;
-/// [`Refusal::TransactionNotAllowed`]; [`Refusal::BalanceLimitExceeded`].
+/// [`Refusal::TransactionNotAllowed`]; [`Refusal::BalanceLimitExceeded`]; [`Refusal::QuotaExceeded`].
 pub(crate) fn push_top_up(
     state: &mut State,
     &PushTopUp { msisdn, amount, ref reference, bank_name }: &PushTopUp,
@@ -270,6 +272,7 @@ pub(crate) fn push_top_up(
     let permit =
         MovementRequest { kind: MovementKind::TopUp, payer: Party::Other, payee: Party::Account(account), amount }
             .check(state)?;
+    Quota::BankTopUps.take(state, Owner::Bank(bank_name), usage::whole_yuan(amount))?;
 
     // All checks have passed; nothing below may fail.
     let top_up: TopUpId = state.ids.issue(state.now, state.province);

@@ -4,6 +4,7 @@
 use crate::base::ids::EffectId;
 use crate::base::refusal::Refusal;
 use crate::number_plan::home_check;
+use crate::quotas::{Owner, Quota};
 use crate::sms::templates::SmsContent;
 use crate::sms::{SendSms, SmsAccepted, SmsStatus};
 use crate::state::State;
@@ -53,7 +54,7 @@ impl State {
 ///
 /// # Errors
 /// In this order: [`Refusal::SpNotFound`]; [`Refusal::SpSuspended`]; a number not homed here
-/// ([`home_check::check_home_is_here`]).
+/// ([`home_check::check_home_is_here`]); [`Refusal::QuotaExceeded`].
 pub(crate) fn send_sms(state: &mut State, command: &SendSms) -> Result<Outcome, Refusal> {
     let sp = state.sp(command.sp).ok_or(Refusal::SpNotFound)?;
     if sp.suspended {
@@ -63,6 +64,7 @@ pub(crate) fn send_sms(state: &mut State, command: &SendSms) -> Result<Outcome, 
     for to in &command.to {
         home_check::check_home_is_here(state, *to)?;
     }
+    Quota::SpSms.take(state, Owner::Sp(command.sp), command.to.len() as u32)?;
 
     // All checks have passed; nothing below may fail.
     let first = EffectId(state.outbox.last_effect.0 + 1);

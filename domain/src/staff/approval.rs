@@ -14,6 +14,7 @@ use crate::cold::{Pin, pins};
 use crate::fulfilment::lottery::awards::request as awards;
 use crate::machine::command::{Command, DecideApproval};
 use crate::orders::{held_refund, refund};
+use crate::quotas::{Owner, Quota, usage};
 use crate::staff::case::{Case, check_not_maker};
 use crate::staff::{
     Actor, Approval, ApprovalRequest, ApprovalStatus, ApprovalSubject, Delegate, Name, Permission, Principal, Role,
@@ -23,11 +24,6 @@ use crate::state::State;
 use crate::state::effect::Effect;
 use crate::state::journal::JournalRecord;
 use crate::state::outcome::Outcome;
-
-/// Maximum number of one maker's commands that await approval.
-const PENDING_COMMANDS_MAX: usize = 200;
-/// Maximum number of commands that the delegates of one province submit for approval within a day.
-const DELEGATED_COMMANDS_MAX: usize = 2_000;
 
 /// The consequences of an approval, computed on a copy of the state.
 #[derive(Debug)]
@@ -62,7 +58,7 @@ pub(crate) fn execute(state: &mut State, actor: Actor, reason: &str, command: &C
         }
         (state.entry.actor, state.entry.staff) = (Some(maker), Some((actor, reason.to_owned())));
         state.entry.corporate = corporate;
-        match command {
+        within_province_refunds(state, &case, |state| match command {
             Command::TopUpCash(cash) => {
                 tokens::within_cash_limit(state, (maker, cash.amount), |state| command.decide(state))
             }
@@ -71,9 +67,29 @@ pub(crate) fn execute(state: &mut State, actor: Actor, reason: &str, command: &C
             Command::ResetPassword(_) if is_planted(Mutant::ResetWithoutChecker) => command.decide(state),
             _ if case.permission.always_needs_approval() || case.needs_checker => defer(state, maker, command, &case),
             _ => run_or_defer(state, maker, command, &case),
-        }
+        })
     });
     record::record(state, record, result)
+}
+
+/// Counts what a delegate's command returns to buyers. Another province can invent makers and checkers, so only a limit
+/// for that province bounds what it takes from merchants.
+fn within_province_refunds(
+    state: &mut State,
+    case: &Case,
+    run: impl FnOnce(&mut State) -> Result<Outcome, Refusal>,
+) -> Result<Outcome, Refusal> {
+    let yuan = usage::whole_yuan(case.granted.map_or(case.returned, |granted| granted.amount.max(case.returned)));
+    let Some(province) = state.entry.delegating_province().filter(|_| yuan > 0) else { return run(state) };
+    Quota::ProvinceRefunds.check(state, Owner::Province(province), yuan)?;
+    run(state).inspect(|_| Quota::ProvinceRefunds.count(state, Owner::Province(province), yuan))
+}
+
+/// Returns the SP, company or other province whose user has sent the current command.
+fn outside_employer(state: &State) -> Option<Owner> {
+    let (actor, _) = state.entry.staff.as_ref()?;
+    let user = state.principal_of(*actor, state.now)?;
+    user.sp.map(Owner::Sp).or(user.corporate.map(Owner::Company)).or(user.delegating_province().map(Owner::Province))
 }
 
 /// Runs a command and counts what it grants, or stores it if that would take its maker to the threshold.
@@ -134,14 +150,15 @@ fn defer(state: &mut State, maker: Name, deferred: &Command, case: &Case) -> Res
     };
     let recent = || state.approval_requests().filter(is_recent);
     let pending = recent().filter(|row| row.maker == maker && row.status == ApprovalStatus::Pending);
-    if pending.count() >= PENDING_COMMANDS_MAX || province.is_some() && recent().count() >= DELEGATED_COMMANDS_MAX {
-        return Err(Refusal::UserQuotaExceeded);
-    }
+    Quota::UserPendingApprovals.check_beside(state, pending.count())?;
     let earlier =
         recent().filter(|row| !matches!(row.status, ApprovalStatus::Rejected(..) | ApprovalStatus::Failed(..)));
     let total = earlier.fold(case.returned, |sum, row| sum + returned_to_same(state, row, case));
     let is_large = case.returned.is_positive() && total >= state.approval_policy().finance_from;
     let approvers = if is_large { &[Role::Finance][..] } else { case.permission.rule().checkers };
+    if let Some(employer) = outside_employer(state) {
+        Quota::OutsideApprovals.take(state, employer, 1)?;
+    }
     let mut command = Vec::new();
     encoding::encode_onto(deferred, &mut command);
     let id = requests::open_for(state, ApprovalSubject::Command(command.into()), case, approvers);

@@ -6,13 +6,11 @@ use serde_json::json;
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::DAY_MS;
+use crate::quotas::Quota;
 use crate::staff::case::{Case, StaffCommand};
 use crate::staff::{Actor, CreateToken, Holder, Name, Permission, Role, SecretDigest, Token};
 use crate::state::State;
 use crate::state::outcome::Outcome;
-
-/// Maximum number of tokens per user.
-const TOKENS_PER_USER_MAX: usize = 32;
 
 pub(crate) fn create_token(state: &mut State, command: &CreateToken) -> Result<Outcome, Refusal> {
     let old = state.token(command.name);
@@ -24,8 +22,8 @@ pub(crate) fn create_token(state: &mut State, command: &CreateToken) -> Result<O
         if !roles.iter().all(|role| role.is_delegable_by(own)) {
             return Err(Refusal::NotPermitted);
         }
-        if old.is_none_or(|old| old.created.maker().is_none()) && names_of(state, *maker).len() >= TOKENS_PER_USER_MAX {
-            return Err(Refusal::UserQuotaExceeded);
+        if old.is_none_or(|old| old.created.maker().is_none()) {
+            Quota::UserTokens.check_beside(state, names_of(state, *maker).len())?;
         }
     }
     put(state, command);

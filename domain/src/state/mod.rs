@@ -53,6 +53,7 @@ use crate::partners::Partner;
 use crate::partners::queue::PartnerQueue;
 use crate::policy::PolicyRows;
 use crate::products::{Product, ProductRows, ProductStatus, Terms};
+use crate::quotas::QuotaRows;
 use crate::rails::RailRows;
 use crate::restore::RestoreRows;
 use crate::sms::SmsRows;
@@ -110,6 +111,7 @@ pub struct State {
     pub(crate) accounts: AccountRows,
     pub(crate) sps: SpRows,
     pub(crate) partner_queues: Table<Partner, PartnerQueue, 32>,
+    pub(crate) quotas: QuotaRows,
     pub(crate) products: ProductRows,
     pub(crate) nation: NationRows,
     pub(crate) orders: OrderRows,
@@ -177,6 +179,7 @@ impl State {
             accounts: AccountRows::default(),
             sps: SpRows::default(),
             partner_queues: Table::default(),
+            quotas: QuotaRows::default(),
             products: ProductRows::default(),
             nation: NationRows::default(),
             orders: OrderRows::default(),

@@ -62,7 +62,7 @@ impl State {
         outcome: Outcome,
     ) {
         let response = StoredReply { content: request.content, index: self.index, outcome };
-        if let Some(order) = order {
+        if let Some(order) = order.filter(|order| self.requests.is_kept_with(*order, &response.outcome)) {
             self.requests.by_order.insert((order, request.key), response.clone());
         }
         match *target {

@@ -19,6 +19,9 @@ const GENERATION_MS: u64 = 24 * 3_600_000;
 /// while the home province cannot count them, and guesses by response time.
 const PASSWORD_MISMATCHES_MAX: u8 = 5;
 
+/// Number of an order's replies from which further ones expire like those of other requests.
+const ORDER_REPLIES_MAX: usize = 64;
+
 /// The stored reply to the first execution of a request.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub(crate) struct StoredReply {
@@ -153,6 +156,13 @@ impl Requests {
 
     pub(super) fn insert_at(&mut self, (generation, slot): (u64, Slot), key: u128, response: StoredReply) {
         self.generations.get_mut(&generation).expect("made when it was looked up").insert_at(slot, key, response);
+    }
+
+    /// Returns `true` if a new reply is stored with `order` too. That of a refund always is, or its repetition would pay again.
+    pub(super) fn is_kept_with(&self, order: OrderId, outcome: &Outcome) -> bool {
+        let mut stored = self.by_order.iter_from((order, 0)).take_while(|(key, _)| key.0 == order);
+        matches!(outcome, Outcome::Refund(..) | Outcome::ApprovalPending(_))
+            || stored.nth(ORDER_REPLIES_MAX - 1).is_none()
     }
 
     /// Removes the replies stored with `order`.

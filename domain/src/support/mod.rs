@@ -1,6 +1,5 @@
 //! Customer service (客户服务, source §9.1.3): rejected purchases, work orders, account recovery and disputes.
 
-pub(crate) mod attachments;
 pub mod disputes;
 pub mod notes;
 pub mod policy;

@@ -14,7 +14,7 @@ pub struct SystemNote {
 /// An attached file. Its contents are stored as a blob on a quorum of replicas.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Attachment {
-    /// The key of the blob, which has [`Self::BLOB_HEADER`], a random salt and the contents.
+    /// The SHA-256 of the contents.
     pub blob: [u8; 32],
     /// The file name that the sender gave.
     pub name: String,
@@ -27,6 +27,4 @@ pub struct Attachment {
 impl Attachment {
     /// Maximum size of an attachment: 5 MiB.
     pub const BYTES_MAX: u32 = 5 << 20;
-    /// The start of every attachment's blob. Replicas delete such a blob if the state does not refer to it.
-    pub const BLOB_HEADER: &'static [u8] = b"\0mpss attachment\0";
 }

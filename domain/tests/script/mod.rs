@@ -70,6 +70,7 @@ mod payment_codes;
 mod payments;
 mod pin_cards;
 mod publications;
+mod quotas;
 mod rails;
 mod recharge;
 mod recovery;
@@ -255,6 +256,7 @@ impl Runner {
             "see-work-order" | "same-work-order" | "see-work-alarms" | "see-blobs" | "see-routing" => {
                 self.see_work(&parsed)?
             }
+            "see-quotas" => self.see_quotas(&parsed)?,
             "see-bill" => self.see_bill(&parsed)?,
             "bill-usage" => self.see_bill_usage(&parsed)?,
             "phone-bill" => self.import_and_decide_bill(&parsed, expected)?,
@@ -452,6 +454,7 @@ impl Runner {
             "checker" | "check-refund" | "approval-policy" | "witness" | "reset-witness" => {
                 self.approval_command(step)?
             }
+            "reserve-upload" | "sp-sms" => self.quota_command(step)?,
             "plan" => self.plan_command(step)?,
             "port" | "port-file" | "port-page" => self.port_command(step)?,
             "policy" => self.policy_command(step)?,

@@ -7,6 +7,7 @@ mod compliance_matrix;
 mod decoders;
 mod interfaces;
 mod links;
+mod quotas;
 mod references;
 mod server_dependencies;
 mod ship_profile;

@@ -11,6 +11,7 @@ use crate::base::ids::RunId;
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::BusinessDay;
+use crate::quotas::{Owner, Quota};
 use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
@@ -56,7 +57,7 @@ impl ImportFile {
 /// # Errors
 /// In this order: [`Refusal::SpNotFound`]; that of [`State::statement_fault`];
 /// [`Refusal::FileMismatch`] for a counterparty that sends no files;
-/// [`Refusal::LayoutUnknown`]; [`Refusal::StatementTooOld`]; [`Refusal::DayOpen`] for a future day.
+/// [`Refusal::LayoutUnknown`]; [`Refusal::StatementTooOld`]; [`Refusal::DayOpen`] for a future day; [`Refusal::QuotaExceeded`].
 pub(crate) fn import_file(
     state: &mut State,
     ImportFile { counterparty, day, file }: &ImportFile,
@@ -84,6 +85,9 @@ pub(crate) fn import_file(
     }
     if *day > state.open_day() {
         return Err(Refusal::DayOpen);
+    }
+    if let Counterparty::Sp(sp) = counterparty {
+        Quota::SpFiles.take(state, Owner::Sp(*sp), 1)?;
     }
     // No refusal is possible after this point.
     let id = expect_file(state, counterparty, *day);

@@ -277,6 +277,10 @@ pub struct Run {
 }
 
 impl Run {
+    pub(crate) const fn is_of_sp(&self) -> bool {
+        matches!(self.counterparty, Counterparty::Sp(_))
+    }
+
     /// Returns the active version of the file.
     #[must_use]
     pub fn file(&self) -> Option<&ImportedFile> {
@@ -330,4 +334,6 @@ pub(crate) struct RunRows {
     pub(crate) custody_accounts: Vec<Counterparty>,
     /// Runs that are stale, or will be when a call completes or their day is cut.
     pub(crate) watched: Table<RunId, (), 64>,
+    /// The blobs of the last files of pruned runs, except those of SPs. They are accounting records (accounting 8.3).
+    pub(crate) archived_files: Table<[u8; 32], (), 64>,
 }

@@ -49,8 +49,6 @@ policy_section! {
         sign_daily: Money = Money::yuan(500),
         /// The time within which a sale at a till is paid or else reversed, in ms.
         answer_within_ms: u64 = 3_000 => 1_000..=10_000,
-        /// The maximum number of an SP's terminals and signs, including those blocked in the last 30 days.
-        terminals_per_sp_max: u32 = 2_000 => 1..=100_000,
     }
 }
 

@@ -9,6 +9,7 @@ use crate::compliance::tills::{SaleRecord, sales};
 use crate::orders::refund::{self, RefundOrder};
 use crate::orders::reversal::ReverseOrder;
 use crate::orders::{Order, OrderStatus, ReversalReason, reversal};
+use crate::quotas::{Owner, Quota};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 
@@ -30,7 +31,7 @@ pub struct ReverseSale {
 ///
 /// # Errors
 /// Those of [`sales::usable`], so that a stolen till cannot undo its sales once it is blocked; then those of
-/// [`State::check_reversal`]; [`Refusal::ReversalHeld`].
+/// [`State::check_reversal`]; [`Refusal::ReversalHeld`]. Without an order, [`Refusal::QuotaExceeded`].
 pub(crate) fn reverse_sale(state: &mut State, command: &ReverseSale) -> Result<Outcome, Refusal> {
     let &ReverseSale { terminal, reference, unless_paid, .. } = command;
     sales::usable(state, terminal, false)?;
@@ -38,6 +39,10 @@ pub(crate) fn reverse_sale(state: &mut State, command: &ReverseSale) -> Result<O
         Some(SaleRecord::Placed(id)) => id,
         Some(SaleRecord::Cancelled) => return Ok(Outcome::Reversed),
         None => {
+            // The node's own reversal must succeed, because the sale that it gives up may still be on its way.
+            if !unless_paid {
+                Quota::TillCancellations.take(state, Owner::Till(terminal), 1)?;
+            }
             sales::record_reference(state, terminal, reference, SaleRecord::Cancelled);
             return Ok(Outcome::Reversed);
         }

@@ -8,6 +8,7 @@ use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
 use crate::compliance::tills::{BLOCKED_RETENTION_MS, Expiring, Terminal, TerminalKind, TerminalTerms};
 use crate::products::Application;
+use crate::quotas::Quota;
 use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
@@ -24,7 +25,7 @@ impl StaffCommand for TerminalTerms {
 ///
 /// # Errors
 /// In this order: [`Refusal::SpNotFound`], [`Refusal::SpSuspended`]; [`Refusal::ProductNotFound`], also for another
-/// SP's product, and [`Refusal::NotPayPerUse`]; [`Refusal::BarcodeLicenceMissing`]; [`Refusal::TerminalQuotaExceeded`].
+/// SP's product, and [`Refusal::NotPayPerUse`]; [`Refusal::BarcodeLicenceMissing`]; [`Refusal::QuotaExceeded`].
 pub(crate) fn register_terminal(state: &mut State, terms: &TerminalTerms) -> Result<Outcome, Refusal> {
     if state.sp(terms.sp).ok_or(Refusal::SpNotFound)?.suspended {
         return Err(Refusal::SpSuspended);
@@ -38,9 +39,7 @@ pub(crate) fn register_terminal(state: &mut State, terms: &TerminalTerms) -> Res
     if !state.compliance.policy.tills.has_barcode_licence {
         return Err(Refusal::BarcodeLicenceMissing);
     }
-    if state.terminals_of(terms.sp, None).count() >= state.compliance.policy.tills.terminals_per_sp_max as usize {
-        return Err(Refusal::TerminalQuotaExceeded);
-    }
+    Quota::SpTerminals.check_beside(state, state.terminals_of(terms.sp, None).count())?;
 
     // All checks have passed; nothing below may fail.
     let id: TerminalId = state.ids.issue(state.now, state.province);

@@ -18,6 +18,7 @@ use crate::base::time::LogTime;
 use crate::fulfilment::lottery::{Draw, DrawRecord};
 use crate::orders::Order;
 use crate::products::{Application, Terms};
+use crate::quotas::{Owner, Quota};
 use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
@@ -74,7 +75,7 @@ impl StaffCommand for SetDraw {
 ///
 /// # Errors
 /// In this order: [`Refusal::ProductNotFound`]; [`Refusal::NotALottery`]; [`Refusal::DrawInPast`];
-/// [`Refusal::DrawCancelled`].
+/// [`Refusal::DrawCancelled`]; [`Refusal::QuotaExceeded`].
 pub(crate) fn set_draw(state: &mut State, &SetDraw { product, draw }: &SetDraw) -> Result<Outcome, Refusal> {
     let terms = state.listed_product(product).ok_or(Refusal::ProductNotFound)?.terms();
     if terms.application != Application::Lottery {
@@ -85,6 +86,10 @@ pub(crate) fn set_draw(state: &mut State, &SetDraw { product, draw }: &SetDraw) 
     }
     if state.draw_record(product, draw.id).is_some_and(|known| known.cancelled.is_some()) {
         return Err(Refusal::DrawCancelled);
+    }
+    if state.draw_record(product, draw.id).is_none() {
+        let sp = terms.sp;
+        Quota::SpDraws.take(state, Owner::Sp(sp), 1)?;
     }
     note_draw(state, product, draw);
     state.entry.digest.feed(&(product, &draw));

@@ -5,6 +5,7 @@ use crate::base::refusal::Refusal;
 use crate::fulfilment::pin_cards::card::{CardLine, CardResult, CardSerial, CardState, NewCard, PinCard};
 use crate::fulfilment::pin_cards::{Batch, Stock};
 use crate::products::Application;
+use crate::quotas::{Owner, Quota};
 use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
@@ -46,7 +47,7 @@ impl StaffCommand for LoadCards {
 /// # Errors
 /// In this order: [`Refusal::ProductNotFound`]; [`Refusal::BatchMismatch`] if the batch was loaded with different
 /// content; [`Refusal::NotFromVault`] if the product is not a card sale; [`Refusal::SpSuspended`];
-/// [`Refusal::BatchSize`].
+/// [`Refusal::BatchSize`]; [`Refusal::QuotaExceeded`].
 pub(crate) fn load_cards(state: &mut State, command: &LoadCards) -> Result<Outcome, Refusal> {
     let terms = state.listed_product(command.product).ok_or(Refusal::ProductNotFound)?.terms();
     let vault = &state.pin_cards;
@@ -67,6 +68,8 @@ pub(crate) fn load_cards(state: &mut State, command: &LoadCards) -> Result<Outco
     if command.lines.is_empty() || command.lines.len() > CARDS_PER_BATCH_MAX {
         return Err(Refusal::BatchSize);
     }
+    Quota::SpCards.check(state, Owner::Sp(sp), command.lines.len() as u32)?;
+    Quota::SpCardBatches.take(state, Owner::Sp(sp), 1)?;
 
     // All checks have passed; nothing below may fail.
     let today = state.now.business_day();
@@ -96,6 +99,7 @@ pub(crate) fn load_cards(state: &mut State, command: &LoadCards) -> Result<Outco
 }
 
 fn insert_card(state: &mut State, command: &LoadCards, sp: crate::base::ids::SpId, card: &NewCard) {
+    Quota::SpCards.count(state, Owner::Sp(sp), 1);
     let vault = &mut state.pin_cards;
     let serial = CardSerial(vault.last_card.0 + 1);
     vault.last_card = serial;

@@ -7,6 +7,7 @@ use crate::base::ids::{OrderId, ProductId};
 use crate::fulfilment::pin_cards::card::{CardSerial, CardState};
 use crate::orders::{Order, OrderEvent};
 use crate::products::{Application, Terms};
+use crate::quotas::{Owner, Quota};
 use crate::state::State;
 use crate::state::timer::{Timer, TimerKind};
 
@@ -120,6 +121,7 @@ pub(crate) fn withdraw_card(state: &mut State, serial: CardSerial) {
     let stock = vault.stocks.get_mut(&card.product).expect("a product with cards has a stock");
     stock.in_stock -= 1;
     stock.loaded -= 1;
+    Quota::SpCards.release(state, Owner::Sp(sp), 1);
     state.timers.remove(&Timer::new(card.expires.next().start(), TimerKind::CardExpiry(serial)));
     state.entry.digest.feed(&serial);
 }
@@ -196,4 +198,5 @@ fn remove_card(state: &mut State, serial: CardSerial) {
     let sp = state.products.by_id.get(&card.product).expect("products are never removed").terms().sp;
     vault.numbers.remove(&(sp, card.number));
     vault.stocks.get_mut(&card.product).expect("a product with cards has a stock").pruned += 1;
+    Quota::SpCards.release(state, Owner::Sp(sp), 1);
 }

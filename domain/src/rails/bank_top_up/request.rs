@@ -16,6 +16,7 @@ use crate::controls::{MovementKind, Permit};
 use crate::ledger::LedgerAccount;
 use crate::number_plan::home_check;
 use crate::partners::admission;
+use crate::quotas::{Owner, Quota};
 use crate::rails::bank_top_up::{BankTopUp, BankTopUpStatus, TopUpByBank};
 use crate::rails::call::{Call, CallStep, Phase, Subject};
 use crate::rails::{self, payment_calls};
@@ -33,7 +34,7 @@ use crate::state::outcome::Outcome;
 /// ([`password_check::check_password`]); unsupported account kind; inactive account;
 /// [`Refusal::NoBankAccount`]; [`Refusal::TransactionNotAllowed`]; the bank account's status and limits
 /// ([`crate::accounts::Account::check_debit`]); [`Refusal::AutomaticLimitExceeded`];
-/// [`Refusal::RestrictedAfterReset`]; [`Refusal::BalanceLimitExceeded`].
+/// [`Refusal::RestrictedAfterReset`]; [`Refusal::BalanceLimitExceeded`]; [`Refusal::QuotaExceeded`].
 pub(crate) fn top_up_by_bank(state: &mut State, command: &TopUpByBank) -> Result<Outcome, Refusal> {
     let &TopUpByBank { account: id, amount, password_check } = command;
     amount.check_request()?;
@@ -58,6 +59,7 @@ pub(crate) fn top_up_by_bank(state: &mut State, command: &TopUpByBank) -> Result
     admission::check_rail(state, rail)?;
     let today = state.now.business_day();
     let bank = bank.id;
+    Quota::SubscriberBankRequests.take(state, Owner::Subscriber(msisdn), 1)?;
 
     // All checks have passed; nothing below may fail.
     let top_up: TopUpId = state.ids.issue(state.now, state.province);

@@ -5,6 +5,7 @@ use crate::base::ids::{BindingRequestId, EffectId, IssuedId};
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
 use crate::number_plan::home_check;
+use crate::quotas::{Owner, Quota};
 use crate::rails::binding;
 use crate::rails::binding_request::{
     BindRequestedCard, BindingRequest, BindingRequestRefusal, BindingRequestStatus, RequestBinding,
@@ -26,7 +27,7 @@ const RESPONSE_TIMEOUT_MS: u64 = 24 * 3_600_000;
 /// # Errors
 /// In this order: number not homed here ([`home_check::check_home_is_here`]); [`Refusal::AccountExists`];
 /// loss report or recent reset; [`Refusal::BindingRequestPending`];
-/// [`Refusal::CardUnusable`] if the encrypted card number is malformed.
+/// [`Refusal::CardUnusable`] if the encrypted card number is malformed; [`Refusal::QuotaExceeded`].
 pub(crate) fn request_binding(state: &mut State, command: &RequestBinding) -> Result<Outcome, Refusal> {
     let msisdn = command.msisdn;
     home_check::check_home_is_here(state, msisdn)?;
@@ -40,6 +41,7 @@ pub(crate) fn request_binding(state: &mut State, command: &RequestBinding) -> Re
     if !command.number.is_well_formed() {
         return Err(Refusal::CardUnusable);
     }
+    Quota::SubscriberBankRequests.take(state, Owner::Subscriber(msisdn), 1)?;
 
     // All checks have passed; nothing below may fail.
     let id: BindingRequestId = state.ids.issue(state.now, state.province);

@@ -9,6 +9,7 @@ use crate::base::refusal::Refusal;
 use crate::cold::keys;
 use crate::fulfilment::lottery::draws;
 use crate::orders::Order;
+use crate::quotas::{Owner, Quota};
 use crate::sms::disputes::DisputeSms;
 use crate::sms::notify::notify_number;
 use crate::sms::templates::SmsContent;
@@ -19,10 +20,6 @@ use crate::state::outcome::Outcome;
 use crate::support::disputes::{
     Dispute, DisputeEvent, DisputeParty, DisputeReason, DisputeStatus, PER_ORDER_MAX, amounts, progress,
 };
-
-/// Number of disputes of a number within [`QUOTA_PERIOD_MS`] from which only staff can open another one.
-const QUOTA: usize = 10;
-const QUOTA_PERIOD_MS: u64 = 30 * 86_400_000;
 
 /// Command of a buyer, or of staff on the buyer's behalf, to dispute an order. Runs in the serving province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -73,7 +70,7 @@ impl State {
 /// # Errors
 /// In this order: [`Refusal::NotPermitted`] for a chargeback; those of [`State::disputable`];
 /// [`Refusal::AmountOutOfRange`], [`Refusal::RefundExceedsPaid`], [`Refusal::WholeUnitsOnly`],
-/// [`Refusal::DisputeLimitReached`].
+/// [`Refusal::QuotaExceeded`].
 pub(crate) fn open_dispute(state: &mut State, command: &OpenDispute) -> Result<Outcome, Refusal> {
     if command.reason == DisputeReason::Chargeback {
         return Err(Refusal::NotPermitted);
@@ -87,12 +84,11 @@ pub(crate) fn open_dispute(state: &mut State, command: &OpenDispute) -> Result<O
     if amounts::in_whole_units(state, order, amount) != amount {
         return Err(Refusal::WholeUnitsOnly);
     }
-    let is_recent = |row: &Dispute| state.now.ms_since(row.id.issued_at()) < QUOTA_PERIOD_MS;
-    if state.entry.staff.is_none() && state.disputes_of_number(order.msisdn, None).nth(QUOTA - 1).is_some_and(is_recent)
-    {
-        return Err(Refusal::DisputeLimitReached);
-    }
+    let buyer = Owner::Subscriber(order.msisdn);
     let row = draft(state, order, command.reason, amount);
+    if state.entry.staff.is_none() {
+        Quota::SubscriberDisputes.take(state, buyer, 1)?;
+    }
     Ok(begin(state, row, Some(DisputeParty::Customer), &command.text))
 }
 

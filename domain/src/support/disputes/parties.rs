@@ -9,7 +9,6 @@ use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::outcome::Outcome;
-use crate::support::attachments;
 use crate::support::disputes::{
     ADDITIONS_MAX, DisputeEvent, DisputeOutcome, DisputeParty, DisputeStatus, Evidence, VERSION_MAX, progress,
 };
@@ -80,9 +79,7 @@ impl State {
         let row = self.dispute(id).ok_or(Refusal::DisputeNotFound)?;
         ensure(row.status != DisputeStatus::Closed, Refusal::DisputeInvalidStatus)?;
         let count = row.evidence.iter().filter(|evidence| evidence.party == party).count();
-        // Buyers must not be able to use up the room for an SP's defence.
-        let has_room = party == DisputeParty::Merchant || attachments::has_room(self);
-        ensure(count < ADDITIONS_MAX && has_room, Refusal::DisputeLimitReached)
+        ensure(count < ADDITIONS_MAX, Refusal::DisputeLimitReached)
     }
 }
 
@@ -132,9 +129,6 @@ pub(crate) fn change_dispute(state: &mut State, command: &ChangeDispute) -> Resu
         }
         DisputeAction::Attach(file) => {
             state.check_evidence(row.id, party)?;
-            if !is_merchant {
-                attachments::count(state, file);
-            }
             row.evidence.push(Evidence { party, at: state.now, file: file.clone() });
         }
         DisputeAction::Appeal(text) => {

@@ -2,25 +2,19 @@
 
 use crate::base::ids::{IssuedId, Msisdn, OrderId, SpId};
 use crate::base::refusal::Refusal;
-use crate::base::time::DAY_MS;
 use crate::staff::{Permission, Principal, Role};
 use crate::state::State;
-use crate::support::attachments;
 use crate::support::work_orders::{
     ActionKind, Audience, Author, Customer, EntryKind, Participant, Queue, WorkOrder, WorkOrderEntry, WorkOrderKind,
     WorkOrderStatus,
 };
 
-/// The period of the customers' quotas, in ms.
-pub(super) const QUOTA_PERIOD_MS: u64 = 30 * DAY_MS;
 /// Maximum number of entries that the customer and the merchant each add to one work order.
 const CUSTOMER_ENTRIES_MAX: usize = 30;
 /// Number of entries from which staff can only bring a work order to its end.
 const STAFF_ENTRIES_MAX: usize = 200;
 /// Maximum number of attachments of one work order.
 const ATTACHMENTS_MAX: usize = 20;
-/// Maximum number of a subscriber's attachments in the quota period. A merchant may send ten times as many.
-const SUBSCRIBER_ATTACHMENTS_MAX: usize = 10;
 
 /// The roles of customer service.
 pub(super) const AGENTS: [Role; 2] = [Role::Service1, Role::Service2];
@@ -100,8 +94,7 @@ impl State {
     ///
     /// # Errors
     /// In this order: [`Refusal::WorkOrderNotFound`], [`Refusal::NotPermitted`], [`Refusal::ConflictOfInterest`],
-    /// [`Refusal::WorkOrderInvalidStatus`], [`Refusal::EscalationReturnedBefore`], [`Refusal::WorkOrderFull`]; for a
-    /// customer's attachment also [`Refusal::WorkOrderQuotaExceeded`].
+    /// [`Refusal::WorkOrderInvalidStatus`], [`Refusal::EscalationReturnedBefore`], [`Refusal::WorkOrderFull`].
     pub fn check_work_order_action(
         &self,
         row: &WorkOrder,
@@ -113,13 +106,8 @@ impl State {
             Participant::Staff(principal) => check_staff(self, row, principal, action)?,
             Participant::Customer(_) => check_customer(row, actor.author(), audience, action)?,
         }
-        if action != ActionKind::Attach {
-            return Ok(());
-        }
-        if row.attachments().count() >= ATTACHMENTS_MAX {
-            return Err(Refusal::WorkOrderFull);
-        }
-        actor.customer().map_or(Ok(()), |customer| check_attachment_quota(self, customer, actor.author()))
+        let is_full = action == ActionKind::Attach && row.attachments().count() >= ATTACHMENTS_MAX;
+        if is_full { Err(Refusal::WorkOrderFull) } else { Ok(()) }
     }
 }
 
@@ -181,14 +169,4 @@ fn check_staff(state: &State, row: &WorkOrder, principal: &Principal, action: Ac
     }
     let is_full = row.entries.len() >= STAFF_ENTRIES_MAX && !matches!(action, Answer | Solve);
     if is_full { Err(Refusal::WorkOrderFull) } else { Ok(()) }
-}
-
-fn check_attachment_quota(state: &State, customer: Customer, author: Author) -> Result<(), Refusal> {
-    let is_counted = |entry: &&WorkOrderEntry| {
-        entry.kind == EntryKind::Attachment && entry.author == author && state.now.ms_since(entry.at) < QUOTA_PERIOD_MS
-    };
-    let sent = state.work_orders_linked_to(customer).flat_map(|row| &row.entries).filter(is_counted).count();
-    let sent_max =
-        if author == Author::Merchant { 10 * SUBSCRIBER_ATTACHMENTS_MAX } else { SUBSCRIBER_ATTACHMENTS_MAX };
-    if sent < sent_max && attachments::has_room(state) { Ok(()) } else { Err(Refusal::WorkOrderQuotaExceeded) }
 }

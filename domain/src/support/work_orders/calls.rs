@@ -72,7 +72,7 @@ pub struct RequestCall {
 /// Routes a call to a free agent, or promises a call-back. All calls of a number share its open work order.
 ///
 /// # Errors
-/// Those of the home check; [`Refusal::WorkOrderQuotaExceeded`] if the province has too many work orders.
+/// Those of the home check; [`Refusal::QuotaExceeded`] if the province has too many work orders.
 pub(crate) fn request_call(state: &mut State, &RequestCall { msisdn }: &RequestCall) -> Result<Outcome, Refusal> {
     check_served_here(state, msisdn)?;
     let is_open_call = |row: &&WorkOrder| row.channel == WorkOrderChannel::Voice && row.status.is_open();

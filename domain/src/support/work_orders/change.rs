@@ -10,7 +10,6 @@ use crate::staff::case::{Case, StaffCommand};
 use crate::staff::{Actor, Name, Permission, Principal};
 use crate::state::State;
 use crate::state::outcome::Outcome;
-use crate::support::attachments;
 use crate::support::work_orders::{
     Audience, Author, Content, Customer, EntryKind, EscalationReason, Participant, Queue, WorkOrder, WorkOrderAction,
     WorkOrderStatus, access, rows, triage,
@@ -52,9 +51,6 @@ pub(crate) fn change_work_order(state: &mut State, command: &ChangeWorkOrder) ->
     };
 
     // All checks have passed; nothing below may fail.
-    if let (Participant::Customer(_), WorkOrderAction::Attach { file, .. }) = (&actor, &command.action) {
-        attachments::count(state, file);
-    }
     if let Some(sms) = sms {
         rows::notify(state, &row, sms);
     }

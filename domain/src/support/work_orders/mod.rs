@@ -40,9 +40,7 @@ pub(crate) struct WorkOrderRows {
     /// The work orders that are neither solved nor closed.
     unsolved: Table<WorkOrderId, (), 128>,
     /// The blobs of all attachments.
-    pub(super) blobs: Table<(WorkOrderId, [u8; 32]), (), 32>,
-    /// A business day, and the bytes that all customers have attached on it.
-    pub(super) uploaded: Option<(BusinessDay, u64)>,
+    pub(crate) blobs: Table<(WorkOrderId, [u8; 32]), (), 32>,
     agents: Table<Name, AgentLine, 32>,
 }
 

@@ -6,6 +6,7 @@ use serde_json::json;
 use crate::base::ids::{Msisdn, OrderId, SpId};
 use crate::base::refusal::Refusal;
 use crate::number_plan::home_check::check_served_here;
+use crate::quotas::{Owner, Quota};
 use crate::sms::work_orders::WorkOrderSms;
 use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
@@ -15,13 +16,6 @@ use crate::support::work_orders::{
     ActionKind, Audience, Content, Customer, EntryKind, MerchantTopic, Participant, Queue, WorkOrder, WorkOrderAction,
     WorkOrderChannel, WorkOrderKind, WorkOrderStatus, access, change, rows, triage,
 };
-
-/// Maximum numbers of work orders that a subscriber has opened: open ones, and all in the quota period.
-const SUBSCRIBER_QUOTA: (usize, usize) = (5, 15);
-/// The same for a merchant.
-const MERCHANT_QUOTA: (usize, usize) = (50, 300);
-/// Numbers of open work orders and of all work orders in the province from which customers cannot open another.
-const PROVINCE_QUOTA: (usize, usize) = (100_000, 1_000_000);
 
 /// Command to open a work order. Runs in the home province of its number, if it has one.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -66,7 +60,7 @@ impl StaffCommand for OpenWorkOrder {
 ///
 /// # Errors
 /// In this order: [`Refusal::NotPermitted`] for a kind that the customer cannot open; those of the home check;
-/// [`Refusal::SpNotFound`]; [`Refusal::OrderNotFound`]; [`Refusal::WorkOrderQuotaExceeded`].
+/// [`Refusal::SpNotFound`]; [`Refusal::OrderNotFound`]; [`Refusal::QuotaExceeded`].
 pub(crate) fn open_work_order(state: &mut State, command: &OpenWorkOrder) -> Result<Outcome, Refusal> {
     let (actor, kind) = (access::participant(state, command.by)?, command.kind);
     // The platform's second line asks this province's SP about another province's work order by opening one for it.
@@ -96,7 +90,7 @@ pub(crate) fn open_work_order(state: &mut State, command: &OpenWorkOrder) -> Res
         rows::notify(state, &row, sms.unwrap_or(WorkOrderSms::Received { id: row.id }));
         return Ok(rows::store(state, row));
     }
-    actor.customer().map_or(Ok(()), |customer| check_quota(state, customer))?;
+    actor.customer().map_or(Ok(()), |customer| take_quota(state, customer))?;
 
     // All checks have passed; nothing below may fail.
     let channel = match actor {
@@ -141,21 +135,27 @@ fn conversation<'a>(state: &'a State, sender: &Participant) -> Option<&'a WorkOr
 }
 
 /// Counts only what the customer has opened, so that neither staff nor a forged call uses up the quota.
-fn check_quota(state: &State, customer: Customer) -> Result<(), Refusal> {
-    let own = || {
-        state.work_orders_linked_to(customer).filter(move |row| {
-            row.customer == Some(customer) && matches!(row.channel, WorkOrderChannel::Web | WorkOrderChannel::Sms)
-        })
-    };
-    let open = own().filter(|row| row.status.is_open()).count();
-    let recent = own().filter(|row| state.now.ms_since(row.opened_at) < access::QUOTA_PERIOD_MS).count();
-    let quota = if matches!(customer, Customer::Merchant(_)) { MERCHANT_QUOTA } else { SUBSCRIBER_QUOTA };
-    if open < quota.0 && recent < quota.1 { check_province_quota(state) } else { Err(Refusal::WorkOrderQuotaExceeded) }
+fn take_quota(state: &mut State, customer: Customer) -> Result<(), Refusal> {
+    let own = state.work_orders_linked_to(customer).filter(|row| {
+        row.customer == Some(customer) && matches!(row.channel, WorkOrderChannel::Web | WorkOrderChannel::Sms)
+    });
+    let open = own.filter(|row| row.status.is_open()).count();
+    check_province_quota(state)?;
+    match customer {
+        Customer::Merchant(sp) => {
+            Quota::SpOpenWorkOrders.check_beside(state, open)?;
+            Quota::SpWorkOrders.take(state, Owner::Sp(sp), 1)
+        }
+        Customer::Subscriber(msisdn) => {
+            Quota::SubscriberOpenWorkOrders.check_beside(state, open)?;
+            Quota::SubscriberWorkOrders.take(state, Owner::Subscriber(msisdn), 1)
+        }
+    }
 }
 
 /// Bounds the state that customers with many numbers can create.
 pub(super) fn check_province_quota(state: &State) -> Result<(), Refusal> {
     let rows = &state.support.work_orders;
-    let has_room = rows.unsolved.len() < PROVINCE_QUOTA.0 && rows.by_id.len() < PROVINCE_QUOTA.1;
-    if has_room { Ok(()) } else { Err(Refusal::WorkOrderQuotaExceeded) }
+    Quota::AllOpenWorkOrders.check_beside(state, rows.unsolved.len())?;
+    Quota::AllWorkOrders.check_beside(state, rows.by_id.len())
 }

@@ -1,5 +1,4 @@
-//! Ensures that this replica has every blob that the state refers to (accounting 3.4), and deletes the
-//! attachments that it does not refer to.
+//! Ensures that this replica has every blob that the state refers to (accounting 3.4), and deletes the others.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -7,7 +6,6 @@ use std::time::Duration;
 use mpss_cluster::blobs::{BlobError, BlobId};
 use mpss_domain::State;
 use mpss_domain::alarms::AlarmCode;
-use mpss_domain::support::notes::Attachment;
 
 use crate::actors::worker::Changes;
 use crate::alarms::SCAN_PAUSE_FACTOR;
@@ -18,63 +16,36 @@ const SCAN_INTERVAL: Duration = Duration::from_secs(3);
 /// Number of failures after which the remaining blobs are left to the next scan.
 const FAILURES_MAX: usize = 20;
 /// Minimum interval between two sweeps. It is much longer than the time from an upload to its command.
-const SWEEP_INTERVAL: Duration = Duration::from_secs(600);
+const SWEEP_INTERVAL: Duration = Duration::from_secs(1_200);
 
-/// Deletes the attachments that two sweeps in a row have found unused: their record was removed, or the command of their
-/// upload was refused or never sent. Each upload has a blob of its own, so none of them comes into use later.
-#[derive(Default)]
-struct Sweeper {
-    /// The attachments that the last sweep has found unused.
-    unused: BTreeSet<BlobId>,
-    /// The unused blobs that are not attachments, so that each is read only once.
-    others: BTreeSet<BlobId>,
-}
-
-impl Sweeper {
-    async fn sweep(&mut self, context: &Context) -> Result<(), BlobError> {
-        let blobs = context.replica.blobs();
-        let mut found: BTreeSet<BlobId> = blobs.list().await?.into_iter().collect();
-        found.retain(|blob| !self.others.contains(blob));
-        let may_delete = !found.is_disjoint(&self.unused);
-        {
-            let state = if may_delete {
-                // A replica that lags behind would take new attachments for unused ones.
-                let current = Box::pin(context.replica.read_linearizable(|state| Box::new(state.clone()))).await;
-                let Ok(current) = current else { return Ok(()) };
-                current
-            } else {
-                context.replica.read(|state| Box::new(state.clone()))
-            };
-            for blob in state.blobs() {
-                found.remove(&blob);
-            }
-        }
-        let earlier = std::mem::take(&mut self.unused);
-        for blob in found {
-            if earlier.contains(&blob) {
-                blobs.remove(blob).await?;
-            } else if blobs.starts_with(blob, Attachment::BLOB_HEADER).await? {
-                self.unused.insert(blob);
-            } else {
-                self.others.insert(blob);
-            }
-        }
-        Ok(())
+/// Sweeps the blob store. Returns `true` if it had blobs that the state does not need.
+async fn sweep(context: &Context) -> Result<bool, BlobError> {
+    let blobs = context.replica.blobs();
+    let mut needed: BTreeSet<BlobId> = context.replica.view().blobs().collect();
+    let has_unused = blobs.list().await?.iter().any(|blob| !needed.contains(blob));
+    if has_unused {
+        // A replica that lags behind would take new blobs for unused ones.
+        let current = Box::pin(context.replica.read_linearizable(|state| Box::new(state.clone()))).await;
+        let Ok(current) = current else { return Ok(true) };
+        needed = current.blobs().collect();
     }
+    blobs.sweep(needed).await.map(|()| has_unused)
 }
 
 pub(super) async fn run_blob_sync(context: Context) {
     let clock = &context.env.clock;
     let mut changes = Changes::of(&context);
     let mut present = BTreeSet::<BlobId>::new();
-    let (mut sweeper, mut swept_at) = (Sweeper::default(), clock.monotonic());
+    let mut swept_at = clock.monotonic();
+    let mut has_unused = false;
     loop {
         if clock.monotonic() >= swept_at + SWEEP_INTERVAL {
-            if let Err(error) = Box::pin(sweeper.sweep(&context)).await {
-                tracing::warn!(%error, "cannot delete unused attachments");
+            match Box::pin(sweep(&context)).await {
+                Ok(found) => has_unused = found,
+                Err(error) => tracing::warn!(%error, "cannot delete unused blobs"),
             }
             swept_at = clock.monotonic();
-            present.retain(|blob| !sweeper.unused.contains(blob));
+            present = context.replica.view().blobs().filter(|blob| present.contains(blob)).collect();
         }
         let started = clock.monotonic();
         let mut missing: Vec<_> =
@@ -91,7 +62,7 @@ pub(super) async fn run_blob_sync(context: Context) {
         let is_complete = failures.is_empty();
         context.alarms.report_part(AlarmCode::DiskFailed, "blobs", failures);
         clock.sleep(delay).await;
-        if is_complete && sweeper.unused.is_empty() {
+        if is_complete && !has_unused {
             changes.next().await;
         }
     }
@@ -101,6 +72,7 @@ pub(super) async fn run_blob_sync(context: Context) {
 #[allow(clippy::unwrap_used, reason = "tests")]
 mod tests {
     use mpss_domain::command::{ChangeWorkOrder, OpenWorkOrder};
+    use mpss_domain::support::notes::Attachment;
     use mpss_domain::support::work_orders::{Customer, WorkOrderAction};
     use mpss_domain::{Command, Money, Outcome};
 
@@ -108,26 +80,23 @@ mod tests {
     use crate::test_province::{TestNode, local};
 
     #[tokio::test(start_paused = true)]
-    async fn second_sweep_deletes_only_the_attachments_that_are_still_unused() {
+    async fn second_sweep_deletes_only_the_blobs_that_are_still_unused() {
         let node = TestNode::start().await;
         node.open(local(1), Money::yuan(1)).await;
         let complaint = OpenWorkOrder::by_sms(local(1), "see the receipt".to_owned());
         let opened = node.propose(Command::OpenWorkOrder(Box::new(complaint))).await.outcome;
         let Outcome::WorkOrder(receipt) = opened else { panic!("{opened:?}") };
         let blobs = node.context.replica.blobs();
-        let attachment = |text: &str| [Attachment::BLOB_HEADER, text.as_bytes()].concat();
-        let refused = blobs.put(&attachment("refused")).await.unwrap();
-        let blob = blobs.put(&attachment("in flight")).await.unwrap();
-        let imported = blobs.put(b"an old statement").await.unwrap();
+        let refused = blobs.put(b"refused").await.unwrap();
+        let blob = blobs.put(b"in flight").await.unwrap();
 
-        let mut sweeper = Sweeper::default();
-        sweeper.sweep(&node.context).await.unwrap();
-        assert_eq!(BTreeSet::from_iter(blobs.list().await.unwrap()), BTreeSet::from([refused, blob, imported]));
+        sweep(&node.context).await.unwrap();
+        assert_eq!(BTreeSet::from_iter(blobs.list().await.unwrap()), BTreeSet::from([refused, blob]));
 
         let file = Attachment { blob, name: "a.txt".to_owned(), media_type: "text/plain".to_owned(), bytes: 9 };
         let (by, action) = (Some(Customer::Subscriber(local(1))), WorkOrderAction::Attach { file, is_internal: false });
         node.propose(Command::ChangeWorkOrder(Box::new(ChangeWorkOrder { work_order: receipt.id, by, action }))).await;
-        sweeper.sweep(&node.context).await.unwrap();
-        assert_eq!(BTreeSet::from_iter(blobs.list().await.unwrap()), BTreeSet::from([blob, imported]));
+        sweep(&node.context).await.unwrap();
+        assert_eq!(BTreeSet::from_iter(blobs.list().await.unwrap()), BTreeSet::from([blob]));
     }
 }

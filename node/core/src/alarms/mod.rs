@@ -91,7 +91,14 @@ pub fn of_state(context: &Context) -> Vec<Alarm> {
     let state = context.replica.read(State::clone);
     let now = state.now().max(LogTime(context.env.clock.wall_ms()));
     let of_accounting = state.alarms(now, context.settings.accounting.receipt_due_ms);
-    [of_accounting, state.work_order_alarms(now), state.risk_alarms(now), state.nation_alarms(now)].concat()
+    [
+        of_accounting,
+        state.work_order_alarms(now),
+        state.risk_alarms(now),
+        state.nation_alarms(now),
+        state.quota_alarms(now),
+    ]
+    .concat()
 }
 
 /// Returns the conditions of this node's stored data. Reads neither the state nor the disk.

@@ -366,8 +366,8 @@ impl Step<'_> {
             let response = self.exchange.request().credit_transfer(payee_home, id, payer, payee, amount, epoch).await?;
             let result = match response {
                 // The payee's province remembers its first decision on a transfer, of any kind. The outcome is
-                // undetermined only if that record may have been pruned.
-                Err(refusal @ Refusal::RequestTooOld) => return Err(RetryReason::Undecided(refusal)),
+                // undetermined only if that record may have been pruned, or could not be stored.
+                Err(refusal) if leaves_credit_open(refusal) => return Err(RetryReason::Undecided(refusal)),
                 response => response.map(|_| ()),
             };
             self.record_result(Command::RecordTransferCredit(command::RecordTransferCredit { transfer: id, result }))
@@ -398,7 +398,7 @@ impl Step<'_> {
             let result = match self.exchange.request().credit_award(home, &message).await? {
                 // As for transfers, the home province remembers every decision except these. A duplicate of this
                 // message that arrives after its upgrade would be accepted.
-                Err(refusal @ (Refusal::RequestTooOld | Refusal::UpgradeInProgress)) => {
+                Err(refusal) if leaves_credit_open(refusal) => {
                     return Err(RetryReason::Undecided(refusal));
                 }
                 response => response.map(|_| ()),
@@ -409,6 +409,11 @@ impl Step<'_> {
         .instrument(span)
         .await
     }
+}
+
+/// Returns `true` if the payee's province has stored no decision, so that a duplicate may have credited, or still may.
+const fn leaves_credit_open(refusal: Refusal) -> bool {
+    matches!(refusal, Refusal::RequestTooOld | Refusal::UpgradeInProgress | Refusal::QuotaExceeded(_))
 }
 
 /// Returns the result if it is final: success or a permanent refusal.

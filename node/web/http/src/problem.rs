@@ -271,6 +271,20 @@ impl Problem {
             Cause::Refused(Refusal::PayoutDebited(id) | Refusal::PayoutAccountFailed(id)) => {
                 Some(format!("Settlement {id}: {title}"))
             }
+            Cause::Refused(Refusal::QuotaExceeded(quota)) => Some(quota.message_en()),
+            Cause::Refused(Refusal::SpBusy) => {
+                Some(format!("{title} The limit is half of the product's delivery_deadline_ms."))
+            }
+            Cause::Refused(Refusal::RailBusy) => {
+                Some(format!("{title} The limit is a quarter of accounts.payment_timeout_ms."))
+            }
+            Cause::Refused(Refusal::ProvinceBusy) => Some(format!(
+                "{title} The limits are half of accounts.payment_timeout_ms, and http.province_failures_max there."
+            )),
+            _ => None,
+        };
+        let with_subject_zh = match self.cause {
+            Cause::Refused(Refusal::QuotaExceeded(quota)) => Some(quota.message_zh()),
             _ => None,
         };
         let body = ProblemDocument {
@@ -278,7 +292,7 @@ impl Problem {
             title,
             status: self.status,
             detail: self.detail.as_deref().or(with_subject.as_deref()).or(explained).unwrap_or(title),
-            detail_zh: zh,
+            detail_zh: with_subject_zh.as_deref().unwrap_or(zh),
             code: self.code(),
             number,
             retryable,

@@ -112,6 +112,7 @@ impl Reference {
             | Command::CancelPolicyChange(_)
             | Command::RemoveProvince(_)
             | Command::AssignNationalCodes(_)
+            | Command::ReserveUpload(_)
             | Command::TopUpByCard(_)
             | Command::MigrateWallet(_)
             | Command::MigrateWallets(_)

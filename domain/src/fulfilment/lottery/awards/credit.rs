@@ -15,6 +15,7 @@ use crate::controls::{MovementKind, Permit};
 use crate::fulfilment::lottery::awards::{Award, Prize, PrizeStatus, PrizeWaitReason};
 use crate::ledger::LedgerAccount;
 use crate::number_plan::home_check;
+use crate::quotas::{Owner, Quota};
 use crate::rails::call::{Call, CallStep, Phase, Subject};
 use crate::rails::payment_calls;
 use crate::sms::templates::SmsContent;
@@ -91,9 +92,8 @@ enum Destination {
 /// refusal; [`Refusal::RequestTooOld`] if a decision may have been pruned, the only inconclusive response; invalid
 /// amount; number unknown or not homed here; the issuing province is disconnected.
 pub(crate) fn credit_award(state: &mut State, command: &CreditAward) -> Result<Outcome, Refusal> {
-    if command.award.province().is_none_or(|serving| serving == state.province) {
-        return Err(Refusal::AwardMismatch);
-    }
+    let serving =
+        command.award.province().filter(|serving| *serving != state.province).ok_or(Refusal::AwardMismatch)?;
     if let Some(known) = state.prize(command.award) {
         let same = (known.msisdn, known.amount, known.order) == (command.msisdn, command.amount, command.order);
         return match known.status {
@@ -105,6 +105,7 @@ pub(crate) fn credit_award(state: &mut State, command: &CreditAward) -> Result<O
     if state.may_be_pruned(command.award.issued_at()) {
         return Err(Refusal::RequestTooOld);
     }
+    Quota::ProvinceCredits.take(state, Owner::Province(serving), 1)?;
     let result = command.amount.check_request().and_then(|()| accept_prize(state, command));
     if let Err(refusal) = result {
         let refused = Prize { status: PrizeStatus::Refused(refusal), ..new_prize(state, command) };

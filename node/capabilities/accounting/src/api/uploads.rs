@@ -133,7 +133,7 @@ async fn send_own(State(api): State<ApiState>, call: ApiRequest) -> HandlerResul
     let counterparty = Counterparty::Sp(call.sp()?);
     let query = call.query(&["layout", "check"])?;
     let offer = FileMetadata { counterparty, day: day_of(call.param("day"))?, layout: None };
-    Box::pin(import(&api, &call, &query, offer, (call.body.clone().into(), None))).await
+    Box::pin(import(&api, &call, &query, offer, (call.body.clone().into(), Some(call.body.len() as u64)))).await
 }
 
 async fn import(
@@ -157,7 +157,7 @@ async fn import(
                 problem => problem,
             },
         )?;
-    let blob = upload::store_blob(api, body, api.context.settings.accounting.file_bytes_max).await?;
+    let blob = upload::store_blob(api, &call.caller, body, api.context.settings.accounting.file_bytes_max).await?;
     if is_check {
         let report = pending_import.check(&api.context, blob).await?;
         return Ok(response::found(&UploadResponse::Checked(check_response(report))));

@@ -46,7 +46,7 @@ pub(crate) const fn member_field(refusal: Refusal) -> Option<&'static str> {
         | Refusal::FamilyPlanNumber
         | Refusal::PaysForOthers
         | Refusal::MemberOptedOut
-        | Refusal::CoverageChangesExceeded => Some("msisdn"),
+        | Refusal::QuotaExceeded(_) => Some("msisdn"),
         _ => None,
     }
 }

@@ -95,7 +95,7 @@ async fn send(State(api): State<ApiState>, request: Request) -> HandlerResult {
     call.media_type("text/csv")?;
     let key = call.key()?;
     let context = &api.context;
-    let uploaded = Box::pin(upload::store_blob(&api, body, BYTES_MAX)).await?;
+    let uploaded = Box::pin(upload::store_blob(&api, &call.caller, body, BYTES_MAX)).await?;
     let sha256 = uploaded.id();
     let state = context.replica.read_linearizable(|state| Box::new(state.clone())).await.map_err(RequestError::from)?;
     let today = api.wall_time().max(state.now()).business_day();

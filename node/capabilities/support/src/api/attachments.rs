@@ -1,11 +1,11 @@
 //! Attachments of work orders and disputes: their validation, storage in the blob store, and download.
 
 use axum::body::Body;
-use axum::http::header::{CONTENT_DISPOSITION, CONTENT_ENCODING, CONTENT_TYPE, X_CONTENT_TYPE_OPTIONS};
+use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE, X_CONTENT_TYPE_OPTIONS};
 use axum::response::Response;
-use bytes::Bytes;
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
+use mpss_api::upload;
 use mpss_client::encoded;
 use mpss_client::support::work_orders::AttachmentInfo;
 use mpss_cluster::blobs::BlobError;
@@ -14,10 +14,6 @@ use mpss_domain::support::notes::Attachment;
 use mpss_http::validation::text;
 use mpss_http::{ErrorCode, Problem};
 use sha2::{Digest, Sha256};
-
-/// Length of the random salt after a blob's header, in bytes. It gives each upload a blob of its own, so that replicas
-/// that delete an unused blob never delete that of a later upload of the same file.
-const SALT_BYTES: usize = 16;
 
 /// Returns the media type of an accepted file and its extensions, the usual one first.
 fn detect(file: &[u8]) -> Option<(&'static str, &'static [&'static str])> {
@@ -49,16 +45,12 @@ fn file_name(given: &str, extensions: &[&str]) -> String {
     }
 }
 
-/// Validates an upload, whose body is the file and whose query has its `name`. Stores nothing: `blob` is the
-/// digest of the file, by which a repeated request is recognized.
+/// Validates an upload, whose body is the file and whose query has its `name`. Stores nothing.
 pub(crate) fn describe(call: &ApiRequest) -> Result<Attachment, Problem> {
     let own = call.parts.uri.query().unwrap_or_default().split('&').filter(|part| part.starts_with("name="));
     let query = mpss_http::query::Query::read(&own.collect::<Vec<_>>().join("&"), &["name"])?;
     let name = text::text("name", query.required("name")?, text::TITLE_CHARS_MAX)?;
-    let encodings = call.headers().get_all(CONTENT_ENCODING);
-    if encodings.iter().any(|encoding| !encoding.as_bytes().eq_ignore_ascii_case(b"identity")) {
-        return Err(Problem::field(ErrorCode::UnsupportedMediaType, "content-encoding", "send the file uncompressed"));
-    }
+    upload::check_uncompressed(call)?;
     let bytes = u32::try_from(call.body.len()).ok().filter(|bytes| *bytes <= Attachment::BYTES_MAX);
     let bytes = bytes.ok_or(ErrorCode::BodyTooLarge)?;
     let (media_type, extensions) = detect(&call.body).ok_or_else(|| {
@@ -77,21 +69,19 @@ pub(crate) fn describe(call: &ApiRequest) -> Result<Attachment, Problem> {
 pub(crate) async fn store(api: &ApiState, call: &ApiRequest) -> Result<Attachment, Problem> {
     let (attachment, blobs) = (describe(call)?, api.context.replica.blobs());
     let failed = |error: BlobError| Problem::from(not_stored(&api.context, &error));
-    let mut salt = [0; SALT_BYTES];
-    api.context.env.random.fill(&mut salt);
-    let contents = [Attachment::BLOB_HEADER, &salt[..], &call.body[..]].concat();
-    let id = Box::pin(blobs.put(&contents)).await.map_err(failed)?;
+    let bytes = u64::from(attachment.bytes);
+    let staged =
+        Box::pin(upload::store_blob(api, &call.caller, (call.body.clone().into(), Some(bytes)), bytes)).await?;
+    let id = Box::pin(staged.keep()).await.map_err(failed)?;
     api.context.alarms.report_part(mpss_domain::alarms::AlarmCode::DiskFailed, "new blobs", None);
     Box::pin(blobs.replicate(id)).await.map_err(failed)?;
-    Ok(Attachment { blob: id, ..attachment })
+    Ok(attachment)
 }
 
 /// Responds with the file as an `application/octet-stream` download, so that no browser renders it in our origin.
 pub(crate) async fn serve(api: &ApiState, attachment: &Attachment) -> HandlerResult {
     let blob = Box::pin(api.context.replica.blobs().read(attachment.blob)).await;
-    let blob = Bytes::from(blob.map_err(|error| Problem::detailed(ErrorCode::Unavailable, error.to_string()))?);
-    let file = blob.strip_prefix(Attachment::BLOB_HEADER).and_then(|salted| salted.get(SALT_BYTES..));
-    let file = blob.slice_ref(file.ok_or(ErrorCode::Internal)?);
+    let file = blob.map_err(|error| Problem::detailed(ErrorCode::Unavailable, error.to_string()))?;
     let response = Response::builder()
         .header(CONTENT_TYPE, "application/octet-stream")
         .header(CONTENT_DISPOSITION, format!("attachment; filename*=UTF-8''{}", encoded(&attachment.name)))

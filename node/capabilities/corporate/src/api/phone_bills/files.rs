@@ -107,7 +107,7 @@ async fn send(State(api): State<ApiState>, request: Request) -> HandlerResult {
     call.query(&[])?;
     call.media_type("text/csv")?;
     let key = call.key()?;
-    let blob = Box::pin(upload::store_blob(&api, body, BYTES_MAX)).await?;
+    let blob = Box::pin(upload::store_blob(&api, &call.caller, body, BYTES_MAX)).await?;
     let sha256 = blob.id();
     let mut state = newest(&api).await?;
     let mut reply = Reply { outcome: Outcome::Done, index: state.index(), replayed: true };

@@ -67,13 +67,13 @@ const OF_OTHER_OPERATIONS: &[&str] = &[
      credit_code_used mandate_number_used bank_call_open payer_accounts_remain bank_account_too_new",
     // Members and corporate products.
     "covered_by_corporate member_elsewhere family_plan_number pays_for_others covered_by_other_customer
-     coverage_not_found coverage_rule_invalid coverage_start_invalid member_opted_out coverage_changes_exceeded
+     coverage_not_found coverage_rule_invalid coverage_start_invalid member_opted_out
      corporate_product_not_found product_of_other_customer full_coverage_only covered_by_handset
      settlement_method_missing coverage_invitation_invalid",
     // Staff and operation.
     "plan_not_newer policy_not_newer not_permitted decided_by_maker approval_not_found approval_decided
      approval_expired maker_lost_permission conflict_of_interest user_not_found token_not_found name_taken
-     roles_conflict invitation_unknown sign_in_refused second_node_needed user_quota_exceeded audit_log_diverged
+     roles_conflict invitation_unknown sign_in_refused second_node_needed audit_log_diverged
      own_province province_not_disconnected",
     // The policy file.
     "policy_inconsistent policy_outdated policy_unchanged policy_schedule_exceeded policy_not_scheduled
@@ -94,7 +94,7 @@ const OF_OTHER_OPERATIONS: &[&str] = &[
      too_many_payer_accounts prepayment_in_progress too_many_debits collection_not_found collection_not_overdue
      collection_held collection_not_held lost_debit_differs return_held lost_prepayment_differs",
     // Work orders and disputes.
-    "work_order_not_found work_order_invalid_status work_order_quota_exceeded work_order_full
+    "work_order_not_found work_order_invalid_status work_order_full
      escalation_returned_before assignee_unknown dispute_not_found dispute_exists dispute_invalid_status
      appeal_not_allowed dispute_limit_reached dispute_changed dispute_decider_involved ticket_disputed",
     // The blocklist.
@@ -103,8 +103,8 @@ const OF_OTHER_OPERATIONS: &[&str] = &[
     "phone_bill_file_not_found phone_bill_file_invalid bill_period_invalid",
     // Risk cases.
     "risk_case_not_found risk_case_decided risk_action_not_applicable risk_ignore_too_long",
-    // Tills and signs.
-    "terminal_quota_exceeded",
+    // Quotas.
+    "quota_exceeded",
 ];
 
 #[test]

@@ -150,7 +150,7 @@ async fn attachment_is_a_download_for_its_audience_and_a_refused_one_is_not_stor
     own(upload(&path, "late", "name=a.txt", b"too late")).await.problem(422, "work_order_invalid_status");
     let stored = BTreeSet::from_iter(api.node.context.replica.blobs().list().await.unwrap());
     let used = BTreeSet::from_iter(api.node.context.replica.read(State::clone).blobs());
-    assert_eq!((stored.len(), &stored), (4, &used), "each accepted upload has a blob of its own");
+    assert_eq!((stored.len(), &stored), (3, &used), "equal files share a blob");
 }
 
 #[tokio::test(start_paused = true)]

@@ -1,0 +1,165 @@
+//! The table of quotas: what one owner can store or move (`docs/decisions/0415-quotas.md`).
+
+use serde::{Deserialize, Serialize};
+
+use crate::base::policy_section::policy_section;
+
+/// The time for which a use counts.
+#[derive(Clone, Copy)]
+pub(crate) enum QuotaPeriod {
+    /// Until the business day ends.
+    Day,
+    /// Until the calendar month ends.
+    Month,
+    /// As long as the row is stored.
+    Held,
+}
+
+macro_rules! quotas {
+    ($($name:ident $key:ident = $default:literal $period:ident $zh:literal $en:literal;)*) => {
+        /// A limit for each owner, which is a key of the policy's table `quotas`.
+        #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+        pub enum Quota { $(#[doc = $en] $name,)* }
+
+        policy_section! {
+            /// The limit of each [`Quota`].
+            pub struct QuotaPolicy { $(#[doc = $en] $key: u32 = $default => 1..=2_000_000_000,)* }
+        }
+
+        impl Quota {
+            /// All quotas.
+            pub const ALL: &'static [Self] = &[$(Self::$name,)*];
+
+            /// Returns the full key in the policy file.
+            #[must_use]
+            pub const fn key(self) -> &'static str {
+                match self { $(Self::$name => concat!("quotas.", stringify!($key)),)* }
+            }
+
+            pub(crate) const fn period(self) -> QuotaPeriod {
+                match self { $(Self::$name => QuotaPeriod::$period,)* }
+            }
+
+            pub(crate) const fn limit_in(self, policy: &QuotaPolicy) -> u32 {
+                match self { $(Self::$name => policy.$key,)* }
+            }
+
+            const fn subject_zh(self) -> &'static str {
+                match self { $(Self::$name => $zh,)* }
+            }
+
+            const fn subject_en(self) -> &'static str {
+                match self { $(Self::$name => $en,)* }
+            }
+        }
+    };
+}
+
+quotas! {
+    SpRequests sp_requests_daily = 100_000 Day "商户每日未成交的请求数"
+        "The signed requests of an SP in a day, apart from refunds and awards. Each delivered order makes up for ten.";
+    SpUploads sp_upload_mib_daily = 64 Day "商户每日上传量（MiB）"
+        "The MiB that an SP uploads in a day, as files and attachments. Each upload is rounded up, and a failed one counts.";
+    SpFiles sp_files_monthly = 200 Month "商户每月对账文件数"
+        "The reconciliation files that an SP imports in a month.";
+    SpNewProductVersions sp_product_versions_monthly = 20_000 Month "商户每月新增和修改商品的次数"
+        "The products that an SP adds or changes in a month.";
+    SpProductVersions sp_product_versions = 100_000 Held "商户的商品版本总数"
+        "The versions of all products of an SP. Deleted ones count, because orders refer to them.";
+    SpCards sp_cards = 1_000_000 Held "商户的卡密总数"
+        "The PIN cards of an SP, including sold and expired ones until they are pruned.";
+    SpCardBatches sp_card_batches_daily = 2_000 Day "商户每日导入卡密的批数"
+        "The batches of PIN cards that an SP loads in a day.";
+    SpDraws sp_draws_daily = 2_000 Day "商户每日开设的彩票期数"
+        "The draws that an SP opens in a day.";
+    SpSms sp_sms_daily = 20_000 Day "商户每日发送的短信数"
+        "The SMS that an SP sends through the ISAG in a day.";
+    SpTerminals sp_terminals = 2_000 Held "商户的终端和收款码数"
+        "The tills and signs of an SP, including those blocked in the last 30 days.";
+    SpOpenWorkOrders sp_open_work_orders = 50 Held "商户未办结的工单数"
+        "The open work orders of an SP.";
+    SpWorkOrders sp_work_orders_monthly = 300 Month "商户每月提交的工单数"
+        "The work orders that an SP opens in a month.";
+    TillCancellations till_cancellations_daily = 100 Day "终端每日冲正未知流水的次数"
+        "The reversals of unknown sales by a till in a day.";
+    OrderRefunds order_partial_refunds = 50 Held "单笔订单的部分退款次数"
+        "The partial refunds of one order without a checker. The whole remainder can still be refunded.";
+    SubscriberUploads subscriber_upload_mib_monthly = 50 Month "每月上传附件的总量（MiB）"
+        "The MiB that a subscriber attaches in a month. Each file is rounded up.";
+    SubscriberOpenWorkOrders subscriber_open_work_orders = 5 Held "未办结的工单数"
+        "The open work orders of a subscriber.";
+    SubscriberWorkOrders subscriber_work_orders_monthly = 15 Month "每月提交的工单数"
+        "The work orders that a subscriber opens in a month.";
+    SubscriberDisputes subscriber_disputes_monthly = 10 Month "每月发起的争议数"
+        "The disputes that a subscriber opens in a month. Staff can open more.";
+    SubscriberReopenings subscriber_reopenings_monthly = 100 Month "每月销户后重新开户的次数"
+        "The accounts that a subscriber opens in place of closed ones in a month.";
+    SubscriberBankRequests subscriber_bank_requests_daily = 200 Day "每日银行卡充值和申请绑卡的次数"
+        "The top-ups from a bank card and the binding requests of a subscriber in a day.";
+    SubscriberTransfers subscriber_transfers_daily = 1_000 Day "每日转账笔数"
+        "The transfers of a subscriber in a day.";
+    SubscriberNotices subscriber_notices_daily = 200 Day "每日账户变更通知短信数"
+        "The SMS about changed settings that a subscriber gets in a day. Further changes succeed without one.";
+    AllSubscriberUploads all_subscribers_upload_mib_daily = 4_096 Day "全省用户每日上传附件的总量（MiB）"
+        "The MiB that all subscribers attach in a day.";
+    AllOpenWorkOrders all_open_work_orders = 100_000 Held "全省未办结的工单数"
+        "The open work orders of the province. Staff can open more.";
+    AllWorkOrders all_work_orders = 1_000_000 Held "全省保存的工单数"
+        "The retained work orders of the province. Staff can open more.";
+    CompanyMemberChanges company_member_changes_monthly = 200_000 Month "集团每月添加和变更成员的次数"
+        "The members that the administrators of a company add or change in a month.";
+    MemberChanges member_changes_monthly = 5 Month "同一成员每月的变更次数"
+        "The additions and changes of one member by the administrators of a company in a month.";
+    UserTokens user_tokens = 32 Held "本人的令牌数"
+        "The tokens of a user.";
+    UserPendingApprovals user_pending_approvals = 200 Held "本人的待复核事项数"
+        "The approval requests of a user from the last 24 hours that are pending.";
+    OutsideApprovals outside_approvals_daily = 2_000 Day "每日提交复核的事项数"
+        "The approval requests in a day by the users of an SP, a company or another province.";
+    ProvinceRefunds province_refund_yuan_daily = 50_000 Day "外省客服每日发起退款的总额（元）"
+        "The yuan that the staff of another province or of the platform ask to refund here in a day.";
+    ProvinceCredits province_credits_daily = 200_000 Day "外省每日转入的笔数"
+        "The transfers and prizes from another province in a day. Further ones wait there.";
+    BankBindings bank_bindings_daily = 100_000 Day "银行每日发起的绑卡数"
+        "The card bindings that a bank starts in a day.";
+    BankTopUps bank_top_up_yuan_daily = 10_000_000 Day "银行每日划账充值的总额（元）"
+        "The yuan that a bank pushes to wallets in a day.";
+}
+
+/// A quota with its limit at the time of a refusal.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct QuotaLimit {
+    /// The quota.
+    pub quota: Quota,
+    /// Its limit, in the unit that its key names, or else a count.
+    pub limit: u32,
+}
+
+impl QuotaLimit {
+    /// Returns the Chinese message for a subscriber or a merchant.
+    #[must_use]
+    pub fn message_zh(self) -> String {
+        let remedy = match self.quota.period() {
+            QuotaPeriod::Day => "请明日再试或联系客服",
+            QuotaPeriod::Month => "请下月再试或联系客服",
+            QuotaPeriod::Held => "如需帮助请联系客服",
+        };
+        format!("{}不能超过{}，{remedy}", self.quota.subject_zh(), self.limit)
+    }
+
+    /// Returns the English message, which names the limit and its key.
+    #[must_use]
+    pub fn message_en(self) -> String {
+        let remedy = match self.quota.period() {
+            QuotaPeriod::Day => "Try again tomorrow, or ask",
+            QuotaPeriod::Month => "Try again next month, or ask",
+            QuotaPeriod::Held => "Ask",
+        };
+        let subject = self.quota.subject_en().trim_start_matches("The ");
+        format!(
+            "A quota of {} applies to the {subject} {remedy} the operator to raise {}.",
+            self.limit,
+            self.quota.key()
+        )
+    }
+}
