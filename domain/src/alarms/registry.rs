@@ -123,7 +123,7 @@ alarms! {
     ProvinceDown "province_down" Critical 10 any "省平台无法提供服务" "Province down";
     PublicationDrift "publication_drift" Major 10 any "省平台数据与全国不一致" "Province's shared data differs";
     PolicyDiffers "policy_differs" Minor 10 any "省策略与全国策略不一致" "Province departs from the national policy";
-    PolicyAnnounced "policy_announced" Major 10 any "全国限制性策略即将生效" "Restrictive national policy announced";
+    PolicyAnnounced "policy_announced" Major 10 any "全国策略即将生效" "National policy announced";
     BlocklistAnnounced "blocklist_announced" Major 10 any "全国黑名单条目即将生效" "National blocklist entries announced";
     QuotaNearLimit "quota_near_limit" Minor 10 any "配额即将用尽" "Quota nearly used up";
 }

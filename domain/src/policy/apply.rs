@@ -106,13 +106,9 @@ impl StaffCommand for CancelPolicyChange {
 /// Cancels a scheduled change.
 ///
 /// # Errors
-/// [`Refusal::PolicyNotScheduled`], or [`Refusal::PolicyNotNational`] if a province names a publication that restricts
-/// no sales.
+/// [`Refusal::PolicyNotScheduled`].
 pub(crate) fn cancel_change(state: &mut State, command: &CancelPolicyChange) -> Result<Outcome, Refusal> {
     let row = scheduled(state, command.number).ok_or(Refusal::PolicyNotScheduled)?;
-    if !is_own(state, row) && !row.is_declinable {
-        return Err(Refusal::PolicyNotNational);
-    }
     let publication = row.publication.filter(|_| state.province.is_national());
     state.entry.digest.feed(command);
     match publication {

@@ -49,7 +49,7 @@ pub struct Policies {
 policy_section! {
     /// The publications of the national platform.
     pub struct NationPolicy {
-        /// The hours for which a published policy or blocklist entry that may restrict sales waits here, so that staff can decline it.
+        /// The hours for which a published policy, or a blocklist entry that may restrict sales, waits here, so that staff can decline it.
         notice_hours: u16 = 24 => 0..=720,
         /// The most national blocklist entries for numbers and persons that apply at once on one day. Further ones wait too.
         immediate_entries_daily: u32 = 10_000 => 0..=1_000_000,

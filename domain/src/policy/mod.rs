@@ -6,7 +6,6 @@ pub(crate) mod apply;
 mod keys;
 pub(crate) mod publish;
 mod queries;
-mod restriction;
 pub(crate) mod sections;
 
 use serde::{Deserialize, Serialize};
@@ -72,7 +71,7 @@ pub struct ScheduledPolicy {
     pub settings: Vec<PolicySetting>,
     /// The [id](PolicyPublication::id) of its publication, if the national platform has published it.
     pub publication: Option<LogTime>,
-    /// Whether it is a publication that may restrict this province's sales, and that the province can therefore decline.
+    /// Whether it is a publication that this province can decline, which all but the platform can.
     pub is_declinable: bool,
 }
 

@@ -1,6 +1,5 @@
 //! The policies that the national platform publishes. It applies them as a province does, but without notice.
 
-use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -8,7 +7,7 @@ use crate::base::encoding;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
 use crate::nation::{Subject, feed};
-use crate::policy::{PolicyPublication, PolicySetting, SCHEDULED_MAX, activate, is_publishable_key, restriction};
+use crate::policy::{PolicyPublication, PolicySetting, PolicyValue, SCHEDULED_MAX, activate, is_publishable_key};
 use crate::state::State;
 
 /// Maximum length of the list. It exceeds the number of scheduled changes by so much that the first two are active.
@@ -50,8 +49,8 @@ pub(super) fn withdraw(state: &mut State, id: LogTime) {
     feed::publish(state, Subject::Policies);
 }
 
-/// Schedules the publications that are new to this group, and forgets the withdrawn ones. One that may restrict a
-/// province's sales waits at least for its notice period.
+/// Schedules the publications that are new to this group, and forgets the withdrawn ones. One that changes a
+/// province's values waits at least for its notice period.
 pub(crate) fn receive(state: &mut State, list: &[PolicyPublication]) {
     let now = state.now;
     let mut list: Vec<_> = list.iter().take(PUBLICATIONS_MAX).cloned().collect();
@@ -61,19 +60,24 @@ pub(crate) fn receive(state: &mut State, list: &[PolicyPublication]) {
         return;
     }
     let active = state.policies().keys();
-    let restricts = |new: &PolicySetting| {
-        active.iter().any(|old| old.key == new.key && restriction::may_restrict(&new.key, &old.value, &new.value))
-    };
+    let changes = |new: &PolicySetting| active.iter().any(|old| old.key == new.key && !is_same(&old.value, &new.value));
     let rows = Arc::make_mut(&mut state.policy_rows);
     let after_notice = rows.nation.notice_end(now);
     let known = std::mem::replace(&mut rows.publications, list.clone());
     rows.scheduled.retain(|change| change.publication.is_none_or(|id| list.iter().any(|row| row.id == id)));
     for row in list.into_iter().filter(|row| known.iter().all(|old| old.id != row.id)) {
-        let is_declinable = !state.province.is_national() && row.settings.iter().any(restricts);
-        let active_from = row.active_from.max(if is_declinable { after_notice } else { now });
+        let is_declinable = !state.province.is_national();
+        let needs_notice = is_declinable && row.settings.iter().any(changes);
+        let active_from = row.active_from.max(if needs_notice { after_notice } else { now });
         rows.schedule(active_from, row.settings, Some(row.id), is_declinable);
     }
     activate::activate_due(state, now);
+}
+
+fn is_same(one: &PolicyValue, other: &PolicyValue) -> bool {
+    // A valid amount has exactly two decimals, but may have leading zeros.
+    let number = |value: &PolicyValue| value.plain().replace('.', "").parse::<i64>().ok();
+    one == other || number(one).is_some_and(|one| Some(one) == number(other))
 }
 
 impl State {
@@ -93,7 +97,7 @@ impl State {
         }
         let differing = self.policies().keys().into_iter().filter(|own| {
             let value = published.get(&own.key).copied().flatten();
-            value.is_some_and(|value| restriction::compare(value, &own.value) != Some(Ordering::Equal))
+            value.is_some_and(|value| !is_same(value, &own.value))
         });
         differing.map(|own| own.key).collect()
     }

@@ -66,10 +66,7 @@ fn active(operator: &OperatorClient, printer: &mut Printer) -> Result<String, Fa
         row.changes.iter().for_each(|change| eprintln!("  {} = {}", change.key, change.after));
     }
     for row in policy.scheduled.iter().filter(|row| row.declinable) {
-        eprintln!(
-            "change {0} is a national policy that may restrict sales; `mpss policy cancel {0}` declines it",
-            row.number
-        );
+        eprintln!("change {0} is a national policy; `mpss policy cancel {0}` declines it", row.number);
     }
     printer.record("version", policy.version);
     printer.record("scheduled", &policy.scheduled);

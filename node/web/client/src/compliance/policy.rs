@@ -43,7 +43,7 @@ pub struct PolicyFileScheduled {
     pub active_from: Timestamp,
     /// Whether the national platform has published it.
     pub national: bool,
-    /// Whether it is a publication that may restrict sales. The province can decline it by cancelling the change.
+    /// Whether it is a publication. The province can decline it by cancelling the change.
     pub declinable: bool,
     /// Its keys that differ from the active values.
     pub changes: Vec<PolicyFileChange>,

@@ -133,7 +133,7 @@ impl ComplianceWorkload {
         let sites = (0..homes.len()).map(site).collect();
         let national = Client::new(session, ProvinceId::NATIONAL, FLOW);
         let mut workload = Self { section, national, sites, casts: Vec::new(), model: Mutex::default() };
-        // These policies restrict sales, and a run is shorter than the default notice.
+        // A run is shorter than the default notice.
         let waiver = PolicyFileRequest { file: "nation.notice_hours = 0".to_owned(), active_from: None };
         for site in &workload.sites {
             Box::pin(site.client.call(STAFF, &apply_policy_file(&waiver))).await?;

@@ -152,8 +152,8 @@ async fn apply(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 ///
 /// At the national platform only. The platform and every province take all keys of the file, except those that each
 /// province decides itself: `accounting`, `approvals`, the thresholds for a checker, the second line, password guessing
-/// and recovery, and retention periods. A province that is unreachable takes them when it is reached. A publication that may
-/// restrict sales waits in each province for its `nation.notice_hours`.
+/// and recovery, and retention periods. A province that is unreachable takes them when it is reached. A publication that
+/// changes a value waits in each province for its `nation.notice_hours`.
 #[utoipa::path(
     post, path = "/v1/policy-file/publications", tag = "operation", operation_id = "publish_policy_file",
     request_body = PolicyFileRequest,
@@ -196,7 +196,7 @@ fn command_of(
 /// Cancel a scheduled change of the policy.
 ///
 /// Needs the permission and the approval that the change itself needed. At the national platform, it also withdraws a
-/// publication from the provinces. In a province, it declines a publication that may restrict sales.
+/// publication from the provinces. In a province, it declines a publication.
 #[utoipa::path(
     post, path = "/v1/policy-file/cancellations", tag = "operation", operation_id = "cancel_policy_change",
     request_body = PolicyFileCancellation,
