@@ -28,7 +28,10 @@ impl PeerState {
         }
         match result {
             Err(RequestError::Unknown) => attempt.finish_unknown(),
-            _ => attempt.finish(matches!(result, Err(RequestError::Refused { refusal: Refusal::WrongPassword, .. }))),
+            Err(RequestError::Refused { refusal, .. }) | Ok(Reply { outcome: Outcome::Refused(refusal), .. }) => {
+                attempt.finish(matches!(refusal, Refusal::WrongPassword | Refusal::WrongCode));
+            }
+            _ => attempt.finish(false),
         }
         result
     }

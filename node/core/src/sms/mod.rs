@@ -95,7 +95,8 @@ impl SmsCommands {
     }
 
     /// Like [`Self::receive`], for an SMS that the province `received_in` has forwarded. That province's word does not
-    /// prove possession of the phone, so opening an account takes a code.
+    /// prove possession of the phone, so opening an account takes a code. A refusal of the command is the reply's outcome,
+    /// which must not reach that province.
     ///
     /// # Errors
     /// Those of [`Self::receive`]; [`Refusal::NotHome`], because an SMS is forwarded only once;
@@ -178,7 +179,11 @@ impl SmsCommands {
             if is_resent_by_user {
                 return self.repeat_payment(reply, number, request.caller, sms).await;
             }
-            self.execute_and_reply(sms, number).await?;
+            if let Some(refusal) = self.execute_and_reply(sms, number).await?
+                && sms.received_in != self.context.province
+            {
+                reply.outcome = Outcome::Refused(refusal);
+            }
             reply.replayed = duplicate;
             Ok(reply)
         })
@@ -243,12 +248,12 @@ impl SmsCommands {
         command::RecordInboundSms { from, digest, kind }
     }
 
-    /// Executes a recorded SMS and sends the reply, unless the operation sends its own SMS.
-    async fn execute_and_reply(&self, sms: Inbound<'_>, number: u64) -> Result<(), RequestError> {
+    /// Executes a recorded SMS and sends the reply, unless the operation sends its own SMS. Returns its refusal.
+    async fn execute_and_reply(&self, sms: Inbound<'_>, number: u64) -> Result<Option<Refusal>, RequestError> {
         let (language, operation) = match parse(sms.content) {
             (language, Some(Ok(operation))) => (language, operation),
-            (_, Some(Err(response))) => return self.reply(sms, number, Step::Reply, response).await,
-            (language, None) => return self.help(sms.from, language).await,
+            (_, Some(Err(response))) => return self.reply(sms, number, Step::Reply, response).await.map(|()| None),
+            (language, None) => return self.help(sms.from, language).await.map(|()| None),
         };
         let keyword = keyword_for(&operation);
         let is_held = |id| {
@@ -262,7 +267,7 @@ impl SmsCommands {
                 Outcome::ConfirmationReply(confirmation) if is_held(confirmation.payment) => {
                     SmsReply::Confirmed(Keyword::Yes)
                 }
-                _ => return Ok(()),
+                _ => return Ok(None),
             },
             Ok(OperationResult::Reply(response)) => response,
             Err(RequestError::Refused { refusal, .. }) => SmsReply::Refused(keyword, refusal),
@@ -270,7 +275,8 @@ impl SmsCommands {
             Err(RequestError::Malformed { .. }) => SmsReply::Usage(keyword),
             Err(error) => return Err(error),
         };
-        self.reply(sms, number, Step::Reply, response).await
+        let refusal = if let SmsReply::Refused(_, refusal) = response { Some(refusal) } else { None };
+        self.reply(sms, number, Step::Reply, response).await.map(|()| refusal)
     }
 
     async fn reply(&self, sms: Inbound<'_>, number: u64, step: Step, reply: SmsReply) -> Result<(), RequestError> {

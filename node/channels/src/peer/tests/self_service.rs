@@ -110,3 +110,16 @@ async fn order_whose_payment_never_reaches_the_home_province_is_reported_as_refu
     }
     assert_eq!(peer.node.peers.records().movements, 0);
 }
+
+#[tokio::test(start_paused = true)]
+async fn wrong_password_in_a_forwarded_sms_counts_against_its_province() {
+    let peer =
+        TestPeer::with_node(TestNode::start_with(|settings| settings.http.province_failures_max = 1).await).await;
+    peer.node.open(local(2), Money::ZERO).await;
+    let transfer = async |yuan: u8, password: &str| {
+        peer.forward_sms(local(1), &format!("ZF {} {yuan} {password}", local(2)), None).await
+    };
+    assert_eq!(transfer(1, TEST_PASSWORD).await, transfer(2, "000001").await);
+    assert_eq!(transfer(3, TEST_PASSWORD).await["number"], Refusal::ProvinceBusy.number());
+    assert_eq!(peer.balance(), 900);
+}
