@@ -5,8 +5,7 @@ use crate::base::refusal::Refusal;
 use crate::staff::{Permission, Principal, Role};
 use crate::state::State;
 use crate::support::work_orders::{
-    ActionKind, Audience, Author, Customer, EntryKind, Participant, Queue, WorkOrder, WorkOrderEntry, WorkOrderKind,
-    WorkOrderStatus,
+    ActionKind, Audience, Author, Customer, Participant, Queue, WorkOrder, WorkOrderKind, WorkOrderStatus,
 };
 
 /// Maximum number of entries that the customer and the merchant each add to one work order.

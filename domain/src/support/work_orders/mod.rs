@@ -25,7 +25,7 @@ use serde::{Deserialize, Serialize};
 use crate::base::ids::{DisputeId, Msisdn, OrderId, SpId, WorkOrderId};
 use crate::base::named_enum::named_enum;
 use crate::base::table::Table;
-use crate::base::time::{BusinessDay, LogTime};
+use crate::base::time::LogTime;
 use crate::staff::{Name, Principal};
 use crate::support::notes::{Attachment, SystemNote};
 
