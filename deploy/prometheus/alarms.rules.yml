@@ -170,7 +170,10 @@ groups:
         annotations: {summary: 'Province departs from the national policy', summary_zh: '省策略与全国策略不一致', runbook_url: '{{ $externalLabels.console }}/alarms/runbooks/policy_differs'}
       - alert: policy_announced
         expr: max by (province, object, severity) (mpss_alarm{name="policy_announced"})
-        annotations: {summary: 'Restrictive national policy announced', summary_zh: '全国限制性策略即将生效', runbook_url: '{{ $externalLabels.console }}/alarms/runbooks/policy_announced'}
+        annotations: {summary: 'National policy announced', summary_zh: '全国策略即将生效', runbook_url: '{{ $externalLabels.console }}/alarms/runbooks/policy_announced'}
       - alert: blocklist_announced
         expr: max by (province, object, severity) (mpss_alarm{name="blocklist_announced"})
         annotations: {summary: 'National blocklist entries announced', summary_zh: '全国黑名单条目即将生效', runbook_url: '{{ $externalLabels.console }}/alarms/runbooks/blocklist_announced'}
+      - alert: quota_near_limit
+        expr: max by (province, object, severity) (mpss_alarm{name="quota_near_limit"})
+        annotations: {summary: 'Quota nearly used up', summary_zh: '配额即将用尽', runbook_url: '{{ $externalLabels.console }}/alarms/runbooks/quota_near_limit'}

@@ -336,7 +336,7 @@ tests:
     external_labels: {console: 'https://c'}
     input_series: [{series: 'mpss_alarm{province="44",node="1",name="policy_announced",object="x",severity="major"}', values: '1 1 stale'}, {series: 'mpss_alarm{province="44",node="2",name="policy_announced",object="x",severity="major"}', values: '1 1 stale'}]
     alert_rule_test:
-      - {eval_time: 1m, alertname: policy_announced, exp_alerts: [{exp_labels: {province: '44', object: x, severity: major}, exp_annotations: {summary: 'Restrictive national policy announced', summary_zh: '全国限制性策略即将生效', runbook_url: 'https://c/alarms/runbooks/policy_announced'}}]}
+      - {eval_time: 1m, alertname: policy_announced, exp_alerts: [{exp_labels: {province: '44', object: x, severity: major}, exp_annotations: {summary: 'National policy announced', summary_zh: '全国策略即将生效', runbook_url: 'https://c/alarms/runbooks/policy_announced'}}]}
       - {eval_time: 3m, alertname: policy_announced}
   - interval: 1m
     external_labels: {console: 'https://c'}
@@ -344,3 +344,9 @@ tests:
     alert_rule_test:
       - {eval_time: 1m, alertname: blocklist_announced, exp_alerts: [{exp_labels: {province: '44', object: x, severity: major}, exp_annotations: {summary: 'National blocklist entries announced', summary_zh: '全国黑名单条目即将生效', runbook_url: 'https://c/alarms/runbooks/blocklist_announced'}}]}
       - {eval_time: 3m, alertname: blocklist_announced}
+  - interval: 1m
+    external_labels: {console: 'https://c'}
+    input_series: [{series: 'mpss_alarm{province="44",node="1",name="quota_near_limit",object="x",severity="minor"}', values: '1 1 stale'}, {series: 'mpss_alarm{province="44",node="2",name="quota_near_limit",object="x",severity="minor"}', values: '1 1 stale'}]
+    alert_rule_test:
+      - {eval_time: 1m, alertname: quota_near_limit, exp_alerts: [{exp_labels: {province: '44', object: x, severity: minor}, exp_annotations: {summary: 'Quota nearly used up', summary_zh: '配额即将用尽', runbook_url: 'https://c/alarms/runbooks/quota_near_limit'}}]}
+      - {eval_time: 3m, alertname: quota_near_limit}
