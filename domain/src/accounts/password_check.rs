@@ -66,7 +66,10 @@ pub(crate) fn check_password(
         movement::record_change(state, account, AccountChange::PasswordLocked { until });
         sms::notify::notify_at(state, subscriber, SmsContent::PasswordLocked { until });
         let msisdn = state.accounts.subscribers.at(subscriber).msisdn;
-        automatic_limits::hooks::count_lock(state, msisdn);
+        // A stranger must not be able to lower the subscriber's limit.
+        if password_check.by_owner {
+            automatic_limits::hooks::count_lock(state, msisdn);
+        }
     }
     Err(Refusal::WrongPassword)
 }
