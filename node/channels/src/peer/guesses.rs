@@ -5,6 +5,12 @@ use mpss_domain::{Msisdn, Outcome, ProvinceId, Refusal, Reply};
 
 use super::PeerState;
 
+/// The way in which a password arrives. Each has its own budget, so that guesses on the web cannot stop a freeze by SMS.
+enum Route {
+    Payment,
+    Sms,
+}
+
 impl PeerState {
     /// Runs `work`. If it is a province's `guess` at a subscriber's password, its result counts in that province's budget.
     ///
@@ -16,8 +22,27 @@ impl PeerState {
         guess: Option<(ProvinceId, Msisdn)>,
         work: impl Future<Output = Result<Reply, RequestError>>,
     ) -> Result<Reply, RequestError> {
+        self.guess(Route::Payment, guess, work).await
+    }
+
+    /// Like [`Self::within_budget`], for a forwarded SMS.
+    pub(super) async fn within_sms_budget(
+        &self,
+        province: ProvinceId,
+        sender: Msisdn,
+        work: impl Future<Output = Result<Reply, RequestError>>,
+    ) -> Result<Reply, RequestError> {
+        self.guess(Route::Sms, Some((province, sender)), work).await
+    }
+
+    async fn guess(
+        &self,
+        route: Route,
+        guess: Option<(ProvinceId, Msisdn)>,
+        work: impl Future<Output = Result<Reply, RequestError>>,
+    ) -> Result<Reply, RequestError> {
         let Some((budget, (province, payer))) = self.failures.as_ref().zip(guess) else { return work.await };
-        let key = province.code().into();
+        let key = u16::from_be_bytes([route as u8, province.code()]).into();
         let Ok(attempt) = budget.begin(key).await else {
             self.context.alarms.note_exhausted_budget(format!("province:{province}"), budget.limit());
             return Err(RequestError::refused(Refusal::ProvinceBusy));

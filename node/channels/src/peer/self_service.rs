@@ -36,7 +36,7 @@ pub(super) async fn sms(State(peer): State<PeerState>, message: Message) -> Hand
     });
     let (commands, request) = (SmsCommands::new(peer.context.clone()), CallerRequest { caller: message.caller, id });
     let work = Box::pin(commands.receive_forwarded(request, received_in, from, &text));
-    respond(peer.within_budget(Some((received_in, from)), work).await.map(done))
+    respond(peer.within_sms_budget(received_in, from, work).await.map(done))
 }
 
 /// Returns the title and price of a product.

@@ -180,6 +180,7 @@ impl SmsCommands {
                 return self.repeat_payment(reply, number, request.caller, sms).await;
             }
             if let Some(refusal) = self.execute_and_reply(sms, number).await?
+                && !duplicate
                 && sms.received_in != self.context.province
             {
                 reply.outcome = Outcome::Refused(refusal);
