@@ -67,7 +67,8 @@ pub(crate) fn receive(state: &mut State, list: &[PolicyPublication]) {
     rows.scheduled.retain(|change| change.publication.is_none_or(|id| list.iter().any(|row| row.id == id)));
     for row in list.into_iter().filter(|row| known.iter().all(|old| old.id != row.id)) {
         let is_declinable = !state.province.is_national();
-        let needs_notice = is_declinable && row.settings.iter().any(changes);
+        // Values that are equal now could undo a later change of the province.
+        let needs_notice = is_declinable && (row.active_from > now || row.settings.iter().any(changes));
         let active_from = row.active_from.max(if needs_notice { after_notice } else { now });
         rows.schedule(active_from, row.settings, Some(row.id), is_declinable);
     }
