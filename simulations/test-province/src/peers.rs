@@ -7,6 +7,7 @@ use mpss_config::PasswordEncryptionSettings;
 use mpss_core::disputes::{CHARGEBACKS_PATH, DISPUTES_PATH};
 use mpss_core::self_service::messages::{MessageResult, ORDERS_PATH, SMS_PATH};
 use mpss_domain::ProvinceId;
+use mpss_domain::quotas::{Quota, QuotaLimit};
 use mpss_routing::wire::{
     self, BillMessage, EncryptedPasswordMessage, PaymentMessage, PeerResponse, PeerResult, RemotePaymentStatus,
 };
@@ -32,6 +33,8 @@ pub enum HomeFaults {
     LostPayments,
     /// Refuses payments and credits with this refusal number.
     Refuses(u16),
+    /// Its quota for transfers is used up.
+    CreditsExceeded,
     /// Holds requests without executing them until the profile changes.
     HoldsBefore,
     /// Executes requests, but holds the responses until the profile changes.
@@ -205,6 +208,10 @@ impl FakeHome {
             }
             ("POST", ["transfers"]) => {
                 let message: wire::TransferMessage = serde_json::from_slice(&call.body).unwrap();
+                if matches!(profile, HomeFaults::CreditsExceeded) {
+                    let limit = QuotaLimit { quota: Quota::ProvinceCredits, limit: 1 };
+                    return PeerResult::refused(mpss_domain::Refusal::QuotaExceeded(limit));
+                }
                 if let HomeFaults::Refuses(number) = profile {
                     return PeerResult::Refused { number, detail: None };
                 }

@@ -61,6 +61,8 @@ enum Kind {
     Confirm,
     /// Store-and-forward messages.
     Forward,
+    /// Transfers and prizes, which may wait for the other province's quota.
+    Credit,
     /// Webhooks to one bank.
     BankWebhook(Option<BankName>),
     /// Webhooks to the UPP.
@@ -234,7 +236,9 @@ impl WorkerState {
     /// Returns the maximum number of concurrent steps in a lane.
     fn running_max(&self, kind: Kind) -> usize {
         match kind {
-            Kind::Resolve | Kind::Confirm | Kind::Forward => self.context.settings.dispatch.in_flight_max,
+            Kind::Resolve | Kind::Confirm | Kind::Forward | Kind::Credit => {
+                self.context.settings.dispatch.in_flight_max
+            }
             Kind::BankWebhook(_) | Kind::UppWebhook => RUNNING_WEBHOOKS_MAX,
             // A step that records its result has left the window.
             Kind::AwaitedCall(rail) | Kind::Call(rail) | Kind::CallLater(rail) => 2 * self.calls.window_size(rail),

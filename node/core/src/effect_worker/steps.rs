@@ -37,6 +37,9 @@ use super::{Kind, Lane, LaneKey, WorkerMessage};
 use crate::actors::leadership::{LeadershipTerm, RecordError};
 use crate::context::Context;
 
+/// Pause of the credits to a province whose quota for this one is used up.
+const QUOTA_PAUSE: std::time::Duration = std::time::Duration::from_secs(20);
+
 /// The reason why an effect is retried.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum RetryReason {
@@ -78,8 +81,7 @@ pub(super) fn lane_of(state: &State, row: &EffectRow) -> Option<LaneKey> {
         Effect::ReversePayment { home, .. }
         | Effect::RefundPayment { home, .. }
         | Effect::CapturePayment { home, .. }
-        | Effect::ReportDispute { home, .. }
-        | Effect::CreditAward { home, .. } => Some((home, Kind::Forward)),
+        | Effect::ReportDispute { home, .. } => Some((home, Kind::Forward)),
         Effect::ReportChargeback { serving, .. } => Some((serving, Kind::Forward)),
         Effect::NotifyBank { bank_name, .. } | Effect::RequestBinding { bank_name, .. } => {
             Some((here, Kind::BankWebhook(bank_name)))
@@ -93,7 +95,9 @@ pub(super) fn lane_of(state: &State, row: &EffectRow) -> Option<LaneKey> {
             Some((here, Kind::AwaitedCall(rail)))
         }
         Effect::Call { rail, .. } => Some((here, Kind::Call(rail))),
-        Effect::CreditTransfer { payee_home, .. } => Some((payee_home, Kind::Forward)),
+        Effect::CreditTransfer { payee_home: home, .. } | Effect::CreditAward { home, .. } => {
+            Some((home, Kind::Credit))
+        }
         Effect::Sms { .. } | Effect::DeliveryWebhook { .. } | Effect::CancelWebhook { .. } => None,
     }
 }
@@ -130,6 +134,7 @@ pub(super) async fn step(
         Err(RetryReason::Bank(error @ NoResponse::Throttled(..))) => {
             WorkerMessage::Throttled(lane, row.id, error.requested_pause(context.env.clock.real_ms()))
         }
+        Err(RetryReason::Undecided(Refusal::QuotaExceeded(_))) => WorkerMessage::Throttled(lane, row.id, QUOTA_PAUSE),
         _ if is_lost => WorkerMessage::Postponed(lane, row.id),
         _ => WorkerMessage::Stepped(lane, row.id),
     };

@@ -207,6 +207,19 @@ async fn refused_transfer_is_returned() {
     assert_eq!(node.until("returned", returned).await, Refusal::PayeeNotFound);
 }
 
+#[tokio::test(start_paused = true)]
+async fn transfer_waits_for_the_quota_of_the_payees_province_while_reversals_continue() {
+    let node = TestNode::start().await;
+    let transfer = credit(&node).await;
+    node.peers.behave(HomeFaults::CreditsExceeded);
+    let _actors = node.actors().await;
+    node.peers.until("the transfer was sent", |books| !books.calls.is_empty()).await;
+    reverse(&node).await.ended(&node).await;
+    node.peers.behave(HomeFaults::Responds);
+    let Work::Credit(id) = transfer else { unreachable!() };
+    node.until("credited", |state| (state.transfer(id)?.status == TransferStatus::Completed).then_some(())).await;
+}
+
 /// A duplicate still in flight would be accepted after the home province's upgrade, so the refusal is not final.
 #[tokio::test(start_paused = true)]
 async fn award_is_retried_until_the_home_province_is_upgraded() {
