@@ -2,8 +2,6 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::base::policy_section::policy_section;
-
 /// The time for which a use counts.
 #[derive(Clone, Copy)]
 pub(crate) enum QuotaPeriod {
@@ -21,9 +19,20 @@ macro_rules! quotas {
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
         pub enum Quota { $(#[doc = $en] $name,)* }
 
-        policy_section! {
-            /// The limit of each [`Quota`].
-            pub struct QuotaPolicy { $(#[doc = $en] $key: u32 = $default => 1..=2_000_000_000,)* }
+        /// The limit of each [`Quota`].
+        #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+        pub struct QuotaPolicy { $($key: u32,)* }
+
+        impl Default for QuotaPolicy {
+            fn default() -> Self {
+                Self { $($key: $default,)* }
+            }
+        }
+
+        impl QuotaPolicy {
+            pub(crate) fn limits_mut(&mut self) -> impl Iterator<Item = (Quota, &mut u32)> {
+                [$((Quota::$name, &mut self.$key),)*].into_iter()
+            }
         }
 
         impl Quota {
@@ -48,7 +57,7 @@ macro_rules! quotas {
                 match self { $(Self::$name => $zh,)* }
             }
 
-            const fn subject_en(self) -> &'static str {
+            pub(crate) const fn subject_en(self) -> &'static str {
                 match self { $(Self::$name => $en,)* }
             }
         }
@@ -57,17 +66,19 @@ macro_rules! quotas {
 
 quotas! {
     SpRequests sp_requests_daily = 100_000 Day "商户每日未成交的请求数"
-        "The signed requests of an SP in a day, apart from refunds and awards. Each delivered order makes up for ten.";
+        "The signed requests of an SP in a day. Each delivered order makes up for ten. At the limit, it can still serve its orders.";
     SpUploads sp_upload_mib_daily = 64 Day "商户每日上传量（MiB）"
         "The MiB that an SP uploads in a day, as files and attachments. Each upload is rounded up, and a failed one counts.";
-    SpFiles sp_files_monthly = 200 Month "商户每月对账文件数"
-        "The reconciliation files that an SP imports in a month.";
+    SpFiles sp_files = 400 Held "商户保存的对账文件数"
+        "The retained versions of the reconciliation files of an SP. Staff can import more.";
     SpNewProductVersions sp_product_versions_monthly = 20_000 Month "商户每月新增和修改商品的次数"
         "The products that an SP adds or changes in a month.";
     SpProductVersions sp_product_versions = 100_000 Held "商户的商品版本总数"
         "The versions of all products of an SP. Deleted ones count, because orders refer to them.";
-    SpCards sp_cards = 1_000_000 Held "商户的卡密总数"
-        "The PIN cards of an SP, including sold and expired ones until they are pruned.";
+    ProductVersions product_versions = 500 Held "单个商品的版本数"
+        "The versions of one product.";
+    SpCards sp_cards = 1_000_000 Held "商户未售出的卡密数"
+        "The unsold PIN cards of an SP, including expired ones until they are pruned.";
     SpCardBatches sp_card_batches_daily = 2_000 Day "商户每日导入卡密的批数"
         "The batches of PIN cards that an SP loads in a day.";
     SpDraws sp_draws_daily = 2_000 Day "商户每日开设的彩票期数"
@@ -102,6 +113,8 @@ quotas! {
         "The SMS about changed settings that a subscriber gets in a day. Further changes succeed without one.";
     AllSubscriberUploads all_subscribers_upload_mib_daily = 4_096 Day "全省用户每日上传附件的总量（MiB）"
         "The MiB that all subscribers attach in a day.";
+    AllCalls all_call_work_orders_daily = 20_000 Day "全省每日来电生成的工单数"
+        "The work orders that voice calls open in a day.";
     AllOpenWorkOrders all_open_work_orders = 100_000 Held "全省未办结的工单数"
         "The open work orders of the province. Staff can open more.";
     AllWorkOrders all_work_orders = 1_000_000 Held "全省保存的工单数"
@@ -120,8 +133,8 @@ quotas! {
         "The yuan that the staff of another province or of the platform ask to refund here in a day.";
     ProvinceCredits province_credits_daily = 200_000 Day "外省每日转入的笔数"
         "The transfers and prizes from another province in a day. Further ones wait there.";
-    BankBindings bank_bindings_daily = 100_000 Day "银行每日发起的绑卡数"
-        "The card bindings that a bank starts in a day.";
+    BankBindings bank_bindings_daily = 100_000 Day "银行每日绑卡和换卡的次数"
+        "The card bindings that a bank starts or changes in a day.";
     BankTopUps bank_top_up_yuan_daily = 10_000_000 Day "银行每日划账充值的总额（元）"
         "The yuan that a bank pushes to wallets in a day.";
 }

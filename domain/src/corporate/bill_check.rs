@@ -100,7 +100,9 @@ pub(crate) fn prune_bills(state: &mut State, rows_max: usize) {
     }
     let old = rows.files.iter().take_while(|(_, file)| file.summary.uploaded_in <= last);
     for number in old.filter(|(_, file)| is_settled(file)).map(|(number, _)| *number).collect::<Vec<_>>() {
-        rows.files.remove(&number);
+        if let Some(file) = rows.files.remove(&number) {
+            state.accounting.runs.archived_files.insert(file.summary.sha256, ());
+        }
     }
 }
 

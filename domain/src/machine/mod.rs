@@ -22,7 +22,6 @@ use crate::accounting::days::cut;
 use crate::accounting::events;
 use crate::accounting::notes::CommandNotes;
 use crate::audit::signatures;
-use crate::base::ids::SpId;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
 use crate::base::version::StateVersion;
@@ -136,11 +135,19 @@ fn reply_to(state: &mut State, command: &CommandEnvelope) -> Reply {
             return Reply { outcome, index: state.index, replayed: false };
         }
     };
-    let outcome = match command.origin.sp() {
-        Some(sp) => execute_for_sp(state, sp, command),
-        None => execute(state, command),
+    let sp = command.origin.sp().map(Owner::Sp);
+    let outcome = match sp.map_or(Ok(()), |sp| Quota::SpRequests.check(state, sp, 1)) {
+        Ok(()) => execute(state, command),
+        Err(refusal) => match execute_beyond_quota(state, command, refusal) {
+            Ok(outcome) => outcome,
+            Err(outcome) => return Reply { outcome, index: state.index, replayed: false },
+        },
     };
     if !matches!(outcome, Outcome::Refused(refusal) if refusal.is_transient()) {
+        // Orders bound the number of refunds and awards.
+        if let Some(sp) = sp.filter(|_| !matches!(outcome, Outcome::Refund(..) | Outcome::Award(_))) {
+            Quota::SpRequests.count(state, sp, 1);
+        }
         // Replies stored under an order are pruned with it, so the order must exist.
         let kept = order.filter(|id| state.order(*id).is_some());
         state.store_reply(&slot, request, kept, outcome.clone());
@@ -148,19 +155,31 @@ fn reply_to(state: &mut State, command: &CommandEnvelope) -> Reply {
     Reply { outcome, index: state.index, replayed: false }
 }
 
-/// Executes a request of an SP's server, which stores a reply and maybe an order even if it sells nothing.
-fn execute_for_sp(state: &mut State, sp: SpId, command: &CommandEnvelope) -> Outcome {
-    if let Err(refusal) = Quota::SpRequests.take(state, Owner::Sp(sp), 1) {
-        return Outcome::Refused(refusal);
+/// Lets an SP that has used up its requests still serve its buyers.
+///
+/// # Errors
+/// The outcome of a request that has changed nothing, and whose reply is not stored.
+#[cold]
+fn execute_beyond_quota(state: &mut State, command: &CommandEnvelope, refusal: Refusal) -> Result<Outcome, Outcome> {
+    use Command::{ChargeReservation, RecordDeliveries, RefundOrder, RequestAward, ReverseOrRefundOrder, ReverseOrder};
+    if !matches!(
+        command.command,
+        ChargeReservation(_)
+            | RecordDeliveries(_)
+            | RefundOrder(_)
+            | RequestAward(_)
+            | ReverseOrRefundOrder(_)
+            | ReverseOrder(_)
+    ) {
+        return Err(Outcome::Refused(refusal));
     }
-    let outcome = execute(state, command);
-    // Orders bound the number of refunds and awards.
-    if matches!(outcome, Outcome::Refund(..) | Outcome::Award(_))
-        || matches!(outcome, Outcome::Refused(refusal) if refusal.is_transient())
-    {
-        Quota::SpRequests.release(state, Owner::Sp(sp), 1);
+    let records = state.entry.journal.len();
+    match execute(state, command) {
+        outcome if state.entry.journal.len() > records || matches!(outcome, Outcome::Award(_)) => Ok(outcome),
+        // Its own refusal would count as final, but a duplicate of the request could still succeed.
+        Outcome::Refused(_) => Err(Outcome::Refused(refusal)),
+        repeated => Err(repeated),
     }
-    outcome
 }
 
 fn execute(state: &mut State, CommandEnvelope { origin, command, .. }: &CommandEnvelope) -> Outcome {

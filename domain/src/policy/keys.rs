@@ -275,6 +275,15 @@ impl Field for [[BillLimits; 3]; 3] {
     }
 }
 
+impl Field for QuotaPolicy {
+    fn add_slots<'a>(&'a mut self, declared: Declaration, slots: &mut Slots<'a>) {
+        for (quota, limit) in self.limits_mut() {
+            let name = quota.key().trim_start_matches("quotas.");
+            limit.add_slots(declared.field(name, quota.subject_en(), &[(1, 2_000_000_000)]), slots);
+        }
+    }
+}
+
 impl Scalar for (BankName, CustodyAccount) {
     type Bound = u8;
 

@@ -137,6 +137,7 @@ pub(crate) fn upload_product(state: &mut State, product: Option<ProductId>, term
     if let Some(id) = product {
         let known = state.listed_product(id).filter(|product| product.terms().sp == terms.sp);
         let known = known.ok_or(Refusal::ProductNotFound)?;
+        Quota::ProductVersions.check_beside(state, known.versions.len())?;
         let passed = matches!(known.status, ProductStatus::Approved | ProductStatus::Published);
         // A deadline that the SP cannot meet returns the money for orders that it delivers.
         let is_shorter = terms.delivery_deadline_ms < known.terms().delivery_deadline_ms;

@@ -18,6 +18,8 @@ use crate::base::time::{BusinessDay, LogTime};
 pub(crate) enum Owner {
     AllSubscribers,
     Subscriber(Msisdn),
+    /// Banks and staff that change a subscriber's accounts. They must not use up the subscriber's own quota.
+    OthersFor(Msisdn),
     Sp(SpId),
     Till(TerminalId),
     Company(CorporateId),
@@ -29,7 +31,7 @@ pub(crate) enum Owner {
 impl Owner {
     /// Returns `true` if the owner's limit affects many people, so that staff must learn of it.
     const fn is_watched(self) -> bool {
-        !matches!(self, Self::Subscriber(_) | Self::Member(..) | Self::Till(_))
+        !matches!(self, Self::Subscriber(_) | Self::OthersFor(_) | Self::Member(..) | Self::Till(_))
     }
 }
 
@@ -37,7 +39,7 @@ impl fmt::Display for Owner {
     /// Omits phone numbers, because alarms leave the system.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::AllSubscribers | Self::Subscriber(_) => f.write_str("subscribers"),
+            Self::AllSubscribers | Self::OthersFor(_) | Self::Subscriber(_) => f.write_str("subscribers"),
             Self::Sp(sp) => write!(f, "sp:{sp}"),
             Self::Till(till) => write!(f, "till:{till}"),
             Self::Company(company) | Self::Member(company, _) => write!(f, "company:{company}"),

@@ -10,6 +10,7 @@
 use crate::accounts::movement;
 use crate::base::ids::BindingId;
 use crate::base::refusal::Refusal;
+use crate::quotas::{Owner, Quota};
 use crate::rails::binding;
 use crate::rails::funding::{BindingStatus, Card, FundingSource};
 use crate::sms;
@@ -33,7 +34,8 @@ pub struct ChangeCard {
 /// Replaces a binding's card. Does nothing if the card is unchanged.
 ///
 /// # Errors
-/// In this order: [`Refusal::BindingNotFound`], also for another bank's binding; [`Refusal::BindingNotActive`].
+/// In this order: [`Refusal::BindingNotFound`], also for another bank's binding; [`Refusal::BindingNotActive`];
+/// [`Refusal::QuotaExceeded`].
 pub(crate) fn change_card(
     state: &mut State,
     &ChangeCard { binding: id, ref card, code }: &ChangeCard,
@@ -46,9 +48,10 @@ pub(crate) fn change_card(
     if binding.card == *card {
         return Ok(Outcome::Binding(id));
     }
+    let same_last_four = binding.card.last_four == card.last_four;
+    Quota::BankBindings.take(state, Owner::Bank(card.bank_name), 1)?;
 
     // All checks have passed; nothing below may fail.
-    let same_last_four = binding.card.last_four == card.last_four;
     let row = state.rails.bindings.get_mut(&id).expect("just found");
     row.card = card.clone();
     if status == BindingStatus::Waiting && !same_last_four {

@@ -4,9 +4,9 @@ use crate::accounts::{AccountKind, Subscriber};
 use crate::base::ids::{AccountId, Msisdn};
 use crate::base::table::Slot;
 use crate::quotas::{Owner, Quota};
+use crate::sms::backlog;
 use crate::sms::templates::SmsContent;
 use crate::sms::upp_wallet::UppWalletSms;
-use crate::sms::{SmsTopic, backlog};
 use crate::state::State;
 use crate::state::effect::Effect;
 
@@ -52,10 +52,18 @@ pub(crate) fn notify_owner(state: &mut State, account: AccountId, sms: SmsConten
 /// Like [`notify`], but takes the slot of the subscriber's row.
 pub(crate) fn notify_at(state: &mut State, subscriber: Slot, sms: SmsContent) {
     let &Subscriber { msisdn, language, .. } = state.accounts.subscribers.at(subscriber);
-    // A change costs its sender nothing, and a freeze must not be refused. Openings have a quota of their own.
-    let is_change = sms.topic() == SmsTopic::Account && !matches!(sms, SmsContent::AccountOpened { .. });
-    if is_change && Quota::SubscriberNotices.take(state, Owner::Subscriber(msisdn), 1).is_err() {
-        return;
+    // A change costs its sender nothing, and a freeze must not be refused.
+    if matches!(
+        sms,
+        SmsContent::AccountChanged { .. }
+            | SmsContent::AccountFrozen { .. }
+            | SmsContent::AccountUnfrozen { .. }
+            | SmsContent::DefaultAccountChanged { .. }
+    ) {
+        let owner = if state.entry.actor.is_some() { Owner::OthersFor(msisdn) } else { Owner::Subscriber(msisdn) };
+        if Quota::SubscriberNotices.take(state, owner, 1).is_err() {
+            return;
+        }
     }
     backlog::queue_or_merge(state, msisdn, language, sms, backlog::QUEUED_MAX);
 }

@@ -49,6 +49,7 @@ proptest! {
         let product = world.publish(sp, Scope::Local, Money::yuan(500));
         let home = province(44);
         let Outcome::Order(id) = world.submit(buying(msisdn(44, 0), home, home, product, 1)) else { panic!("sold") };
+        world.submit(Command::ApplyPolicy(Box::new(mpss_domain::policy::ApplyPolicy::of("quotas.order_partial_refunds=1000"))));
         world.submit(Command::RecordDeliveries(command::RecordDeliveries { responses: vec![(id, true)] }));
 
         let commands: Vec<_> = amounts

@@ -20,12 +20,14 @@ pub(super) fn check(province: ProvinceId, log: &[Batch]) -> Result<(), String> {
     for (index, batch) in (1..).zip(log) {
         let applied = state.apply(index, batch);
         for (CommandEnvelope { command, .. }, reply) in batch.commands.iter().zip(&applied.replies) {
-            use Refusal::{DuplicateRequest, NotHome, PasswordChanged, UpgradeInProgress};
+            use Refusal::{DuplicateRequest, NotHome, PasswordChanged, QuotaExceeded, UpgradeInProgress};
             if let (Command::PlaceOrder(_), Outcome::Refused(refusal), false) =
                 (command, &reply.outcome, reply.replayed)
             {
-                refused +=
-                    i64::from(!matches!(refusal, DuplicateRequest | NotHome | PasswordChanged | UpgradeInProgress));
+                refused += i64::from(!matches!(
+                    refusal,
+                    DuplicateRequest | NotHome | PasswordChanged | QuotaExceeded(_) | UpgradeInProgress
+                ));
             }
         }
         for record in applied.journal {

@@ -11,7 +11,7 @@ use crate::base::ids::RunId;
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::BusinessDay;
-use crate::quotas::{Owner, Quota};
+use crate::quotas::Quota;
 use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
@@ -86,8 +86,9 @@ pub(crate) fn import_file(
     if *day > state.open_day() {
         return Err(Refusal::DayOpen);
     }
-    if let Counterparty::Sp(sp) = counterparty {
-        Quota::SpFiles.take(state, Owner::Sp(*sp), 1)?;
+    let user = state.entry.staff.as_ref().and_then(|(actor, _)| state.principal_of(*actor, state.now));
+    if user.is_some_and(|user| user.sp.is_some()) || state.entry.actor_name().starts_with("sp:") {
+        Quota::SpFiles.check_beside(state, state.runs_of(counterparty).map(|run| run.files.len()).sum())?;
     }
     // No refusal is possible after this point.
     let id = expect_file(state, counterparty, *day);

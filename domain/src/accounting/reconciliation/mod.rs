@@ -334,6 +334,7 @@ pub(crate) struct RunRows {
     pub(crate) custody_accounts: Vec<Counterparty>,
     /// Runs that are stale, or will be when a call completes or their day is cut.
     pub(crate) watched: Table<RunId, (), 64>,
-    /// The blobs of the last files of pruned runs, except those of SPs. They are accounting records (accounting 8.3).
+    /// The blobs of the last files of pruned runs, except those of SPs, and of pruned phone bill files.
+    /// They are accounting records (accounting 8.3).
     pub(crate) archived_files: Table<[u8; 32], (), 64>,
 }

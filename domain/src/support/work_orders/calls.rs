@@ -7,6 +7,7 @@ use crate::base::ids::Msisdn;
 use crate::base::refusal::Refusal;
 use crate::base::time::DAY_MS;
 use crate::number_plan::home_check::check_served_here;
+use crate::quotas::{Owner, Quota};
 use crate::sms::work_orders::WorkOrderSms;
 use crate::staff::case::{Case, StaffCommand};
 use crate::staff::{Actor, Name, Permission};
@@ -79,6 +80,7 @@ pub(crate) fn request_call(state: &mut State, &RequestCall { msisdn }: &RequestC
     let known = state.work_orders_of(msisdn).find(is_open_call).cloned();
     if known.is_none() {
         open::check_province_quota(state)?;
+        Quota::AllCalls.take(state, Owner::AllSubscribers, 1)?;
     }
 
     // All checks have passed; nothing below may fail.

@@ -7,8 +7,8 @@ use http_body_util::BodyExt;
 use mpss_cluster::DiskSpace;
 use mpss_cluster::blobs::{BlobError, StagedBlob};
 use mpss_core::accounting::import::not_stored;
-use mpss_core::caller::{Caller, CallerIdentity};
-use mpss_core::request_error::{RequestError, accepted};
+use mpss_core::caller::{Caller, CallerIdentity, CallerRequest};
+use mpss_core::request_error::accepted;
 use mpss_domain::Command;
 use mpss_domain::command::ReserveUpload;
 use mpss_domain::support::work_orders::Customer;
@@ -56,9 +56,8 @@ impl Reservation {
     async fn extend(&mut self, api: &ApiState, bytes: u64) -> Result<(), Problem> {
         let mib = u32::try_from(bytes.div_ceil(MIB as u64)).unwrap_or(u32::MAX);
         let Some(by) = self.by.filter(|_| mib > self.mib) else { return Ok(()) };
-        let replica = &api.context.replica;
         // An encrypted blob is copied once.
-        if replica.disk_space().upload_room() / 2 < bytes {
+        if api.context.replica.disk_space().upload_room() / 2 < bytes {
             let detail = format!(
                 "uploads are paused until this node has {} times replication.disk_reserve_bytes free; payments are not affected",
                 DiskSpace::UPLOAD_RESERVES
@@ -66,7 +65,8 @@ impl Reservation {
             return Err(Problem::detailed(ErrorCode::DiskSpaceLow, detail));
         }
         let command = Command::ReserveUpload(ReserveUpload { by, mib: mib - self.mib });
-        accepted(Box::pin(replica.propose(command.into())).await.map_err(RequestError::from)?)?;
+        // Not a staff command, so that it needs no permission of its own.
+        accepted(Box::pin(api.context.propose(&CallerRequest::without_id(Caller::ANONYMOUS), command)).await?)?;
         self.mib = mib;
         Ok(())
     }
