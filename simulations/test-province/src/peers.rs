@@ -337,9 +337,10 @@ impl PeerTransport for FakeHome {
                         body: r#"{"code":"record_lost"}"#.into(),
                     });
                 }
-                HomeFaults::Responds | HomeFaults::LostPayments | HomeFaults::Refuses(_) => {
-                    self.execute(profile, province, &call)
-                }
+                HomeFaults::Responds
+                | HomeFaults::CreditsExceeded
+                | HomeFaults::LostPayments
+                | HomeFaults::Refuses(_) => self.execute(profile, province, &call),
             };
             let body = match (call.path.as_str(), result) {
                 (SMS_PATH | ORDERS_PATH | DISPUTES_PATH | CHARGEBACKS_PATH, PeerResult::Refused { number, detail }) => {

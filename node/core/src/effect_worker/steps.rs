@@ -15,6 +15,8 @@
 //!  Call             see `calls.rs`
 //! ```
 
+use std::time::Duration;
+
 use mpss_domain::accounting::notes::Note;
 use mpss_domain::command;
 use mpss_domain::orders::OrderEvent;
@@ -38,7 +40,7 @@ use crate::actors::leadership::{LeadershipTerm, RecordError};
 use crate::context::Context;
 
 /// Pause of the credits to a province whose quota for this one is used up.
-const QUOTA_PAUSE: std::time::Duration = std::time::Duration::from_secs(20);
+const QUOTA_PAUSE: Duration = Duration::from_secs(10);
 
 /// The reason why an effect is retried.
 #[derive(Debug, thiserror::Error)]
