@@ -100,6 +100,8 @@ pub struct ApiParts {
     pub waits: InFlight,
     /// Counts the checks that await the identity service.
     pub identity_checks: InFlight,
+    /// Held during a search of the catalogue, so that a flood delays only other searches.
+    pub catalogue_search: Arc<tokio::sync::Mutex<()>>,
     /// Counts requests in flight, except at the operator and metrics listeners.
     pub in_flight: InFlight,
     /// The queue in which requests of clients and partners wait under load.
@@ -157,6 +159,7 @@ impl ApiState {
             serving,
             leader: LeaderLink::new(context.nodes.clone(), options.request_timeout),
             waits: InFlight::new(WAITS_MAX),
+            catalogue_search: Arc::default(),
             identity_checks: InFlight::new(context.settings.identity.in_flight_max),
             in_flight: InFlight::new(options.requests_in_flight_max).counted_in(context.alarms.requests().clone()),
             admission: Admission::of(&context),

@@ -1,7 +1,8 @@
 //! The catalogue: the products that a subscriber may buy, and why others are hidden. It uses the same visibility rule
 //! as a purchase.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use axum::extract::State;
 use mpss_api::access::{Route, route};
@@ -64,14 +65,28 @@ impl Selection {
         let limit = query.limit("limit", PAGE.0, PAGE.1)?;
         Ok(Self { after: id("cursor")?, limit, product: id("product_id")?, search: search.trim().to_lowercase() })
     }
+}
 
-    fn matches_search(&self, product: &CatalogueProduct) -> bool {
-        if self.search.is_empty() || self.search == product.product_code {
-            return true;
-        }
-        let text = format!("{} {}", product.title, product.sp_name).to_lowercase();
-        self.search.split_whitespace().all(|word| text.contains(word))
-    }
+/// Returns the products on sale whose code is `words`, or whose title and SP have all of them. It reads every product.
+async fn search(
+    api: &ApiState,
+    view: Box<mpss_domain::State>,
+    words: String,
+) -> Result<BTreeSet<ProductId>, RequestError> {
+    let turn = Arc::clone(&api.catalogue_search).lock_owned().await;
+    let work = move || {
+        let _turn = turn;
+        let matches = |product: CatalogueProduct| {
+            let text = format!("{} {}", product.title, product.sp_name).to_lowercase();
+            words == product.product_code || words.split_whitespace().all(|word| text.contains(word))
+        };
+        let own = view
+            .products()
+            .filter(|product| product.status == ProductStatus::Published && matches(catalogue_product(&view, product)));
+        let national = view.national_products().filter(|row| matches(national_product(*row)));
+        own.map(|product| product.id).chain(national.map(|(product, _)| product.id)).collect()
+    };
+    api.context.on_thread("catalogue search", work).await
 }
 
 /// A page of the visited province's products.
@@ -142,6 +157,12 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
     // The other sections wait until the visited province has sent its last page.
     let visited_cursor = visited.products.keys().next_back().filter(|_| visited.has_more).map(ToString::to_string);
 
+    let found = if selection.search.is_empty() {
+        None
+    } else {
+        Some(Box::pin(search(&api, Box::new(view.clone()), selection.search.clone())).await?)
+    };
+    let is_wanted = |id: ProductId| is_wanted(id) && found.as_ref().is_none_or(|found| found.contains(&id));
     // Unpublished products are not disclosed.
     let published = view.products().filter(|product| product.status == ProductStatus::Published);
     let own = published.filter(|product| is_wanted(product.id)).filter_map(|product| {
@@ -150,10 +171,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
     });
     // The home province has its own copies.
     let national = view.national_products().filter(|(product, _)| !call.is_forwarded() && is_wanted(product.id));
-    let stored = own
-        .chain(national.map(|row| (national_product(row), None)))
-        .take_while(|_| visited_cursor.is_none())
-        .filter(|(product, _)| selection.matches_search(product));
+    let stored = own.chain(national.map(|row| (national_product(row), None))).take_while(|_| visited_cursor.is_none());
     let rows = visited.products.into_values().map(|product| (product, None)).chain(stored);
     let (page, next_cursor) = cursor::take_page(rows, selection.limit, |(product, _)| product.product_id.to_string());
     let (mut products, mut hidden) = (Vec::new(), Vec::new());
