@@ -114,7 +114,7 @@ quotas! {
     AllSubscriberUploads all_subscribers_upload_mib_daily = 4_096 Day "全省用户每日上传附件的总量（MiB）"
         "The MiB that all subscribers attach in a day.";
     AllCalls all_call_work_orders_daily = 20_000 Day "全省每日来电生成的工单数"
-        "The work orders that voice calls open in a day.";
+        "The work orders that voice calls open in a day while no agent is free.";
     AllOpenWorkOrders all_open_work_orders = 100_000 Held "全省未办结的工单数"
         "The open work orders of the province. Staff can open more.";
     AllWorkOrders all_work_orders = 1_000_000 Held "全省保存的工单数"
@@ -127,6 +127,10 @@ quotas! {
         "The tokens of a user.";
     UserPendingApprovals user_pending_approvals = 200 Held "本人的待复核事项数"
         "The approval requests of a user from the last 24 hours that are pending.";
+    UserStops user_stops_daily = 100 Day "本人每日暂停、吊销和删除的次数"
+        "The merchants, companies, users, credentials, tills and products that one employee suspends, revokes or removes in a day.";
+    AgentPayouts agent_payout_yuan_daily = 200_000 Day "代理点每日现金退款的总额（元）"
+        "The yuan that an agent pays out in cash in a day.";
     OutsideApprovals outside_approvals_daily = 2_000 Day "每日提交复核的事项数"
         "The approval requests in a day by the users of an SP, a company or another province.";
     ProvinceRefunds province_refund_yuan_daily = 50_000 Day "外省客服每日发起退款的总额（元）"

@@ -135,6 +135,7 @@ fn reply_to(state: &mut State, command: &CommandEnvelope) -> Reply {
             return Reply { outcome, index: state.index, replayed: false };
         }
     };
+    let records = state.entry.journal.len();
     let sp = command.origin.sp().map(Owner::Sp);
     let outcome = match sp.map_or(Ok(()), |sp| Quota::SpRequests.check(state, sp, 1)) {
         Ok(()) => execute(state, command),
@@ -144,8 +145,10 @@ fn reply_to(state: &mut State, command: &CommandEnvelope) -> Reply {
         },
     };
     if !matches!(outcome, Outcome::Refused(refusal) if refusal.is_transient()) {
-        // Orders bound the number of refunds and awards.
-        if let Some(sp) = sp.filter(|_| !matches!(outcome, Outcome::Refund(..) | Outcome::Award(_))) {
+        // Orders bound the number of new refunds and awards.
+        let has_paid =
+            state.entry.journal.len() > records && matches!(outcome, Outcome::Refund(..) | Outcome::Award(_));
+        if let Some(sp) = sp.filter(|_| !has_paid) {
             Quota::SpRequests.count(state, sp, 1);
         }
         // Replies stored under an order are pruned with it, so the order must exist.
@@ -175,7 +178,8 @@ fn execute_beyond_quota(state: &mut State, command: &CommandEnvelope, refusal: R
     }
     let records = state.entry.journal.len();
     match execute(state, command) {
-        outcome if state.entry.journal.len() > records || matches!(outcome, Outcome::Award(_)) => Ok(outcome),
+        outcome if state.entry.journal.len() > records => Ok(outcome),
+        Outcome::Refused(own) if own.is_transient() => Err(Outcome::Refused(own)),
         // Its own refusal would count as final, but a duplicate of the request could still succeed.
         Outcome::Refused(_) => Err(Outcome::Refused(refusal)),
         repeated => Err(repeated),

@@ -8,7 +8,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use crate::base::bank_name::BankName;
-use crate::base::ids::{CorporateId, Msisdn, ProvinceId, SpId, TerminalId};
+use crate::base::ids::{CorporateId, Msisdn, ProvinceId, SpId, StaffName, TerminalId};
 pub use crate::base::quota::{Quota, QuotaLimit, QuotaPolicy};
 use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
@@ -24,6 +24,8 @@ pub(crate) enum Owner {
     Till(TerminalId),
     Company(CorporateId),
     Member(CorporateId, Msisdn),
+    /// An employee or a cash agent.
+    Named(StaffName),
     Province(ProvinceId),
     Bank(Option<BankName>),
 }
@@ -44,6 +46,7 @@ impl fmt::Display for Owner {
             Self::Till(till) => write!(f, "till:{till}"),
             Self::Company(company) | Self::Member(company, _) => write!(f, "company:{company}"),
             Self::Province(province) => write!(f, "province:{province}"),
+            Self::Named(name) => write!(f, "user:{name}"),
             Self::Bank(None) => f.write_str("bank"),
             Self::Bank(Some(bank)) => write!(f, "bank:{bank}"),
         }

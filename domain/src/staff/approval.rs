@@ -25,6 +25,19 @@ use crate::state::effect::Effect;
 use crate::state::journal::JournalRecord;
 use crate::state::outcome::Outcome;
 
+/// The permissions that stop the business of others. They need no checker, because stopping an attack must not wait.
+const STOPS: [Permission; 9] = [
+    Permission::ProductWithdraw,
+    Permission::ProductDelete,
+    Permission::SpSuspend,
+    Permission::SpKeyRevoke,
+    Permission::UserSuspend,
+    Permission::TokenRevoke,
+    Permission::ChannelRevoke,
+    Permission::CorporateSuspend,
+    Permission::TerminalBlock,
+];
+
 /// The consequences of an approval, computed on a copy of the state.
 #[derive(Debug)]
 pub struct Preview {
@@ -58,7 +71,7 @@ pub(crate) fn execute(state: &mut State, actor: Actor, reason: &str, command: &C
         }
         (state.entry.actor, state.entry.staff) = (Some(maker), Some((actor, reason.to_owned())));
         state.entry.corporate = corporate;
-        within_province_refunds(state, &case, |state| match command {
+        within_quota(state, maker, &case, |state| match command {
             Command::TopUpCash(cash) => {
                 tokens::within_cash_limit(state, (maker, cash.amount), |state| command.decide(state))
             }
@@ -72,17 +85,22 @@ pub(crate) fn execute(state: &mut State, actor: Actor, reason: &str, command: &C
     record::record(state, record, result)
 }
 
-/// Counts what a delegate's command returns to buyers. Another province can invent makers and checkers, so only a limit
-/// for that province bounds what it takes from merchants.
-fn within_province_refunds(
+/// Runs a command within the quota that bounds the harm of one party, if it has one.
+fn within_quota(
     state: &mut State,
+    maker: Name,
     case: &Case,
     run: impl FnOnce(&mut State) -> Result<Outcome, Refusal>,
 ) -> Result<Outcome, Refusal> {
     let yuan = usage::whole_yuan(case.granted.map_or(case.returned, |granted| granted.amount.max(case.returned)));
-    let Some(province) = state.entry.delegating_province().filter(|_| yuan > 0) else { return run(state) };
-    Quota::ProvinceRefunds.check(state, Owner::Province(province), yuan)?;
-    run(state).inspect(|_| Quota::ProvinceRefunds.count(state, Owner::Province(province), yuan))
+    let (quota, owner, amount) = match outside_employer(state) {
+        // Another province can invent makers and checkers.
+        Some(province @ Owner::Province(_)) if yuan > 0 => (Quota::ProvinceRefunds, province, yuan),
+        None if STOPS.contains(&case.permission) => (Quota::UserStops, Owner::Named(maker), 1),
+        _ => return run(state),
+    };
+    quota.check(state, owner, amount)?;
+    run(state).inspect(|_| quota.count(state, owner, amount))
 }
 
 /// Returns the SP, company or other province whose user has sent the current command.

@@ -14,6 +14,7 @@ use crate::compliance::blocklist;
 use crate::controls::step::{MovementRequest, Party};
 use crate::controls::{MovementKind, Permit};
 use crate::ledger::LedgerAccount;
+use crate::quotas::{Owner, Quota, usage};
 use crate::rails::call::{CallStep, Subject};
 use crate::rails::calls;
 use crate::restore::debt;
@@ -35,6 +36,12 @@ pub(crate) enum Destination {
     Bank(Box<PayoutAccount>),
 }
 
+impl Destination {
+    fn agent(&self) -> Option<Owner> {
+        if let Self::Agent(name) = self { name.parse().ok().map(Owner::Named) } else { None }
+    }
+}
+
 /// A payout that has passed all checks.
 pub(crate) struct Payout {
     permit: Permit,
@@ -49,7 +56,7 @@ pub(crate) struct Payout {
 /// Checks a payout of `amount` fen, which is positive.
 ///
 /// # Errors
-/// The controls of its kind; then [`Refusal::BalanceNotCash`] at an agent, or [`Refusal::ClosingRefundTooLarge`] or
+/// The controls of its kind; then [`Refusal::BalanceNotCash`] or [`Refusal::QuotaExceeded`] at an agent, or [`Refusal::ClosingRefundTooLarge`] or
 /// [`Refusal::WithdrawalLimitExceeded`] for an external account.
 pub(crate) fn check(
     state: &State,
@@ -72,6 +79,9 @@ pub(crate) fn check(
         Destination::Agent(_) if amount > state.payable_in_cash(wallet) => return Err(Refusal::BalanceNotCash),
         Destination::Wallet(_) | Destination::Agent(_) => Money::ZERO,
     };
+    if let Some(agent) = destination.agent() {
+        Quota::AgentPayouts.check(state, agent, usage::whole_yuan(amount))?;
+    }
     Ok(Payout { permit, wallet: wallet.id, msisdn: wallet.msisdn, destination, amount, proof, counted })
 }
 
@@ -99,6 +109,9 @@ impl Payout {
     /// Debits the wallet, and credits the destination or queues the call that does.
     pub(crate) fn execute(&self, state: &mut State) {
         let &Self { wallet, msisdn, amount, .. } = self;
+        if let Some(agent) = self.destination.agent() {
+            Quota::AgentPayouts.count(state, agent, usage::whole_yuan(amount));
+        }
         match self.destination {
             Destination::External(destination) => self.start_credit(state, destination),
             Destination::Bank(ref account) => self.start_settlement(state, account),

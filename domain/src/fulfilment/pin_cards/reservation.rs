@@ -144,7 +144,7 @@ fn move_card(state: &mut State, serial: CardSerial, to: CardState) {
     }
     state.entry.digest.feed(&(serial, to));
     let sp = Owner::Sp(state.product(key.0).expect("products are never removed").terms().sp);
-    match [from, to].map(|card| matches!(card, CardState::InStock | CardState::Expired)) {
+    match [from, to].map(|card| matches!(card, CardState::InStock | CardState::Reserved(_) | CardState::Expired)) {
         [true, false] => Quota::SpCards.release(state, sp, 1),
         [false, true] => Quota::SpCards.count(state, sp, 1),
         _ => {}
@@ -204,5 +204,9 @@ fn remove_card(state: &mut State, serial: CardSerial) {
     let sp = state.products.by_id.get(&card.product).expect("products are never removed").terms().sp;
     vault.numbers.remove(&(sp, card.number));
     vault.stocks.get_mut(&card.product).expect("a product with cards has a stock").pruned += 1;
-    Quota::SpCards.release(state, Owner::Sp(sp), (card.state == CardState::Expired).into());
+    Quota::SpCards.release(
+        state,
+        Owner::Sp(sp),
+        matches!(card.state, CardState::Reserved(_) | CardState::Expired).into(),
+    );
 }

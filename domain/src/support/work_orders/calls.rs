@@ -80,7 +80,11 @@ pub(crate) fn request_call(state: &mut State, &RequestCall { msisdn }: &RequestC
     let known = state.work_orders_of(msisdn).find(is_open_call).cloned();
     if known.is_none() {
         open::check_province_quota(state)?;
-        Quota::AllCalls.take(state, Owner::AllSubscribers, 1)?;
+        // A calling number can be forged, so the quota must not keep callers from a free agent.
+        if !state.support.work_orders.agents.iter().any(|(_, line)| (line.busy_until..line.until).contains(&state.now))
+        {
+            Quota::AllCalls.take(state, Owner::AllSubscribers, 1)?;
+        }
     }
 
     // All checks have passed; nothing below may fail.

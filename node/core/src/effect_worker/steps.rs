@@ -146,7 +146,7 @@ pub(super) async fn step(
             tracing::error!(effect = ?row.effect, %reason, "an effect is postponed; see docs/how-to/storage.md");
             "record_lost"
         }
-        Err(RetryReason::Undecided(refusal)) => {
+        Err(RetryReason::Undecided(refusal)) if !matches!(refusal, Refusal::QuotaExceeded(_)) => {
             tracing::error!(
                 effect = row.id.0,
                 code = refusal.code(),
