@@ -180,7 +180,6 @@ impl SmsCommands {
                 return self.repeat_payment(reply, number, request.caller, sms).await;
             }
             if let Some(refusal) = self.execute_and_reply(sms, number).await?
-                && !duplicate
                 && sms.received_in != self.context.province
             {
                 reply.outcome = Outcome::Refused(refusal);
@@ -249,7 +248,7 @@ impl SmsCommands {
         command::RecordInboundSms { from, digest, kind }
     }
 
-    /// Executes a recorded SMS and sends the reply, unless the operation sends its own SMS. Returns its refusal.
+    /// Executes a recorded SMS and sends the reply, unless the operation sends its own SMS. Returns a new refusal.
     async fn execute_and_reply(&self, sms: Inbound<'_>, number: u64) -> Result<Option<Refusal>, RequestError> {
         let (language, operation) = match parse(sms.content) {
             (language, Some(Ok(operation))) => (language, operation),
@@ -261,7 +260,10 @@ impl SmsCommands {
             let status = self.context.replica.read(|state| state.payment(id).map(|payment| payment.status));
             status == Some(PaymentStatus::Reserved)
         };
-        let response = match self.execute(sms, number, language, operation).await {
+        let result = self.execute(sms, number, language, operation).await;
+        let refusal =
+            if let Err(RequestError::Refused { refusal, replayed: false, .. }) = result { Some(refusal) } else { None };
+        let response = match result {
             // A completed payment sends its own SMS; a refusal or a hold gets a reply.
             Ok(OperationResult::Applied(reply)) => match reply.outcome {
                 Outcome::ConfirmationReply(confirmation) if !confirmation.agreed => SmsReply::Confirmed(Keyword::No),
@@ -276,7 +278,6 @@ impl SmsCommands {
             Err(RequestError::Malformed { .. }) => SmsReply::Usage(keyword),
             Err(error) => return Err(error),
         };
-        let refusal = if let SmsReply::Refused(_, refusal) = response { Some(refusal) } else { None };
         self.reply(sms, number, Step::Reply, response).await.map(|()| refusal)
     }
 
