@@ -36,6 +36,8 @@ pub type MetricsText = Arc<dyn Fn() -> String + Send + Sync>;
 
 /// The maximum number of long-polling requests. Further ones return immediately.
 const WAITS_MAX: usize = 4_096;
+/// Maximum number of searches of the catalogue that run or wait.
+const CATALOGUE_SEARCHES_MAX: usize = 16;
 
 /// Limits of the public API.
 #[derive(Clone)]
@@ -100,6 +102,8 @@ pub struct ApiParts {
     pub waits: InFlight,
     /// Counts the checks that await the identity service.
     pub identity_checks: InFlight,
+    /// Counts the searches of the catalogue that run or wait.
+    pub catalogue_searches: InFlight,
     /// Held during a search of the catalogue, so that a flood delays only other searches.
     pub catalogue_search: Arc<tokio::sync::Mutex<()>>,
     /// Counts requests in flight, except at the operator and metrics listeners.
@@ -159,6 +163,7 @@ impl ApiState {
             serving,
             leader: LeaderLink::new(context.nodes.clone(), options.request_timeout),
             waits: InFlight::new(WAITS_MAX),
+            catalogue_searches: InFlight::new(CATALOGUE_SEARCHES_MAX),
             catalogue_search: Arc::default(),
             identity_checks: InFlight::new(context.settings.identity.in_flight_max),
             in_flight: InFlight::new(options.requests_in_flight_max).counted_in(context.alarms.requests().clone()),

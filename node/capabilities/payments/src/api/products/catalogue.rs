@@ -68,11 +68,8 @@ impl Selection {
 }
 
 /// Returns the products on sale whose code is `words`, or whose title and SP have all of them. It reads every product.
-async fn search(
-    api: &ApiState,
-    view: Box<mpss_domain::State>,
-    words: String,
-) -> Result<BTreeSet<ProductId>, RequestError> {
+async fn search(api: &ApiState, view: Box<mpss_domain::State>, words: String) -> Result<BTreeSet<ProductId>, Problem> {
+    let _slot = api.catalogue_searches.try_acquire().ok_or(ErrorCode::Busy)?;
     let turn = Arc::clone(&api.catalogue_search).lock_owned().await;
     let work = move || {
         let _turn = turn;
@@ -86,7 +83,7 @@ async fn search(
         let national = view.national_products().filter(|row| matches(national_product(*row)));
         own.map(|product| product.id).chain(national.map(|(product, _)| product.id)).collect()
     };
-    api.context.on_thread("catalogue search", work).await
+    Ok(api.context.on_thread("catalogue search", work).await?)
 }
 
 /// A page of the visited province's products.
