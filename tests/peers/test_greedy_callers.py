@@ -68,6 +68,7 @@ class Merchant:
             lines = "".join(f"r{file}-{line},{'茶' * 40},pay_per_use,local,1.00\n" for line in range(9_000))
             response = self.site.nodes.request_ok(f"POST /v1/product-files?sp_id={self.sp}", self.token, f"reference,title,application,scope,price\n{lines}".encode(), CSV)
             results.update(json.loads(line).get("refused") for line in response.splitlines()[:-1])
+        assert "quotas.sp_product_versions_monthly" in response
         expect("the products", results, {None: 20_000, "quota_exceeded": 16_000})
 
 

@@ -67,7 +67,7 @@ macro_rules! quotas {
 quotas! {
     SpRequests sp_requests_daily = 100_000 Day "商户每日未成交的请求数"
         "The signed requests of an SP in a day. Each delivered order makes up for ten. At the limit, it can still serve its orders.";
-    SpUploads sp_upload_mib_daily = 64 Day "商户每日上传量（MiB）"
+    SpUploads sp_upload_mib_daily = 64 Day "商户每日上传量"
         "The MiB that an SP uploads in a day, as files and attachments. Each upload is rounded up, and a failed one counts.";
     SpFiles sp_files = 400 Held "商户保存的对账文件数"
         "The retained versions of the reconciliation files of an SP. Staff can import more.";
@@ -95,7 +95,7 @@ quotas! {
         "The reversals of unknown sales by a till in a day.";
     OrderRefunds order_partial_refunds = 50 Held "单笔订单的部分退款次数"
         "The partial refunds of one order without a checker. The whole remainder can still be refunded.";
-    SubscriberUploads subscriber_upload_mib_monthly = 50 Month "每月上传附件的总量（MiB）"
+    SubscriberUploads subscriber_upload_mib_monthly = 50 Month "每月上传附件的总量"
         "The MiB that a subscriber attaches in a month. Each file is rounded up.";
     SubscriberOpenWorkOrders subscriber_open_work_orders = 5 Held "未办结的工单数"
         "The open work orders of a subscriber.";
@@ -111,7 +111,7 @@ quotas! {
         "The transfers of a subscriber in a day.";
     SubscriberNotices subscriber_notices_daily = 200 Day "每日账户变更通知短信数"
         "The SMS about changed settings that a subscriber gets in a day. Further changes succeed without one.";
-    AllSubscriberUploads all_subscribers_upload_mib_daily = 4_096 Day "全省用户每日上传附件的总量（MiB）"
+    AllSubscriberUploads all_subscribers_upload_mib_daily = 4_096 Day "全省用户每日上传附件的总量"
         "The MiB that all subscribers attach in a day.";
     AllCalls all_call_work_orders_daily = 20_000 Day "全省每日来电生成的工单数"
         "The work orders that voice calls open in a day while no agent is free.";
@@ -153,15 +153,21 @@ pub struct QuotaLimit {
 }
 
 impl QuotaLimit {
+    const fn is_of_open_work_orders(self) -> bool {
+        matches!(self.quota, Quota::SubscriberOpenWorkOrders | Quota::SpOpenWorkOrders)
+    }
+
     /// Returns the Chinese message for a subscriber or a merchant.
     #[must_use]
     pub fn message_zh(self) -> String {
         let remedy = match self.quota.period() {
             QuotaPeriod::Day => "请明日再试或联系客服",
             QuotaPeriod::Month => "请下月再试或联系客服",
+            QuotaPeriod::Held if self.is_of_open_work_orders() => "请在已有工单中留言，或先关闭不再需要的工单",
             QuotaPeriod::Held => "如需帮助请联系客服",
         };
-        format!("{}不能超过{}，{remedy}", self.quota.subject_zh(), self.limit)
+        let unit = if self.quota.key().contains("_mib_") { "MB（每个文件按整MB向上计）" } else { "" };
+        format!("{}不能超过{}{unit}，{remedy}", self.quota.subject_zh(), self.limit)
     }
 
     /// Returns the English message, which names the limit and its key.
@@ -170,6 +176,7 @@ impl QuotaLimit {
         let remedy = match self.quota.period() {
             QuotaPeriod::Day => "Try again tomorrow, or ask",
             QuotaPeriod::Month => "Try again next month, or ask",
+            QuotaPeriod::Held if self.is_of_open_work_orders() => "Add to one of them, close one, or ask",
             QuotaPeriod::Held => "Ask",
         };
         let subject = self.quota.subject_en().trim_start_matches("The ");

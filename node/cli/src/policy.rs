@@ -37,7 +37,12 @@ pub(super) fn run(options: &StaffArguments, action: &PolicySubcommand, printer: 
         PolicySubcommand::Apply { file, active_from, publish } => {
             let (body, operator) =
                 (PolicyFileRequest { file: read(file)?, active_from: active_from.clone().map(Into::into) }, connect()?);
-            diff(&operator, file, &body, printer)?;
+            let changes = diff(&operator, file, &body, printer)?.changes;
+            for change in
+                changes.iter().filter(|change| *publish && !mpss_domain::policy::is_publishable_key(&change.key))
+            {
+                eprintln!("{} is left out: each group sets it itself, without --publish", change.key);
+            }
             let request =
                 if *publish { endpoints::publish_policy_file(&body) } else { endpoints::apply_policy_file(&body) };
             match submit(&operator, &request, options.wait, printer) {

@@ -156,7 +156,7 @@ impl Problem {
         Self {
             cause: Cause::Refused(refusal),
             status: if refusal == Refusal::NotPermitted { 403 } else { 422 },
-            detail: None,
+            detail: if let Refusal::QuotaExceeded(quota) = refusal { Some(quota.message_en().into()) } else { None },
             field: None,
             order: None,
             pending_approval: None,
@@ -271,7 +271,6 @@ impl Problem {
             Cause::Refused(Refusal::PayoutDebited(id) | Refusal::PayoutAccountFailed(id)) => {
                 Some(format!("Settlement {id}: {title}"))
             }
-            Cause::Refused(Refusal::QuotaExceeded(quota)) => Some(quota.message_en()),
             Cause::Refused(Refusal::SpBusy) => {
                 Some(format!("{title} The limit is half of the product's delivery_deadline_ms."))
             }

@@ -154,6 +154,22 @@ async fn attachment_is_a_download_for_its_audience_and_a_refused_one_is_not_stor
 }
 
 #[tokio::test(start_paused = true)]
+async fn concurrent_uploads_beyond_the_quota_are_refused_before_they_are_written() {
+    let api = TestApi::open().await;
+    let policy = mpss_domain::policy::ApplyPolicy::of("quotas.subscriber_upload_mib_monthly=2");
+    api.node.propose(mpss_domain::Command::ApplyPolicy(Box::new(policy))).await;
+    let path = complaint(&api, 1, "see the receipts").await;
+    let uploads = ["a", "b", "c", "d"]
+        .map(|text| api.execute(upload(&path, text, "name=a.txt", text.as_bytes()).subscriber(local(1))));
+    let responses = futures::future::join_all(uploads).await;
+    let refused: Vec<_> =
+        responses.iter().filter(|response| response.status != 200).map(|response| response.json()).collect();
+    assert_eq!((refused.len(), api.node.context.replica.blobs().list().await.unwrap().len()), (2, 2));
+    let detail = refused[0]["detail"].as_str().unwrap();
+    assert!(detail.contains("quota of 2 ") && detail.contains("quotas.subscriber_upload_mib_monthly"), "{detail}");
+}
+
+#[tokio::test(start_paused = true)]
 async fn merchant_reaches_reviewers_and_sees_only_the_question_of_a_buyers_work_order() {
     let api = TestApi::open().await;
     api.account(1, 10).await;
