@@ -76,10 +76,10 @@ def wallet_ms(demo, purchase, seconds):
     return 1_000 * statistics.median(times)
 
 
-# A purchase by phone bill makes two calls.
+# A purchase by phone bill or at the UPP makes two calls.
 @pytest.mark.parametrize(
     "partner, kind, latency_ms, window, load, goodput",
-    [("bank", "bank", 1_000, 64, 3, 0.9), ("ismp", "communication", 1_000, 256 // 2, 3, 0.9), ("upp", "upp", 2_000, 256, 3, 0.9), ("bank", "bank", 200, 64, 1.2, 0.8)],
+    [("bank", "bank", 1_000, 64, 3, 0.9), ("ismp", "communication", 1_000, 256 // 2, 3, 0.9), ("upp", "upp", 2_000, 256 // 2, 3, 0.9), ("bank", "bank", 200, 64, 1.2, 0.8)],
 )
 def test_overloaded_rail_keeps_selling(demo, partner, kind, latency_ms, window, load, goodput):
     delivered, accepted, refused = set(), set(), collections.Counter()
@@ -116,8 +116,8 @@ def test_overloaded_rail_keeps_selling(demo, partner, kind, latency_ms, window, 
 
 
 def test_overloaded_recharge_platform_keeps_redeeming(demo):
-    # Each card takes a request of its own and two calls, so the platform is slow enough for this client to overload it.
-    latency_ms, capacity = 4_000, 256 / 4 / 2
+    # A card takes two calls, each of which times out after 2.7 s.
+    latency_ms, capacity = 2_000, 256 / 2 / 2
     openings = ({"msisdn": f"1892200{number}", "kind": "virtual", "payment_password": PASSWORD} for number in range(7_000, 8_000))
     wallets = [demo.public.request_ok("POST /v1/accounts", demo.tokens["app"], opening)["account_id"] for opening in openings]
     pins = [f"7309551188{index:08}" for index in range(int(3 * capacity * SECONDS))]
