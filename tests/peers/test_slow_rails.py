@@ -16,7 +16,7 @@ from support.bank_host import BANK
 from support.checks import TIMEOUT, expect, json_server, until
 from support.cluster import BANK_KEY
 from support.compliance import accept_orders
-from support.secure_demo import PASSWORD, Demo
+from support.secure_demo import PASSWORD, Demo, ListenerClient
 
 pytestmark = pytest.mark.release
 SECONDS, BUYERS = int(os.environ.get("MPSS_OVERLOAD_SECONDS", 300)), 100
@@ -121,8 +121,10 @@ def test_overloaded_recharge_platform_keeps_redeeming(demo):
     openings = ({"msisdn": f"1892200{number}", "kind": "virtual", "payment_password": PASSWORD} for number in range(7_000, 8_000))
     wallets = [demo.public.request_ok("POST /v1/accounts", demo.tokens["app"], opening)["account_id"] for opening in openings]
     pins = [f"7309551188{index:08}" for index in range(int(3 * capacity * SECONDS))]
+    platform = ListenerClient(demo.ready["simulators"]["recharge"], "44", None)
+    platform.keep_alive = True
     for pin in pins:
-        demo.simulator("recharge", f"cards/{pin}", {"worth_fen": 100})
+        platform.request_ok(f"PUT /simulator/recharge/cards/{pin}", None, {"worth_fen": 100})
     demo.simulator("recharge", "", {"latency_ms": latency_ms})
     nodes, start = [demo.listener("public", node=node) for node in range(3)], time.monotonic()
     approved = lambda: metric(demo, r'mpss_calls_total.*result="approved"') / 2
@@ -137,7 +139,8 @@ def test_overloaded_recharge_platform_keeps_redeeming(demo):
         time.sleep(max(0, start + SECONDS - time.monotonic()))
         redeemed = approved() / SECONDS
     codes = collections.Counter(codes)
-    print(f"\nrecharge: redeemed {redeemed:.1f}/s of {capacity:.0f}/s, responses {dict(codes)}")
+    unanswered = metric(demo, r'mpss_calls_total.*result="no_response"')
+    print(f"\nrecharge: redeemed {redeemed:.1f}/s of {capacity:.0f}/s, calls without a response {unanswered:.0f}, responses {dict(codes)}")
     expect("the responses", set(codes), {None, "rail_busy"})
     until("99 % of the accepted cards are redeemed", TIMEOUT, lambda: approved() >= 0.99 * codes[None])
     assert redeemed >= 0.9 * capacity
