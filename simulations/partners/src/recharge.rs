@@ -63,6 +63,8 @@ pub struct RechargeBook {
     /// The reconciliation ledger.
     pub books: Books,
     cards: BTreeMap<String, Card>,
+    /// The PIN of the card that each call has set aside.
+    pins_by_key: BTreeMap<String, String>,
     keys: IdempotencyStore<RechargeResponse>,
     blocked_keys: BTreeSet<String>,
     /// Number of calls executed successfully.
@@ -104,11 +106,12 @@ impl RechargeBook {
                 CardStatus::SetAside => return Err(RechargeReason::SetAside),
                 CardStatus::Used => return Err(RechargeReason::Used),
             }
+            self.pins_by_key.insert(call.key.clone(), pin.reveal().to_owned());
             return Ok(Some(card.worth_fen));
         }
         let of = call.of.clone().ok_or(RechargeReason::Refused)?;
         let stored = |card: &&mut Card| card.state == CardStatus::SetAside && card.key.as_ref() == Some(&of);
-        let card = self.cards.values_mut().find(stored);
+        let card = self.pins_by_key.get(&of).and_then(|pin| self.cards.get_mut(pin)).filter(stored);
         match (call.operation, card) {
             (RechargeOperation::Use, Some(card)) => {
                 card.state = CardStatus::Used;
