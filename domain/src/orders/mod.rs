@@ -15,6 +15,7 @@ pub(crate) mod record_payment;
 pub(crate) mod refund;
 pub(crate) mod reservation;
 pub(crate) mod reversal;
+mod unpaid;
 
 use serde::{Deserialize, Serialize};
 
@@ -51,6 +52,8 @@ pub(crate) struct OrderRows {
     /// Orders that only reserve funds in the home province, until they are charged or released.
     pub(crate) reservations: Table<OrderId, (), 64>,
     pub(crate) confirmations: confirmation::Confirmations,
+    /// By serving province, the highest payment id that was closed without a row.
+    watermarks: Table<ProvinceId, PaymentId, 16>,
 }
 
 /// An SP's refund that waits for the SP's funds or for a checker.

@@ -24,7 +24,7 @@ use crate::orders::confirmation::request::Reason;
 use crate::orders::confirmation::{self, Confirmation, StepUpSubject};
 use crate::orders::pay_request::{PayRequest, PaymentKind};
 use crate::orders::payment::{Payment, PaymentStatus};
-use crate::orders::{debit, progress, refund, reversal};
+use crate::orders::{debit, progress, refund, reversal, unpaid};
 use crate::rails::payment_calls;
 use crate::state::State;
 use crate::state::outcome::Outcome;
@@ -88,7 +88,7 @@ fn replay_payment(stored: &Payment, request: &PayRequest) -> Result<Outcome, Ref
 /// # Errors
 /// In this order: [`Refusal::PaymentMismatch`] if the id's issuer is not the serving province, or is this province; for
 /// a known id, the stored result, [`Refusal::PaymentMismatch`] or [`Refusal::AlreadyReversed`];
-/// [`Refusal::RequestTooOld`]; then the checks of amount, connection, number and scope, and steps 7 to 11 of
+/// [`Refusal::RequestTooOld`]; [`Refusal::QuotaExceeded`]; then the checks of amount, connection, number and scope, and steps 7 to 11 of
 /// [`crate::orders::purchase`]; last, the location. From the amount on, a refusal is stored under the payment id unless
 /// it is transient.
 /// A retry with a payment code gets the same response although the code is used.
@@ -108,9 +108,11 @@ pub(crate) fn pay(state: &mut State, request: &PayRequest) -> Result<Outcome, Re
     if state.is_too_old(request.payment.issued_at()) {
         return Err(Refusal::RequestTooOld);
     }
+    unpaid::check_new(state, request)?;
     match try_pay(state, request) {
         Err(refusal) if !refusal.is_transient() => {
-            state.orders.payments.insert(request.payment, declined(state, request, refusal));
+            let row = declined(state, request, refusal);
+            unpaid::close(state, request.payment, row);
             let &PayRequest { msisdn, order, serving, location, account, amount, .. } = request;
             let checked =
                 if matches!(request.kind, PaymentKind::Bill { .. }) { Checked::Bill } else { Checked::Account };
@@ -119,7 +121,7 @@ pub(crate) fn pay(state: &mut State, request: &PayRequest) -> Result<Outcome, Re
             rejections::payment_declined(state, &payment, refusal);
             Err(refusal)
         }
-        result => result,
+        result => result.inspect(|outcome| unpaid::count_accepted(state, request, outcome)),
     }
 }
 
@@ -222,7 +224,7 @@ fn request_step_up(state: &mut State, request: &PayRequest) -> Result<Outcome, R
 /// # Errors
 /// [`Refusal::PaymentMismatch`] for a payment of this province's own orders or of another order,
 /// [`Refusal::RequestTooOld`] for an unknown payment that may have been pruned, [`Refusal::PartlyRefunded`] after any
-/// refund.
+/// refund, [`Refusal::QuotaExceeded`] for an unknown id from the future.
 pub(crate) fn reverse_payment(state: &mut State, command: &ReversePayment) -> Result<Outcome, Refusal> {
     let Some(serving) = command.payment.province().filter(|serving| *serving != state.province) else {
         return Err(Refusal::PaymentMismatch);
@@ -239,8 +241,9 @@ pub(crate) fn reverse_payment(state: &mut State, command: &ReversePayment) -> Re
         if state.may_be_pruned(command.payment.issued_at()) {
             return Err(Refusal::RequestTooOld);
         }
+        unpaid::check_closable(state, serving, command.payment)?;
         let tombstone = progress::payment_decided(state, command.payment, serving, PaymentStatus::Reversed);
-        state.orders.payments.insert(command.payment, Payment { reversal: Some(command.reversal), ..tombstone });
+        unpaid::close(state, command.payment, Payment { reversal: Some(command.reversal), ..tombstone });
         return Ok(Outcome::Reversed);
     };
     mutant!(ReversedTwice, mutant_forget_reversal(state.orders.payments.at_mut(slot)));

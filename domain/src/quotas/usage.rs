@@ -30,8 +30,12 @@ impl Quota {
     }
 
     fn check_total(self, state: &State, total: u64) -> Result<(), Refusal> {
-        let limit = self.limit(state);
-        if total <= u64::from(limit) { Ok(()) } else { Err(Refusal::QuotaExceeded(QuotaLimit { quota: self, limit })) }
+        if total <= u64::from(self.limit(state)) { Ok(()) } else { Err(self.refusal(state)) }
+    }
+
+    /// Returns the refusal that names this quota and its limit.
+    pub(crate) fn refusal(self, state: &State) -> Refusal {
+        Refusal::QuotaExceeded(QuotaLimit { quota: self, limit: self.limit(state) })
     }
 
     /// Checks that one more row fits beside `rows`, for a quota whose rows the rule can count.
