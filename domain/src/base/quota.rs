@@ -143,6 +143,10 @@ quotas! {
         "The yuan that a bank pushes to wallets in a day.";
     ProvinceUnpaid province_unpaid_payments_daily = 200_000 Day "外省每日未扣款的支付请求数"
         "The payments from another province in a day that debit nothing. Each debit makes up for ten. At the limit, it can still sell with the password.";
+    PlatformPublications platform_publication_kib_daily = 1_048_576 Day "全国平台每日下发的数据量（KB）"
+        "The KiB of publications from the national platform in a day. Further ones wait there.";
+    PlatformCatalogue platform_catalogue_kib = 262_144 Held "全国商品和商户副本的数据量（KB）"
+        "The KiB of the copies of national products and SPs. Each is rounded up. At the limit, publications wait.";
 }
 
 /// A quota with its limit at the time of a refusal.

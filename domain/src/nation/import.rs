@@ -3,6 +3,9 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use serde::Serialize;
+
+use crate::base::encoding;
 use crate::base::ids::{IssuedId, ProvinceId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
@@ -14,8 +17,11 @@ use crate::nation::{NationalProduct, NationalSp, PAGE_PUBLICATIONS_MAX, Publicat
 use crate::number_plan::visibility::Scope;
 use crate::number_plan::{Blocks, blocks, handover};
 use crate::policy;
+use crate::quotas::{Owner, Quota};
 use crate::state::State;
 use crate::state::outcome::Outcome;
+
+const PLATFORM: Owner = Owner::Province(ProvinceId::NATIONAL);
 
 /// Applies a page.
 ///
@@ -26,13 +32,18 @@ pub(crate) fn import_publications(state: &mut State, page: &PublicationPage) -> 
 
     // All checks have passed; nothing below may fail.
     state.entry.digest.feed(page);
+    Quota::PlatformPublications.count(state, PLATFORM, kib(page));
     if page.upto.series != page.after.series {
         state.nation.sps = Table::default();
         state.nation.products = Table::default();
+        Quota::PlatformCatalogue.release(state, PLATFORM, u32::MAX);
         national::begin_reload(state);
         handover::withdraw_response(state);
     }
     for publication in &page.publications {
+        let replaced = replaced_kib(state, publication);
+        Quota::PlatformCatalogue.release(state, PLATFORM, replaced);
+        Quota::PlatformCatalogue.count(state, PLATFORM, copy_kib(publication));
         apply(state, publication);
     }
     if page.is_last {
@@ -42,6 +53,44 @@ pub(crate) fn import_publications(state: &mut State, page: &PublicationPage) -> 
     state.nation.is_complete = page.is_last;
     state.nation.follows_platform = true;
     Ok(Outcome::Done)
+}
+
+/// Returns the encoded size of a value in KiB, rounded up.
+fn kib(value: &impl Serialize) -> u32 {
+    let mut bytes = Vec::new();
+    encoding::encode_onto(value, &mut bytes);
+    u32::try_from(bytes.len().div_ceil(1024)).unwrap_or(u32::MAX)
+}
+
+/// Returns the size of the product or SP that a publication stores.
+fn copy_kib(publication: &Publication) -> u32 {
+    match publication {
+        Publication::Sp(sp) => kib(sp),
+        Publication::Product(product) => kib(product),
+        _ => 0,
+    }
+}
+
+/// Returns the size of the product or SP that a publication replaces or removes.
+fn replaced_kib(state: &State, publication: &Publication) -> u32 {
+    match publication {
+        Publication::Sp(sp) => state.nation.sps.get(&sp.id).map_or(0, kib),
+        Publication::Product(NationalProduct { id, .. }) | Publication::ProductWithdrawn(id) => {
+            state.nation.products.get(id).map_or(0, kib)
+        }
+        _ => 0,
+    }
+}
+
+fn check_quotas(state: &State, page: &PublicationPage) -> Result<(), Refusal> {
+    Quota::PlatformPublications.check(state, PLATFORM, kib(page))?;
+    let added: u32 = page.publications.iter().map(copy_kib).sum();
+    let replaced: u32 = page.publications.iter().map(|publication| replaced_kib(state, publication)).sum();
+    // A new series removes all copies first.
+    if added <= replaced || page.upto.series != page.after.series {
+        return Ok(());
+    }
+    Quota::PlatformCatalogue.check(state, PLATFORM, added - replaced)
 }
 
 /// Returns `true` if no subject occurs twice, which bounds the work for one page.
@@ -103,7 +152,8 @@ impl State {
     ///
     /// # Errors
     /// In this order: [`Refusal::OwnProvince`] at the platform; [`Refusal::ProvinceDisconnected`] if this province has
-    /// disconnected the platform; [`Refusal::PublicationsInvalid`], also for a page that is repeated or leaves a gap.
+    /// disconnected the platform; [`Refusal::PublicationsInvalid`], also for a page that is repeated or leaves a gap;
+    /// [`Refusal::QuotaExceeded`].
     pub fn check_page(&self, page: &PublicationPage) -> Result<(), Refusal> {
         if self.province.is_national() {
             return Err(Refusal::OwnProvince);
@@ -113,7 +163,7 @@ impl State {
         }
         let is_valid = page.publications.len() <= PAGE_PUBLICATIONS_MAX && page.publications.iter().all(is_valid);
         if is_valid && are_distinct(&page.publications) && page.after == self.nation.version {
-            Ok(())
+            check_quotas(self, page)
         } else {
             Err(Refusal::PublicationsInvalid)
         }
