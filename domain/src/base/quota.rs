@@ -127,8 +127,8 @@ quotas! {
         "The tokens of a user.";
     UserPendingApprovals user_pending_approvals = 200 Held "本人的待复核事项数"
         "The approval requests of a user from the last 24 hours that are pending.";
-    UserStops user_stops_daily = 100 Day "本人每日暂停、吊销和删除的次数"
-        "The merchants, companies, users, credentials, tills and products that one employee suspends, revokes or removes in a day.";
+    UserStops user_stops_daily = 100 Day "本人每日停用令牌、终端和商品的次数"
+        "The tokens, tills and products that one employee revokes, blocks or removes in a day.";
     AgentPayouts agent_payout_yuan_daily = 200_000 Day "代理点每日现金退款的总额（元）"
         "The yuan that an agent pays out in cash in a day.";
     OutsideApprovals outside_approvals_daily = 2_000 Day "每日提交复核的事项数"
@@ -147,6 +147,12 @@ quotas! {
         "The KiB of publications from the national platform in a day. Further ones wait there.";
     PlatformCatalogue platform_catalogue_kib = 262_144 Held "全国商品和商户副本的数据量（KB）"
         "The KiB of the copies of national products and SPs. Each is rounded up. At the limit, publications wait.";
+    SpPrizes sp_prize_yuan_daily = 500_000 Day "商户每日免复核派奖的总额（元）"
+        "The yuan of prizes that the server of an SP awards in a day without a checker.";
+    IsmpLineEnds ismp_line_ends_daily = 500_000 Day "每日拆机、过户、改号和携出的用户数"
+        "The subscribers whose line the ISMP ends, transfers, renumbers or ports out in a day.";
+    UserSuspensions user_suspensions_daily = 10 Day "本人每日停用商户、集团、人员和渠道的次数"
+        "The merchants, merchants' keys, companies, users and channels that one employee suspends or revokes in a day. A colleague can stop further ones.";
 }
 
 /// A quota with its limit at the time of a refusal.

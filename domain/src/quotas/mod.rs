@@ -28,6 +28,7 @@ pub(crate) enum Owner {
     Named(StaffName),
     Province(ProvinceId),
     Bank(Option<BankName>),
+    Ismp,
 }
 
 impl Owner {
@@ -47,6 +48,7 @@ impl fmt::Display for Owner {
             Self::Company(company) | Self::Member(company, _) => write!(f, "company:{company}"),
             Self::Province(province) => write!(f, "province:{province}"),
             Self::Named(name) => write!(f, "user:{name}"),
+            Self::Ismp => f.write_str("ismp"),
             Self::Bank(None) => f.write_str("bank"),
             Self::Bank(Some(bank)) => write!(f, "bank:{bank}"),
         }

@@ -25,18 +25,18 @@ use crate::state::effect::Effect;
 use crate::state::journal::JournalRecord;
 use crate::state::outcome::Outcome;
 
-/// The permissions that stop the business of others. They need no checker, because stopping an attack must not wait.
-const STOPS: [Permission; 9] = [
-    Permission::ProductWithdraw,
-    Permission::ProductDelete,
+/// The permissions that stop the whole business of another party. They need no checker, because stopping an attack
+/// must not wait.
+const SUSPENSIONS: [Permission; 5] = [
     Permission::SpSuspend,
     Permission::SpKeyRevoke,
     Permission::UserSuspend,
-    Permission::TokenRevoke,
     Permission::ChannelRevoke,
     Permission::CorporateSuspend,
-    Permission::TerminalBlock,
 ];
+/// The permissions that stop a part of it.
+const STOPS: [Permission; 4] =
+    [Permission::ProductWithdraw, Permission::ProductDelete, Permission::TokenRevoke, Permission::TerminalBlock];
 
 /// The consequences of an approval, computed on a copy of the state.
 #[derive(Debug)]
@@ -96,6 +96,7 @@ fn within_quota(
     let (quota, owner, amount) = match outside_employer(state) {
         // Another province can invent makers and checkers.
         Some(province @ Owner::Province(_)) if yuan > 0 => (Quota::ProvinceRefunds, province, yuan),
+        None if SUSPENSIONS.contains(&case.permission) => (Quota::UserSuspensions, Owner::Named(maker), 1),
         None if STOPS.contains(&case.permission) => (Quota::UserStops, Owner::Named(maker), 1),
         _ => return run(state),
     };

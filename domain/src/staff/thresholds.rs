@@ -12,7 +12,7 @@ use crate::state::State;
 const PERIOD_MS: u64 = 3_600_000;
 
 /// Returns `true` if the current command may move `amount` without a checker, and then counts it. Only users and their
-/// tokens have a total: an SP's server pays any number of small prizes from its own pool.
+/// tokens have a total: a quota limits the small prizes of an SP's server.
 pub(crate) fn try_spend(state: &mut State, kind: UncheckedKind, amount: Money, threshold: Money) -> bool {
     match state.entry.actor.filter(|_| state.entry.staff.is_some()) {
         Some(maker) => try_spend_as(state, maker, kind, amount, threshold),

@@ -22,6 +22,7 @@ use crate::fulfilment::payment_codes;
 use crate::number_plan::home_check;
 use crate::number_plan::{Operator, Port};
 use crate::orders::confirmation::reply;
+use crate::quotas::{Owner, Quota};
 use crate::rails::binding;
 use crate::rails::binding_request::{BindingRequestStatus, commands};
 use crate::sms::notify;
@@ -63,7 +64,7 @@ pub struct RecordLineEvent {
 /// Applies a line event.
 ///
 /// # Errors
-/// [`Refusal::UnknownNumber`]; [`Refusal::NotHome`]; [`Refusal::LineEventOutdated`].
+/// [`Refusal::UnknownNumber`]; [`Refusal::NotHome`]; [`Refusal::LineEventOutdated`]; [`Refusal::QuotaExceeded`].
 pub(crate) fn record_line_event(state: &mut State, command: &RecordLineEvent) -> Result<Outcome, Refusal> {
     let &RecordLineEvent { msisdn, sequence, event } = command;
     match home_check::check_home_is_here(state, msisdn) {
@@ -73,6 +74,10 @@ pub(crate) fn record_line_event(state: &mut State, command: &RecordLineEvent) ->
     }
     if is_outdated(state, msisdn, command) {
         return Err(Refusal::LineEventOutdated);
+    }
+    let keeps_line = matches!(event, LineEvent::NewSim | LineEvent::Ported(Operator::ChinaTelecom));
+    if !keeps_line && state.subscriber(msisdn).is_some() {
+        Quota::IsmpLineEnds.take(state, Owner::Ismp, 1)?;
     }
 
     // All checks have passed; nothing below may fail.

@@ -16,8 +16,9 @@ use crate::controls::{MovementKind, Permit};
 use crate::fulfilment::lottery::awards::{self, Award, AwardStatus};
 use crate::fulfilment::lottery::draws;
 use crate::ledger::LedgerAccount;
-use crate::orders::OrderStatus;
+use crate::orders::{Order, OrderStatus};
 use crate::products::Application;
+use crate::quotas::{Owner, Quota, usage};
 use crate::sps::events::{self, SpEvent};
 use crate::staff::case::{Case, StaffCommand};
 use crate::staff::{ApprovalSubject, Name, Permission, UncheckedKind, requests, thresholds};
@@ -105,7 +106,7 @@ pub(crate) fn fund_pool(state: &mut State, &FundPool { sp, amount, out }: &FundP
 /// # Errors
 /// In this order: [`Refusal::AmountOutOfRange`], [`Refusal::SpNotFound`], [`Refusal::AwardMismatch`] for a known
 /// reference with different content, [`Refusal::OrderNotFound`], [`Refusal::NotABet`],
-/// [`Refusal::AlreadyAwarded`], the controls of [`MovementKind::Award`].
+/// [`Refusal::AlreadyAwarded`], the controls of [`MovementKind::Award`], [`Refusal::QuotaExceeded`].
 pub(crate) fn request_award(state: &mut State, command: &RequestAward) -> Result<Outcome, Refusal> {
     command.prize.check_request()?;
     state.sp(command.sp).ok_or(Refusal::SpNotFound)?;
@@ -135,9 +136,12 @@ pub(crate) fn request_award(state: &mut State, command: &RequestAward) -> Result
         amount: command.prize,
     }
     .check(state)?;
+    let &Order { home, epoch, .. } = order;
+    if state.entry.staff.is_none() && command.prize < state.award_policy().approval_from {
+        Quota::SpPrizes.take(state, Owner::Sp(command.sp), usage::whole_yuan(command.prize))?;
+    }
 
     // All checks have passed; nothing below may fail.
-    let (home, epoch) = (order.home, order.epoch);
     draws::bet_awarded(state, command.order);
     let policy = state.award_policy();
     let (tax, threshold) = (policy.tax_on(command.prize), policy.approval_from);
