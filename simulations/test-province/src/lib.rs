@@ -418,6 +418,7 @@ pub fn settings(dir: &Path, raft: SocketAddr) -> Settings {
     // Virtual time stands still between requests, so no rate limit would ever refill.
     let http = &mut settings.http;
     (http.address_requests_per_second, http.channel_requests_per_second) = (0, 0);
+    http.caller_changes_max = 0;
     (http.user_requests_per_second, http.province_requests_per_second) = (0, 0);
     http.address_failures_max = 0;
     settings

@@ -122,6 +122,7 @@ class DemoProcess(AllInOne):
         "replication.election_max_ms": 4_000,
         "replication.propose_timeout_ms": 10_000,
         "http.address_requests_per_second": 100_000,
+        "http.caller_changes_max": 100_000_000,
         "http.subscriber_requests_per_second": 100_000,
         "http.address_failures_max": 100_000,
         "http.address_connections_max": 1_024,

@@ -29,9 +29,10 @@ const KEYS_PER_RUN: u64 = 10_000_000_000;
 /// The province that is measured, and the home province of its visitors.
 const PROVINCES: [u8; 2] = [44, 51];
 /// The limits are raised and not turned off, so that enforcing them is measured. All callers have one address.
-const SETTINGS: [&str; 8] = [
+const SETTINGS: [&str; 9] = [
     "http.address_connections_max = 1000000",
     "http.address_requests_per_second = 1000000",
+    "http.caller_changes_max = 100000000",
     "http.channel_requests_per_second = 1000000",
     "http.province_requests_per_second = 1000000",
     "http.subscriber_requests_per_second = 1000000",

@@ -278,3 +278,19 @@ async fn province_forwards_no_guess_beyond_its_budget_or_while_disconnected() {
     api.execute(guess()).await.is(503);
     api.execute(sign_in(local(1), TEST_PASSWORD)).await.is(200);
 }
+
+#[tokio::test(start_paused = true)]
+async fn address_beyond_its_daily_changes_is_refused_alone_and_can_still_freeze() {
+    let node = TestNode::start_with(|settings| settings.http.caller_changes_max = 2).await;
+    let api = TestApi::with_node(node, |_| {});
+    let account = api.account(1, 0).await;
+    let greedy = client_at(&api, 1);
+    for _ in 0..2 {
+        execute(&greedy, sign_in(local(1), TEST_PASSWORD)).await.is(200);
+    }
+    let refused = execute(&greedy, sign_in(local(1), TEST_PASSWORD)).await.is(429).json();
+    assert!(refused["detail"].as_str().unwrap().contains("http.caller_changes_max"), "{refused}");
+    execute(&client_at(&api, 2), sign_in(local(1), TEST_PASSWORD)).await.is(200);
+    let body = json!({"payment_password": TEST_PASSWORD});
+    execute(&greedy, TestRequest::post(&format!("/v1/accounts/{account}/freeze"), "freeze", &body)).await.is(200);
+}

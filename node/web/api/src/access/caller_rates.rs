@@ -1,6 +1,9 @@
 //! Token buckets of each caller type.
 
+use std::time::Duration;
+
 use mpss_core::context::Context;
+use mpss_http::failure_budget::FailureBudget;
 use mpss_http::rate_limit::RateLimiter;
 
 /// Sign-in attempts per second for one user name from one IP address.
@@ -20,6 +23,8 @@ pub struct CallerRates {
     pub(super) provinces: RateLimiter,
     pub(super) sign_in_names: RateLimiter,
     pub(super) sign_in_addresses: RateLimiter,
+    /// Each change stores its response, even if it is refused.
+    pub(super) changes: Option<FailureBudget>,
 }
 
 impl CallerRates {
@@ -36,6 +41,12 @@ impl CallerRates {
             provinces: rates(listener.province_requests_per_second),
             sign_in_names: rates(SIGN_INS_PER_NAME),
             sign_in_addresses: rates(SIGN_INS_PER_ADDRESS),
+            changes: FailureBudget::new(
+                "http.caller_changes_max",
+                listener.caller_changes_max,
+                Duration::from_secs(86_400),
+                context.env.clock.clone(),
+            ),
         }
     }
 }

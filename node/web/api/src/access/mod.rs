@@ -222,6 +222,9 @@ impl AccessCheck<'_> {
         }
         self.read_work_order(&mut caller)?;
         self.check_permission(&caller).map_err(|problem| self.audit_refusal(&caller, problem))?;
+        if is_write(&self.parts.method) {
+            self.charge_change(&caller)?;
+        }
         let row = self.check_ownership(&caller).await.map_err(|problem| self.audit_refusal(&caller, problem))?;
         if let Some(principal) = caller.principal().filter(|principal| principal.channel.is_none()) {
             Box::pin(self.admit_staff(&caller, principal, row)).await?;

@@ -3,7 +3,7 @@
 use mpss_core::caller::{Caller, CallerIdentity};
 use mpss_domain::Reply;
 use mpss_domain::base::ids::IssuedId;
-use mpss_domain::staff::{Actor, Name, Principal};
+use mpss_domain::staff::{Actor, CallerType, Name, Principal};
 use mpss_http::Problem;
 use mpss_http::accept::address_key;
 use mpss_http::rate_limit::{RateLimiter, key_of};
@@ -11,9 +11,12 @@ use mpss_runtime::real::handshake::Client;
 
 use super::AccessCheck;
 use super::caller_rates::CallerRates;
-use super::guesses::{Secret, Source};
+use super::guesses::{Secret, Source, principal_key};
 use crate::api_request::ApiRequest;
 use crate::api_state::ApiParts;
+
+/// The operations that end an attack. They are counted apart, so that the attack cannot prevent them.
+const STOPS: [&str; 4] = ["freeze_account", "sign_out", "revoke_sp_key", "block_terminal"];
 
 impl ApiParts {
     fn charge(&self, kind: fn(&CallerRates) -> &RateLimiter, key: u64) -> Result<(), Problem> {
@@ -98,6 +101,26 @@ impl AccessCheck<'_> {
         let Some(bucket @ Bucket(kind, key)) = self.bucket(caller) else { return Ok(()) };
         self.parts.extensions.insert(bucket);
         self.api.charge(kind, key)
+    }
+
+    /// Counts a change by a caller outside the operator, at the node that first receives it.
+    pub(super) fn charge_change(&self, caller: &Caller) -> Result<(), Problem> {
+        let Some(budget) = self.api.caller_rates.changes.as_ref().filter(|_| self.forwarder().is_none()) else {
+            return Ok(());
+        };
+        let stop = STOPS.iter().position(|id| *id == self.operation.id);
+        let sender = match &caller.identity {
+            CallerIdentity::Anonymous => {
+                caller.proven_number.map_or_else(|| address_key(self.address()), |msisdn| msisdn.number())
+            }
+            CallerIdentity::Subscriber(msisdn) => msisdn.number(),
+            CallerIdentity::Staff(principal, _) if principal.sp.is_some() || principal.corporate.is_some() => {
+                let is_alone = principal.channel == Some(CallerType::Terminal) || stop.is_some();
+                if is_alone { key_of(principal.name) } else { principal_key(principal) }
+            }
+            _ => return Ok(()),
+        };
+        budget.charge(key_of((sender, stop)))
     }
 
     pub(super) fn check_rate_of(&self, principal: &Principal) -> Result<(), Problem> {
