@@ -13,12 +13,15 @@ const PAGE: (usize, usize) = (1_000, 5_000);
 
 /// Parses the `cursor` parameter as a journal position.
 pub fn journal_cursor(query: &Query) -> Result<Option<RecordPosition>, Problem> {
+    Ok(number_cursor(query)?.map(RecordPosition::from_number))
+}
+
+/// Parses the `cursor` parameter as a sequence number.
+pub fn number_cursor(query: &Query) -> Result<Option<u64>, Problem> {
     let cursor = query.get("cursor").map(|text| {
         let number = text.parse().ok().filter(|_| text.bytes().all(|byte| byte.is_ascii_digit()));
         let detail = "use next_cursor of the previous page";
-        number
-            .map(RecordPosition::from_number)
-            .ok_or_else(|| Problem::field(ErrorCode::InvalidCursor, "cursor", detail))
+        number.ok_or_else(|| Problem::field(ErrorCode::InvalidCursor, "cursor", detail))
     });
     cursor.transpose()
 }
@@ -50,7 +53,17 @@ pub fn sorted_page<R>(
     rows: impl Iterator<Item = R>,
     key: impl Fn(&R) -> String,
 ) -> Result<(Vec<R>, Option<String>), Problem> {
-    let limit = query.limit("limit", PAGE.0, PAGE.1)?;
+    sized_sorted_page(query, PAGE, rows, key)
+}
+
+/// Like [`sorted_page`], with another default and maximum page size.
+pub fn sized_sorted_page<R>(
+    query: &Query,
+    size: (usize, usize),
+    rows: impl Iterator<Item = R>,
+    key: impl Fn(&R) -> String,
+) -> Result<(Vec<R>, Option<String>), Problem> {
+    let limit = query.limit("limit", size.0, size.1)?;
     let after = query.get("cursor");
     let mut rows: Vec<R> = rows.filter(|row| after.is_none_or(|after| key(row).as_str() > after)).collect();
     rows.sort_by_cached_key(&key);

@@ -12,8 +12,11 @@ pub struct SmsListResponse {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = SmsTotals, required = false)]
     pub totals: Option<SmsTotals>,
-    /// The newest SMS to the requested number, oldest first, without their content.
+    /// A page of the SMS to the requested number, oldest first, without their content.
     pub sms: Vec<SmsDelivery>,
+    /// The `cursor` of the next page, which has older SMS; absent on the last page.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub next_cursor: Option<String>,
     /// Position in the province's log at which this was read.
     pub log_index: u64,
 }

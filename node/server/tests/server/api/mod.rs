@@ -295,6 +295,22 @@ impl TestApi {
         self.execute(TestRequest::get(path)).await
     }
 
+    /// Reads the array `list` of `path` in pages of one row. Checks that there are several, and returns their rows.
+    async fn walk_pages(&self, path: &str, list: &str) -> Vec<Value> {
+        let first = format!("{path}{}limit=1", if path.contains('?') { '&' } else { '?' });
+        let mut next = Some(first.clone());
+        let mut rows = Vec::new();
+        while let Some(target) = next {
+            let page = self.get(&target).await.is(200).json();
+            assert_eq!(page[list].as_array().unwrap().len(), 1, "{page}");
+            assert!(!rows.contains(&page[list][0]), "a row is repeated: {page}");
+            rows.push(page[list][0].clone());
+            next = page["next_cursor"].as_str().map(|cursor| format!("{first}&cursor={cursor}"));
+        }
+        assert!(rows.len() > 1, "{path} has only one page");
+        rows
+    }
+
     async fn post(&self, path: &str, key: &str, body: Value) -> TestResponse {
         self.execute(TestRequest::post(path, key, &body)).await
     }

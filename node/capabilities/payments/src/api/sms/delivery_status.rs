@@ -1,10 +1,13 @@
 //! Delivery status of SMS to subscribers (source §5.4: every account change is notified).
 
+use std::collections::BTreeMap;
+
 use axum::extract::State;
 use mpss_api::access::record::Record;
 use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
+use mpss_api::cursor;
 use mpss_client::{SmsDelivery, SmsListResponse, SmsPart, SmsTotals};
 use mpss_core::request_error::RequestError;
 use mpss_domain::sms::{PartStatus, SmsRecord, SmsStatus};
@@ -61,19 +64,21 @@ fn waiting_delivery(state: &ProvinceState, id: EffectId, msisdn: Msisdn, at: Log
 
 /// Get the delivery status of SMS.
 ///
-/// Returns totals by status, and the newest SMS to one number.
+/// Returns totals by status, and the newest SMS to one number. Each further page has older ones.
 #[utoipa::path(
     get, path = "/v1/sms", tag = "operation", operation_id = "list_sms",
     params(
         ("msisdn" = Option<values::PhoneNumber>, Query, description = "List the SMS to this number", example = "18912345678"),
+        ("cursor" = Option<String>, Query, description = "`next_cursor` of the previous page"),
         ("limit" = Option<u32>, Query, minimum = 1, maximum = 500, description = "Maximum number of SMS, 1 to 500; default 100"),
     ),
     responses((status = 200, description = "Delivery status", body = SmsListResponse)),
 )]
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let query = call.query(&["msisdn", "limit"])?;
+    let query = call.query(&["msisdn", "cursor", "limit"])?;
     let msisdn = query.get("msisdn").map(|text| field::msisdn("msisdn", text)).transpose()?;
     let limit = query.limit("limit", SMS_DEFAULT, SMS_MAX)?;
+    let before = cursor::number_cursor(&query)?.map(EffectId);
     // A province lists the SMS that it has sent itself, also to visitors.
     if let Some(msisdn) = msisdn.filter(|_| api.here().is_national() && call.may_delegate())
         && let Some(home) = api.remote_home(msisdn)?
@@ -85,7 +90,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
     // Only staff see the SMS to a number's former owners.
     let own = msisdn.filter(|_| call.caller.principal().is_none());
     let since = own.map_or(LogTime(0), |msisdn| api.number_history(&call.caller, msisdn).since);
-    let mut list = sms_list(&state, msisdn, since, limit);
+    let mut list = sms_list(&state, msisdn, since, before, limit);
     if call.caller.principal().is_none() || call.is_forwarded() {
         // The totals would show whether an order for another number has caused an SMS.
         list.totals = None;
@@ -93,11 +98,18 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
     Ok(response::found(&list))
 }
 
-fn sms_list(state: &ProvinceState, msisdn: Option<Msisdn>, since: LogTime, limit: usize) -> SmsListResponse {
+fn sms_list(
+    state: &ProvinceState,
+    msisdn: Option<Msisdn>,
+    since: LogTime,
+    before: Option<EffectId>,
+    limit: usize,
+) -> SmsListResponse {
     let mut waiting = 0;
-    let mut messages: Vec<SmsDelivery> = Vec::new();
+    let mut messages: BTreeMap<EffectId, SmsDelivery> = BTreeMap::new();
     if let Some(msisdn) = msisdn {
-        messages.extend(state.sms_records_of(msisdn).filter(|text| text.at >= since).map(|text| delivery(state, text)));
+        let records = state.sms_records_of(msisdn).filter(|text| text.at >= since);
+        messages.extend(records.map(|text| (text.id, delivery(state, text))));
     }
     for row in state.effects_from(EffectId(0)) {
         let Effect::Sms { to, .. } = row.effect else { continue };
@@ -106,10 +118,11 @@ fn sms_list(state: &ProvinceState, msisdn: Option<Msisdn>, since: LogTime, limit
         }
         waiting += 1;
         if msisdn == Some(to) && row.at >= since {
-            messages.push(waiting_delivery(state, row.id, to, row.at));
+            messages.insert(row.id, waiting_delivery(state, row.id, to, row.at));
         }
     }
-    messages.drain(..messages.len().saturating_sub(limit));
+    let older = messages.into_iter().rev().filter(|(id, _)| before.is_none_or(|before| *id < before));
+    let (page, next_cursor) = cursor::take_page(older, limit, |(id, _)| id.0.to_string());
     let totals = state.sms_totals();
     SmsListResponse {
         totals: Some(SmsTotals {
@@ -122,7 +135,8 @@ fn sms_list(state: &ProvinceState, msisdn: Option<Msisdn>, since: LogTime, limit
             unknown: totals.of(SmsStatus::Unknown),
             unmatched_receipts: totals.unmatched,
         }),
-        sms: messages,
+        sms: page.into_iter().rev().map(|(_, sms)| sms).collect(),
+        next_cursor,
         log_index: state.index(),
     }
 }

@@ -117,3 +117,15 @@ async fn delivery_status_of_each_sms_is_listed() {
     assert_eq!((totals["sms"].as_array().unwrap().len(), &totals["totals"]["failed"]), (0, &json!(1)));
     assert_eq!(api.get("/v1/sms?msisdn=1").await.problem(400, "invalid_msisdn").as_deref(), Some("msisdn"));
 }
+
+#[tokio::test(start_paused = true)]
+async fn sms_are_paged_from_the_newest_to_the_oldest() {
+    let api = sms_api().await;
+    api.account(1, 10).await;
+    api.receive_sms("balance", 1, "YE").await.is(200);
+    let path = format!("/v1/sms?msisdn={}", local(1));
+    let mut walked = api.walk_pages(&path, "sms").await;
+    walked.reverse();
+    assert_eq!(api.get(&path).await.json()["sms"], json!(walked));
+    api.get(&format!("{path}&cursor=x")).await.problem(400, "invalid_cursor");
+}
