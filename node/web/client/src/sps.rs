@@ -180,12 +180,16 @@ pub struct SpDocument {
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[schema(as = WebhookLog)]
 pub struct WebhookLogResponse {
-    /// The oldest webhooks that the SP has not answered, oldest first.
+    /// A page of the webhooks that the SP has not answered, oldest first.
     pub pending: Vec<PendingWebhook>,
-    /// Number of all webhooks that the SP has not answered.
+    /// Number of webhooks that the SP has not answered, from this page on.
     pub pending_count: u64,
-    /// Whether the outbox has more than 100 000 rows. `pending` and `pending_count` then cover only the oldest 100 000.
+    /// Whether the outbox has more than 100 000 rows from this page on. `pending` and `pending_count` then cover only
+    /// the oldest 100 000, so a page can be empty without being the last.
     pub pending_incomplete: bool,
+    /// The `cursor` of the next page of `pending`; absent on the last page.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub next_cursor: Option<String>,
     /// Recent attempts, newest first.
     pub attempts: Vec<WebhookAttemptInfo>,
     /// The time from which the next manual retry is possible; absent if it is possible now.

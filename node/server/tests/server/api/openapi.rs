@@ -229,7 +229,7 @@ const UNPAGED: &[&str] = &[
      get_work_order list_payer_statements list_port_files list_risk_backtests list_sp_keys sp_get_work_order",
     // A cut-off: only the newest, oldest or largest rows are shown.
     "get_account_month get_risk_backtest get_risk_case get_service_levels get_subscriber_overview get_trace \
-     get_webhook_log list_accounting_days list_purchases list_rejections",
+     list_accounting_days list_purchases list_rejections",
     // The history of one order, top-up, dispute, statement entry or number.
     "explain_order get_dispute get_order get_statement_entry get_top_up list_former_owners list_order_disputes \
      sp_explain_order sp_get_dispute",

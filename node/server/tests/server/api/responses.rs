@@ -187,6 +187,24 @@ async fn lists_are_paged_without_gap_or_repetition() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn pending_webhooks_are_paged_oldest_first() {
+    let api = TestApi::open().await;
+    api.account(1, 10).await;
+    let product = api.product(Scope::Local).await;
+    let mut orders = Vec::new();
+    for quantity in 1..=3 {
+        let mut body = purchase(1, &product);
+        body["quantity"] = json!(quantity);
+        let order = api.post("/v1/orders", &format!("buy-{quantity}"), body).await.is(201).json();
+        orders.push(order["order_id"].as_str().unwrap().to_owned());
+    }
+    let sp = api.node.order(orders[0].parse().unwrap()).sp;
+    let pending = api.walk_pages(&format!("/v1/sps/{sp}/webhook-log"), "pending").await;
+    let walked: Vec<_> = pending.iter().map(|row| row["order_id"].as_str().unwrap()).collect();
+    assert_eq!(walked, orders);
+}
+
+#[tokio::test(start_paused = true)]
 async fn order_is_placed_delivered_refunded_and_listed() {
     let api = TestApi::open().await;
     let account = api.account(1, 100).await;

@@ -6,6 +6,7 @@ use axum::extract::State;
 use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
+use mpss_api::cursor;
 use mpss_api::leader::remote_leader;
 use mpss_client::{PendingWebhook, WebhookAttemptInfo, WebhookLogResponse, WebhookRetryResponse};
 use mpss_core::caller::CallerIdentity;
@@ -33,7 +34,6 @@ pub(crate) fn routes() -> Vec<Route> {
 
 /// Returns the SP in the path, and the current state.
 async fn known_sp(api: &ApiState, call: &ApiRequest) -> Result<(SpId, Box<ProvinceState>), Problem> {
-    call.query(&[])?;
     let sp: SpId = call.id()?;
     let found = api.context.replica.read_linearizable(|state| state.sp(sp).map(|_| Box::new(state.clone()))).await;
     let state = found.map_err(RequestError::from)?;
@@ -62,24 +62,33 @@ fn as_webhook(row: &EffectRow, sp: SpId) -> Option<(&EffectRow, OrderId, Webhook
 
 /// Get an SP's webhook log.
 ///
-/// Returns the oldest 100 pending webhooks, and the last 100 answered and 100 failed attempts. The leader keeps
+/// Returns a page of the pending webhooks, and the last 100 answered and 100 failed attempts. The leader keeps
 /// attempts in memory: it lacks those of other leaders, and those from before its last start.
 #[utoipa::path(
     get, path = "/v1/sps/{id}/webhook-log", tag = "catalogue", operation_id = "get_webhook_log",
-    params(("id" = values::SpId, Path, description = "The SP", example = "S20260101120000000-44-00001")),
+    params(
+        ("id" = values::SpId, Path, description = "The SP", example = "S20260101120000000-44-00001"),
+        ("cursor" = Option<String>, Query, description = "`next_cursor` of the previous page"),
+        ("limit" = Option<u32>, Query, minimum = 1, maximum = 100, description = "Maximum number of pending webhooks, 1 to 100; default 100"),
+    ),
     responses((status = 200, description = "Pending webhooks and recent attempts", body = WebhookLogResponse)),
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let query = call.query(&["cursor", "limit"])?;
+    let from = EffectId(cursor::number_cursor(&query)?.unwrap_or(0));
+    let limit = query.limit("limit", ATTEMPTS_MAX, ATTEMPTS_MAX)?;
     let (sp, state) = known_sp(&api, &call).await?;
     if let Some(response) = ask_leader(&api, &call).await {
         return response;
     }
-    let (oldest, pending_count, pending_incomplete) = {
-        let mut rows = state.effects_from(EffectId(0));
-        let mut webhooks = rows.by_ref().take(SCAN_ROWS_MAX).filter_map(|row| as_webhook(row, sp));
-        let oldest: Vec<_> = webhooks.by_ref().take(ATTEMPTS_MAX).collect();
+    let (oldest, pending_count, pending_incomplete, next_cursor) = {
+        let mut rows = state.effects_from(from);
+        let mut webhooks = rows.by_ref().take(SCAN_ROWS_MAX).filter_map(|row| as_webhook(row, sp)).peekable();
+        let oldest: Vec<_> = webhooks.by_ref().take(limit).collect();
+        let unlisted = webhooks.peek().map(|(row, ..)| row.id);
         let count = (oldest.len() + webhooks.count()) as u64;
-        (oldest, count, rows.next().is_some())
+        let unread = rows.next().map(|row| row.id);
+        (oldest, count, unread.is_some(), unlisted.or(unread).map(|id| id.0.to_string()))
     };
     let log = &api.context.webhooks;
     let ids: Vec<EffectId> = oldest.iter().map(|(row, ..)| row.id).collect();
@@ -112,6 +121,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
         pending: pending.collect(),
         pending_count,
         pending_incomplete,
+        next_cursor,
         attempts: log.attempts(sp).into_iter().map(describe).collect(),
         retry_allowed_at: if_future(log.retry_from(sp)),
     }))
@@ -129,6 +139,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 async fn retry(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.key()?;
     call.no_body()?;
+    call.query(&[])?;
     let (sp, _) = known_sp(&api, &call).await?;
     if let CallerIdentity::Staff(principal, reason) = &call.caller.identity {
         if !api.context.webhooks.admit_retry(sp, api.context.env.clock.monotonic()) {
