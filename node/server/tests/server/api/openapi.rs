@@ -230,8 +230,8 @@ const UNPAGED: &[&str] = &[
     // A cut-off: only the newest, oldest or largest rows are shown.
     "get_account_month get_risk_backtest get_risk_case get_service_levels get_subscriber_overview get_trace \
      list_accounting_days list_purchases list_rejections",
-    // The history of one order, top-up, dispute, statement entry or number.
-    "explain_order get_dispute get_order get_statement_entry get_top_up list_former_owners list_order_disputes \
+    // The history of one order, top-up, dispute or statement entry.
+    "explain_order get_dispute get_order get_statement_entry get_top_up list_order_disputes \
      sp_explain_order sp_get_dispute",
     // The ledger accounts, which must be read as one snapshot.
     "get_accounting_day get_chart_of_accounts get_trial_balance",

@@ -6,7 +6,7 @@ use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
 use mpss_api::submit::submit;
-use mpss_api::{names, payees};
+use mpss_api::{cursor, names, payees};
 use mpss_client::Secret;
 use mpss_core::request_error::RequestError;
 use mpss_domain::Operator;
@@ -123,6 +123,9 @@ struct FormerOwnerInfo {
 struct FormerOwnersResponse {
     /// Oldest first.
     former_owners: Vec<FormerOwnerInfo>,
+    /// The `cursor` of the next page; absent on the last page.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    next_cursor: Option<String>,
     /// The home province's log index at which this was read.
     log_index: u64,
 }
@@ -130,25 +133,28 @@ struct FormerOwnersResponse {
 /// List the former owners of a number.
 #[utoipa::path(
     get, path = "/v1/subscribers/{msisdn}/former-owners", tag = "accounts", operation_id = "list_former_owners",
-    params(("msisdn" = values::PhoneNumber, Path, description = "The number", example = "18912345678")),
+    params(
+        ("msisdn" = values::PhoneNumber, Path, description = "The number", example = "18912345678"),
+        ("cursor" = Option<String>, Query, description = "`next_cursor` of the previous page"),
+        ("limit" = Option<u32>, Query, minimum = 1, maximum = 5000, description = "Maximum number of owners, 1 to 5000; default 1000"),
+    ),
     responses((status = 200, description = "The former owners", body = FormerOwnersResponse)),
 )]
 async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    call.query(&[])?;
+    let query = call.query(&["cursor", "limit"])?;
     let msisdn = call.msisdn()?;
-    let read = |state: &mpss_domain::State| {
-        let info = |owner: &FormerOwner| FormerOwnerInfo {
-            until: owner.until.into(),
-            account_id: owner.wallet.into(),
-            bank_account_id: owner.card.map(Into::into),
-        };
-        FormerOwnersResponse {
-            former_owners: state.former_owners(msisdn).iter().map(info).collect(),
-            log_index: state.index(),
-        }
+    let read = |state: &mpss_domain::State| (state.former_owners(msisdn).to_vec(), state.index());
+    let (owners, log_index) = api.context.replica.read_linearizable(read).await.map_err(RequestError::from)?;
+    let info = |owner: &FormerOwner| FormerOwnerInfo {
+        until: owner.until.into(),
+        account_id: owner.wallet.into(),
+        bank_account_id: owner.card.map(Into::into),
     };
-    let body = api.context.replica.read_linearizable(read).await.map_err(RequestError::from)?;
-    Ok(response::found(&body))
+    // Owners are only appended, so each keeps its position.
+    let (page, next_cursor) =
+        cursor::sorted_page(&query, owners.iter().enumerate(), |(position, _)| format!("{position:010}"))?;
+    let former_owners = page.into_iter().map(|(_, owner)| info(owner)).collect();
+    Ok(response::found(&FormerOwnersResponse { former_owners, next_cursor, log_index }))
 }
 
 /// A claim to a balance.

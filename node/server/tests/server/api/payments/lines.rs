@@ -139,3 +139,17 @@ async fn earlier_number_counts_only_for_its_period_and_its_home_province() {
         api.execute(forwarded.header(wire::FORWARDED_FOR_HEADER, history)).await.is(status);
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn former_owners_are_paged_oldest_first() {
+    let api = start().await;
+    let mut wallets = Vec::new();
+    for sequence in 1..=2 {
+        wallets.push(api.account(1, 0).await);
+        report(&api, 9, json!({ "event": "terminated", "sequence": sequence })).await.is(200);
+        api.node.advance_time(1_000).await;
+    }
+    let owners = api.walk_pages(&format!("/v1/subscribers/{}/former-owners", local(1)), "former_owners").await;
+    let walked: Vec<_> = owners.iter().map(|row| row["account_id"].as_str().unwrap()).collect();
+    assert_eq!(walked, wallets);
+}
