@@ -4,6 +4,8 @@ use axum::extract::State;
 use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
+use mpss_api::cursor;
+use mpss_core::request_error::RequestError;
 use mpss_domain::Money;
 use mpss_http::response;
 use mpss_values as values;
@@ -11,7 +13,7 @@ use mpss_values::{BalanceStatus, Counterparty, CustodyCoverage, Day, DifferenceI
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use super::days::{day_in_path, missing_day, view};
+use super::days::{day_in_path, missing_day};
 
 pub(super) fn routes() -> Vec<Route> {
     vec![route!(show, DayRead).unmasked()]
@@ -50,8 +52,11 @@ struct CustodyResponse {
     unexplained_fen: i64,
     /// The 50 largest of those debits.
     unexplained_debits: Vec<UnexplainedDebit>,
-    /// All bank charges of this day that were booked automatically, largest first.
+    /// A page of the bank charges of this day that were booked automatically, largest first.
     charges: Vec<Charge>,
+    /// The `cursor` of the next page of `charges`; absent on the last page.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    next_cursor: Option<String>,
 }
 
 /// A bank charge that was booked without review.
@@ -124,11 +129,17 @@ struct Receivable {
 /// Refused as `day_open` until the day is cut.
 #[utoipa::path(
     get, path = "/v1/custody/{day}", tag = "accounting", operation_id = "get_custody",
-    params(("day" = values::Day, Path, description = "The date in China", example = "2026-11-23")),
+    params(
+        ("day" = values::Day, Path, description = "The date in China", example = "2026-11-23"),
+        ("cursor" = Option<String>, Query, description = "`next_cursor` of the previous page"),
+        ("limit" = Option<u32>, Query, minimum = 1, maximum = 5000, description = "Maximum number of charges, 1 to 5000; default 1000"),
+    ),
     responses((status = 200, description = "The figures", body = CustodyResponse)),
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let (day, state) = (day_in_path(&call)?, view(&api, &call).await?);
+    let day = day_in_path(&call)?;
+    let query = call.query(&["cursor", "limit"])?;
+    let state = api.context.replica.read_linearizable(mpss_domain::State::clone).await.map_err(RequestError::from)?;
     let custody =
         state.custody(day).ok_or_else(|| missing_day(&state, day, "the day is unknown or no longer retained"))?;
     let receivables = custody.money.receivables.iter().map(|row| Receivable {
@@ -151,7 +162,12 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
         day: row.day.into(),
         fen: -row.amount.as_fen(),
     });
-    let charges = state.automatic_charges(day..=day).into_iter().map(|(entry, charge)| Charge {
+    let booked = state.automatic_charges(day..=day).into_iter();
+    // The key sorts the largest charge first.
+    let (page, next_cursor) = cursor::sorted_page(&query, booked, |(entry, charge)| {
+        format!("{:019}-{}", i64::MAX - charge.as_fen(), entry.id)
+    })?;
+    let charges = page.into_iter().map(|(entry, charge)| Charge {
         entry_id: entry.id.into(),
         counterparty: (&entry.custody).into(),
         fen: charge.as_fen(),
@@ -172,5 +188,6 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
         unexplained_debits: debits.collect(),
         unverified_income_fen: custody.unverified_income.as_fen(),
         charges: charges.collect(),
+        next_cursor,
     }))
 }

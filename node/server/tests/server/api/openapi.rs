@@ -235,8 +235,6 @@ const UNPAGED: &[&str] = &[
      sp_explain_order sp_get_dispute",
     // The ledger accounts, which must be read as one snapshot.
     "get_accounting_day get_chart_of_accounts get_trial_balance",
-    // The custody accounts and one day's bank charges.
-    "get_custody",
     // The dimensions of one table with its totals.
     "get_statistics",
     // The losses that operators have accepted.

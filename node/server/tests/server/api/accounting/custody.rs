@@ -100,3 +100,19 @@ async fn camt_statement_in_the_inbox_is_imported_without_an_agreement() {
     api.execute(TestRequest::get(format!("/v1/reconciliations/{run}")).header("prefer", "wait=20")).await.is(200);
     assert_eq!(api.get(&format!("/v1/custody/{day}")).await.json()["balance_fen"], 1234);
 }
+
+#[tokio::test(start_paused = true)]
+async fn bank_charges_are_paged_largest_first() {
+    let api = TestApi::open_for_finance().await;
+    set_account(&api).await;
+    let day = api.next_day().await;
+    let _actors = api.node.actors().await;
+    let on = date(day);
+    let entries = format!(":61:{on}D2,NCHG\n:61:{on}D10,NCHG\n:61:{on}D3,NCHG\n");
+    let text = format!(":25:{ACCOUNT}\n:60F:C{on}CNY900015,\n{entries}:62F:C{on}CNY900000,\n");
+    let run = api.execute(statement(ACCOUNT, [day; 2], &[]).body(text.as_str())).await.is(202).text("run_id");
+    api.execute(TestRequest::get(format!("/v1/reconciliations/{run}")).header("prefer", "wait=20")).await.is(200);
+    let charges = api.walk_pages(&format!("/v1/custody/{day}"), "charges").await;
+    let walked: Vec<_> = charges.iter().map(|row| row["fen"].as_i64().unwrap()).collect();
+    assert_eq!(walked, [1_000, 300, 200]);
+}
