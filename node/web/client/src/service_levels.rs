@@ -22,8 +22,11 @@ pub struct ServiceLevelsResponse {
     pub indicators: Vec<ServiceIndicator>,
     /// The same for each day with measurements, in ascending order.
     pub days: Vec<ServiceLevelDay>,
-    /// The 100 longest outages, longest first.
+    /// A page of the outages, longest first.
     pub outages: Vec<ServiceOutage>,
+    /// The `cursor` of the next page of `outages`; absent on the last page.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub next_cursor: Option<String>,
 }
 
 /// One indicator in one period.

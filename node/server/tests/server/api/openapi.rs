@@ -228,7 +228,7 @@ const UNPAGED: &[&str] = &[
     "get_accepted_terms get_payer_account get_payout_file get_policy_file get_regulator_report get_sp_supervision \
      get_work_order list_payer_statements list_port_files list_risk_backtests list_sp_keys sp_get_work_order",
     // A cut-off: only the newest, oldest or largest rows are shown.
-    "get_account_month get_risk_backtest get_risk_case get_service_levels get_subscriber_overview get_trace \
+    "get_account_month get_risk_backtest get_risk_case get_subscriber_overview get_trace \
      list_accounting_days list_purchases list_rejections",
     // The history of one order, top-up, dispute or statement entry.
     "explain_order get_dispute get_order get_statement_entry get_top_up list_order_disputes \

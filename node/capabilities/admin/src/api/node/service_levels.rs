@@ -1,12 +1,12 @@
 //! Service levels (source §10.1), and the purchases of the last hour and day (`docs/how-to/statistics.md`).
 
-use std::cmp::Reverse;
 use std::ops::Range;
 
 use axum::extract::State;
 use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
+use mpss_api::cursor;
 use mpss_client::{
     PurchasePeriod, RecentPurchasesResponse, ServiceIndicator, ServiceLevelDay, ServiceLevelsResponse, ServiceOutage,
 };
@@ -20,8 +20,8 @@ use mpss_http::{ErrorCode, Problem, response};
 use mpss_values as values;
 use mpss_values::{IndicatorName, YuanSum};
 
-/// Maximum number of outages in a report.
-const OUTAGES_MAX: usize = 100;
+/// Default and maximum number of outages on a page.
+const PAGE: (usize, usize) = (100, 1_000);
 
 pub(crate) fn routes() -> Vec<Route> {
     // No response has a phone number, but a sum can look like one.
@@ -36,11 +36,14 @@ pub(crate) fn routes() -> Vec<Route> {
     get, path = "/v1/service-levels", tag = "operation", operation_id = "get_service_levels",
     params(
         ("month" = Option<values::Month>, Query, description = "A calendar month in China; defaults to the current one", example = "2026-11"),
+        ("cursor" = Option<String>, Query, description = "`next_cursor` of the previous page"),
+        ("limit" = Option<u32>, Query, minimum = 1, maximum = 1000, description = "Maximum number of outages, 1 to 1000; default 100"),
     ),
     responses((status = 200, description = "The report", body = ServiceLevelsResponse)),
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let (given, context) = (call.query(&["month"])?, &api.context);
+    let given = call.query(&["month", "cursor", "limit"])?;
+    let context = &api.context;
     let month = given
         .value::<values::Month>("month")?
         .unwrap_or_else(|| mpss_domain::Month::at(LogTime(context.env.clock.wall_ms())));
@@ -49,11 +52,12 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 
     let (found, targets) = (service_levels::of_province(context, first, last).await, &context.settings.service_levels);
     let time = measured(&found, &time_of(first, last));
-    let mut outages = found.history.outages(&time);
-    outages.sort_by_key(|outage| Reverse(outage.end - outage.start));
+    let longest_first =
+        |outage: &Range<u64>| format!("{:020}-{:020}", u64::MAX - (outage.end - outage.start), outage.start);
+    let (outages, next_cursor) =
+        cursor::sized_sorted_page(&given, PAGE, found.history.outages(&time).into_iter(), longest_first)?;
     let outages = outages
         .iter()
-        .take(OUTAGES_MAX)
         .map(|outage| ServiceOutage { from: LogTime(outage.start).into(), duration_ms: outage.end - outage.start });
     let days = (first.0..=last.0)
         .map(BusinessDay)
@@ -68,6 +72,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
         indicators: indicators(&found, &time_of(first, last), targets),
         days: days.filter(|day| day.indicators.iter().any(|indicator| indicator.total > 0)).collect(),
         outages: outages.collect(),
+        next_cursor,
     }))
 }
 

@@ -61,3 +61,17 @@ async fn merchant_reads_no_figures_of_the_province_and_only_a_replica_those_of_a
     api.execute(own.clone().token("dev-operator")).await.is(403);
     assert_eq!(api.execute(own.token("dev-node-2")).await.is(200).json()["node"], 1);
 }
+
+#[tokio::test(start_paused = true)]
+async fn outages_are_paged_longest_first() {
+    let api = TestApi::open_for_finance().await;
+    for stopped_seconds in [10, 30] {
+        let measuring = mpss_core::service_levels::start(&api.node.context);
+        tokio::time::sleep(std::time::Duration::from_secs(3)).await;
+        drop(measuring);
+        tokio::time::sleep(std::time::Duration::from_secs(stopped_seconds)).await;
+    }
+    let outages = api.walk_pages("/v1/service-levels", "outages").await;
+    let durations: Vec<_> = outages.iter().map(|row| row["duration_ms"].as_u64().unwrap()).collect();
+    assert!(durations[0] > durations[1] && durations[1] >= 5_000, "{durations:?}");
+}
