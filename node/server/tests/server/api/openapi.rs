@@ -227,15 +227,19 @@ const UNPAGED: &[&str] = &[
     // A limit on the number or age of the rows that are kept.
     "get_accepted_terms get_payer_account get_payout_file get_policy_file get_regulator_report get_sp_supervision \
      get_work_order list_payer_statements list_port_files list_risk_backtests list_sp_keys sp_get_work_order",
-    // A cut-off: only the newest, oldest or largest rows are shown.
-    "get_account_month get_risk_backtest get_risk_case get_subscriber_overview get_trace \
-     list_accounting_days list_purchases list_rejections",
+    // The store keeps no more: 50 cases of each pattern, 400 days, and 20 rejections of a number in each province.
+    "get_risk_backtest list_accounting_days list_rejections",
+    // A summary of the newest rows. All are in `get_statement`, `list_rejections`, `list_risk_cases` or `list_sms`.
+    // A risk case keeps only the evidence that it shows.
+    "get_account_month get_risk_case get_subscriber_overview list_purchases",
+    // A diagnostic sample: up to 50 orders from a node's cache of recent traces.
+    "get_trace",
     // The history of one order, top-up, dispute or statement entry.
     "explain_order get_dispute get_order get_statement_entry get_top_up list_order_disputes \
      sp_explain_order sp_get_dispute",
     // The ledger accounts, which must be read as one snapshot.
     "get_accounting_day get_chart_of_accounts get_trial_balance",
-    // The dimensions of one table with its totals.
+    // One table with its totals. A query with more than 100 000 groups in a province is refused.
     "get_statistics",
     // The losses that operators have accepted.
     "get_storage",
