@@ -34,7 +34,8 @@ pub(super) async fn sms(State(peer): State<PeerState>, message: Message) -> Hand
         let text = peer.context.password_verifier.inbound_sms_digest(from, &text);
         Request { key: digest(&format!("mpss-forwarded-sms {received_in} {from} {} {id}", text.0)), content: 0 }
     });
-    let (commands, request) = (SmsCommands::new(peer.context.clone()), CallerRequest { caller: message.caller, id });
+    let commands = SmsCommands::new(peer.context.clone());
+    let request = CallerRequest { caller: message.caller, id };
     let work = Box::pin(commands.receive_forwarded(request, received_in, from, &text));
     respond(peer.within_sms_budget(received_in, from, work).await.map(done))
 }

@@ -57,7 +57,8 @@ fn after(query: &Query) -> Result<u64, Problem> {
     responses((status = 200, description = "The matching records among the next thousand", body = AuditPage)),
 )]
 async fn lines(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let (_, query) = (call.staff()?, call.query(&["after", "msisdn"])?);
+    call.staff()?;
+    let query = call.query(&["after", "msisdn"])?;
     let (after, msisdn) = (after(&query)?, query.get("msisdn").map(|text| field::msisdn("msisdn", text)).transpose()?);
     let read =
         |state: &mpss_domain::State| (state.audit_tree().size(), msisdn.map(|msisdn| state.audit_name_of(msisdn)));
@@ -82,7 +83,8 @@ async fn lines(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     responses((status = 200, description = "The changes", body = AuditChanges)),
 )]
 async fn changes(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let (_, query) = (call.staff()?, call.query(&["kind", "object", "cursor", "limit"])?);
+    call.staff()?;
+    let query = call.query(&["kind", "object", "cursor", "limit"])?;
     let kind = field::parse_as::<values::AuditObjectKind>("kind", query.required("kind")?)?;
     let newest = api.context.replica.read_linearizable(|state| state.audit_tree().size()).await;
     let newest = newest.map_err(RequestError::from)?;
@@ -105,7 +107,8 @@ async fn changes(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult
     responses((status = 200, description = "Up to a thousand checkpoints", body = Vec<AuditCheckpoint>)),
 )]
 async fn checkpoints(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let (_, after) = (call.staff()?, after(&call.query(&["after"])?)?);
+    call.staff()?;
+    let after = after(&call.query(&["after"])?)?;
     let newest =
         api.context.replica.read_linearizable(|state| state.audit_checkpoint().map_or(0, |(number, _)| *number));
     let records =

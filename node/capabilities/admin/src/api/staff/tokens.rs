@@ -120,7 +120,8 @@ async fn revoke(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult 
     responses((status = 200, description = "The tokens, ordered by name", body = TokenPage)),
 )]
 async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let (_, query) = (call.staff()?, call.query(&["cursor", "limit"])?);
+    call.staff()?;
+    let query = call.query(&["cursor", "limit"])?;
     let state = api.context.replica.read_linearizable(Clone::clone).await.map_err(RequestError::from)?;
     let (page, next_cursor) = cursor::sorted_page(&query, state.tokens(), |row| row.created.name.to_string())?;
     let tokens = page.into_iter().map(|row| {

@@ -59,7 +59,8 @@ fn grant(user: &UserRoles, current: Option<Msisdn>) -> Result<Grant, Problem> {
     responses((status = 200, description = "The users, ordered by name", body = UserPage)),
 )]
 async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let (_, query) = (call.staff()?, call.query(&["cursor", "limit"])?);
+    call.staff()?;
+    let query = call.query(&["cursor", "limit"])?;
     let state = api.context.replica.read_linearizable(Clone::clone).await.map_err(RequestError::from)?;
     let (page, next_cursor) = cursor::sorted_page(&query, state.staff_users(), |(name, _)| name.to_string())?;
     let users = page.into_iter().map(|(name, row)| UserInfo {

@@ -171,7 +171,8 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
     let stored = own.chain(national.map(|row| (national_product(row), None))).take_while(|_| visited_cursor.is_none());
     let rows = visited.products.into_values().map(|product| (product, None)).chain(stored);
     let (page, next_cursor) = cursor::take_page(rows, selection.limit, |(product, _)| product.product_id.to_string());
-    let (mut products, mut hidden) = (Vec::new(), Vec::new());
+    let mut products = Vec::new();
+    let mut hidden = Vec::new();
     for (product, why_hidden) in page {
         match why_hidden {
             None => products.push(product),

@@ -99,11 +99,13 @@ async fn catalogue_read_in_small_pages_equals_the_whole_list() {
     assert_eq!((provinces, whole[1].len()), (vec!["51", "51", "51", "44", "44", "00", "00"], 1));
 
     for limit in 1..=4 {
-        let (mut walked, mut cursor) = ([Vec::new(), Vec::new()], None::<String>);
+        let mut walked = [Vec::new(), Vec::new()];
+        let mut cursor = None::<String>;
         for _ in 0..8_usize.div_ceil(limit) {
             serve_visited_page(&api, cursor.as_deref(), limit);
             let after = cursor.as_ref().map_or_else(String::new, |cursor| format!("&cursor={cursor}"));
-            let (paging, calls_before) = (format!("&limit={limit}{after}"), api.peers.calls().len());
+            let paging = format!("&limit={limit}{after}");
+            let calls_before = api.peers.calls().len();
             let page = api.get(&format!("{path}{paging}")).await.is(200).json();
             let is_forwarded = api.peers.calls().get(calls_before).map(|(_, _, call)| call.path.ends_with(&paging));
             assert_eq!(is_forwarded, cursor.is_none_or(|cursor| cursor.contains("-51-")).then_some(true), "{paging}");
