@@ -42,7 +42,12 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
             row.status_cell(request.lang),
         ]
     });
-    page.table_or(table, request.t("暂无商品。", "No products yet."));
+    let placeholder = if request.query.get("q").trim().is_empty() {
+        request.t("暂无商品。", "No products yet.")
+    } else {
+        request.t("没有符合条件的商品。", "No products match your search.")
+    };
+    page.table_or(table, placeholder);
     Ok(page.render(None))
 }
 
