@@ -198,7 +198,9 @@ impl<'a> View<'a> {
             if !values.is_empty() {
                 let options = values.iter().map(|value| (value.as_str(), self.name(names, dimension, value)));
                 let options = [("", console.t("全部", "All").to_owned())].into_iter().chain(options);
-                form = form.field(Field::select(dimension.name(), self.title(dimension), options).value(chosen));
+                let field = Field::select(dimension.name(), self.title(dimension), options).value(chosen);
+                // Only the merchants can be too many.
+                form = form.field(field.or_text(console.t("商户编号", "Merchant ID")));
             }
         }
         form.button(console.t("查询", "Show"))

@@ -187,7 +187,11 @@ fn add_resolution_form(console: &Console<'_>, page: &mut PageBuilder<'_>, row: &
         let sps = console.state.sps().map(|sp| (sp.id.to_string(), sp.name.clone()));
         let label = console.t("商户（计入商户账户时选择）", "Merchant (when posting to a merchant account)");
         form = form.field(
-            Field::select("sp_id", label, [Default::default()].into_iter().chain(sps)).value(submitted.get("sp_id")),
+            Field::select("sp_id", label, [Default::default()].into_iter().chain(sps))
+                .or_text(
+                    console.t("商户编号（计入商户账户时填写）", "Merchant ID (when posting to a merchant account)"),
+                )
+                .value(submitted.get("sp_id")),
         );
     }
     let from = Cell::yuan(console.state.terms_on(&row.counterparty, console.today()).approval_from).plain_text();

@@ -39,6 +39,10 @@ pub(super) fn form(console: &Console<'_>) -> Form {
     Form::post("/finance/upload")
         .field(
             Field::select("counterparty", console.t("对账方", "Counterparty"), parties)
+                .or_text(
+                    console
+                        .t("对账方（如 bank、custody 或 sp:商户编号）", "Counterparty, such as bank, custody or sp:ID"),
+                )
                 .value(submitted.get("counterparty")),
         )
         .field(day_field(console))

@@ -8,6 +8,9 @@ use crate::lang::Lang;
 use crate::layout::Layout;
 use crate::request::PageRequest;
 
+/// Maximum number of options that [`Field::or_text`] leaves in a drop-down list.
+const OPTIONS_MAX: usize = 1_000;
+
 /// The control of a field.
 enum Input {
     /// An `<input>` with these attributes.
@@ -98,6 +101,13 @@ impl Field {
     ) -> Self {
         let options = options.into_iter().map(|(value, label)| (value.to_string(), label.to_string()));
         Self::new(name, label, Input::Select(options.collect()))
+    }
+
+    /// Replaces a drop-down list that has too many options with a text input. Its `label` says what to type.
+    #[must_use]
+    pub fn or_text(self, label: &'static str) -> Self {
+        let is_too_long = matches!(&self.input, Input::Select(options) if options.len() > OPTIONS_MAX);
+        if is_too_long { Self { label, input: Input::Text("maxlength=200"), ..self } } else { self }
     }
 
     /// A radio button for each value, label and explanation.
@@ -295,5 +305,17 @@ impl FormHtml<'_> {
     /// Returns true if the page's error results from submitting this form.
     fn has_error(&self) -> bool {
         self.p.error.is_some() && self.form.action.split('?').next() == Some(self.request_path)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn select_with_too_many_options_becomes_a_text_input() {
+        let field = |count: usize| Field::select("sp", "Merchant", vec![("id", "name"); count]).or_text("Merchant ID");
+        assert!(matches!(field(OPTIONS_MAX).input, Input::Select(_)));
+        assert!(matches!(field(OPTIONS_MAX + 1).input, Input::Text(_)));
     }
 }
