@@ -45,7 +45,8 @@ pub struct AccountingSettings {
     pub inbox_quiet_ms: u64,
     /// Retention period of counterparties' files and the journal, in years. A node never deletes either.
     pub retention_years: u16,
-    /// Ed25519 seed that signs day-end certificates: 32 bytes as 64 hex digits, the same on all nodes of a province.
+    /// Ed25519 seed that signs day-end certificates and payout files: 32 bytes as 64 hex digits, the same on all nodes
+    /// of a province.
     pub sign_key: String,
 }
 

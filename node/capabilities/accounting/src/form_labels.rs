@@ -42,6 +42,7 @@ pub(crate) const LABELS: FormLabels = FormLabels {
         ("instruct_payouts", "生成出款指令"),
         ("list_payout_files", "查询出款文件"),
         ("get_payout_file", "下载出款文件"),
+        ("get_payout_file_signature", "下载出款文件签名"),
         ("cancel_payouts", "撤销出款"),
         ("record_payout", "登记出款结果"),
         ("get_settlement_statement", "下载结算明细"),

@@ -39,7 +39,7 @@ pub(super) fn check_secrets(settings: &Settings, report: &mut Report<'_>) {
         ("vault.key", &settings.vault.key, "PIN cards and recharge cards are disabled"),
         ("tickets.key", &settings.tickets.key, "tickets are disabled"),
         ("sp.webhook_key", &settings.sp.webhook_key, "webhooks are not signed"),
-        ("accounting.sign_key", &settings.accounting.sign_key, "the day-end close is not signed"),
+        ("accounting.sign_key", &settings.accounting.sign_key, "the day-end close and payout files are not signed"),
     ] {
         if key.is_empty() {
             let remedy = "copy it from another node; if the province never had it, set it to the same output of `openssl \

@@ -5,6 +5,7 @@ use mpss_domain::accounting::settlement::{PayoutFile, PayoutFormat};
 use mpss_domain::command::RecordPayoutFile;
 use mpss_domain::{Command, PayoutFileId, Refusal, State};
 use mpss_formats::payout::{self, Account, Batch, Payout};
+use mpss_secrets::certificate::AccountingKey;
 use sha2::{Digest, Sha256};
 
 use crate::caller::{Caller, CallerRequest};
@@ -34,6 +35,17 @@ pub async fn render(context: &Context, state: &State, id: PayoutFileId) -> Resul
         )));
     }
     Ok(bytes)
+}
+
+/// Returns the detached signature of the file that [`render`] returns. The caller must have checked `payout.release`.
+///
+/// # Errors
+/// Those of [`render`]; [`RequestError::Unavailable`] if `accounting.sign_key` is not set.
+pub async fn sign(context: &Context, state: &State, id: PayoutFileId) -> Result<[u8; 64], RequestError> {
+    let bytes = render(context, state, id).await?;
+    let key = AccountingKey::of(&context.settings)
+        .ok_or_else(|| RequestError::Unavailable("accounting.sign_key is not set".to_owned()))?;
+    Ok(key.sign_payout_file(&bytes))
 }
 
 fn encode(context: &Context, state: &State, file: &PayoutFile) -> Result<Vec<u8>, RequestError> {

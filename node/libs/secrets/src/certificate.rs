@@ -1,5 +1,5 @@
 //! Day-end close certificates (accounting 6.4) as JWS: RFC 7515 general JSON serialisation, with `EdDSA` over Ed25519
-//! (RFC 8037).
+//! (RFC 8037). The same key signs payout files (accounting 5.6).
 //!
 //! Each signature's protected header embeds its public key, so a certificate remains verifiable after key rotation.
 //! That proves integrity only; to authenticate the signer, compare the key with `GET /v1/keys`.
@@ -14,7 +14,11 @@ use sha2::{Digest, Sha256};
 /// Prefix of key ids. The province code, a hyphen and the first 8 bytes of the key's SHA-256 follow.
 const KID_PREFIX: &str = "mpss-accounting-";
 
-/// A province's private key for signing accounting certificates.
+/// Domain separation for payout files. A JWS signing input begins with base64url, which has no spaces, so neither kind
+/// of signature can pass as the other.
+const PAYOUT_FILE_PREFIX: &[u8] = b"MPSS payout file v1\n";
+
+/// A province's private key for signing accounting certificates and payout files.
 pub struct AccountingKey {
     secret: SigningKey,
     /// The matching public key.
@@ -98,6 +102,12 @@ impl AccountingKey {
         let signature = self.secret.sign(certificate.signing_input(&protected).as_bytes());
         JwsSignature { protected, signature: BASE64URL_NOPAD.encode(&signature.to_bytes()) }
     }
+
+    /// Returns the detached Ed25519 signature of a payout file. It covers the line `MPSS payout file v1` and `file`.
+    #[must_use]
+    pub fn sign_payout_file(&self, file: &[u8]) -> [u8; 64] {
+        self.secret.sign(&[PAYOUT_FILE_PREFIX, file].concat()).to_bytes()
+    }
 }
 
 impl PublicKey {
@@ -174,6 +184,16 @@ impl Certificate {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn payout_file_signature_is_not_valid_for_a_certificate() {
+        let province = ProvinceId::new(44).expect("a province");
+        let key = AccountingKey::new(province, &[44; 32]);
+        let mut certificate = Certificate::new(b"{}", &key);
+        let file = certificate.signing_input(&certificate.signatures[0].protected);
+        certificate.signatures[0].signature = BASE64URL_NOPAD.encode(&key.sign_payout_file(file.as_bytes()));
+        assert_eq!(certificate.verify().err(), Some(CertificateFault::Signature(province)));
+    }
 
     #[test]
     fn any_modified_byte_fails_verification() {

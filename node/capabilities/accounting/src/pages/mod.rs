@@ -63,6 +63,7 @@ pub(crate) fn pages() -> Vec<Page> {
         Page::at("/finance/settlements/payouts/{id}").get(payouts::show),
         Page::at("/finance/settlements/payouts/{id}/cancellation").post(payouts::cancel),
         Page::at("/finance/settlements/payouts/{id}/file").get(payouts::file),
+        Page::at("/finance/settlements/payouts/{id}/signature").get(payouts::signature),
         Page::at("/finance/settlements/{id}").get(statement::show),
         Page::at("/finance/settlements/{id}/payout").post(statement::record_payout),
         Page::at("/finance/settlements/{id}/file").get(statement::file),

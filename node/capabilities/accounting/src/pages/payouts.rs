@@ -185,9 +185,14 @@ fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> PageResult {
             "请将文件提交银行，且只提交一次。文件含完整账号。",
             "Submit this file to the bank exactly once. It contains full account numbers.",
         ));
-        page.links(vec![
-            Cell::text(console.t("下载出款文件", "Download the payout file")).link(format!("{here}/file")),
-        ]);
+        let mut links =
+            vec![Cell::text(console.t("下载出款文件", "Download the payout file")).link(format!("{here}/file"))];
+        if !console.request.portal.settings().accounting.sign_key.is_empty() {
+            links.push(
+                Cell::text(console.t("下载签名文件", "Download the signature")).link(format!("{here}/signature")),
+            );
+        }
+        page.links(links);
     }
 
     let mut can_cancel = false;
@@ -240,4 +245,11 @@ pub(super) async fn file(request: PageRequest) -> PageResult {
     let file = console.lookup(|state, id| state.payout_file(id))?;
     let ending = if file.format == PayoutFormat::Csv { "csv" } else { "xml" };
     console.download(&["payout-files", request.id()], &[], &format!("payouts-{}.{ending}", file.id)).await
+}
+
+pub(super) async fn signature(request: PageRequest) -> PageResult {
+    request.require_staff(Permission::PayoutRelease)?;
+    let console = Console::open(&request, Permission::AccountingRead).await?;
+    let file = console.lookup(|state, id| state.payout_file(id))?;
+    console.download(&["payout-files", request.id(), "signature"], &[], &format!("payouts-{}.sig", file.id)).await
 }

@@ -3,6 +3,7 @@
 use axum::extract::State;
 use axum::http::header::{CACHE_CONTROL, ETAG};
 use axum::http::{HeaderName, HeaderValue, StatusCode};
+use axum::response::Response;
 use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
@@ -31,6 +32,7 @@ pub(super) fn routes() -> Vec<Route> {
         route!(instruct, PayoutRelease | PayoutRepeat).unmasked(),
         route!(list, AccountingRead).unmasked(),
         route!(show, PayoutRelease).unmasked(),
+        route!(signature, PayoutRelease).unmasked(),
         route!(cancel, PayoutRepeat),
         route!(record, PayoutRelease).forward_by_id::<SettlementId>().unmasked(),
     ]
@@ -237,6 +239,30 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     // Never forwarded: account numbers must not travel between provinces.
     let (id, _) = (call.id()?, call.query(&[])?);
     file_response(&api, &call, &rows::newest(&api).await?, id, None).await
+}
+
+/// Get a payout file's signature.
+///
+/// Returns 64 bytes: the Ed25519 signature of `MPSS payout file v1`, a line feed and the file. The bank verifies it with
+/// the key that `GET /v1/keys` lists as `certifies`. It is available as long as the file is.
+#[utoipa::path(
+    get, path = "/v1/payout-files/{id}/signature", tag = "accounting", operation_id = "get_payout_file_signature",
+    params(("id" = values::PayoutFileId, Path, description = "The payout file", example = "I20260101120000000-44-00001")),
+    responses((status = 200, description = "The signature", body = String, content_type = "application/octet-stream")),
+)]
+async fn signature(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let id: PayoutFileId = call.id()?;
+    call.query(&[])?;
+    let state = rows::newest(&api).await?;
+    let file = state.payout_file(id).ok_or_else(|| Problem::not_found(Refusal::SettlementNotFound))?;
+    if state.has_cancelled_payout(file) {
+        return Err(RequestError::refused(Refusal::PayoutCancelled).into());
+    }
+    if state.is_payout_file_expired(file) {
+        return Err(RequestError::refused(Refusal::PayoutFileExpired).into());
+    }
+    let bytes = payout_files::sign(&api.context, &state, id).await?.to_vec();
+    Ok(download::as_file(Response::default(), "application/octet-stream", &format!("{id}.sig"), bytes.into()))
 }
 
 /// A request to cancel payouts of one file.

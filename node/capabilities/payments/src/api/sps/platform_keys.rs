@@ -31,7 +31,7 @@ pub(crate) struct PlatformKeyInfo {
     #[schema(example = "26b40b8f93fff3d897112f7ebc582b232dbd72517d082fe83cfb30ddce43d1bb")]
     public_key: String,
     /// `signs`: the active webhook key. `published`: the next or previous one. `certifies`: the accounting key, which
-    /// signs only day-end certificates and the regulator's reports.
+    /// signs only day-end certificates, payout files and the regulator's reports.
     status: PlatformKeyStatus,
     /// `OKP`; with `crv`, `x` and `kid` it makes the accounting key a JWK (RFC 8037).
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -85,8 +85,8 @@ pub(crate) struct PlatformKeysResponse {
 
 /// List the platform's public keys.
 ///
-/// They verify the signatures of webhooks to SPs (RFC 9421) and of day-end certificates and the regulator's reports
-/// (RFC 7515).
+/// They verify the signatures of webhooks to SPs (RFC 9421), of day-end certificates and the regulator's reports
+/// (RFC 7515), and of payout files.
 #[utoipa::path(
     get, path = "/v1/keys", tag = "sp", operation_id = "get_platform_keys",
     responses((status = 200, description = "The keys", body = PlatformKeysResponse)),

@@ -2,6 +2,7 @@
 
 use mpss_domain::sps::keys::SpKeyAlgorithm;
 use mpss_domain::{Command, command};
+use mpss_secrets::message_signature::VerifyKey;
 use sha2::{Digest, Sha256};
 
 use super::*;
@@ -166,10 +167,14 @@ async fn cancelled_file_is_withheld_and_its_settlement_is_instructed_for_the_due
     assert!(std::str::from_utf8(&first.bytes).unwrap().contains(&format!("<ReqdExctnDt><Dt>{due_on}<")));
 
     let path = first.header("location").unwrap();
+    let signature = format!("{path}/signature");
+    // This node has no accounting key.
+    api.get(&signature).await.problem(503, "unavailable");
     let cancel = change("POST", &format!("{path}/cancellation"), json!({"reason": "rejected"})).token(MAKER);
     let pending = api.execute(cancel).await.is(202).json();
     api.decide(&pending, true, CHECKER).await.is(200);
     api.get(path).await.problem(422, "payout_cancelled");
+    api.get(&signature).await.problem(422, "payout_cancelled");
     let described = api.execute(TestRequest::get(path).header("accept", "application/json")).await.is(200);
     assert_eq!(described.json()["payouts"][0]["cancelled"], true);
     let second = api.send("/v1/payout-files", instruct("csv")).await.is(201);
@@ -180,6 +185,31 @@ async fn cancelled_file_is_withheld_and_its_settlement_is_instructed_for_the_due
     let limits = api.get("/v1/fee-sweeps/limits").await.json();
     assert_eq!([&limits["available_fen"], &limits["limited_by"]], [&json!(0), &json!("statement_missing")]);
     api.send("/v1/fee-sweeps", json!({"amount_fen": 1})).await.problem(422, "sweep_exceeds_income");
+}
+
+#[tokio::test(start_paused = true)]
+async fn edited_payout_file_fails_verification_with_the_published_key() {
+    let node = TestNode::start_with(|settings| settings.accounting.sign_key = "3c".repeat(32)).await;
+    let api = TestApi::with_node(node, |_| {});
+    api.next_day().await;
+    let sp = api.partner(SpKeyAlgorithm::HmacSha256, 1).await.sp;
+    api.account(1, 500).await;
+    let account = json!({"name": "商户", "bank": "工商银行", "number": FIRST_ACCOUNT});
+    api.agree("/v1/agreements/sp:*", json!({"settle": {"delay_days": 7}})).await;
+    api.agree("/v1/accounting-policy", json!({"custody_account": account})).await;
+    api.agree(&format!("/v1/sps/{sp}/payout-account"), account).await;
+    api.sell(&sp, "10.00").await;
+    let (row, _) = api.settle(&sp).await;
+    let file = api.send("/v1/payout-files", json!({"settlement_ids": [row["settlement_id"]]})).await.is(201);
+    let signature = api.get(&format!("{}/signature", file.header("location").unwrap())).await.is(200).bytes;
+
+    let published = api.get("/v1/keys").await.json();
+    let listed = published["keys"].as_array().unwrap().iter().find(|key| key["status"] == "certifies").unwrap();
+    let public_key = hex::decode(listed["public_key"].as_str().unwrap()).unwrap();
+    let key = VerifyKey::new(SpKeyAlgorithm::Ed25519, &public_key).unwrap();
+    let message = format!("MPSS payout file v1\n{}", std::str::from_utf8(&file.bytes).unwrap());
+    assert!(key.has_signed(message.as_bytes(), &signature));
+    assert!(!key.has_signed(message.replace(FIRST_ACCOUNT, "440100010000").as_bytes(), &signature));
 }
 
 async fn reports_agree(api: &TestApi, day: BusinessDay) {
