@@ -10,8 +10,8 @@ use crate::compliance::debit_count;
 use crate::fulfilment::bills;
 use crate::ledger::LedgerAccount;
 use crate::orders::payment::{Payment, PaymentStatus};
-use crate::orders::progress;
 use crate::orders::{Order, OrderEvent};
+use crate::orders::{progress, unpaid};
 use crate::products::ProductRef;
 use crate::rails::payment_calls;
 use crate::sms::templates::SmsContent;
@@ -66,6 +66,7 @@ pub(crate) fn title_of(state: &State, product: ProductRef) -> String {
 /// Debits stored value, stores the payment and notifies the subscriber; for an external account, starts a rail call.
 pub(crate) fn debit(state: &mut State, debit: Debit) {
     debit_count::count(state, &debit.payer.facts);
+    unpaid::count_debit(state, debit.serving, debit.amount);
     if let Some(rail) = debit.payer.rail {
         payment_calls::authorize_on_rail(state, rail, debit);
         return;

@@ -15,7 +15,7 @@ pub(crate) mod record_payment;
 pub(crate) mod refund;
 pub(crate) mod reservation;
 pub(crate) mod reversal;
-mod unpaid;
+pub(crate) mod unpaid;
 
 use serde::{Deserialize, Serialize};
 

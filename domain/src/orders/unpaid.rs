@@ -4,6 +4,7 @@
 //! watermark for the province closes that id and all lower ones that have no row.
 
 use crate::base::ids::{IssuedId, PaymentId, ProvinceId};
+use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::orders::pay_request::{PayRequest, PaymentKind};
 use crate::orders::payment::Payment;
@@ -36,15 +37,26 @@ pub(super) fn check_new(state: &State, request: &PayRequest) -> Result<(), Refus
     check_closable(state, request.serving, request.payment)
 }
 
-/// Counts a payment that was not refused.
+/// Counts an accepted payment that is free or awaits a code.
 pub(super) fn count_accepted(state: &mut State, request: &PayRequest, outcome: &Outcome) {
-    let owner = Owner::Province(request.serving);
     if matches!(outcome, Outcome::ConfirmationRequested(_) | Outcome::StepUpRequested(_))
         || !request.amount.is_positive()
     {
-        Quota::ProvinceUnpaid.count(state, owner, 1);
-    } else {
-        Quota::ProvinceUnpaid.release(state, owner, UNPAID_PER_DEBIT);
+        Quota::ProvinceUnpaid.count(state, Owner::Province(request.serving), 1);
+    }
+}
+
+/// Makes room for a debit that begins.
+pub(super) fn count_debit(state: &mut State, serving: ProvinceId, amount: Money) {
+    if serving != state.province && amount.is_positive() {
+        Quota::ProvinceUnpaid.release(state, Owner::Province(serving), UNPAID_PER_DEBIT);
+    }
+}
+
+/// Counts a debit that has failed or is reversed, and takes back the room that it has made.
+pub(crate) fn count_undone(state: &mut State, id: PaymentId) {
+    if let Some(serving) = id.province().filter(|serving| *serving != state.province) {
+        Quota::ProvinceUnpaid.count(state, Owner::Province(serving), UNPAID_PER_DEBIT + 1);
     }
 }
 

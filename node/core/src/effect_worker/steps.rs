@@ -20,6 +20,7 @@ use std::time::Duration;
 use mpss_domain::accounting::notes::Note;
 use mpss_domain::command;
 use mpss_domain::orders::OrderEvent;
+use mpss_domain::quotas::Quota;
 use mpss_domain::rails::binding_request::BindingRequestStatus;
 use mpss_domain::{
     AwardId, BankName, BindingId, BindingRequestId, Command, Effect, EffectId, EffectRow, LogTime, Money, Order,
@@ -136,7 +137,9 @@ pub(super) async fn step(
         Err(RetryReason::Bank(error @ NoResponse::Throttled(..))) => {
             WorkerMessage::Throttled(lane, row.id, error.requested_pause(context.env.clock.real_ms()))
         }
-        Err(RetryReason::Undecided(Refusal::QuotaExceeded(_))) => WorkerMessage::Throttled(lane, row.id, QUOTA_PAUSE),
+        Err(RetryReason::Undecided(Refusal::QuotaExceeded(limit))) if limit.quota == Quota::ProvinceCredits => {
+            WorkerMessage::Throttled(lane, row.id, QUOTA_PAUSE)
+        }
         _ if is_lost => WorkerMessage::Postponed(lane, row.id),
         _ => WorkerMessage::Stepped(lane, row.id),
     };
@@ -235,6 +238,8 @@ impl Step<'_> {
                     self.record_result(Command::RecordHold(command::RecordHold { order: id })).await?;
                     return Ok(());
                 }
+                // Retries would delay the polls of open confirmations, so the order is reversed.
+                Some(Err(refusal @ Refusal::QuotaExceeded(_))) => Err(refusal),
                 Some(Err(refusal)) if refusal.is_transient() => return Err(RetryReason::Undecided(refusal)),
                 Some(decided) => decided.map(|_| ()),
             };
