@@ -146,7 +146,7 @@ quotas! {
     PlatformPublications platform_publication_kib_daily = 1_048_576 Day "全国平台每日下发的数据量（KB）"
         "The KiB of publications from the national platform in a day. Further ones wait there.";
     PlatformCatalogue platform_catalogue_kib = 262_144 Held "全国商品和商户副本的数据量（KB）"
-        "The KiB of the copies of national products and SPs. Each is rounded up. At the limit, publications wait.";
+        "The KiB of the copies of national products and SPs. Each is rounded up. One that does not fit is not listed here until it is published again.";
     SpPrizes sp_prize_yuan_daily = 500_000 Day "商户每日免复核派奖的总额（元）"
         "The yuan of prizes that the server of an SP awards in a day without a checker.";
     IsmpLineEnds ismp_line_ends_daily = 500_000 Day "每日拆机、过户、改号和携出的用户数"

@@ -41,9 +41,6 @@ pub(crate) fn import_publications(state: &mut State, page: &PublicationPage) -> 
         handover::withdraw_response(state);
     }
     for publication in &page.publications {
-        let replaced = replaced_kib(state, publication);
-        Quota::PlatformCatalogue.release(state, PLATFORM, replaced);
-        Quota::PlatformCatalogue.count(state, PLATFORM, copy_kib(publication));
         apply(state, publication);
     }
     if page.is_last {
@@ -62,35 +59,22 @@ fn kib(value: &impl Serialize) -> u32 {
     u32::try_from(bytes.len().div_ceil(1024)).unwrap_or(u32::MAX)
 }
 
-/// Returns the size of the product or SP that a publication stores.
-fn copy_kib(publication: &Publication) -> u32 {
-    match publication {
-        Publication::Sp(sp) => kib(sp),
-        Publication::Product(product) => kib(product),
-        _ => 0,
+/// Replaces or removes the copy of a product or an SP. A copy beyond the quota is omitted, because a refusal would
+/// hold up all later publications.
+fn replace_copy<K: Ord + Copy, V: Clone + Serialize, const LEAF: usize>(
+    state: &mut State,
+    table: fn(&mut State) -> &mut Table<K, V, LEAF>,
+    id: K,
+    copy: Option<&V>,
+) {
+    if let Some(old) = table(state).remove(&id) {
+        Quota::PlatformCatalogue.release(state, PLATFORM, kib(&old));
     }
-}
-
-/// Returns the size of the product or SP that a publication replaces or removes.
-fn replaced_kib(state: &State, publication: &Publication) -> u32 {
-    match publication {
-        Publication::Sp(sp) => state.nation.sps.get(&sp.id).map_or(0, kib),
-        Publication::Product(NationalProduct { id, .. }) | Publication::ProductWithdrawn(id) => {
-            state.nation.products.get(id).map_or(0, kib)
-        }
-        _ => 0,
+    if let Some(copy) = copy
+        && Quota::PlatformCatalogue.take(state, PLATFORM, kib(copy)).is_ok()
+    {
+        table(state).insert(id, copy.clone());
     }
-}
-
-fn check_quotas(state: &State, page: &PublicationPage) -> Result<(), Refusal> {
-    Quota::PlatformPublications.check(state, PLATFORM, kib(page))?;
-    let added: u32 = page.publications.iter().map(copy_kib).sum();
-    let replaced: u32 = page.publications.iter().map(|publication| replaced_kib(state, publication)).sum();
-    // A new series removes all copies first.
-    if added <= replaced || page.upto.series != page.after.series {
-        return Ok(());
-    }
-    Quota::PlatformCatalogue.check(state, PLATFORM, added - replaced)
 }
 
 /// Returns `true` if no subject occurs twice, which bounds the work for one page.
@@ -140,9 +124,11 @@ fn apply(state: &mut State, publication: &Publication) {
         Publication::Plan(epoch, requested) => handover::follow(state, *epoch, requested),
         Publication::Policies(list) => policy::publish::receive(state, list),
         Publication::CustodyAccounts(all) => state.nation.custody_accounts = Arc::new(all.clone()),
-        Publication::Sp(sp) => drop(state.nation.sps.insert(sp.id, sp.clone())),
-        Publication::Product(product) => drop(state.nation.products.insert(product.id, product.clone())),
-        Publication::ProductWithdrawn(id) => drop(state.nation.products.remove(id)),
+        Publication::Sp(sp) => replace_copy(state, |state| &mut state.nation.sps, sp.id, Some(sp)),
+        Publication::Product(product) => {
+            replace_copy(state, |state| &mut state.nation.products, product.id, Some(product))
+        }
+        Publication::ProductWithdrawn(id) => replace_copy(state, |state| &mut state.nation.products, *id, None),
         Publication::BlocklistEntry(number, entry) => national::receive(state, *number, *entry),
     }
 }
@@ -163,7 +149,7 @@ impl State {
         }
         let is_valid = page.publications.len() <= PAGE_PUBLICATIONS_MAX && page.publications.iter().all(is_valid);
         if is_valid && are_distinct(&page.publications) && page.after == self.nation.version {
-            check_quotas(self, page)
+            Quota::PlatformPublications.check(self, PLATFORM, kib(page))
         } else {
             Err(Refusal::PublicationsInvalid)
         }
