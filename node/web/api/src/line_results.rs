@@ -86,6 +86,7 @@ pub async fn propose(
     command: Command,
     with_column: fn(Refusal) -> Problem,
 ) -> Result<Reply, FileLineError> {
+    api.admit_file_command(&request.caller).map_err(|problem| line_error(&problem, true))?;
     let reply = tokio::select! {
         biased;
         reply = api.context.propose(request, command) => reply.and_then(accepted),

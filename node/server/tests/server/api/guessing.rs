@@ -292,5 +292,18 @@ async fn address_beyond_its_daily_changes_is_refused_alone_and_can_still_freeze(
     assert!(refused["detail"].as_str().unwrap().contains("http.caller_changes_max"), "{refused}");
     execute(&client_at(&api, 2), sign_in(local(1), TEST_PASSWORD)).await.is(200);
     let body = json!({"payment_password": TEST_PASSWORD});
-    execute(&greedy, TestRequest::post(&format!("/v1/accounts/{account}/freeze"), "freeze", &body)).await.is(200);
+    execute(&greedy, TestRequest::post(format!("/v1/accounts/{account}/freeze"), "freeze", &body)).await.is(200);
+}
+
+#[tokio::test(start_paused = true)]
+async fn each_line_of_a_batch_counts_as_a_change() {
+    let node = TestNode::start_with(|settings| settings.http.caller_changes_max = 5).await;
+    let api = TestApi::with_node(node, |_| {});
+    let product = api.product(Scope::Local).await;
+    let lines: Vec<_> =
+        (0..8).map(|last| json!({"request_id": format!("line-{last}"), "body": purchase(last, &product)})).collect();
+    let request = TestRequest::post("/v1/order-batches", "k", &json!({"requests": lines}));
+    let batch = execute(&client_at(&api, 1), request).await.is(200).json();
+    let results = batch["results"].as_array().unwrap();
+    assert_eq!(results.iter().filter(|line| line["problem"]["code"] == "too_many_requests").count(), 3);
 }

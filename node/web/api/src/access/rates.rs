@@ -1,5 +1,7 @@
 //! Rate limits by caller type. Each node counts separately.
 
+use std::net::IpAddr;
+
 use mpss_core::caller::{Caller, CallerIdentity};
 use mpss_domain::Reply;
 use mpss_domain::base::ids::IssuedId;
@@ -15,8 +17,9 @@ use super::guesses::{Secret, Source, principal_key};
 use crate::api_request::ApiRequest;
 use crate::api_state::ApiParts;
 
-/// The operations that end an attack. They are counted apart, so that the attack cannot prevent them.
-const STOPS: [&str; 4] = ["freeze_account", "sign_out", "revoke_sp_key", "block_terminal"];
+/// The operations that end an attack. They are counted apart and for each address, so that the attack cannot prevent them.
+const STOPS: [&str; 6] =
+    ["freeze_account", "disable_password_free", "reverse_till_sale", "sign_out", "revoke_sp_key", "block_terminal"];
 
 impl ApiParts {
     fn charge(&self, kind: fn(&CallerRates) -> &RateLimiter, key: u64) -> Result<(), Problem> {
@@ -67,12 +70,40 @@ impl Bucket {
     }
 }
 
+/// The key under which the changes of a caller outside the operator are counted.
+#[derive(Clone, Copy)]
+struct ChangeKey(u64);
+
+impl ChangeKey {
+    fn of(caller: &Caller, address: Option<IpAddr>) -> Option<Self> {
+        Some(Self(match &caller.identity {
+            CallerIdentity::Anonymous => caller.proven_number.map_or_else(|| address_key(address), key_of),
+            CallerIdentity::Subscriber(msisdn) => key_of(msisdn),
+            CallerIdentity::Staff(till, _) if till.channel == Some(CallerType::Terminal) => key_of(till.name),
+            CallerIdentity::Staff(user, _) if user.sp.is_some() || user.corporate.is_some() => principal_key(user),
+            _ => return None,
+        }))
+    }
+}
+
 impl ApiParts {
+    fn admit_change(&self, key: Option<ChangeKey>) -> Result<(), Problem> {
+        self.caller_rates.changes.as_ref().zip(key).map_or(Ok(()), |(budget, key)| budget.charge(key.0))
+    }
+
+    /// Counts one command of a file as a change.
+    pub(crate) fn admit_file_command(&self, caller: &Caller) -> Result<(), Problem> {
+        self.admit_change(ChangeKey::of(caller, None))
+    }
+
     /// Counts one more line of a batch against the caller's rate limit.
     pub fn admit_batch_line(&self, call: &ApiRequest) -> Result<(), Problem> {
         match (&call.caller.identity, call.parts.extensions.get::<Bucket>()) {
             (CallerIdentity::Sp(sp), _) => self.sp_rates.admit(sp.bits(), self.context.env.clock.monotonic()),
-            (_, Some(&Bucket(kind, key))) => self.charge(kind, key),
+            (_, Some(&Bucket(kind, key))) => {
+                self.charge(kind, key)?;
+                self.admit_change(call.parts.extensions.get().copied())
+            }
             (_, None) => Ok(()),
         }
     }
@@ -103,24 +134,16 @@ impl AccessCheck<'_> {
         self.api.charge(kind, key)
     }
 
-    /// Counts a change by a caller outside the operator, at the node that first receives it.
-    pub(super) fn charge_change(&self, caller: &Caller) -> Result<(), Problem> {
-        let Some(budget) = self.api.caller_rates.changes.as_ref().filter(|_| self.forwarder().is_none()) else {
+    /// Counts a change at the node that first receives it, and keeps its key for the lines of a batch.
+    pub(super) fn charge_change(&mut self, caller: &Caller) -> Result<(), Problem> {
+        let Some(mut key) = ChangeKey::of(caller, self.address()).filter(|_| self.forwarder().is_none()) else {
             return Ok(());
         };
-        let stop = STOPS.iter().position(|id| *id == self.operation.id);
-        let sender = match &caller.identity {
-            CallerIdentity::Anonymous => {
-                caller.proven_number.map_or_else(|| address_key(self.address()), |msisdn| msisdn.number())
-            }
-            CallerIdentity::Subscriber(msisdn) => msisdn.number(),
-            CallerIdentity::Staff(principal, _) if principal.sp.is_some() || principal.corporate.is_some() => {
-                let is_alone = principal.channel == Some(CallerType::Terminal) || stop.is_some();
-                if is_alone { key_of(principal.name) } else { principal_key(principal) }
-            }
-            _ => return Ok(()),
-        };
-        budget.charge(key_of((sender, stop)))
+        if STOPS.contains(&self.operation.id.as_str()) {
+            key = ChangeKey(key_of((key.0, &self.operation.id, address_key(self.address()))));
+        }
+        self.parts.extensions.insert(key);
+        self.api.admit_change(Some(key))
     }
 
     pub(super) fn check_rate_of(&self, principal: &Principal) -> Result<(), Problem> {
