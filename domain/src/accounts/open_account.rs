@@ -171,6 +171,7 @@ fn register(state: &mut State, opening: &OpenAccount) {
             failures_day: BusinessDay(0),
             locked_until: LogTime(0),
             owner_failures: 0,
+            has_unproven_number: false,
             sign_outs: 0,
             restricted_until: state.cooling_off_until(opening.msisdn).unwrap_or(LogTime(0)),
             spent_while_restricted: Money::ZERO,

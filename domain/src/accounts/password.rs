@@ -51,6 +51,9 @@ pub struct Credential {
     pub locked_until: LogTime,
     /// Number of wrong passwords on `failures_day` from senders with the phone or a session.
     pub owner_failures: u8,
+    /// Whether the subscriber has moved to this number and not entered the password since. Only the ISMP then connects
+    /// the phone with the accounts, so an SMS cannot authorize a payment.
+    pub has_unproven_number: bool,
     /// Number of times that the subscriber has signed out.
     pub sign_outs: u32,
     /// End of the restriction of payments after a reset, an unlock or a change of owner; in the past if there is none.

@@ -57,6 +57,9 @@ pub(crate) fn check_password(
         return Err(Refusal::PasswordChanged);
     }
     if password_check.matches {
+        if credential.has_unproven_number {
+            state.accounts.subscribers.at_mut(subscriber).credential.has_unproven_number = false;
+        }
         // Success does not reset the count; otherwise an attacker would get four guesses after each payment.
         return Ok(());
     }

@@ -185,6 +185,7 @@ fn change_number(state: &mut State, old: Msisdn, new: Msisdn, sequence: u64) {
     }
     let accounts = subscriber.accounts.into_iter().flatten();
     subscriber.credential.version = state.password_version(new);
+    subscriber.credential.has_unproven_number = true;
     let line = line_mut(state, new);
     line.moved_password = Some((subscriber.credential.verifier.salt, password_number));
     line.moved_accounts.extend(accounts.clone().map(|account| (account, line.former_owners.len() as u64)));

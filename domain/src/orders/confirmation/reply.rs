@@ -42,7 +42,7 @@ pub struct Confirm {
 /// [`Refusal::WrongCode`], counted against each confirmation that it was compared with;
 /// [`Refusal::ConfirmationExpired`], also for a step-up code after a change of the password. If the subscriber
 /// agrees, steps 7 to 11 of [`crate::orders::purchase`] follow, with only [`Refusal::PasswordLocked`] in step 7; a
-/// refusal there declines the order, as do [`Refusal::PasswordNeeded`] after a recent SIM change and
+/// refusal there declines the order, as do [`Refusal::PasswordNeeded`] after a change of SIM or number, and
 /// [`Refusal::ProvinceDisconnected`].
 pub(crate) fn confirm(
     state: &mut State,
@@ -85,7 +85,7 @@ pub(crate) fn confirm(
         close_confirmation(state, &row, Refusal::ConfirmationRefused);
         return Ok(Outcome::ConfirmationReply(Box::new(reply)));
     }
-    if state.has_new_sim(msisdn) {
+    if state.has_new_sim(msisdn) || state.subscriber(msisdn).is_some_and(|row| row.credential.has_unproven_number) {
         close_confirmation(state, &row, Refusal::PasswordNeeded);
         return Err(Refusal::PasswordNeeded);
     }

@@ -172,6 +172,7 @@ fn restrict(state: &mut State, msisdn: Msisdn) -> LogTime {
     }
     (credential.failures, credential.locked_until) = (0, LogTime(0));
     credential.owner_failures = 0;
+    credential.has_unproven_number = false;
     credential.restricted_until = credential.restricted_until.max(until);
     state.entry.digest.feed(&(msisdn, credential.restricted_until));
     credential.restricted_until

@@ -255,6 +255,7 @@ mod tests {
                 failures_day: BusinessDay(0),
                 locked_until: LogTime(0),
                 owner_failures: 0,
+                has_unproven_number: false,
                 sign_outs: 0,
                 restricted_until: LogTime(0),
                 spent_while_restricted: mpss_domain::Money::ZERO,
