@@ -94,10 +94,11 @@ impl Rollback {
 
 /// Describes an audit record if it has suspended, revoked or replaced a user, token, channel, SP, key or till.
 fn access_change(record: &str) -> Option<String> {
-    const CHANGES: [Permission; 12] = [
+    const CHANGES: [Permission; 13] = [
         Permission::UserRole,
         Permission::UserFactor,
         Permission::UserSuspend,
+        Permission::OfficerSuspend,
         Permission::UserRecover,
         Permission::TokenCreate,
         Permission::TokenRevoke,

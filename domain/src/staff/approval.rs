@@ -379,11 +379,14 @@ impl State {
                 return Err(Refusal::ApprovalDecided);
             }
         }
+        // A user cannot reject their own suspension either.
+        if checker.name != row.maker
+            && matches!(row.command(), Some(Command::ChangeUser(change)) if change.name == checker.name)
+        {
+            return Err(Refusal::ConflictOfInterest);
+        }
         if !approves {
             return Ok(());
-        }
-        if matches!(row.command(), Some(Command::ChangeUser(change)) if change.name == checker.name) {
-            return Err(Refusal::ConflictOfInterest);
         }
         let case = row.case(self);
         // A request that does not expire may outlive its maker's token. Revocation and loss of a role still count.
