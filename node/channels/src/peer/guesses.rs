@@ -1,6 +1,7 @@
 //! The failure budget for the passwords that another province sends.
 
 use mpss_core::request_error::RequestError;
+use mpss_domain::alarms::AlarmCode;
 use mpss_domain::{Msisdn, Outcome, ProvinceId, Refusal, Reply};
 
 use super::PeerState;
@@ -44,7 +45,11 @@ impl PeerState {
         let Some((budget, (province, payer))) = self.failures.as_ref().zip(guess) else { return work.await };
         let key = u16::from_be_bytes([route as u8, province.code()]).into();
         let Ok(attempt) = budget.begin(key).await else {
-            self.context.alarms.note_exhausted_budget(format!("province:{province}"), budget.limit());
+            self.context.alarms.note_exhausted_budget(
+                AlarmCode::CredentialGuessing,
+                format!("province:{province}"),
+                budget.limit(),
+            );
             return Err(RequestError::refused(Refusal::ProvinceBusy));
         };
         let result = work.await;

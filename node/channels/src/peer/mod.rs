@@ -125,6 +125,8 @@ struct PeerState {
     rates: Arc<RateLimiter>,
     /// The wrong passwords that each province may send; `None` for no limit.
     failures: Option<Arc<FailureBudget>>,
+    /// The SMS and orders that each province may send, each of which stores a response; `None` for no limit.
+    changes: Option<Arc<FailureBudget>>,
     directory_changes: Arc<directory::ChangeLimit>,
 }
 
@@ -186,7 +188,9 @@ pub fn router(context: Context, home: Home) -> (Router, InFlight) {
         Arc::clone(&context.env.clock),
     )
     .map(Arc::new);
-    let peer = PeerState { context, home, body_timeout, rates, failures, directory_changes: Arc::default() };
+    let changes =
+        FailureBudget::for_partner_changes(settings.partner_changes_max, Arc::clone(&context.env.clock)).map(Arc::new);
+    let peer = PeerState { context, home, body_timeout, rates, failures, changes, directory_changes: Arc::default() };
     let router: Router = Router::new()
         .route(PAYMENTS, post(pay))
         .route(PAYMENT, get(payment_status))

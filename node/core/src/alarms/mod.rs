@@ -144,9 +144,9 @@ fn of_callers(context: &Context) -> Vec<Alarm> {
     let mut all: Vec<_> = keys.into_iter().map(guessing).collect();
     let mut exhausted = shared.exhausted_budgets.lock();
     exhausted.retain(|_, (_, at)| context.env.clock.monotonic() < *at + shared.timing.seconds(GUESSES_S));
-    all.extend(exhausted.iter().map(|(sender, (limit, _))| {
-        let about = format!("has used up its wrong passwords or codes at node {}: {limit}", context.number);
-        alarms.condition(AlarmCode::CredentialGuessing, sender.clone(), about)
+    all.extend(exhausted.iter().map(|((code, sender), (limit, _))| {
+        let about = format!("has used up its budget at node {}: {limit}", context.number);
+        alarms.condition(*code, sender.clone(), about)
     }));
     let mut test = shared.test.lock();
     if let Some((object, left)) = test.take() {

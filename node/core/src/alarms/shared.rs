@@ -63,8 +63,8 @@ pub(super) struct Inner {
     pub(super) links: Mutex<BTreeMap<String, LinkUse>>,
     requests: Arc<RequestCounts>,
     pub(super) failed_attempts: Mutex<FailedAttempts>,
-    /// The limit and the monotonic time of the last refusal, for each named sender that has used up a failure budget.
-    pub(super) exhausted_budgets: Mutex<BTreeMap<String, (String, Duration)>>,
+    /// The limit and the monotonic time of the last refusal, for each named sender that has used up a budget.
+    pub(super) exhausted_budgets: Mutex<BTreeMap<(AlarmCode, String), (String, Duration)>>,
     /// The object of the test alarm, and its remaining evaluations.
     pub(super) test: Mutex<Option<(String, u32)>>,
 }
@@ -183,10 +183,10 @@ impl Alarms {
         self.0.failed_attempts.lock().add(key, self.0.clock.monotonic());
     }
 
-    /// Raises `credential_guessing` for a sender whose failure budget has refused a request. The number of possible senders
-    /// must be small: channels, SPs or provinces.
-    pub fn note_exhausted_budget(&self, sender: String, limit: &str) {
-        self.0.exhausted_budgets.lock().insert(sender, (limit.to_owned(), self.0.clock.monotonic()));
+    /// Raises an alarm for a sender whose budget has refused a request. The number of possible senders must be small:
+    /// channels, partners, SPs or provinces.
+    pub fn note_exhausted_budget(&self, code: AlarmCode, sender: String, limit: &str) {
+        self.0.exhausted_budgets.lock().insert((code, sender), (limit.to_owned(), self.0.clock.monotonic()));
     }
 
     /// Makes the condition of the alarm `test` hold for a minute, unless it does already. Returns the alarm's object.

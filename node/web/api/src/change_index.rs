@@ -53,7 +53,9 @@ impl Record {
             | DrawCancel | CardsLoad => {
                 (AuditObjectKind::Product, self.about.iter().find(|name| name.parse::<ProductId>().is_ok())?.clone())
             }
-            UserAdd | UserRole | UserFactor | UserSuspend | OfficerSuspend | UserRecover => (AuditObjectKind::User, first()?),
+            UserAdd | UserRole | UserFactor | UserSuspend | OfficerSuspend | UserRecover => {
+                (AuditObjectKind::User, first()?)
+            }
             TokenCreate | TokenRevoke | ChannelSet | ChannelRevoke => (AuditObjectKind::Token, first()?),
             PolicySet => (AuditObjectKind::Policy, first()?),
             PlanInstall | NumberPort => (AuditObjectKind::NumberPlan, first()?),

@@ -27,6 +27,9 @@ const SUCCESSES_PER_FAILURE: u8 = 10;
 /// Number of one-byte counters of subscribers' successes. A collision only withholds a refill.
 const SUCCESS_COUNTERS: usize = 1 << 21;
 
+/// Number of a partner's changes that one sale makes up for.
+const CHANGES_PER_SALE: u32 = 10;
+
 /// Time in which a budget for passwords refills.
 pub const PASSWORD_PERIOD: Duration = Duration::from_secs(900);
 
@@ -53,6 +56,8 @@ pub struct FailureBudget {
     period: Duration,
     /// Time in which one failure leaks out.
     cost: Duration,
+    /// What one success takes out of a bucket.
+    refill: Duration,
     clock: Arc<dyn Clock>,
     buckets: Mutex<BTreeMap<u64, Bucket>>,
     successes: Mutex<Successes>,
@@ -63,14 +68,22 @@ impl FailureBudget {
     /// no limit.
     pub fn new(setting: &str, failures_max: u32, period: Duration, clock: Arc<dyn Clock>) -> Option<Self> {
         let limit = format!("{failures_max} in {} minutes, by {setting}", period.as_secs() / 60);
+        let cost = period.checked_div(failures_max)?;
         Some(Self {
             limit,
             period,
-            cost: period.checked_div(failures_max)?,
+            cost,
+            refill: cost / SUCCESSES_PER_FAILURE.into(),
             clock,
             buckets: Mutex::default(),
             successes: Mutex::default(),
         })
+    }
+
+    /// Creates the daily budget for the changes of channels, banks, the UPP and provinces. Their sales refill it.
+    pub fn for_partner_changes(changes_max: u32, clock: Arc<dyn Clock>) -> Option<Self> {
+        let budget = Self::new("http.partner_changes_max", changes_max, Duration::from_secs(86_400), clock)?;
+        Some(Self { refill: budget.cost * CHANGES_PER_SALE, ..budget })
     }
 
     /// Returns the limit and its setting, in English.
@@ -79,7 +92,7 @@ impl FailureBudget {
         &self.limit
     }
 
-    /// Refills a budget by a part of a failure, for a payment with the right secret of `subscriber`. A full budget stays as it is.
+    /// Refills a budget for a payment of `subscriber`. A full budget stays as it is.
     pub fn count_success(&self, key: u64, subscriber: u64) {
         let now = self.clock.monotonic();
         let mut buckets = self.buckets.lock();
@@ -91,7 +104,7 @@ impl FailureBudget {
         let count = &mut successes.by_subscriber[key_of(subscriber) as usize % SUCCESS_COUNTERS];
         if *count < SUCCESSES_PER_FAILURE {
             *count += 1;
-            bucket.empty_at = bucket.empty_at.saturating_sub(self.cost / SUCCESSES_PER_FAILURE.into());
+            bucket.empty_at = bucket.empty_at.saturating_sub(self.refill);
         }
     }
 

@@ -25,6 +25,7 @@ pub struct CallerRates {
     pub(super) sign_in_addresses: RateLimiter,
     /// Each change stores its response, even if it is refused.
     pub(super) changes: Option<FailureBudget>,
+    pub(super) partner_changes: Option<FailureBudget>,
 }
 
 impl CallerRates {
@@ -45,6 +46,10 @@ impl CallerRates {
                 "http.caller_changes_max",
                 listener.caller_changes_max,
                 Duration::from_secs(86_400),
+                context.env.clock.clone(),
+            ),
+            partner_changes: FailureBudget::for_partner_changes(
+                listener.partner_changes_max,
                 context.env.clock.clone(),
             ),
         }

@@ -51,7 +51,8 @@ impl ApiParts {
         if let Some(address) = address.filter(|_| is_rejected) {
             failures.admit(address, clock.monotonic())?;
         }
-        result
+        result?;
+        if is_write(call.method()) { self.admit_partner_change(call) } else { Ok(()) }
     }
 
     async fn read_signed(&self, call: &mut ApiRequest, body: Body, credential: Credential) -> Result<(), Problem> {

@@ -9,6 +9,7 @@ use http_body_util::BodyExt;
 use mpss_core::alarms::shared::Alarms;
 use mpss_core::caller::{Caller, CallerIdentity};
 use mpss_core::context::Context;
+use mpss_domain::alarms::AlarmCode;
 use mpss_domain::base::ids::{IssuedId, TerminalId};
 use mpss_domain::staff::Principal;
 use mpss_domain::{Msisdn, Refusal, SpId};
@@ -59,7 +60,7 @@ impl Source {
             CallerIdentity::Subscriber(_) => Self::Subscriber(address_key(address)),
             CallerIdentity::Staff(principal, _) => Self::Named(principal_key(principal)),
             CallerIdentity::Sp(sp) => Self::Named(sp.bits()),
-            partner => Self::Named(key_of(std::mem::discriminant(partner))),
+            partner => Self::Named(key_of((std::mem::discriminant(partner), caller.bank_name()))),
         }
     }
 
@@ -70,6 +71,23 @@ impl Source {
             return Self::Forwarded(parts.extensions.get::<NodeName>().map_or(0, |node| node.province));
         }
         Self::new(caller, parts.extensions.get::<RemoteAddress>().map(|from| from.0))
+    }
+
+    pub(super) fn key(self) -> u64 {
+        match self {
+            Self::Anonymous(key) | Self::Subscriber(key) | Self::Named(key) => key,
+            Self::Forwarded(code) => code.into(),
+        }
+    }
+
+    /// Returns the name of a channel, a partner or a province, as the object of an alarm.
+    pub(super) fn alarm_object(self, caller: &Caller) -> String {
+        match (self, caller.name()) {
+            (Self::Forwarded(code), _) => format!("province:{code:02}"),
+            (_, Some(name)) if caller.principal().is_some() => format!("channel:{name}"),
+            (_, Some(name)) => name.to_string(),
+            (_, None) => "upp".to_owned(),
+        }
     }
 }
 
@@ -154,10 +172,9 @@ impl GuessLimits {
             Err(refusal) => refusal,
         };
         match source {
-            Source::Forwarded(code) => self.alarms.note_exhausted_budget(format!("province:{code:02}"), budget.limit()),
-            Source::Named(_) => {
-                let sender = caller.name().map_or_else(|| "upp".to_owned(), |name| format!("channel:{name}"));
-                self.alarms.note_exhausted_budget(sender, budget.limit());
+            Source::Forwarded(_) | Source::Named(_) => {
+                let sender = source.alarm_object(caller);
+                self.alarms.note_exhausted_budget(AlarmCode::CredentialGuessing, sender, budget.limit());
             }
             // The budget ends before the threshold of the alarm, so refused attempts count too.
             Source::Anonymous(_) | Source::Subscriber(_) => count_failure(address),
@@ -166,7 +183,7 @@ impl GuessLimits {
         Ok(Guess(Some(sessions.begin(number.number()).await?), None))
     }
 
-    /// Refills the budget of `source` for a payment with the right password of `payer`.
+    /// Refills the budget of `source` for a payment with the right password or code of `payer`.
     pub fn count_success(&self, source: Source, payer: Msisdn) {
         if let Some((budget, key)) = self.budget_of(Secret::Password, source) {
             budget.count_success(key, payer.number());
@@ -174,17 +191,13 @@ impl GuessLimits {
     }
 
     fn budget_of(&self, secret: Secret, source: Source) -> Option<(&FailureBudget, u64)> {
-        let key = match source {
-            Source::Anonymous(key) | Source::Subscriber(key) | Source::Named(key) => key,
-            Source::Forwarded(code) => code.into(),
-        };
         let budget = match (secret, source) {
             (Secret::StaffPassword, _) => &self.staff,
             (Secret::Password, Source::Named(_)) => &self.channels,
             (Secret::Password, Source::Forwarded(_)) => &self.provinces,
             (Secret::Password, _) => &self.addresses,
         };
-        Some((budget.as_ref()?, key))
+        Some((budget.as_ref()?, source.key()))
     }
 
     /// Runs `sale` as a guess at a payment code. A code that was recently unknown is refused without it, and counts once.
@@ -208,6 +221,7 @@ impl GuessLimits {
                 Err(refusal) => {
                     attempts.into_iter().for_each(|attempt| attempt.finish(false));
                     self.alarms.note_exhausted_budget(
+                        AlarmCode::CredentialGuessing,
                         format!("sp:{}", scan.sp),
                         &format!("{}; last at till {}", budget.limit(), scan.till),
                     );

@@ -1,11 +1,10 @@
 //! Rate limits by caller type. Each node counts separately.
 
-use std::net::IpAddr;
-
 use mpss_core::caller::{Caller, CallerIdentity};
-use mpss_domain::Reply;
+use mpss_domain::alarms::AlarmCode;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::staff::{Actor, CallerType, Name, Principal};
+use mpss_domain::{Msisdn, Reply};
 use mpss_http::Problem;
 use mpss_http::accept::address_key;
 use mpss_http::rate_limit::{RateLimiter, key_of};
@@ -13,7 +12,7 @@ use mpss_runtime::real::handshake::Client;
 
 use super::AccessCheck;
 use super::caller_rates::CallerRates;
-use super::guesses::{Secret, Source, principal_key};
+use super::guesses::{Secret, Source};
 use crate::api_request::ApiRequest;
 use crate::api_state::ApiParts;
 
@@ -70,30 +69,64 @@ impl Bucket {
     }
 }
 
-/// The key under which the changes of a caller outside the operator are counted.
-#[derive(Clone, Copy)]
-struct ChangeKey(u64);
+/// The budgets that a change counts against.
+#[derive(Clone, Copy, Default)]
+struct ChangeKeys {
+    /// The key of a single caller outside the operator.
+    own: Option<u64>,
+    /// The channel, partner or province that represents many callers.
+    partner: Option<Source>,
+}
 
-impl ChangeKey {
-    fn of(caller: &Caller, address: Option<IpAddr>) -> Option<Self> {
-        Some(Self(match &caller.identity {
-            CallerIdentity::Anonymous => caller.proven_number.map_or_else(|| address_key(address), key_of),
-            CallerIdentity::Subscriber(msisdn) => key_of(msisdn),
-            CallerIdentity::Staff(till, _) if till.channel == Some(CallerType::Terminal) => key_of(till.name),
-            CallerIdentity::Staff(user, _) if user.sp.is_some() || user.corporate.is_some() => principal_key(user),
-            _ => return None,
-        }))
+impl ChangeKeys {
+    fn of(caller: &Caller, source: Source) -> Self {
+        let own = |key| Self { own: Some(key), partner: None };
+        let subscriber = caller.proven_number.map(key_of);
+        match &caller.identity {
+            // The forwarding province has counted the caller.
+            _ if matches!(source, Source::Forwarded(_)) => Self { own: None, partner: Some(source) },
+            CallerIdentity::Anonymous => own(subscriber.unwrap_or_else(|| source.key())),
+            CallerIdentity::Subscriber(msisdn) => own(key_of(msisdn)),
+            CallerIdentity::Staff(till, _) if till.channel == Some(CallerType::Terminal) => own(key_of(till.name)),
+            CallerIdentity::Staff(user, _) if user.sp.is_some() || user.corporate.is_some() => own(source.key()),
+            CallerIdentity::Staff(user, _) if user.channel.is_none() => Self::default(),
+            CallerIdentity::Staff(..) | CallerIdentity::Bank | CallerIdentity::NamedBank(_) | CallerIdentity::Upp => {
+                Self { own: subscriber, partner: Some(source) }
+            }
+            _ => Self::default(),
+        }
     }
 }
 
 impl ApiParts {
-    fn admit_change(&self, key: Option<ChangeKey>) -> Result<(), Problem> {
-        self.caller_rates.changes.as_ref().zip(key).map_or(Ok(()), |(budget, key)| budget.charge(key.0))
+    fn admit_change(&self, caller: &Caller, keys: ChangeKeys) -> Result<(), Problem> {
+        if let Some((budget, key)) = self.caller_rates.changes.as_ref().zip(keys.own) {
+            budget.charge(key)?;
+        }
+        let Some((budget, source)) = self.caller_rates.partner_changes.as_ref().zip(keys.partner) else {
+            return Ok(());
+        };
+        budget.charge(source.key()).inspect_err(|_| {
+            let sender = source.alarm_object(caller);
+            self.context.alarms.note_exhausted_budget(AlarmCode::QuotaNearLimit, sender, budget.limit());
+        })
+    }
+
+    /// Counts a partner's request as a change.
+    pub(super) fn admit_partner_change(&self, call: &ApiRequest) -> Result<(), Problem> {
+        self.admit_change(&call.caller, ChangeKeys::of(&call.caller, call.source()))
     }
 
     /// Counts one command of a file as a change.
     pub(crate) fn admit_file_command(&self, caller: &Caller) -> Result<(), Problem> {
-        self.admit_change(ChangeKey::of(caller, None))
+        self.admit_change(caller, ChangeKeys::of(caller, Source::new(caller, None)))
+    }
+
+    /// Makes room for further changes of a channel, a partner or a province, because `payer` has bought through it.
+    pub fn count_sale(&self, source: Source, payer: Msisdn) {
+        if let Some(budget) = &self.caller_rates.partner_changes {
+            budget.count_success(source.key(), payer.number());
+        }
     }
 
     /// Counts one more line of a batch against the caller's rate limit.
@@ -102,7 +135,7 @@ impl ApiParts {
             (CallerIdentity::Sp(sp), _) => self.sp_rates.admit(sp.bits(), self.context.env.clock.monotonic()),
             (_, Some(&Bucket(kind, key))) => {
                 self.charge(kind, key)?;
-                self.admit_change(call.parts.extensions.get().copied())
+                self.admit_change(&call.caller, call.parts.extensions.get().copied().unwrap_or_default())
             }
             (_, None) => Ok(()),
         }
@@ -134,16 +167,16 @@ impl AccessCheck<'_> {
         self.api.charge(kind, key)
     }
 
-    /// Counts a change at the node that first receives it, and keeps its key for the lines of a batch.
+    /// Counts a change, and keeps its keys for the lines of a batch.
     pub(super) fn charge_change(&mut self, caller: &Caller) -> Result<(), Problem> {
-        let Some(mut key) = ChangeKey::of(caller, self.address()).filter(|_| self.forwarder().is_none()) else {
-            return Ok(());
-        };
+        let source = Source::of_request(caller, &self.parts);
+        let mut keys = ChangeKeys::of(caller, source);
         if STOPS.contains(&self.operation.id.as_str()) {
-            key = ChangeKey(key_of((key.0, &self.operation.id, address_key(self.address()))));
+            let apart = |key| key_of((key, &self.operation.id, address_key(self.address())));
+            keys = ChangeKeys { own: keys.own.or(keys.partner.map(Source::key)).map(apart), partner: None };
         }
-        self.parts.extensions.insert(key);
-        self.api.admit_change(Some(key))
+        self.parts.extensions.insert(keys);
+        self.api.admit_change(caller, keys)
     }
 
     pub(super) fn check_rate_of(&self, principal: &Principal) -> Result<(), Problem> {

@@ -19,7 +19,7 @@ use mpss_values::OrderId;
 use serde::Deserialize;
 
 use super::content::PurchaseContent;
-use super::successes::PasswordAttempt;
+use super::successes::PurchaseAttempt;
 use super::{needs_verified_payer, validate_order};
 use crate::api::batch::{self, AcceptedRequest, AcceptedStatus, BatchKind, BatchResponse, Line, LineOutcome};
 use crate::api::orders::order_accepted;
@@ -59,7 +59,7 @@ enum Order {
 impl BatchKind for Orders {
     const PATH: &'static str = "/v1/orders";
     const SECRET: Option<Secret> = Some(Secret::Password);
-    type Input = (Order, PasswordAttempt);
+    type Input = (Order, PurchaseAttempt);
 
     fn read(api: &ApiState, line: &Line<'_>) -> Result<(Msisdn, Self::Input), Problem> {
         let input: PlaceOrderRequest<'_> = line.json()?;
@@ -74,7 +74,7 @@ impl BatchKind for Orders {
         if input.confirm_by_sms {
             api.guesses.admit_unverified(line.source())?;
         }
-        let attempt = PasswordAttempt::new(api, line.source(), &order);
+        let attempt = PurchaseAttempt::new(api, line.source(), &order);
         let buyer = order.msisdn;
         let order = match api.remote_province(order.product.province()) {
             Some(province) => {

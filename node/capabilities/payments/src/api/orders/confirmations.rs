@@ -51,12 +51,23 @@ pub(crate) async fn confirm(State(api): State<ApiState>, call: ApiRequest) -> Ha
         return Err(Problem::field(ErrorCode::MissingField, "order_id", "required without a channel's token"));
     }
     api.admit(call.source(), msisdn.number())?;
+    let count_success = || {
+        api.count_sale(call.source(), msisdn);
+        api.guesses.count_success(call.source(), msisdn);
+    };
     if let Some(owner) = api.remote_home(msisdn)? {
-        return api.forward(&call, owner).await;
+        let response = api.forward(&call, owner).await?;
+        if agreed && response.status().is_success() {
+            count_success();
+        }
+        return Ok(response);
     }
     // The request id covers the code, so that another code under the same key is a different request.
     let reply = api.home.confirm(call.request(key, &(&input, code)), msisdn, order, code, agreed).await?;
     let Outcome::ConfirmationReply(choice) = &reply.outcome else { return Err(unexpected(&reply)) };
+    if choice.agreed {
+        count_success();
+    }
     let body = ConfirmationResponse {
         order_id: choice.transfer.is_none().then(|| choice.order.into()),
         transfer_id: choice.transfer.map(Into::into),

@@ -36,7 +36,7 @@ use utoipa::{PartialSchema, ToSchema};
 
 use self::content::PurchaseContent;
 use self::order_response::OrderSnapshot;
-use self::successes::PasswordAttempt;
+use self::successes::PurchaseAttempt;
 use crate::api::batch::{AcceptedRequest, AcceptedStatus};
 use crate::api::fulfilment::shipping;
 
@@ -206,7 +206,7 @@ pub(crate) async fn place(State(api): State<ApiState>, call: ApiRequest) -> Hand
         api.guesses.admit_unverified(call.source())?;
     }
     order.password = order.password.map(|password| call.proof_or(password));
-    let attempt = PasswordAttempt::new(&api, call.source(), &order);
+    let attempt = PurchaseAttempt::new(&api, call.source(), &order);
     if let Some(owner) = api.remote_province(order.product.province()) {
         let reply = Box::pin(api.send_purchase(&call, owner, to_forward(&input, order)?)).await?;
         attempt.count_reply(&api, &reply);

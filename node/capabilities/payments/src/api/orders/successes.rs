@@ -1,4 +1,4 @@
-//! The purchases that refill their sender's failure budget.
+//! The purchases that refill their sender's budgets.
 
 use mpss_api::access::guesses::Source;
 use mpss_api::api_state::ApiParts;
@@ -12,27 +12,29 @@ use serde::Deserialize;
 
 use crate::api::batch::AcceptedStatus;
 
-/// A purchase whose password may turn out to be right.
-pub(super) struct PasswordAttempt {
+/// A purchase that may succeed.
+pub(super) struct PurchaseAttempt {
     source: Source,
-    /// `None` for a purchase without a password.
-    buyer: Option<Msisdn>,
+    buyer: Msisdn,
+    has_password: bool,
     is_sold_here: bool,
 }
 
-impl PasswordAttempt {
+impl PurchaseAttempt {
     pub(super) fn new(api: &ApiParts, source: Source, order: &PlaceOrder) -> Self {
-        let buyer = matches!(order.password, Some(PayerProof::Password(_))).then_some(order.msisdn);
-        Self { source, buyer, is_sold_here: order.product.province() == Some(api.here()) }
+        let has_password = matches!(order.password, Some(PayerProof::Password(_)));
+        Self { source, buyer: order.msisdn, has_password, is_sold_here: order.product.province() == Some(api.here()) }
     }
 
     /// Counts a success, unless the accepted order may still be declined for its password.
     pub(super) fn count_accepted(&self, api: &ApiParts, status: &AcceptedStatus) {
-        let Some(buyer) = self.buyer else { return };
         if matches!(status, AcceptedStatus::Order(OrderStatus::Delivering | OrderStatus::Delivered))
-            || self.is_sold_here && matches!(api.remote_home(buyer), Ok(None))
+            || self.has_password && self.is_sold_here && matches!(api.remote_home(self.buyer), Ok(None))
         {
-            api.guesses.count_success(self.source, buyer);
+            api.count_sale(self.source, self.buyer);
+            if self.has_password {
+                api.guesses.count_success(self.source, self.buyer);
+            }
         }
     }
 

@@ -182,6 +182,7 @@ pub(crate) async fn pay(State(api): State<ApiState>, call: ApiRequest) -> Handle
     }
     .await;
     if result.as_ref().is_ok_and(|response| response.status().is_success()) {
+        api.count_sale(call.source(), payer);
         api.guesses.count_success(call.source(), payer);
     }
     guess.finish_with_response(result.into_response()).await
