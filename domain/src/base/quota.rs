@@ -151,8 +151,8 @@ quotas! {
         "The yuan of prizes that the server of an SP awards in a day without a checker.";
     IsmpLineEnds ismp_line_ends_daily = 500_000 Day "每日拆机、过户、改号和携出的用户数"
         "The subscribers whose line the ISMP ends, transfers, renumbers or ports out in a day.";
-    UserSuspensions user_suspensions_daily = 10 Day "本人每日停用商户、集团、人员和渠道的次数"
-        "The merchants, merchants' keys, companies, users and channels that one employee suspends or revokes in a day. A colleague can stop further ones.";
+    UserSuspensions user_suspensions_daily = 10 Day "本人每日停用商户、集团、人员、渠道和断开省际连接的次数"
+        "The merchants, merchants' keys, companies, users, channels and provinces that one employee suspends, revokes or disconnects in a day. A colleague can stop further ones.";
 }
 
 /// A quota with its limit at the time of a refusal.

@@ -27,12 +27,13 @@ use crate::state::outcome::Outcome;
 
 /// The permissions that stop the whole business of another party. They need no checker, because stopping an attack
 /// must not wait.
-const SUSPENSIONS: [Permission; 5] = [
+const SUSPENSIONS: [Permission; 6] = [
     Permission::SpSuspend,
     Permission::SpKeyRevoke,
     Permission::UserSuspend,
     Permission::ChannelRevoke,
     Permission::CorporateSuspend,
+    Permission::ProvinceDisconnect,
 ];
 /// The permissions that stop a part of it.
 const STOPS: [Permission; 4] =

@@ -76,8 +76,11 @@ pub(crate) fn record_line_event(state: &mut State, command: &RecordLineEvent) ->
         return Err(Refusal::LineEventOutdated);
     }
     let keeps_line = matches!(event, LineEvent::NewSim | LineEvent::Ported(Operator::ChinaTelecom));
-    if !keeps_line && state.subscriber(msisdn).is_some() {
-        Quota::IsmpLineEnds.take(state, Owner::Ismp, 1)?;
+    // A change of number also ends the line that had the new number.
+    let replaced = if let LineEvent::NewNumber(new) = event { state.subscriber(new) } else { None };
+    let ended = u32::from(!keeps_line && state.subscriber(msisdn).is_some()) + u32::from(replaced.is_some());
+    if ended > 0 {
+        Quota::IsmpLineEnds.take(state, Owner::Ismp, ended)?;
     }
 
     // All checks have passed; nothing below may fail.
