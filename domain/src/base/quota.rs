@@ -141,7 +141,7 @@ quotas! {
         "The card bindings that a bank starts or changes in a day.";
     BankTopUps bank_top_up_yuan_daily = 10_000_000 Day "银行每日划账充值的总额（元）"
         "The yuan that a bank pushes to wallets in a day.";
-    ProvinceUnpaid province_unpaid_payments_daily = 200_000 Day "外省每日未扣款的支付请求数"
+    ProvinceUnpaid province_unpaid_payments_daily = 500_000 Day "外省每日未扣款的支付请求数"
         "The payments from another province in a day that debit nothing. Each debit makes up for ten. At the limit, it can still sell with the password.";
     PlatformPublications platform_publication_kib_daily = 1_048_576 Day "全国平台每日下发的数据量（KB）"
         "The KiB of publications from the national platform in a day. Further ones wait there.";

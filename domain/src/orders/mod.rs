@@ -15,7 +15,7 @@ pub(crate) mod record_payment;
 pub(crate) mod refund;
 pub(crate) mod reservation;
 pub(crate) mod reversal;
-pub(crate) mod unpaid;
+mod unpaid;
 
 use serde::{Deserialize, Serialize};
 

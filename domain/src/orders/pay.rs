@@ -255,7 +255,6 @@ pub(crate) fn reverse_payment(state: &mut State, command: &ReversePayment) -> Re
         PaymentStatus::Reversed | PaymentStatus::Reversing => {}
         PaymentStatus::PartlyRefunded | PaymentStatus::Refunded => return Err(Refusal::PartlyRefunded),
         PaymentStatus::Captured | PaymentStatus::Pending | PaymentStatus::Reserved => {
-            unpaid::count_undone(state, command.payment);
             reversal::undo_payment(
                 state,
                 command.payment,

@@ -46,17 +46,10 @@ pub(super) fn count_accepted(state: &mut State, request: &PayRequest, outcome: &
     }
 }
 
-/// Makes room for a debit that begins.
+/// Makes room for a debit that begins. A later reversal takes nothing back: one merchant could otherwise use up the quota.
 pub(super) fn count_debit(state: &mut State, serving: ProvinceId, amount: Money) {
     if serving != state.province && amount.is_positive() {
         Quota::ProvinceUnpaid.release(state, Owner::Province(serving), UNPAID_PER_DEBIT);
-    }
-}
-
-/// Counts a debit that has failed or is reversed, and takes back the room that it has made.
-pub(crate) fn count_undone(state: &mut State, id: PaymentId) {
-    if let Some(serving) = id.province().filter(|serving| *serving != state.province) {
-        Quota::ProvinceUnpaid.count(state, Owner::Province(serving), UNPAID_PER_DEBIT + 1);
     }
 }
 

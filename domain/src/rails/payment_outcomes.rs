@@ -9,7 +9,6 @@ use crate::base::refusal::Refusal;
 use crate::controls::Permit;
 use crate::ledger::LedgerAccount;
 use crate::orders::payment::PaymentStatus;
-use crate::orders::unpaid;
 use crate::orders::{Order, OrderEvent, OrderStatus, ReversalReason};
 use crate::rails::call::{Call, CallStep, Phase, Subject};
 use crate::rails::payment_calls::{account_of, order_of};
@@ -207,7 +206,6 @@ fn payment_refused(state: &mut State, id: PaymentId, refusal: Refusal) {
     let account = account_of(payment);
     let amount = payment.amount;
     let (payer, serving) = (payment.msisdn, payment.serving);
-    unpaid::count_undone(state, id);
     payment_calls::uncount_payment(state, id, amount);
     upp::notify::notify_upp(state, id);
     if here {
