@@ -59,7 +59,7 @@ use mpss_core::self_service::messages::{OFFERS_PATH, ORDERS_PATH, SMS_PATH};
 use mpss_core::staff::checkpoints;
 use mpss_core::statistics;
 use mpss_domain::base::ids::{AnyId, IssuedId};
-use mpss_domain::base::time::IdError;
+use mpss_domain::base::time::{DAY_MS, IdError, LogTime};
 use mpss_domain::fulfilment::bills::BillCustomer;
 use mpss_domain::orders::pay_request::PayRequest;
 use mpss_domain::{
@@ -240,6 +240,7 @@ struct Message {
     caller: Caller,
     /// The verified signature and the certificate chain of its key.
     signature: Option<signature::Verified>,
+    received_at: LogTime,
 }
 
 impl PeerState {
@@ -281,7 +282,14 @@ impl FromRequest<PeerState> for Message {
             signature = signature::take(&peer.context, province, &mut parts)?;
         }
         caller.record();
-        Ok(Self { body, id, headers: parts.headers, caller, signature })
+        Ok(Self {
+            body,
+            id,
+            headers: parts.headers,
+            caller,
+            signature,
+            received_at: LogTime(peer.context.env.clock.wall_ms()),
+        })
     }
 }
 
@@ -306,7 +314,13 @@ impl Message {
         text: &str,
     ) -> Result<T, Problem> {
         let id: T = field::id(name, text)?;
-        self.check_province(name, id.province()).map(|()| id)
+        self.check_province(name, id.province())?;
+        // Rows are pruned by the time of their id, so one from the future would stay in memory until then.
+        if id.issued_at() > self.received_at.plus_ms(DAY_MS) {
+            let detail = "issued more than a day in the future; check the clocks of both provinces";
+            return Err(Problem::field(ErrorCode::Unavailable, name, detail));
+        }
+        Ok(id)
     }
 
     /// Parses the serving province, which must be the caller.

@@ -6,7 +6,7 @@ use axum::body::Body;
 use axum::http::Request;
 use http_body_util::BodyExt;
 use mpss_core::home::IssueCode;
-use mpss_domain::{LogTime, Refusal};
+use mpss_domain::Refusal;
 use mpss_test_province::{TEST_PASSWORD, TestNode, local, password};
 use serde_json::{Value, json};
 use tower::ServiceExt;
@@ -584,4 +584,16 @@ async fn replays_with_another_password_lock_a_number_with_or_without_an_account(
         assert_eq!(peer.post(REPLAYS, &replay(true)).await.1["result"]["number"], locked);
     }
     assert_eq!(peer.post(PAYMENTS, &peer.payment(300)).await.1["result"]["number"], locked);
+}
+
+#[tokio::test(start_paused = true)]
+async fn id_from_the_far_future_stores_no_row() {
+    let peer = TestPeer::open().await;
+    let now = peer.node.context.replica.read(mpss_domain::State::now);
+    for (days, status) in [(0, 200), (2, 503)] {
+        let payment = PaymentId::issue(now.plus_ms(days * DAY_MS), sichuan(), 900);
+        let reversal = json!({ "reversal_id": peer.id('V'), "order_id": peer.id('O'), "serving": "51" });
+        assert_eq!(peer.post(&format!("{PAYMENTS}/{payment}/reversal"), &reversal).await.0, status);
+        assert_eq!(peer.node.context.replica.read(|state| state.payment(payment).is_some()), status == 200);
+    }
 }
