@@ -188,8 +188,12 @@ pub fn router(context: Context, home: Home) -> (Router, InFlight) {
         Arc::clone(&context.env.clock),
     )
     .map(Arc::new);
-    let changes =
-        FailureBudget::for_partner_changes(settings.partner_changes_max, Arc::clone(&context.env.clock)).map(Arc::new);
+    let changes = FailureBudget::for_changes(
+        "http.partner_changes_max",
+        settings.partner_changes_max,
+        Arc::clone(&context.env.clock),
+    )
+    .map(Arc::new);
     let peer = PeerState { context, home, body_timeout, rates, failures, changes, directory_changes: Arc::default() };
     let router: Router = Router::new()
         .route(PAYMENTS, post(pay))

@@ -27,7 +27,7 @@ const SUCCESSES_PER_FAILURE: u8 = 10;
 /// Number of one-byte counters of subscribers' successes. A collision only withholds a refill.
 const SUCCESS_COUNTERS: usize = 1 << 21;
 
-/// Number of a partner's changes that one sale makes up for.
+/// Number of changes that one sale makes up for.
 const CHANGES_PER_SALE: u32 = 10;
 
 /// Time in which a budget for passwords refills.
@@ -80,9 +80,9 @@ impl FailureBudget {
         })
     }
 
-    /// Creates the daily budget for the changes of channels, banks, the UPP and provinces. Their sales refill it.
-    pub fn for_partner_changes(changes_max: u32, clock: Arc<dyn Clock>) -> Option<Self> {
-        let budget = Self::new("http.partner_changes_max", changes_max, Duration::from_secs(86_400), clock)?;
+    /// Creates a daily budget for changes, which sales refill.
+    pub fn for_changes(setting: &str, changes_max: u32, clock: Arc<dyn Clock>) -> Option<Self> {
+        let budget = Self::new(setting, changes_max, Duration::from_secs(86_400), clock)?;
         Some(Self { refill: budget.cost * CHANGES_PER_SALE, ..budget })
     }
 

@@ -317,6 +317,26 @@ async fn channel_beyond_its_daily_changes_is_refused_unless_it_sells_and_can_sti
 }
 
 #[tokio::test(start_paused = true)]
+async fn stolen_token_of_a_merchant_does_not_prevent_its_replacement() {
+    let node = TestNode::start_with(|settings| settings.http.caller_changes_max = 2).await;
+    let api = TestApi::with_node(node, |_| {});
+    let sp =
+        api.post("/v1/sps", "sp", json!({"name": "shop", "webhook_url": "http://127.0.0.1:9/"})).await.is(201).json();
+    let sp = sp["sp_id"].as_str().unwrap().parse().unwrap();
+    mpss_core::staff::built_in::add_sp_user(&api.node.context, sp).await.unwrap();
+    let issue = async |key: &str| {
+        let request = TestRequest::change("PUT", "/v1/tokens/script", key, &json!({"roles": ["sp"], "days": 1}));
+        api.execute(request.token("dev-sp")).await.is(200).text("secret")
+    };
+    let stolen = issue("first").await;
+    for status in [400, 400, 429] {
+        api.post_as(&stolen, "/v1/products", "junk", json!({})).await.is(status);
+    }
+    issue("second").await;
+    api.post_as(&stolen, "/v1/products", "junk", json!({})).await.is(401);
+}
+
+#[tokio::test(start_paused = true)]
 async fn each_line_of_a_batch_counts_as_a_change() {
     let node = TestNode::start_with(|settings| settings.http.caller_changes_max = 5).await;
     let api = TestApi::with_node(node, |_| {});

@@ -1,7 +1,5 @@
 //! Token buckets of each caller type.
 
-use std::time::Duration;
-
 use mpss_core::context::Context;
 use mpss_http::failure_budget::FailureBudget;
 use mpss_http::rate_limit::RateLimiter;
@@ -42,13 +40,13 @@ impl CallerRates {
             provinces: rates(listener.province_requests_per_second),
             sign_in_names: rates(SIGN_INS_PER_NAME),
             sign_in_addresses: rates(SIGN_INS_PER_ADDRESS),
-            changes: FailureBudget::new(
+            changes: FailureBudget::for_changes(
                 "http.caller_changes_max",
                 listener.caller_changes_max,
-                Duration::from_secs(86_400),
                 context.env.clock.clone(),
             ),
-            partner_changes: FailureBudget::for_partner_changes(
+            partner_changes: FailureBudget::for_changes(
+                "http.partner_changes_max",
                 listener.partner_changes_max,
                 context.env.clock.clone(),
             ),

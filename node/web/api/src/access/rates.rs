@@ -16,9 +16,17 @@ use super::guesses::{Secret, Source};
 use crate::api_request::ApiRequest;
 use crate::api_state::ApiParts;
 
-/// The operations that end an attack. They are counted apart and for each address, so that the attack cannot prevent them.
-const STOPS: [&str; 6] =
-    ["freeze_account", "disable_password_free", "reverse_till_sale", "sign_out", "revoke_sp_key", "block_terminal"];
+/// The operations that end an attack. They are counted apart, so that the attack cannot prevent them.
+const STOPS: [&str; 8] = [
+    "freeze_account",
+    "change_account",
+    "set_password_by_code",
+    "disable_password_free",
+    "reverse_till_sale",
+    "sign_out",
+    "revoke_sp_key",
+    "block_terminal",
+];
 
 impl ApiParts {
     fn charge(&self, kind: fn(&CallerRates) -> &RateLimiter, key: u64) -> Result<(), Problem> {
@@ -88,7 +96,10 @@ impl ChangeKeys {
             CallerIdentity::Anonymous => own(subscriber.unwrap_or_else(|| source.key())),
             CallerIdentity::Subscriber(msisdn) => own(key_of(msisdn)),
             CallerIdentity::Staff(till, _) if till.channel == Some(CallerType::Terminal) => own(key_of(till.name)),
-            CallerIdentity::Staff(user, _) if user.sp.is_some() || user.corporate.is_some() => own(source.key()),
+            // A stolen token must not keep the users from replacing it.
+            CallerIdentity::Staff(user, _) if user.sp.is_some() || user.corporate.is_some() => {
+                own(key_of((source.key(), user.is_user())))
+            }
             CallerIdentity::Staff(user, _) if user.channel.is_none() => Self::default(),
             CallerIdentity::Staff(..) | CallerIdentity::Bank | CallerIdentity::NamedBank(_) | CallerIdentity::Upp => {
                 Self { own: subscriber, partner: Some(source) }
@@ -126,6 +137,19 @@ impl ApiParts {
     pub fn count_sale(&self, source: Source, payer: Msisdn) {
         if let Some(budget) = &self.caller_rates.partner_changes {
             budget.count_success(source.key(), payer.number());
+        }
+    }
+
+    /// Makes room for further changes of a caller that has shipped an order or checked a ticket. `subject` identifies
+    /// it, so that repetitions earn little.
+    pub fn count_fulfilment(&self, call: &ApiRequest, subject: u64) {
+        let keys = ChangeKeys::of(&call.caller, call.source());
+        let budgets = [
+            (&self.caller_rates.changes, keys.own),
+            (&self.caller_rates.partner_changes, keys.partner.map(Source::key)),
+        ];
+        for (budget, key) in budgets.into_iter().filter_map(|(budget, key)| budget.as_ref().zip(key)) {
+            budget.count_success(key, subject);
         }
     }
 
@@ -172,7 +196,12 @@ impl AccessCheck<'_> {
         let source = Source::of_request(caller, &self.parts);
         let mut keys = ChangeKeys::of(caller, source);
         if STOPS.contains(&self.operation.id.as_str()) {
-            let apart = |key| key_of((key, &self.operation.id, address_key(self.address())));
+            // Only the address tells a subscriber from the thief of the session. A company may have many addresses.
+            let sender = match caller.principal() {
+                Some(principal) => key_of(principal.is_user().then_some(principal.name)),
+                None => address_key(self.address()),
+            };
+            let apart = |key| key_of((key, &self.operation.id, sender));
             keys = ChangeKeys { own: keys.own.or(keys.partner.map(Source::key)).map(apart), partner: None };
         }
         self.parts.extensions.insert(keys);

@@ -6,6 +6,7 @@ use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
 use mpss_client::{OrderResponse, OrderShipment, ReceiptRequest, ShipmentRequest};
+use mpss_domain::base::ids::IssuedId;
 use mpss_domain::base::ids::TrackingNumber;
 use mpss_domain::fulfilment::shipping::{self, Dispatch, Recipient, Shipment};
 use mpss_domain::{Command, OrderId, command};
@@ -78,6 +79,7 @@ pub(crate) async fn ship(State(api): State<ApiState>, call: ApiRequest) -> Handl
     let tracking: TrackingNumber = field::parse("tracking_number", &input.tracking_number)?;
     let command = Command::RecordShipment(command::RecordShipment { order: id, carrier, tracking });
     let reply = api.propose(call.request(key, &input), command).await.map_err(Problem::for_path_resource)?;
+    api.count_fulfilment(&call, id.bits());
     order_changed(&api, &reply, id).await
 }
 

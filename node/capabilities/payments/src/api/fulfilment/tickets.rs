@@ -13,6 +13,7 @@ use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::fulfilment::tickets::{Ticket, TicketId};
 use mpss_domain::{Command, OrderId, Outcome, Refusal, State as ProvinceState, command};
+use mpss_http::rate_limit::key_of;
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
 use mpss_secrets::ticket_signer::TicketSigner;
@@ -111,6 +112,7 @@ pub(crate) async fn check(State(api): State<ApiState>, call: ApiRequest) -> Hand
     let command = Command::CheckTicket(command::CheckTicket { ticket, gate: id.key });
     let reply = api.propose(CallerRequest::new(call.caller.clone(), id).about(named.bits()), command).await?;
     let Outcome::TicketChecked(ticket, at) = reply.outcome else { return Err(unexpected(&reply)) };
+    api.count_fulfilment(&call, key_of((ticket.order, ticket.position)));
     let read = |state: &ProvinceState| Some(state.terms_of(state.order(ticket.order)?)?.title.clone());
     let title = api.context.replica.read_at_with_cold(reply.index, ticket.order, read).await;
     let title = title.map_err(|_| Problem::new(ErrorCode::OutcomeUnknown))?.ok_or_else(|| unexpected(&reply))?;

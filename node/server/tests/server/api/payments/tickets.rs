@@ -107,3 +107,16 @@ async fn forged_ticket_is_refused() {
     // Neither attempt used the ticket.
     execute(&api.router, check).await.is(200);
 }
+
+#[tokio::test(start_paused = true)]
+async fn gate_that_checks_valid_tickets_exceeds_its_daily_changes() {
+    let node = TestNode::start_with(|settings| settings.http.caller_changes_max = 3).await;
+    let api = TestApi::with_node(node, |_| {});
+    api.account(1, 20).await;
+    let order = api.tickets(6).await;
+    let gate = crate::api::guessing::client_at(&api, 1);
+    for (turn, ticket) in api.shown(&order).await.iter().enumerate() {
+        let check = TestRequest::post("/v1/tickets/check", &format!("gate-{turn}"), &json!({ "code": ticket["code"] }));
+        execute(&gate, check.anonymous()).await.is(200);
+    }
+}
