@@ -263,6 +263,8 @@ async fn channel_earns_one_guess_with_the_purchases_of_each_subscriber() {
     guess(5).await.is(422);
     let refused = guess(6).await.is(429).json();
     assert!(refused["detail"].as_str().unwrap().contains("http.channel_failures_max"), "{refused}");
+    let _evaluator = mpss_core::alarms::start(&api.node.context);
+    api.wait_for_alarm("credential_guessing", &format!("channel:{}", CHANNEL.name), "open").await;
 }
 
 #[tokio::test(start_paused = true)]
@@ -314,6 +316,8 @@ async fn channel_beyond_its_daily_changes_is_refused_unless_it_sells_and_can_sti
     execute(&client_at(&api, 2), sign_in(local(1), TEST_PASSWORD)).await.is(200);
     let body = json!({"payment_password": TEST_PASSWORD});
     api.execute(of_channel(&format!("/v1/accounts/{account}/freeze"), "freeze", &body)).await.is(200);
+    let _evaluator = mpss_core::alarms::start(&api.node.context);
+    api.wait_for_alarm("quota_near_limit", &format!("channel:{}", CHANNEL.name), "open").await;
 }
 
 #[tokio::test(start_paused = true)]

@@ -6,7 +6,7 @@ const ACKNOWLEDGE: &str = "/v1/alarms/acknowledgements";
 
 impl TestApi {
     /// Waits until `GET /v1/alarms` lists an alarm in `state`, and returns it. The evaluator must be running.
-    async fn wait_for_alarm(&self, name: &str, object: &str, state: &str) -> Value {
+    pub(in crate::api) async fn wait_for_alarm(&self, name: &str, object: &str, state: &str) -> Value {
         for _ in 0..200 {
             let all = self.get("/v1/alarms").await.is(200).json();
             let is_wanted =

@@ -72,6 +72,16 @@ async fn verified_person_is_shown_masked_and_stored_only_encrypted() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn check_beyond_the_window_is_refused_without_a_query() {
+    let api = TestApi::with_node(TestNode::start_with(|settings| settings.identity.in_flight_max = 1).await, |_| {});
+    api.account(1, 0).await;
+    api.node.identity.faults.set_profile(FaultProfile { latency_ms: 1_000, ..FaultProfile::default() });
+    let responses = futures::future::join_all(["k1", "k2"].map(|key| verify(&api, 1, key, NAME, ID_NUMBER))).await;
+    let names_window = |response: &&TestResponse| response.json().to_string().contains("identity.in_flight_max");
+    assert_eq!((responses.iter().filter(names_window).count(), api.node.identity.requests()), (1, 1));
+}
+
+#[tokio::test(start_paused = true)]
 async fn only_answered_checks_count_towards_the_lock() {
     let api = province("persons.starting_tier=anonymous", 3).await;
     let wrong_digit = verify(&api, 1, "k1", NAME, "440106199003077319").await;
