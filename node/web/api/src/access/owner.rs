@@ -131,7 +131,7 @@ impl AccessCheck<'_> {
                 .map_or(Ok(Row::default()), |text| field::msisdn("msisdn", text).map(of_customer));
         }
         if kind == Record::SubscriberInQuery {
-            let query = Query::read(self.parts.uri.query().unwrap_or_default(), &["msisdn", "limit"])?;
+            let query = Query::read(self.parts.uri.query().unwrap_or_default(), &["msisdn", "cursor", "limit"])?;
             return query.get("msisdn").map_or_else(|| Ok(Row::default()), number);
         }
         let Some(id) = params.iter().next().map(|(_, id)| id) else { return Ok(Row::default()) };
