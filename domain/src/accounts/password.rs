@@ -51,8 +51,8 @@ pub struct Credential {
     pub locked_until: LogTime,
     /// Number of wrong passwords on `failures_day` from senders with the phone or a session.
     pub owner_failures: u8,
-    /// Whether the subscriber has moved to this number and not entered the password since. Only the ISMP then connects
-    /// the phone with the accounts, so an SMS cannot authorize a payment.
+    /// Whether the subscriber has moved to this number, and its phone has not sent the password since. Only the ISMP
+    /// then connects the two, so neither authorizes anything alone.
     pub has_unproven_number: bool,
     /// Number of times that the subscriber has signed out.
     pub sign_outs: u32,

@@ -44,7 +44,8 @@ fn count_failure(credential: &mut Credential, by_owner: bool, now: LogTime, max:
 /// verifier is not counted as a failure. A new lock is recorded in the statement of `account`.
 ///
 /// # Errors
-/// In this order: [`Refusal::PasswordLocked`], [`Refusal::PasswordChanged`], [`Refusal::WrongPassword`].
+/// In this order: [`Refusal::PasswordLocked`], [`Refusal::PasswordChanged`], [`Refusal::WrongPassword`],
+/// [`Refusal::PhoneNotProven`].
 pub(crate) fn check_password(
     state: &mut State,
     subscriber: Slot,
@@ -58,6 +59,9 @@ pub(crate) fn check_password(
     }
     if password_check.matches {
         if credential.has_unproven_number {
+            if !password_check.by_owner {
+                return Err(Refusal::PhoneNotProven);
+            }
             state.accounts.subscribers.at_mut(subscriber).credential.has_unproven_number = false;
         }
         // Success does not reset the count; otherwise an attacker would get four guesses after each payment.

@@ -1030,6 +1030,9 @@ refusals! {
     /// The request would exceed a quota of its owner.
     QuotaExceeded(QuotaLimit) = 14903 "quota_exceeded" retry "已达到数量上限，请稍后再试或联系客服"
         "A quota is used up. Try again later, or contact customer service.";
+    /// The accounts have moved to this number, and its phone has not sent the password since.
+    PhoneNotProven = 14904 "phone_not_proven" retry "更换号码后，请先用新号码发送短信“GM 旧密码 新密码”修改支付密码"
+        "The number has changed. First change the payment password by SMS from the new number: PASSWORD old new.";
 }
 
 impl Refusal {

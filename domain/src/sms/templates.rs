@@ -207,7 +207,7 @@ impl SmsContent {
                     .to_owned()
             }
             Self::NumberChanged { old } => format!(
-                "您在原号码{}下的账户、订单和支付密码已转至本号码。统一支付平台的钱包不随号码转移。",
+                "您在原号码{}下的账户、订单和支付密码已转至本号码，请回复“GM 旧密码 新密码”后继续使用。统一支付平台的钱包不随号码转移。",
                 old.masked()
             ),
             Self::UppWallet(sms) => sms.chinese(),
@@ -429,7 +429,7 @@ impl SmsContent {
             }
             Self::PortedOut => "Your number was ported, so your accounts are closed. To claim any balance, contact customer service or bring your ID to an outlet.".to_owned(),
             Self::NumberChanged { old } => format!(
-                "Your accounts, orders and payment password have moved from {} to this number. A wallet at the unified payment platform does not move.",
+                "Your accounts, orders and payment password have moved from {} to this number. To use them, reply: PASSWORD old new. A wallet at the unified payment platform does not move.",
                 old.masked()
             ),
             Self::UppWallet(sms) => sms.english(),

@@ -138,8 +138,8 @@ fn samples() -> Vec<(SmsContent, &'static str, &'static str)> {
         ),
         (
             SmsContent::NumberChanged { old: other },
-            "您在原号码189****5678下的账户、订单和支付密码已转至本号码。统一支付平台的钱包不随号码转移。",
-            "Your accounts, orders and payment password have moved from 189****5678 to this number. A wallet at the unified payment platform does not move.",
+            "您在原号码189****5678下的账户、订单和支付密码已转至本号码，请回复“GM 旧密码 新密码”后继续使用。统一支付平台的钱包不随号码转移。",
+            "Your accounts, orders and payment password have moved from 189****5678 to this number. To use them, reply: PASSWORD old new. A wallet at the unified payment platform does not move.",
         ),
         (
             SmsContent::AccountOpened { kind: KIND, limits },

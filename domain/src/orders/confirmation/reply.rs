@@ -42,8 +42,8 @@ pub struct Confirm {
 /// [`Refusal::WrongCode`], counted against each confirmation that it was compared with;
 /// [`Refusal::ConfirmationExpired`], also for a step-up code after a change of the password. If the subscriber
 /// agrees, steps 7 to 11 of [`crate::orders::purchase`] follow, with only [`Refusal::PasswordLocked`] in step 7; a
-/// refusal there declines the order, as do [`Refusal::PasswordNeeded`] after a change of SIM or number, and
-/// [`Refusal::ProvinceDisconnected`].
+/// refusal there declines the order, as do [`Refusal::PhoneNotProven`], [`Refusal::PasswordNeeded`] after a recent SIM
+/// change, and [`Refusal::ProvinceDisconnected`].
 pub(crate) fn confirm(
     state: &mut State,
     &Confirm { msisdn, order, code, agreed }: &Confirm,
@@ -85,10 +85,7 @@ pub(crate) fn confirm(
         close_confirmation(state, &row, Refusal::ConfirmationRefused);
         return Ok(Outcome::ConfirmationReply(Box::new(reply)));
     }
-    if state.has_new_sim(msisdn) || state.subscriber(msisdn).is_some_and(|row| row.credential.has_unproven_number) {
-        close_confirmation(state, &row, Refusal::PasswordNeeded);
-        return Err(Refusal::PasswordNeeded);
-    }
+    check_phone(state, msisdn).inspect_err(|refusal| close_confirmation(state, &row, *refusal))?;
     let payer = check_again(state, &row).inspect_err(|refusal| close_confirmation(state, &row, *refusal))?;
     if let Some(transfer) = row.transfer() {
         transfer_money::confirm_transfer(state, transfer, &payer)
@@ -122,6 +119,14 @@ pub(crate) fn confirm(
         );
     }
     Ok(Outcome::ConfirmationReply(Box::new(reply)))
+}
+
+/// Checks that an SMS from this number can authorize a payment.
+fn check_phone(state: &State, msisdn: Msisdn) -> Result<(), Refusal> {
+    if state.subscriber(msisdn).is_some_and(|row| row.credential.has_unproven_number) {
+        return Err(Refusal::PhoneNotProven);
+    }
+    if state.has_new_sim(msisdn) { Err(Refusal::PasswordNeeded) } else { Ok(()) }
 }
 
 /// Checks the payer of a confirmed debit. Nothing was counted or held for it, so every rule applies as of now.

@@ -139,6 +139,7 @@ fn set_password(state: &mut State, msisdn: Msisdn, verifier: &PasswordVerifier) 
     let subscriber = state.accounts.subscribers.get_mut(&msisdn).expect("only a subscriber has a code");
     subscriber.credential.version += 1;
     subscriber.credential.verifier = verifier.clone();
+    subscriber.credential.has_unproven_number = false;
     let newest = subscriber.accounts.into_iter().flatten().max().expect("a subscriber has had an account");
     let account = state.account(newest).expect("an account is never removed");
     let limits = (account.per_payment_limit, account.daily_limit);
@@ -172,7 +173,6 @@ fn restrict(state: &mut State, msisdn: Msisdn) -> LogTime {
     }
     (credential.failures, credential.locked_until) = (0, LogTime(0));
     credential.owner_failures = 0;
-    credential.has_unproven_number = false;
     credential.restricted_until = credential.restricted_until.max(until);
     state.entry.digest.feed(&(msisdn, credential.restricted_until));
     credential.restricted_until

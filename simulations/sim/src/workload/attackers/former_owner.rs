@@ -32,7 +32,7 @@ pub(super) async fn use_old_credentials(attack: &Attack) -> Option<()> {
         attack.report(PRIVACY, &format!("the former owner of {msisdn} reads the next owner's account"));
     }
     if let Some(new_number) = &new_number {
-        attack.succeed(new_number, &attack.agreed_order(new_number)).await?;
+        attack.fail(attack.name, &attack.order(new_number, PASSWORD), "phone_not_proven").await?;
     }
     Some(())
 }

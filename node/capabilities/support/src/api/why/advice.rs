@@ -145,6 +145,10 @@ advice! {
         "请在换卡满 24 小时后再试。" "Try again 24 hours after the change of SIM."
         "确认换卡的是否客户本人：不是本人的，立即挂失。客服不能提前解除。"
         "Ask whether the customer changed the SIM. If not, make a loss report at once. Staff cannot shorten the period.";
+    PROVE_PHONE "extra-verification" DO_NOT_DELIVER,
+        "请先用新号码发送短信“GM 旧密码 新密码”。" "First send the SMS PASSWORD old new from the new number."
+        "确认更换号码的是否客户本人：不是本人的，立即挂失。忘记密码的，核验身份后发起重置。"
+        "Confirm that the customer changed the number. If not, make a loss report at once. A forgotten password needs a reset.";
     SLOW_DOWN "extra-verification" DO_NOT_DELIVER,
         "请稍等一段时间再支付。" "Wait a while before you pay again."
         "与客户核对最近的支付：不是本人操作的，立即挂失。限制会自动解除。"

@@ -155,6 +155,8 @@ refusal_causes! {
         "the amount[ of {amount} yuan], or the day's total, {was} above the maximum for payments by phone";
     "sim_too_new" WAIT_FOR_SIM "这笔支付须短信验证，但该号码换卡还不满 24 小时"
         "the payment needed an SMS code, and the SIM {was} less than 24 hours old";
+    "phone_not_proven" PROVE_PHONE "更换号码后，尚未用新号码发送过支付密码"
+        "the number {was} new, and its phone had not yet sent the payment password";
     "too_frequent" SLOW_DOWN "该号码短时间内的支付笔数已达上限" "the number {was} at its limit of payments in a short time";
 
     // The bank, the ISMP or the UPP

@@ -68,6 +68,12 @@ async fn termination_ends_sessions_hides_history_and_leaves_the_balance_claimabl
     assert_eq!(api.get(&format!("/v1/accounts/{to}")).await.json()["balance"], "9.00");
 }
 
+/// Sends the password from the subscriber's phone, as an SMS command does.
+async fn prove_phone(api: &TestApi, last: u64) {
+    let phone = Caller::new(CallerIdentity::Subscriber(local(last)), AuthMethod::CallingNumber);
+    api.node.home.sign_in(phone, local(last), mpss_test_province::password(TEST_PASSWORD)).await.unwrap();
+}
+
 #[tokio::test(start_paused = true)]
 async fn password_and_wallet_survive_a_new_sim_and_a_new_number() {
     let api = start().await;
@@ -78,6 +84,9 @@ async fn password_and_wallet_survive_a_new_sim_and_a_new_number() {
         report(&api, 9, event).await.is(200);
         read(&api, &session, &account).await.is(401);
     }
+    let credentials = json!({"msisdn": local(2).to_string(), "payment_password": TEST_PASSWORD});
+    api.post("/v1/sessions", "early", credentials).await.problem(422, "phone_not_proven");
+    prove_phone(&api, 2).await;
     let session = sign_in(&api, 2).await;
     assert_eq!(read(&api, &session, &account).await.is(200).json()["balance"], "10.00");
 }
@@ -106,6 +115,7 @@ async fn new_number_keeps_its_own_orders_and_gains_no_others() {
     report(&api, 9, json!({ "event": "new_number", "sequence": 1, "new_msisdn": local(2).to_string() })).await.is(200);
     api.node.advance_time(1_000).await;
     api.account(1, 0).await;
+    prove_phone(&api, 2).await;
     let moved = sign_in(&api, 2).await;
     let next = sign_in(&api, 1).await;
 
