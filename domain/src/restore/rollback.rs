@@ -98,7 +98,7 @@ fn access_change(record: &str) -> Option<String> {
         Permission::UserRole,
         Permission::UserFactor,
         Permission::UserSuspend,
-        Permission::OfficerSuspend,
+        Permission::PrivilegedSuspend,
         Permission::UserRecover,
         Permission::TokenCreate,
         Permission::TokenRevoke,

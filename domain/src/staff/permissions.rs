@@ -169,7 +169,7 @@ permissions! {
     UserRole "user.role" [Security] => [Security] [] [UsersOnly] "变更角色" "Set a user's roles";
     UserFactor "user.factor" [Security] => [Security] [] [UsersOnly] "重置登录凭据" "Reinvite a user, even a suspended one";
     UserSuspend "user.suspend" [Security, Operator] => [] [] [UsersOnly] "停用人员" "Suspend a user";
-    OfficerSuspend "user.suspend_officer" [Security, Operator] => [Security, Operator] [] [UsersOnly] "停用安全管理员" "Suspend a security officer";
+    PrivilegedSuspend "user.suspend_privileged" [Security, Operator] => [Security, Operator] [] [UsersOnly] "停用运维或安全管理员" "Suspend an operator or a security officer";
     UserRecover "user.recover" [] => [] [Replica] [] "紧急恢复登录" "Invite the first two users; from two nodes, reinvite any user";
     TokenCreate "token.create" EVERY_ROLE => [] [] [UsersOnly] "创建令牌" "Create a token with one's own roles";
     TokenRevoke "token.revoke" [Security, Operator] => [] [] [UsersOnly] "吊销令牌" "Revoke a token";

@@ -45,9 +45,9 @@ impl StaffCommand for ChangeUser {
                 Case::new(Permission::UserRole, name).before(old.map(audit_json)).after(after)
             }
             UserChange::Invite(_) => Case::new(Permission::UserFactor, name),
-            // Security officers undo what a single employee has stopped, so that employee must not remove them.
-            UserChange::Suspend if state.staff_user(name).is_some_and(is_officer) => {
-                Case::new(Permission::OfficerSuspend, name)
+            // These users stop a rogue employee and undo the damage, so that employee must not remove them.
+            UserChange::Suspend if state.staff_user(name).is_some_and(may_suspend) => {
+                Case::new(Permission::PrivilegedSuspend, name)
             }
             UserChange::Suspend => Case::new(Permission::UserSuspend, name),
             UserChange::SignOut => Case { owner: Some(name), ..Case::new(Permission::SignOut, name) },
@@ -55,8 +55,8 @@ impl StaffCommand for ChangeUser {
     }
 }
 
-fn is_officer(user: &StaffUser) -> bool {
-    user.grant.roles.contains(&Role::Security)
+fn may_suspend(user: &StaffUser) -> bool {
+    Permission::UserSuspend.rule().makers.iter().any(|role| user.grant.roles.contains(role))
 }
 
 pub(super) fn audit_json(grant: &Grant) -> serde_json::Value {
@@ -182,7 +182,7 @@ pub struct RecoverUser {
 pub(crate) fn recover_user(state: &mut State, command: &RecoverUser) -> Result<Outcome, Refusal> {
     state.audit.salt.get_or_insert(command.salt);
     let mut line = AuditRecord::new(Permission::UserRecover, format!("node:{}", command.node)).about(command.name);
-    let officers = state.staff_users().filter(|(_, user)| is_officer(user)).count();
+    let officers = state.staff_users().filter(|(_, user)| user.grant.roles.contains(&Role::Security)).count();
     let change = match state.staff_user(command.name).cloned() {
         None if state.staff.initial_users < INITIAL_USERS && officers < usize::from(INITIAL_USERS) => {
             state.staff.initial_users += 1;

@@ -53,7 +53,7 @@ impl Record {
             | DrawCancel | CardsLoad => {
                 (AuditObjectKind::Product, self.about.iter().find(|name| name.parse::<ProductId>().is_ok())?.clone())
             }
-            UserAdd | UserRole | UserFactor | UserSuspend | OfficerSuspend | UserRecover => {
+            UserAdd | UserRole | UserFactor | UserSuspend | PrivilegedSuspend | UserRecover => {
                 (AuditObjectKind::User, first()?)
             }
             TokenCreate | TokenRevoke | ChannelSet | ChannelRevoke => (AuditObjectKind::Token, first()?),

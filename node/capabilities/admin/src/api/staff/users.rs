@@ -28,7 +28,7 @@ pub(super) fn routes() -> Vec<Route> {
         route!(add, UserAdd),
         route!(set_roles, UserRole),
         route!(invite, UserFactor),
-        route!(suspend, UserSuspend | OfficerSuspend),
+        route!(suspend, UserSuspend | PrivilegedSuspend),
         route!(recover, UserRecover),
     ]
 }
@@ -145,7 +145,7 @@ async fn invite(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult 
 
 /// Suspend a staff user, including their sessions and tokens.
 ///
-/// The suspension of a security officer awaits approval.
+/// The suspension of an operator or a security officer awaits approval.
 #[utoipa::path(
     post, path = "/v1/users/{id}/suspend", tag = "staff", operation_id = "suspend_user",
     params(("id" = String, Path, description = "The user name", example = "mei")),
